@@ -51,19 +51,19 @@ int NiceOf(Lane lane) {
   __builtin_unreachable();
 }
 
+// True on a thread whose priority GiveWay has lowered. A new thread would inherit that priority.
+constinit thread_local bool gave_way = false;
+
 // Lowers the calling thread's priority by the amount that NiceOf specifies for the task queue
 // `lane`. A failure is ignored, because it affects only performance.
 void GiveWay(Lane lane) {
   if (NiceOf(lane) == 0) return;
+  gave_way = true;
   errno = 0;
   const int now = ::getpriority(PRIO_PROCESS, 0);  // on Linux, the nice value is per thread
   if (now != -1 || errno == 0)
     static_cast<void>(::setpriority(PRIO_PROCESS, 0, now + NiceOf(lane)));
 }
-
-// Returns the maximum number of threads for the task queue `lane`. The function is not used for
-// Lane::kCompact, whose number of threads is configurable.
-int ThreadsOf(Lane lane) { return lane == Lane::kLoad ? kLoadThreads : 1; }
 
 const char* NameOf(Lane lane) {
   switch (lane) {
@@ -146,7 +146,13 @@ class ThreadExecutor final : public Executor {
     ++unfinished_;
     // Start another thread if there are more queued tasks than idle threads. If no thread can be
     // started, an existing thread runs the task later, so the error is ignored.
-    if (queue.tasks.size() > queue.idle && !stopping_) StartThread(lane);
+    if (queue.tasks.size() > queue.idle && !stopping_) {
+      if (gave_way) {
+        RequestThread(lane);
+      } else {
+        StartThread(lane);
+      }
+    }
     (queue.threads > 0 ? queue : QueueOf(Lane::kLog)).changed.NotifyAll();
   }
 
@@ -183,6 +189,7 @@ class ThreadExecutor final : public Executor {
     std::deque<std::function<void()>> tasks;
     CondVar changed;
     int threads = 0;
+    int requested = 0;     // number of threads that the kLog thread is yet to start
     std::size_t idle = 0;  // number of this queue's threads that are waiting for work
   };
 
@@ -192,13 +199,33 @@ class ThreadExecutor final : public Executor {
     for (LaneQueue& lane : lanes_) lane.changed.NotifyAll();
   }
 
+  int ThreadsMax(Lane lane) const {
+    if (lane == Lane::kCompact) return compaction_threads_;
+    return lane == Lane::kLoad ? kLoadThreads : 1;
+  }
+
+  // Asks the kLog thread, which has normal priority, to start a thread for `lane`.
+  void RequestThread(Lane lane) REQUIRES(mu_) {
+    LaneQueue& queue = QueueOf(lane);
+    if (queue.threads + queue.requested >= ThreadsMax(lane)) return;
+    ++queue.requested;
+    QueueOf(Lane::kLog).changed.NotifyAll();
+  }
+
+  void StartRequestedThreads() REQUIRES(mu_) {
+    for (std::size_t i = 0; i < kLanes; ++i) {
+      for (; lanes_[i].requested > 0; --lanes_[i].requested) {
+        if (!stopping_) StartThread(static_cast<Lane>(i));
+      }
+    }
+  }
+
   // Starts another thread for the task queue `lane`, unless the queue already has its maximum
   // number of threads. Returns 0 or an errno value. This method must not throw, because its caller
   // Schedule has already queued the task.
   int StartThread(Lane lane) noexcept REQUIRES(mu_) {
-    const int most = lane == Lane::kCompact ? compaction_threads_ : ThreadsOf(lane);
     int& count = QueueOf(lane).threads;
-    if (count == most) return 0;
+    if (count == ThreadsMax(lane)) return 0;
     try {
       const WithoutSignals none;
       threads_.emplace_back([this, lane] { Work(lane); });
@@ -249,6 +276,7 @@ class ThreadExecutor final : public Executor {
     MutexLock lock(mu_);
     LaneQueue& own = QueueOf(lane);
     for (;;) {
+      if (lane == Lane::kLog) StartRequestedThreads();
       LaneQueue* const queue = FindWork(lane);
       if (queue == nullptr) {
         if (stopping_ && unfinished_ == 0) return;

@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <utility>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -124,6 +125,22 @@ TEST(ThreadExecutorTest, OnlyWorkThatNoReaderWaitsForGivesWay) {
   EXPECT_EQ(flush, std::min(mine + 5, 19));
   EXPECT_EQ(compact, mine);
   EXPECT_EQ(remove, std::min(mine + 10, 19));
+}
+
+TEST(ThreadExecutorTest, APriorityDoesNotDependOnWhoScheduledTheFirstTask) {
+  const auto nice = [] { return ::getpriority(PRIO_PROCESS, 0); };
+  const std::pair<Lane, int> lanes[] = {{Lane::kFlush, 5}, {Lane::kRemove, 10}, {Lane::kCompact, 0},
+                                        {Lane::kLoad, 5},  {Lane::kFetch, 0},   {Lane::kSync, 0}};
+  for (const auto& from : lanes) {
+    for (const auto& to : lanes) {
+      std::promise<int> seen;
+      const auto executor = MakeThreadExecutor(2).value();
+      executor->Schedule(from.first,
+                         [&] { executor->Schedule(to.first, [&] { seen.set_value(nice()); }); });
+      EXPECT_EQ(seen.get_future().get(), std::min(nice() + to.second, 19))
+          << "lane " << static_cast<int>(from.first) << " to " << static_cast<int>(to.first);
+    }
+  }
 }
 
 TEST(ThreadExecutorTest, TheLatestAlarmRingsWhenItsTimeHasComeAndNobodyWaitsForOne) {
