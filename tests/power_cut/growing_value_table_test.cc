@@ -2,12 +2,14 @@
 // sync of a flush fails in turn and drops its data, as on Linux. A power cut follows.
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 
 #include <gtest/gtest.h>
 
+#include "beachdb/bulk_load.h"
 #include "beachdb/db.h"
 #include "sim/fault_file_system.h"
 #include "sim/power_cut.h"
@@ -38,8 +40,13 @@ bool FlushWithFailedSync(SimDisk& disk, std::uint64_t seed, std::uint64_t skip,
                          const KeyValues& values) {
   FaultFileSystem fs(disk);
   SimWorld world(fs, seed, SimWorld::Threads::kInterleaved);
+  Options options = OptionsIn(world);
+  bool reported = false;
+  options.log = [&](LogLevel, std::string_view line) {
+    reported |= line.find("injected fault") != std::string_view::npos;
+  };
   world.Run([&] {
-    auto db = Db::Open("/db", OptionsIn(world));
+    auto db = Db::Open("/db", options);
     ASSERT_TRUE(db.ok());
     for (const auto& [key, value] : values) ASSERT_TRUE(db->Put(key, value).ok());
     fs.Inject({.ops = {FileOp::kSync},
@@ -50,8 +57,10 @@ bool FlushWithFailedSync(SimDisk& disk, std::uint64_t seed, std::uint64_t skip,
                  disk.DropDirty(failed.path, SimDisk::Dropped::kStays);
                }});
     const Status flushed = db->Flush();
-    EXPECT_EQ(flushed.ok(), fs.FaultCount() == 0) << flushed.ToString();
+    // Flush succeeds in spite of a fault if the engine has retried the job.
+    EXPECT_TRUE(flushed.ok() || fs.FaultCount() > 0) << flushed.ToString();
   });
+  EXPECT_EQ(reported, fs.FaultCount() > 0);
   return fs.FaultCount() > 0;
 }
 
@@ -77,6 +86,66 @@ TEST(GrowingValueTableTest, NoFailedSyncLosesAnAcknowledgedValue) {
     }
   }
   EXPECT_TRUE(failed_an_early_sync) << "no flush synced its value table in the background";
+}
+
+// Checks how `job` writes its value table, which is the only table of 2 MiB or more. A simulated
+// write may not yield to the sync thread, so only some seeds show an early sync.
+void ExpectHugeWritesAndEarlySyncs(const std::function<void(Db&)>& prepare,
+                                   const std::function<Status(Db&)>& job) {
+  bool synced_early = false;
+  for (std::uint64_t seed = 1; seed <= 16 && !synced_early; ++seed) {
+    SimDisk disk;
+    FaultFileSystem fs(disk);
+    SimWorld world(fs, seed, SimWorld::Threads::kInterleaved);
+    world.Run([&] {
+      Options options = OptionsIn(world);
+      options.write_buffer *= 2;  // so that all values are flushed together
+      options.direct_writes = false;
+      auto db = Db::Open("/db", options);
+      ASSERT_TRUE(db.ok());
+      prepare(*db);
+      fs.StartRecording();
+      ASSERT_TRUE(job(*db).ok());
+    });
+    std::map<std::string, int> syncs;
+    int huge_writes = 0;
+    for (const FileCall& call : fs.StopRecording()) {
+      if (!call.path.ends_with(".sst")) continue;
+      if (call.op == FileOp::kWrite && call.size == 2u << 20) ++huge_writes;
+      if (call.op == FileOp::kSync) synced_early |= ++syncs[call.path] > 1;
+    }
+    EXPECT_GE(huge_writes, 2) << "seed " << seed;
+  }
+  EXPECT_TRUE(synced_early);
+}
+
+void PutValues(Db& db) {
+  for (int i = 0; i < kValues; ++i)
+    ASSERT_TRUE(db.Put(std::to_string(i), std::string(kValueBytes, 'v')).ok());
+}
+
+TEST(GrowingValueTableTest, AFlushWritesHugePagesAndSyncsEarly) {
+  ExpectHugeWritesAndEarlySyncs(PutValues, [](Db& db) { return db.Flush(); });
+}
+
+TEST(GrowingValueTableTest, ACompactionWritesHugePagesAndSyncsEarly) {
+  const auto load = [](Db& db) {  // A bulk load leaves its values in the levels.
+    auto bulk = db.NewBulkLoad();
+    for (int i = 0; i < kValues; ++i)
+      ASSERT_TRUE(bulk->Add(std::to_string(i), std::string(kValueBytes, 'v')).ok());
+    ASSERT_TRUE(bulk->Commit().ok());
+    ASSERT_TRUE(db.Put("3", "overlaps the loaded table").ok());
+  };
+  ExpectHugeWritesAndEarlySyncs(load, [](Db& db) { return db.CompactRange(); });
+}
+
+TEST(GrowingValueTableTest, ACollectionWritesHugePagesAndSyncsEarly) {
+  const auto leave_garbage = [](Db& db) {
+    PutValues(db);
+    ASSERT_TRUE(db.Flush().ok());
+    ASSERT_TRUE(db.Delete("3").ok());
+  };
+  ExpectHugeWritesAndEarlySyncs(leave_garbage, [](Db& db) { return db.CompactRange(); });
 }
 
 }  // namespace

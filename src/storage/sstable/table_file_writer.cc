@@ -101,7 +101,7 @@ Status TableFileWriter::WriteFront(std::size_t size) {
 }
 
 Status TableFileWriter::Finish() {
-  // This comes first, because Truncate must not run beside a sync.
+  // Stop the background sync first, because Truncate must not run beside a sync.
   if (background_sync_.has_value()) RETURN_IF_ERROR(background_sync_->Finish());
   const std::uint64_t size = offset();
   const std::size_t rest = used_;
