@@ -11,7 +11,7 @@ server=
 
 await_line() {
   local until=$((SECONDS + 120))
-  while [ "$(grep -c -- "$2" "$1")" -lt "${3:-1}" ]; do
+  until [ -e "$1" ] && [ "$(grep -c -- "$2" "$1")" -ge "${3:-1}" ]; do
     if ! kill -0 "$server" 2> /dev/null || [ "$SECONDS" -gt "$until" ]; then
       cat "$1" >&2
       return 1

@@ -19,4 +19,10 @@ check "two silent commands fail" "FAILED: x*printed nothing*<exit 1>" check_same
 check "a missing separator fails" "FAILED: x*expected ==*" check_same x echo a echo a
 check "a wildcard does not hide an exit code" "FAILED: x*<exit 3>" check x "a*" print_and_fail a
 
+# The shell creates the log of a background process only some time after it has started the process.
+true &
+ended=$!
+wait "$ended"
+server=$ended check "a log that does not exist yet has no lines" "*<exit 1>" await_line late.log ready
+
 [ "$failures" -eq 0 ]
