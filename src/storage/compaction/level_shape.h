@@ -30,7 +30,7 @@ struct CompactionLimits {
   std::uint64_t table_size = 32u << 20;  // target size of an output file, in bytes
   std::uint64_t base_size = 128u << 20;  // minimum target size of the first level below level 0
   int growth = 10;                       // size ratio of adjacent levels
-  int level0_files = 16;                 // number of level 0 tables that triggers a compaction
+  int level0_files = 18;                 // number of level 0 tables that triggers a compaction
   // These two flags say whether a table may move to a deeper level without being rewritten. A move
   // is allowed only if the destination level uses the same compression as the source level.
   bool move_level0 = false;    // allows moves out of level 0, which is never compressed

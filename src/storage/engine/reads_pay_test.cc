@@ -91,7 +91,7 @@ TEST_F(ReadsPayTest, GetsThatHavePaidEnoughGetLevel0Merged) {
   EXPECT_EQ(runs_after_gets(20'000), 0u);
 }
 
-TEST_F(ReadsPayTest, Level0IsMergedAtFourRunsBesideManyReadsAndAtSixteenWithout) {
+TEST_F(ReadsPayTest, Level0IsMergedAtFourRunsBesideManyReadsAndAtEighteenWithout) {
   for (const bool reads : {false, true}) {
     SCOPED_TRACE(reads ? "beside reads" : "without");
     std::filesystem::remove_all(directory_);
@@ -108,7 +108,7 @@ TEST_F(ReadsPayTest, Level0IsMergedAtFourRunsBesideManyReadsAndAtSixteenWithout)
     for (int i = 0; reads && i < 20'000; ++i) ASSERT_TRUE(db.Get("conch").ok());
     EXPECT_EQ(runs_after_flush(), reads ? 0u : 4u);
     if (reads) continue;
-    for (std::uint64_t run = 5; run <= 15; ++run) EXPECT_EQ(runs_after_flush(), run);
+    for (std::uint64_t run = 5; run <= 17; ++run) EXPECT_EQ(runs_after_flush(), run);
     EXPECT_EQ(runs_after_flush(), 0u);
   }
 }
