@@ -69,6 +69,9 @@ void Background::SpaceTask() {
 }
 
 void Background::WatchSpace() {
+  if (logs_ != nullptr && context_.idle.is_idle() && logs_->RemoveUnsyncedSpares()) {
+    PrepareLog(nullptr);
+  }
   ExpiryClock& expiry = context_.expiry;
   if (tree_.TakeCurrent()->active->has_expiring()) expiry.Use();
   const std::uint64_t horizon = expiry.Horizon();

@@ -3,8 +3,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -210,6 +212,30 @@ TEST_F(IdleTest, AMergeThatFindsNoRoomWaitsForTheNextPause) {
     EXPECT_EQ(RunsAfter(1000), 12u);
     WriteRuns(1);
     EXPECT_EQ(RunsAfter(1000), 0u);
+  });
+}
+
+TEST_F(IdleTest, ASpareLogWithUnsyncedRecordsIsReplacedByANewFile) {
+  const auto logs_after = [&](std::uint64_t milliseconds) {
+    world_.clock().SleepNanos(milliseconds * 1'000'000);
+    const std::vector<std::string> names = disk_.List("/db").value();
+    std::set<std::string> logs;
+    for (const std::string& name : names) {
+      if (name.ends_with(".wal")) logs.insert(name);
+    }
+    return logs;
+  };
+  Run([&] {
+    for (int i = 0; i < 3000; ++i) {
+      ASSERT_TRUE(db_->Put("shell", std::string(1000, 'v'), {Durability::kBuffered}).ok());
+      if (i % 100 == 0) logs_after(5);
+    }
+    const std::set<std::string> before = logs_after(50);
+    const std::set<std::string> after = logs_after(3000);
+    ASSERT_EQ(after.size(), 2u) << "the active log and the prepared log";
+    EXPECT_TRUE(before.contains(*after.begin()));
+    EXPECT_FALSE(before.contains(*after.rbegin()));
+    EXPECT_EQ(logs_after(60'000), after);
   });
 }
 

@@ -60,6 +60,7 @@ void LogFiles::SetFeatures(std::uint32_t features) {
 Status LogFiles::Prepare() {
   MutexLock lock(mu_);
   if (prepared_ != nullptr) return OkStatus();
+  prepared_from_unsynced_ = !reusable_.empty() && !reusable_.back().log.synced;
   ASSIGN_OR_RETURN(prepared_, Make({capacity_, expected_.load()}));
   return OkStatus();
 }
@@ -122,15 +123,29 @@ void LogFiles::Remove(std::uint64_t number) const {
   }
 }
 
+void LogFiles::RemovePrepared() {
+  const std::uint64_t number = prepared_->number();
+  prepared_.reset();
+  Remove(number);
+}
+
 void LogFiles::RemoveSpares() {
   MutexLock lock(mu_);
-  if (prepared_ != nullptr) {
-    const std::uint64_t number = prepared_->number();
-    prepared_.reset();
-    Remove(number);
-  }
+  if (prepared_ != nullptr) RemovePrepared();
   for (const Reusable& log : reusable_) Remove(log.number);
   reusable_.clear();
+}
+
+bool LogFiles::RemoveUnsyncedSpares() {
+  MutexLock lock(mu_);
+  const auto unsynced = [](const Reusable& spare) { return !spare.log.synced; };
+  for (const Reusable& spare : reusable_) {
+    if (unsynced(spare)) Remove(spare.number);
+  }
+  std::erase_if(reusable_, unsynced);
+  if (prepared_ == nullptr || !prepared_from_unsynced_) return false;
+  RemovePrepared();
+  return true;
 }
 
 std::vector<std::uint64_t> LogFiles::Spares() const {

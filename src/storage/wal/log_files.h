@@ -76,6 +76,11 @@ class LogFiles {
   // Removes the prepared file and the files kept for recycling. Call it when the database closes.
   void RemoveSpares();
 
+  // Removes those spare files that hold obsolete records which were never synced. The kernel would
+  // otherwise write these records to the device, unless new records overwrote them first. Call it
+  // when writes pause. Returns true if the prepared log was among the removed files.
+  bool RemoveUnsyncedSpares();
+
   // Returns the file numbers of the log that was prepared in advance and of the obsolete logs that
   // are kept for recycling. The job that deletes unused files must skip these files.
   std::vector<std::uint64_t> Spares() const;
@@ -93,6 +98,7 @@ class LogFiles {
   Result<std::unique_ptr<LogWriter>> Make(LogSize size) REQUIRES(mu_);
   Result<std::unique_ptr<LogWriter>> CreateOrRecycle(const FileIdentity& identity, LogSize size)
       REQUIRES(mu_);
+  void RemovePrepared() REQUIRES(mu_);
   // Keeps the obsolete WAL file `log` for recycling and returns true. Returns false instead if the
   // file is too large or enough files are already kept, and the caller must then remove the file.
   bool KeepForReuse(const Reusable& log) EXCLUDES(mu_);
@@ -114,6 +120,7 @@ class LogFiles {
   // wait for the same I/O anyway.
   mutable Mutex mu_;
   std::unique_ptr<LogWriter> prepared_ GUARDED_BY(mu_);
+  bool prepared_from_unsynced_ GUARDED_BY(mu_) = false;  // prepared_ reuses a never-synced file
   std::uint32_t features_ GUARDED_BY(mu_) = 0;
   std::vector<Reusable> reusable_ GUARDED_BY(mu_);
 };

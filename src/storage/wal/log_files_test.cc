@@ -1,5 +1,7 @@
 #include "wal/log_files.h"
 
+#include <array>
+
 #include <gmock/gmock.h>
 
 #include "io/clock.h"
@@ -109,6 +111,27 @@ TEST_F(LogFilesTest, OnlyAFewRetiredLogsAreKept) {
   files.RemoveSpares();
   EXPECT_THAT(files.Spares(), IsEmpty());
   EXPECT_THAT(Names(), IsEmpty());
+}
+
+TEST_F(LogFilesTest, OnlySparesWithUnsyncedRecordsAreRemovedInAPause) {
+  for (const bool synced : {false, true}) {
+    SCOPED_TRACE(synced ? "synced" : "never synced");
+    LogFiles files = MakeFiles();
+    const std::array logs{files.Next().value(), files.Next().value()};
+    for (const auto& log : logs) {
+      Append(*log, 1, 0);
+      ASSERT_TRUE(!synced || log->Sync().ok());
+      files.TakeBack(*log);
+    }
+    ASSERT_TRUE(files.Prepare().ok());
+    EXPECT_EQ(files.RemoveUnsyncedSpares(), !synced);
+    EXPECT_EQ(files.Spares().size(), synced ? 2u : 0u);
+    EXPECT_EQ(Names().size(), synced ? 2u : 0u);
+    ASSERT_TRUE(files.Prepare().ok());
+    EXPECT_FALSE(files.RemoveUnsyncedSpares()) << "a new file holds no obsolete records";
+    EXPECT_TRUE(files.prepared());
+    files.RemoveSpares();
+  }
 }
 
 TEST_F(LogFilesTest, ALogIsMadeAsLongAsTheLastOneWasNeeded) {
