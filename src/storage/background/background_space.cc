@@ -6,6 +6,7 @@
 // schedules SpaceTask, which reads the expiry clock and, if the result may have changed, runs a
 // survey to estimate the dead bytes in each table (space_survey.h). SpaceTask then tells the timer
 // when to call again. If nothing changes and nothing will expire, it requests no further call.
+// During a pause in writes, SpaceTask also removes the spare WAL files that were never synced.
 #include <algorithm>
 #include <utility>
 

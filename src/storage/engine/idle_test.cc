@@ -215,7 +215,7 @@ TEST_F(IdleTest, AMergeThatFindsNoRoomWaitsForTheNextPause) {
   });
 }
 
-TEST_F(IdleTest, ASpareLogWithUnsyncedRecordsIsReplacedByANewFile) {
+TEST_F(IdleTest, ASpareLogThatWasNeverSyncedIsReplacedOnlyWhenWritesPause) {
   const auto logs_after = [&](std::uint64_t milliseconds) {
     world_.clock().SleepNanos(milliseconds * 1'000'000);
     const std::vector<std::string> names = disk_.List("/db").value();
@@ -225,11 +225,20 @@ TEST_F(IdleTest, ASpareLogWithUnsyncedRecordsIsReplacedByANewFile) {
     }
     return logs;
   };
-  Run([&] {
-    for (int i = 0; i < 3000; ++i) {
-      ASSERT_TRUE(db_->Put("shell", std::string(1000, 'v'), {Durability::kBuffered}).ok());
-      if (i % 100 == 0) logs_after(5);
+  std::set<std::string> seen;
+  const auto write_for = [&](int milliseconds) {
+    for (; milliseconds > 0; milliseconds -= 20) {
+      ASSERT_TRUE(db_->Put("shell", std::string(40'000, 'v'), {Durability::kBuffered}).ok());
+      seen.merge(logs_after(20));
     }
+  };
+  Run([&] {
+    write_for(2000);
+    const auto not_recycled = [&] { return seen.size() - fs_.Count(FileOp::kRename); };
+    const std::uint64_t created = not_recycled();
+    write_for(4000);
+    EXPECT_EQ(not_recycled(), created) << "every further log reuses a file";
+
     const std::set<std::string> before = logs_after(50);
     const std::set<std::string> after = logs_after(3000);
     ASSERT_EQ(after.size(), 2u) << "the active log and the prepared log";

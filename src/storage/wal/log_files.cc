@@ -123,29 +123,36 @@ void LogFiles::Remove(std::uint64_t number) const {
   }
 }
 
-void LogFiles::RemovePrepared() {
-  const std::uint64_t number = prepared_->number();
-  prepared_.reset();
+void LogFiles::Discard(std::unique_ptr<LogWriter> unused) const {
+  if (unused == nullptr) return;
+  const std::uint64_t number = unused->number();
+  unused.reset();
   Remove(number);
 }
 
 void LogFiles::RemoveSpares() {
   MutexLock lock(mu_);
-  if (prepared_ != nullptr) RemovePrepared();
-  for (const Reusable& log : reusable_) Remove(log.number);
-  reusable_.clear();
+  Discard(std::move(prepared_));
+  for (const Reusable& log : std::exchange(reusable_, {})) Remove(log.number);
 }
 
 bool LogFiles::RemoveUnsyncedSpares() {
-  MutexLock lock(mu_);
+  std::vector<Reusable> spares;
+  std::unique_ptr<LogWriter> prepared;
   const auto unsynced = [](const Reusable& spare) { return !spare.log.synced; };
-  for (const Reusable& spare : reusable_) {
+  {
+    MutexLock lock(mu_);
+    spares = reusable_;
+    std::erase_if(reusable_, unsynced);
+    if (prepared_from_unsynced_) prepared = std::move(prepared_);
+  }
+  // Removing a large file takes milliseconds, so it must not hold up a writer that calls Next.
+  for (const Reusable& spare : spares) {
     if (unsynced(spare)) Remove(spare.number);
   }
-  std::erase_if(reusable_, unsynced);
-  if (prepared_ == nullptr || !prepared_from_unsynced_) return false;
-  RemovePrepared();
-  return true;
+  const bool had_prepared = prepared != nullptr;
+  Discard(std::move(prepared));
+  return had_prepared;
 }
 
 std::vector<std::uint64_t> LogFiles::Spares() const {

@@ -76,13 +76,13 @@ class LogFiles {
   // Removes the prepared file and the files kept for recycling. Call it when the database closes.
   void RemoveSpares();
 
-  // Removes those spare files that hold obsolete records which were never synced. The kernel would
-  // otherwise write these records to the device, unless new records overwrote them first. Call it
-  // when writes pause. Returns true if the prepared log was among the removed files.
+  // Removes the spare files that were used but never synced. The kernel would otherwise write their
+  // obsolete records to the device, unless new records overwrote them first. Call it when writes
+  // pause. Returns true if the prepared log was among the removed files.
   bool RemoveUnsyncedSpares();
 
   // Returns the file numbers of the log that was prepared in advance and of the obsolete logs that
-  // are kept for recycling. The job that deletes unused files must skip these files.
+  // are kept for recycling.
   std::vector<std::uint64_t> Spares() const;
 
   static constexpr std::size_t kReusableMax = 2;
@@ -98,10 +98,11 @@ class LogFiles {
   Result<std::unique_ptr<LogWriter>> Make(LogSize size) REQUIRES(mu_);
   Result<std::unique_ptr<LogWriter>> CreateOrRecycle(const FileIdentity& identity, LogSize size)
       REQUIRES(mu_);
-  void RemovePrepared() REQUIRES(mu_);
   // Keeps the obsolete WAL file `log` for recycling and returns true. Returns false instead if the
   // file is too large or enough files are already kept, and the caller must then remove the file.
   bool KeepForReuse(const Reusable& log) EXCLUDES(mu_);
+  // Closes and removes a log that was prepared but never used. `unused` may be null.
+  void Discard(std::unique_ptr<LogWriter> unused) const;
   void Remove(std::uint64_t number) const;
   std::string PathOf(std::uint64_t number) const;
 

@@ -134,6 +134,23 @@ TEST_F(LogFilesTest, OnlySparesWithUnsyncedRecordsAreRemovedInAPause) {
   }
 }
 
+TEST_F(LogFilesTest, OfASyncedAndAnUnsyncedSpareAPauseKeepsTheSyncedOne) {
+  for (const bool last_synced : {false, true}) {
+    SCOPED_TRACE(last_synced ? "the last one is synced" : "the first one is synced");
+    LogFiles files = MakeFiles();
+    const std::array logs{files.Next().value(), files.Next().value()};
+    for (const auto& log : logs) Append(*log, 1, 0);
+    ASSERT_TRUE(logs[last_synced ? 1 : 0]->Sync().ok());
+    for (const auto& log : logs) files.TakeBack(*log);
+    ASSERT_TRUE(files.Prepare().ok());  // recycles the last one
+    const std::uint64_t synced = last_synced ? number_ : logs[0]->number();
+    EXPECT_EQ(files.RemoveUnsyncedSpares(), !last_synced);
+    EXPECT_THAT(files.Spares(), ElementsAre(synced));
+    EXPECT_EQ(Names().size(), 1u);
+    files.RemoveSpares();
+  }
+}
+
 TEST_F(LogFilesTest, ALogIsMadeAsLongAsTheLastOneWasNeeded) {
   constexpr std::uint64_t kMiB = 1u << 20;
   LogFiles files = MakeFiles(4 * kMiB);
