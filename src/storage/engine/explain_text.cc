@@ -59,11 +59,11 @@ std::string AnswerOf(const GetExplanation& get) {
 }
 
 std::string TextOf(const ExplainedBlock& block) {
-  std::string text =
-      fmt::format("block {} of {} at offset {}, {}, {}; {} heads compared of {}", block.number + 1,
-                  block.blocks, block.offset, FormatBytes(block.bytes),
-                  block.cached ? "from the cache" : "read from the file", block.compared,
-                  Counted(block.entries, "entry", "entries"));
+  std::string text = fmt::format(
+      "block {} of {} at offset {}, {}, {}; {} compared of {}", block.number + 1, block.blocks,
+      block.offset, FormatBytes(block.bytes),
+      block.cached ? "from the cache" : "read from the file",
+      Counted(block.compared, "head", "heads"), Counted(block.entries, "entry", "entries"));
   if (block.newer > 0) {
     text += fmt::format(", {} passed", Counted(block.newer, "newer version", "newer versions"));
   }
@@ -100,9 +100,14 @@ Branch BranchOf(const ExplainedLevel& level) {
 
 Branch BranchOf(const ExplainedRun& run) {
   if (run.level < 0) return {run.active ? "active memtable" : "full memtable", {}};
+  // Value tables overlap, so a scan can return to a table that it has left.
+  const std::string files = Counted(run.files, "file", "files");
+  const std::string entered =
+      run.level == kExplainedValueTables
+          ? fmt::format("{}, entered {}", files, Counted(run.files_opened, "time", "times"))
+          : fmt::format("{} of {} entered", run.files_opened, files);
   return {
-      fmt::format("{}, {} of {} entered: {} from the cache, {} from the file{}",
-                  LevelName(run.level), run.files_opened, Counted(run.files, "file", "files"),
+      fmt::format("{}, {}: {} from the cache, {} from the file{}", LevelName(run.level), entered,
                   Counted(run.blocks_cached, "block", "blocks"), run.blocks_read,
                   run.reads == 0 ? ""
                                  : fmt::format(" in {} of {}", Counted(run.reads, "read", "reads"),

@@ -147,7 +147,10 @@ TEST_F(ValueTablesTest, ExplainListsTheValueTableLastAndHistoryReportsTheValuesS
   EXPECT_EQ(get.levels[1].tables[0].number, values().tables[0].number);
   EXPECT_NE(get.ToString().find("value tables, 1 file"), std::string::npos) << get.ToString();
 
-  const ExplainedRun run = db->ExplainScan({}, ScanOrder::kForward)->runs.back();
+  const ScanExplanation scan = *db->ExplainScan({}, ScanOrder::kForward);
+  EXPECT_NE(scan.ToString().find("value tables, 1 file, entered 1 time:"), std::string::npos)
+      << scan.ToString();
+  const ExplainedRun& run = scan.runs.back();
   EXPECT_EQ(run.level, kExplainedValueTables);
   EXPECT_EQ(run.blocks_cached + run.blocks_read, 1u);
 
