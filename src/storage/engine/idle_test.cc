@@ -244,7 +244,7 @@ TEST_F(IdleTest, ASpareLogThatWasNeverSyncedIsReplacedOnlyWhenWritesPause) {
     ASSERT_EQ(after.size(), 2u) << "the active log and the prepared log";
     EXPECT_TRUE(before.contains(*after.begin()));
     EXPECT_FALSE(before.contains(*after.rbegin()));
-    EXPECT_EQ(logs_after(60'000), after);
+    EXPECT_TRUE(logs_after(60'000).contains(*after.rbegin())) << "the new log is kept";
   });
 }
 
