@@ -55,6 +55,20 @@ class IdleTest : public testing::Test {
     world_.clock().SleepNanos(milliseconds * 1'000'000);
     return db_->GetStats().levels[0].files;
   }
+  // Leaves one table in level 0 that is as large as several flushed ones.
+  void WriteLargeRun() {
+    for (int version = 0; version < 2; ++version) {
+      ASSERT_TRUE(db_->CompactRange().ok());
+      PutLarge("below", 3u << 20);
+    }
+    ASSERT_TRUE(db_->Flush().ok());
+    EXPECT_EQ(RunsAfter(200), 1u);
+  }
+  std::uint64_t RunsAfterSeeks(int seeks) {
+    Iterator it = db_->NewIterator();
+    for (; seeks > 0; --seeks) it.Seek("below");
+    return RunsAfter(200);
+  }
   std::uint64_t MissesOfGet(std::string_view key) {
     const std::uint64_t before = db_->GetStats().block_cache_misses;
     EXPECT_TRUE(db_->Get(key).ok());
@@ -160,15 +174,43 @@ TEST_F(IdleTest, CompactionsReleaseWhatAPauseHasCachedIfNothingIsRead) {
 
 TEST_F(IdleTest, ReadersGetALargeRunMergedAsSoonAsTheRunsThatItWas) {
   Run([&] {
-    for (int version = 0; version < 2; ++version) {
-      ASSERT_TRUE(db_->CompactRange().ok());
-      PutLarge("below", 3u << 20);
-    }
+    WriteLargeRun();
+    EXPECT_EQ(RunsAfterSeeks(10'000), 0u);  // these add up to a sixth of a compaction's cost
+  });
+}
+
+TEST_F(IdleTest, ALargeRunIsMergedEarlyOnlyOnceAProcessorIsIdle) {
+  Run([&] {
+    WriteLargeRun();
+    world_.SetIdleProcessor(false);
+    EXPECT_EQ(RunsAfterSeeks(10'000), 1u);
+    world_.SetIdleProcessor(true);
+    EXPECT_EQ(RunsAfterSeeks(10'000), 0u);
+  });
+}
+
+TEST_F(IdleTest, ALargeRunIsMergedWhenThePreloadFreesItsProcessor) {
+  Run([&] {
+    world_.SetIdleProcessor(false);
+    WriteRuns(4);
+    WriteLargeLevelBelow();
+    PutLarge("below", 3u << 20);
     ASSERT_TRUE(db_->Flush().ok());
-    EXPECT_EQ(RunsAfter(200), 1u);
     Iterator it = db_->NewIterator();
-    for (int i = 0; i < 10'000; ++i) it.Seek("below");  // adds up to a sixth of a compaction's cost
-    EXPECT_EQ(RunsAfter(200), 0u);
+    for (int i = 0; i < 10'000; ++i) it.Seek("a");
+    fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst", .times = 1, .then = [&](const FileCall&) {
+                  world_.SetIdleProcessor(true);
+                }});
+    EXPECT_EQ(RunsAfter(500), 0u);
+  });
+}
+
+TEST_F(IdleTest, WithoutAnIdleProcessorALargeRunIsMergedAtItsFullCost) {
+  Run([&] {
+    WriteLargeRun();
+    world_.SetIdleProcessor(false);
+    EXPECT_EQ(RunsAfterSeeks(30'000), 1u);
+    EXPECT_EQ(RunsAfterSeeks(60'000), 0u);
   });
 }
 
