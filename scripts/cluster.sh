@@ -71,10 +71,14 @@ node_pid() {
   [[ ${words[0]:-} == */beachd && ${words[2]:-} == "$cluster_dir/node$1" ]] && echo "$pid"
 }
 
-# process_runs PID: succeeds if the process exists and is not a zombie.
+# process_runs PID: succeeds until the process has exited and closed its files. The main thread can
+# become a zombie before that, while other threads still hold the ports and the directory's lock.
 process_runs() {
-  local stat
-  { read -r stat < "/proc/$1/stat"; } 2> /dev/null && [[ ${stat##*) } != Z* ]]
+  local stat fields
+  { read -r stat < "/proc/$1/stat"; } 2> /dev/null || return 1
+  read -r -a fields <<< "${stat##*) }"
+  local state=${fields[0]} threads=${fields[17]}
+  [[ $state != Z ]] || ((threads > 1))
 }
 
 # start_node N init|join|off [OPTION...]: starts a node, and does not wait for it to be ready. The

@@ -41,3 +41,15 @@ bystander=$!
 echo "$bystander" > "$cluster_dir/node1.pid"
 says 0 "No node is running" stop
 process_runs "$bystander" || fail "stop has ended a process that is not a node"
+kill "$bystander"
+
+# The main thread of a killed node can be a zombie while its other threads still hold its ports.
+python3 -c 'import ctypes, threading
+threading.Thread(target=threading.Event().wait).start()
+ctypes.CDLL(None).pthread_exit(None)' &
+bystander=$!
+until grep -q '^State:.*zombie' "/proc/$bystander/status"; do
+  [ -d "/proc/$bystander" ] || fail "the process with two threads has exited"
+  sleep 0.01
+done
+process_runs "$bystander" || fail "a process counts as ended although one of its threads runs"
