@@ -34,6 +34,21 @@ Status WriteSome(Db& db, Random& random, bool tiny, const WriteOptions& options)
   return batch.WriteTo(db, options);
 }
 
+// Deletes all records in three steps, and checks that writes then resume.
+void ExpectDeletionsToMakeRoom(Db& db, SimWorld& world) {
+  for (const char* end : {"1", "2", "a"}) {
+    const Status deleted = db.DeleteRange("0", end, kBuffered);
+    EXPECT_TRUE(deleted.ok()) << "up to " << end << ": " << deleted.ToString();
+  }
+  Status put;
+  for (int second = 0; second < 10; ++second) {
+    world.clock().SleepNanos(1'000'000'000);
+    put = db.Put("conch", "spiral");
+    if (put.ok()) return;
+  }
+  ADD_FAILURE() << "writes do not resume: " << put.ToString();
+}
+
 enum class Story : std::uint8_t {
   kFills,  // the database itself fills the disk
   kFillsAndReopens,
@@ -84,15 +99,7 @@ void FillAndDelete(std::uint64_t seed) {
       ASSERT_TRUE(db.ok()) << db.error().ToString();
     }
     if (others_fill) world.clock().SleepNanos(200'000'000);  // Wait until the flush is retried.
-    for (const char* end : {"1", "2", "a"}) {
-      const Status deleted = db->DeleteRange("0", end, kBuffered);
-      EXPECT_TRUE(deleted.ok()) << "up to " << end << ": " << deleted.ToString();
-    }
-    for (int second = 0; second < 10 && !put.ok(); ++second) {
-      world.clock().SleepNanos(1'000'000'000);
-      put = db->Put("conch", "spiral");
-    }
-    EXPECT_TRUE(put.ok()) << "up to the end: " << put.ToString();
+    ExpectDeletionsToMakeRoom(*db, world);
     fs.Heal();
   });
 }
@@ -101,6 +108,59 @@ TEST(LastRoomTest, DeletionsGetItBeforeFlushesAndMerges) {
   CampaignSeeds seeds(60);
   while (const auto seed = seeds.Next()) FillAndDelete(*seed);
   std::printf("PROOF last_room seeds=%lu\n", seeds.given());
+}
+
+// Fills the disk with small tables, and kills the process in the middle of its background jobs. No
+// other file may have taken the reserved space, because the recovered memtables must be flushed
+// before a deletion is accepted.
+void FillCrashAndDelete(std::uint64_t seed) {
+  SCOPED_TRACE("seed " + std::to_string(seed));
+  Random random(seed);
+  SimDisk disk;
+  FaultFileSystem fs(disk);
+  fs.LimitSpace((1u << 20) + random.Uniform(1u << 20));
+  SimWorld world(fs, seed, SimWorld::Threads::kInterleaved);
+  world.Run([&] {
+    const Options options{.write_buffer = std::size_t{random.OneIn(4) ? 512u : 128u} << 10,
+                          .table_size = 64u << 10,
+                          .compression = Compression::kNone,
+                          .bottom_compression = Compression::kNone,
+                          .log = [](LogLevel, std::string_view) {},
+                          .environment = &world};
+    auto db = Db::Open("/db", options);
+    ASSERT_TRUE(db.ok());
+    const bool ascending = random.OneIn(2);
+    const WriteOptions durability = random.OneIn(3) ? WriteOptions() : kBuffered;
+    const std::string value(random.OneIn(4) ? 5000 : 1000, 'x');
+    std::uint64_t next = 0;
+    const auto write = [&] {
+      const std::uint64_t key = ascending ? next++ : random.Uniform(1'000'000);
+      return db->Put(fmt::format("{:06}", key), value, durability);
+    };
+    Status put;
+    while (put.ok()) put = write();
+    ASSERT_EQ(put.error().code(), Code::kNoSpace);
+    // Writes succeed again whenever a flush frees a WAL file, so the disk fills several times.
+    fs.FreezeAfter(random.Uniform(std::uint64_t{1} << random.Uniform(8)));
+    for (int i = 0; i < 300 && !fs.frozen(); ++i) {
+      if (!write().ok()) world.clock().SleepNanos(random.Uniform(1'000'000));
+    }
+    fs.Freeze();
+    static_cast<void>(db->Close());  // It fails unless all memtables were flushed before the crash.
+    const std::uint64_t free_bytes = *fs.FreeSpace("/db");
+    fs.Heal();
+    fs.LimitSpace(free_bytes);
+    db = Db::Open("/db", options);
+    ASSERT_TRUE(db.ok()) << db.error().ToString();
+    ExpectDeletionsToMakeRoom(*db, world);
+    fs.Heal();
+  });
+}
+
+TEST(LastRoomTest, DeletionsGetItAfterACrashOnAFullDisk) {
+  CampaignSeeds seeds(100);
+  while (const auto seed = seeds.Next()) FillCrashAndDelete(*seed);
+  std::printf("PROOF last_room_after_crash seeds=%lu\n", seeds.given());
 }
 
 TEST(LastRoomTest, TheReserveCoversAGiantBatchOnlyUntilItIsFlushed) {

@@ -80,12 +80,13 @@ void Background::PrepareLog(std::shared_ptr<LogWriter> current) {
     // writer that needs the file creates it and reports any error.
     Status prepared = CatchOutOfMemory("the preparation of a log", [&]() -> Status {
       const SpaceGate::Inside inside = reserve_.EnterJob();
+      const SpaceGate::Inside growing = reserve_.EnterLogGrowth();
+      // If the reserve has been freed, the disk is nearly full. The remaining free space is then
+      // needed for flushes, including the flushes during crash recovery.
+      if (!context_.reserve.held()) return OkStatus();
       const auto hold = [this](std::uint64_t bytes) { return context_.reserve.Hold(bytes); };
       if (current != nullptr) RETURN_IF_ERROR(current->PrewriteAhead(hold));
-      // Create the next WAL file only if the disk space that is set aside for emergencies is still
-      // reserved. If that space has been released, the disk is nearly full. The remaining free
-      // space is then needed for flushes, including the flushes during crash recovery.
-      return context_.reserve.held() ? logs_->Prepare() : OkStatus();
+      return logs_->Prepare();
     });
     health_.RecordLogPreparation(std::move(prepared));
     health_.EmitMessages();

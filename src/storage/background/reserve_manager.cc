@@ -38,9 +38,14 @@ void ReserveManager::RefillAfterFlush() {
 }
 
 bool ReserveManager::FreeSpares() {
-  const bool held = context_.reserve.held();
-  if (logs_ != nullptr) logs_->RemoveSpares();
-  const bool freed = context_.reserve.GiveUp();
+  bool held = false;
+  bool freed = false;
+  {
+    const SpaceGate::Closed closed(log_gate_);
+    held = context_.reserve.held();
+    if (logs_ != nullptr) logs_->RemoveSpares();
+    freed = context_.reserve.GiveUp();
+  }
   if (held && freed) {
     context_.logger.Warning("the disk is full: only deletions are accepted until space is freed");
   }

@@ -5,6 +5,12 @@
 // dead data can still run. Other writes fail with kNoSpace until the write path has restored the
 // reserve.
 //
+// Two gates keep the freed space for its purpose:
+//   - On a full disk, a flush or compaction takes all free space before it fails and removes its
+//     output. A deletion therefore closes the gate of the jobs while it creates its WAL file.
+//   - A WAL file for ordinary writes keeps its space, even across a crash. The reserve is therefore
+//     freed only while the gate of the WAL files is closed, and no such file grows afterwards.
+//
 // Thread safety: thread-safe, but only one thread at a time may call WithReservedSpace. No function
 // may be called with the mutex of Background held.
 #pragma once
@@ -28,11 +34,18 @@ class ReserveManager {
   // `retry_jobs` after freeing the reserved disk space.
   ReserveManager(EngineContext& context, Executor& executor, LogFiles* logs,
                  std::function<void()> retry_jobs)
-      : context_(context), logs_(logs), retry_jobs_(std::move(retry_jobs)), gate_(executor) {}
+      : context_(context),
+        logs_(logs),
+        retry_jobs_(std::move(retry_jobs)),
+        job_gate_(executor),
+        log_gate_(executor) {}
 
   // Returns a scoped shared lock that a background job must hold while it creates files. If another
   // thread is running WithReservedSpace, this function blocks until WithReservedSpace returns.
-  [[nodiscard]] SpaceGate::Inside EnterJob() { return SpaceGate::Inside(gate_); }
+  [[nodiscard]] SpaceGate::Inside EnterJob() { return SpaceGate::Inside(job_gate_); }
+  // Returns a scoped shared lock that keeps the reserve from being freed. A thread takes it, checks
+  // that the reserve is held, and only then creates or extends a WAL file for ordinary writes.
+  [[nodiscard]] SpaceGate::Inside EnterLogGrowth() { return SpaceGate::Inside(log_gate_); }
 
   // Runs `step`, which returns a Status. If the step fails with kNoSpace and reserved disk space is
   // still available, frees that space and runs the step once more. Returns the status of the last
@@ -52,7 +65,7 @@ class ReserveManager {
   // space with Release(). Jobs cannot create files again until `step` has returned.
   template <typename Step>
   auto WithReservedSpace(Step step) {
-    const SpaceGate::Closed closed(gate_);
+    const SpaceGate::Closed closed(job_gate_);
     Release();
     return step();
   }
@@ -73,7 +86,8 @@ class ReserveManager {
   EngineContext& context_;
   LogFiles* const logs_;
   const std::function<void()> retry_jobs_;
-  SpaceGate gate_;
+  SpaceGate job_gate_;
+  SpaceGate log_gate_;
 };
 
 }  // namespace beachdb

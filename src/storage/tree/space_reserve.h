@@ -66,6 +66,8 @@ class SpaceReserve {
   // Deletes the reserve file to free its disk space, and makes held() false. Returns true if a file
   // was deleted.
   bool GiveUp() EXCLUDES(mu_);
+  // Returns the error of a write that needs space while the reserve is not held.
+  Error GivenUp() const;
   // Shrinks the file to its minimum size. Close calls this, because no memtables remain to be
   // flushed.
   void Trim() EXCLUDES(mu_);
@@ -76,7 +78,6 @@ class SpaceReserve {
   void Shrink(std::uint64_t bytes) REQUIRES(mu_);
   void Remove() REQUIRES(mu_);
   std::uint64_t TableBytes() const REQUIRES(mu_);
-  Error GivenUp() const;
 
   FileSystem& fs_;
   const std::string path_;

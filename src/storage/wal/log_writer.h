@@ -133,8 +133,7 @@ class LogWriter {
   }
   // A callback that can veto the growth of the WAL file. It is called with the new file size, after
   // the file has grown. If the callback returns an error, the file is truncated to its previous
-  // size. The callback does not run before the file grows, because its decision could be out of
-  // date by the time the space is allocated.
+  // size.
   using Consent = std::function<Status(std::uint64_t file_bytes)>;
   // Grows the file, if necessary, so that `entries` more batches with a total of
   // `batch_bytes_total` bytes fit. On a nearly full disk, the file grows only as much as required.

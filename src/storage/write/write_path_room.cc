@@ -127,6 +127,7 @@ Status WritePath::AddFeatures(std::uint32_t features) {
 }
 
 Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
+  const SpaceGate::Inside growing = background_.reserve().EnterLogGrowth();
   // Reserve no emergency disk space for the first WAL file if that file has the minimum size. A
   // process that writes only a little data then never creates a reserve file.
   const std::uint64_t size = logs_->SizeOfNext(least);
@@ -192,11 +193,16 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
   // On a full disk, do not grow a WAL file that already holds data, because the remaining space is
   // needed to flush that data. Return false, so that the caller queues the memtable for flushing.
   if (whom == RoomFor::kDeletions && !empty) return false;
-  const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
-  const Status grown = whom == RoomFor::kAll
-                           ? log.Reserve(group.bytes, group.writer_count, hold)
-                           : background_.reserve().WithReservedSpace(
-                                 [&] { return log.Reserve(group.bytes, group.writer_count); });
+  const auto beside_reserve = [&]() -> Status {
+    const SpaceGate::Inside growing = background_.reserve().EnterLogGrowth();
+    const auto hold = [this](std::uint64_t bytes) { return HoldReserve(bytes); };
+    if (!context_.reserve.held()) return context_.reserve.GivenUp();
+    return log.Reserve(group.bytes, group.writer_count, hold);
+  };
+  const Status grown =
+      whom == RoomFor::kAll ? beside_reserve() : background_.reserve().WithReservedSpace([&] {
+        return log.Reserve(group.bytes, group.writer_count);
+      });
   if (grown.ok()) return true;
   // The disk has no space to grow the WAL file. Return false, so that the caller queues the
   // memtable for flushing. The flush will free the whole WAL file.
