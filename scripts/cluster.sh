@@ -46,11 +46,12 @@ taken_port() {
 }
 
 # free_first_port COUNT: prints a FIRST_PORT that leaves the ports of COUNT nodes free. All of them
-# are below 32768, where Linux starts to assign ports to outgoing connections.
+# are below 32768, where Linux starts to assign ports to outgoing connections. The search
+# starts from the pid, so that scripts that start together choose different ports.
 free_first_port() {
-  local first
-  for _ in {1..100}; do
-    first=$((20000 + RANDOM % 270 * 10))
+  local first attempt
+  for attempt in {0..99}; do
+    first=$((20000 + ($$ + 97 * attempt) % 270 * 10))
     # shellcheck disable=SC2046
     if ! taken_port $(seq "$first" $((first + $1 - 1))) \
       $(seq $((first + 10000)) $((first + 10000 + $1 - 1))) > /dev/null; then

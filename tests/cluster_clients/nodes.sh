@@ -31,13 +31,13 @@ await() {
   done
 }
 
-# Prints twelve free ports. They are below the range from which the kernel assigns ports, so that
-# other tests do not take them before the nodes start.
+# Prints twelve free ports. They are outside the ranges from which the kernel and scripts/cluster.sh
+# assign ports, so that other tests do not take them before the nodes start.
 free_ports() {
   python3 - << 'END'
 import random, socket
 found = []
-for port in random.sample(range(20000, 26000), 1000):
+for port in random.sample(range(23000, 29000), 1000):
     with socket.socket() as probe:
         try:
             probe.bind(("127.0.0.1", port))
