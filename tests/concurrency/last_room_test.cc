@@ -163,6 +163,58 @@ TEST(LastRoomTest, DeletionsGetItAfterACrashOnAFullDisk) {
   std::printf("PROOF last_room_after_crash seeds=%lu\n", seeds.given());
 }
 
+// Makes flushes free the reserve at random moments, while WAL files are created and extended. Few
+// of these races end in a failed deletion, so the test checks the order of the file system calls.
+void FreeTheReserveDuringWrites(std::uint64_t seed, int& times_freed) {
+  SCOPED_TRACE("seed " + std::to_string(seed));
+  Random random(seed);
+  SimDisk disk;
+  FaultFileSystem fs(disk);
+  SimWorld world(fs, seed, SimWorld::Threads::kInterleaved);
+  world.Run([&] {
+    auto db = Db::Open("/db", {.write_buffer = 2u << 20,
+                               .compression = Compression::kNone,
+                               .bottom_compression = Compression::kNone,
+                               .log = [](LogLevel, std::string_view) {},
+                               .environment = &world});
+    ASSERT_TRUE(db.ok());
+    const WriteOptions durability = random.OneIn(2) ? WriteOptions() : kBuffered;
+    const std::string value(70'000, 'x');
+    fs.StartRecording();
+    for (int round = 0; round < 6; ++round) {
+      // A large range delete starts a flush and does not wait for it. Its memtable is small, so
+      // the next WAL file is small too, and the values have to extend it.
+      ASSERT_TRUE(db->DeleteRange("0", "9", kBuffered).ok());
+      fs.Inject({.ops = {FileOp::kOpen, FileOp::kWrite, FileOp::kSync},
+                 .name = ".sst",
+                 .skip = random.Uniform(3),
+                 .times = 1,
+                 .code = Code::kNoSpace});
+      // A write fails if the reserve is freed while it runs.
+      for (int i = 0; i < 6; ++i) static_cast<void>(db->Put(std::to_string(i), value, durability));
+      fs.Heal();
+      ASSERT_TRUE(db->Flush().ok());
+      world.Pause();  // No job may free the reserve during the next deletion, which could use it.
+    }
+    bool freed = false;
+    for (const FileCall& call : fs.StopRecording()) {
+      if (call.path.ends_with("RESERVE")) {
+        freed = call.op == FileOp::kRemove;
+        if (freed) ++times_freed;
+      }
+      ASSERT_FALSE(freed && call.op == FileOp::kAllocate && call.path.ends_with(".wal"))
+          << call.ToString();
+    }
+  });
+}
+
+TEST(LastRoomTest, NoWalFileGrowsWhileTheReserveIsFreed) {
+  CampaignSeeds seeds(60);
+  int times_freed = 0;
+  while (const auto seed = seeds.Next()) FreeTheReserveDuringWrites(*seed, times_freed);
+  EXPECT_TRUE(times_freed > 0 || seeds.given() == 1);
+}
+
 TEST(LastRoomTest, TheReserveCoversAGiantBatchOnlyUntilItIsFlushed) {
   SimDisk disk;
   SimWorld world(disk, 1, SimWorld::Threads::kInterleaved);
