@@ -1,5 +1,7 @@
 #include "io/processor_load.h"
 
+#include <sys/resource.h>
+
 #include <atomic>
 #include <limits>
 #include <thread>
@@ -28,6 +30,16 @@ TEST(ProcessorLoadTest, AnUnknownLoadCountsAsIdle) {
 TEST(ProcessorLoadTest, TheCallerOccupiesAProcessor) {
   EXPECT_FALSE(SampleIdleProcessor(1));
   EXPECT_TRUE(SampleIdleProcessor(std::numeric_limits<unsigned>::max()));
+}
+
+TEST(ProcessorLoadTest, ALoadThatCannotBeReadCountsAsIdle) {
+  rlimit old{};
+  ASSERT_EQ(::getrlimit(RLIMIT_NOFILE, &old), 0);
+  const rlimit none{0, old.rlim_max};
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &none), 0);
+  const bool idle = SampleIdleProcessor(1);
+  ASSERT_EQ(::setrlimit(RLIMIT_NOFILE, &old), 0);
+  EXPECT_TRUE(idle);
 }
 
 TEST(ProcessorLoadTest, TheExecutorSeesThatAllProcessorsAreBusy) {
