@@ -128,7 +128,7 @@ Status Background::FlushAll() {
     {
       MutexLock lock(mu_);
       ++flushes_begun_;
-      health_.ResetRetryRequest();
+      health_.ResetRetryRequest(Job::kFlush);
       alone = compactions_paused_ && compactions_running_ == 0;
     }
     const Status outcome = FlushOldestUsingReserve(run);

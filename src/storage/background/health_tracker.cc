@@ -73,7 +73,7 @@ void HealthTracker::RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcom
   if (!StoreOutcomeLocked(mu, job, outcome)) return;
   mu.Unlock();
   EmitMessages();
-  PauseBeforeRetry();
+  PauseBeforeRetry(job);
   mu.Lock();
 }
 
@@ -100,11 +100,13 @@ bool HealthTracker::StoreOutcomeLocked(const Mutex& mu, Job job, const Status& o
   return true;
 }
 
-void HealthTracker::PauseBeforeRetry() {
+void HealthTracker::PauseBeforeRetry(Job job) {
+  const SharedAtomic<bool>& requested = retry_now_[static_cast<std::size_t>(job)];
   const std::uint64_t until = context_.clock.MonotonicNanos() + kRetryPause;
-  while (!stop_.load() && !retry_now_.load() && context_.clock.MonotonicNanos() < until) {
+  while (!stop_.load() && !requested.load() && context_.clock.MonotonicNanos() < until) {
     context_.clock.SleepNanos(kSleepSlice);
   }
+  ResetRetryRequest(job);
 }
 
 void HealthTracker::RecordLogPreparation(Status prepared) {

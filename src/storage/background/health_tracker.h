@@ -83,10 +83,12 @@ class HealthTracker {
   // a log message is queued. After a failure, this function releases the mutex and sleeps until the
   // retry is due, unless the database is closing.
   void RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
-  // Makes failed jobs retry immediately instead of pausing first. This stays in effect until
-  // ResetRetryRequest is called.
-  void RequestRetry() { retry_now_.store(true); }
-  void ResetRetryRequest() { retry_now_.store(false); }
+  // Ends the current or next pause of each kind of job, so that a failed job retries at once.
+  void RequestRetry() {
+    for (SharedAtomic<bool>& requested : retry_now_) requested.store(true);
+  }
+  // Forgets the request for `job`, because a new attempt is starting anyway.
+  void ResetRetryRequest(Job job) { retry_now_[static_cast<std::size_t>(job)].store(false); }
   // Records the result of preparing a WAL file, and queues a warning for the first of a series of
   // failures. Such a failure does not affect the health of the database.
   void RecordLogPreparation(Status prepared) EXCLUDES(mu_);
@@ -109,7 +111,7 @@ class HealthTracker {
   // started or stopped failing. Returns true if the job must pause before retrying.
   bool StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
   void QueueMessage(LogLevel level, std::string line) REQUIRES(mu_);
-  void PauseBeforeRetry() EXCLUDES(mu_);
+  void PauseBeforeRetry(Job job) EXCLUDES(mu_);
 
   EngineContext& context_;
   Mutex& mu_;
@@ -117,8 +119,9 @@ class HealthTracker {
   const SharedAtomic<bool>& stop_;
 
   SharedAtomic<bool> poisoned_{false};
-  SharedAtomic<bool> retry_now_{false};  // true if failed jobs must retry without a pause
-  Status poison_ GUARDED_BY(mu_);        // OK unless the database is read-only
+  // For each Job, true if it must retry without a pause after a failure.
+  std::array<SharedAtomic<bool>, kJobs> retry_now_{};
+  Status poison_ GUARDED_BY(mu_);                       // OK unless the database is read-only
   std::array<Status, kJobs> outcomes_ GUARDED_BY(mu_);  // the latest result of each Job
   // The result of the latest attempt to prepare a WAL file in the background.
   Status log_preparation_ GUARDED_BY(mu_);
