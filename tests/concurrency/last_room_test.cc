@@ -2,6 +2,7 @@
 // reserve. These tests check that the deletion gets the space, whichever background job is running.
 #include <cstdint>
 #include <cstdio>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -9,6 +10,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "base/try.h"
 #include "beachdb/db.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
@@ -32,6 +34,28 @@ Status WriteSome(Db& db, Random& random, bool tiny, const WriteOptions& options)
     batch.Put({key, sizeof key}, "");
   }
   return batch.WriteTo(db, options);
+}
+
+Options OptionsFor(SimWorld& world) {
+  return {.compression = Compression::kNone,
+          .bottom_compression = Compression::kNone,
+          .log = [](LogLevel, std::string_view) {},
+          .environment = &world};
+}
+
+void RepeatUntilTheDiskIsFull(const std::function<Status()>& write) {
+  Status written;
+  while (written.ok()) written = write();
+  EXPECT_EQ(written.error().code(), Code::kNoSpace) << written.ToString();
+}
+
+// Ends the database as a killed process would, and keeps the disk as full as it is.
+void Crash(Db& db, FaultFileSystem& fs) {
+  fs.Freeze();
+  static_cast<void>(db.Close());  // It fails unless all memtables were flushed before the crash.
+  const std::uint64_t free_bytes = *fs.FreeSpace("/db");
+  fs.Heal();
+  fs.LimitSpace(free_bytes);
 }
 
 // Deletes all records in three steps, and checks that writes then resume.
@@ -137,19 +161,13 @@ void FillCrashAndDelete(std::uint64_t seed) {
       const std::uint64_t key = ascending ? next++ : random.Uniform(1'000'000);
       return db->Put(fmt::format("{:06}", key), value, durability);
     };
-    Status put;
-    while (put.ok()) put = write();
-    ASSERT_EQ(put.error().code(), Code::kNoSpace);
+    RepeatUntilTheDiskIsFull(write);
     // Writes succeed again whenever a flush frees a WAL file, so the disk fills several times.
     fs.FreezeAfter(random.Uniform(std::uint64_t{1} << random.Uniform(8)));
     for (int i = 0; i < 300 && !fs.frozen(); ++i) {
       if (!write().ok()) world.clock().SleepNanos(random.Uniform(1'000'000));
     }
-    fs.Freeze();
-    static_cast<void>(db->Close());  // It fails unless all memtables were flushed before the crash.
-    const std::uint64_t free_bytes = *fs.FreeSpace("/db");
-    fs.Heal();
-    fs.LimitSpace(free_bytes);
+    Crash(*db, fs);
     db = Db::Open("/db", options);
     ASSERT_TRUE(db.ok()) << db.error().ToString();
     ExpectDeletionsToMakeRoom(*db, world);
@@ -161,6 +179,60 @@ TEST(LastRoomTest, DeletionsGetItAfterACrashOnAFullDisk) {
   CampaignSeeds seeds(100);
   while (const auto seed = seeds.Next()) FillCrashAndDelete(*seed);
   std::printf("PROOF last_room_after_crash seeds=%lu\n", seeds.given());
+}
+
+enum class Filler : std::uint8_t { kBulkLoads, kPutsAndBulkLoads, kRestarts, kCrashes };
+
+// Fills the disk in ways that do not start with a reserve: with bulk loads, or with the first
+// writes of one process after another.
+void FillWithoutReserveAndDelete(std::uint64_t seed) {
+  SCOPED_TRACE("seed " + std::to_string(seed));
+  Random random(seed);
+  const auto filler = static_cast<Filler>(seed % 4);
+  SimDisk disk;
+  FaultFileSystem fs(disk);
+  fs.LimitSpace((700u << 10) + random.Uniform(2u << 20));
+  SimWorld world(fs, seed, SimWorld::Threads::kInterleaved);
+  world.Run([&] {
+    Options options = OptionsFor(world);
+    if (random.OneIn(2)) {
+      options.write_buffer = 128u << 10;
+      options.table_size = 64u << 10;
+    }
+    auto db = Db::Open("/db", options);
+    ASSERT_TRUE(db.ok());
+    const auto key = [&] { return fmt::format("{:06}", random.Uniform(1'000'000)); };
+    const auto put = [&] { return db->Put(key(), std::string(1000, 'x'), kBuffered); };
+    const auto load = [&]() -> Status {
+      ASSIGN_OR_RETURN(BulkLoad bulk, db->NewBulkLoad());
+      RETURN_IF_ERROR(bulk.Add(key(), std::string(30'000, 'x')));
+      return bulk.Commit();
+    };
+    if (filler != Filler::kBulkLoads) RepeatUntilTheDiskIsFull(put);
+    if (filler == Filler::kPutsAndBulkLoads) {
+      ASSERT_TRUE(db->Delete("absent").ok());  // This deletion frees the reserve.
+    }
+    if (filler == Filler::kBulkLoads || filler == Filler::kPutsAndBulkLoads) {
+      RepeatUntilTheDiskIsFull(load);
+    } else {
+      for (int restart = 0; restart < 12; ++restart) {
+        if (filler == Filler::kCrashes) Crash(*db, fs);
+        if (filler == Filler::kRestarts) {
+          ASSERT_TRUE(db->Close().ok());
+        }
+        db = Db::Open("/db", options);
+        ASSERT_TRUE(db.ok()) << db.error().ToString();
+        RepeatUntilTheDiskIsFull(put);
+      }
+    }
+    ExpectDeletionsToMakeRoom(*db, world);
+    fs.Heal();
+  });
+}
+
+TEST(LastRoomTest, DeletionsGetItAfterBulkLoadsAndRestarts) {
+  CampaignSeeds seeds(32);
+  while (const auto seed = seeds.Next()) FillWithoutReserveAndDelete(*seed);
 }
 
 // Makes flushes free the reserve at random moments, while WAL files are created and extended. Few

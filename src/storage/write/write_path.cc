@@ -289,6 +289,8 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   if (NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable("ingest"));
   RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt));
   RETURN_IF_ERROR(health_.CheckWritable());
+  // The tables may have taken the last free space. The caller removes them after an error.
+  RETURN_IF_ERROR(HoldReserveForDeletion());
   Seqno seqno = last_seqno_;
   if (seqno + tables.size() > kMaxSeqno) {
     return Error(Code::kNotSupported, "the database has used up its sequence numbers");

@@ -164,7 +164,11 @@ class WritePath {
   // Grows the active WAL file so that the group's batches fit. Returns false if the caller must
   // first seal the active memtable (queue it for flushing) and switch to a new WAL file.
   Result<bool> GrowLog(const Group& group, RoomFor whom);
+  // Returns true if the first small writes of this process may do without a disk reserve.
+  bool CanWriteWithoutReserve() const;
   Status HoldReserve(std::uint64_t log_bytes);
+  // Reserves the disk space for the WAL file and the flush of one deletion.
+  Status HoldReserveForDeletion();
   // Reserves enough disk space to flush the active memtable once it has grown to `bytes`. Returns
   // false if the disk is too full for that, in which case the caller must seal the memtable first.
   Result<bool> CoverMemTable(std::uint64_t bytes);

@@ -35,6 +35,10 @@ constexpr std::uint64_t kTableBytesPerEntry = 20;
 // Disk space for a memtable's flush is reserved in steps of this many bytes.
 constexpr std::uint64_t kCoverStep = 16u << 10;
 
+// The first writes of a process need no reserve if the disk has this many free bytes. That is
+// enough for their WAL file, their flush and a deletion.
+constexpr std::uint64_t kAmpleFreeBytes = 1u << 20;
+
 // A stall of at least this many nanoseconds is recorded as an event.
 constexpr std::uint64_t kStallEventMin = 10'000'000;
 
@@ -126,12 +130,18 @@ Status WritePath::AddFeatures(std::uint32_t features) {
   return OkStatus();
 }
 
+bool WritePath::CanWriteWithoutReserve() const {
+  if (tree_.sealed() > 0) return false;
+  const Result<std::uint64_t> free_bytes = context_.fs.FreeSpace(context_.directory);
+  return free_bytes.ok() && *free_bytes >= kAmpleFreeBytes;
+}
+
 Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
   const SpaceGate::Inside growing = background_.reserve().EnterLogGrowth();
   // Reserve no emergency disk space for the first WAL file if that file has the minimum size. A
   // process that writes only a little data then never creates a reserve file.
   const std::uint64_t size = logs_->SizeOfNext(least);
-  const bool first = size == LogFiles::kBytesMin && tree_.sealed() == 0;
+  const bool first = size == LogFiles::kBytesMin && CanWriteWithoutReserve();
   RETURN_IF_ERROR(HoldReserve(first ? 0 : size));
   ASSIGN_OR_RETURN(std::unique_ptr<LogWriter> log, logs_->Next(least));
   // Grow the reserved disk space to match the actual size of the WAL file. A file that was created
@@ -213,7 +223,7 @@ Result<bool> WritePath::GrowLog(const Group& group, RoomFor whom) {
 Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
   // While the first memtable is still small, only record its size and do not allocate disk space. A
   // process that writes little then never creates a reserve file.
-  if (tree_.sealed() == 0 && bytes <= LogFiles::kBytesMin) {
+  if (bytes <= LogFiles::kBytesMin && CanWriteWithoutReserve()) {
     covered_bytes_ = RoundUp(bytes, kCoverStep);
     context_.reserve.NoteTable(0, FlushBytes(context_.options, covered_bytes_));
     return true;
@@ -253,6 +263,11 @@ Status WritePath::HoldForMemTable(std::uint64_t bytes) {
 // CoverMemTable separately reserves the space to flush such a batch.
 Status WritePath::HoldReserve(std::uint64_t log_bytes) {
   return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
+}
+
+Status WritePath::HoldReserveForDeletion() {
+  if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
+  return context_.reserve.Hold(LogFiles::kBytesMin + FlushBytes(context_.options, 0));
 }
 
 Status WritePath::RegainReserve() {
