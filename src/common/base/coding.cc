@@ -1,7 +1,5 @@
 #include "base/coding.h"
 
-#include <bit>
-
 namespace beachdb {
 
 namespace {
@@ -19,16 +17,6 @@ bool GetFixed(std::string_view& in, T& v) {
   v = LoadFixed<T>(in.data());
   in.remove_prefix(sizeof v);
   return true;
-}
-
-template <typename T>
-char* StoreVarint(char* p, T v) {
-  while (v >= 0x80) {
-    *p++ = static_cast<char>(v | 0x80);
-    v >>= 7;
-  }
-  *p++ = static_cast<char>(v);
-  return p;
 }
 
 // Decodes a varint, which stores 7 bits per byte with the lowest bits first. Returns false if the
@@ -61,14 +49,10 @@ void PutFixed16(std::string& out, std::uint16_t v) { PutFixed(out, v); }
 void PutFixed32(std::string& out, std::uint32_t v) { PutFixed(out, v); }
 void PutFixed64(std::string& out, std::uint64_t v) { PutFixed(out, v); }
 
-char* StoreVarint32(char* p, std::uint32_t v) { return StoreVarint(p, v); }
-char* StoreVarint64(char* p, std::uint64_t v) { return StoreVarint(p, v); }
-
-int VarintLength(std::uint64_t v) { return (std::bit_width(v | 1) + 6) / 7; }
-
 void PutVarint32(std::string& out, std::uint32_t v) { PutVarint64(out, v); }
 
 void PutVarint64(std::string& out, std::uint64_t v) {
+  if (v < 0x80) return out.push_back(static_cast<char>(v));
   char bytes[10];
   out.append(bytes, static_cast<std::size_t>(StoreVarint64(bytes, v) - bytes));
 }

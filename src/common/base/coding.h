@@ -6,6 +6,7 @@
 // is truncated or malformed, the function returns false and leaves `in` unchanged.
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -34,9 +35,16 @@ void PutFixed64(std::string& out, std::uint64_t v);
 
 // These functions write a varint at `p` and return a pointer just past it. `p` must have space for
 // 5 bytes (StoreVarint32) or 10 bytes (StoreVarint64).
-char* StoreVarint32(char* p, std::uint32_t v);
-char* StoreVarint64(char* p, std::uint64_t v);
-int VarintLength(std::uint64_t v);
+inline char* StoreVarint64(char* p, std::uint64_t v) {
+  while (v >= 0x80) {
+    *p++ = static_cast<char>(v | 0x80);
+    v >>= 7;
+  }
+  *p++ = static_cast<char>(v);
+  return p;
+}
+inline char* StoreVarint32(char* p, std::uint32_t v) { return StoreVarint64(p, v); }
+inline int VarintLength(std::uint64_t v) { return v < 0x80 ? 1 : (std::bit_width(v) + 6) / 7; }
 
 void PutVarint32(std::string& out, std::uint32_t v);
 void PutVarint64(std::string& out, std::uint64_t v);

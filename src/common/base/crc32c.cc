@@ -57,6 +57,9 @@ std::uint32_t ExtendShort(std::uint32_t crc, std::string_view data) {
   const char* p = data.data();
   const char* const end = p + data.size();
   std::uint64_t words = crc;
+  for (; end - p >= 32; p += 32) {
+    for (int i = 0; i < 32; i += 8) words = AddWord(words, LoadFixed64(p + i));
+  }
   for (; end - p >= 8; p += 8) words = AddWord(words, LoadFixed64(p));
   crc = static_cast<std::uint32_t>(words);
   if (end - p >= 4) {

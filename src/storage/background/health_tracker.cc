@@ -16,8 +16,7 @@ constexpr std::array<std::string_view, 3> kRetriedJobNames = {"flush", "compacti
 
 }  // namespace
 
-Status HealthTracker::CheckWritable() const {
-  if (!poisoned()) return OkStatus();
+Status HealthTracker::PoisonError() const {
   MutexLock lock(mu_);
   return poison_;
 }

@@ -50,7 +50,7 @@ class HealthTracker {
   // Returns true if a fatal error has made the database read-only. This function takes no lock.
   bool poisoned() const { return poisoned_.load(std::memory_order_acquire); }
   // Returns OK, or the error that every write must return because the database is read-only.
-  Status CheckWritable() const EXCLUDES(mu_);
+  Status CheckWritable() const EXCLUDES(mu_) { return poisoned() ? PoisonError() : OkStatus(); }
   // The analysis cannot see that `mu` still protects the returned reference after the call.
   const Status& CheckWritableLocked(const Mutex& mu) const REQUIRES(mu) NO_THREAD_SAFETY_ANALYSIS;
   // Returns the error that made the database read-only, or else the error of a job that is being
@@ -106,6 +106,7 @@ class HealthTracker {
     CHECK(&mu == &mu_);
   }
   static Error OutOfMemory();
+  Status PoisonError() const EXCLUDES(mu_);
   void PoisonLocked(const Error& cause) REQUIRES(mu_);
   // Stores the result of an attempt to run `job`, and queues a log message if the job has just
   // started or stopped failing. Returns true if the job must pause before retrying.

@@ -24,8 +24,9 @@ N* Make(Arena& arena, const Node& header) {
 // been inserted at its sorted position. `byte_of(s)` returns the key byte of the child at index s.
 template <typename ByteOf>
 std::uint64_t WithSlot(std::uint64_t order, unsigned slot, ByteOf byte_of) {
-  unsigned rank = 0;
-  while (rank < slot && byte_of(order >> 4 * rank & 15) < byte_of(slot)) ++rank;
+  // Search from the end, because ascending keys and a growing node add their children in order.
+  unsigned rank = slot;
+  while (rank > 0 && byte_of(order >> 4 * (rank - 1) & 15) > byte_of(slot)) --rank;
   const std::uint64_t below = order & ((std::uint64_t{1} << 4 * rank) - 1);
   const std::uint64_t above = order >> 4 * rank << 4 * rank;
   return below | std::uint64_t{slot} << 4 * rank | above << 4;

@@ -61,6 +61,7 @@ struct EngineCounters {
   std::atomic<std::uint64_t> bulk_loads{0};  // number of bulk loads in progress
   std::atomic<std::uint64_t> feeds{0};       // number of open change feeds
 
+  // Only the holder of the commit lock may change the next five counters.
   std::atomic<std::uint64_t> operations{0}, batches{0}, commit_groups{0};
   std::atomic<std::uint64_t> user_bytes{0}, wal_bytes{0};
   SyncTimes wal_sync_times;

@@ -24,6 +24,12 @@ constexpr std::size_t kFewRuns = 4;
 
 constexpr std::uint64_t kNameCheckNanos = 100'000'000;
 
+// Adds to a counter that changes only under the commit lock. A separate load and store cost much
+// less than an atomic addition.
+void AddUnderCommitLock(std::atomic<std::uint64_t>& counter, std::uint64_t amount) {
+  counter.store(counter.load(std::memory_order_relaxed) + amount, std::memory_order_relaxed);
+}
+
 // Returns true if the writer's batch failed for a reason that affects only this copy of the
 // database, such as an I/O error or a full disk. Conflicts and invalid arguments do not count,
 // because every replica would reject such a batch in the same way.
@@ -396,7 +402,7 @@ Status WritePath::AppendToLog(Group& group) {
       broken_log_ = log;
       return std::move(appended).WithContext("appending to the log: ");
     }
-    context_.counters.wal_bytes.fetch_add(log->end_offset() - before, std::memory_order_relaxed);
+    AddUnderCommitLock(context_.counters.wal_bytes, log->end_offset() - before);
     log_clean_ = group.sync;
     if (group.sync && log->needs_prewrite()) background_.PrepareLog(tree_.active().log);
   }
@@ -465,10 +471,10 @@ void WritePath::Publish(const Group& group, Status outcome) {
     }
     context_.idle.NoteWrite();
     EngineCounters& counters = context_.counters;
-    counters.operations.fetch_add(group.operations - group.guards, std::memory_order_relaxed);
-    counters.batches.fetch_add(group.batches, std::memory_order_relaxed);
-    counters.user_bytes.fetch_add(group.bytes, std::memory_order_relaxed);
-    counters.commit_groups.fetch_add(1, std::memory_order_relaxed);
+    AddUnderCommitLock(counters.operations, group.operations - group.guards);
+    AddUnderCommitLock(counters.batches, group.batches);
+    AddUnderCommitLock(counters.user_bytes, group.bytes);
+    AddUnderCommitLock(counters.commit_groups, 1);
     if (!context_.reserve.held()) [[unlikely]] {
       // The disk is full, and the reserved emergency space has been released. Flush any deletions
       // in the memtable, so that compactions can free the space of the deleted data. Ignore an
