@@ -299,7 +299,7 @@ std::uint64_t Background::NoteExpiries(const Version& version, std::uint64_t hor
   return due;
 }
 
-WriteDelay Background::Delay(double memtables) const {
+WriteDelay Background::DelayUnderPressure(double memtables) const {
   WritePressure pressure;
   pressure.memtables = memtables;
   pressure.level0_runs = level0_runs_.load(std::memory_order_relaxed);

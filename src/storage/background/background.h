@@ -119,7 +119,11 @@ class Background {
 
   // Returns how much writes must be slowed down. `memtables` is the number of memtables that are
   // waiting to be flushed, plus the fraction of the active memtable that is filled.
-  WriteDelay Delay(double memtables) const;
+  WriteDelay Delay(double memtables) const {
+    const bool calm = IsBelowSoftLimits(memtables, level0_runs_.load(std::memory_order_relaxed),
+                                        debt_bytes_.load(std::memory_order_relaxed));
+    return calm ? WriteDelay{} : DelayUnderPressure(memtables);
+  }
 
   // Stops scheduling jobs and tells running jobs to end early. Returns when no job is running.
   void Stop();
@@ -221,6 +225,7 @@ class Background {
   // Recomputes three values after the set of tables has changed: the compaction backlog (used by
   // Delay), the disk space to keep in reserve, and the estimated cost of compacting level 0.
   void NoteShape();
+  WriteDelay DelayUnderPressure(double memtables) const;
   // Finds the tables that will become worth compacting later, when a snapshot is released or when
   // values expire. Arranges for Kick to be called at that time.
   void NoteDeadTables(const Version& version);

@@ -21,16 +21,18 @@
 
 namespace beachdb {
 
+// The usual limit for WritePressure::memtables. It lets one memtable fill while another is flushed,
+// with a small margin. A higher limit would need more memory, which only bursts of writes would
+// use.
+inline constexpr double kMemTablesMax = 2.4;
+
 struct WritePressure {
   // The number of memtables that are waiting to be flushed, plus the fraction of the active
   // memtable that is filled.
   double memtables = 0;
-  // Writes stop when `memtables` reaches this limit. The default lets one memtable fill while
-  // another is flushed, with a small margin. A higher limit would need more memory, which only
-  // bursts of writes would use.
-  double memtables_max = 2.4;
-  double flushed = 0;      // the fraction of the running flush that is done
-  double flush_nanos = 0;  // the expected duration of a flush; 0 if none is running
+  double memtables_max = kMemTablesMax;  // writes stop when `memtables` reaches this limit
+  double flushed = 0;                    // the fraction of the running flush that is done
+  double flush_nanos = 0;                // the expected duration of a flush; 0 if none is running
   int level0_runs = 0;
   // An estimate of how many level 0 tables the running compaction has already processed. It is the
   // number of level 0 input tables multiplied by the completed fraction of the compaction.
@@ -62,6 +64,14 @@ struct WriteLimits {
   std::uint64_t debt_slow = std::uint64_t{1} << 30;  // bytes
   std::uint64_t debt_stop = std::uint64_t{16} << 30;
 };
+
+// Returns true if these three fields of WritePressure already show that DelayFor gives no delay
+// with the default limits. Most writes need only this check.
+inline bool IsBelowSoftLimits(double memtables, int level0_runs, std::uint64_t debt_bytes) {
+  constexpr WriteLimits kLimits;
+  return memtables <= kMemTablesMax - 1 && level0_runs <= kLimits.level0_slow_with_readers &&
+         debt_bytes <= kLimits.debt_slow;
+}
 
 WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits);
 

@@ -1,5 +1,6 @@
 #include "background/write_stall.h"
 
+#include <cstdint>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -22,6 +23,28 @@ TEST(WriteStallTest, NoDelayWhileTheBackgroundKeepsUp) {
   EXPECT_EQ(delay.nanos, 0);
   EXPECT_EQ(delay.nanos_per_byte, 0);
   EXPECT_STREQ(delay.reason, "");
+}
+
+TEST(WriteStallTest, TheQuickCheckPassesOnlyWritesWithoutADelay) {
+  constexpr WriteLimits kLimits;
+  int passed = 0;
+  for (const double memtables : {0.0, Filled(0), Filled(0.001), kMemTablesMax}) {
+    for (int runs = 0; runs <= kLimits.level0_stop; ++runs) {
+      for (const std::uint64_t debt : {kLimits.debt_slow, kLimits.debt_slow + 1024}) {
+        const WriteDelay delay = DelayFor({.memtables = memtables,
+                                           .flush_nanos = 1e8,
+                                           .level0_runs = runs,
+                                           .read_pressure = true,
+                                           .debt_bytes = debt},
+                                          kLimits);
+        const bool none = !delay.stop && delay.nanos == 0 && delay.nanos_per_byte == 0;
+        EXPECT_EQ(IsBelowSoftLimits(memtables, runs, debt), none)
+            << memtables << " memtables, " << runs << " runs, " << debt << " bytes";
+        passed += none ? 1 : 0;
+      }
+    }
+  }
+  EXPECT_GT(passed, 0);
 }
 
 TEST(WriteStallTest, AWriterAheadOfTheFlushWaitsForItToCatchUp) {
