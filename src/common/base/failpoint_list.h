@@ -83,11 +83,11 @@ inline constexpr FailpointInfo kFailpoints[] = {
     // Failpoints in the flush of a memtable.
     {"memtable_after_switch", FailpointKind::kCrash, "storage/write/write_path_room.cc",
      "an empty memtable has replaced the full one, which is not yet flushed"},
-    {"flush_after_file_sync", FailpointKind::kCrash, "storage/background/background.cc",
+    {"flush_after_file_sync", FailpointKind::kCrash, "storage/background/background_flush.cc",
      "a flushed table is durable, but the manifest does not list it yet"},
-    {"sst_publish_error", FailpointKind::kError, "storage/background/background.cc",
+    {"sst_publish_error", FailpointKind::kError, "storage/background/background_flush.cc",
      "a flushed table cannot be added to the manifest"},
-    {"flush_after_publish", FailpointKind::kCrash, "storage/background/background.cc",
+    {"flush_after_publish", FailpointKind::kCrash, "storage/background/background_flush.cc",
      "the manifest lists a flushed table, but its log is not yet removed"},
 
     // Failpoints in the writing and removal of table files.

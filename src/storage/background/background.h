@@ -1,5 +1,6 @@
-// Schedules and runs the background jobs of a database: flushes on one thread, and compactions on
-// others. HealthTracker records the failures of these jobs, and ReserveManager handles a full disk.
+// Schedules and runs the background jobs of a database: flushes and compactions, on separate
+// threads. HealthTracker records the failures of these jobs, and ReserveManager handles a full
+// disk.
 //
 // Invariants:
 //   1. A memtable is flushed only when every write in it is visible to readers. A failed write
@@ -15,6 +16,7 @@
 // during I/O or while user code runs.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -27,6 +29,7 @@
 #include <string_view>
 #include <vector>
 
+#include "background/flush_attempt.h"
 #include "background/health_tracker.h"
 #include "background/new_origins.h"
 #include "background/range_deleted_tables.h"
@@ -131,17 +134,27 @@ class Background {
  private:
   using Job = HealthTracker::Job;
 
+  // The following functions run flushes. They are defined in background_flush.cc.
+  void ScheduleFlushLocked() REQUIRES(mu_);
+  void ScheduleEarlyFlushLocked() REQUIRES(mu_);
+  // Removes the tables of the early flush, and keeps another one from starting during the current
+  // attempt. Returns true if there was an early flush that had started to write.
+  bool DiscardEarlyFlush() EXCLUDES(mu_);
   // Flushes memtables on the flush thread until none is waiting. A failed flush is retried after a
   // pause.
   void FlushTask();
   Status FlushAll();
-  Status FlushOldest(const MemTableRun& run);
+  // Flushes the oldest memtable. `early` is its early flush, or nullptr if it has none.
+  Status FlushOldest(std::unique_ptr<EarlyFlush> early);
   // Calls FlushOldest. If the disk is full, frees the disk space that was preallocated for this
   // case (see ReserveManager) and tries once more.
-  Status FlushOldestUsingReserve(const MemTableRun& run);
+  Status FlushOldestUsingReserve(std::unique_ptr<EarlyFlush> early);
+  std::unique_ptr<FlushAttempt> NewAttempt(std::uint64_t memtable);
+  Status WriteTables(FlushAttempt& flush);
+  Status Install(FlushAttempt& flush);
+
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
-  void ScheduleFlushLocked() REQUIRES(mu_);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
   // Runs one compaction on a compaction thread. The caller has already added the compaction's input
   // tables to busy_. If the compaction fails, this function sleeps for the retry interval before
@@ -169,6 +182,7 @@ class Background {
   // read-only. Otherwise the new tables are removed, so that retries do not use more and more disk
   // space.
   Status NotInstalled(const Error& error, const std::vector<std::uint64_t>& made);
+  void RemoveUninstalled(const std::vector<std::uint64_t>& made);
   // Cleans up after a compaction whose manifest edit failed, as NotInstalled does. If a retry would
   // fail in the same way, this also keeps the compaction's input tables from being picked again
   // until the set of tables has changed.
@@ -280,9 +294,9 @@ class Background {
   RunningJobs jobs_;
   NewOrigins origins_{tree_};
   // The values of the database's get counter and block cache lookup counter at the start of the
-  // latest flush. Only the flush thread uses these two fields.
-  std::uint64_t gets_at_flush_ = 0;
-  std::uint64_t lookups_at_flush_ = 0;
+  // latest flush.
+  std::atomic<std::uint64_t> gets_at_flush_{0};
+  std::atomic<std::uint64_t> lookups_at_flush_{0};
   // The value of the block cache lookup counter at the start of the second most recent flush.
   std::atomic<std::uint64_t> lookups_before_flush_{0};
 
@@ -291,7 +305,10 @@ class Background {
   std::atomic<int> level0_runs_{0};
   std::atomic<std::uint64_t> debt_bytes_{0};
   std::atomic<std::uint64_t> flush_rate_{0};  // moving average, in bytes per second
-  JobProgress flush_;
+  // The flush of memtable n (see LsmTree::Waiting) reports its progress to element n % 2.
+  std::array<JobProgress, 2> flush_progress_;
+  // True if the latest flush on the flush thread holds large values, so that flushes may overlap.
+  std::atomic<bool> flushes_overlap_{false};
   // level0_merge_ tracks the progress of the latest compaction from level 0 into a deeper level.
   // level0_merge_runs_ is the number of level 0 tables that this compaction reads.
   JobProgress level0_merge_;
@@ -387,6 +404,10 @@ class Background {
   // while mu_ is held.
   std::atomic<std::uint64_t> now_{0};
   bool flush_scheduled_ GUARDED_BY(mu_) = false;
+  // The number of the memtable whose flush may start early. It is set only while the flush thread
+  // works on the memtable before it.
+  std::optional<std::uint64_t> early_memtable_ GUARDED_BY(mu_);
+  std::unique_ptr<EarlyFlush> early_ GUARDED_BY(mu_);
   std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // counts flush attempts, even failed ones
   std::uint64_t flushes_ended_ GUARDED_BY(mu_) = 0;
   // The number of memtables that have been flushed. The count is incremented only after the flush

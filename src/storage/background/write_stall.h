@@ -25,6 +25,8 @@ namespace beachdb {
 // with a small margin. A higher limit would need more memory, which only bursts of writes would
 // use.
 inline constexpr double kMemTablesMax = 2.4;
+// The limit while flushes overlap (background_flush.cc). The writer then needs a third memtable.
+inline constexpr double kMemTablesMaxWithOverlap = 3;
 
 struct WritePressure {
   // The number of memtables that are waiting to be flushed, plus the fraction of the active

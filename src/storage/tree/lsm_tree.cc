@@ -64,9 +64,10 @@ void LsmTree::Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef 
   RetireState(before);
 }
 
-MemTableRun LsmTree::OldestWaiting() const {
+MemTableRun LsmTree::Waiting(std::uint64_t memtable) const {
   MutexLock lock(mu_);
-  return waiting_.empty() ? MemTableRun{} : waiting_.front();
+  if (memtable < flushed() || memtable >= sealed()) return {};
+  return waiting_[memtable - flushed()];
 }
 
 std::uint64_t LsmTree::OldestBeganAt(Seqno visible, std::uint64_t now) const {
