@@ -63,6 +63,10 @@ class Story {
     ASSERT_TRUE(db->Flush().ok());
     EXPECT_TRUE(ScanAll(*db) == model);
     EXPECT_EQ(FirstProblem(*db), "");
+    ExpectNoOrphans();
+  }
+
+  void ExpectNoOrphans() {
     world.clock().SleepNanos(5'000'000'000);
     std::set<std::uint64_t> files;
     const auto names = disk.List("/db");
@@ -71,6 +75,13 @@ class Story {
       if (file && file->type == FileType::kTable) files.insert(file->number);
     }
     EXPECT_EQ(files, LiveTables(*db));
+  }
+
+  // Makes flushes fail, and fills all memtables with large values.
+  void FillMemTablesDuring(const Fault& fault) {
+    fs.Inject(fault);
+    while (Put(kLargeValue).ok()) {
+    }
   }
 
   Random random;
@@ -191,6 +202,66 @@ TEST(EarlyFlushTest, SpaceForOneFlushAtATimeDoesNotCountAsAFullDisk) {
     return failed_in_overlap;
   };
   EXPECT_GT(CountStories(24, run), 0u) << "no write failed while flushes overlapped";
+}
+
+TEST(EarlyFlushTest, AReadOnlyDatabaseRemovesTheTablesOfAnEarlyFlush) {
+  const auto run = [](Story& story) {
+    for (int i = 0; i < 100 && !story.FlushesOverlap(); ++i) {
+      EXPECT_TRUE(story.Put(kLargeValue).ok());
+    }
+    bool failed_in_overlap = false;
+    story.fs.Inject({.ops = {FileOp::kSync}, .name = ".wal", .then = [&](const FileCall&) {
+                       failed_in_overlap = failed_in_overlap || story.FlushesOverlap();
+                     }});
+    EXPECT_FALSE(story.db->SyncWal().ok());
+    story.ExpectNoOrphans();
+    EXPECT_TRUE(story.db->RunningJobs().empty());
+    story.fs.Heal();
+    return failed_in_overlap;
+  };
+  EXPECT_GT(CountStories(16, run), 0u) << "no sync failed while flushes overlapped";
+}
+
+TEST(EarlyFlushTest, TheRetriesOfAFailingFlushRunAlone) {
+  CountStories(2, [](Story& story) {
+    int retries = 0;
+    const auto check = [&](const FileCall&) {
+      if (story.messages.find("flush failed") == std::string::npos) return;
+      story.world.clock().SleepNanos(1'000'000);  // lets an early flush start
+      EXPECT_FALSE(story.FlushesOverlap());
+      ++retries;
+    };
+    story.FillMemTablesDuring({.ops = {FileOp::kSync}, .name = ".sst", .then = check});
+    story.world.clock().SleepNanos(1'000'000'000);
+    story.fs.Heal();
+    story.world.clock().SleepNanos(1'000'000'000);
+    story.ExpectModelAndNoOrphans();
+    EXPECT_GT(retries, 0);
+    return true;
+  });
+}
+
+TEST(EarlyFlushTest, FlushesDoNotOverlapWhileTheReserveIsFreed) {
+  CountStories(2, [](Story& story) {
+    story.FillMemTablesDuring({.ops = {FileOp::kOpen}, .name = ".sst"});
+    story.world.clock().SleepNanos(1'000'000);
+    story.fs.Heal();
+    // The first flush frees the reserve, and then syncs two tables. The second flush is slow.
+    story.fs.Inject({.ops = {FileOp::kOpen}, .name = ".sst", .times = 1, .code = Code::kNoSpace});
+    bool checked = false;
+    const auto check = [&](const FileCall&) {
+      story.world.clock().SleepNanos(1'000'000'000);
+      EXPECT_FALSE(story.FlushesOverlap());
+      checked = true;
+    };
+    story.fs.Inject({.ops = {FileOp::kSync}, .name = ".sst", .skip = 2, .times = 1, .then = check});
+    story.world.clock().SleepNanos(500'000'000);
+    EXPECT_NE(story.messages.find("disk is full"), std::string::npos) << story.messages;
+    EXPECT_FALSE(checked);
+    story.ExpectModelAndNoOrphans();  // Its Flush seals the third memtable.
+    EXPECT_TRUE(checked);
+    return true;
+  });
 }
 
 }  // namespace
