@@ -211,7 +211,7 @@ Status Background::AwaitFlushWork(RetryPolicy retry, Condition reached) {
     if (retry == RetryPolicy::kLastAttempt || flushes_ended_ > enough) {
       RETURN_IF_ERROR(health_.OutcomeLocked(mu_, Job::kFlush));
     } else if (!compactions_paused_ || compactions_running_ == 0) {
-      health_.RequestRetry();
+      health_.RequestRetry(Job::kFlush);
     }
     if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
     executor_.Wait(mu_, progress_);

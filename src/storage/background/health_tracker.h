@@ -87,6 +87,8 @@ class HealthTracker {
   void RequestRetry() {
     for (SharedAtomic<bool>& requested : retry_now_) requested.store(true);
   }
+  // Works like RequestRetry for one kind of job.
+  void RequestRetry(Job job) { retry_now_[static_cast<std::size_t>(job)].store(true); }
   // Forgets the request for `job`, because a new attempt is starting anyway.
   void ResetRetryRequest(Job job) { retry_now_[static_cast<std::size_t>(job)].store(false); }
   // Records the result of preparing a WAL file, and queues a warning for the first of a series of
