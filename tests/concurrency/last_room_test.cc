@@ -235,6 +235,31 @@ TEST(LastRoomTest, DeletionsGetItAfterBulkLoadsAndRestarts) {
   while (const auto seed = seeds.Next()) FillWithoutReserveAndDelete(*seed);
 }
 
+TEST(LastRoomTest, DeletionsGetItWhileAnUncommittedLoadFillsTheDisk) {
+  SimDisk disk;
+  FaultFileSystem fs(disk);
+  SimWorld world(fs, 1, SimWorld::Threads::kInterleaved);
+  world.Run([&] {
+    Options options = OptionsFor(world);
+    options.table_size = 64u << 10;
+    auto db = Db::Open("/db", options);
+    for (int i = 0; i < 500; ++i)
+      ASSERT_TRUE(db->Put(std::to_string(i), std::string(1000, 'x'), kBuffered).ok());
+    ASSERT_TRUE(db->Close().ok());
+    db = Db::Open("/db", options);
+    fs.LimitSpace(2u << 20);
+    {
+      auto load = db->NewBulkLoad();
+      for (int i = 1'000'000; load->Add(std::to_string(i), std::string(1000, 'x')).ok();) ++i;
+      world.clock().SleepNanos(1'000'000'000);
+      const Status deleted = db->Delete("1");
+      EXPECT_TRUE(deleted.ok()) << deleted.ToString();
+    }
+    EXPECT_TRUE(db->Delete("1").ok());
+    fs.Heal();
+  });
+}
+
 // Makes flushes free the reserve at random moments, while WAL files are created and extended. Few
 // of these races end in a failed deletion, so the test checks the order of the file system calls.
 void FreeTheReserveDuringWrites(std::uint64_t seed, int& times_freed) {

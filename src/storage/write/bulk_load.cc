@@ -23,6 +23,7 @@ Status BulkLoadWriter::Add(std::string_view key, std::string_view value) {
   // Reserve memory for the key before adding the entry. If the allocation throws, nothing has been
   // added yet.
   last_key_.reserve(key.size());
+  if (status_.ok() && entries_ == 0) status_ = write_path_.HoldReserveForLoad();
   if (status_.ok()) status_ = tables_.Add(key, value);
   if (!status_.ok()) return status_;
   last_key_ = key;

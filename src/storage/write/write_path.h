@@ -97,6 +97,9 @@ class WritePath {
   // the level for each table can be chosen without checking the memtables for overlapping keys. The
   // tables are committed before any batches in the same commit group.
   Status Ingest(std::vector<FileMetadata> tables);
+  // Reserves the disk space for a deletion, before a bulk load writes tables that may fill the
+  // disk.
+  Status HoldReserveForLoad();
 
   bool poisoned() const { return health_.poisoned(); }
   std::uint64_t applied_index() const { return applied_index_.load(std::memory_order_acquire); }

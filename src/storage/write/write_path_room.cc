@@ -46,6 +46,11 @@ constexpr std::uint64_t kStallEventMin = 10'000'000;
 constexpr double kPaceMin = 1e6;
 constexpr double kPaceMax = 2e7;  // the longest delay of one commit group, in nanoseconds
 
+// Returns the disk space for the WAL file and the flush of a single deletion.
+std::uint64_t DeletionBytes(const Options& options) {
+  return LogFiles::kBytesMin + FlushBytes(options, 0);
+}
+
 }  // namespace
 
 Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
@@ -267,7 +272,13 @@ Status WritePath::HoldReserve(std::uint64_t log_bytes) {
 
 Status WritePath::HoldReserveForDeletion() {
   if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
-  return context_.reserve.Hold(LogFiles::kBytesMin + FlushBytes(context_.options, 0));
+  return context_.reserve.Hold(DeletionBytes(context_.options));
+}
+
+Status WritePath::HoldReserveForLoad() {
+  // Only the holder of the commit lock may restore a freed reserve, which the load's commit does.
+  if (!context_.reserve.held()) return OkStatus();
+  return context_.reserve.Hold(DeletionBytes(context_.options));
 }
 
 Status WritePath::RegainReserve() {
