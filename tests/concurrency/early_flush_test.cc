@@ -168,6 +168,23 @@ TEST(EarlyFlushTest, AFailureOfEitherFlushLosesNothingAndLeavesNoFile) {
   EXPECT_GT(CountStories(16, run), 0u) << "no call failed while flushes overlapped";
 }
 
+TEST(EarlyFlushTest, AFlushCallDoesNotReturnAnErrorFromBeforeIt) {
+  const auto run = [](Story& story) {
+    bool failed_in_overlap = false;
+    story.fs.Inject({.ops = {FileOp::kWrite},
+                     .name = ".sst",
+                     .skip = story.random.Uniform(6),
+                     .times = 1,
+                     .then = [&](const FileCall&) { failed_in_overlap = story.FlushesOverlap(); }});
+    for (int i = 0; i < 100 && story.fs.FaultCount() == 0; ++i) {
+      static_cast<void>(story.Put(kLargeValue));  // It fails if it waits for the failing flush.
+    }
+    story.ExpectModelAndNoOrphans();
+    return failed_in_overlap;
+  };
+  EXPECT_GT(CountStories(40, run), 0u) << "no write failed while flushes overlapped";
+}
+
 TEST(EarlyFlushTest, ACrashBetweenTheFlushesLosesNothing) {
   const auto run = [](Story& story) {
     for (int i = 0; i < 100 && !story.overlapped; ++i) EXPECT_TRUE(story.Put(kLargeValue).ok());

@@ -148,9 +148,14 @@ Status Background::FlushOldestUsingReserve(std::unique_ptr<EarlyFlush> early) {
 Status Background::FlushOldest(std::unique_ptr<EarlyFlush> early) {
   if (early != nullptr) {
     CHECK(early->memtable == tree_.flushed());
-    RETURN_IF_ERROR(early->task->Finish());
-    if (early->attempt != nullptr) return Install(*early->attempt);
-    RARE_BRANCH("early_flush_skipped");
+    const Status written = early->task->Finish();
+    if (written.ok() && early->attempt != nullptr) return Install(*early->attempt);
+    if (LacksSpace(written) || (!written.ok() && stop_.load())) return written;
+    // The error may be older than this attempt, whose result a caller of Flush expects.
+    if (!written.ok())
+      context_.logger.Warning("flush failed and will be tried again: " + written.ToString());
+    RARE_BRANCH("early_flush_repeated");
+    early.reset();
   }
   const std::unique_ptr<FlushAttempt> attempt = NewAttempt(tree_.flushed());
   RETURN_IF_ERROR(WriteTables(*attempt));
