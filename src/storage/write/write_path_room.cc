@@ -57,7 +57,8 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
   const auto retry = whom == RoomFor::kAll ? Background::RetryPolicy::kLastAttempt
                                            : Background::RetryPolicy::kNewAttempt;
   RETURN_IF_ERROR(health_.CheckWritable());
-  if (group.flush && NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable("manual", retry));
+  if (group.flush && NeedsFlush())
+    RETURN_IF_ERROR(SwitchMemTable("manual", Background::RetryPolicy::kNewAttempt));
   if (pending_.load(std::memory_order_relaxed) != 0) [[unlikely]]
     RETURN_IF_ERROR(RunPendingSteps(group, whom, retry));
   if (group.batches == 0) return OkStatus();
