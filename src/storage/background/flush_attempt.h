@@ -34,6 +34,8 @@ struct FlushAttempt {
 };
 
 // A flush that writes its tables on another thread while the previous flush is still running.
+// Its memtable is already sealed. In the write path, an early flush means something else: sealing
+// the active memtable before it is full.
 struct EarlyFlush {
   std::uint64_t memtable = 0;             // see LsmTree::Waiting
   std::unique_ptr<FlushAttempt> attempt;  // nullptr if the task has not written anything
