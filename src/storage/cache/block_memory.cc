@@ -18,6 +18,7 @@ constexpr std::size_t kSteps = 16;  // size classes per power of two
 constexpr std::size_t kFineMax = kSteps * kLine;
 constexpr std::size_t kChunkHeader = kLine;
 constexpr std::size_t kPage = 4096;
+constexpr int kGrowingMax = 2;
 
 // Returns the offset of the first allocation (cell) in a huge page, which comes after the page's
 // Chunk header. If `cell_size` is a multiple of 4 KiB, the offset is 4 KiB, so that every cell is
@@ -83,12 +84,9 @@ BlockMemory::Cell BlockMemory::New(std::size_t bytes) {
   if (bytes <= kCellMax) {
     Size& size = sizes_[IndexOf(bytes)];
     MutexLock lock(size.mu);
-    Chunk* chunk = size.with_room;
-    if (chunk == nullptr && size.outside >= kHugePage && source_ == Source::kChunks) {
-      chunk = NewChunk();
-      if (chunk != nullptr) Link(size, chunk);
-    }
-    if (chunk != nullptr) {
+    if (size.with_room == nullptr && size.outside >= kHugePage && source_ == Source::kChunks)
+      AddChunk(size);
+    if (Chunk* const chunk = size.with_room) {
       char* memory = nullptr;
       if (chunk->free != nullptr) {
         memory = reinterpret_cast<char*>(std::exchange(chunk->free, chunk->free->next));
@@ -118,24 +116,36 @@ void BlockMemory::Delete(Cell cell, std::size_t bytes) {
   auto* const chunk = reinterpret_cast<Chunk*>(reinterpret_cast<std::uintptr_t>(cell.memory) &
                                                ~std::uintptr_t{kHugePage - 1});
   Size& size = sizes_[IndexOf(bytes)];
-  MutexLock lock(size.mu);
-  const bool was_full = chunk->free == nullptr && chunk->fresh == CellsOf(cell_size);
-  chunk->free = new (cell.memory) FreeCell{chunk->free};
-  if (was_full) Link(size, chunk);
-  const bool only_one = chunk->previous == nullptr && chunk->next == nullptr;
-  if (--chunk->used > 0 || only_one) return;
-  Unlink(size, chunk);
+  {
+    MutexLock lock(size.mu);
+    const bool was_full = chunk->free == nullptr && chunk->fresh == CellsOf(cell_size);
+    chunk->free = new (cell.memory) FreeCell{chunk->free};
+    if (was_full) Link(size, chunk);
+    const bool only_one = chunk->previous == nullptr && chunk->next == nullptr;
+    if (--chunk->used > 0 || only_one) return;
+    Unlink(size, chunk);
+  }
   GiveBackHugePage(reinterpret_cast<char*>(chunk));
   chunk_bytes_.fetch_sub(kHugePage, std::memory_order_relaxed);
 }
 
 // ---- chunks -------------------------------------------------------------------------------------
 
-BlockMemory::Chunk* BlockMemory::NewChunk() {
-  char* pages = TakeHugePage();
-  if (pages == nullptr) return nullptr;
+void BlockMemory::AddChunk(Size& size) {
+  char* const page = TakeHugePage();
+  if (page == nullptr) return;
   chunk_bytes_.fetch_add(kHugePage, std::memory_order_relaxed);
-  return new (pages) Chunk{};
+  // The first access to a huge page can take milliseconds, so it happens without the lock. Further
+  // threads keep the lock, because each of them would otherwise add a chunk of its own.
+  if (size.growing < kGrowingMax) {
+    ++size.growing;
+    {
+      MutexUnlock unlock(size.mu);
+      *static_cast<volatile char*>(page) = 0;
+    }
+    --size.growing;
+  }
+  Link(size, new (page) Chunk{});
 }
 
 void BlockMemory::Link(Size& size, Chunk* chunk) {

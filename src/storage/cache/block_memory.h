@@ -83,6 +83,7 @@ class BlockMemory {
     // The number of bytes of this size class that are currently allocated with operator new instead
     // of from huge pages.
     std::size_t outside GUARDED_BY(mu) = 0;
+    int growing GUARDED_BY(mu) = 0;  // the number of threads that have released `mu` in AddChunk
   };
 
   static std::size_t IndexOf(std::size_t bytes);
@@ -90,7 +91,9 @@ class BlockMemory {
   static std::uint32_t CellsOf(std::size_t size);
   static void Link(Size& size, Chunk* chunk) REQUIRES(size.mu);
   static void Unlink(Size& size, Chunk* chunk) REQUIRES(size.mu);
-  Chunk* NewChunk();
+  // Puts a new chunk at the front of size.with_room, unless the system has no memory for it.
+  // Releases the lock meanwhile.
+  void AddChunk(Size& size) REQUIRES(size.mu);
 
   const Source source_;
   std::atomic<std::size_t> chunk_bytes_{0};
