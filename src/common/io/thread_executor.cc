@@ -66,6 +66,15 @@ void GiveWay(Lane lane) {
     static_cast<void>(::setpriority(PRIO_PROCESS, 0, now + NiceOf(lane)));
 }
 
+// A new thread inherits the processors of the thread that starts it, and that may be a writer that
+// is bound to one processor. This function gives it the processors of another thread instead. A
+// failure is ignored, because it affects only performance.
+void CopyAffinity(std::thread& from, std::thread& to) {
+  cpu_set_t processors;
+  if (::pthread_getaffinity_np(from.native_handle(), sizeof processors, &processors) == 0)
+    static_cast<void>(::pthread_setaffinity_np(to.native_handle(), sizeof processors, &processors));
+}
+
 const char* NameOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
@@ -237,6 +246,7 @@ class ThreadExecutor final : public Executor {
     } catch (const std::bad_alloc&) {
       return ENOMEM;
     }
+    if (threads_.size() > 1) CopyAffinity(threads_.front(), threads_.back());
     // Thread names fit in std::string's inline buffer, so building the name cannot throw.
     std::string name = NameOf(lane);
     if (name.back() == '-') name += std::to_string(count);

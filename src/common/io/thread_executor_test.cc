@@ -1,4 +1,5 @@
 #include <pthread.h>
+#include <sched.h>
 #include <sys/resource.h>
 
 #include <algorithm>
@@ -141,6 +142,25 @@ TEST(ThreadExecutorTest, APriorityDoesNotDependOnWhoScheduledTheFirstTask) {
           << "lane " << static_cast<int>(from.first) << " to " << static_cast<int>(to.first);
     }
   }
+}
+
+TEST(ThreadExecutorTest, AThreadsProcessorsDoNotDependOnWhoScheduledTheFirstTask) {
+  const auto count_processors = [] {
+    cpu_set_t set;
+    EXPECT_EQ(::sched_getaffinity(0, sizeof set, &set), 0);
+    return CPU_COUNT(&set);
+  };
+  if (count_processors() < 2) GTEST_SKIP() << "the test needs two processors";
+  std::promise<int> seen;
+  const auto executor = MakeThreadExecutor(1).value();
+  std::jthread([&] {
+    cpu_set_t only;
+    CPU_ZERO(&only);
+    CPU_SET(::sched_getcpu(), &only);
+    EXPECT_EQ(::sched_setaffinity(0, sizeof only, &only), 0);
+    executor->Schedule(Lane::kCompact, [&] { seen.set_value(count_processors()); });
+  }).join();
+  EXPECT_EQ(seen.get_future().get(), count_processors());
 }
 
 TEST(ThreadExecutorTest, TheLatestAlarmRingsWhenItsTimeHasComeAndNobodyWaitsForOne) {
