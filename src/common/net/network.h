@@ -94,6 +94,10 @@ class Poller {
   // Waits until a descriptor is ready, Wake is called or `nanos` have passed, and may also return
   // earlier. Returns the ready descriptors, which stay valid until the next call.
   virtual std::span<const Ready> Wait(std::uint64_t nanos) = 0;
+  // Waits until Wake is called or `nanos` have passed, and may also return earlier. A descriptor
+  // that becomes ready need not wake the thread.
+  virtual void AwaitWake(std::uint64_t nanos) { Wait(nanos); }
+  // Ends the current call of Wait or AwaitWake, or else the next one.
   virtual void Wake() = 0;
 };
 
@@ -103,6 +107,9 @@ class Thread {
   // Lets the thread finish on its own, so that the destructor need not wait for it. The thread must
   // own all that it uses, apart from the network. A network that can be destroyed still joins it.
   virtual void Detach() {}
+  // If `shares` is true, makes the thread run only on the caller's current processor. If it is
+  // false, undoes that (see processor_binding.h). REQUIRES: the thread's body has not returned.
+  virtual void ShareProcessor(bool /*shares*/) {}
 };
 
 class Network {

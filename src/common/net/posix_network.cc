@@ -5,6 +5,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
+#include <sched.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
@@ -15,6 +16,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <cstring>
 #include <system_error>
 #include <thread>
@@ -25,6 +27,7 @@
 #include "base/try.h"
 #include "io/posix_error.h"
 #include "net/network.h"
+#include "net/processor_binding.h"
 
 namespace beachdb::net {
 namespace {
@@ -233,10 +236,32 @@ class Epoll final : public Poller {
     for (const epoll_event& event : std::span(events).first(std::max(count, 0))) {
       if (event.data.u64 != kWakeTag) ready_.push_back({event.data.u64, event.events != EPOLLOUT});
     }
+    MutexLock lock(mu_);
+    woken_ = false;
     return ready_;
   }
 
-  void Wake() override { ::eventfd_write(wake_.get(), 1); }
+  void AwaitWake(std::uint64_t nanos) override {
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::nanoseconds(nanos);
+    MutexLock lock(mu_);
+    awaits_wake_ = true;
+    if (!woken_) wakeup_.WaitUntil(mu_, deadline);
+    awaits_wake_ = woken_ = false;
+  }
+
+  void Wake() override {
+    bool awaited = false;
+    {
+      MutexLock lock(mu_);
+      woken_ = true;
+      awaited = awaits_wake_;
+    }
+    if (awaited) {
+      wakeup_.NotifyAll();
+    } else {
+      ::eventfd_write(wake_.get(), 1);
+    }
+  }
 
  private:
   // The maximum number of events that one call to Wait returns. The limit is small so that the
@@ -248,11 +273,21 @@ class Epoll final : public Poller {
   const OwnedDescriptor epoll_{::epoll_create1(EPOLL_CLOEXEC)};
   const OwnedDescriptor wake_{::eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC)};
   std::vector<Ready> ready_;
+
+  Mutex mu_;
+  CondVar wakeup_;
+  bool awaits_wake_ GUARDED_BY(mu_) = false;  // true during AwaitWake
+  bool woken_ GUARDED_BY(mu_) = false;        // true if Wake was called since the last wait ended
 };
 
 struct PosixThread final : Thread {
   void Detach() override { thread.detach(); }
+  void ShareProcessor(bool shares) override {
+    if (shares) return binding.Bind(thread.native_handle(), ::sched_getcpu());
+    binding.Release(thread.native_handle());
+  }
 
+  ProcessorBinding binding;
   std::jthread thread;
 };
 
