@@ -168,9 +168,14 @@ class Daemon {
   LogWriter log_writer_{settings_, STDERR_FILENO};
   LocalCommitLog log_{SystemClock()};
   Server server_{settings_,
-                 {SystemEnvironment(), net::PosixNetwork(), log_,
-                  std::bind_front(&LogWriter::Log, &log_writer_), SignalStop, UsageOfProcess,
-                  std::bind_front(&Daemon::EndAtOnce, this)}};
+                 {.environment = SystemEnvironment(),
+                  .network = net::PosixNetwork(),
+                  .log = log_,
+                  .sink = std::bind_front(&LogWriter::Log, &log_writer_),
+                  .ask_to_stop = SignalStop,
+                  .usage = UsageOfProcess,
+                  .on_fatal = std::bind_front(&Daemon::EndAtOnce, this),
+                  .processors = Processors()}};
   ServerSite site_{server_.service()};
   HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};

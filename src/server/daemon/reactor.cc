@@ -96,20 +96,23 @@ void Reactor::Run() {
 }
 
 std::span<const net::Poller::Ready> Reactor::Wait() {
-  if (gathering_.pause() > 0 && !has_work_ && broadcasts_.empty())
-    service_.clock.SleepNanos(gathering_.pause());
+  const bool is_idle = !has_work_ && broadcasts_.empty();
+  if (gathering_.pause() > 0 && is_idle) service_.clock.SleepNanos(gathering_.pause());
+  if (gathering_.sequencer_wait() > 0 && FallAsleep(is_idle))
+    poller_->AwaitWake(gathering_.sequencer_wait());
   const std::uint64_t due = std::min(sweep_at_, timer_at_);
   const std::uint64_t nanos = std::min(
       {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});
-  bool sleeps = !has_work_ && broadcasts_.empty() && nanos > 0;
-  {
-    MutexLock lock(mu_);
-    asleep_ = sleeps = sleeps && inbox_.pipelines.empty() && inbox_.tasks.empty();
-  }
-  const auto ready = poller_->Wait(sleeps ? nanos : 0);
+  const auto ready = poller_->Wait(FallAsleep(is_idle && nanos > 0) ? nanos : 0);
   MutexLock lock(mu_);
   asleep_ = false;
   return ready;
+}
+
+bool Reactor::FallAsleep(bool wants_to) {
+  MutexLock lock(mu_);
+  asleep_ = wants_to && inbox_.pipelines.empty() && inbox_.tasks.empty();
+  return asleep_;
 }
 
 Connection* Reactor::Schedule(std::uint64_t id) {
@@ -188,6 +191,7 @@ void Reactor::ServeAndFlush() {
   }
   // A cluster batches the writes that arrive while earlier ones are replicated.
   if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
+  if (sequencer_ != nullptr) sequencer_->ShareProcessor(gathering_.alternates());
   if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
   for (Connection* connection : scheduled_) {
     connection->scheduled = false;

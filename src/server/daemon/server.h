@@ -50,6 +50,7 @@ struct ServerContext {
   std::function<void(const Error&)> on_fatal = {};
   // Lets tests observe each log entry that a node of a cluster applies.
   std::function<void(const cluster::LogEntry&)> on_applied = {};
+  std::uint64_t processors = 1;  // the number of processors that the process may use
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.
