@@ -136,19 +136,19 @@ class Background {
 
   // The following functions run flushes. They are defined in background_flush.cc.
   void ScheduleFlushLocked() REQUIRES(mu_);
-  void ScheduleEarlyFlushLocked() REQUIRES(mu_);
-  // Removes the tables of the early flush, and keeps another one from starting during the current
-  // attempt. Returns true if there was an early flush that had started to write.
-  bool DiscardEarlyFlush() EXCLUDES(mu_);
+  void ScheduleOverlappingFlushLocked() REQUIRES(mu_);
+  // Removes the tables of the overlapping flush, and keeps another one from starting during the
+  // current attempt. Returns true if there was an overlapping flush that had started to write.
+  bool DiscardOverlappingFlush() EXCLUDES(mu_);
   // Flushes memtables on the flush thread until none is waiting. A failed flush is retried after a
   // pause.
   void FlushTask();
   Status FlushAll();
-  // Flushes the oldest memtable. `early` is its early flush, or nullptr if it has none.
-  Status FlushOldest(std::unique_ptr<EarlyFlush> early);
+  // Flushes the oldest memtable. `overlapping` is its overlapping flush, or nullptr if it has none.
+  Status FlushOldest(std::unique_ptr<OverlappingFlush> overlapping);
   // Calls FlushOldest. If the disk is full, frees the disk space that was preallocated for this
   // case (see ReserveManager) and tries once more.
-  Status FlushOldestUsingReserve(std::unique_ptr<EarlyFlush> early);
+  Status FlushOldestUsingReserve(std::unique_ptr<OverlappingFlush> overlapping);
   std::unique_ptr<FlushAttempt> NewAttempt(std::uint64_t memtable);
   Status WriteTables(FlushAttempt& flush);
   Status Install(FlushAttempt& flush);
@@ -406,8 +406,8 @@ class Background {
   bool flush_scheduled_ GUARDED_BY(mu_) = false;
   // The number of the memtable whose flush may start early. It is set only while the flush thread
   // works on the memtable before it.
-  std::optional<std::uint64_t> early_memtable_ GUARDED_BY(mu_);
-  std::unique_ptr<EarlyFlush> early_ GUARDED_BY(mu_);
+  std::optional<std::uint64_t> overlapping_memtable_ GUARDED_BY(mu_);
+  std::unique_ptr<OverlappingFlush> overlapping_ GUARDED_BY(mu_);
   std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // counts flush attempts, even failed ones
   std::uint64_t flushes_ended_ GUARDED_BY(mu_) = 0;
   // The number of memtables that have been flushed. The count is incremented only after the flush

@@ -2,8 +2,8 @@
 //
 // The flush thread installs the memtables one by one, oldest first. A flush of large values first
 // keeps a processor busy and then waits for the disk. To use both at once, another thread may write
-// the tables of the next memtable meanwhile. Such an early flush changes nothing that readers or
-// recovery see. Its tables are removed if the flush before it fails, which may need their space.
+// the tables of the next memtable meanwhile. Such an overlapping flush changes nothing that readers
+// or recovery see. Its tables are removed if the flush before it fails, which may need their space.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -36,45 +36,46 @@ bool HasEntriesOf(std::size_t bytes, const MemTable& table) {
 
 void Background::ScheduleFlushLocked() {
   if (stop_.load() || poisoned() || tree_.waiting() == 0) return;
-  if (flush_scheduled_) return ScheduleEarlyFlushLocked();
+  if (flush_scheduled_) return ScheduleOverlappingFlushLocked();
   executor_.Schedule(Lane::kFlush, [this] { FlushTask(); });
   // Set the flag only after Schedule has succeeded. If Schedule threw with the flag set, Stop would
   // wait forever for a task that does not exist.
   flush_scheduled_ = true;
 }
 
-void Background::ScheduleEarlyFlushLocked() {
-  if (!early_memtable_.has_value()) return;
-  const std::uint64_t memtable = *early_memtable_;
+void Background::ScheduleOverlappingFlushLocked() {
+  if (!overlapping_memtable_.has_value()) return;
+  const std::uint64_t memtable = *overlapping_memtable_;
   const MemTableRun run = tree_.Waiting(memtable);
   if (run.table == nullptr) return;
-  early_memtable_.reset();
+  overlapping_memtable_.reset();
   if (!HasEntriesOf(LargeValueBytes(context_.options), *run.table)) return;
-  auto early = std::make_unique<EarlyFlush>();
-  early->memtable = memtable;
-  early->task.emplace(executor_, Lane::kLoad, [this, memtable, &attempt = early->attempt] {
+  auto overlapping = std::make_unique<OverlappingFlush>();
+  overlapping->memtable = memtable;
+  const auto write = [this, memtable, &attempt = overlapping->attempt] {
     // Do not wait at the gate, because the flush thread may wait for this task from inside it.
     const SpaceGate::Inside inside = reserve_.TryEnterJob();
     if (!inside.entered() || !context_.reserve.held()) return OkStatus();
     attempt = NewAttempt(memtable);
     return WriteTables(*attempt);
-  });
-  early_ = std::move(early);
+  };
+  overlapping->task.emplace(executor_, Lane::kLoad, write);
+  overlapping_ = std::move(overlapping);
 }
 
-bool Background::DiscardEarlyFlush() {
-  std::unique_ptr<EarlyFlush> early;
+bool Background::DiscardOverlappingFlush() {
+  std::unique_ptr<OverlappingFlush> overlapping;
   {
     MutexLock lock(mu_);
-    early_memtable_.reset();
-    early = std::move(early_);
+    overlapping_memtable_.reset();
+    overlapping = std::move(overlapping_);
   }
-  if (early == nullptr) return false;
+  if (overlapping == nullptr) return false;
   // The result of the task does not matter, because its memtable will be written again.
-  early->task.reset();
-  if (early->attempt == nullptr) return false;
-  RARE_BRANCH("early_flush_discarded");
-  if (const auto& written = early->attempt->written) RemoveUninstalled(NumbersOf(*written));
+  overlapping->task.reset();
+  if (overlapping->attempt == nullptr) return false;
+  RARE_BRANCH("overlapping_flush_discarded");
+  if (const auto& written = overlapping->attempt->written) RemoveUninstalled(NumbersOf(*written));
   return true;
 }
 
@@ -82,7 +83,7 @@ void Background::FlushTask() {
   for (;;) {
     static_cast<void>(health_.Survive([&] { return FlushAll(); }));
     static_cast<void>(health_.Survive([&] {
-      DiscardEarlyFlush();
+      DiscardOverlappingFlush();
       return OkStatus();
     }));
     context_.events.TellSoon();
@@ -104,23 +105,23 @@ Status Background::FlushAll() {
     const bool overlap = HasEntriesOf(LargeValueBytes(context_.options), *run.table);
     flushes_overlap_.store(overlap, std::memory_order_relaxed);
     bool alone = false;
-    std::unique_ptr<EarlyFlush> early;
+    std::unique_ptr<OverlappingFlush> overlapping;
     {
       MutexLock lock(mu_);
       ++flushes_begun_;
       health_.ResetRetryRequest(Job::kFlush);
       alone = compactions_paused_ && compactions_running_ == 0;
-      early = std::move(early_);
+      overlapping = std::move(overlapping_);
       if (overlap && health_.OutcomeLocked(mu_, Job::kFlush).ok()) {
-        early_memtable_ = tree_.flushed() + 1;
-        ScheduleEarlyFlushLocked();
+        overlapping_memtable_ = tree_.flushed() + 1;
+        ScheduleOverlappingFlushLocked();
       }
     }
-    const Status outcome = FlushOldestUsingReserve(std::move(early));
+    const Status outcome = FlushOldestUsingReserve(std::move(overlapping));
     {
       MutexLock lock(mu_);
       ++flushes_ended_;
-      early_memtable_.reset();
+      overlapping_memtable_.reset();
       flushed_ = tree_.flushed();
       compactions_paused_ = !alone && LacksSpace(outcome);
       health_.RecordOutcomeLocked(mu_, Job::kFlush, outcome);
@@ -131,13 +132,13 @@ Status Background::FlushAll() {
   }
 }
 
-Status Background::FlushOldestUsingReserve(std::unique_ptr<EarlyFlush> early) {
+Status Background::FlushOldestUsingReserve(std::unique_ptr<OverlappingFlush> overlapping) {
   const SpaceGate::Inside inside = reserve_.EnterJob();
   Status flushed = reserve_.RetryUsingReserve([&] {
-    const bool began_early = early != nullptr;
-    Status status = FlushOldest(std::exchange(early, nullptr));
+    const bool began_early = overlapping != nullptr;
+    Status status = FlushOldest(std::exchange(overlapping, nullptr));
     if (status.ok()) return status;
-    const bool overlapped = DiscardEarlyFlush() || began_early;
+    const bool overlapped = DiscardOverlappingFlush() || began_early;
     // The disk counts as full only if it has no space for one flush at a time.
     return overlapped && LacksSpace(status) ? FlushOldest(nullptr) : status;
   });
@@ -145,17 +146,17 @@ Status Background::FlushOldestUsingReserve(std::unique_ptr<EarlyFlush> early) {
   return flushed;
 }
 
-Status Background::FlushOldest(std::unique_ptr<EarlyFlush> early) {
-  if (early != nullptr) {
-    CHECK(early->memtable == tree_.flushed());
-    const Status written = early->task->Finish();
-    if (written.ok() && early->attempt != nullptr) return Install(*early->attempt);
+Status Background::FlushOldest(std::unique_ptr<OverlappingFlush> overlapping) {
+  if (overlapping != nullptr) {
+    CHECK(overlapping->memtable == tree_.flushed());
+    const Status written = overlapping->task->Finish();
+    if (written.ok() && overlapping->attempt != nullptr) return Install(*overlapping->attempt);
     if (LacksSpace(written) || (!written.ok() && stop_.load())) return written;
     // The error may be older than this attempt, whose result a caller of Flush expects.
     if (!written.ok())
       context_.logger.Warning("flush failed and will be tried again: " + written.ToString());
-    RARE_BRANCH("early_flush_repeated");
-    early.reset();
+    RARE_BRANCH("overlapping_flush_repeated");
+    overlapping.reset();
   }
   const std::unique_ptr<FlushAttempt> attempt = NewAttempt(tree_.flushed());
   RETURN_IF_ERROR(WriteTables(*attempt));

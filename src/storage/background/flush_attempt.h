@@ -1,6 +1,7 @@
 // Holds the state of a flush from the time it starts writing tables until they are installed.
 //
-// Thread safety: not thread-safe. An EarlyFlush belongs to its task until that task has ended.
+// Thread safety: not thread-safe. An OverlappingFlush belongs to its task until that task has
+// ended.
 #pragma once
 
 #include <cstdint>
@@ -34,9 +35,7 @@ struct FlushAttempt {
 };
 
 // A flush that writes its tables on another thread while the previous flush is still running.
-// Its memtable is already sealed. In the write path, an early flush means something else: sealing
-// the active memtable before it is full.
-struct EarlyFlush {
+struct OverlappingFlush {
   std::uint64_t memtable = 0;             // see LsmTree::Waiting
   std::unique_ptr<FlushAttempt> attempt;  // nullptr if the task has not written anything
   std::optional<SideTask> task;           // declared last, so that it is stopped first

@@ -20,7 +20,7 @@
 #include "tests/support/scan.h"
 #include "tests/support/value_work.h"
 
-namespace beachdb::concurrency::early_flush_test {
+namespace beachdb::concurrency::overlapping_flush_test {
 namespace {
 
 constexpr std::size_t kLargeValue = 8000;
@@ -114,7 +114,7 @@ std::uint64_t CountStories(std::uint64_t quick, Body body) {
   return seeds.given() == 1 ? 1 : count;  // the replay of one seed need not reach the situation
 }
 
-TEST(EarlyFlushTest, OverlappingFlushesKeepTheOrderOfWritesAndSnapshots) {
+TEST(OverlappingFlushTest, TheFlushesKeepTheOrderOfWritesAndSnapshots) {
   const auto run = [](Story& story) {
     for (int i = 0; i < 40; ++i) EXPECT_TRUE(story.Put(kLargeValue).ok());
     {
@@ -132,7 +132,7 @@ TEST(EarlyFlushTest, OverlappingFlushesKeepTheOrderOfWritesAndSnapshots) {
   EXPECT_GT(CountStories(10, run), 0u) << "no flushes overlapped";
 }
 
-TEST(EarlyFlushTest, SmallValuesAreFlushedOneMemTableAtATime) {
+TEST(OverlappingFlushTest, SmallValuesAreFlushedOneMemTableAtATime) {
   CountStories(4, [](Story& story) {
     for (int i = 0; i < 400; ++i) EXPECT_TRUE(story.Put(1000).ok());
     EXPECT_FALSE(story.overlapped);
@@ -140,7 +140,7 @@ TEST(EarlyFlushTest, SmallValuesAreFlushedOneMemTableAtATime) {
   });
 }
 
-TEST(EarlyFlushTest, AFailureOfEitherFlushLosesNothingAndLeavesNoFile) {
+TEST(OverlappingFlushTest, AFailureOfEitherFlushLosesNothingAndLeavesNoFile) {
   const auto run = [](Story& story) {
     bool failed_in_overlap = false;
     for (int round = 0; round < 4; ++round) {
@@ -168,7 +168,7 @@ TEST(EarlyFlushTest, AFailureOfEitherFlushLosesNothingAndLeavesNoFile) {
   EXPECT_GT(CountStories(16, run), 0u) << "no call failed while flushes overlapped";
 }
 
-TEST(EarlyFlushTest, AFlushCallDoesNotReturnAnErrorFromBeforeIt) {
+TEST(OverlappingFlushTest, AFlushCallDoesNotReturnAnErrorFromBeforeIt) {
   const auto run = [](Story& story) {
     bool failed_in_overlap = false;
     story.fs.Inject({.ops = {FileOp::kWrite},
@@ -185,7 +185,7 @@ TEST(EarlyFlushTest, AFlushCallDoesNotReturnAnErrorFromBeforeIt) {
   EXPECT_GT(CountStories(40, run), 0u) << "no write failed while flushes overlapped";
 }
 
-TEST(EarlyFlushTest, ACrashBetweenTheFlushesLosesNothing) {
+TEST(OverlappingFlushTest, ACrashBetweenTheFlushesLosesNothing) {
   const auto run = [](Story& story) {
     for (int i = 0; i < 100 && !story.overlapped; ++i) EXPECT_TRUE(story.Put(kLargeValue).ok());
     story.fs.FreezeAfter(story.random.Uniform(20));
@@ -199,7 +199,7 @@ TEST(EarlyFlushTest, ACrashBetweenTheFlushesLosesNothing) {
   EXPECT_GT(CountStories(24, run), 0u) << "no flushes overlapped";
 }
 
-TEST(EarlyFlushTest, SpaceForOneFlushAtATimeDoesNotCountAsAFullDisk) {
+TEST(OverlappingFlushTest, SpaceForOneFlushAtATimeDoesNotCountAsAFullDisk) {
   const auto run = [](Story& story) {
     bool failed_in_overlap = false;
     // A compaction cannot take the fault, because none is due before the fourth flush has ended.
@@ -221,7 +221,7 @@ TEST(EarlyFlushTest, SpaceForOneFlushAtATimeDoesNotCountAsAFullDisk) {
   EXPECT_GT(CountStories(24, run), 0u) << "no write failed while flushes overlapped";
 }
 
-TEST(EarlyFlushTest, AReadOnlyDatabaseRemovesTheTablesOfAnEarlyFlush) {
+TEST(OverlappingFlushTest, AReadOnlyDatabaseRemovesTheTablesOfAnOverlappingFlush) {
   const auto run = [](Story& story) {
     for (int i = 0; i < 100 && !story.FlushesOverlap(); ++i) {
       EXPECT_TRUE(story.Put(kLargeValue).ok());
@@ -239,12 +239,12 @@ TEST(EarlyFlushTest, AReadOnlyDatabaseRemovesTheTablesOfAnEarlyFlush) {
   EXPECT_GT(CountStories(16, run), 0u) << "no sync failed while flushes overlapped";
 }
 
-TEST(EarlyFlushTest, TheRetriesOfAFailingFlushRunAlone) {
+TEST(OverlappingFlushTest, TheRetriesOfAFailingFlushRunAlone) {
   CountStories(2, [](Story& story) {
     int retries = 0;
     const auto check = [&](const FileCall&) {
       if (story.messages.find("flush failed") == std::string::npos) return;
-      story.world.clock().SleepNanos(1'000'000);  // lets an early flush start
+      story.world.clock().SleepNanos(1'000'000);  // lets an overlapping flush start
       EXPECT_FALSE(story.FlushesOverlap());
       ++retries;
     };
@@ -258,7 +258,7 @@ TEST(EarlyFlushTest, TheRetriesOfAFailingFlushRunAlone) {
   });
 }
 
-TEST(EarlyFlushTest, FlushesDoNotOverlapWhileTheReserveIsFreed) {
+TEST(OverlappingFlushTest, FlushesDoNotOverlapWhileTheReserveIsFreed) {
   CountStories(2, [](Story& story) {
     story.FillMemTablesDuring({.ops = {FileOp::kOpen}, .name = ".sst"});
     story.world.clock().SleepNanos(1'000'000);
@@ -282,4 +282,4 @@ TEST(EarlyFlushTest, FlushesDoNotOverlapWhileTheReserveIsFreed) {
 }
 
 }  // namespace
-}  // namespace beachdb::concurrency::early_flush_test
+}  // namespace beachdb::concurrency::overlapping_flush_test
