@@ -1,5 +1,7 @@
 #include "net/processor_binding.h"
 
+#include <unistd.h>
+
 #include <utility>
 
 namespace beachdb::net {
@@ -36,6 +38,11 @@ void ProcessorBinding::Release(pthread_t thread) {
   const std::optional<cpu_set_t> original = std::exchange(original_, std::nullopt);
   if (!original.has_value()) return;
   const cpu_set_t only = Only(processor);
+  // If the whole process has been restricted to the same processor, only its main thread shows
+  // that.
+  cpu_set_t of_main;
+  if (::sched_getaffinity(::getpid(), sizeof of_main, &of_main) == 0 && CPU_EQUAL(&of_main, &only))
+    return;
   const std::optional<cpu_set_t> current = AffinityOf(thread);
   if (current.has_value() && CPU_EQUAL(&*current, &only))
     static_cast<void>(::pthread_setaffinity_np(thread, sizeof *original, &*original));

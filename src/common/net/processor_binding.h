@@ -3,7 +3,8 @@
 // between processors, and leave the other processors to other programs.
 //
 // The operator's choices take precedence. The thread is never moved to a processor that it may not
-// use, and an affinity that somebody sets in the meantime, for example with taskset, is kept.
+// use, and an affinity that somebody sets in the meantime, for example with taskset, is kept. The
+// exception is an affinity for this thread alone that equals the binding, which cannot be noticed.
 //
 // Thread safety: one thread at a time may call the methods. The bound thread must still be running.
 // Errors: a failed system call is ignored, because it affects only performance.

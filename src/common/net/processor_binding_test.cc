@@ -74,6 +74,16 @@ TEST_F(ProcessorBindingTest, TheOperatorsAffinityIsKept) {
   EXPECT_EQ(ProcessorsOf(thread), std::vector{all[1]});
 }
 
+TEST_F(ProcessorBindingTest, ARestrictionOfTheWholeProcessToTheSameProcessorIsKept) {
+  cpu_set_t original;
+  ASSERT_EQ(::sched_getaffinity(0, sizeof original, &original), 0);
+  binding.Bind(thread, all[0]);
+  for (const pthread_t each : {::pthread_self(), thread}) Restrict(each, all[0]);
+  binding.Release(thread);
+  EXPECT_EQ(ProcessorsOf(thread), std::vector{all[0]});
+  EXPECT_EQ(::sched_setaffinity(0, sizeof original, &original), 0);
+}
+
 TEST_F(ProcessorBindingTest, AThreadOfTheNetworkSharesTheProcessorOfItsCaller) {
   std::jthread([this] {
     Restrict(::pthread_self(), all[1]);
