@@ -23,6 +23,7 @@
 #include "io/posix_error.h"
 #include "io/processor_load.h"
 #include "io/stream_guard.h"
+#include "io/thread_inheritance.h"
 #include "io/word_sleepers.h"
 
 namespace beachdb {
@@ -52,27 +53,15 @@ int NiceOf(Lane lane) {
   __builtin_unreachable();
 }
 
-// True on a thread whose priority GiveWay has lowered. A new thread would inherit that priority.
-constinit thread_local bool gave_way = false;
-
 // Lowers the calling thread's priority by the amount that NiceOf specifies for the task queue
 // `lane`. A failure is ignored, because it affects only performance.
 void GiveWay(Lane lane) {
   if (NiceOf(lane) == 0) return;
-  gave_way = true;
+  has_own_scheduling = true;
   errno = 0;
   const int now = ::getpriority(PRIO_PROCESS, 0);  // on Linux, the nice value is per thread
   if (now != -1 || errno == 0)
     static_cast<void>(::setpriority(PRIO_PROCESS, 0, now + NiceOf(lane)));
-}
-
-// A new thread inherits the processors of the thread that starts it, and that may be a writer that
-// is bound to one processor. This function gives it the processors of another thread instead. A
-// failure is ignored, because it affects only performance.
-void CopyAffinity(std::thread& from, std::thread& to) {
-  cpu_set_t processors;
-  if (::pthread_getaffinity_np(from.native_handle(), sizeof processors, &processors) == 0)
-    static_cast<void>(::pthread_setaffinity_np(to.native_handle(), sizeof processors, &processors));
 }
 
 const char* NameOf(Lane lane) {
@@ -157,7 +146,7 @@ class ThreadExecutor final : public Executor {
     // Start another thread if there are more queued tasks than idle threads. If no thread can be
     // started, an existing thread runs the task later, so the error is ignored.
     if (queue.tasks.size() > queue.idle && !stopping_) {
-      if (gave_way) {
+      if (has_own_scheduling) {
         RequestThread(lane);
       } else {
         StartThread(lane);
@@ -216,7 +205,7 @@ class ThreadExecutor final : public Executor {
     return lane == Lane::kLoad ? kLoadThreads : 1;
   }
 
-  // Asks the kLog thread, which has normal priority, to start a thread for `lane`.
+  // Asks the kLog thread, whose scheduling is that of the process, to start a thread for `lane`.
   void RequestThread(Lane lane) REQUIRES(mu_) {
     LaneQueue& queue = QueueOf(lane);
     if (queue.threads + queue.requested >= ThreadsMax(lane)) return;
@@ -246,7 +235,6 @@ class ThreadExecutor final : public Executor {
     } catch (const std::bad_alloc&) {
       return ENOMEM;
     }
-    if (threads_.size() > 1) CopyAffinity(threads_.front(), threads_.back());
     // Thread names fit in std::string's inline buffer, so building the name cannot throw.
     std::string name = NameOf(lane);
     if (name.back() == '-') name += std::to_string(count);

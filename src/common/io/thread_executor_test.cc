@@ -15,6 +15,7 @@
 #include <gtest/gtest.h>
 
 #include "io/executor.h"
+#include "io/thread_inheritance.h"
 
 namespace beachdb::thread_executor_test {
 namespace {
@@ -144,7 +145,7 @@ TEST(ThreadExecutorTest, APriorityDoesNotDependOnWhoScheduledTheFirstTask) {
   }
 }
 
-TEST(ThreadExecutorTest, AThreadsProcessorsDoNotDependOnWhoScheduledTheFirstTask) {
+TEST(ThreadExecutorTest, AThreadWithItsOwnSchedulingDoesNotPassOnItsProcessors) {
   const auto count_processors = [] {
     cpu_set_t set;
     EXPECT_EQ(::sched_getaffinity(0, sizeof set, &set), 0);
@@ -154,6 +155,7 @@ TEST(ThreadExecutorTest, AThreadsProcessorsDoNotDependOnWhoScheduledTheFirstTask
   std::promise<int> seen;
   const auto executor = MakeThreadExecutor(1).value();
   std::jthread([&] {
+    has_own_scheduling = true;
     cpu_set_t only;
     CPU_ZERO(&only);
     CPU_SET(::sched_getcpu(), &only);

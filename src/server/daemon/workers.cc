@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "daemon/lone_writer.h"
+#include "io/thread_inheritance.h"
 #include "service/evaluator.h"
 #include "service/proposal.h"
 #include "service/session.h"
@@ -88,6 +89,7 @@ void Workers::RunSequencer(CondVar& wakeup) {
   service::FairQueue taken;
   std::vector<service::PipelineRef> answered;
   LoneWriter writer;
+  has_own_scheduling = true;  // A reactor may bind this thread to its processor.
   Clock& clock = network_.clock();
   for (IfNone if_none = IfNone::kWait;;) {
     // The sequencer of a cluster mostly waits for other nodes, and must notice them at once.
