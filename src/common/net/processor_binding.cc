@@ -20,6 +20,11 @@ std::optional<cpu_set_t> AffinityOf(pthread_t thread) {
   return set;
 }
 
+bool HasAffinity(pid_t thread, const cpu_set_t& wanted) {
+  cpu_set_t set;
+  return ::sched_getaffinity(thread, sizeof set, &set) == 0 && CPU_EQUAL(&set, &wanted);
+}
+
 }  // namespace
 
 void ProcessorBinding::Bind(pthread_t thread, int processor) {
@@ -38,11 +43,8 @@ void ProcessorBinding::Release(pthread_t thread) {
   const std::optional<cpu_set_t> original = std::exchange(original_, std::nullopt);
   if (!original.has_value()) return;
   const cpu_set_t only = Only(processor);
-  // If the whole process has been restricted to the same processor, only its main thread shows
-  // that.
-  cpu_set_t of_main;
-  if (::sched_getaffinity(::getpid(), sizeof of_main, &of_main) == 0 && CPU_EQUAL(&of_main, &only))
-    return;
+  // If all threads have been restricted to the same processor, only the other threads show that.
+  if (HasAffinity(::getpid(), only) && HasAffinity(::gettid(), only)) return;
   const std::optional<cpu_set_t> current = AffinityOf(thread);
   if (current.has_value() && CPU_EQUAL(&*current, &only))
     static_cast<void>(::pthread_setaffinity_np(thread, sizeof *original, &*original));

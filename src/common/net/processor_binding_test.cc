@@ -84,6 +84,19 @@ TEST_F(ProcessorBindingTest, ARestrictionOfTheWholeProcessToTheSameProcessorIsKe
   EXPECT_EQ(::sched_setaffinity(0, sizeof original, &original), 0);
 }
 
+TEST_F(ProcessorBindingTest, ARestrictionOfTheMainThreadAloneDoesNotPreventTheRelease) {
+  cpu_set_t original;
+  ASSERT_EQ(::sched_getaffinity(0, sizeof original, &original), 0);
+  const pthread_t main_thread = ::pthread_self();
+  std::jthread([&] {
+    binding.Bind(thread, all[0]);
+    Restrict(main_thread, all[0]);
+    binding.Release(thread);
+  }).join();
+  EXPECT_EQ(ProcessorsOf(thread), all);
+  EXPECT_EQ(::sched_setaffinity(0, sizeof original, &original), 0);
+}
+
 TEST_F(ProcessorBindingTest, AThreadOfTheNetworkSharesTheProcessorOfItsCaller) {
   std::jthread([this] {
     Restrict(::pthread_self(), all[1]);
