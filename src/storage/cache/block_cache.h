@@ -57,8 +57,8 @@ class BlockCache {
   // page. It is called only beyond kSmallBytes, and while the budget has room for the pages of
   // PrepareHugePages. REQUIRES: no other thread uses the cache yet.
   void OnGrowth(std::function<void()> tell) { on_growth_ = std::move(tell); }
-  // Calls that callback under the same conditions for a job that has `before` bytes of blocks to
-  // insert later, and has just allocated `size` more.
+  // Calls that callback under the same conditions for a new table that has `before` bytes of blocks
+  // to insert later, and has just allocated `size` more.
   void NoteKeptOutside(std::size_t before, std::size_t size) {
     if (IsGrowth(before, size)) on_growth_();
   }

@@ -92,7 +92,7 @@ class BlockMemory {
   static void Link(Size& size, Chunk* chunk) REQUIRES(size.mu);
   static void Unlink(Size& size, Chunk* chunk) REQUIRES(size.mu);
   // Puts a new chunk at the front of size.with_room, unless the system has no memory for it.
-  // Releases the lock meanwhile.
+  // May release the lock meanwhile.
   void AddChunk(Size& size) REQUIRES(size.mu);
 
   const Source source_;
