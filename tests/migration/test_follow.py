@@ -93,6 +93,15 @@ class FollowTest(MigrationTest):
         follower.catch_up()
         self.assertIn("no differences", self.beach("--connect", target.socket, "compare", source.socket))
 
+    def test_another_source_does_not_replace_a_follower_that_has_no_keys_yet(self) -> None:
+        source, other, target = self.redis(), self.redis("other"), self.beachd()
+        follower = self.follow(source, target)
+        follower.catch_up()
+        refusal = self.beach("--connect", target.socket, "follow", other.socket, "--finish", code=2)
+        self.assertIn("copied from", refusal)
+        source("SET", "last", 1)
+        follower.catch_up()
+
     def test_keys_expire_only_when_redis_expires_them(self) -> None:
         source, target = self.redis(), self.beachd()
         follower = self.follow(source, target)

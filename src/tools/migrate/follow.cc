@@ -124,14 +124,18 @@ class Follower {
   // Checks that a snapshot would replace only an earlier copy of the same source.
   Status CheckMayDelete() {
     if (arguments_.replace || position_.source == arguments_.source.address) return OkStatus();
-    ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(target_.server()));
-    if (databases.empty()) return OkStatus();
-    const std::string origin =
-        position_.phase == Phase::kNone ? "" : " that it has copied from " + position_.source;
+    // A copy of another source counts even if it is empty, because its follower may add keys at any
+    // moment, and would then have been stopped by a command that is refused after all.
+    if (position_.phase == Phase::kNone) {
+      ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(target_.server()));
+      if (databases.empty()) return OkStatus();
+    }
+    const std::string held =
+        position_.phase == Phase::kNone ? "keys" : "what it has copied from " + position_.source;
     return Error(Code::kInvalidArgument,
-                 fmt::format("beachd holds keys{}, which a copy of {} would delete: use an empty "
+                 fmt::format("beachd holds {}, which a copy of {} would delete: use an empty "
                              "beachd, or allow the deletion with --replace",
-                             origin, arguments_.source.address));
+                             held, arguments_.source.address));
   }
 
   // Connects to Redis, sends PSYNC for position_, and returns the result of ReplicaLink::Start.
