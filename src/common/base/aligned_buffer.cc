@@ -18,7 +18,7 @@ AlignedBuffer::AlignedBuffer(std::size_t size)
     data_ = static_cast<char*>(::operator new(size_, kAlign));
     return;
   }
-  data_ = size_ < kHugePage ? MapPages(size_) : MapHugePages(size_);
+  data_ = MapAnyPages(size_);
   if (data_ == nullptr) throw std::bad_alloc();
 }
 

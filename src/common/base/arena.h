@@ -6,8 +6,8 @@
 // pages, which avoids TLB misses when searching a large memtable. A PagePool can recycle the 2 MiB
 // chunks. If the pool has a page ready, the arena starts with that page and skips the small chunks.
 //
-// There is no size limit. A request that would waste much of a chunk gets a chunk of its own. A
-// failed allocation throws std::bad_alloc and leaves the arena usable.
+// There is no size limit. A request that would waste much of a chunk gets a chunk of its own, which
+// the pool also recycles. A failed allocation throws std::bad_alloc and leaves the arena usable.
 //
 // Only one thread may allocate at a time. Any thread may call MemoryUsage() and BytesUsed(), and
 // read the allocated memory.
@@ -16,6 +16,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "base/huge_pages.h"
@@ -25,7 +26,7 @@ namespace beachdb {
 
 class Arena {
  public:
-  // `pool` supplies the 2 MiB chunks and must outlive the arena. If it is nullptr, all chunks come
+  // `pool` supplies the large chunks and must outlive the arena. If it is nullptr, all chunks come
   // from the operating system.
   explicit Arena(PagePool* pool = nullptr) : pool_(pool) {}
   ~Arena();
@@ -60,8 +61,8 @@ class Arena {
 
  private:
   struct Chunk {
-    char* data;
-    std::size_t size;
+    std::span<char> memory;
+    bool is_pooled = false;
   };
 
   char* Take(std::size_t padding, std::size_t bytes) {
@@ -75,9 +76,9 @@ class Arena {
     used_.store(used_.load(std::memory_order_relaxed) + bytes, std::memory_order_relaxed);
   }
 
-  bool IsPooled(std::size_t size) const { return pool_ != nullptr && size == kHugePage; }
   char* AllocateSlow(std::size_t bytes, std::size_t align);
-  char* NewChunk(std::size_t size);
+  // Returns a chunk of at least `size` bytes. Only a reusable chunk comes from the pool.
+  std::span<char> NewChunk(std::size_t size, bool is_reusable);
 
   PagePool* const pool_;
   // A dummy byte. next_ points to this byte until the first chunk is allocated, so that Allocate(0)

@@ -31,7 +31,11 @@ void PrepareHugePages();
 char* MapPages(std::size_t size);
 // Works like MapPages, but aligns the mapping to kHugePage and requests huge pages for it.
 char* MapHugePages(std::size_t size);
-// Frees memory that MapPages or MapHugePages returned.
+// Uses MapHugePages if `size` is at least kHugePage, and otherwise MapPages.
+inline char* MapAnyPages(std::size_t size) {
+  return size >= kHugePage ? MapHugePages(size) : MapPages(size);
+}
+// Frees memory that one of these three functions returned.
 void UnmapPages(char* pages, std::size_t size);
 
 }  // namespace beachdb

@@ -1,13 +1,17 @@
-// Keeps freed 2 MiB huge pages for reuse by an Arena. The kernel has to zero every newly mapped
-// page, and that takes longer than filling the page with data. Reusing a page avoids the cost.
+// Keeps freed chunks of memory for reuse by an Arena. The kernel has to zero every newly mapped
+// page, and that takes longer than filling the page with data. Reusing a chunk avoids the cost.
 //
-// The pool keeps at most `keep_max` bytes, and returns further pages to the system immediately. It
-// is thread-safe, and must outlive all users of its pages.
+// Most chunks are single huge pages. A very large value needs a chunk of its own size instead.
+//
+// The pool keeps at most `keep_max` bytes. Beyond that, it returns its oldest chunks to the system,
+// so sizes that are no longer needed disappear. It is thread-safe, and must outlive all users of
+// its chunks.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <vector>
 
 #include "base/mutex.h"
@@ -25,18 +29,30 @@ class PagePool {
   PagePool(const PagePool&) = delete;
   PagePool& operator=(const PagePool&) = delete;
 
-  // Returns kHugePage bytes with unspecified contents, or nullptr if the system is out of memory.
-  char* Take();
-  void GiveBack(char* page);
-  // Returns whether the pool has a page to reuse. Another thread may take the page before the
+  // Returns a chunk with unspecified contents, or an empty one if the system is out of memory. The
+  // chunk has at least `size` bytes, and at most an eighth more.
+  // REQUIRES: `size` is a positive multiple of 4096.
+  std::span<char> Take(std::size_t size);
+  // REQUIRES: Take returned `chunk`.
+  void GiveBack(std::span<char> chunk);
+  // Returns whether Take(size) would reuse a chunk. Another thread may take the chunk before the
   // caller does.
-  bool HasKept();
+  bool HasKept(std::size_t size);
 
  private:
+  using Chunks = std::vector<std::span<char>>;
+
+  // Returns the newest kept chunk that Take may return for `size`, or kept_.end().
+  Chunks::iterator FindLocked(std::size_t size) REQUIRES(mu_);
+  std::span<char> RemoveLocked(Chunks::iterator place) REQUIRES(mu_);
+  // Returns the oldest chunks to the system until at most `bytes` are kept.
+  void ShrinkTo(std::size_t bytes) EXCLUDES(mu_);
+
   const std::size_t keep_max_;
   const std::function<void(std::int64_t)> kept_changed_;
   Mutex mu_;
-  std::vector<char*> kept_ GUARDED_BY(mu_);
+  Chunks kept_ GUARDED_BY(mu_);  // oldest first
+  std::size_t kept_bytes_ GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace beachdb

@@ -2,6 +2,7 @@
 #include "memtable/memtable.h"
 
 #include <cstring>
+#include <span>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -335,10 +336,10 @@ TEST(MemTableMemoryTest, AnEmptyOneIsSmall) {
 
 TEST_P(MemTableTest, WhatPagesHeldBeforeDoesNotMatter) {
   PagePool pool(8 * kHugePage);
-  std::vector<char*> pages;
-  for (int i = 0; i < 8; ++i) pages.push_back(pool.Take());
-  for (char* page : pages) std::memset(page, 0xff, kHugePage);
-  for (char* page : pages) pool.GiveBack(page);
+  std::vector<std::span<char>> pages;
+  for (int i = 0; i < 8; ++i) pages.push_back(pool.Take(kHugePage));
+  for (const std::span<char> page : pages) std::memset(page.data(), 0xff, kHugePage);
+  for (const std::span<char> page : pages) pool.GiveBack(page);
   MemTable table(GetParam(), 8 * kHugePage, &pool);
   const auto key = [](int i) { return "key" + std::to_string(i * 7919 % 40'000); };
   for (int i = 0; i < 40'000; ++i) {
