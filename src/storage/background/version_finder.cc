@@ -15,6 +15,8 @@ namespace {
 // A cursor caches the last data block that it read, but only if the block has at most this many
 // bytes. The limit bounds the total memory of all cursors.
 constexpr std::uint32_t kCursorBlockMax = 256u << 10;
+// A block is added to the block cache only if this many bytes of the cache stay free.
+constexpr std::size_t kCacheFreeMin = 128u << 10;
 
 }  // namespace
 
@@ -41,6 +43,8 @@ VersionFinder::VersionFinder(ReadStateRef state, std::vector<Seqno> readable, in
       readable_(std::move(readable)),
       level_(level),
       file_(std::move(file)) {}
+
+VersionFinder::VersionFinder(ReadStateRef state) : state_(std::move(state)), fills_cache_(true) {}
 
 Seqno VersionFinder::OldestReader(Seqno seqno) const {
   const auto reader = std::lower_bound(readable_.begin(), readable_.end(), seqno);
@@ -89,17 +93,16 @@ Result<bool> VersionFinder::IsObsolete(std::string_view key, std::uint64_t trail
 
 VersionFinder::Found VersionFinder::InLevels(int first, int last, std::string_view key, Seqno after,
                                              Seqno up_to) {
-  std::vector<TableSlot*> holders;
   for (int level = first; level <= last && after < up_to; ++level) {
     const LevelView& view = state_->levels[static_cast<std::size_t>(level)];
     if (view.empty()) continue;
-    holders.clear();
+    holders_.clear();
     if (level == 0) {
-      view.VisitHolders(key, [&](TableSlot& run) { holders.push_back(&run); });
+      view.VisitHolders(key, [&](TableSlot& run) { holders_.push_back(&run); });
     } else if (TableSlot* slot = view.Find(key)) {
-      holders.push_back(slot);
+      holders_.push_back(slot);
     }
-    for (TableSlot* slot : holders) {
+    for (TableSlot* slot : holders_) {
       const FileMetadata& file = slot->file();
       if (file.largest_seqno <= after || file.smallest_seqno > up_to) continue;
       if (file_ != nullptr && file.number == file_->number && file.old_versions() == 0) continue;
@@ -128,7 +131,7 @@ VersionFinder::Found VersionFinder::InTable(Cursor& cursor, TableSlot& slot, std
   const std::uint64_t trailer = SeekTrailer(up_to) - table.base_trailer();
   ASSIGN_OR_RETURN(const BlockPlace place, cursor.index->Find(key, trailer, kUncachedPartRead));
   if (!cursor.block || cursor.number != place.number) {
-    ASSIGN_OR_RETURN(cursor.block, ReadBlockUncounted(table.blocks(), place));
+    ASSIGN_OR_RETURN(cursor.block, Fetch(table.blocks(), place));
     cursor.number = place.number;
   }
   const DataBlock data(cursor.block.block()->data());
@@ -137,6 +140,18 @@ VersionFinder::Found VersionFinder::InTable(Cursor& cursor, TableSlot& slot, std
   }
   if (place.handle.size > kCursorBlockMax) cursor.block = BlockRef();
   return found;
+}
+
+Result<BlockRef> VersionFinder::Fetch(BlockLoader& blocks, const BlockPlace& place) const {
+  {
+    const EpochGuard guard;
+    if (CachedBlock* cached = blocks.Peek(place.number)) return BlockRef(cached);
+  }
+  ASSIGN_OR_RETURN(BlockRef block, ReadBlockUncounted(blocks, place));
+  if (fills_cache_ && blocks.cache().HasRoomFor(block.bytes().size() + kCacheFreeMin)) {
+    blocks.Warm(place.number, block);
+  }
+  return block;
 }
 
 VersionFinder::Found VersionFinder::WithRanges(std::optional<ValueShape> point,

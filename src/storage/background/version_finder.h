@@ -6,7 +6,7 @@
 //                      could see it. Future snapshots will see the replacement too.
 //   unused tombstone   No table holds an older version of the key, so there is nothing to delete.
 //
-// Lookups bypass the block cache. They are cheapest for keys in ascending order.
+// Lookups use the blocks that are cached, and are cheapest for keys in ascending order.
 //
 // Thread safety: not thread-safe. Errors come from opening and reading tables.
 #pragma once
@@ -49,8 +49,10 @@ class VersionFinder {
   // `state`. `readable` lists the seqnos of the live snapshots, followed by the latest visible
   // seqno (SnapshotList::Readable). The caller must obtain `readable` after obtaining `state`.
   VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
-  // Creates a finder on which only HasReference may be called.
-  explicit VersionFinder(ReadStateRef state) : VersionFinder(std::move(state), {}, 0, nullptr) {}
+  // Creates a finder for a collection, on which only HasReference may be called. It puts the blocks
+  // that it reads into the free space of the block cache. The keys of each value table are usually
+  // spread over the whole database, so the next collection needs the same blocks.
+  explicit VersionFinder(ReadStateRef state);
 
   // Returns true if a table holds a reference with exactly this key and seqno.
   Result<bool> HasReference(std::string_view key, Seqno seqno);
@@ -86,13 +88,16 @@ class VersionFinder {
 
   Found InLevels(int first, int last, std::string_view key, Seqno after, Seqno up_to);
   Found InTable(Cursor& cursor, TableSlot& slot, std::string_view key, Seqno up_to);
+  Result<BlockRef> Fetch(BlockLoader& blocks, const BlockPlace& place) const;
   Found WithRanges(std::optional<ValueShape> point, DeletedRanges::Of where, std::string_view key,
                    Seqno after, Seqno up_to);
 
   const ReadStateRef state_;
   const std::vector<Seqno> readable_;
-  const int level_;
+  const int level_ = 0;
   const FileRef file_;
+  const bool fills_cache_ = false;
+  std::vector<TableSlot*> holders_;  // a buffer of InLevels, which saves an allocation per lookup
   std::map<std::pair<int, std::uint64_t>, Cursor> cursors_;
   std::map<std::pair<DeletedRanges::Of, Seqno>, std::unique_ptr<DeletedRanges>> ranges_;
 };

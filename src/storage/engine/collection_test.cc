@@ -1,5 +1,6 @@
 // Tests that collections free the space of dead values, and never that of a live one.
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -185,6 +186,32 @@ TEST_F(CollectionTest, TablesAreNotJoinedAcrossTheOriginOfARunningJob) {
   });
   Succeed(db->CompactRange(Key(0), Key(3)));
   EXPECT_EQ(values().live_bytes, 10 * kLarge);
+  ExpectIntact();
+}
+
+// The keys of the two value tables alternate, so both collections need the same blocks of
+// references.
+TEST_F(CollectionTest, CollectionsShareTheBlocksOfReferences) {
+  options.block_size = 256;
+  options.table_size = 1u << 20;
+  Open();
+  for (const int first : {0, 1}) {
+    for (int i = first; i < 60; i += 2) Put(i);
+    Succeed(db->Flush());
+  }
+  ASSERT_EQ(values().tables.size(), 2u);
+  for (const int i : {0, 1}) Delete(i);
+  std::optional<int> reads_of_second;
+  WhenRead(values().tables[1].number, [&] {
+    reads_of_second = 0;
+    WhenRead(db->GetStats().tables.at(0).number, [&] { reads_of_second = 1; });
+  });
+  Succeed(db->CompactRange());
+  EXPECT_EQ(values().collections, 2u);
+  EXPECT_EQ(reads_of_second, 0);
+  const Stats stats = db->GetStats();
+  EXPECT_EQ(stats.block_cache_hits + stats.block_cache_misses, 0u) << "these count users' reads";
+  fs.Heal();
   ExpectIntact();
 }
 
