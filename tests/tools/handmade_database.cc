@@ -53,7 +53,7 @@ void HandmadeDatabase::AddTable(int level, std::uint64_t number,
   for (const HandEntry& entry : entries) {
     const Status added = builder.Add(entry.key, PackTrailer(entry.seqno, entry.kind), entry.value);
     ASSERT_TRUE(added.ok()) << added.ToString();
-    if (IsReference(entry.kind)) CountReference(entry.kind, entry.value, references_);
+    if (IsReference(entry.kind)) references_.Add(entry.kind, entry.value);
   }
   auto summary = builder.Finish(ranges);
   ASSERT_TRUE(summary.ok()) << summary.error().ToString();
@@ -75,7 +75,7 @@ void HandmadeDatabase::AddValueTable(std::uint64_t number, const std::vector<Han
   ASSERT_TRUE(summary.ok()) << summary.error().ToString();
   table.file = std::make_shared<const FileMetadata>(MetadataOf(number, *std::move(summary)));
   table.dead = table.total;
-  table.dead -= references_[number];
+  table.dead -= references_.counts()[number];
   values_.push_back(std::move(table));
 }
 

@@ -59,7 +59,7 @@ class HandmadeDatabase {
   std::string directory_;
   DatabaseId id_{};
   std::vector<std::pair<int, FileMetadata>> tables_;
-  ReferenceCounts references_;
+  ReferenceTally references_;
   std::vector<ValueTable> values_;
   std::uint64_t log_number_ = 0;
 };

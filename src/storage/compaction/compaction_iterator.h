@@ -98,7 +98,7 @@ class CompactionIterator {
   Status status() const { return status_.ok() ? source_.status() : status_; }
   const CompactionCounts& counts() const { return counts_; }
   // Returns all references that the source has held so far, whether they were kept or not.
-  const ReferenceCounts& references_in() const { return references_in_; }
+  ReferenceCounts references_in() const { return references_in_.counts(); }
 
  private:
   // Says which entry the iterator currently yields.
@@ -129,7 +129,7 @@ class CompactionIterator {
       const std::size_t stripe = stripes_.Of(TrailerSeqno(trailer));
       ++counts_.entries_in;
       if (IsReference(TrailerKind(trailer))) [[unlikely]]
-        CountReference(TrailerKind(trailer), source_.value(), references_in_);
+        references_in_.Add(TrailerKind(trailer), source_.value());
       if (const int order = key.compare(key_); order > 0) [[likely]] {
         DropTombstone();
         key_.assign(key);
@@ -202,7 +202,7 @@ class CompactionIterator {
   // either yielding this tombstone, or has not yet decided whether to keep it.
   std::uint64_t tombstone_ = 0;
   CompactionCounts counts_;
-  ReferenceCounts references_in_;
+  ReferenceTally references_in_;
   Status status_;
 };
 

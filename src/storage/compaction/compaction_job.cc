@@ -74,16 +74,18 @@ MergingIterator<FileRunIterator> Inputs(int input_level, const std::vector<FileR
 
 Status CountReferences(const std::vector<FileRef>& files, const TableOpener& open,
                        ReferenceCounts& counts) {
+  ReferenceTally tally;
   for (const FileRef& file : files) {
     if (file->references.values == 0) continue;
     ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, open(file));
     TableIterator entry(*table, ScanKind::kCompact);
     for (entry.SeekToFirst(); entry.Valid(); entry.Next()) {
       const Kind kind = TrailerKind(entry.trailer());
-      if (IsReference(kind)) CountReference(kind, entry.value(), counts);
+      if (IsReference(kind)) tally.Add(kind, entry.value());
     }
     RETURN_IF_ERROR(entry.status());
   }
+  for (const auto& [origin, count] : tally.counts()) counts[origin] += count;
   return OkStatus();
 }
 

@@ -28,7 +28,7 @@ bool IsSeparable(const Separation& separation, std::string_view user_key, std::u
 Status SeparatingWriter::AddLarge(std::string_view user_key, std::uint64_t trailer,
                                   std::string_view stored, bool warm) {
   const Kind kind = TrailerKind(trailer);
-  if (IsReference(kind)) CountReference(kind, stored, references_kept_);
+  if (IsReference(kind)) references_kept_.Add(kind, stored);
   const bool separable = IsSeparable(separation_, user_key, trailer, stored);
   if (separable) large_bytes_ += stored.size();
   if (!separable || large_bytes_ <= separation_.inline_bytes) {

@@ -63,7 +63,7 @@ class SeparatingWriter {
   Status Finish(JobResult& result);
 
   // Returns the existing references that were passed to Add.
-  const ReferenceCounts& references_kept() const { return references_kept_; }
+  ReferenceCounts references_kept() const { return references_kept_.counts(); }
 
  private:
   Status AddLarge(std::string_view user_key, std::uint64_t trailer, std::string_view stored,
@@ -73,7 +73,7 @@ class SeparatingWriter {
   TableWriter keys_;
   ValueWriter values_;
   std::uint64_t large_bytes_ = 0;  // the size of all large values so far
-  ReferenceCounts references_kept_;
+  ReferenceTally references_kept_;
   std::string encoded_;
 };
 

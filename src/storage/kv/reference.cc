@@ -48,9 +48,9 @@ std::string ValueCount::ToString() const {
          std::to_string(bytes) + " bytes";
 }
 
-void CountReference(Kind kind, std::string_view stored, ReferenceCounts& counts) {
+void ReferenceTally::Add(Kind kind, std::string_view stored) {
   const Reference reference = ReferenceIn(kind, stored);
-  counts[reference.origin] += ValueCount::Of(reference);
+  by_origin_[reference.origin] += ValueCount::Of(reference);
 }
 
 void SubtractReferences(const ReferenceCounts& part, ReferenceCounts& counts) {

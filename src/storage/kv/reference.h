@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 
 #include "kv/internal_key.h"
 
@@ -64,8 +65,19 @@ struct ValueCount {
 // Counts references by their origin. It has no element for an origin without references.
 using ReferenceCounts = std::map<std::uint64_t, ValueCount>;
 
-// Adds the reference in `stored` to `counts`. REQUIRES: the same as ReferenceIn.
-void CountReference(Kind kind, std::string_view stored, ReferenceCounts& counts);
+// Counts the references that a job reads or writes. Neighbouring keys have unrelated origins, so a
+// hash table is faster for this purpose than the ordered ReferenceCounts.
+class ReferenceTally {
+ public:
+  // Counts the reference in `stored`. REQUIRES: the same as ReferenceIn.
+  void Add(Kind kind, std::string_view stored);
+  // Returns an ordered copy of the counts.
+  ReferenceCounts counts() const { return {by_origin_.begin(), by_origin_.end()}; }
+
+ private:
+  std::unordered_map<std::uint64_t, ValueCount> by_origin_;
+};
+
 // Subtracts `part` from `counts`. REQUIRES: `counts` includes all references of `part`.
 void SubtractReferences(const ReferenceCounts& part, ReferenceCounts& counts);
 
