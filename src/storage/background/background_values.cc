@@ -21,7 +21,7 @@ std::optional<CompactionPlan> Background::PickCollectionLocked(std::set<std::uin
   if (settled.version->values.empty()) return std::nullopt;
   CollectionRules rules{.table_size = limits_.table_size, .settled_origin = settled.origin};
   const Activity activity = CurrentActivity();
-  if (activity == Activity::kPaused) rules.tolerance = Tolerance::kQuarter;
+  if (activity == Activity::kPaused) rules.tolerance = Tolerance::kTwoSevenths;
   if (activity == Activity::kResting) rules.tolerance = Tolerance::kSixteenth;
   if (lacks_space) rules.tolerance = Tolerance::kLacksSpace;
   busy.insert(uncollected_.begin(), uncollected_.end());

@@ -34,7 +34,7 @@ double DeadShare(const ValueCount& dead, std::uint64_t total_bytes) {
 
 double ShareOf(Tolerance tolerance) {
   if (tolerance == Tolerance::kThird) return 1.0 / 3;
-  return tolerance == Tolerance::kQuarter ? 1.0 / 4 : 1.0 / 16;
+  return tolerance == Tolerance::kTwoSevenths ? 2.0 / 7 : 1.0 / 16;
 }
 
 class CollectionChoice {
@@ -69,7 +69,8 @@ class CollectionChoice {
     if (!best) return std::nullopt;
     Row row{*best, *best + 1, tables_[*best].live().bytes};
     if (rules_.tolerance != Tolerance::kLacksSpace) {
-      const auto is_cheap = [this](std::size_t i) { return IsTiny(i) || DeadShareOf(i) >= 0.5; };
+      const double least = NeighbourShareMin(DeadShareOf(*best));
+      const auto is_cheap = [&](std::size_t i) { return IsTiny(i) || DeadShareOf(i) >= least; };
       while (row.end < tables_.size() && is_cheap(row.end) && Extend(row, row.end)) ++row.end;
       while (row.begin > 0 && is_cheap(row.begin - 1) && Extend(row, row.begin - 1)) --row.begin;
     }
@@ -103,6 +104,12 @@ class CollectionChoice {
   }
   double DeadShareOf(std::size_t i) const {
     return DeadShare(tables_[i].dead, tables_[i].total.bytes);
+  }
+  // Returns the dead share from which a neighbour joins a table with the dead share `best`. While
+  // writes continue, more values of the neighbour may die, so it is worth waiting for that. Without
+  // writes, a similar neighbour would be collected next, and one job needs fewer syncs than two.
+  double NeighbourShareMin(double best) const {
+    return rules_.tolerance == Tolerance::kThird ? 0.5 : std::min(0.5, 0.9 * best);
   }
   bool IsBetter(std::size_t i, std::size_t than) const {
     if (rules_.tolerance != Tolerance::kLacksSpace) return DeadShareOf(i) > DeadShareOf(than);

@@ -4,6 +4,7 @@
 //   1. Remove the tables in which all values are dead. This needs no reads and no disk space.
 //   2. If too many of all value bytes are dead, collect the table with the largest dead share. Its
 //      neighbours are included while they are half dead or tiny, up to table_size of live bytes.
+//      Without writes, a neighbour is also included if it has nine tenths of that dead share.
 //   3. Join a row of tiny tables, so that the number of files stays proportional to the data.
 //
 // All functions here are pure and cannot fail.
@@ -23,9 +24,9 @@ namespace beachdb {
 
 // Says how many dead value bytes the database tolerates.
 enum class Tolerance : std::uint8_t {
-  kThird,      // the normal case, which keeps write amplification low
-  kQuarter,    // for a pause between writes
-  kSixteenth,  // for a database that receives no writes
+  kThird,        // the normal case, which keeps write amplification low
+  kTwoSevenths,  // for a pause between writes; the values then take 1.4 times their live size
+  kSixteenth,    // for a database that receives no writes
   // For a full disk. A sixteenth is tolerated, and the collection that writes least comes first.
   kLacksSpace,
 };

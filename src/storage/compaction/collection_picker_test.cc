@@ -71,11 +71,12 @@ TEST(CollectionPickerTest, TablesWithoutLiveValuesGoFirstAndTogether) {
   EXPECT_EQ(Pick(version, kRules, {1, 3}), "dead values: 2");
 }
 
-TEST(CollectionPickerTest, AThirdIsToleratedButAQuarterInAPauseAndASixteenthAtRest) {
+TEST(CollectionPickerTest, AThirdIsToleratedButTwoSeventhsInAPauseAndASixteenthAtRest) {
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {100, 0}})), "nothing");
   EXPECT_EQ(Pick(VersionOf({{99, 101}, {100, 0}})), "dead values: 1");
-  EXPECT_EQ(Pick(VersionOf({{100, 100}, {200, 0}}), With(Tolerance::kQuarter)), "nothing");
-  EXPECT_EQ(Pick(VersionOf({{100, 100}, {199, 0}}), With(Tolerance::kQuarter)), "dead values: 1");
+  EXPECT_EQ(Pick(VersionOf({{100, 100}, {150, 0}}), With(Tolerance::kTwoSevenths)), "nothing");
+  EXPECT_EQ(Pick(VersionOf({{100, 100}, {149, 0}}), With(Tolerance::kTwoSevenths)),
+            "dead values: 1");
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {1400, 0}}), With(Tolerance::kSixteenth)), "nothing");
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {1399, 0}}), With(Tolerance::kSixteenth)),
             "dead values: 1");
@@ -91,6 +92,17 @@ TEST(CollectionPickerTest, TheDeadestTableTakesItsCheapNeighboursUpToATablesSize
   EXPECT_EQ(Pick(version), "dead values: 2 3 4");
   EXPECT_EQ(Pick(version, kRules, {2, 4}), "dead values: 3");
   EXPECT_EQ(Pick(version, kRules, {3}), "dead values: 4 5");
+}
+
+TEST(CollectionPickerTest, WithoutWritesSimilarNeighboursAreIncludedBelowHalfDead) {
+  const Version version = VersionOf({{58, 42}, {56, 44}, {52, 48}, {50, 41}});
+  EXPECT_EQ(Pick(version), "dead values: 3");
+  CollectionRules rules{.table_size = 2 * kRules.table_size};
+  for (const Tolerance tolerance : {Tolerance::kTwoSevenths, Tolerance::kSixteenth}) {
+    rules.tolerance = tolerance;
+    EXPECT_EQ(Pick(version, rules), "dead values: 2 3 4");
+    EXPECT_EQ(Pick(VersionOf({{51, 49}, {10, 90}, {50, 50}}), rules), "dead values: 2 3");
+  }
 }
 
 TEST(CollectionPickerTest, OnAFullDiskTheTableWithTheFewestLiveBytesGoesAlone) {

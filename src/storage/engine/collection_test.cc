@@ -60,11 +60,15 @@ TEST_F(CollectionTest, SpaceComesBackAfterOverwrites) {
   ExpectSpaceToComeBack();
 }
 
-TEST_F(CollectionTest, AShortPauseLeavesAtMostAQuarterDead) {
+TEST_F(CollectionTest, AShortPauseLeavesAtMostTwoSeventhsDead) {
   FillAndSettle();
-  Fill(0, kKeys * 45 / 100);
+  for (int i = 0; i < kKeys; ++i) {
+    if (i % 25 < 12) Put(i);
+  }
+  Succeed(db->Flush());
   world.Pause();
-  EXPECT_LE(values().bytes, kKeys * kLarge * 14 / 10);
+  EXPECT_EQ(values().live_bytes, kKeys * kLarge);
+  EXPECT_LE(values().dead_bytes, kKeys * kLarge * 4 / 10);
   ExpectIntact();
 }
 
