@@ -56,7 +56,8 @@ struct Options {
 
   // The total memory, in bytes, for memtables, the block cache, the indexes and filters of open
   // tables, and iterators. The block cache gets whatever the memtables and open tables do not use.
-  // The minimum is 4 MiB.
+  // The minimum is 4 MiB. The process needs some memory beyond this budget, especially for very
+  // large values (docs/operations/sizing.md).
   std::size_t memory_budget = 256u << 20;
 
   // The memory, in bytes, for writes that have not been flushed yet. Each memtable gets half of
@@ -67,7 +68,8 @@ struct Options {
   std::size_t write_buffer = 32u << 20;
 
   // The number of compaction threads, from 1 to 64. Flushes run on threads of their own, one at a
-  // time. Two flushes may overlap if the values are large.
+  // time. Two flushes may overlap if the values are large. While writes pause, one more thread may
+  // free the space of dead large values.
   int compaction_threads = 1;
 
   // The target size, in bytes, of an uncompressed data block, from 256 bytes to 16 MiB. Blocks are

@@ -81,7 +81,7 @@ struct ValueTableStats {
   // The values that a table of a level refers to, and their size before compression.
   std::uint64_t live_values = 0;
   std::uint64_t live_bytes = 0;
-  // The values that no table refers to any more. A collection frees their space.
+  // The values that no table refers to any more. A garbage collection frees their space.
   std::uint64_t dead_values = 0;
   std::uint64_t dead_bytes = 0;
   std::string smallest_key = {};
