@@ -156,10 +156,11 @@ class Background {
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
-  // Runs one compaction on a compaction thread. The caller has already added the compaction's input
+  void SchedulePlanLocked(CompactionPlan plan, Lane lane) REQUIRES(mu_);
+  // Runs one compaction on a thread of `lane`. The caller has already added the compaction's input
   // tables to busy_. If the compaction fails, this function sleeps for the retry interval before
   // scheduling more work.
-  void CompactTask(const CompactionPlan& plan);
+  void CompactTask(const CompactionPlan& plan, Lane lane);
   // Runs `step` with mu_ held. If `step` runs out of memory, the database becomes read-only.
   template <typename Step>
   void SurviveLocked(Step step) REQUIRES(mu_) {
@@ -188,6 +189,10 @@ class Background {
   // until the set of tables has changed.
   Status PlanNotInstalled(const CompactionPlan& plan, const Error& error,
                           const std::vector<std::uint64_t>& made);
+  // Returns the file numbers of the tables that no new job may take as an input.
+  std::set<std::uint64_t> UnavailableTablesLocked() const REQUIRES(mu_);
+  // Returns true if the disk is full, or may be full because the latest compaction failed.
+  bool LacksSpaceLocked() REQUIRES(mu_);
   std::optional<CompactionPlan> PickLocked() REQUIRES(mu_);
   std::optional<CompactionPlan> PickRangeDeletedLocked(const Version& version,
                                                        const std::set<std::uint64_t>& busy)
@@ -222,6 +227,8 @@ class Background {
   // background_values.cc.
   std::optional<CompactionPlan> PickCollectionLocked(std::set<std::uint64_t> busy, bool lacks_space)
       REQUIRES(mu_);
+  void CheckSpaceForExtraCollection() EXCLUDES(mu_);
+  void ScheduleExtraCollectionLocked() REQUIRES(mu_);
   Status Collect(const CompactionPlan& plan);
   Status CollectRange(const std::string_view* from, const std::string_view* to);
 
@@ -337,6 +344,10 @@ class Background {
   int installing_ GUARDED_BY(mu_) = 0;
   // The number of running compactions, including manual compactions and SweepTask.
   int compactions_running_ GUARDED_BY(mu_) = 0;
+  // True if one of those jobs is the extra collection, which needs no compaction thread.
+  bool extra_collection_running_ GUARDED_BY(mu_) = false;
+  // True if the disk had ample free space at the latest check during the current pause in writes.
+  bool extra_collection_fits_ GUARDED_BY(mu_) = false;
   // True while no new compaction may be scheduled. The flag is set when a flush fails on a full
   // disk, because the output files of compactions may be using the space that the flush needs. The
   // flag is cleared when a flush succeeds. It is also cleared if a flush fails while no compaction

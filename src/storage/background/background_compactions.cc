@@ -18,8 +18,9 @@ namespace beachdb {
 // ---- scheduling ---------------------------------------------------------------------------------
 
 void Background::ScheduleCompactionsLocked() {
-  while (compactions_running_ < context_.options.compaction_threads && installing_ == 0 &&
-         !compactions_paused_ && !stop_.load() && !poisoned()) {
+  if (installing_ > 0 || compactions_paused_ || stop_.load() || poisoned()) return;
+  const int jobs_max = context_.options.compaction_threads + (extra_collection_running_ ? 1 : 0);
+  while (compactions_running_ < jobs_max) {
     if (sweep_due_ && !sweeping_) {
       executor_.Schedule(Lane::kCompact, [this] { SweepTask(); });
       sweep_due_ = false;
@@ -35,25 +36,39 @@ void Background::ScheduleCompactionsLocked() {
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
-    MarkBusyLocked(*plan);
     const bool within_level0 = plan->output_level == 0;
-    executor_.Schedule(Lane::kCompact, [this, plan = *std::move(plan)] { CompactTask(plan); });
-    ++compactions_running_;
+    SchedulePlanLocked(*std::move(plan), Lane::kCompact);
     if (within_level0 && compactions_running_ == 1 && context_.idle.is_idle())
       ScheduleFetchLocked();
   }
+  ScheduleExtraCollectionLocked();
+}
+
+void Background::SchedulePlanLocked(CompactionPlan plan, Lane lane) {
+  MarkBusyLocked(plan);
+  executor_.Schedule(lane, [this, plan = std::move(plan), lane] { CompactTask(plan, lane); });
+  ++compactions_running_;
+  if (lane == Lane::kCollect) extra_collection_running_ = true;
+}
+
+std::set<std::uint64_t> Background::UnavailableTablesLocked() const {
+  std::set<std::uint64_t> tables = busy_;
+  tables.insert(refused_.begin(), refused_.end());
+  return tables;
+}
+
+bool Background::LacksSpaceLocked() {
+  return !health_.OutcomeLocked(mu_, Job::kCompaction).ok() || !context_.reserve.held();
 }
 
 std::optional<CompactionPlan> Background::PickLocked() {
   const VersionRef version = tree_.version();
-  std::set<std::uint64_t> busy = busy_;
-  busy.insert(refused_.begin(), refused_.end());
+  const std::set<std::uint64_t> busy = UnavailableTablesLocked();
   std::optional<CompactionPlan> plan = picker_.Pick(
       *version, busy, context_.snapshots.OldestReadable(), context_.read_debt.Asks(), now_.load());
   // If the disk is full or the last compaction failed, prefer compactions that free disk space.
   // Otherwise the picker could keep choosing a compaction that fails for lack of space.
-  const bool lacks_space =
-      !health_.OutcomeLocked(mu_, Job::kCompaction).ok() || !context_.reserve.held();
+  const bool lacks_space = LacksSpaceLocked();
   std::optional<CompactionPlan> collection = PickCollectionLocked(busy, lacks_space);
   if (collection && collection->score == kNoLiveValuesScore) return collection;
   const bool may_wait = !plan || (lacks_space && plan->work == PlanWork::kMerge);
@@ -111,7 +126,7 @@ Background::Extent Background::ExtentOf(const CompactionPlan& plan) {
 
 // ---- running ------------------------------------------------------------------------------------
 
-void Background::CompactTask(const CompactionPlan& plan) {
+void Background::CompactTask(const CompactionPlan& plan, Lane lane) {
   const Status outcome = health_.Survive([&] { return RunPlan(plan); });
   {
     MutexLock lock(mu_);
@@ -124,6 +139,7 @@ void Background::CompactTask(const CompactionPlan& plan) {
   health_.EmitMessages();
   MutexLock lock(mu_);
   --compactions_running_;
+  if (lane == Lane::kCollect) extra_collection_running_ = false;
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
   progress_.NotifyAll();
 }

@@ -1,4 +1,7 @@
 // Schedules and runs collections, which remove dead values from the value tables.
+//
+// A collection normally takes a compaction thread. While writes pause, one extra collection may run
+// on a thread of its own, so that the disk has work while the other job computes.
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -26,6 +29,25 @@ std::optional<CompactionPlan> Background::PickCollectionLocked(std::set<std::uin
   if (lacks_space) rules.tolerance = Tolerance::kLacksSpace;
   busy.insert(uncollected_.begin(), uncollected_.end());
   return PickCollection(*settled.version, busy, rules);
+}
+
+// Two jobs need temporary space for two outputs. On a nearly full disk, that could use up the
+// reserve although one job at a time would fit.
+void Background::CheckSpaceForExtraCollection() {
+  constexpr std::uint64_t kFreeTablesMin = 8;
+  if (!context_.idle.is_idle() || tree_.version()->values.empty()) return;
+  // An error only rules out the extra collection, which is optional.
+  const Result<std::uint64_t> free_bytes = context_.fs.FreeSpace(context_.directory);
+  MutexLock lock(mu_);
+  extra_collection_fits_ = free_bytes.ok() && *free_bytes / kFreeTablesMin >= limits_.table_size;
+}
+
+void Background::ScheduleExtraCollectionLocked() {
+  if (extra_collection_running_ || !extra_collection_fits_) return;
+  if (!context_.idle.is_idle() || LacksSpaceLocked()) return;
+  std::optional<CompactionPlan> plan =
+      PickCollectionLocked(UnavailableTablesLocked(), /*lacks_space=*/false);
+  if (plan && !IsAwaitedLocked(*plan)) SchedulePlanLocked(*std::move(plan), Lane::kCollect);
 }
 
 Status Background::Collect(const CompactionPlan& plan) {
