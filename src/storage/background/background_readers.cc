@@ -106,7 +106,6 @@ void Background::UseIdleTime() {
   if (!tree_.version()->values.empty()) context_.idle.RemindIn(0);
   MutexLock lock(mu_);
   idle_compactions_ = true;
-  extra_collection_fits_ = false;  // The writes may have filled the disk.
   paused_.store(true);
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
 }

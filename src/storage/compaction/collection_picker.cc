@@ -105,9 +105,10 @@ class CollectionChoice {
   double DeadShareOf(std::size_t i) const {
     return DeadShare(tables_[i].dead, tables_[i].total.bytes);
   }
-  // Returns the dead share from which a neighbour joins a table with the dead share `best`. While
-  // writes continue, more values of the neighbour may die, so it is worth waiting for that. Without
-  // writes, a similar neighbour would be collected next, and one job needs fewer syncs than two.
+  // Returns the smallest dead share that a neighbour needs to join a table with the dead share
+  // `best`. While writes continue, it pays to wait until more of the neighbour's values have died.
+  // Without writes, a similar neighbour would probably be collected next, and one job needs fewer
+  // syncs than two.
   double NeighbourShareMin(double best) const {
     return rules_.tolerance == Tolerance::kThird ? 0.5 : std::min(0.5, 0.9 * best);
   }
