@@ -157,7 +157,7 @@ class Background {
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
   // Marks the inputs of `plan` as busy, and schedules CompactTask on `lane`.
-  void SchedulePlanLocked(CompactionPlan plan, Lane lane) REQUIRES(mu_);
+  void SchedulePlanLocked(const CompactionPlan& plan, Lane lane) REQUIRES(mu_);
   // Runs one compaction on a thread of `lane`. The caller has already added the compaction's input
   // tables to busy_. If the compaction fails, this function sleeps for the retry interval before
   // scheduling more work.

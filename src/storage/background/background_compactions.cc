@@ -1,6 +1,7 @@
 // Schedules and runs compactions.
 #include <algorithm>
 #include <iterator>
+#include <new>
 #include <string>
 #include <utility>
 #include <vector>
@@ -28,7 +29,7 @@ void Background::ScheduleCompactionsLocked() {
       ++compactions_running_;
       continue;
     }
-    std::optional<CompactionPlan> plan = PickLocked();
+    const std::optional<CompactionPlan> plan = PickLocked();
     if (!plan && compactions_running_ == 0 && refused_.empty() && uncollected_.empty()) {
       // Clear the error of any earlier failed compaction. Nothing is left to compact, so that
       // compaction's work has since been done by another job or is no longer needed.
@@ -36,17 +37,21 @@ void Background::ScheduleCompactionsLocked() {
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
-    const bool within_level0 = plan->output_level == 0;
-    SchedulePlanLocked(*std::move(plan), Lane::kCompact);
-    if (within_level0 && compactions_running_ == 1 && context_.idle.is_idle())
+    SchedulePlanLocked(*plan, Lane::kCompact);
+    if (plan->output_level == 0 && compactions_running_ == 1 && context_.idle.is_idle())
       ScheduleFetchLocked();
   }
   ScheduleExtraCollectionLocked();
 }
 
-void Background::SchedulePlanLocked(CompactionPlan plan, Lane lane) {
-  MarkBusyLocked(plan);
-  executor_.Schedule(lane, [this, plan = std::move(plan), lane] { CompactTask(plan, lane); });
+void Background::SchedulePlanLocked(const CompactionPlan& plan, Lane lane) {
+  try {
+    MarkBusyLocked(plan);
+    executor_.Schedule(lane, [this, plan, lane] { CompactTask(plan, lane); });
+  } catch (const std::bad_alloc&) {
+    ClearBusyLocked(plan);  // No task exists that would ever release the tables.
+    throw;
+  }
   ++compactions_running_;
   if (lane == Lane::kCollect) extra_collection_running_ = true;
 }

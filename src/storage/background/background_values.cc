@@ -50,9 +50,9 @@ void Background::ScheduleExtraCollectionLocked() {
   if (extra_collection_running_ || LacksSpaceLocked()) return;
   // The disk is checked only during a pause, so this test also fails while writes continue.
   if (extra_collection_fits_at_ != context_.snapshots.visible()) return;
-  std::optional<CompactionPlan> plan =
+  const std::optional<CompactionPlan> plan =
       PickCollectionLocked(UnavailableTablesLocked(), /*lacks_space=*/false);
-  if (plan && !IsAwaitedLocked(*plan)) SchedulePlanLocked(*std::move(plan), Lane::kCollect);
+  if (plan && !IsAwaitedLocked(*plan)) SchedulePlanLocked(*plan, Lane::kCollect);
 }
 
 Status Background::Collect(const CompactionPlan& plan) {
