@@ -268,6 +268,10 @@ TEST_F(OutOfMemoryTest, WritesFailOrMakeTheDatabaseReadOnlyAndLoseNothing) {
       EXPECT_EQ(beachdb_error_code(later), later == nullptr ? BEACHDB_OK : BEACHDB_SHUT_DOWN);
       const bool acknowledged = later == nullptr;
       beachdb_error_free(later);
+      // A compaction would wait forever if the failed call had left a table marked as busy.
+      beachdb_error_t* compacted = beachdb_compact_range(db_, nullptr, 0, nullptr, 0);
+      EXPECT_EQ(beachdb_error_code(compacted), acknowledged ? BEACHDB_OK : BEACHDB_SHUT_DOWN);
+      beachdb_error_free(compacted);
       Reopen();
       ExpectSize("conch", 5);
       ExpectSize("before", 1);

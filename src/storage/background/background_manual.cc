@@ -39,7 +39,12 @@ Status Background::CompactRange(const std::string_view* from, const std::string_
 }
 
 Result<std::optional<CompactionPlan>> Background::RunStep(const StepPicker& pick) {
-  ASSIGN_OR_RETURN(std::optional<CompactionPlan> plan, AwaitStep(pick));
+  std::optional<CompactionPlan> plan;
+  // If memory runs out here, some tables may stay marked as busy, so no job may wait for them.
+  RETURN_IF_ERROR(health_.Survive([&]() -> Status {
+    ASSIGN_OR_RETURN(plan, AwaitStep(pick));
+    return OkStatus();
+  }));
   if (!plan) return plan;
   const Status outcome = health_.Survive([&] { return RunPlan(*plan); });
   MutexLock lock(mu_);
