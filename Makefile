@@ -18,7 +18,7 @@ NEWEST_PEERS := redis-server valkey-server
 # Builds a program with the newest RocksDB and LMDB, or with those in the folder ENGINES.
 define build_with_engines
 	@$(if $(ENGINES),,if command -v micromamba > /dev/null || [ -d build/conda/engines ]; then \
-	  scripts/install-conda-packages engines rocksdb lmdb; \
+	  scripts/setup/install-conda-packages engines rocksdb lmdb; \
 	  else echo "Using Debian's RocksDB and LMDB. With micromamba, this command uses the newest ones."; fi)
 	@root=$$(realpath -qe $(or $(ENGINES),build/conda/engines)) || [ -z "$(ENGINES)" ] || \
 	  { echo "make: $(ENGINES) does not exist: set ENGINES to a folder with include/ and lib/" >&2; exit 2; }; \
@@ -33,25 +33,25 @@ help: ## list the targets
 run: ## build, then run the main job on real data (installs what is missing)
 	@[ -x bin/beachd ] || echo "The first run takes about six minutes on two processors, plus" \
 	  "downloads. The first result appears after about two. A slow machine needs half as long again."
-	@scripts/install-packages run
-	@scripts/install-rust
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
 	@scripts/build release recovery_example
-	@scripts/first-result
+	@scripts/demo/first-result
 	@[ -x bin/beachd ] || printf '\n%s\n' "The tools and the server take about four more minutes to build."
 	@scripts/build release beach beachd
-	@scripts/main-job
+	@scripts/demo/main-job
 
 .PHONY: serve
 serve: ## build, then run beachd in the foreground: Redis clients on port 6379; ARGS=options
-	@scripts/install-packages run
-	@scripts/install-rust
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
 	@scripts/build release beach beachd
 	@exec bin/beachd $(ARGS)
 
 .PHONY: cluster
 cluster: ## build, then start three nodes on loopback: ports 7001 to 7003, or from PORT=
-	@scripts/install-packages run
-	@scripts/install-rust
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
 	@scripts/build release beach beachd
 	@scripts/local-cluster start $(PORT)
 
@@ -61,41 +61,41 @@ cluster-stop: ## stop the nodes of make cluster; their data stays in build/clust
 
 .PHONY: build
 build: ## build the programs, optimised, into bin/
-	@scripts/install-packages run
-	@scripts/install-rust
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
 	@scripts/build release $(PROGRAMS)
 
 .PHONY: install
 install: ## install the libraries, headers and programs into PREFIX=/usr/local
-	@scripts/install-packages run
-	@scripts/install-rust
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
 	@scripts/build release $(INSTALLED)
 	@cmake --install build/release --prefix $(or $(PREFIX),/usr/local)
 
 .PHONY: import
 import: ## build bin/beach_import; copy RocksDB, LevelDB or LMDB with FROM=dir TO=dir ARGS=options
-	@scripts/install-packages run
-	@scripts/install-packages --only librocksdb-dev libleveldb-dev liblmdb-dev
+	@scripts/setup/install-packages run
+	@scripts/setup/install-packages --only librocksdb-dev libleveldb-dev liblmdb-dev
 	$(call build_with_engines,beach_import)
 	@$(if $(FROM)$(TO),bin/beach_import $(ARGS) -- $(FROM) $(TO),echo "built bin/beach_import")
 
 .PHONY: deb
 deb: ## make the Debian packages, judged by lintian, in build/deb
-	@scripts/install-packages package
-	@scripts/install-rust
+	@scripts/setup/install-packages package
+	@scripts/setup/install-rust
 	@scripts/build release $(INSTALLED)
-	@scripts/build-deb build/release build/deb
+	@scripts/release/build-deb build/release build/deb
 
 .PHONY: test
 test: ## all tests under the address and undefined-behaviour sanitizers
-	@scripts/install-packages test
-	@scripts/install-rust
-	@scripts/install-npm-packages
-	@scripts/install-web-packages --tools
-	@scripts/install-conda-packages clients redis-py redis-server
-	@scripts/install-python-tools
-	@scripts/install-promtool
-	@scripts/build-go-program tests/cluster_processes
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
+	@scripts/setup/install-npm-packages
+	@scripts/setup/install-web-packages --tools
+	@scripts/setup/install-conda-packages clients redis-py redis-server
+	@scripts/setup/install-python-tools
+	@scripts/setup/install-promtool
+	@scripts/setup/build-go-program tests/cluster_processes
 	@scripts/build asan-ubsan
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
@@ -105,189 +105,189 @@ check: check-code lint-alone check-instructions tsan ## check-code, each file al
 
 .PHONY: check-code
 check-code: ## format, shell, Python, Rust and web code, lint
-	@scripts/install-packages check
-	@scripts/install-rust check
-	@scripts/install-ruff
-	@scripts/install-python-tools
-	@scripts/check-format
-	@scripts/check-scripts
-	@scripts/check-python
-	@scripts/check-python-package
-	@scripts/check-rust
-	@scripts/check-web
-	@scripts/check-the-checks
-	@scripts/check-mutants --apply-only
+	@scripts/setup/install-packages check
+	@scripts/setup/install-rust check
+	@scripts/setup/install-ruff
+	@scripts/setup/install-python-tools
+	@scripts/check/check-format
+	@scripts/check/check-scripts
+	@scripts/check/check-python
+	@scripts/check/check-python-package
+	@scripts/check/check-rust
+	@scripts/check/check-web
+	@scripts/check/check-the-checks
+	@scripts/check/check-mutants --apply-only
 	@$(MAKE) lint
 
 .PHONY: check-instructions
 check-instructions: ## bench-instructions, after a test of its script
-	@scripts/install-packages check
-	@scripts/bench-instructions --self-test
+	@scripts/setup/install-packages check
+	@scripts/bench/bench-instructions --self-test
 	@$(MAKE) bench-instructions
 
 .PHONY: lint
 lint: ## clang-tidy, clang's thread-safety analysis, every public header alone
-	@scripts/install-packages check
-	@scripts/install-npm-packages bindings/node build/node-package
+	@scripts/setup/install-packages check
+	@scripts/setup/install-npm-packages bindings/node build/node-package
 	@scripts/build clang lint all_verify_interface_header_sets
 
 .PHONY: lint-alone
 lint-alone: ## parse every source file and header alone, with the compiler of the fuzzers
-	@scripts/install-packages check
-	@scripts/install-npm-packages bindings/node build/node-package
+	@scripts/setup/install-packages check
+	@scripts/setup/install-npm-packages bindings/node build/node-package
 	@scripts/build clang lint_alone
 
 .PHONY: tsan
 tsan: ## the tests under the thread sanitizer
-	@scripts/install-packages test
-	@scripts/install-rust
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
 	@scripts/build tsan
 	@$(FIXED_ADDRESSES) scripts/run-tests tsan -j $(JOBS)
 
 .PHONY: bench-program
 bench-program: ## build bin/bench with the newest RocksDB and LMDB, or those in ENGINES=folder
-	@scripts/install-packages bench
+	@scripts/setup/install-packages bench
 	$(call build_with_engines,bench)
 
 .PHONY: bench
 bench: bench-program ## every workload beside the peers, 15 minutes; report and charts in build/bench
-	@scripts/bench $(if $(OUT),--out $(OUT))
+	@scripts/bench/bench $(if $(OUT),--out $(OUT))
 
 .PHONY: bench-full
 bench-full: bench-program ## the library benchmarks of the manual, 45 minutes, into build/bench-full: PASS=name OUT=folder
-	@scripts/bench --full $(if $(OUT),--out $(OUT)) $(PASS)
+	@scripts/bench/bench --full $(if $(OUT),--out $(OUT)) $(PASS)
 
 .PHONY: bench-server
 bench-server: ## beachd beside the newest Redis and Valkey, or PEERS=programs: 10 minutes
-	@scripts/install-packages run
-	@scripts/install-rust
-	@$(if $(PEERS),,for peer in $(NEWEST_PEERS); do scripts/install-conda-packages $$peer $$peer; done)
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(PEERS),,for peer in $(NEWEST_PEERS); do scripts/setup/install-conda-packages $$peer $$peer; done)
 	@scripts/build release beachd bench_load
-	@scripts/bench-server $(or $(PEERS),$(foreach peer,$(NEWEST_PEERS),build/conda/$(peer)/bin/$(peer)))
+	@scripts/bench/bench-server $(or $(PEERS),$(foreach peer,$(NEWEST_PEERS),build/conda/$(peer)/bin/$(peer)))
 
 .PHONY: bench-cluster
 bench-cluster: ## three beachd nodes beside etcd and Valkey: 8 minutes; ARGS=sections and options
-	@scripts/install-packages run
-	@$(if $(ETCD),,scripts/install-etcd)
-	@$(if $(VALKEY),,scripts/install-conda-packages valkey-server valkey-server)
+	@scripts/setup/install-packages run
+	@$(if $(ETCD),,scripts/setup/install-etcd)
+	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
 	@scripts/build release beachd bench_load
-	@scripts/bench-cluster $(ARGS)
+	@scripts/bench/bench-cluster $(ARGS)
 
 .PHONY: bench-types
 bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARGS=sections and options
-	@scripts/install-packages run
-	@scripts/install-rust
-	@$(if $(and $(REDIS),$(REDIS_BENCHMARK)),,scripts/install-conda-packages redis-server redis-server)
-	@$(if $(KVROCKS),,scripts/install-conda-packages kvrocks kvrocks)
-	@$(if $(BULLMQ_MODULES),,scripts/install-npm-packages tests/job_queues build/job-queues)
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(and $(REDIS),$(REDIS_BENCHMARK)),,scripts/setup/install-conda-packages redis-server redis-server)
+	@$(if $(KVROCKS),,scripts/setup/install-conda-packages kvrocks kvrocks)
+	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/job_queues build/job-queues)
 	@scripts/build release beachd
-	@scripts/bench-types $(ARGS)
+	@scripts/bench/bench-types $(ARGS)
 
 .PHONY: bench-python
 bench-python: ## the Python package beside rocksdict, plyvel, lmdb and sqlite3; ARGS=options
-	@scripts/install-packages test
+	@scripts/setup/install-packages test
 	@python3 -m venv build/python-bench
 	@build/python-bench/bin/pip install --quiet . -r bindings/python/bench/requirements.txt
 	@build/python-bench/bin/python -B bindings/python/bench/compare.py --dir build $(ARGS)
 
 .PHONY: bench-micro
 bench-micro: ## the speed of each structure on its hot path: FILTER=regex for some of them
-	@scripts/install-packages bench
+	@scripts/setup/install-packages bench
 	@scripts/build --configure release bench_micro
 	@bin/bench_micro $(if $(FILTER),--benchmark_filter='$(FILTER)')
 
 .PHONY: bench-instructions
 bench-instructions: ## count the instructions of the hot paths; fail beyond 5% over the baseline
-	@scripts/install-packages bench
+	@scripts/setup/install-packages bench
 	@scripts/build --configure instructions instructions
-	@scripts/bench-instructions
+	@scripts/bench/bench-instructions
 
 .PHONY: bench-node
 bench-node: ## the Node package beside classic-level: 2 minutes after the build; ARGS=options
-	@scripts/install-packages run
-	@scripts/install-npm-packages bindings/node build/node-package
-	@scripts/bench-node $(ARGS)
+	@scripts/setup/install-packages run
+	@scripts/setup/install-npm-packages bindings/node build/node-package
+	@scripts/bench/bench-node $(ARGS)
 
 .PHONY: crash-check
 crash-check: ## kill processes at every failpoint and at random moments: three minutes
-	@scripts/install-packages run
+	@scripts/setup/install-packages run
 	@scripts/build release crash
 	@bin/crash run --dir build/crash-check
 
 .PHONY: client-libraries
 client-libraries: ## install the Redis client libraries that cluster-clients tests
-	@scripts/install-packages test
-	@scripts/install-npm-packages
-	@scripts/install-conda-packages clients redis-py redis-server
-	@scripts/install-jedis
-	@scripts/build-go-program tests/cluster_clients/go_redis
+	@scripts/setup/install-packages test
+	@scripts/setup/install-npm-packages
+	@scripts/setup/install-conda-packages clients redis-py redis-server
+	@scripts/setup/install-jedis
+	@scripts/setup/build-go-program tests/cluster_clients/go_redis
 
 .PHONY: cluster-clients
 cluster-clients: client-libraries ## five client libraries through a failover, in Sentinel and cluster mode
-	@scripts/install-rust
+	@scripts/setup/install-rust
 	@scripts/build release beachd
 	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster_clients/cluster_clients_test.sh --all
 
 .PHONY: job-queue-libraries
 job-queue-libraries: ## install BullMQ and Celery, which job-queues tests
-	@$(if $(BULLMQ_MODULES),,scripts/install-npm-packages tests/job_queues build/job-queues)
-	@$(if $(CELERY_PYTHON),,scripts/install-conda-packages celery celery redis-py)
+	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/job_queues build/job-queues)
+	@$(if $(CELERY_PYTHON),,scripts/setup/install-conda-packages celery celery redis-py)
 
 .PHONY: job-queues
 job-queues: job-queue-libraries ## three job queues through ten failovers, beside Valkey: 5 minutes; ARGS=options
-	@scripts/install-packages run
-	@scripts/install-rust
-	@$(if $(VALKEY),,scripts/install-conda-packages valkey-server valkey-server)
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
 	@scripts/build release beachd
-	@scripts/job-queue-failover $(ARGS)
+	@scripts/check/job-queue-failover $(ARGS)
 
 .PHONY: python-package
 python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels
-	@scripts/install-packages test
+	@scripts/setup/install-packages test
 	@tests/python/install_from_source.sh $(ARGS)
 
 .PHONY: valkey-suite
 valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: ARGS=options and units
-	@scripts/install-packages test
-	@scripts/install-rust
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
 	@scripts/build release beach beachd
-	@scripts/check-valkey-suite $(ARGS)
-	@scripts/check-valkey-suite --inline 0 $(ARGS)
+	@scripts/check/check-valkey-suite $(ARGS)
+	@scripts/check/check-valkey-suite --inline 0 $(ARGS)
 
 .PHONY: node-package
 node-package: ## install the Node package from source in three ways, and test it
-	@scripts/install-packages run
-	@scripts/install-npm-packages bindings/node build/node-package
+	@scripts/setup/install-packages run
+	@scripts/setup/install-npm-packages bindings/node build/node-package
 	@tests/node/install_from_source.sh
 
 .PHONY: proof-programs
 proof-programs: client-libraries job-queue-libraries ## build what the proof runs
-	@scripts/install-packages check
-	@scripts/install-rust
-	@scripts/build-go-program tests/cluster_processes
+	@scripts/setup/install-packages check
+	@scripts/setup/install-rust
+	@scripts/setup/build-go-program tests/cluster_processes
 	@scripts/build asan-ubsan
 	@scripts/build tsan tests_concurrency
 	@scripts/build fuzz fuzzers
 	@scripts/build release crash beach beachd
-	@scripts/install-packages --only g++-aarch64-linux-gnu qemu-user mmdebstrap
+	@scripts/setup/install-packages --only g++-aarch64-linux-gnu qemu-user mmdebstrap
 
 .PHONY: proof
 proof: proof-programs ## every campaign of docs/internals/testing.md at length: MINUTES=30, after the builds
-	@scripts/proof --minutes $(or $(MINUTES),30)
+	@scripts/soak --minutes $(or $(MINUTES),30)
 
 .PHONY: proof-long
 proof-long: proof-programs ## the same, round after round with new seeds: HOURS=8; goes on where it stopped
-	@scripts/proof --hours $(or $(HOURS),8)
+	@scripts/soak --hours $(or $(HOURS),8)
 
 .PHONY: mutants
 mutants: ## put known bugs in, one at a time: the tests must find each
-	@scripts/install-packages test
-	@scripts/install-rust
-	@scripts/check-mutants
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
+	@scripts/check/check-mutants
 
 .PHONY: scale
 scale: ## load 10 million records, verify and scan them; checks memory and stalls
-	@scripts/install-packages test
+	@scripts/setup/install-packages test
 	@cmake -S . -B build/scale -G Ninja -DCMAKE_BUILD_TYPE=Release -DBEACHDB_INVARIANTS=OFF \
 	  -DBEACHDB_BENCH=OFF > /dev/null
 	@cmake --build build/scale --target tests_scale -j $(JOBS) > /dev/null
@@ -295,22 +295,22 @@ scale: ## load 10 million records, verify and scan them; checks memory and stall
 
 .PHONY: fuzz
 fuzz: ## run one fuzz target, T=table SECONDS=60; without T each of them
-	@scripts/install-packages check
+	@scripts/setup/install-packages check
 	@scripts/build fuzz $(if $(T),$(T:_fuzz=)_fuzz,fuzzers)
 	@scripts/fuzz $(or $(SECONDS),60) $(T)
 
 .PHONY: format
 format: ## rewrite the sources in the house format
-	@scripts/install-packages check
-	@scripts/install-rust check
-	@scripts/check-format --fix
-	@scripts/check-rust --fix
-	@scripts/check-web --fix
+	@scripts/setup/install-packages check
+	@scripts/setup/install-rust check
+	@scripts/check/check-format --fix
+	@scripts/check/check-rust --fix
+	@scripts/check/check-web --fix
 
 .PHONY: reference
 reference: ## regenerate the pages of commands, options and metrics in docs/reference
-	@scripts/install-packages test
-	@scripts/install-rust
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
 	@scripts/build dev tests_server
 	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server --gtest_brief=1 --gtest_filter='ReferenceTest.*'
 

@@ -162,7 +162,7 @@ TEST(TargetsTest, EveryMistakeIsReportedWithItsLine) {
 // Without this test, renaming a workload would silently disable its targets.
 TEST(TargetsTest, EveryTargetOfTheRepositoryIsOfAWorkloadThatExists) {
   std::set<std::string> workloads;
-  for (const int threads : {2, 4, 8, 16, 64}) {  // the thread counts that scripts/bench uses
+  for (const int threads : {2, 4, 8, 16, 64}) {  // the thread counts that scripts/bench/bench uses
     for (const Workload& workload : AllWorkloads(threads)) workloads.insert(workload.name);
   }
   for (const Group& group : AllGroups()) {

@@ -1,5 +1,5 @@
 # Cross-compiles for ARM64 Linux with Debian's cross compiler. BEACHDB_SYSROOT is a folder with the
-# ARM64 versions of the dependencies, such as the one that scripts/check-arm64 creates.
+# ARM64 versions of the dependencies, such as the one that scripts/check/check-arm64 creates.
 #
 #   cmake -S . -B build/arm64 -G Ninja --toolchain cmake/Arm64Toolchain.cmake -D BEACHDB_SYSROOT=DIR
 set(CMAKE_SYSTEM_NAME Linux)

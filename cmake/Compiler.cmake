@@ -170,7 +170,7 @@ if(BEACHDB_TIDY)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
                "${PROJECT_SOURCE_DIR}/.clang-tidy")
   file(SHA256 "${PROJECT_SOURCE_DIR}/.clang-tidy" tidy_rules)
-  set(BEACHDB_LINT_FILE "${PROJECT_SOURCE_DIR}/scripts/lint-file")
+  set(BEACHDB_LINT_FILE "${PROJECT_SOURCE_DIR}/scripts/check/lint-file")
   set(CMAKE_CXX_LINK_EXECUTABLE "<CMAKE_COMMAND> -E touch <TARGET>")
 endif()
 

@@ -2,7 +2,7 @@
 # bindings/node/CMakeLists.txt.
 set(node_api_include "${PROJECT_SOURCE_DIR}/build/node-package/node_modules/node-api-headers/include")
 if(NOT EXISTS "${node_api_include}")
-  message(FATAL_ERROR "the headers of Node-API are missing: run scripts/install-npm-packages")
+  message(FATAL_ERROR "the headers of Node-API are missing: run scripts/setup/install-npm-packages")
 endif()
 
 file(GLOB node_sources CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/bindings/node/src/*.cc")

@@ -19,7 +19,7 @@ function(beachdb_package name)
       return()
     endif()
     message(FATAL_ERROR "${name} is missing: install the Debian package ${arg_DEBIAN}, "
-                        "or run scripts/install-packages")
+                        "or run scripts/setup/install-packages")
   endif()
   add_library(beachdb_pkg_${name} INTERFACE)
   target_include_directories(beachdb_pkg_${name} SYSTEM INTERFACE ${BEACHDB_${name}_INCLUDE})

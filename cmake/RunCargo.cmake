@@ -7,7 +7,7 @@ cmake_minimum_required(VERSION 3.25)
 find_program(cargo cargo PATHS "$ENV{HOME}/.cargo/bin")
 find_program(protoc protoc HINTS /usr/bin)
 if(NOT cargo OR NOT protoc)
-  message(FATAL_ERROR "beachd needs cargo 1.85 or newer and protoc: run scripts/install-rust")
+  message(FATAL_ERROR "beachd needs cargo 1.85 or newer and protoc: run scripts/setup/install-rust")
 endif()
 set(ENV{PROTOC} "${protoc}")
 
@@ -34,7 +34,7 @@ execute_process(
   WORKING_DIRECTORY "${CRATE}" RESULT_VARIABLE result)
 if(NOT result EQUAL 0)
   message(FATAL_ERROR "cargo could not build ${CRATE}. If a crate is missing or cargo is older "
-                      "than 1.85, run scripts/install-rust")
+                      "than 1.85, run scripts/setup/install-rust")
 endif()
 cmake_path(GET OUTPUT FILENAME name)
 file(COPY_FILE "${TARGET_DIR}/${RUST_TARGET}/release/${name}" "${OUTPUT}")

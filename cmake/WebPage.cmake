@@ -4,11 +4,11 @@ set(web "${PROJECT_SOURCE_DIR}/web")
 file(GLOB_RECURSE web_sources CONFIGURE_DEPENDS "${web}/src/*" "${web}/static/*")
 set(web_files "${PROJECT_BINARY_DIR}/web_files.cc")
 add_custom_command(OUTPUT "${web_files}"
-  COMMAND "${PROJECT_SOURCE_DIR}/scripts/build-web" "${PROJECT_BINARY_DIR}/web"
+  COMMAND "${PROJECT_SOURCE_DIR}/scripts/setup/build-web" "${PROJECT_BINARY_DIR}/web"
   COMMAND ${CMAKE_COMMAND} -D "FOLDER=${PROJECT_BINARY_DIR}/web" -D "OUT=${web_files}"
           -P "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake"
   DEPENDS ${web_sources} "${web}/package-lock.json" "${web}/tsconfig.json"
-          "${PROJECT_SOURCE_DIR}/scripts/build-web" "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake"
+          "${PROJECT_SOURCE_DIR}/scripts/setup/build-web" "${PROJECT_SOURCE_DIR}/cmake/EmbedFiles.cmake"
   COMMENT "Building the page of the inspector" VERBATIM)
 
 add_library(beachdb_web_files STATIC "${web_files}")

@@ -1,4 +1,4 @@
-// Configures ESLint for all JavaScript and TypeScript in the repository. scripts/check-web runs
+// Configures ESLint for all JavaScript and TypeScript in the repository. scripts/check/check-web runs
 // ESLint in the root directory, so the paths below are relative to that directory.
 import { fileURLToPath } from "node:url";
 import js from "@eslint/js";

@@ -1,4 +1,4 @@
-"""Defines the command line of scripts/bench-cluster."""
+"""Defines the command line of scripts/bench/bench-cluster."""
 
 import argparse
 import os
@@ -49,7 +49,7 @@ def positive(text: str) -> int:
 def parse_options() -> Options:
     sections = "".join(f"  {name:<9} {text}\n" for name, text in SECTIONS.items())
     parser = argparse.ArgumentParser(
-        prog="scripts/bench-cluster",
+        prog="scripts/bench/bench-cluster",
         description="Measures three nodes on loopback. Prints Markdown to stdout, and progress to stderr.",
         epilog=f"sections:\n{sections}\n{ENVIRONMENT}",
         formatter_class=argparse.RawDescriptionHelpFormatter,

@@ -1,5 +1,5 @@
 // Runs one hot path a fixed number of times, so that callgrind can count its instructions.
-// scripts/bench-instructions runs this program for each path and compares the counts with
+// scripts/bench/bench-instructions runs this program for each path and compares the counts with
 // baseline.txt.
 #include <cstdint>
 #include <filesystem>

@@ -1,4 +1,4 @@
-"""Defines the command line of scripts/bench-types."""
+"""Defines the command line of scripts/bench/bench-types."""
 
 import argparse
 import os
@@ -52,7 +52,7 @@ def parse_settings(rows: list[str]) -> Settings:
     """Returns the settings. `rows` holds the names that --only accepts."""
     sections = "".join(f"  {name:<7} {text}\n" for name, text in SECTIONS.items())
     parser = argparse.ArgumentParser(
-        prog="scripts/bench-types",
+        prog="scripts/bench/bench-types",
         description="Measures the collections of one beachd. Prints Markdown to stdout, and progress to stderr.",
         epilog=f"sections:\n{sections}\n{ENVIRONMENT}",
         formatter_class=argparse.RawDescriptionHelpFormatter,

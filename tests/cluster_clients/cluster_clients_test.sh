@@ -20,7 +20,7 @@ elif [ $# -eq 0 ]; then
   if [ -d "$NODE_PATH/ioredis" ]; then
     libraries+=(ioredis)
   else
-    echo "left out: ioredis is missing: run scripts/install-npm-packages"
+    echo "left out: ioredis is missing: run scripts/setup/install-npm-packages"
   fi
 fi
 

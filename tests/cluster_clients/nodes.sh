@@ -31,7 +31,7 @@ await() {
   done
 }
 
-# Prints twelve free ports. They are outside the ranges from which the kernel and scripts/cluster.sh
+# Prints twelve free ports. They are outside the ranges from which the kernel and scripts/lib/cluster.sh
 # assign ports, so that other tests do not take them before the nodes start.
 free_ports() {
   python3 - << 'END'

@@ -15,7 +15,7 @@ if ! reason=$("${isolated[@]}" true 2>&1); then
   exit 0
 fi
 if [ ! -x "$program" ]; then
-  echo "skipped: the checker is missing: run scripts/build-go-program tests/cluster_processes"
+  echo "skipped: the checker is missing: run scripts/setup/build-go-program tests/cluster_processes"
   exit 0
 fi
 

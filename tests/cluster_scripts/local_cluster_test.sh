@@ -2,8 +2,8 @@
 # Tests the script behind `make cluster` and `make cluster-stop`, on free ports.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-# shellcheck source=scripts/cluster.sh
-. "$root/scripts/cluster.sh"
+# shellcheck source=scripts/lib/cluster.sh
+. "$root/scripts/lib/cluster.sh"
 work=$(mktemp -d)
 bystander=
 trap 'kill_cluster; [ -z "$bystander" ] || kill "$bystander"; rm -rf "$work"' EXIT

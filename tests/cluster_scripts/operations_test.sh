@@ -2,8 +2,8 @@
 # Runs an operator's tasks from start to end, with real processes and the commands of beach.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
-# shellcheck source=scripts/cluster.sh
-. "$root/scripts/cluster.sh"
+# shellcheck source=scripts/lib/cluster.sh
+. "$root/scripts/lib/cluster.sh"
 work=$(mktemp -d)
 trap 'kill_cluster; rm -rf "$work"' EXIT
 beach=$BEACHDB_BIN_DIR/beach

@@ -1,4 +1,4 @@
-// Counts the outcomes of the corruption cases, and prints the summary line that scripts/proof
+// Counts the outcomes of the corruption cases, and prints the summary line that scripts/soak
 // reads.
 #pragma once
 

@@ -7,8 +7,8 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
 programs=$BEACHDB_BIN_DIR
 work=$(mktemp -d)
-# shellcheck source=scripts/beachd.sh
-. "$root/scripts/beachd.sh"
+# shellcheck source=scripts/lib/beachd.sh
+. "$root/scripts/lib/beachd.sh"
 trap 'stop_beachd; rm -rf "$work"' EXIT
 start_beachd "$work/log" --dir "$work/served"
 export no_proxy='*'

@@ -7,7 +7,7 @@ if [ -n "$sanitizers" ]; then
   exit 0
 fi
 export DPKG_DEB_COMPRESSOR_LEVEL=0
-"$root/scripts/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
+"$root/scripts/release/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
 version=$(cached CMAKE_PROJECT_VERSION)
 library=libbeachdb${version%.*}
 package() { echo "$work/out/$1_$version-1_$(dpkg --print-architecture).deb"; }

@@ -41,7 +41,7 @@ QUIET_SECONDS = 15
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        prog="scripts/job-queue-failover",
+        prog="scripts/check/job-queue-failover",
         description="Fails if BeachDB loses an acknowledged job of BullMQ or of the stream. Prints a Markdown table.",
         epilog=ENVIRONMENT,
         formatter_class=argparse.RawDescriptionHelpFormatter,

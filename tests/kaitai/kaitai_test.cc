@@ -35,7 +35,7 @@ std::string WhyNot() {
   if (std::system("command -v node > /dev/null 2>&1") != 0) return "node is not installed";
   for (const char* package : {"kaitai-struct", "kaitai-struct-compiler", "yaml"}) {
     if (fs::exists(kModules / "node_modules" / package)) continue;
-    return fmt::format("the npm package {} is not installed: scripts/install-npm-packages",
+    return fmt::format("the npm package {} is not installed: scripts/setup/install-npm-packages",
                        package);
   }
   return {};

@@ -3,8 +3,8 @@
 # real cluster, and checks that mistakes in either file are found.
 # shellcheck source=tests/server/checks.sh
 . "$(dirname "$0")/../server/checks.sh"
-# shellcheck source=scripts/cluster.sh
-. "$root/scripts/cluster.sh"
+# shellcheck source=scripts/lib/cluster.sh
+. "$root/scripts/lib/cluster.sh"
 trap 'stop_beachd KILL || true; kill_cluster; rm -rf "$work"' EXIT
 dashboard=$root/packaging/monitoring/beachdb-dashboard.json
 rules=$root/packaging/monitoring/beachdb-alerts.yml

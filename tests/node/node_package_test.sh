@@ -9,7 +9,7 @@ plain_path=$PATH
 unset NODE_PATH
 
 if [ ! -d "$modules" ]; then
-  echo "skipped: the package's dependencies are missing: run scripts/install-npm-packages"
+  echo "skipped: the package's dependencies are missing: run scripts/setup/install-npm-packages"
   exit 0
 fi
 

@@ -22,7 +22,7 @@ pack() {
 }
 
 # Creates the project $1, and runs `npm install` in it with the other arguments. The project starts
-# with the packages that scripts/install-npm-packages has fetched, so npm needs no network.
+# with the packages that scripts/setup/install-npm-packages has fetched, so npm needs no network.
 install_package() {
   local project=$1
   shift

@@ -7,7 +7,7 @@
 
 tools=$root/build/python-tools/bin/python
 if [ ! -x "$tools" ]; then
-  echo "skipped: the build tools are missing: run scripts/install-python-tools"
+  echo "skipped: the build tools are missing: run scripts/setup/install-python-tools"
   exit 0
 fi
 pip=("$tools" -m pip --quiet --disable-pip-version-check)

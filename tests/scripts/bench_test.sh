@@ -1,5 +1,5 @@
 #!/bin/bash
-# Checks that scripts/bench resumes an interrupted run, and that the docs show the recorded results.
+# Checks that scripts/bench/bench resumes an interrupted run, and that the docs show the recorded results.
 # The bench program is replaced by a stub.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../.." && pwd)
@@ -20,7 +20,7 @@ END
 chmod +x "$work/bin/bench"
 bench() {
   WORK=$work BEACHDB_BIN_DIR=$work/bin BEACHDB_BENCH_DIR=$work \
-    "$root/scripts/bench" --full --out "$work/out" "$@" 2> /dev/null
+    "$root/scripts/bench/bench" --full --out "$work/out" "$@" 2> /dev/null
 }
 calls() { xargs -n 1 basename < "$work/calls" | xargs; }
 
@@ -33,19 +33,19 @@ bench hashed-100 hashed-1k
 echo "ok: only what is not complete runs again"
 
 mkdir -p "$work/tree/bench" "$work/tree/docs" "$work/tree/scripts"
-cp "$root/scripts/bench-figures" "$work/tree/scripts"
+cp "$root/scripts/bench/bench-figures" "$work/tree/scripts"
 printf '<!-- figures: hashed-1k: scan -->\nold\n<!-- end -->\n' > "$work/tree/README.md"
-"$work/tree/scripts/bench-figures" "$work/out/summary.md"
+"$work/tree/scripts/bench/bench-figures" "$work/out/summary.md"
 grep -qxF '| `scan` | 3.0M records | 2.0 |' "$work/tree/README.md" || { cat "$work/tree/README.md"; exit 1; }
 if grep -q old "$work/tree/README.md"; then echo "FAILED: the old figures are still there"; exit 1; fi
 echo "ok: a page shows the figures that it names"
 
 cp -r "$root/README.md" "$root/docs" "$work/tree"
 cp "$root/bench/results.md" "$work/tree/bench"
-"$work/tree/scripts/bench-figures"
-cp "$root/scripts/draw-headline-chart" "$work/tree/scripts"
+"$work/tree/scripts/bench/bench-figures"
+cp "$root/scripts/bench/draw-headline-chart" "$work/tree/scripts"
 rm "$work/tree/docs/headline.svg"
-"$work/tree/scripts/draw-headline-chart"
+"$work/tree/scripts/bench/draw-headline-chart"
 diff "$root/README.md" "$work/tree/README.md"
 diff -r "$root/docs" "$work/tree/docs"
 echo "ok: the docs show what bench/results.md says, and the chart shows the README's table"
@@ -53,7 +53,7 @@ echo "ok: the docs show what bench/results.md says, and the chart shows the READ
 rm -r "$work/out"
 bench threads-64
 printf '<!-- figures: threads-64 -->\n<!-- end -->\n' > "$work/tree/docs/new.md"
-"$work/tree/scripts/bench-figures" "$work/out/summary.md"
+"$work/tree/scripts/bench/bench-figures" "$work/out/summary.md"
 grep -qF '[Commit 1234567]' "$work/tree/docs/new.md" || { cat "$work/tree/docs/new.md"; exit 1; }
 diff -r -x new.md "$root/docs" "$work/tree/docs"
 echo "ok: one pass is taken alone, with its own commit"

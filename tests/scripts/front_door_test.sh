@@ -24,23 +24,23 @@ check "every target is in the help" \
   "$(sed -n 's/^\.PHONY: //p' "$root/Makefile" | sort | xargs)" \
   "$(make -C "$root" help | awk '$1 == "make" { print $2 }' | sort | xargs)"
 check "make run shows a first result before it builds the rest and runs the main job" \
-  "scripts/install-packages scripts/install-rust scripts/build scripts/first-result scripts/build scripts/main-job" \
+  "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/demo/first-result scripts/build scripts/demo/main-job" \
   "$(plan run | sed 's,bin/beachd ,,g')"
 check "make install uses the build of make run" release \
   "$(make -C "$root" -n run install | awk '$1 == "scripts/build" { print $2 }' | sort -u | xargs)"
 check "the released preset for packagers exists" 2 \
   "$(cd "$root" && cmake --list-presets=all | grep -c '"package"')"
 check "make cluster installs, builds, starts the nodes" \
-  "scripts/install-packages scripts/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
+  "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/local-cluster" "$(plan cluster)"
 check "make test installs, builds, tests" \
-  "scripts/install-packages scripts/install-rust scripts/install-npm-packages scripts/install-web-packages scripts/install-conda-packages scripts/install-python-tools scripts/install-promtool scripts/build-go-program scripts/build scripts/run-tests" \
+  "scripts/setup/install-packages scripts/setup/install-rust scripts/setup/install-npm-packages scripts/setup/install-web-packages scripts/setup/install-conda-packages scripts/setup/install-python-tools scripts/setup/install-promtool scripts/setup/build-go-program scripts/build scripts/run-tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
-  "scripts/install-packages scripts/install-rust scripts/build" "$(plan install)"
+  "scripts/setup/install-packages scripts/setup/install-rust scripts/build" "$(plan install)"
 check "make install says where" "cmake --install build/release --prefix /opt/beach" \
   "$(make --no-print-directory -C "$root" -n install PREFIX=/opt/beach | tail -n 1)"
 check "make deb installs packages, builds, packs" \
-  "scripts/install-packages scripts/install-rust scripts/build scripts/build-deb" "$(plan deb)"
+  "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/release/build-deb" "$(plan deb)"
 for step in install-ruff check-format check-scripts check-python check-python-package check-rust check-web check-the-checks \
   "build clang lint all_verify_interface_header_sets" "build tsan"; do
   check "make check has the step $step" 1 "$(make -C "$root" -n check | grep -c "scripts/$step\$")"

@@ -1,9 +1,9 @@
 #!/bin/bash
-# Tests scripts/install-packages with stubs. dpkg-query reports the packages that the test chooses,
+# Tests scripts/setup/install-packages with stubs. dpkg-query reports the packages that the test chooses,
 # and apt-get and sudo only record their calls. The test runs from any directory, and needs neither
 # the network nor root.
 set -euo pipefail
-script=$(cd "$(dirname "$0")/../.." && pwd)/scripts/install-packages
+script=$(cd "$(dirname "$0")/../.." && pwd)/scripts/setup/install-packages
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/bin" "$work/bin-sudo"

@@ -1,7 +1,7 @@
 #!/bin/bash
-# Tests scripts/install-rust with stubs for cargo, apt-get and dpkg-query, which record their calls.
+# Tests scripts/setup/install-rust with stubs for cargo, apt-get and dpkg-query, which record their calls.
 set -euo pipefail
-script=$(cd "$(dirname "$0")/../.." && pwd)/scripts/install-rust
+script=$(cd "$(dirname "$0")/../.." && pwd)/scripts/setup/install-rust
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 mkdir "$work/bin"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # The test scripts of this folder source this file. It gives them a private working directory, the
-# programs in $BEACHDB_BIN_DIR, the functions of scripts/beachd.sh, and these two checks:
+# programs in $BEACHDB_BIN_DIR, the functions of scripts/lib/beachd.sh, and these two checks:
 #
 #   check WHAT PATTERN COMMAND...   the output, plus "<exit N>" after a failure, matches PATTERN.
 #   check_same WHAT FIRST... == SECOND...
@@ -9,8 +9,8 @@
 #                                   Write a pipeline as a function, and a file as `cat FILE`.
 set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
-# shellcheck source=scripts/beachd.sh
-. "$root/scripts/beachd.sh"
+# shellcheck source=scripts/lib/beachd.sh
+. "$root/scripts/lib/beachd.sh"
 work=$(mktemp -d)
 trap 'stop_beachd KILL || true; rm -rf "$work"' EXIT
 cd "$work"

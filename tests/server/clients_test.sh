@@ -62,7 +62,7 @@ for python in "${pythons[@]}"; do
 done
 export NODE_PATH=$root/build/clients/node_modules
 for library in ioredis redis; do
-  [ -d "$NODE_PATH/$library" ] || { echo "left out: $library is missing: run scripts/install-npm-packages"; continue; }
+  [ -d "$NODE_PATH/$library" ] || { echo "left out: $library is missing: run scripts/setup/install-npm-packages"; continue; }
   through_a_restart "$library of npm" node "$clients/node.cjs" "$library"
 done
 stop_beachd

@@ -5,8 +5,8 @@
 # BEACHDB_RDB_SERVERS lists further programs to test, such as a valkey-server, separated by spaces.
 # shellcheck source=tests/server/checks.sh
 . "$(dirname "$0")/checks.sh"
-# shellcheck source=scripts/cluster.sh
-. "$root/scripts/cluster.sh"
+# shellcheck source=scripts/lib/cluster.sh
+. "$root/scripts/lib/cluster.sh"
 peer=
 trap 'stop_peer; kill_cluster; stop_beachd KILL || true; rm -rf "$work"' EXIT
 

@@ -1,4 +1,4 @@
-# Runs one unit of Valkey's test suite against a running server. scripts/check-valkey-suite calls
+# Runs one unit of Valkey's test suite against a running server. scripts/check/check-valkey-suite calls
 # this file in a copy of the suite.
 #
 #   tclsh run_unit.tcl UNIT PORT SKIP_LIST ONLY_PATTERN COUNTS_FILE

@@ -1,4 +1,4 @@
-<!-- Names the jars that scripts/install-jedis downloads. Maven builds nothing. -->
+<!-- Names the jars that scripts/setup/install-jedis downloads. Maven builds nothing. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>beachdb</groupId>
