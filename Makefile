@@ -95,7 +95,7 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/setup/install-conda-packages clients redis-py redis-server
 	@scripts/setup/install-python-tools
 	@scripts/setup/install-promtool
-	@scripts/setup/build-go-program tests/cluster_processes
+	@scripts/setup/build-go-program tests/cluster/processes
 	@scripts/build asan-ubsan
 	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
 
@@ -179,7 +179,7 @@ bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARG
 	@scripts/setup/install-rust
 	@$(if $(and $(REDIS),$(REDIS_BENCHMARK)),,scripts/setup/install-conda-packages redis-server redis-server)
 	@$(if $(KVROCKS),,scripts/setup/install-conda-packages kvrocks kvrocks)
-	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/job_queues build/job-queues)
+	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
 	@scripts/build release beachd
 	@scripts/bench/bench-types $(ARGS)
 
@@ -220,17 +220,17 @@ client-libraries: ## install the Redis client libraries that cluster-clients tes
 	@scripts/setup/install-npm-packages
 	@scripts/setup/install-conda-packages clients redis-py redis-server
 	@scripts/setup/install-jedis
-	@scripts/setup/build-go-program tests/cluster_clients/go_redis
+	@scripts/setup/build-go-program tests/cluster/clients/go_redis
 
 .PHONY: cluster-clients
 cluster-clients: client-libraries ## five client libraries through a failover, in Sentinel and cluster mode
 	@scripts/setup/install-rust
 	@scripts/build release beachd
-	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster_clients/cluster_clients_test.sh --all
+	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster/clients/cluster_clients_test.sh --all
 
 .PHONY: job-queue-libraries
 job-queue-libraries: ## install BullMQ and Celery, which job-queues tests
-	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/job_queues build/job-queues)
+	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
 	@$(if $(CELERY_PYTHON),,scripts/setup/install-conda-packages celery celery redis-py)
 
 .PHONY: job-queues
@@ -244,7 +244,7 @@ job-queues: job-queue-libraries ## three job queues through ten failovers, besid
 .PHONY: python-package
 python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels
 	@scripts/setup/install-packages test
-	@tests/python/install_from_source.sh $(ARGS)
+	@tests/packages/python/install_from_source.sh $(ARGS)
 
 .PHONY: valkey-suite
 valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: ARGS=options and units
@@ -258,15 +258,15 @@ valkey-suite: ## Valkey's test suite, with the default inline limit and with 0: 
 node-package: ## install the Node package from source in three ways, and test it
 	@scripts/setup/install-packages run
 	@scripts/setup/install-npm-packages bindings/node build/node-package
-	@tests/node/install_from_source.sh
+	@tests/packages/node/install_from_source.sh
 
 .PHONY: proof-programs
 proof-programs: client-libraries job-queue-libraries ## build what the proof runs
 	@scripts/setup/install-packages check
 	@scripts/setup/install-rust
-	@scripts/setup/build-go-program tests/cluster_processes
+	@scripts/setup/build-go-program tests/cluster/processes
 	@scripts/build asan-ubsan
-	@scripts/build tsan tests_concurrency
+	@scripts/build tsan tests_engine_concurrency
 	@scripts/build fuzz fuzzers
 	@scripts/build release crash beach beachd
 	@scripts/setup/install-packages --only g++-aarch64-linux-gnu qemu-user mmdebstrap
@@ -290,8 +290,8 @@ scale: ## load 10 million records, verify and scan them; checks memory and stall
 	@scripts/setup/install-packages test
 	@cmake -S . -B build/scale -G Ninja -DCMAKE_BUILD_TYPE=Release -DBEACHDB_INVARIANTS=OFF \
 	  -DBEACHDB_BENCH=OFF > /dev/null
-	@cmake --build build/scale --target tests_scale -j $(JOBS) > /dev/null
-	@BEACHDB_SCALE_RECORDS=10000000 build/scale/tests_scale
+	@cmake --build build/scale --target tests_engine_scale -j $(JOBS) > /dev/null
+	@BEACHDB_SCALE_RECORDS=10000000 build/scale/tests_engine_scale
 
 .PHONY: fuzz
 fuzz: ## run one fuzz target, T=table SECONDS=60; without T each of them
@@ -311,8 +311,8 @@ format: ## rewrite the sources in the house format
 reference: ## regenerate the pages of commands, options and metrics in docs/reference
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
-	@scripts/build dev tests_server
-	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server --gtest_brief=1 --gtest_filter='ReferenceTest.*'
+	@scripts/build dev tests_server_simulated
+	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server_simulated --gtest_brief=1 --gtest_filter='ReferenceTest.*'
 
 .PHONY: clean
 clean: ## remove everything that a build has made

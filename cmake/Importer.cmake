@@ -16,7 +16,7 @@ target_link_libraries(beach_import PRIVATE beachdb_engine ${imported_engines})
 set_target_properties(beach_import PROPERTIES SKIP_BUILD_RPATH ON)
 
 if(BEACHDB_TESTS)
-  add_executable(import_samples "${PROJECT_SOURCE_DIR}/tests/importer/samples/main.cc")
+  add_executable(import_samples "${PROJECT_SOURCE_DIR}/tests/tools/importer/samples/main.cc")
   target_link_libraries(import_samples PRIVATE ${imported_engines})
   # This program only calls the other engines, so sanitizers would only slow down its build.
   target_compile_options(import_samples PRIVATE -O0 -fno-sanitize=all)

@@ -10,7 +10,7 @@
 #   share/man, share/*completion*              manual pages and shell completions
 #
 # The install components are runtime (needed to run a linked program), dev (needed to link one),
-# tools and server. tests/install/ builds external projects against the installed files.
+# tools and server. tests/packages/install/ builds external projects against the installed files.
 #
 # On Debian, libraries go into the multi-arch folder under any prefix, because the linker and
 # pkg-config search that folder in both /usr and /usr/local.

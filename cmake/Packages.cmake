@@ -93,7 +93,7 @@ function(beachdb_peer name header)
   endif()
 endfunction()
 
-# LevelDB is the reference for tests/metamorphic, and is also benchmarked. It is not used with the
+# LevelDB is the reference for tests/engine/metamorphic, and is also benchmarked. It is not used with the
 # thread sanitizer, because it is not instrumented.
 if(NOT BEACHDB_LIBRARY_ALONE AND NOT BEACHDB_SANITIZE STREQUAL "thread")
   beachdb_peer(leveldb leveldb/db.h)

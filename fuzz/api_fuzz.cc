@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "tests/metamorphic/runner.h"
+#include "tests/engine/metamorphic/runner.h"
 
 namespace beachdb::metamorphic {
 namespace {

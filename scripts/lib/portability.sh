@@ -14,7 +14,7 @@ configure_for_tests() {  # FOLDER [OPTION...]
     -DBEACHDB_QUICK=ON -DBEACHDB_BENCH=OFF "${@:2}" > /dev/null
 }
 
-# Builds and runs test programs such as io_test and tests_model, without the tests that match
+# Builds and runs test programs such as io_test and tests_engine_model, without the tests that match
 # EXCLUDED (a filter of GoogleTest). Starts each with the command in the array `launcher`, and adds
 # the number of passed tests to `passed`.
 launcher=()

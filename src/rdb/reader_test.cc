@@ -1,5 +1,5 @@
 // Tests the reader with hand-written bytes, for the encodings and faults that a current server does
-// not write. tests/server_model/rdb_file_test.cc reads the files of a real server.
+// not write. tests/server/model/rdb_file_test.cc reads the files of a real server.
 #include "rdb/reader.h"
 
 #include <fstream>

@@ -1,5 +1,5 @@
 // The list of all failpoints. `beach failpoints` prints this list, and docs/internals/failpoints.md
-// documents it. tests/failpoints checks that it agrees with the source files.
+// documents it. tests/engine/failpoints checks that it agrees with the source files.
 //
 // Each failpoint appears in exactly one place in the source, which is called its site.
 // A site carries the mark `// FAILPOINT: <name>` and calls one function of base/failpoint.h, by the

@@ -1,4 +1,4 @@
-// Tests beachdb/backup.h on a real file system. Power failures are tested in tests/power_cut, and
+// Tests beachdb/backup.h on a real file system. Power failures are tested in tests/engine/power_cut, and
 // killed processes by the crash test program.
 #include "beachdb/backup.h"
 

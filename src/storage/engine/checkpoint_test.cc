@@ -1,4 +1,4 @@
-// Tests Db::Checkpoint. Power failures during a checkpoint are tested in tests/power_cut.
+// Tests Db::Checkpoint. Power failures during a checkpoint are tested in tests/engine/power_cut.
 #include "engine/checkpoint.h"
 
 #include <atomic>

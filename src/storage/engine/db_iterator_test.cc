@@ -1,5 +1,5 @@
 // Tests the iterator's fast path, in which one run advances without the merge (see db_iterator.h).
-// General scans are compared with a model in tests/model.
+// General scans are compared with a model in tests/engine/model.
 #include <iterator>
 #include <map>
 #include <optional>

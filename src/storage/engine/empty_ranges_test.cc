@@ -1,5 +1,5 @@
 // Tests the cost of seeking to the head of a queue whose consumed entries were deleted (see
-// tree/empty_ranges.h). Race conditions are tested in tests/concurrency/queue_test.cc.
+// tree/empty_ranges.h). Race conditions are tested in tests/engine/concurrency/queue_test.cc.
 #include <cstdint>
 #include <string>
 #include <utility>

@@ -1,5 +1,5 @@
 // Tests Db::DeleteRange: which keys it hides from which readers, and how their space is reclaimed.
-// Random sequences of operations with range deletes are tested in tests/metamorphic.
+// Random sequences of operations with range deletes are tested in tests/engine/metamorphic.
 #include <string>
 #include <vector>
 

@@ -1,6 +1,6 @@
 // Tests Db::OpenReadOnly. It must show one consistent prefix of the commits even while a writer is
 // busy, and must not modify the directory. Specific interleavings of the reader and the writer are
-// tested in tests/concurrency.
+// tested in tests/engine/concurrency.
 #include <atomic>
 #include <filesystem>
 #include <fstream>

@@ -6,7 +6,7 @@
 //
 // In the Itanium C++ ABI, a method is called like a function whose first argument is the object, so
 // free functions can stand in for the methods. They can be removed when the soname changes (see
-// cmake/Install.cmake). tests/install/released_symbols.txt lists every released symbol.
+// cmake/Install.cmake). tests/packages/install/released_symbols.txt lists every released symbol.
 #include <cstdint>
 
 #include "beachdb/db.h"

@@ -10,7 +10,7 @@ export const TIMEOUT_MS = 60_000;
 
 export function setting(name: string): string {
   const value = process.env[name];
-  assert(value, `${name} is not set: run tests/inspector/inspector_browser_test.sh`);
+  assert(value, `${name} is not set: run tests/server/inspector/inspector_browser_test.sh`);
   return value;
 }
 

@@ -1,0 +1,55 @@
+#!/bin/bash
+# Tests the script behind `make cluster` and `make cluster-stop`, on free ports.
+set -euo pipefail
+root=$(cd "$(dirname "$0")/../../.." && pwd)
+# shellcheck source=scripts/lib/cluster.sh
+. "$root/scripts/lib/cluster.sh"
+work=$(mktemp -d)
+bystander=
+trap 'kill_cluster; [ -z "$bystander" ] || kill "$bystander"; rm -rf "$work"' EXIT
+export BEACHDB_CLUSTER_DIR=$work/cluster
+
+fail() { echo "FAILED: $*"; exit 1; }
+says() {  # CODE TEXT ARGUMENT...: checks the script's exit code and output.
+  local status=0 said
+  said=$("$root/scripts/local-cluster" "${@:3}" 2>&1) || status=$?
+  [[ $status == "$1" && $said == *"$2"* ]] ||
+    fail "local-cluster ${*:3}: expected code $1 and '$2', found code $status and: $said"
+}
+
+says 0 "No node is running" stop
+says 1 "PORT must be a number" start seven
+port=$(free_first_port 3)
+use_cluster "$BEACHDB_CLUSTER_DIR" "$port"
+says 0 "redis-cli -p $port " start "$port"
+beach_at 2 put conch spiral
+pids=$(node_pid 1 && node_pid 2)
+
+stop_node 3 KILL
+says 0 "redis-cli -p $port " start "$port"
+[ "$(node_pid 1 && node_pid 2)" = "$pids" ] || fail "a second start has replaced running nodes"
+[ "$(beach_at 3 get conch)" = spiral ] || fail "the restarted node lacks the key"
+says 1 "is running with PORT=$port" start $((port + 1))
+BEACHDB_CLUSTER_DIR=$work/other says 1 "another process uses port $port" start "$port"
+
+says 0 "Stopped the nodes 1 2 3" stop
+if taken_port "$port" $((port + 1)) $((port + 2)); then fail "a node is still listening"; fi
+
+# A recorded pid may belong to another process by now.
+sleep 600 &
+bystander=$!
+echo "$bystander" > "$cluster_dir/node1.pid"
+says 0 "No node is running" stop
+process_runs "$bystander" || fail "stop has ended a process that is not a node"
+kill "$bystander"
+
+# The main thread of a killed node can be a zombie while its other threads still hold its ports.
+python3 -c 'import ctypes, threading
+threading.Thread(target=threading.Event().wait).start()
+ctypes.CDLL(None).pthread_exit(None)' &
+bystander=$!
+until grep -q '^State:.*zombie' "/proc/$bystander/status"; do
+  [ -d "/proc/$bystander" ] || fail "the process with two threads has exited"
+  sleep 0.01
+done
+process_runs "$bystander" || fail "a process counts as ended although one of its threads runs"

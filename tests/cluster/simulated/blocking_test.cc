@@ -1,0 +1,70 @@
+// Checks blocked clients and keyspace notifications on followers and across failovers.
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+RespClient BlockedOn(SimCluster& sim, int node, const std::string& command) {
+  RespClient client = sim.Connect(node);
+  const std::uint64_t before = sim.ServiceOf(node).waiters.blocked_clients;
+  client.Send(command);
+  sim.WaitUntil("the client is blocked",
+                [&] { return sim.ServiceOf(node).waiters.blocked_clients > before; });
+  return client;
+}
+
+CLUSTER_TEST(ClusterBlockingTest, ClientsKeepWaitingAcrossAFailoverAndShareTheElements) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "XADD s 1-0 f old"), "\"1-0\"");
+  RespClient one = BlockedOn(*this, 1, "BLPOP q 0"), two = BlockedOn(*this, 2, "BLPOP q 0"),
+             reader = BlockedOn(*this, 1, "XREAD BLOCK 0 STREAMS s $");
+  Crash(0);
+  EXPECT_EQ(Ask(2, "XADD s 2-0 f new\nRPUSH q x x x"), "\"2-0\", 3");
+  EXPECT_EQ(one.Read() + two.Read(), R"(["q" "x"]["q" "x"])");
+  EXPECT_EQ(reader.Read(), R"([["s" [["2-0" ["f" "new"]]]]])");
+  EXPECT_EQ(Ask(1, "LLEN q"), "1");
+}
+
+CLUSTER_TEST(ClusterBlockingTest, AFormerLeaderForwardsItsOwnWaiters) {
+  Form(3);
+  RespClient client = BlockedOn(*this, 0, "BZPOPMIN z 0");
+  Ask(0, "BEACH.CLUSTER TRANSFER");
+  EXPECT_EQ(Ask(LeaderOtherThan(0), "ZADD z 1 a"), "1");
+  EXPECT_EQ(client.Read(), R"(["z" "a" "1"])");
+}
+
+CLUSTER_TEST(ClusterBlockingTest, AWaitEndsWithItsTimeoutItsConnectionOrItsNode) {
+  Form(3);
+  const std::uint64_t began = NowMs();
+  EXPECT_EQ(Ask(1, "BLPOP q 0.25"), "nil");
+  EXPECT_THAT(NowMs() - began, testing::AllOf(testing::Ge(250u), testing::Le(300u)));
+  BlockedOn(*this, 1, "BLPOP q 0");
+  const RespClient orphan = BlockedOn(*this, 2, "BLPOP q 0");
+  Crash(2);
+  Pass(20);
+  EXPECT_EQ(Ask(0, "RPUSH q x\nLLEN q"), "1, 1");
+  EXPECT_EQ(ServiceOf(1).waiters.blocked_clients, 0u);
+}
+
+CLUSTER_TEST(ClusterBlockingTest, APopWhoseReplyIsLostIsAnsweredFromTheLog) {
+  Form(3);
+  RespClient client = BlockedOn(*this, 1, "BLPOP q 0");
+  Block(0, 1);
+  EXPECT_EQ(Ask(0, "RPUSH q x y"), "2");
+  Crash(0);
+  EXPECT_EQ(client.Read(), R"(["q" "x"])");
+  EXPECT_EQ(client.Ask("LRANGE q 0 -1"), R"(["y"])");
+}
+
+CLUSTER_TEST(ClusterKeyEventsTest, AnOptionThatIsSetOnAFollowerHoldsAfterAFailover) {
+  Form(3);
+  RespClient subscriber = Connect(2);
+  subscriber.Ask("SUBSCRIBE __keyevent@0__:expired");
+  EXPECT_EQ(Ask(1, "CONFIG SET notify-keyspace-events Ex\nSET k 1 PX 2000"), "OK, OK");
+  Crash(0);
+  EXPECT_EQ(subscriber.Read(), R"(["message" "__keyevent@0__:expired" "k"])");
+  EXPECT_EQ(Ask(2, "CONFIG GET notify-keyspace-events"), R"(["notify-keyspace-events" "xE"])");
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test

@@ -1,0 +1,246 @@
+// Checks that reads, transactions, scans, TTLs and messages work across the nodes of a cluster.
+#include <string>
+
+#include "daemon/http_routes.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+#include "tests/server/model/wire.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+using server_model::Wire;
+
+Wire OpenWire(SimCluster& sim, int i, Wire::Framing framing) {
+  return {sim.clients, {"127.0.0.1", static_cast<std::uint16_t>(sim.Port(i))}, framing};
+}
+
+CLUSTER_TEST(ClusterReadTest, AFollowerReadsTheLatestWriteInEveryProtocol) {
+  Form(3);
+  // Each read starts while the follower cannot know the latest value.
+  const auto read_after_writing = [&](const std::string& value, const auto& read) {
+    Block(0, 2);
+    EXPECT_EQ(Ask(0, "SET a " + value), "OK");
+    const auto healer = Spawn([&] {
+      Pass(20);
+      Heal();
+    });
+    EXPECT_THAT(read(), HasSubstr(value));
+  };
+  const auto http = [&](const char* path) {
+    return server::Respond(ServiceOf(2), {.method = "GET", .path = path}).body;
+  };
+  read_after_writing("conch", [&] { return Ask(2, "GET a"); });
+  read_after_writing("whelk", [&] { return Ask(2, "BEACH.RANGE a b"); });
+  read_after_writing("clam", [&] {
+    return OpenWire(*this, 2, Wire::Framing::kNative).Ask({"GET", "a"}).text;
+  });
+  read_after_writing("oyster", [&] { return http("/v1/keys/a"); });
+  read_after_writing("mussel", [&] { return http("/v1/range"); });
+}
+
+CLUSTER_TEST(ClusterReadTest, AScanContinuesOnAnyNode) {
+  Form(3);
+  EXPECT_EQ(Ask(1, "MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1"), "OK");
+  std::string keys, cursor = "0";
+  int pages = 0;
+  do {
+    const server_model::Response page =
+        OpenWire(*this, pages % 3, Wire::Framing::kResp).Ask({"SCAN", cursor, "COUNT", "2"});
+    ASSERT_EQ(page.items.size(), 2u) << page.bytes;
+    cursor = page.items[0].bytes;
+    for (const server_model::Response& key : page.items[1].items) keys += key.bytes;
+  } while (++pages < 10 && cursor != "0");
+  EXPECT_EQ(keys, "abcdefg");
+  EXPECT_GE(pages, 4);
+}
+
+// ---- transactions -------------------------------------------------------------------------------
+
+constexpr const char* kIncrement = "MULTI\nINCR n\nEXEC";
+constexpr const char* kAborted = "OK, QUEUED, nil";
+
+CLUSTER_TEST(ClusterTransactionTest, ASelectInsideAForwardedTransactionOutlastsIt) {
+  Form(3);
+  RespClient client = Connect(1);
+  EXPECT_EQ(client.Ask("MULTI\nSET a 0\nSELECT 3\nSET a 3\nGET a\nEXEC\nINCR a\nGET a"),
+            "OK, QUEUED, QUEUED, QUEUED, QUEUED, [OK OK OK \"3\"], 4, \"4\"");
+  EXPECT_EQ(Ask(2, "GET a\nSELECT 3\nGET a"), "\"0\", OK, \"4\"");
+
+  EXPECT_EQ(client.Ask("WATCH a\nINCR a\nMULTI\nSELECT 0\nEXEC\nGET a"),
+            "OK, 5, OK, QUEUED, nil, \"5\"");
+}
+
+CLUSTER_TEST(ClusterTransactionTest, AWatchSeesTheWritesOfEveryNode) {
+  Form(3);
+  int committed = 0;
+  for (int watcher = 0; watcher < 3; ++watcher) {
+    RespClient client = Connect(watcher);
+    for (int writer = 0; writer < 3; ++writer) {
+      EXPECT_EQ(client.Ask("WATCH a"), "OK");
+      EXPECT_EQ(Ask(writer, "SET a 1"), "OK");
+      EXPECT_EQ(client.Ask(kIncrement), kAborted);
+    }
+    EXPECT_EQ(client.Ask("WATCH a"), "OK");
+    EXPECT_EQ(Ask(2, "SET other 1"), "OK");
+    EXPECT_EQ(client.Ask(kIncrement), "OK, QUEUED, [" + std::to_string(++committed) + "]");
+  }
+}
+
+CLUSTER_TEST(ClusterTransactionTest, AChangeOfLeaderAbortsAWatchEvenIfTheLeaderReturns) {
+  Form(3);
+  RespClient on_leader = Connect(0), on_follower = Connect(2);
+  EXPECT_EQ(on_leader.Ask("WATCH a"), "OK");
+  EXPECT_EQ(on_follower.Ask("WATCH a"), "OK");
+  TransferTo(*this, 1);
+  EXPECT_EQ(Ask(1, "SET a 1"), "OK");
+  TransferTo(*this, 0);
+  EXPECT_EQ(on_leader.Ask(kIncrement), kAborted);
+  EXPECT_EQ(on_follower.Ask(kIncrement), kAborted);
+}
+
+CLUSTER_TEST(ClusterTransactionTest, ABrokenLinkAbortsAWatch) {
+  Form(3);
+  RespClient client = Connect(2);
+  EXPECT_EQ(client.Ask("WATCH a"), "OK");
+  ResetLinks(0, 2);
+  EXPECT_EQ(client.Ask(kIncrement), kAborted);
+  EXPECT_EQ(client.Ask(std::string("WATCH a\n") + kIncrement), "OK, OK, QUEUED, [1]");
+}
+
+CLUSTER_TEST(ClusterTransactionTest, APipelinedWatchWithAnExpensiveExecSucceeds) {
+  Form(3);
+  // The transaction exceeds kShortCommandWork, so it runs in a later turn than the WATCH.
+  EXPECT_EQ(Ask(1, "WATCH a\nMULTI\nSETRANGE a 1200000 x\nDEL a\nEXEC"),
+            "OK, OK, QUEUED, QUEUED, [1200001 1]");
+}
+
+// ---- time ---------------------------------------------------------------------------------------
+
+CLUSTER_TEST(ClusterExpiryTest, OneWrongClockNeitherExpiresKeysNorKeepsThem) {
+  Form(3);
+  for (const int wrong : {0, 1}) {
+    for (const std::int64_t error_ms : {3'600'000, -3'600'000}) {
+      SCOPED_TRACE(testing::Message() << "node " << wrong << " is off by " << error_ms << " ms");
+      EXPECT_EQ(Ask(wrong, "SET before 1 PX 600"), "OK");
+      machine(wrong).SetClockError(error_ms);
+      Pass(250);
+      EXPECT_EQ(Ask(wrong, "SET after 1 PX 350"), "OK");
+      for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "EXISTS before after"), "2");
+      Pass(350 + 110);  // A read may lag by 100 ms.
+      for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "EXISTS before after"), "0");
+      machine(wrong).SetClockError(0);
+      Pass(150);  // The other nodes hear of the correction.
+    }
+  }
+}
+
+// The keys of these tests expire so soon that a read alone would not advance the log's time.
+CLUSTER_TEST(ClusterExpiryTest, AKeyThatATransactionFoundExpiredDoesNotReappear) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "SET a 1 PX 10"), "OK");
+  Pass(15);
+  EXPECT_EQ(Ask(0, "MULTI\nGET a\nEXEC"), "OK, QUEUED, [nil]");
+  EXPECT_EQ(Ask(1, "GET a"), "nil");
+}
+
+CLUSTER_TEST(ClusterExpiryTest, AKeyWhoseExpiryAbortedAWatchDoesNotReappear) {
+  Form(3);
+  RespClient client = Connect(0);
+  EXPECT_EQ(client.Ask("SET a 1 PX 10\nWATCH a"), "OK, OK");
+  Pass(15);
+  EXPECT_EQ(client.Ask(kIncrement), kAborted);
+  EXPECT_EQ(Ask(1, "GET a"), "nil");
+}
+
+// ---- messages -----------------------------------------------------------------------------------
+
+RespClient SubscribeToNews(SimCluster& sim, int i) {
+  RespClient subscriber = sim.Connect(i, 5 * kSecond);
+  EXPECT_EQ(subscriber.Ask("SUBSCRIBE news"), R"(["subscribe" "news" 1])");
+  return subscriber;
+}
+std::string News(const std::string& text) { return R"(["message" "news" ")" + text + "\"]"; }
+
+CLUSTER_TEST(ClusterPubSubTest, AMessageReachesTheSubscribersOfAllNodesOnce) {
+  Form(3);
+  RespClient subscribers[] = {SubscribeToNews(*this, 0), SubscribeToNews(*this, 1),
+                              SubscribeToNews(*this, 2)};
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(Ask(i, "PUBLISH news " + std::to_string(i)), "1");
+    // The follower that has completed the majority does not wait for the next heartbeat.
+    Pass(2);
+    EXPECT_TRUE(subscribers[1].HasReply() || subscribers[2].HasReply());
+    for (RespClient& subscriber : subscribers)
+      EXPECT_EQ(subscriber.Read(), News(std::to_string(i)));
+  }
+  Pass(100);
+  for (RespClient& subscriber : subscribers) EXPECT_FALSE(subscriber.HasReply());
+}
+
+CLUSTER_TEST(ClusterInspectorTest, ANodeAnswersWithoutALeaderAndRemembersTheElections) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "SET a conch"), "OK");
+  const auto get = [&](const std::string& route) {
+    return server::Respond(ServiceOf(0), {.method = "GET", .path = "/inspector/api/" + route}).body;
+  };
+  Isolate(0);
+  const int leader = LeaderOtherThan(0);
+  Pass(5000);
+  EXPECT_THAT(get("cluster"), HasSubstr(R"("leader":null}],"status":)"));
+  EXPECT_THAT(get("overview"), HasSubstr(R"({"level":"error","summary":"There is no quorum)"));
+  EXPECT_THAT(get("keys"), HasSubstr("conch"));
+  Heal();
+  WaitUntil("node 0 knows the leader", [&] { return StatusOf(0).leader != 0; });
+  EXPECT_THAT(get("cluster"), HasSubstr(R"("leader":")" + IdOf(leader) + R"("}],"status":)"));
+}
+
+CLUSTER_TEST(ClusterPubSubTest, AReplayedMessageIsNotDeliveredAgain) {
+  Form(3);
+  RespClient before = SubscribeToNews(*this, 2);
+  EXPECT_EQ(Ask(0, "PUBLISH news old"), "0");
+  EXPECT_EQ(before.Read(), News("old"));
+  // The isolated node replays its last entry only after the new subscription exists.
+  Isolate(2);
+  Crash(2);
+  Start(2);
+  RespClient after = SubscribeToNews(*this, 2);
+  Heal();
+  EXPECT_EQ(Ask(0, "PUBLISH news new"), "0");
+  EXPECT_EQ(after.Read(), News("new"));
+}
+
+CLUSTER_TEST(ClusterPubSubTest, AMessageThatReplacesAnUncommittedEntryIsDelivered) {
+  Form(3);
+  Isolate(0);
+  // A waiting read makes the leader append an entry for the time every 50 ms.
+  RespClient reader = Connect(0);
+  reader.Send("GET a");
+  const int leader = LeaderOtherThan(0);
+  Crash(0);
+  Start(0);
+  RespClient subscriber = SubscribeToNews(*this, 0);
+  EXPECT_EQ(Ask(leader, "PUBLISH news new"), "0");
+  Pass(110);  // The status is refreshed.
+  ASSERT_LE(StatusOf(leader).log_last_index, StatusOf(0).log_last_index);
+  Heal();
+  EXPECT_EQ(subscriber.Read(), News("new"));
+}
+
+CLUSTER_TEST(ClusterSortedSetTest, ThePopsOfALostTurnLeaveNoLookaheadBehind) {
+  Form(3);
+  std::string add = "ZADD z";
+  for (int i = 0; i < 200; ++i) add += " " + std::to_string(i) + " " + std::to_string(i);
+  EXPECT_EQ(Ask(0, add), "200");
+  RespClient client = Connect(0);
+  Isolate(0);
+  client.Send("ZPOPMIN z\nZPOPMIN z\nZPOPMIN z");
+  const int leader = LeaderOtherThan(0);
+  EXPECT_EQ(Ask(leader, "ZREM z 1 3"), "2");
+  Heal();
+  EXPECT_EQ(client.Read(3), R"(["0" "0"], ["2" "2"], ["4" "4"])");
+  EXPECT_EQ(Ask(0, "ZPOPMIN z\nZCARD z"), R"(["5" "5"], 194)");
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test

@@ -1,0 +1,128 @@
+// Checks how a cluster starts, and how an operator changes its members.
+#include <algorithm>
+#include <string>
+
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+CLUSTER_TEST(MembershipTest, AStandaloneDirectoryBecomesACluster) {
+  node(AddNode()).settings.cluster = service::kClusterOff;
+  Start(0);
+  EXPECT_EQ(Ask(0, "SET flushed 1\nBEACH.FLUSH\nSET logged 2 EX 100\nSELECT 5\nSET a 3"),
+            "OK, OK, OK, OK, OK");
+  CutPower(0);
+  node(0).settings.cluster = service::kClusterInit;
+  Form(3);
+  Crash(0);
+  EXPECT_EQ(Ask(2, "MGET flushed logged\nPERSIST logged\nSELECT 5\nGET a"),
+            "[\"1\" \"2\"], 1, OK, \"3\"");
+}
+
+CLUSTER_TEST(MembershipTest, AWipedFirstNodeJoinsInsteadOfStartingASecondCluster) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "SET a 1"), "OK");
+  const std::string old_id = IdOf(0);
+  Wipe(0);
+  node(0).settings.cluster = service::kClusterInit;
+  Start(0);
+  AwaitVoters(4);
+  EXPECT_EQ(StatusOf(0).cluster, StatusOf(1).cluster);
+  EXPECT_EQ(Ask(0, "GET a"), "\"1\"");
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER REPLACE " + old_id), HasSubstr("was removed"));
+  ExpectEqualReplicas(*this, 3);
+}
+
+// A wiped first node whose peers are down cannot tell this situation from its own.
+CLUSTER_TEST(MembershipTest, AnEmptyFirstNodeServesNobodyUntilAPeerHasJoined) {
+  AddNode();
+  AddNode();
+  for (int start = 0; start < 2; ++start) {
+    if (start > 0) Crash(0);
+    node(0).settings.cluster = service::kClusterInit;
+    Start(0);
+    Pass(500);
+    EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("waits for one of cluster-peers"));
+    EXPECT_THAT(Ask(0, "GET a"), StartsWith("-TRYAGAIN"));
+  }
+  Start(1);
+  AwaitVoters(2);
+  EXPECT_EQ(Ask(0, "SET a 2 NX"), "OK");
+}
+
+CLUSTER_TEST(MembershipTest, AWaitingNodeServesNoReadsUntilItIsAdded) {
+  Form(2);
+  EXPECT_EQ(Ask(0, "SET a 1"), "OK");
+  node(AddNode()).settings.cluster_peers.clear();
+  Start(2);
+  Pass(200);
+  EXPECT_EQ(StatusOf(2).role, Role::kJoining);
+  EXPECT_THAT(StaleGet(*this, 2, "a"), StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER ADD " + PeerAddress(2)), HasSubstr("is a member"));
+  AwaitVoters(3);
+  EXPECT_EQ(Ask(2, "READONLY\nGET a"), "OK, \"1\"");
+}
+
+CLUSTER_TEST(MembershipTest, ARemovalThatWouldLoseTheQuorumIsRefused) {
+  Form(3);
+  const std::string dead = IdOf(2);
+  Crash(2);
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REMOVE " + IdOf(1)), HasSubstr("would lose the quorum"));
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REMOVE nobody"), HasSubstr("names no member"));
+  EXPECT_EQ(StatusOf(0).members.size(), 3u);
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REMOVE " + dead), HasSubstr("was removed"));
+  AwaitVoters(2);
+  EXPECT_EQ(Ask(1, "SET a 1"), "OK");
+}
+
+CLUSTER_TEST(MembershipTest, ALearnerThatIsRemovedDuringItsFetchStaysRemoved) {
+  settings.snapshot_rate = 32u << 10;
+  Form(1);
+  WriteBeyondTheLog(*this, "key");
+  Start(AddNode());
+  WaitUntil("the fetch has begun", [&] { return IsFetching(*this, 1); });
+  EXPECT_THAT(StaleGet(*this, 1, "key0"), StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER REMOVE " + IdOf(1)), HasSubstr("was removed"));
+  WaitUntil("the node has asked again and was refused", [&] {
+    return testing::Value(StatusOf(1).problems, testing::Contains(HasSubstr("was removed")));
+  });
+  EXPECT_EQ(StatusOf(0).members.size(), 1u);
+}
+
+CLUSTER_TEST(MembershipTest, AnUndecidedRemovalIsReportedAsUnknown) {
+  Form(2);
+  // The follower cannot append the entry, but it still answers heartbeats.
+  machine(1).faults().LimitSpace(0);
+  RespClient writer = Connect(0, 200 * kMillisecond);
+  WaitUntil("the follower's log is full", [&] {
+    return writer.AskWords({"SET", "a", RandomLetters(8000)}) != "OK";
+  });
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER REMOVE " + IdOf(1)), HasSubstr("UNKNOWN the request"));
+  machine(1).faults().Heal();
+  AwaitVoters(1);
+}
+
+CLUSTER_TEST(MembershipTest, AllAddressesChangeAtOnce) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "SET a 1"), "OK");
+  for (int i = 0; i < 3; ++i) Crash(i);
+  const std::vector moved = {PeerAddress(10), PeerAddress(11), PeerAddress(12)};
+  for (int i = 0; i < 3; ++i) {
+    node(i).settings.peer_port = node(i).settings.peer_port + 10;
+    node(i).settings.cluster_peers = moved[0] + " " + moved[1] + " " + moved[2];
+    Start(i);
+  }
+  EXPECT_EQ(Ask(2, "INCR a"), "2");
+  WaitUntil("the members have their new addresses", [&] {
+    std::vector<std::string> stored;
+    for (const cluster::MemberStatus& one : StatusOf(2).members)
+      stored.push_back(one.member.addresses.peer);
+    std::sort(stored.begin(), stored.end());
+    return stored == moved;
+  });
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test

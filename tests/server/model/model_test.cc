@@ -1,0 +1,145 @@
+// Runs the model of model_run.h against a standalone server.
+#include <set>
+#include <string>
+
+#include "commands/table.h"
+#include "tests/server/simulated/sim_server.h"
+#include "tests/server/model/model_run.h"
+#include "tests/support/campaign_seeds.h"
+
+namespace beachdb::server_model {
+namespace {
+
+// A commit log whose time moves only when the test moves it, and which can hold back turns.
+struct ModelLog final : LocalCommitLog {
+  using LocalCommitLog::LocalCommitLog;
+  void OnProgress(std::function<void()> callback) override { wake = std::move(callback); }
+  std::size_t depth() const override { return turns_max; }
+  std::uint64_t BeginTurn() override { return now_ms; }
+  std::uint64_t NowMs() override { return now_ms; }
+  std::optional<ProposalResult> TakeResult() override {
+    if (held) return std::nullopt;
+    if (!std::exchange(replaces, false)) return ProposalResult();
+    return ProposalResult{.outcome = ProposalOutcome::kReplaced,
+                          .why = Error(Code::kBusy, "another leader")};
+  }
+
+  std::uint64_t now_ms = 0;
+  std::size_t turns_max = 1;
+  bool held = false;
+  bool replaces = false;  // If set, the next proposal is lost, and its commands run again.
+  std::function<void()> wake;
+};
+
+class StandaloneRun final : public ModelRun {
+ public:
+  StandaloneRun(std::uint64_t seed, const Peer& peer, std::set<std::string>& succeeded)
+      : ModelRun(seed, peer, succeeded), sim_(seed) {}
+
+  void Run(int steps) {
+    sim_.settings.reactors = 1 + random_.Uniform(2);
+    log_.now_ms = now_ms_;
+    sim_.world.Run([&] {
+      Start();
+      RunSteps(steps, {seed_ % kCollectionTypes});
+      if (!testing::Test::HasFailure()) TryRemainingCommands();
+      clients_.clear();
+      subscribers_.clear();
+      sim_.server.reset();
+    });
+  }
+
+ private:
+  Wire Connect(Wire::Framing framing) override {
+    return {sim_.network, {"sim", static_cast<std::uint16_t>(sim_.settings.port)}, framing};
+  }
+
+  void AdvanceTime(std::uint64_t ms) override { log_.now_ms = now_ms_ += ms; }
+
+  void LetClientWait() override { sim_.Pass(5); }
+
+  void Configure(const std::string& options) override {
+    Expect(sim_.Ask("CONFIG SET " + options), "OK");
+  }
+
+  // The clients send commands in a known order while commits are held back. Their writes therefore
+  // share a turn, or depend on turns that are not committed yet.
+  void DisturbCommits() override {
+    log_.held = true;
+    log_.turns_max = 1 + random_.Uniform(3);
+    std::vector<std::vector<Drawn>> sent;
+    for (Pair& client : clients_) {
+      const Drawn one = AnyCommand(true);
+      const service::CommandSpec* spec = service::BuiltinCommands().Find(one.ours[0]);
+      // A later client could serve a blocking command, which would change the order.
+      const bool keeps_order =
+          spec != nullptr && spec->writes() && spec->timeout == service::Timeout::kNone;
+      sent.push_back(keeps_order ? std::vector{one} : Transaction());
+      Send(client, sent.back());
+      sim_.Pass(5);
+    }
+    log_.held = false;
+    log_.replaces = random_.OneIn(3);
+    log_.wake();
+    for (std::size_t i = 0; i < sent.size(); ++i) CompareReplies(clients_[i], sent[i]);
+    log_.replaces = false;
+    log_.turns_max = 1;
+  }
+
+  void Start() {
+    sim_.server.emplace(
+        sim_.settings,
+        server::ServerContext{sim_.world, sim_.network, log_, [](LogLevel, std::string_view) {},
+                              [] {}, [] { return service::ProcessUsage(); }});
+    ASSERT_TRUE(sim_.server->Start({}).ok());
+  }
+
+  // Restarts the server, either cleanly or with a power cut after a sync. Both must keep every
+  // write.
+  void Restart() override {
+    const bool cuts_power = random_.OneIn(2);
+    if (cuts_power) Expect(Ask(clients_[0].ours, {"SAVE"}).text, "+OK");
+    for (Pair& pair : subscribers_) Exchange(pair, {ForBoth({"RESET"}), ForBoth({"QUIT"})});
+    if (!cuts_power) Expect(Ask(clients_[0].ours, {"SHUTDOWN"}).text, "+OK");
+    clients_.clear();
+    subscribers_.clear();
+    if (!cuts_power) Expect(sim_.server->Stop().ToString(), "ok");
+    sim_.fs.Freeze();
+    sim_.server.reset();
+    sim_.fs.Heal();
+    sim_.disk.CutPower({}, 1);
+    Start();
+    ConnectAll();
+    CompareState(Depth::kEverything);
+  }
+
+  server_test::SimServer sim_;
+  ModelLog log_{sim_.world.clock()};
+};
+
+TEST(ModelTest, EveryCommandHasARow) {
+  std::set<std::string> rows, commands;
+  for (const Row& row : AllRows()) rows.insert(row.command());
+  for (const service::CommandSpec& spec : service::BuiltinCommands().all())
+    commands.emplace(spec.name);
+  EXPECT_THAT(rows, testing::ContainerEq(commands));
+}
+
+TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
+  const Peer peer;
+  std::set<std::string> succeeded;
+  CampaignSeeds seeds(kCollectionTypes);
+  while (const auto seed = HasFailure() ? std::nullopt : seeds.Next()) {
+    SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(*seed));
+    StandaloneRun(*seed, peer, succeeded).Run(250);
+  }
+  if (HasFailure() || seeds.given() == 1) return;
+  // These commands always fail on a standalone server, or in the forms of their rows.
+  succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
+  succeeded.insert({"sync", "psync"});
+  for (const Row& row : AllRows())
+    EXPECT_TRUE(succeeded.contains(row.command())) << row.form << " has never succeeded";
+}
+
+}  // namespace
+}  // namespace beachdb::server_model

@@ -1,0 +1,97 @@
+// The rows of the commands for streams.
+#include "tests/server/model/rows.h"
+
+namespace beachdb::server_model {
+
+Family StreamFamily() {
+  using enum Row::Oracle;
+  using enum Match;
+  // An approximate trim may remove any number of the entries that an exact trim would remove.
+  constexpr const char* kTrimSome =
+      R"(local length, removed = call('XLEN', A[2]), tonumber(R[1] or 0)
+    local excess = A[3] == 'MAXLEN' and length - A[5] or
+                   #call('XRANGE', A[2], '-', A[5]) - #call('XRANGE', A[2], A[5], A[5])
+    if removed > math.max(excess, 0) or (A[7] and removed > tonumber(A[7])) then
+      return 'fewer removed entries' end
+    return call('XTRIM', A[2], 'MAXLEN', length - removed))";
+  // The clocks of the servers differ, so an entry is either idle for much less than 1,000 seconds,
+  // or XCLAIM has made it idle for much longer.
+  const std::string idle = " 0|0|1000000";
+  Family family;
+  family.rows = {
+      {"XADD <stream> <new-id> <member> <value>"},
+      {"XADD <stream> <new-id> <fields>"},
+      {"XADD <stream> <new-id> <member> <member>"},
+      {"XADD <stream> NOMKSTREAM? <new-id> a 1 b?"},
+      {"XADD <stream> MAXLEN,<count>|MAXLEN,=,20|MAXLEN,~,100000|MINID,<id> <new-id> a 1"},
+      {"XLEN <stream>"},
+      {"XRANGE <stream> -|<bound-id> +|<bound-id> COUNT,<count>?"},
+      {"XREVRANGE <stream> +|<bound-id> -|<bound-id> COUNT,<count>?"},
+      {"XDEL <stream> <id> <id>? <id>?"},
+      {"XTRIM <stream> MAXLEN,<count>|MAXLEN,=,20|MINID,<id>|MAXLEN,5,LIMIT,1"},
+      {"XTRIM <stream> MAXLEN,~,0|MAXLEN,~,10|MINID,~,<last-id> LIMIT,300?", kChoice, kTrimSome},
+      {"XSETID <stream> <last-id> ENTRIESADDED,1000|ENTRIESADDED,1? MAXDELETEDID,<id>?"},
+      {"XREAD COUNT,<count>? BLOCK,1? STREAMS <stream> 0|$|<id>"},
+      {"XREAD COUNT,2? STREAMS <stream> <stream> 0|$|<id> 0|>|<id>"},
+      {"XGROUP CREATE <stream> <group> 0|$|<id> MKSTREAM?"},
+      {"XGROUP CREATE <stream> <group> 0 MKSTREAM ENTRIESREAD,3?"},
+      {"XGROUP SETID <stream> <group> 0|$|<id> ENTRIESREAD,3?"},
+      {"XGROUP DESTROY,<stream>,g2|DESTROY,<stream>,<group>|DELCONSUMER,<stream>,g1,<consumer>"},
+      {"XREADGROUP GROUP <group> <consumer> COUNT,<count>? BLOCK,1? STREAMS <stream> >"},
+      {"XREADGROUP GROUP <group> <consumer> COUNT,3? NOACK? STREAMS <stream> >|>|0|<id>"},
+      {"XREADGROUP GROUP <group> <consumer> COUNT,2? STREAMS x1 x2 >|0 >|>|0|$"},
+      {"XACK <stream> <group> <id> <id>? <id>?"},
+      {"XPENDING <stream> <group>"},
+      Matching(kStreamState, {"XPENDING <stream> <group> IDLE,1000000? -|<bound-id> +|<bound-id> "
+                              "<count> <consumer>?"}),
+      {"XCLAIM <stream> <group> <consumer>" + idle +
+       " <id> <id>? <id>? IDLE,5000000|TIME,1? RETRYCOUNT,7? JUSTID? LASTID,<id>?"},
+      {"XCLAIM <stream> <group> <consumer> 0 <id> FORCE JUSTID?"},
+      {"XAUTOCLAIM <stream> <group> <consumer>" + idle + " 0|-|<id> COUNT,<count>? JUSTID?"},
+      Matching(kStreamState, {"XINFO STREAM <stream> FULL|FULL,COUNT,2?"}),
+      Matching(kStreamState, {"XINFO GROUPS <stream>"}),
+      // Redis 7.0 creates a consumer only when it gets an entry.
+      Since(kRedis72, {"XGROUP CREATECONSUMER <stream> <group> <consumer>"}),
+      Since(kRedis72, Matching(kStreamState, {"XINFO CONSUMERS <stream> <group>"})),
+  };
+  family.rights = {
+      {"XADD <w> * f 1"},
+      {"XLEN <r>"},
+      {"XRANGE <r> - +"},
+      {"XREVRANGE <r> + -"},
+      {"XDEL <w> 1"},
+      {"XTRIM <w> MAXLEN 0"},
+      {"XSETID <w> 1"},
+      {"XREAD COUNT 1 STREAMS <r> <r> 0 0"},
+      {"XREAD BLOCK 1 STREAMS <r> $"},
+      {"XREADGROUP GROUP g c STREAMS <w> <w> > >"},
+      {"XREADGROUP GROUP STREAMS STREAMS STREAMS <w> >"},
+      {"XGROUP CREATE <w> g 0"},
+      {"XGROUP SETID <w> g 0"},
+      {"XGROUP DESTROY <w> g"},
+      {"XGROUP CREATECONSUMER <w> g c"},
+      {"XGROUP DELCONSUMER <w> g c"},
+      {"XGROUP HELP"},
+      {"XACK <w> g 1"},
+      {"XPENDING <r> g"},
+      {"XCLAIM <w> g c 0 1"},
+      {"XAUTOCLAIM <w> g c 0 0"},
+      {"XINFO STREAM <r>"},
+      {"XINFO GROUPS <r>"},
+      {"XINFO CONSUMERS <r> g"},
+      {"XINFO HELP"},
+  };
+  family.type = {.name = "stream",
+                 .key = "x1",
+                 .length = {"XLEN KEY"},
+                 .contents = Matching(kStreamState, {"XINFO STREAM KEY FULL COUNT 0"}),
+                 .growth = {"XADD KEY <new-id> a 1"},
+                 .growth_commands = 350,
+                 .waits = {{"XREAD BLOCK 0 STREAMS KEY 0"},
+                           {"XREADGROUP GROUP g1 <consumer> BLOCK 0 NOACK? STREAMS KEY >"}},
+                 .wait_setup = {"XGROUP CREATE KEY g1 $ MKSTREAM"},
+                 .wake = {"XADD KEY 1-1 <fields>"}};
+  return family;
+}
+
+}  // namespace beachdb::server_model

@@ -1,0 +1,126 @@
+// Tests how blocked clients combine with turns, failures, deadlines and closed connections.
+#include "tests/server/simulated/sim_server.h"
+
+namespace beachdb::server_test {
+namespace {
+
+RespClient BlockedIn(SimServer& sim, const std::string& command) {
+  RespClient client = sim.Connect();
+  client.Send(command);
+  sim.Pass();
+  EXPECT_FALSE(client.HasReply());
+  return client;
+}
+
+SIM_TEST(BlockingTest, APushAndThePopsThatItServesShareOneSync) {
+  Ask("RPUSH other 1");  // The first collection starts a new log, which has a sync of its own.
+  RespClient first = BlockedIn(*this, "BLPOP a q 0"), second = BlockedIn(*this, "BRPOP q 0"),
+             third = BlockedIn(*this, "BLPOP q 0");
+  EXPECT_EQ(service().waiters.blocked_clients, 3u);
+  const std::uint64_t syncs = db().GetStats().wal_syncs;
+  EXPECT_EQ(Ask("RPUSH q x y\nLLEN q"), "2, 0");
+  EXPECT_EQ(first.Read() + second.Read(), R"(["q" "x"]["q" "y"])");
+  EXPECT_EQ(db().GetStats().wal_syncs, syncs + 1);
+  EXPECT_FALSE(third.HasReply());
+  EXPECT_EQ(service().waiters.blocked_clients, 1u);
+}
+
+SIM_TEST(BlockingTest, RepliesBeforeABlockedCommandArriveAndLaterCommandsWait) {
+  RespClient client = Connect();
+  EXPECT_EQ(client.Send("SET a 1\nBLPOP q 0\nSET a 2\nBLPOP q 0.5\nGET a").Read(), "OK");
+  Pass(100);
+  EXPECT_EQ(Ask("GET a\nRPUSH q x"), "\"1\", 1");
+  EXPECT_EQ(client.Read(4), R"(["q" "x"], OK, nil, "2")");
+}
+
+SIM_TEST(BlockingTest, AWaitIsNeitherLateNorSlowNorIdle) {
+  Ask("CONFIG SET deadline 1s idle-timeout 2s stall-timeout 2s");
+  RespClient forever = BlockedIn(*this, "BLPOP q 0"), timed = BlockedIn(*this, "BZPOPMIN z 5");
+  Pass(4900);
+  EXPECT_FALSE(timed.HasReply());
+  Pass(200);
+  EXPECT_TRUE(timed.HasReply());
+  EXPECT_EQ(timed.Read(), "nil");
+  Ask("RPUSH q x");
+  EXPECT_EQ(forever.Read(), R"(["q" "x"])");
+  EXPECT_EQ(Ask("SLOWLOG LEN"), "0");
+}
+
+SIM_TEST(BlockingTest, AClosedOrKilledConnectionTakesNothing) {
+  BlockedIn(*this, "BLPOP q 0");
+  RespClient killed = BlockedIn(*this, "BLPOP q 0");
+  Ask("CLIENT KILL TYPE normal");
+  Pass();
+  EXPECT_TRUE(service().waiters.empty());
+  EXPECT_EQ(Ask("RPUSH q x\nLLEN q"), "1, 1");
+}
+
+SIM_TEST(BlockingTest, AWaiterKeepsItsPlaceIfTheTurnThatServedItIsRefused) {
+  Ask("RPUSH other 1\nBEACH.FLUSH");
+  RespClient first = BlockedIn(*this, "BLMOVE q done LEFT LEFT 0"),
+             second = BlockedIn(*this, "BLPOP q 0");
+  fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  EXPECT_THAT(Ask("RPUSH q lost"), StartsWith("-TRYAGAIN"));
+  Pass();
+  EXPECT_FALSE(first.HasReply());
+  fs.Heal();
+  EXPECT_EQ(Ask("RPUSH q x y"), "2");
+  EXPECT_EQ(first.Read() + second.Read(), R"("x"["q" "y"])");
+}
+
+SIM_TEST(BlockingTest, AClientThatBlockedBehindARefusedPopIsServed) {
+  Ask("RPUSH q x\nBEACH.FLUSH");
+  log.HoldTurns(2);
+  RespClient mover = BlockedIn(*this, "LMOVE q done LEFT LEFT"),
+             waiter = BlockedIn(*this, "BLPOP q 0");
+  fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  log.Release();
+  EXPECT_THAT(mover.Read(), StartsWith("-TRYAGAIN"));
+  EXPECT_EQ(waiter.Read(), R"(["q" "x"])");
+}
+
+SIM_TEST(BlockingTest, AWaiterThatARedoneTurnParksSeesTheLaterWritesOfThatTurn) {
+  RespClient waiter = BlockedIn(*this, "BLPOP q 0");
+  log.HoldTurns();
+  const RespClient earlier = BlockedIn(*this, "DEL nothing"),
+                   first = BlockedIn(*this, "RPUSH q x\nLPOP q"),
+                   second = BlockedIn(*this, "RPUSH q y\nRPUSH other z");
+  log.Decide(ProposalOutcome::kCommitted);
+  Pass();
+  log.Decide(ProposalOutcome::kReplaced);
+  log.Release();
+  EXPECT_EQ(waiter.Read(), R"(["q" "y"])");
+}
+
+SIM_TEST(BlockingTest, AWaiterOnManyKeysRunsOnceAfterATransactionThatWritesThemAll) {
+  std::string keys, ids, writes = "MULTI";
+  for (int i = 0; i < 500; ++i) {
+    keys += " s" + std::to_string(i);
+    ids += " 9";
+    writes += "\nXADD s" + std::to_string(i) + " 1 f v";
+  }
+  const RespClient waiter = BlockedIn(*this, "XREAD BLOCK 0 STREAMS" + keys + ids);
+  const std::uint64_t turns = service().metrics.turns;
+  Ask(writes + "\nEXEC");
+  Pass();
+  EXPECT_LE(service().metrics.turns, turns + 2);
+}
+
+SIM_TEST(BlockingTest, AStoppingServerClosesABlockedConnectionWithoutAnError) {
+  RespClient client = BlockedIn(*this, "XREAD BLOCK 0 STREAMS s $");
+  EXPECT_TRUE(server->Stop().ok());
+  EXPECT_EQ(client.Read(), RespClient::kClosed);
+}
+
+SIM_TEST(BlockingTest, AWriteThatMissesTheCacheLetsOtherWritersGoFirst) {
+  Ask("CONFIG SET inline-elements 0\nHSET h field 1\nZADD z 1 a 2 b\nBEACH.FLUSH");
+  CutPower();
+  // The heads move to a table of their own, so that reading them does not load the bodies.
+  Ask("EXPIRE h 999\nEXPIRE z 999\nBEACH.FLUSH");
+  CutPower();
+  EXPECT_EQ(Ask("HINCRBY h field 1\nZPOPMIN z\nHGET h field"), R"(2, ["a" "1"], "2")");
+  EXPECT_GE(service().metrics.writes_deferred, 1u);
+}
+
+}  // namespace
+}  // namespace beachdb::server_test

@@ -1,0 +1,78 @@
+// The guarantees of a pipeline that do not depend on its length or on the fate of its client.
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "service/evaluator.h"
+#include "tests/server/simulated/scenario.h"
+
+namespace beachdb::server_test::pipeline_test {
+namespace {
+
+using namespace scenario;  // NOLINT(*-using-namespace)
+
+// A client that has ended its output is no longer read from, so the server learns of its departure
+// from a failed send. Otherwise it learns of it from a failed read.
+SIM_TEST(PipelineTest, ReceivedWritesRunInOrderWhetherASendOrAReadFindsTheClientGone) {
+  settings.connection_window = 16u << 10;
+  Ask("SETRANGE large 200000 x");
+  for (const bool ends_output : {true, false}) {
+    for (const std::string obstacle : {"DEL nothing", "GET large"}) {
+      for (const std::string between : {"PING", "GET log", "KEYS *", "SELECT 0"}) {
+        SCOPED_TRACE(obstacle + ", " + between + (ends_output ? ", failed send" : ", failed read"));
+        Ask("DEL log");
+        std::string lines = obstacle;
+        for (const char digit : std::string("123456"))
+          lines.append("\n").append(between).append("\nAPPEND log ") += digit;
+        if (obstacle == "DEL nothing") log.HoldTurns();
+        {
+          RespClient client = Connect();
+          client.Send(lines);
+          if (ends_output) client.stream().EndWriting();
+          Pass();
+          EXPECT_EQ(Ask("GET log"), "nil");
+        }
+        log.Release();
+        Pass(100);
+        EXPECT_EQ(service().metrics.connections, 0u);
+        EXPECT_EQ(service().memory.used(), 0u);
+        EXPECT_EQ(Ask("GET log"), "\"123456\"");
+      }
+    }
+  }
+}
+
+// Exactly one of the keys a and b exists at any time. The key is renamed while the first batch of
+// lookups waits for the disk, and the command is tried at every position around the batch's end.
+SIM_TEST(PipelineTest, ACommandReadsOneStateWhereverItsKeysFallInTheLookupBatches) {
+  Ask("SET cold 1\nBEACH.FLUSH");
+  Restart(*this);
+  bool renamed = false;
+  const auto rename = [&](const FileCall&) {
+    if (std::exchange(renamed, true)) return;
+    EXPECT_TRUE(db().Write(BatchBuilder().Delete("a").Put("b", "1").batch()).ok());
+  };
+  fs.Inject({.ops = {FileOp::kRead}, .name = ".sst", .then = rename});
+  RespClient client = Connect();
+  constexpr int kBatch = service::Evaluator::kLookahead;
+  for (const std::string command : {"MGET a b", "EXISTS a b", "MGET a warm b"}) {
+    for (int before = kBatch - 3; before <= kBatch + 1; ++before) {
+      SCOPED_TRACE(command + " after " + std::to_string(before) + " lookups");
+      ASSERT_EQ(client.Ask("MSET a 1 b 1 warm 2\nDEL b"), "OK, 1");
+      std::string lines = "GET cold\n";
+      for (int i = 1; i < before; ++i) lines += "GET warm\n";
+      BlockWrites(*this, client);  // The reads arrive meanwhile, and so form one pipeline.
+      client.Send(lines + command);
+      Pass();
+      renamed = false;
+      log.Release();
+      client.Read(1 + before);
+      EXPECT_THAT(client.Read(), testing::AnyOf("1", "[\"1\" nil]", "[nil \"1\"]",
+                                                "[\"1\" \"2\" nil]", "[nil \"2\" \"1\"]"));
+      EXPECT_TRUE(renamed);
+    }
+  }
+}
+
+}  // namespace
+}  // namespace beachdb::server_test::pipeline_test

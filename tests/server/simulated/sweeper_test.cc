@@ -1,0 +1,155 @@
+// Tests that the space of unreachable bodies comes back, and the keyspace notifications that depend
+// on the sweeper.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "tests/server/simulated/collection_checks.h"
+
+namespace beachdb::server_test {
+namespace {
+
+SIM_TEST(SweeperTest, EveryWayToLoseAHeadGivesItsBodyBack) {
+  for (const char* name : {"kept", "expired", "overwritten", "renamed", "in-range", "deleted"})
+    Ask(fmt::format("SADD {}{}", name, Numbers(200)));
+  Ask("SELECT 1\nSADD flushed" + Numbers(300) + "\nFLUSHDB");
+  Ask("PEXPIRE expired 10\nSET overwritten 1\nMOVE renamed 2\nBEACH.DELRANGE in io\nDEL deleted");
+  Pass(20);
+  EXPECT_EQ(ExpectSoundCollections(db()).unreachable_bodies, 4u);
+  RespClient watcher = Connect();
+  watcher.Ask("WATCH expired");
+  Pass(2100);
+  EXPECT_EQ(service().metrics.bodies_swept, 4u);
+  EXPECT_EQ(ExpectSoundCollections(db()).unreachable_bodies, 0u);
+  EXPECT_EQ(CountRecords(db(), types::kBodyPrefix), 400);
+  EXPECT_EQ(watcher.Ask("MULTI\nGET overwritten\nEXEC"), R"(OK, QUEUED, ["1"])");
+
+  Ask("FLUSHALL");
+  EXPECT_EQ(CountRecords(db(), "\xff\xff"), 1) << "only the counter of IDs stays";
+}
+
+SIM_TEST(SweeperTest, ASweepChecksAgainAndCoversMoreBodiesThanOneRound) {
+  std::string commands = "CONFIG SET inline-elements 0";
+  for (int i = 0; i < 600; ++i) commands += fmt::format("\nSADD s{} x", i);
+  for (int i = 0; i < 600; i += 100) commands += fmt::format("\nSET s{} x", i + 99);
+  Ask(commands);
+  EXPECT_EQ(Ask("BEACH.SWEEP BODIES 0"), "OK");
+  EXPECT_EQ(service().metrics.bodies_swept, 2u);
+  Pass(4000);
+  EXPECT_EQ(ExpectSoundCollections(db()).collections, 594u);
+  EXPECT_EQ(CountRecords(db(), types::kOwnerPrefix), 594);
+}
+
+SIM_TEST(SweeperTest, LargeStringsUnderFormerNamesDivideASweep) {
+  Ask("CONFIG SET inline-elements 0\nSADD a x\nSADD b x");
+  const std::string large(3u << 20, 'v');
+  Connect().AskWords({"MSET", "a", large, "b", large});
+  EXPECT_EQ(Ask("BEACH.SWEEP BODIES 0"), "OK");
+  EXPECT_EQ(service().metrics.bodies_swept, 1u);
+  Pass(3000);
+  EXPECT_EQ(service().metrics.bodies_swept, 2u);
+}
+
+SIM_TEST(SweeperTest, DeletingAFewLargeElementsDoesNotReadThem) {
+  Connect().AskWords({"HSET", "h", "field", std::string(2u << 20, 'v')});
+  Ask("BEACH.FLUSH");
+  CutPower();
+  EXPECT_EQ(Ask("DEL h"), "1");
+  EXPECT_EQ(service().metrics.writes_deferred, 0u);
+  EXPECT_EQ(CountRecords(db(), types::kBodyPrefix), 0);
+}
+
+SIM_TEST(SweeperTest, ASmallValueLimitDoesNotKeepACollectionInItsHead) {
+  Ask("CONFIG SET max-value-size 1kb");
+  RespClient client = Connect();
+  EXPECT_EQ(client.AskWords({"HSET", "h", "a", std::string(3000, 'v')}), "1");
+  EXPECT_EQ(client.AskWords({"HSET", "h", "b", std::string(3000, 'v')}), "1");
+  EXPECT_THAT(client.AskWords({"HSET", "h", "c", std::string(40'000, 'v')}),
+              HasSubstr("max-value-size"));
+}
+
+SIM_TEST(SweeperTest, AnUnreadableHeadKeepsItsBodyAndDoesNotStopTheSweep) {
+  // EXPIRE moves the head of `a` to the newest table, which holds nothing else.
+  Ask("CONFIG SET inline-elements 0\nSADD a x\nBEACH.FLUSH\nEXPIRE a 9999\nBEACH.FLUSH");
+  CutPower();
+  const auto names = fs.List("/db");
+  std::string newest;
+  for (const std::string& name : *names) {
+    if (name.ends_with(".sst")) newest = std::max(newest, name);
+  }
+  fs.Inject({.ops = {FileOp::kRead}, .name = newest});
+  ASSERT_THAT(Ask("SCARD a"), StartsWith("-ERR"));
+  EXPECT_EQ(Ask("SADD b x\nSET b 1"), "1, OK");
+  Pass(4000);
+  EXPECT_EQ(service().metrics.bodies_swept, 1u);
+  EXPECT_THAT(logged, HasSubstr("the sweeper cannot read"));
+  EXPECT_EQ(logged.find("the sweeper cannot read"), logged.rfind("the sweeper cannot read"));
+  fs.Heal();
+  EXPECT_EQ(Ask("SMEMBERS a"), R"(["x"])");
+}
+
+SIM_TEST(SweeperTest, TheCheckerFindsDamagedOwnersAndCounts) {
+  Ask("CONFIG SET inline-elements 0\nSADD s x y");
+  const auto problems_after = [&](const BatchBuilder& damage) {
+    EXPECT_TRUE(damage.WriteTo(db()).ok());
+    return Ask("BEACH.VERIFY");
+  };
+  EXPECT_THAT(problems_after({}), HasSubstr("\"problems\" []"));
+  EXPECT_THAT(problems_after(BatchBuilder().Put(types::BodyKey(7) + "m", "")),
+              HasSubstr("body 7 has no owner"));
+  EXPECT_THAT(problems_after(BatchBuilder().Put(types::OwnerKey(7), "s")),
+              HasSubstr("beyond the counter"));
+  EXPECT_THAT(problems_after(BatchBuilder().DeleteRange(types::BodyKey(1), types::BodyKey(2))),
+              HasSubstr("the set 's' is damaged"));
+  EXPECT_THAT(problems_after(BatchBuilder().Put(types::OwnerKey(1), "t")),
+              HasSubstr("does not name it"));
+}
+
+// Returns the events that have arrived, as "event key" separated by commas.
+std::string TakeKeyEvents(RespClient& subscriber) {
+  std::string events;
+  while (subscriber.HasReply()) {
+    std::string event = subscriber.Read();
+    std::erase(event, '"');
+    const std::size_t name = event.rfind("__:") + 3;
+    events += (events.empty() ? "" : ", ") + event.substr(name, event.size() - name - 1);
+  }
+  return events;
+}
+
+SIM_TEST(KeyEventsTest, OnlyKeysThatReachTheirExpiryAreAnnouncedAndEachOnce) {
+  Ask("SET older 1 PX 5000");
+  RespClient subscriber = Connect();
+  subscriber.Ask("PSUBSCRIBE __keyevent*");
+  Ask("CONFIG SET notify-keyspace-events Ex");
+  for (const char* key : {"due", "deleted", "persisted", "replaced", "extended", "renamed"})
+    Ask(fmt::format("SET {} 1 PX 100", key));
+  Ask("DEL deleted\nPERSIST persisted\nSET replaced 2\nPEXPIRE extended 300\nRENAME renamed name");
+  Ask("PEXPIRE name 200\nSELECT 3\nSET flushed 1 PX 100\nFLUSHDB\nRPUSH list x\nPEXPIRE list 400");
+  Pass(6000);
+  EXPECT_EQ(TakeKeyEvents(subscriber),
+            "expired due, expired name, expired extended, expired list, expired older");
+  EXPECT_EQ(CountRecords(db(), "\xff\xffx") + CountRecords(db(), "\xff\xffy"), 0);
+
+  Ask("SET later 1 PX 99999\nCONFIG SET notify-keyspace-events \"\"");
+  Pass(200);
+  EXPECT_EQ(CountRecords(db(), "\xff\xff"), 0) << "the index goes when the events are off";
+}
+
+SIM_TEST(KeyEventsTest, AnExpiryIsAnnouncedBeforeTheKeyIsWrittenAgainAndAfterARestart) {
+  RespClient subscriber = Connect();
+  subscriber.Ask("PSUBSCRIBE __keyevent*");
+  Ask("CONFIG SET notify-keyspace-events E$xn\nSET k 1 PX 1");
+  Pass(2);
+  Ask("SET k 2 PX 500");
+  Pass(2);
+  EXPECT_EQ(TakeKeyEvents(subscriber), "new k, set k, expired k, new k, set k");
+  CutPower();
+  RespClient again = Connect();
+  again.Ask("PSUBSCRIBE __keyevent*");
+  Pass(600);
+  EXPECT_EQ(TakeKeyEvents(again), "expired k");
+}
+
+}  // namespace
+}  // namespace beachdb::server_test

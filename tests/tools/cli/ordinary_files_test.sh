@@ -1,0 +1,58 @@
+#!/bin/bash
+# `beach load` stores ordinary files as they are meant, and reports whatever it drops or changes.
+# shellcheck source=tests/support/checks.sh
+. "$(dirname "$0")/../../support/checks.sh"
+
+# load NAME CONTENT [OPTION...] loads the file into a new database and prints its records.
+load() {
+  rm -rf db
+  printf '%b' "$2" > "$1"
+  beach --db db load "$1" "${@:3}" > /dev/null && beach --db db scan --format tsv | tr '\t' =
+}
+
+check "a stray quote" "*a.csv:2: text follows the closing quote (line 4)*<exit 2>" load a.csv 'key,value\n1,"Heroes\n2,Low\n3,12" mix\n'
+check "two stray quotes" "*a.csv:2: a quoted field spans*" load a.csv 'key;value\n1;"Heroes\n2;12"\n'
+check "Windows-1252" "*Windows-1252* Müller=5€" load a.csv 'key,value\r\nM\xfcller,5\x80\r\n'
+check "a short row" "*shorter* a=1 b=2" load a.csv 'key,value,more\na,1,x\nb,2\n'
+check "a row without its value" "*a.csv:2: expected 2 columns*<exit 2>" load a.csv 'key,value\na\n'
+check "a foreign apostrophe" "*kept* 1='@home'" load a.csv "id,title\n1,'@home'\n" --key id --value title
+check "the apostrophe of an export" "*removed* 1=@home" load a.csv "key,value\n1,'@home\n"
+check "repeated keys" "*2 records repeated a key* a=4 b=2" load a.tsv 'a\t1\nb\t2\na\t3\na\t4\n'
+check "a whole row" "1=1,a,b" load a.csv 'id,x,y\n1,a,b\n' --key id
+check "a separator" "a=1,5" load a.csv 'a;1,5\n' --no-header --separator ';'
+check "column numbers" "b=c" load a.csv 'a;b;c\n' --no-header --key 2 --value 3
+check "an empty key" "*a.csv:2: the key (column 'id') is empty*<exit 2>" load a.csv 'id,value\n,1\nb,2\n' --key id
+check "is skipped on request" "*skipped (1 row) b=2" load a.csv 'key,value\n,1\nb,2\n' --skip-empty-keys
+check "a header in TSV" "*looks like a header*" load a.tsv 'key\tvalue\na\t1\n'
+check "a capitalised header in TSV" "*read as a header*row) a=1" load a.tsv 'Key\tValue\na\t1\n'
+check "swapped columns in TSV" "*read as a header* a=1 b=" load a.tsv '\nValue\tKey\r\n1\ta\r\n\tb\r\n'
+check "an extra column in TSV" "*read as a header* a=1 b=" load a.tsv 'key\tsize\tvalue\na\t7\t1\t\nb\t\t\n'
+check "a row that does not fit the header" "*a.tsv:2: expected 2 columns*<exit 2>" load a.tsv 'value\tkey\n1\t2\ta\n'
+check "a record that looks like a header" "value=key" load a.tsv 'value\tkey\n' --no-header
+check "no final newline" "*a.tsv:2: the last line has no newline* a=1 b=2" load a.tsv 'a\t1\nb\t2'
+check "nor in a large unsorted file" "*has no newline* z=1" load a.tsv "z\\t1\\n$(seq 2000 | sed 's/$/\tx/')"
+check "a truncated export" "*may be cut short*<exit 2>" load a.tsv "$(seq 1000 3000 | sed 's/$/\tx/')"
+seq 1000 2000 | sed 's/$/\txxxxxxxx/' | head -c -4 | gzip > cut.tsv.gz
+check "a truncated export that compresses well" "*may be cut short*<exit 2>" beach --db db load cut.tsv.gz
+load a.tsv 'value\tkey\nw\t"1\n' --no-header > /dev/null 2>&1
+check "an export that begins like a header" '*value=key w="1' load b.tsv "$(beach --db db export - --format tsv)\n"
+check "a truncated pipe" "*may be cut short*<exit 2>" beach --db db load <(printf 'b\t1\na\t2') --format tsv
+check "a truncated CSV export" "*has no newline* a=1" load a.csv 'key,value\na,1'
+check "a title in TSV" "*may be a title*" load a.tsv 'Report\t\na\t1\n'
+check "empty last columns in TSV" "a=1 b=" load a.tsv 'a\t1\t\nb\t\t\n'
+check "an ignored TTL" "*expiry time was ignored*" load a.jsonl '{"k":"a","v":"1","expires_at":5}\n' --key k --value v
+check "a Windows path in TSV" "*read as an escape*" load a.tsv 'a\tC:\\new\n'
+check "JSON values" 'a=12345678901234567890123.50 b={"x": \["}",null]} c=text' load a.ndjson \
+  '{"value": 12345678901234567890123.50 ,"key":"a"}\n{"key":"b","value":{"x": ["}",null]}}\n{"key":"c","value":"text"}\n'
+check "milliseconds as seconds" "*looks like milliseconds*" load a.jsonl '{"key":"a","value":"1","expires_at":1900000000000}\n'
+check "an expired record" "*1 record had already expired*" load a.jsonl '{"key":"a","value":"1","expires_at":5}\n'
+for content in 'a\t1\n' 'key;value\na;1\n' '{"key":"a","value":1}\n'; do
+  check "the format of $content" "a=1" load a.txt "$content"
+done
+check "hex is not guessed" "*hex digits*<exit 2>" load a.txt '61\t62\n'
+check "a Redis command" "*did you mean put*<exit 2>" beach --db db set a b
+check "--select with --db" "*--select requires --connect*<exit 2>" beach --db db --select 1 count
+check "and an empty address" "*--select requires --connect*<exit 2>" beach --db db --connect '' --select 1 count
+check "a TTL with a unit" "" beach --db db put a b --expires-in 1h
+
+[ "$failures" -eq 0 ]
