@@ -12,7 +12,7 @@
 #include "base/hash.h"
 #include "beachdb/write_batch.h"
 #include "bench/instructions/path.h"
-#include "bench/key_iterator.h"
+#include "bench/micro/key_iterator.h"
 #include "cache/block_cache.h"
 #include "compaction/file_run.h"
 #include "format/file_names.h"

@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "bench/fixed_keys.h"
+#include "bench/micro/fixed_keys.h"
 #include "sstable/data_block.h"
 #include "sstable/data_block_builder.h"
 

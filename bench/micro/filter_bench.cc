@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
-#include "bench/fixed_keys.h"
+#include "bench/micro/fixed_keys.h"
 #include "sstable/filter.h"
 
 namespace beachdb {

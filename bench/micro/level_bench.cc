@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "bench/fixed_keys.h"
+#include "bench/micro/fixed_keys.h"
 #include "compaction/file_run.h"
 #include "sstable/table_test_util.h"
 

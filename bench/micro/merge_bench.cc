@@ -17,7 +17,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "bench/key_iterator.h"
+#include "bench/micro/key_iterator.h"
 #include "compaction/compaction_job.h"
 #include "compaction/flush_job.h"
 #include "format/file_names.h"

@@ -1,0 +1,70 @@
+#include "bench/engine/workloads/groups.h"
+
+#include "bench/engine/workloads/workload_functions.h"
+
+namespace beachdb::bench {
+namespace {
+
+// clang-format off
+
+Group LargeGroup() {
+  Settings defaults;
+  defaults.large_bytes = 1u << 30;
+  defaults.store.cache_bytes = 192u << 20;  // two write buffers bring this to 256 MiB
+  return {"large", defaults, {"beachdb", "rocksdb", "rocksdb-blob", "leveldb", "lmdb"}, {
+      {.name = "4k", .what = "fill, overwrite and get --large-bytes of incompressible 4 KiB values",
+       .run = LargeValues, .resize = [](Settings& s) { SizeLargeValues(s, 4u << 10); }, .cold = true},
+      {.name = "64k", .what = "the same with 64 KiB values",
+       .run = LargeValues, .resize = [](Settings& s) { SizeLargeValues(s, 64u << 10); }, .cold = true},
+      {.name = "1m", .what = "the same with 1 MiB values",
+       .run = LargeValues, .resize = [](Settings& s) { SizeLargeValues(s, 1u << 20); }, .cold = true},
+      {.name = "mixed", .what = "the operations of mixed sizes on 2 threads, for twice --seconds",
+       .threads = 2, .run = MixedValues, .resize = SizeMixedValues, .cold = true},
+  }};
+}
+
+Group BurstGroup() {
+  Settings defaults;
+  defaults.keys = 2'000'000;
+  defaults.seconds = 1;
+  defaults.store.cache_bytes = 1u << 30;
+  return {"burst", defaults, {"beachdb", "rocksdb", "leveldb", "lmdb"}, {
+      {.name = "first seeks", .what = "the first seeks (--keys / 50) directly after --keys / 2 overwrites",
+       .run = SeeksAfterWrites, .cold = true},
+      {.name = "paused seeks", .what = "the same after a pause of --seconds",
+       .run = SeeksAfterAPause, .cold = true},
+      {.name = "busy seeks", .what = "the third second of seeks after those overwrites, beside a busy process",
+       .run = LaterSeeksAfterWrites, .busy_neighbour = true, .cold = true},
+      {.name = "ycsb-e last", .what = "YCSB E directly after those overwrites and YCSB A, B, C, F and D",
+       .threads = 2, .run = YcsbInSequence, .cold = true},
+      {.name = "one queue", .what = "push, read the first with a new iterator, delete it; --keys / 20 are waiting",
+       .run = OneQueue, .resize = SizeTheQueues, .cold = true},
+      {.name = "priority queue", .what = "the same, but one push in ten lands before the head",
+       .run = PriorityQueue, .resize = SizeTheQueues, .cold = true},
+      {.name = "1000 queues", .what = "the same items in 1,000 queues, which are chosen at random",
+       .run = ManyQueues, .resize = SizeTheQueues, .cold = true},
+  }};
+}
+
+Group HugeGroup() {
+  Settings defaults;
+  defaults.keys = 200'000'000;
+  defaults.value_bytes = kMinValueBytes;
+  defaults.seconds = 5;
+  defaults.store.cache_bytes = 128u << 20;
+  defaults.store.only_reads = true;
+  return {"huge", defaults, {"beachdb", "rocksdb-partitioned"}, {
+      {.name = "direct", .what = "open a bulk-loaded database and get random keys, with direct reads",
+       .run = OpenAndRead, .prepare = LoadOnce, .direct_reads = true, .cold = true, .shares_load = true},
+      {.name = "page cache", .what = "the same through the page cache, after reading all files once",
+       .run = OpenAndRead, .prepare = LoadOnceAndFillPageCache, .cold = true, .shares_load = true},
+  }};
+}
+
+// clang-format on
+
+}  // namespace
+
+std::vector<Group> AllGroups() { return {LargeGroup(), BurstGroup(), HugeGroup()}; }
+
+}  // namespace beachdb::bench

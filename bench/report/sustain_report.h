@@ -1,0 +1,44 @@
+// Evaluates a sustained-load run, and produces pass/fail checks, a table and charts.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "bench/engine/run_info.h"
+#include "bench/engine/sustain.h"
+
+namespace beachdb::bench {
+
+struct Check {
+  std::string what;   // for example "no second below half of the median"
+  std::string found;  // for example "the lowest 0.82 of it (second 17)"
+  bool passed;
+};
+
+// These are the limits that an engine must meet.
+inline constexpr double kLowestShareOfMedian = 0.5;  // worst second's throughput over the median
+inline constexpr double kLongestStallMicros = 50'000;
+inline constexpr double kMostReadSlowdown = 3;  // read p99 with a writer over p99 without
+// peak memory of the last quarter over the second quarter
+inline constexpr double kMostMemoryGrowth = 1.1;
+// Like kMostMemoryGrowth, for the median latency of scans at the head of a queue.
+inline constexpr double kMostScanGrowth = 1.5;
+
+// Returns the checks for `outcome`. `peers` holds all outcomes of the run, for the comparison with
+// RocksDB. The growth checks are omitted for runs shorter than eight seconds.
+std::vector<Check> JudgeSustained(const SustainOutcome& outcome,
+                                  const std::vector<SustainOutcome>& peers);
+
+// Returns true if the first engine passed all checks and no engine reported an error.
+bool AllPassed(const std::vector<SustainOutcome>& outcomes);
+
+std::string SustainReport(const RunInfo& run, const std::vector<SustainOutcome>& outcomes);
+
+// Returns pairs of file name and SVG text. The charts show write throughput, worst latency and
+// memory per second, and read latency if the run had reads.
+std::vector<std::pair<std::string, std::string>> SustainCharts(
+    const std::vector<SustainOutcome>& outcomes);
+
+}  // namespace beachdb::bench
