@@ -50,8 +50,8 @@ bool Better(Figure figure, double a, double b) { return MoreIsBetter(figure) ? a
 }  // namespace
 
 std::optional<Figure> FigureFromName(std::string_view name) {
-  for (const auto& [figure, its_name] : kNames) {
-    if (its_name == name) return figure;
+  for (const auto& [figure, figure_name] : kNames) {
+    if (figure_name == name) return figure;
   }
   return std::nullopt;
 }

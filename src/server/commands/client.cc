@@ -67,8 +67,8 @@ struct ClientFilter {
   enum class Type : std::uint8_t { kAny, kNormal, kPubsub, kReplication };
 
   bool Matches(const ClientInfo& info, std::uint64_t now) const {
-    const Type its_type = info.activity->subscribes() ? Type::kPubsub : Type::kNormal;
-    return info.id != skipped_id && (type == Type::kAny || type == its_type) &&
+    const Type client_type = info.activity->subscribes() ? Type::kPubsub : Type::kNormal;
+    return info.id != skipped_id && (type == Type::kAny || type == client_type) &&
            (!address || *address == info.address) &&
            (!local_address || *local_address == info.local_address) &&
            (!user || *user == info.user) && SecondsSince(info.since, now) >= age_min;

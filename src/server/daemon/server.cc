@@ -279,7 +279,9 @@ void Server::Deliver(const std::shared_ptr<service::Broadcast>& broadcast) {
 }
 
 void Server::EndWaits(std::uint64_t connection, service::WaitEnd why) {
-  ReactorOf(connection).WithConnection(connection, [why](Connection& its) { its.EndWaits(why); });
+  ReactorOf(connection).WithConnection(connection, [why](Connection& target) {
+    target.EndWaits(why);
+  });
 }
 
 void Server::WakeConnection(std::uint64_t connection) {
@@ -287,9 +289,10 @@ void Server::WakeConnection(std::uint64_t connection) {
 }
 
 void Server::RedirectInvalidations(std::uint64_t connection, std::vector<std::string> encoded) {
-  ReactorOf(connection).WithConnection(connection, [encoded = std::move(encoded)](Connection& its) {
-    its.DeliverInvalidations(encoded);
-  });
+  ReactorOf(connection)
+      .WithConnection(connection, [encoded = std::move(encoded)](Connection& target) {
+        target.DeliverInvalidations(encoded);
+      });
 }
 
 void Server::ResumePausedClients() {

@@ -104,10 +104,10 @@ Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
   std::uint64_t seen = 0;
   for (due.SeekToFirst(); due.Valid() && seen < kSweepsPerRound * service::kKeysPerSweep;
        due.Next()) {
-    const std::uint64_t its_ms = types::IdOf(due.key()).value_or(0);
-    expired_from_ms_ = std::min(expired_from_ms_, its_ms);
+    const std::uint64_t due_ms = types::IdOf(due.key()).value_or(0);
+    expired_from_ms_ = std::min(expired_from_ms_, due_ms);
     if (seen++ % service::kKeysPerSweep == 0)
-      commands.push_back({"expired", std::to_string(its_ms)});
+      commands.push_back({"expired", std::to_string(due_ms)});
   }
   return due.status();
 }

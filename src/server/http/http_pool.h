@@ -25,8 +25,8 @@ namespace beachdb::server {
 // A request that is handled in the thread pools, and its response. The request must not change once
 // the job has been added to a pool.
 struct HttpJob {
-  HttpJob(HttpRequest its_request, service::Budget& budget)
-      : request(std::move(its_request)), charge(budget) {}
+  HttpJob(HttpRequest parsed_request, service::Budget& budget)
+      : request(std::move(parsed_request)), charge(budget) {}
 
   // Returns the client's address without its port.
   std::string_view host() const {

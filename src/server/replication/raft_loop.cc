@@ -31,8 +31,8 @@ Role RoleOf(const RaftGroup& group, NodeId self, std::uint64_t not_member_at) {
 
 // ---- starting -----------------------------------------------------------------------------------
 
-RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> its_group)
-    : group(std::move(its_group)),
+RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
+    : group(std::move(raft_group)),
       reads(loop.context_, *group, *loop.peers_),
       changes(loop.context_, *group, *loop.peers_),
       admin(loop.context_, *loop.transport_, *group, *loop.peers_, changes),

@@ -48,7 +48,7 @@ class RaftLoop final : private PeerHandler {
  private:
   // The parts that exist once the node knows its cluster.
   struct Parts {
-    Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> its_group);
+    Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group);
 
     const std::unique_ptr<RaftGroup> group;
     ReadRounds reads;

@@ -10,8 +10,8 @@ namespace beachdb::cluster {
 namespace {
 
 struct ChecksumScan {
-  ChecksumScan(std::shared_ptr<Db> its_db, Entry::Range range)
-      : db(std::move(its_db)),
+  ChecksumScan(std::shared_ptr<Db> scanned_db, Entry::Range range)
+      : db(std::move(scanned_db)),
         from(range.from),
         to(range.to),
         iterator(db->NewIterator(ScanOptions{.fill_cache = false, .lower = from, .upper = to})) {}

@@ -40,8 +40,8 @@ bool Context::Admits(std::size_t more) {
   return true;
 }
 
-void Context::Begin(Host& its_host, std::size_t memory_max) {
-  host = &its_host;
+void Context::Begin(Host& run_host, std::size_t memory_max) {
+  host = &run_host;
   dialect = protocol::Dialect::kResp2;
   random.reset();
   error_line = 0;

@@ -33,7 +33,7 @@ class Context {
   static void* Allocate(void* context, void* block, std::size_t old_size, std::size_t new_size);
 
   // Starts a run that may allocate `memory_max` more bytes.
-  void Begin(Host& its_host, std::size_t memory_max);
+  void Begin(Host& run_host, std::size_t memory_max);
   // Ends the run, and returns the error that stopped it, if any.
   Status End();
 

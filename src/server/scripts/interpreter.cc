@@ -23,8 +23,8 @@ constexpr std::uint64_t kCompiledByteWork = 16;
 // the error on the stack, if `body` raised one.
 template <typename Body>
 bool RunProtected(lua_State* lua, Body body) {
-  const lua_CFunction run = [](lua_State* its_lua) {
-    (*static_cast<Body*>(lua_touserdata(its_lua, 1)))();
+  const lua_CFunction run = [](lua_State* protected_lua) {
+    (*static_cast<Body*>(lua_touserdata(protected_lua, 1)))();
     return 0;
   };
   return lua_cpcall(lua, run, &body) == 0;

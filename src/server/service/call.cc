@@ -74,13 +74,13 @@ void ShowScriptCommand(const Call& script, const CommandSpec& spec, Arguments ar
 
 }  // namespace
 
-Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std::size_t planned,
-           protocol::Reply& its_reply, std::size_t reply_mark)
+Call::Call(Evaluator& evaluator, Pipeline& source_pipeline, std::size_t index, std::size_t planned,
+           protocol::Reply& output_reply, std::size_t reply_mark)
     : service(evaluator.service_),
-      pipeline(its_pipeline),
+      pipeline(source_pipeline),
       command(pipeline.commands()[index]),
       args(pipeline.ArgsOf(command)),
-      reply(its_reply),
+      reply(output_reply),
       evaluator_(evaluator),
       index_(index),
       planned_(planned),
@@ -88,16 +88,17 @@ Call::Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std:
       write_set_mark_(evaluator.place_.writes != nullptr ? writes().mark() : WriteSet::Mark()),
       write_set_bytes_at_start_(evaluator.place_.writes != nullptr ? writes().bytes() : 0) {}
 
-Call::Call(Call& outer, const Command& its_command, Arguments its_args, protocol::Reply& its_reply)
+Call::Call(Call& outer, const Command& nested_command, Arguments nested_args,
+           protocol::Reply& nested_reply)
     : service(outer.service),
       pipeline(outer.pipeline),
-      command(its_command),
-      args(its_args),
-      reply(its_reply),
+      command(nested_command),
+      args(nested_args),
+      reply(nested_reply),
       evaluator_(outer.evaluator_),
       index_(outer.index_),
       planned_(Evaluator::kUnplanned),
-      reply_mark_(its_reply.mark()),
+      reply_mark_(nested_reply.mark()),
       write_set_mark_(writes().mark()) {}
 
 Status Call::Run() {
@@ -156,29 +157,29 @@ Status Call::RunMember(std::size_t i) {
   return OkStatus();
 }
 
-Status Call::RunNested(const CommandSpec& spec, Arguments its_args, std::uint8_t database,
-                       protocol::Reply& its_reply) {
+Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint8_t database,
+                       protocol::Reply& nested_reply) {
   RETURN_IF_ERROR(CheckCommandRight(&user(), spec));
   std::vector<std::string_view> stored_args;  // used only if a key needs a prefix
   std::forward_list<std::string> stored_keys;
-  const KeyIndexes keys = spec.KeysOf(its_args);
+  const KeyIndexes keys = spec.KeysOf(nested_args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
-    RETURN_IF_ERROR(CheckKey(database, its_args[i]));
-    RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, its_args[i]));
+    RETURN_IF_ERROR(CheckKey(database, nested_args[i]));
+    RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, nested_args[i]));
     if (pipeline.tracker != nullptr && IsCacheable(spec)) {
       RETURN_IF_ERROR(Spend(4 * kEntryWork));
-      service.tracking->NoteRead(*pipeline.tracker, StoredKey(database, its_args[i]));
+      service.tracking->NoteRead(*pipeline.tracker, StoredKey(database, nested_args[i]));
     }
-    if (PrefixOf(database, its_args[i]).empty()) continue;
-    if (stored_args.empty()) stored_args.assign(its_args.begin(), its_args.end());
-    stored_args[i] = stored_keys.emplace_front(StoredKey(database, its_args[i]));
+    if (PrefixOf(database, nested_args[i]).empty()) continue;
+    if (stored_args.empty()) stored_args.assign(nested_args.begin(), nested_args.end());
+    stored_args[i] = stored_keys.emplace_front(StoredKey(database, nested_args[i]));
   }
   std::uint64_t arg_bytes = 0;
-  for (const std::string_view arg : its_args) arg_bytes += arg.size();
+  for (const std::string_view arg : nested_args) arg_bytes += arg.size();
 
-  if (!service.monitors->empty()) ShowScriptCommand(*this, spec, its_args, database);
-  const Command its_command{&spec, command.id, database, command.buffered};
-  Call nested(*this, its_command, stored_args.empty() ? its_args : stored_args, its_reply);
+  if (!service.monitors->empty()) ShowScriptCommand(*this, spec, nested_args, database);
+  const Command nested_command{&spec, command.id, database, command.buffered};
+  Call nested(*this, nested_command, stored_args.empty() ? nested_args : stored_args, nested_reply);
   Status done = RunEnclosed(nested, arg_bytes);
   if (!done.ok()) nested.Undo();
   return done;

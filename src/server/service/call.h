@@ -27,8 +27,8 @@ namespace beachdb::service {
 
 class Call {
  public:
-  Call(Evaluator& evaluator, Pipeline& its_pipeline, std::size_t index, std::size_t planned,
-       protocol::Reply& its_reply, std::size_t reply_mark);
+  Call(Evaluator& evaluator, Pipeline& source_pipeline, std::size_t index, std::size_t planned,
+       protocol::Reply& output_reply, std::size_t reply_mark);
 
   // Runs the command's handler and returns its status.
   Status Run();
@@ -39,12 +39,12 @@ class Call {
   // Runs the i-th queued command of this EXEC. Returns an error only if the whole transaction must
   // fail. Any other error becomes the reply of that queued command.
   Status RunMember(std::size_t i);
-  // Runs a command for a script, in `database`, and appends its reply to `its_reply`. It checks the
-  // user's rights, and adds the database's prefix to the keys. If the command fails, its writes and
-  // its reply are undone, and the error is returned; see EndsEnclosingCommand.
-  // REQUIRES: this command has Route::kWrite, and `its_args` fits the arity of `spec`.
-  Status RunNested(const CommandSpec& spec, Arguments its_args, std::uint8_t database,
-                   protocol::Reply& its_reply);
+  // Runs a command for a script, in `database`, and appends its reply to `nested_reply`. It checks
+  // the user's rights, and adds the database's prefix to the keys. If the command fails, its writes
+  // and its reply are undone, and the error is returned; see EndsEnclosingCommand.
+  // REQUIRES: this command has Route::kWrite, and `nested_args` fits the arity of `spec`.
+  Status RunNested(const CommandSpec& spec, Arguments nested_args, std::uint8_t database,
+                   protocol::Reply& nested_reply);
 
   // Returns whether Block can wait. It cannot in a transaction or a script.
   bool may_block() const { return !is_enclosed_ && in_turn(); }
@@ -191,7 +191,8 @@ class Call {
 
  private:
   // Creates the call of a command that a script runs within `outer`.
-  Call(Call& outer, const Command& its_command, Arguments its_args, protocol::Reply& its_reply);
+  Call(Call& outer, const Command& nested_command, Arguments nested_args,
+       protocol::Reply& nested_reply);
 
   Status RunHandler(std::uint64_t arg_bytes);
   // Runs a command within this one, and returns its status.

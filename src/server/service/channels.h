@@ -33,8 +33,8 @@ struct Message {
   // message is sent directly from the shared Message object.
   static constexpr std::size_t kCopiedBytesMax = 4096;
 
-  Message(Budget& budget, std::string_view its_channel, std::string_view its_text)
-      : channel(its_channel), text(its_text), charge(budget) {
+  Message(Budget& budget, std::string_view channel_name, std::string_view message_text)
+      : channel(channel_name), text(message_text), charge(budget) {
     charge.Set(sizeof *this + channel.size() + text.size());
   }
 

@@ -46,7 +46,7 @@ struct KeyReads {
 };
 
 struct Metrics {
-  explicit Metrics(const CommandTable& its_table) : table(its_table) {}
+  explicit Metrics(const CommandTable& command_table) : table(command_table) {}
 
   CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
   // Updates the number of changes that are not yet synced, after a batch of writes has committed.

@@ -41,8 +41,8 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
   }
   for (bool first = true; waiting.has_long() && (first || has_capacity()); first = false) {
     PipelineRef pipeline = waiting.PopLong();
-    const std::size_t its_plan = evaluator.Plan(*pipeline);
-    RunSlice(evaluator, std::move(pipeline), its_plan, waiting);
+    const std::size_t long_plan = evaluator.Plan(*pipeline);
+    RunSlice(evaluator, std::move(pipeline), long_plan, waiting);
   }
 }
 

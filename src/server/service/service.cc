@@ -33,15 +33,15 @@ Options EngineOptions(const Settings& settings, Environment& environment,
 
 std::string_view Version() { return BEACHDB_VERSION; }
 
-Service::Service(const CommandTable& its_commands, Settings& its_settings,
-                 Environment& its_environment, LogView& its_log, Host& its_host,
+Service::Service(const CommandTable& command_table, Settings& server_settings,
+                 Environment& server_environment, LogView& log_view, Host& server_host,
                  const Logger::Sink& sink)
-    : commands(its_commands),
-      settings(its_settings),
-      environment(its_environment),
+    : commands(command_table),
+      settings(server_settings),
+      environment(server_environment),
       clock(environment.clock()),
-      log(its_log),
-      host(its_host),
+      log(log_view),
+      host(server_host),
       logger(sink),
       tracking(std::make_unique<Tracking>(*this)),
       monitors(std::make_unique<Monitors>(*this)),

@@ -75,8 +75,9 @@ class ScriptRuntime;
 
 struct Service {
   // The constructor does not open the database. Call db.Open() afterwards.
-  Service(const CommandTable& its_commands, Settings& its_settings, Environment& its_environment,
-          LogView& its_log, Host& its_host, const Logger::Sink& sink);
+  Service(const CommandTable& command_table, Settings& server_settings,
+          Environment& server_environment, LogView& log_view, Host& server_host,
+          const Logger::Sink& sink);
   ~Service();
 
   // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits

@@ -69,8 +69,9 @@ class TransactionState {
 
  private:
   struct CommandQueue {
-    CommandQueue(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory, UserRef its_user)
-        : commands(0, budget, memory, Charge::Kind::kRetained), user(std::move(its_user)) {}
+    CommandQueue(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory,
+                 UserRef multi_user)
+        : commands(0, budget, memory, Charge::Kind::kRetained), user(std::move(multi_user)) {}
     Pipeline commands;
     UserRef user;  // the user who sent MULTI
     // The logical database that the latest queued SELECT chose.

@@ -31,9 +31,9 @@ struct WaitFor {
 struct Wait {
   static constexpr std::size_t kNoCommand = SIZE_MAX;
 
-  // Prepares for the submission of a pipeline whose next command has the index `its_command`.
-  void Reset(std::size_t its_command) {
-    command = its_command;
+  // Prepares for the submission of a pipeline whose next command has the index `next_command`.
+  void Reset(std::size_t next_command) {
+    command = next_command;
     end.store(WaitEnd::kNone, std::memory_order_relaxed);
     has_begun.store(false, std::memory_order_relaxed);
     order = 0;

@@ -40,8 +40,8 @@ struct InlineLimits {
   std::uint64_t elements = 128;
   std::uint64_t bytes = 4096;
 
-  bool Allow(std::uint64_t its_elements, std::uint64_t its_bytes) const {
-    return its_elements <= elements && its_bytes <= bytes;
+  bool Allow(std::uint64_t element_count, std::uint64_t byte_count) const {
+    return element_count <= elements && byte_count <= bytes;
   }
 };
 

@@ -39,9 +39,9 @@ std::optional<std::pair<std::uint64_t, FileIdentity>> ParseNote(std::string_view
   std::string_view words = std::string_view(*decoded).substr(kLabel.size());
   const auto number = ParseNumber(TakeWord(words));
   const auto database = ParseDatabaseId(TakeWord(words));
-  const auto its_number = ParseNumber(TakeWord(words));
-  if (!number || !database.ok() || !its_number) return std::nullopt;
-  return std::pair(*number, FileIdentity{*database, *its_number});
+  const auto original_number = ParseNumber(TakeWord(words));
+  if (!number || !database.ok() || !original_number) return std::nullopt;
+  return std::pair(*number, FileIdentity{*database, *original_number});
 }
 
 }  // namespace

@@ -158,8 +158,8 @@ Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
   std::map<int, std::vector<BatchOp>> puts;
   BatchReader reader(batch.bytes());
   for (BatchOp op; reader.Next(op);) puts[service::DatabaseOf(op.key)].push_back(op);
-  for (const auto& [database, its_puts] : puts)
-    RETURN_IF_ERROR(WriteToDatabase(server.client(), database, its_puts));
+  for (const auto& [database, database_puts] : puts)
+    RETURN_IF_ERROR(WriteToDatabase(server.client(), database, database_puts));
   return OkStatus();
 }
 

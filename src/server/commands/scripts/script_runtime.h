@@ -34,7 +34,7 @@ class ScriptRuntime {
 
  private:
   struct Entry {
-    explicit Entry(std::string_view its_user) : user(its_user) {}
+    explicit Entry(std::string_view user_name) : user(user_name) {}
     std::string user;
     scripts::Interpreter interpreter{kRedisVersion};
   };

@@ -21,13 +21,13 @@ struct NodeLimits {
   std::size_t bytes;
   std::size_t children_of_any_size;  // This many children fit regardless of their bytes.
 
-  bool Allow(std::span<const CountNode::Child> its_children) const {
+  bool Allow(std::span<const CountNode::Child> node_children) const {
     constexpr std::size_t kUsualOverhead = 6;
-    if (its_children.size() > children) return false;
-    std::size_t its_bytes = 0;
-    for (const CountNode::Child& child : its_children)
-      its_bytes += child.label.size() + kUsualOverhead;
-    return its_bytes <= bytes || its_children.size() <= children_of_any_size;
+    if (node_children.size() > children) return false;
+    std::size_t node_bytes = 0;
+    for (const CountNode::Child& child : node_children)
+      node_bytes += child.label.size() + kUsualOverhead;
+    return node_bytes <= bytes || node_children.size() <= children_of_any_size;
   }
 };
 

@@ -68,7 +68,7 @@ class ScoreIndex {
   static std::string_view EdgeOf(std::string_view key) { return key.substr(0, kMaxEdgeSize); }
 
   struct State final : BodyState {
-    explicit State(CountTree its_tree) : tree(std::move(its_tree)) {}
+    explicit State(CountTree decoded_tree) : tree(std::move(decoded_tree)) {}
     CountTree tree;
     PopLookahead lookahead;
   };

@@ -11,18 +11,18 @@ namespace beachdb::types {
 
 Result<Stream> Stream::Open(Collection collection) {
   Stream stream(std::move(collection));
-  const Collection& its = stream.collection_;
-  if (!its.is_stored()) return stream;
+  const Collection& opened = stream.collection_;
+  if (!opened.is_stored()) return stream;
   StreamCounters& counters = stream.counters_;
-  std::string_view in = its.head.payload;
-  if (!its.has_body() || !GetStreamId(in, counters.last_id) ||
+  std::string_view in = opened.head.payload;
+  if (!opened.has_body() || !GetStreamId(in, counters.last_id) ||
       !GetStreamId(in, counters.max_deleted_id) || !GetVarint64(in, counters.entries_added) ||
       !GetStreamId(in, stream.first_id_) || !GetStreamId(in, stream.trim_hint_) ||
       !GetVarint64(in, stream.group_count_) || !GetVarint64(in, stream.last_group_number_) ||
       !in.empty())
-    return its.Damaged("its head is malformed");
+    return opened.Damaged("its head is malformed");
   if (counters.entries_added < stream.size() || stream.first_id_ > counters.last_id)
-    return its.Damaged("the counters in its head contradict each other");
+    return opened.Damaged("the counters in its head contradict each other");
   return stream;
 }
 

@@ -63,13 +63,13 @@ Result<std::uint64_t> StreamGroup::Check() const {
     RETURN_IF_ERROR(collection().records().Hold(kBytesPerNumberSeen));
     if (consumer.number > last_consumer_number_ || !numbers.insert(consumer.number).second)
       return collection().Damaged("the number of a consumer is not unique");
-    PendingTally its;
+    PendingTally consumer_tally;
     RETURN_IF_ERROR(VisitPendingOf(consumer, {}, [&](const PendingEntry& entry) -> Result<bool> {
-      return its.Add(entry.id);
+      return consumer_tally.Add(entry.id);
     }));
-    if (!its.Matches(consumer.pending))
+    if (!consumer_tally.Matches(consumer.pending))
       return collection().Damaged("a consumer's summary of its pending entries is wrong");
-    owned += its.count;
+    owned += consumer_tally.count;
     return true;
   }));
   if (numbers.size() != consumer_count_)
@@ -88,8 +88,8 @@ Status CheckStream(const Collection& collection) {
     RETURN_IF_ERROR(collection.records().Hold(kBytesPerNumberSeen));
     if (!numbers.insert(group.number_).second)
       return collection.Damaged("the number of a group is not unique");
-    ASSIGN_OR_RETURN(const std::uint64_t its_records, group.Check());
-    expected += its_records;
+    ASSIGN_OR_RETURN(const std::uint64_t group_records, group.Check());
+    expected += group_records;
     return true;
   }));
   if (numbers.size() != stream.group_count())

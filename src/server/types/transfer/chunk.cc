@@ -63,10 +63,10 @@ std::string Chunk::Encode() const {
 }
 
 Result<Chunk> Chunk::Decode(std::string_view bytes) {
-  const std::optional<Type> its_type = TypeOfHead(bytes);
-  if (!its_type)
+  const std::optional<Type> chunk_type = TypeOfHead(bytes);
+  if (!chunk_type)
     return Error(Code::kInvalidArgument, "a collection has an unknown type; upgrade BeachDB");
-  Chunk chunk{*its_type};
+  Chunk chunk{*chunk_type};
   bytes.remove_prefix(1);
   if (!GetVarint64(bytes, chunk.part) || bytes.empty() || (bytes[0] != 0 && bytes[0] != 1))
     return MalformedChunk();
