@@ -14,7 +14,7 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/metric_export.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/session.h"
 #include "service/time_units.h"
 
@@ -110,7 +110,7 @@ Status ConfigSet(Call& call) {
     RETURN_IF_ERROR(call.Put(kEventsOptionKey, {setting->Get(tried)}));
   }
   for (const Setting* setting : changed) {
-    Relaxed& in_force = call.service.settings.*setting->number;
+    RelaxedAtomic& in_force = call.service.settings.*setting->number;
     call.OnRollback([&in_force, before = in_force] { in_force = before; });
     in_force = tried.*setting->number;
     call.AfterCommit(

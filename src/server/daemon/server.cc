@@ -12,7 +12,7 @@
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
 #include "service/key_events.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/sequencer.h"
 
 namespace beachdb::server {
@@ -31,7 +31,7 @@ std::vector<std::string> HostsOf(const service::Settings& settings) {
 
 Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& network,
                                                              const service::Settings& settings,
-                                                             service::Relaxed& port) {
+                                                             service::RelaxedAtomic& port) {
   std::vector<std::unique_ptr<net::Listener>> listeners;
   if (port == service::kPortOff) return listeners;
   for (const std::string& host : HostsOf(settings)) {

@@ -27,7 +27,7 @@
 #include "net/network.h"
 #include "net/tls.h"
 #include "raft_store/entry.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/service.h"
 
 namespace beachdb::cluster {
@@ -65,7 +65,7 @@ std::vector<std::string> HostsOf(const service::Settings& settings);
 // it is set to the port that the system assigned.
 Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& network,
                                                              const service::Settings& settings,
-                                                             service::Relaxed& port);
+                                                             service::RelaxedAtomic& port);
 
 class Server final : private service::Host {
  public:

@@ -14,7 +14,7 @@
 #include "net/network.h"
 #include "service/fair_queue.h"
 #include "service/pipeline.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/service.h"
 
 namespace beachdb::server {
@@ -84,7 +84,7 @@ class Workers {
   Mutex mu_;
   service::FairQueue waiting_ GUARDED_BY(mu_);
   // A copy of waiting_.size() that running commands read without the lock.
-  service::Relaxed waiting_count_;
+  service::RelaxedAtomic waiting_count_;
   // When the queue reaches this size, abandoned pipelines are removed from it.
   std::size_t purge_at_ GUARDED_BY(mu_) = 0;
   std::vector<CondVar*> sleepers_ GUARDED_BY(mu_);

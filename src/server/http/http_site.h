@@ -10,7 +10,7 @@
 #include "http/http_message.h"
 #include "io/clock.h"
 #include "service/budget.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 
 namespace beachdb::server {
 
@@ -19,10 +19,10 @@ struct HttpContext {
   Clock& clock;
   const Logger& logger;
   service::Budget& memory;
-  const service::Relaxed& deadline;       // the time to produce a response, in nanoseconds
-  const service::Relaxed& stall_timeout;  // the time that a client may be inactive, in nanoseconds
-  service::Relaxed& protocol_errors;
-  service::Relaxed& deadlines_passed;
+  const service::RelaxedAtomic& deadline;       // the time to produce a response, in nanoseconds
+  const service::RelaxedAtomic& stall_timeout;  // a client's maximum idle time, in nanoseconds
+  service::RelaxedAtomic& protocol_errors;
+  service::RelaxedAtomic& deadlines_passed;
 };
 
 // Each kind of work has its own threads, so that one kind never delays another.

@@ -64,7 +64,7 @@ void Forwarder::OnWaitBegun(const WaitBegun& begun) {
   Sent& sent = found->second;
   sent.pipeline->wait.wanted.memo = begun.memo;
   sent.pipeline->wait.has_begun = true;
-  service::Relaxed& count = context_.service.waiters.blocked_clients;
+  service::RelaxedAtomic& count = context_.service.waiters.blocked_clients;
   count.Add();
   sent.blocked.reset(&count);
 }

@@ -80,7 +80,7 @@ class Forwarder {
 
  private:
   struct Uncount {
-    void operator()(service::Relaxed* count) const { count->Subtract(); }
+    void operator()(service::RelaxedAtomic* count) const { count->Subtract(); }
   };
   struct Sent {
     service::PipelineRef pipeline;
@@ -88,7 +88,7 @@ class Forwarder {
     std::uint64_t recorded_commands = 0;  // set if an entry has recorded it without its replies
     std::uint64_t give_up_at = UINT64_MAX;
     // Counts the client as blocked for as long as it is not null.
-    std::unique_ptr<service::Relaxed, Uncount> blocked = {};
+    std::unique_ptr<service::RelaxedAtomic, Uncount> blocked = {};
     std::uint64_t barrier = 0;  // A held reply is released when this read barrier has passed.
   };
 

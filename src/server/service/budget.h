@@ -19,7 +19,7 @@
 
 #include "beachdb/result.h"
 #include "service/errors.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 
 namespace beachdb::service {
 
@@ -27,7 +27,7 @@ class Budget {
  public:
   static constexpr std::size_t kSmall = 16u << 10;
 
-  explicit Budget(const Relaxed& limit) : limit_(limit) {}
+  explicit Budget(const RelaxedAtomic& limit) : limit_(limit) {}
 
   std::uint64_t used() const { return used_; }
   std::uint64_t refusals() const { return refusals_; }
@@ -48,17 +48,17 @@ class Budget {
 
  private:
   friend class Charge;
-  const Relaxed& limit_;
-  Relaxed used_;
-  Relaxed retained_;
-  Relaxed refusals_;
+  const RelaxedAtomic& limit_;
+  RelaxedAtomic used_;
+  RelaxedAtomic retained_;
+  RelaxedAtomic refusals_;
 };
 
 // The number of bytes of memory that are accounted to one connection, in total and as retained
 // memory (memory that the connection keeps while it is idle).
 struct ConnectionMemory {
-  Relaxed used;
-  Relaxed retained;
+  RelaxedAtomic used;
+  RelaxedAtomic retained;
 };
 
 // Accounts for the memory of one buffer or data structure in the server's memory budget. The

@@ -17,7 +17,7 @@
 #include "base/mutex.h"
 #include "service/channels.h"
 #include "service/command_spec.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 
 namespace beachdb::service {
 
@@ -42,32 +42,32 @@ struct ClientActivity {
     Update(unsent_bytes, unsent);
     Update(memory_bytes, total);
   }
-  Relaxed& Subscriptions(Subscription::Kind kind) {
+  RelaxedAtomic& Subscriptions(Subscription::Kind kind) {
     using enum Subscription::Kind;
     return kind == kChannel ? channels : kind == kPattern ? patterns : shard_channels;
   }
   bool subscribes() const { return channels + patterns + shard_channels > 0; }
 
   static constexpr std::uint64_t kNoTransaction = UINT64_MAX;
-  Relaxed received_at;  // monotonic nanoseconds; 0 before the first request
-  Relaxed channels, patterns, shard_channels;
-  Relaxed paused;  // 1 while CLIENT PAUSE holds a command back
-  Relaxed closed;  // 1 once the connection accepts no more requests or messages
-  Relaxed waits;   // the number of blocking commands in progress
-  Relaxed queued = kNoTransaction;
-  Relaxed unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
+  RelaxedAtomic received_at;  // monotonic nanoseconds; 0 before the first request
+  RelaxedAtomic channels, patterns, shard_channels;
+  RelaxedAtomic paused;  // 1 while CLIENT PAUSE holds a command back
+  RelaxedAtomic closed;  // 1 once the connection accepts no more requests or messages
+  RelaxedAtomic waits;   // the number of blocking commands in progress
+  RelaxedAtomic queued = kNoTransaction;
+  RelaxedAtomic unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
 
  private:
   // Stores the value only if it differs. Most requests change nothing, and skipping the store
   // avoids dirtying the cache line.
-  static void Update(Relaxed& field, std::uint64_t value) {
+  static void Update(RelaxedAtomic& field, std::uint64_t value) {
     if (field != value) field = value;
   }
 
   // The latest command, as 1 + its index in the command table, or 0 if there is none.
-  Relaxed command_;
+  RelaxedAtomic command_;
   // The latest subcommand, as 1 + its index in AllSubcommands(), or 0 if there is none.
-  Relaxed subcommand_;
+  RelaxedAtomic subcommand_;
 };
 
 // The properties of a connection that CLIENT INFO and CLIENT LIST report.

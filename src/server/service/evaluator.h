@@ -27,7 +27,7 @@
 #include "base/random.h"
 #include "beachdb/db.h"
 #include "service/pipeline.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/service.h"
 #include "service/work.h"
 #include "service/write_set.h"
@@ -81,7 +81,7 @@ class Evaluator final : private protocol::ReplyMemory {
     // Points to the number of pipelines that are waiting for this worker pool. While that number is
     // 0, a long task keeps running instead of yielding. If the pointer is null, the task yields
     // after every time slice.
-    const Relaxed* waiting = nullptr;
+    const RelaxedAtomic* waiting = nullptr;
     // On a cluster's leader, the time of the latest log entry, which may be earlier than the time
     // of the turn. It is 0 everywhere else. See saw_new_expiry.
     std::uint64_t logged_ms = 0;

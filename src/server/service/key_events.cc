@@ -54,7 +54,7 @@ Result<std::uint64_t> IndexedExpiry(Call& call, std::string_view key) {
 }
 
 void SetHasExpiryIndex(Call& call, std::uint64_t value) {
-  Relaxed& flag = call.service.has_expiry_index;
+  RelaxedAtomic& flag = call.service.has_expiry_index;
   call.OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
   flag = value;
 }

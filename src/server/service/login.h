@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "service/command_spec.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/users.h"
 
 namespace beachdb::service {
@@ -41,7 +41,7 @@ struct FailedLogins {
   bool too_many() const { return count >= 10; }
 
   std::string address;
-  Relaxed count;
+  RelaxedAtomic count;
 };
 
 struct Credentials {

@@ -52,7 +52,7 @@ void ExpectSameScan(Random& random, const Db& db, WriteSet& writes, const Model&
 }
 
 TEST(MergedScanTest, AScanSeesTheDatabaseUnderAllPendingWrites) {
-  const Relaxed limit = 1u << 30;
+  const RelaxedAtomic limit = 1u << 30;
   Budget budget(limit);
   Watches watches;
   SimDisk disk;

@@ -10,7 +10,7 @@
 
 #include "service/command_spec.h"
 #include "service/rates.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/stats_baseline.h"
 
 namespace beachdb::service {
@@ -25,17 +25,17 @@ struct alignas(64) Latencies {
     buckets[std::min<std::size_t>(std::bit_width(nanos / kFirstNanos), kBuckets - 1)].Add();
     sum_nanos.Add(nanos);
   }
-  std::array<Relaxed, kBuckets> buckets;
-  Relaxed sum_nanos;
+  std::array<RelaxedAtomic, kBuckets> buckets;
+  RelaxedAtomic sum_nanos;
 };
 
 // The counters of one command. The fields that reactors update and the fields that the sequencer
 // updates are in separate cache lines, to avoid false sharing.
 struct CommandMetrics {
-  alignas(64) Relaxed calls;
-  Relaxed rejected;  // calls that were rejected before they ran
-  alignas(64) Relaxed failed;
-  Relaxed nanos;
+  alignas(64) RelaxedAtomic calls;
+  RelaxedAtomic rejected;  // calls that were rejected before they ran
+  alignas(64) RelaxedAtomic failed;
+  RelaxedAtomic nanos;
 };
 
 // Counts keyspace hits and misses, for keys whose values were read on behalf of a client. A lookup
@@ -69,16 +69,16 @@ struct Metrics {
   std::array<Latencies, kRoutes> latencies;
   // In a cluster, the time from proposing a log entry until the leader has applied it.
   Latencies commit_latency;
-  Relaxed connections, connections_accepted, connections_refused;
-  Relaxed bytes_received, bytes_sent;
-  Relaxed paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
-  Relaxed deadlines_passed, too_large, scans_timed_out, reads_from_device;
-  Relaxed keyspace_hits, keyspace_misses;
+  RelaxedAtomic connections, connections_accepted, connections_refused;
+  RelaxedAtomic bytes_received, bytes_sent;
+  RelaxedAtomic paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
+  RelaxedAtomic deadlines_passed, too_large, scans_timed_out, reads_from_device;
+  RelaxedAtomic keyspace_hits, keyspace_misses;
   Rates rates;
   StatsBaseline baseline;
-  alignas(64) Relaxed turns;
-  Relaxed changes_since_sync, keys_expired_by_commands, bodies_swept;
-  Relaxed writes_refused, writes_unknown, writes_deferred;
+  alignas(64) RelaxedAtomic turns;
+  RelaxedAtomic changes_since_sync, keys_expired_by_commands, bodies_swept;
+  RelaxedAtomic writes_refused, writes_unknown, writes_deferred;
 };
 
 }  // namespace beachdb::service

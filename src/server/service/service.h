@@ -21,7 +21,7 @@
 #include "service/key_counts.h"
 #include "service/metrics.h"
 #include "service/pause.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/settings.h"
 #include "service/slow_log.h"
 #include "service/users.h"
@@ -107,9 +107,9 @@ struct Service {
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();
   // The time that LASTSAVE reports, in seconds since 1970.
-  Relaxed last_save = clock.WallMicros() / 1'000'000;
+  RelaxedAtomic last_save = clock.WallMicros() / 1'000'000;
   // The most recently assigned connection ID.
-  Relaxed last_connection;
+  RelaxedAtomic last_connection;
 
   Metrics metrics{commands};
   Budget memory{settings.client_memory};
@@ -117,7 +117,7 @@ struct Service {
   Users users;
   Clients clients;
   Channels channels;
-  Relaxed broadcasts_pending;
+  RelaxedAtomic broadcasts_pending;
   const std::unique_ptr<Tracking> tracking;
   const std::unique_ptr<Monitors> monitors;
   Pause pause;
@@ -125,7 +125,7 @@ struct Service {
   Waiters waiters{memory};
   // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer
   // changes it.
-  Relaxed has_expiry_index;
+  RelaxedAtomic has_expiry_index;
   KeyCounts key_counts;
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;

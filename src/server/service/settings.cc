@@ -11,7 +11,7 @@
 #include "base/strings.h"
 #include "protocol/words.h"
 #include "service/key_events.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -27,22 +27,22 @@ constexpr Setting Text(const char* name, const char* form, std::string Settings:
                        Setting::Changes changes, const char* help) {
   return {name, form, Type::kText, changes, text, nullptr, 0, 0, help};
 }
-constexpr Setting Choice(const char* name, const char* words, Relaxed Settings::*number,
+constexpr Setting Choice(const char* name, const char* words, RelaxedAtomic Settings::*number,
                          Setting::Changes changes, const char* help) {
   return {name, words, Type::kChoice, changes, nullptr, number, 0, kForever, help};
 }
-constexpr Setting Port(const char* name, Relaxed Settings::*number, const char* help) {
+constexpr Setting Port(const char* name, RelaxedAtomic Settings::*number, const char* help) {
   return {name, "PORT", Type::kPort, kAtStart, nullptr, number, 0, kPortOff, help};
 }
-constexpr Setting Count(const char* name, Relaxed Settings::*number, std::uint64_t min,
+constexpr Setting Count(const char* name, RelaxedAtomic Settings::*number, std::uint64_t min,
                         std::uint64_t max, Setting::Changes changes, const char* help) {
   return {name, "N", Type::kCount, changes, nullptr, number, min, max, help};
 }
-constexpr Setting Size(const char* name, Relaxed Settings::*number, std::uint64_t min,
+constexpr Setting Size(const char* name, RelaxedAtomic Settings::*number, std::uint64_t min,
                        std::uint64_t max, Setting::Changes changes, const char* help) {
   return {name, "SIZE", Type::kSize, changes, nullptr, number, min, max, help};
 }
-constexpr Setting Duration(const char* name, Relaxed Settings::*number, std::uint64_t min,
+constexpr Setting Duration(const char* name, RelaxedAtomic Settings::*number, std::uint64_t min,
                            const char* help, Setting::Changes changes = kAnyTime) {
   return {name, "TIME", Type::kDuration, changes, nullptr, number, min, 1000 * kHour, help};
 }

@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -26,60 +26,60 @@ enum ClusterMode : std::uint8_t { kClusterOff, kClusterInit, kClusterJoin };
 struct Settings {
   std::string dir = "beachd-data";
   std::string bind = "localhost";
-  Relaxed port = 6379;
-  Relaxed http_port = 8379;
+  RelaxedAtomic port = 6379;
+  RelaxedAtomic http_port = 8379;
   std::string unix_socket;
 
-  Relaxed insecure;
+  RelaxedAtomic insecure;
   std::string password_hash;
   std::string users_file;
   std::string tls_cert;
   std::string tls_key;
   std::string tls_client_ca;
 
-  Relaxed cluster;  // the numeric value of a ClusterMode
+  RelaxedAtomic cluster;  // the numeric value of a ClusterMode
   std::string cluster_peers;
-  Relaxed peer_port = 16379;
+  RelaxedAtomic peer_port = 16379;
   std::string advertise_host;
   std::string peer_secret_file;
   std::string peer_ca;
-  Relaxed election_timeout = 300 * kMillisecond;
-  Relaxed raft_log_size = 256u << 20;
-  Relaxed snapshot_rate = 32u << 20;
-  Relaxed sentinel_port = kPortOff;
+  RelaxedAtomic election_timeout = 300 * kMillisecond;
+  RelaxedAtomic raft_log_size = 256u << 20;
+  RelaxedAtomic snapshot_rate = 32u << 20;
+  RelaxedAtomic sentinel_port = kPortOff;
   std::string sentinel_master_name = "mymaster";
   std::string sentinel_password_hash;
-  Relaxed redis_cluster_mode;
+  RelaxedAtomic redis_cluster_mode;
 
-  Relaxed memory = 256u << 20;
-  Relaxed write_buffer = 32u << 20;
-  Relaxed direct_reads;
-  Relaxed compaction_threads = 1;
-  Relaxed reactors;
-  Relaxed read_threads = 8;
+  RelaxedAtomic memory = 256u << 20;
+  RelaxedAtomic write_buffer = 32u << 20;
+  RelaxedAtomic direct_reads;
+  RelaxedAtomic compaction_threads = 1;
+  RelaxedAtomic reactors;
+  RelaxedAtomic read_threads = 8;
 
-  Relaxed max_connections = 20'000;
-  Relaxed client_memory = 1u << 30;
-  Relaxed connection_window = 32u << 20;
-  Relaxed max_value_size = 64u << 20;
-  Relaxed max_request_size = 128u << 20;
-  Relaxed gather_time = 2 * kMillisecond;
-  Relaxed deadline = 30 * kSecond;
-  Relaxed stall_timeout = 60 * kSecond;
-  Relaxed idle_timeout;
-  Relaxed scan_timeout = 600 * kSecond;
-  Relaxed drain_time;
-  Relaxed tracking_table_max_keys = 1'000'000;
+  RelaxedAtomic max_connections = 20'000;
+  RelaxedAtomic client_memory = 1u << 30;
+  RelaxedAtomic connection_window = 32u << 20;
+  RelaxedAtomic max_value_size = 64u << 20;
+  RelaxedAtomic max_request_size = 128u << 20;
+  RelaxedAtomic gather_time = 2 * kMillisecond;
+  RelaxedAtomic deadline = 30 * kSecond;
+  RelaxedAtomic stall_timeout = 60 * kSecond;
+  RelaxedAtomic idle_timeout;
+  RelaxedAtomic scan_timeout = 600 * kSecond;
+  RelaxedAtomic drain_time;
+  RelaxedAtomic tracking_table_max_keys = 1'000'000;
 
-  Relaxed inline_elements = 128;
-  Relaxed inline_size = 4096;
-  Relaxed keyspace_events;  // a combination of EventClass bits
-  Relaxed script_time = 5 * kSecond;
-  Relaxed script_memory = 64u << 20;
+  RelaxedAtomic inline_elements = 128;
+  RelaxedAtomic inline_size = 4096;
+  RelaxedAtomic keyspace_events;  // a combination of EventClass bits
+  RelaxedAtomic script_time = 5 * kSecond;
+  RelaxedAtomic script_memory = 64u << 20;
 
-  Relaxed slow_request = 10 * kMillisecond;
-  Relaxed log_level = 1;  // the numeric value of a LogLevel
-  Relaxed log_format;     // 0 for text, 1 for JSON
+  RelaxedAtomic slow_request = 10 * kMillisecond;
+  RelaxedAtomic log_level = 1;  // the numeric value of a LogLevel
+  RelaxedAtomic log_format;     // 0 for text, 1 for JSON
 };
 
 // Describes one option. Either `text` or `number` points to the option's field in Settings.
@@ -94,7 +94,7 @@ struct Setting {
   Type type;
   Changes changes;
   std::string Settings::*text;
-  Relaxed Settings::*number;
+  RelaxedAtomic Settings::*number;
   std::uint64_t min;
   std::uint64_t max;
   const char* help;

@@ -27,7 +27,7 @@
 
 #include "base/mutex.h"
 #include "service/budget.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/service.h"
 #include "service/tracked_keys.h"
 #include "service/write_set.h"
@@ -137,8 +137,8 @@ class Tracking {
   Service& service_;
   std::atomic<std::size_t> tracker_count_{0};
   // NanosUntilDue reads these copies of the table's state without the lock.
-  Relaxed key_count_, table_bytes_;
-  Relaxed due_ms_ = TrackedKeys::kNever;
+  RelaxedAtomic key_count_, table_bytes_;
+  RelaxedAtomic due_ms_ = TrackedKeys::kNever;
 
   mutable Mutex mu_;
   std::uint64_t last_number_ GUARDED_BY(mu_) = 0;

@@ -16,7 +16,7 @@
 #include "base/mutex.h"
 #include "beachdb/result.h"
 #include "service/keyspace.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 
 namespace beachdb::service {
 
@@ -68,8 +68,8 @@ class Users {
   UserRef Verify(std::string_view name, std::string_view password) EXCLUDES(mu_);
 
  private:
-  Relaxed generation_;
-  Relaxed digest_;
+  RelaxedAtomic generation_;
+  RelaxedAtomic digest_;
   mutable Mutex mu_;
   std::map<std::string, UserRef, std::less<>> users_ GUARDED_BY(mu_);
   UserRef anonymous_ GUARDED_BY(mu_);

@@ -64,7 +64,7 @@ class Waiters {
   PipelineRef NextReady(WriteSet& writes);
 
   // The number of this server's own clients that are blocked, here or on the cluster's leader.
-  Relaxed blocked_clients;
+  RelaxedAtomic blocked_clients;
 
  private:
   using Place = std::tuple<std::string_view, types::Type, std::uint64_t>;  // key, type and order

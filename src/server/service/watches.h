@@ -19,7 +19,7 @@
 
 #include "base/mutex.h"
 #include "service/budget.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -82,7 +82,7 @@ class Watches {
   void End(Watch& watch) EXCLUDES(mu_);
 
   // The number of open watches. While it is 0, a write to a single key does not take the lock.
-  Relaxed open_;
+  RelaxedAtomic open_;
   Mutex mu_;
   Table absent_ GUARDED_BY(mu_);
   Table present_ GUARDED_BY(mu_);

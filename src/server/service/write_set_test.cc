@@ -137,7 +137,7 @@ class RandomRun {
   }
 
   Random random_;
-  Relaxed limit_ = 1u << 30;
+  RelaxedAtomic limit_ = 1u << 30;
   Budget budget_{limit_};
   Watches watches_;
   std::deque<Layer> layers_;  // the oldest first
@@ -145,7 +145,7 @@ class RandomRun {
 
 class WriteSetTest : public testing::Test {
  protected:
-  Relaxed limit = 1u << 20;
+  RelaxedAtomic limit = 1u << 20;
   Budget budget{limit};
   Watches watches;
   WriteSet writes{watches, budget};

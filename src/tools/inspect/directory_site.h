@@ -18,7 +18,7 @@
 #include "inspector/subject.h"
 #include "io/clock.h"
 #include "service/budget.h"
-#include "service/relaxed.h"
+#include "service/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::tools {
@@ -57,10 +57,10 @@ class DirectorySite final : public server::HttpSite {
   const Hosts hosts_;
   Clock& clock_;
   const Logger logger_{nullptr};
-  const service::Relaxed memory_limit_ = 256u << 20;
-  const service::Relaxed timeout_ = 60 * service::kSecond;
+  const service::RelaxedAtomic memory_limit_ = 256u << 20;
+  const service::RelaxedAtomic timeout_ = 60 * service::kSecond;
   service::Budget memory_{memory_limit_};
-  service::Relaxed failed_requests_;
+  service::RelaxedAtomic failed_requests_;
 
   Mutex mu_;
   inspector::Subject view_ GUARDED_BY(mu_);

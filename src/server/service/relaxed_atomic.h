@@ -8,11 +8,11 @@ namespace beachdb::service {
 
 // An atomic 64-bit integer whose operations all use relaxed memory order. It is thread-safe, but it
 // must not be used to publish other data to another thread. Unlike std::atomic, it can be copied.
-class Relaxed {
+class RelaxedAtomic {
  public:
-  Relaxed(std::uint64_t value = 0) : value_(value) {}  // NOLINT(*-explicit-*)
-  Relaxed(const Relaxed& other) : value_(other) {}
-  Relaxed& operator=(const Relaxed& other) {
+  RelaxedAtomic(std::uint64_t value = 0) : value_(value) {}  // NOLINT(*-explicit-*)
+  RelaxedAtomic(const RelaxedAtomic& other) : value_(other) {}
+  RelaxedAtomic& operator=(const RelaxedAtomic& other) {
     value_.store(other, std::memory_order_relaxed);
     return *this;
   }
