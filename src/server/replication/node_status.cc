@@ -15,9 +15,9 @@ std::string NodeStatus::WhyUnavailable(const ClusterStatus& status) const {
   if (status.role == Role::kRemoved) return "this node was removed from the cluster";
   if (awaits_peers)
     return "this node has started a new cluster, and waits for one of cluster-peers to join";
-  const std::uint64_t patience =
+  const std::uint64_t leader_timeout =
       std::max(3 * kSecond, 10 * context_.service.settings.election_timeout);
-  if (context_.Now() - led_at_ < patience) return "";
+  if (context_.Now() - led_at_ < leader_timeout) return "";
   return status.role == Role::kJoining ? "this node has not joined the cluster yet"
                                        : "this node has no leader, or cannot keep up with it";
 }
