@@ -84,7 +84,7 @@ class StreamReader final : public ValueReader {
     std::string id;
     RETURN_IF_ERROR(input_.AppendString(id));
     if (id.size() != 16) return input_.Damaged("the ID of a node of a stream is not 16 bytes long");
-    node_id_ = {KeyHead64(id), KeyHead64(std::string_view(id).substr(8))};
+    node_id_ = {KeyPrefix64(id), KeyPrefix64(std::string_view(id).substr(8))};
     RETURN_IF_ERROR(node_.Load(Packing::kListpack));
     RETURN_IF_ERROR(node_.NextInteger());  // the number of live entries
     RETURN_IF_ERROR(node_.NextInteger());  // the number of deleted entries

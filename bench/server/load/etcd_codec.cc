@@ -118,7 +118,7 @@ class EtcdCodec final : public Codec {
   Result<LoadReply> TakeReply(LoadCommand command, std::string_view& in,
                               std::string& out) override {
     while (in.size() >= kFrameHeaderBytes) {
-      const std::size_t length = KeyHead32(in) >> 8;
+      const std::size_t length = KeyPrefix32(in) >> 8;
       const auto type = static_cast<std::uint8_t>(in[3]), flags = static_cast<std::uint8_t>(in[4]);
       if (length > 16u << 10)
         return Error(Code::kIoError, "the server does not speak HTTP/2: " + EscapeBytes(in, 200));

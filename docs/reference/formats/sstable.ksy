@@ -127,7 +127,7 @@ types:
       - id: prefix
         size: len_prefix
         doc: What all user keys of the block begin with.
-      - id: heads
+      - id: key_prefixes
         type: u4
         repeat: expr
         repeat-expr: num_entries
@@ -156,7 +156,7 @@ types:
       value:
         value: 'low + (width == 4 ? high * 65536 : 0)'
   entry:
-    doc: The user key is the prefix, then the head cut to `remainder` bytes, then the tail.
+    doc: The user key is the shared prefix, then the key prefix cut to `remainder` bytes, then the tail.
     seq:
       - id: remainder
         type: varint

@@ -58,18 +58,18 @@ bool GetVarint32(std::string_view& in, std::uint32_t& v);
 bool GetVarint64(std::string_view& in, std::uint64_t& v);
 bool GetLengthPrefixed(std::string_view& in, std::string_view& bytes);
 
-// KeyHead32 and KeyHead64 return the first 4 or 8 bytes of `key` as a big-endian integer. Comparing
-// two such integers gives the same order as comparing the bytes. A shorter key is padded with
-// zeros. If the integers of two keys are equal, the keys may still differ, so the caller must
+// KeyPrefix32 and KeyPrefix64 return the first 4 or 8 bytes of `key` as a big-endian integer.
+// Comparing two such integers gives the same order as comparing the bytes. A shorter key is padded
+// with zeros. If the integers of two keys are equal, the keys may still differ, so the caller must
 // compare the full keys.
-inline std::uint32_t KeyHead32(std::string_view key) {
+inline std::uint32_t KeyPrefix32(std::string_view key) {
   if (key.size() >= 4) [[likely]]
     return __builtin_bswap32(LoadFixed32(key.data()));
   std::uint32_t v = 0;
   for (const char c : key) v = v << 8 | static_cast<unsigned char>(c);
   return key.empty() ? 0 : v << (8 * (4 - key.size()));
 }
-inline std::uint64_t KeyHead64(std::string_view key) {
+inline std::uint64_t KeyPrefix64(std::string_view key) {
   if (key.size() >= 8) [[likely]]
     return __builtin_bswap64(LoadFixed64(key.data()));
   std::uint64_t v = 0;

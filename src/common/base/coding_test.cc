@@ -142,12 +142,12 @@ TEST(CodingTest, KeyHeadsOrderAsTheKeysDo) {
                                "abcd", "abcdefgh", "abcdefghi", "\x7f", "\x80",   "\xff\xff"};
   for (const std::string& a : kKeys) {
     for (const std::string& b : kKeys) {
-      EXPECT_LE(KeyHead32(std::min(a, b)), KeyHead32(std::max(a, b)));
-      EXPECT_LE(KeyHead64(std::min(a, b)), KeyHead64(std::max(a, b)));
+      EXPECT_LE(KeyPrefix32(std::min(a, b)), KeyPrefix32(std::max(a, b)));
+      EXPECT_LE(KeyPrefix64(std::min(a, b)), KeyPrefix64(std::max(a, b)));
     }
   }
-  EXPECT_EQ(KeyHead32("abcd"), 0x61626364u);
-  EXPECT_EQ(KeyHead64("abcdefgh"), 0x6162636465666768u);
+  EXPECT_EQ(KeyPrefix32("abcd"), 0x61626364u);
+  EXPECT_EQ(KeyPrefix64("abcdefgh"), 0x6162636465666768u);
 }
 
 }  // namespace

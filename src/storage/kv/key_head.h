@@ -1,9 +1,10 @@
-// Converts the first 16 bytes of a key into an integer, called the key's "head". Heads sort in the
-// same order as the bytes that they contain, so a merging iterator can order most keys with one
+// Converts the first 16 bytes of a key into an integer, called the key prefix. Key prefixes sort in
+// the same order as the bytes that they contain, so a merging iterator can order most keys with one
 // integer comparison.
 //
-// If two heads are equal, the caller must compare the full keys, even if both keys are shorter than
-// 16 bytes. Short keys are padded with zeros, so "a" and "a\0" have the same head.
+// If two key prefixes are equal, the caller must compare the full keys, even if both keys are
+// shorter than 16 bytes. Short keys are padded with zeros, so "a" and "a\0" have the same key
+// prefix.
 #pragma once
 
 #include <cstdint>
@@ -13,11 +14,11 @@
 
 namespace beachdb {
 
-__extension__ using KeyHead128 = unsigned __int128;
+__extension__ using KeyPrefix128 = unsigned __int128;
 
-inline constexpr std::size_t kKeyHeadSize = sizeof(KeyHead128);
+inline constexpr std::size_t kKeyPrefixSize = sizeof(KeyPrefix128);
 
-inline KeyHead128 HeadOf(std::string_view key) {
+inline KeyPrefix128 KeyPrefixOf(std::string_view key) {
   const char* p = key.data();
   const std::size_t size = key.size();
   std::uint64_t high = 0;
@@ -30,9 +31,9 @@ inline KeyHead128 HeadOf(std::string_view key) {
     // Load the last 8 bytes of the key, and shift out the bytes that are already in `high`.
     low = __builtin_bswap64(LoadFixed64(p + size - 8)) << (8 * (16 - size));
   } else {
-    high = KeyHead64(key);
+    high = KeyPrefix64(key);
   }
-  return KeyHead128{high} << 64 | low;
+  return KeyPrefix128{high} << 64 | low;
 }
 
 }  // namespace beachdb

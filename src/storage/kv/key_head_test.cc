@@ -14,11 +14,11 @@ TEST(KeyHeadTest, HoldsTheFirstSixteenBytesPaddedWithZeros) {
   std::string key;
   for (int size = 1; size <= 40; ++size) {
     key.push_back(static_cast<char>(0xf0 + size * 7));
-    KeyHead128 want = 0;
-    for (std::size_t i = 0; i < kKeyHeadSize; ++i) {
+    KeyPrefix128 want = 0;
+    for (std::size_t i = 0; i < kKeyPrefixSize; ++i) {
       want = want << 8 | (i < key.size() ? static_cast<unsigned char>(key[i]) : 0);
     }
-    EXPECT_TRUE(HeadOf(key) == want) << size << " bytes";
+    EXPECT_TRUE(KeyPrefixOf(key) == want) << size << " bytes";
   }
 }
 
@@ -36,8 +36,8 @@ TEST(KeyHeadTest, OrdersAsTheBytesDoAndNeverAgainstThem) {
   for (int i = 0; i < 100'000; ++i) {
     const std::string a = random_key();
     const std::string b = random_key();
-    if (HeadOf(a) == HeadOf(b)) continue;
-    ASSERT_EQ(HeadOf(a) < HeadOf(b), a < b);
+    if (KeyPrefixOf(a) == KeyPrefixOf(b)) continue;
+    ASSERT_EQ(KeyPrefixOf(a) < KeyPrefixOf(b), a < b);
   }
 }
 

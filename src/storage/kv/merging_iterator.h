@@ -2,7 +2,7 @@
 //
 // The algorithm is a tournament tree of losers (Knuth, TAOCP 3, 5.4.1). The "winner" is the source
 // whose current entry comes next. Three optimizations make finding the winner cheap:
-//   - The first 16 bytes of each source's current key are cached as an integer (the "head"), so
+//   - The first 16 bytes of each source's current key are cached as an integer (the key prefix), so
 //     most comparisons are integer comparisons.
 //   - The tree is updated without branches, because the CPU cannot predict the winner when the
 //     keys of the sources are interleaved.
@@ -129,7 +129,7 @@ class MergingIterator {
   enum class Direction : std::uint8_t { kForward, kReverse };
 
   struct Front {
-    KeyHead128 head = 0;
+    KeyPrefix128 key_prefix = 0;
     bool live = false;  // false if this child iterator has no more entries in the current direction
   };
 
@@ -151,23 +151,23 @@ class MergingIterator {
   // Returns whether the current entry of child iterator `a` comes before that of child iterator `b`
   // in the direction of iteration.
   //
-  // An exhausted iterator always comes last, because Refill sets its cached key prefix (`head`) to
-  // the last possible value. If a real key has that same prefix, BeforeBeyondHead puts the iterator
-  // that still has entries first.
+  // An exhausted iterator always comes last, because Refill sets its cached key prefix to the last
+  // possible value. If a real key has that same prefix, BeforeBeyondPrefix puts the iterator that
+  // still has entries first.
   template <Direction kDirection>
   bool Before(std::uint32_t a, std::uint32_t b) const {
-    const KeyHead128 head_a = fronts_[a].head;
-    const KeyHead128 head_b = fronts_[b].head;
-    if (head_a != head_b) [[likely]] {
-      return kDirection == Direction::kForward ? head_a < head_b : head_a > head_b;
+    const KeyPrefix128 prefix_a = fronts_[a].key_prefix;
+    const KeyPrefix128 prefix_b = fronts_[b].key_prefix;
+    if (prefix_a != prefix_b) [[likely]] {
+      return kDirection == Direction::kForward ? prefix_a < prefix_b : prefix_a > prefix_b;
     }
-    return BeforeBeyondHead<kDirection>(a, b);
+    return BeforeBeyondPrefix<kDirection>(a, b);
   }
 
   template <Direction kDirection>
-  bool BeforeBeyondHead(std::uint32_t a, std::uint32_t b) const {
+  bool BeforeBeyondPrefix(std::uint32_t a, std::uint32_t b) const {
     if (!fronts_[a].live || !fronts_[b].live) return fronts_[a].live;
-    RARE_BRANCH("merge_heads_equal");
+    RARE_BRANCH("merge_prefixes_equal");
     int order = sources_[a].user_key().compare(sources_[b].user_key());
     if (order == 0) {
       RARE_BRANCH("merge_keys_equal");
@@ -185,12 +185,12 @@ class MergingIterator {
     const Source& source = sources_[s];
     Front& front = fronts_[s];
     if (source.Valid()) [[likely]] {
-      front.head = HeadOf(source.user_key());
+      front.key_prefix = KeyPrefixOf(source.user_key());
       front.live = true;
       return true;
     }
     front.live = false;
-    front.head = kDirection == Direction::kForward ? ~KeyHead128{0} : 0;
+    front.key_prefix = kDirection == Direction::kForward ? ~KeyPrefix128{0} : 0;
     Status status = source.status();
     if (status.ok()) return true;
     current_ = nullptr;
@@ -281,7 +281,7 @@ class MergingIterator {
       return;
     }
     if (count_ == 1) return;
-    fronts_[winner_].head = HeadOf(current_->user_key());
+    fronts_[winner_].key_prefix = KeyPrefixOf(current_->user_key());
     if (runner_up_ != kNone && Before<kDirection>(winner_, runner_up_)) {
       ++streak_;
       return;

@@ -31,10 +31,10 @@ void SortedBatches::Sort() {
     const char* p = item.op;
     return TakeBatchOp(p).key;
   };
-  for (Item& item : items_) item.head = KeyHead64(key_of(item).substr(common_.size()));
+  for (Item& item : items_) item.key_prefix = KeyPrefix64(key_of(item).substr(common_.size()));
   std::sort(items_.begin(), items_.end(), [&](const Item& a, const Item& b) {
-    if (a.head != b.head) [[likely]]
-      return a.head < b.head;
+    if (a.key_prefix != b.key_prefix) [[likely]]
+      return a.key_prefix < b.key_prefix;
     const int order = key_of(a).compare(key_of(b));
     return order != 0 ? order < 0 : a.seqno > b.seqno;
   });

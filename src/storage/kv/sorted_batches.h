@@ -61,7 +61,7 @@ class SortedBatches {
 
  private:
   struct Item {
-    std::uint64_t head;  // the 8 key bytes after the prefix that all keys share, as an integer
+    std::uint64_t key_prefix;  // the 8 key bytes after the shared prefix, as an integer
     const char* op;
     Seqno seqno;
   };

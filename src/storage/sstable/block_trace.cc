@@ -6,7 +6,7 @@ void BlockNotes::Search(const BlockHandle& handle, const DataBlock& block, std::
                         std::uint64_t trailer) const {
   trace_->handle = handle;
   trace_->entries = block.size();
-  trace_->compared = block.HeadsCompared();
+  trace_->compared = block.KeyPrefixesCompared();
   trace_->newer = 0;
   // Count the versions of `key` that are too new for the lookup's snapshot. The versions of a key
   // are adjacent and sorted newest first, so stop at the first one that is old enough.

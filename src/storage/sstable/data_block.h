@@ -6,24 +6,24 @@
 //        4    4       prefix length  p, the length of the prefix that all user keys share
 //        8    1       offset width   w, which is 2, or 4 if the block has 64 KiB or more
 //        9    3       zero
-//       12    p       prefix
-//     12+p    4n      heads          for each key, the 4 bytes after the prefix as one number with
-//                                    the first byte highest; missing bytes are zero
+//       12    p       shared prefix
+//     12+p    4n      key prefixes   for each key, the 4 bytes after the shared prefix as one
+//                                    number with the first byte highest; missing bytes are zero
 //  12+p+4n    w(n+1)  offsets        the start of each entry in the block, then the block's end
 //      ...            entries        contiguous, up to the end of the block
 //
 // Each entry has these fields:
 //
-//   varint       remainder size  r, the key's length after the prefix, including the head
-//   max(0, r-4)  tail            the key bytes that are in neither the prefix nor the head
+//   varint       remainder size  r, the key's length without the shared prefix
+//   max(0, r-4)  tail            the key bytes after the shared prefix and the key prefix
 //   8            trailer         seqno << 8 | kind
 //   rest         value
 //
-// A search first compares the key with the block's prefix. It then does a binary search in the
-// array of heads, which holds the next 4 bytes of each key. In a 4 KiB block, that array takes only
-// two or three CPU cache lines. The search reads an entry only if the entry's head matches the
-// wanted key. The layout is a slotted page with "poor man's normalized keys" (Graefe and Larson
-// 2001).
+// A search first compares the key with the shared prefix. It then does a binary search in the
+// array of key prefixes, which holds the next 4 bytes of each key. In a 4 KiB block, that array
+// takes only two or three CPU cache lines. The search reads an entry only if the entry's key prefix
+// matches the wanted key. The layout is a slotted page with "poor man's normalized keys" (Graefe
+// and Larson 2001).
 #pragma once
 
 #include <algorithm>
@@ -63,8 +63,8 @@ class DataBlock {
         size_(LoadFixed32(base)),
         prefix_size_(LoadFixed32(base + 4)),
         wide_(base[8] == 4),
-        heads_(base + kDataBlockHeaderSize + prefix_size_),
-        offsets_(heads_ + std::size_t{4} * size_) {}
+        key_prefixes_(base + kDataBlockHeaderSize + prefix_size_),
+        offsets_(key_prefixes_ + std::size_t{4} * size_) {}
 
   // Checks the structure of the block `raw` in one pass: its sizes, offsets, key lengths and entry
   // kinds. If the check succeeds, no DataBlock method can read outside the block.
@@ -76,7 +76,9 @@ class DataBlock {
 
   std::uint32_t size() const { return size_; }  // number of entries
   std::string_view prefix() const { return {base_ + kDataBlockHeaderSize, prefix_size_}; }
-  std::uint32_t Head(std::uint32_t i) const { return LoadFixed32(heads_ + std::size_t{4} * i); }
+  std::uint32_t KeyPrefix(std::uint32_t i) const {
+    return LoadFixed32(key_prefixes_ + std::size_t{4} * i);
+  }
 
   Entry At(std::uint32_t i) const {
     const char* p = base_ + Offset(i);
@@ -107,11 +109,11 @@ class DataBlock {
 
   // Returns how many bytes to prefetch for a search in a block of about `entries` entries. Each
   // step of the search would otherwise wait for a cache line of its own. The result is 0 if the
-  // heads and offsets fill so few lines that prefetching them gains nothing.
+  // key prefixes and offsets fill so few lines that prefetching them gains nothing.
   static constexpr std::size_t SearchBytes(std::uint64_t entries) {
     constexpr std::uint64_t kEntriesMin = 64;
     constexpr std::uint64_t kEntriesMax = 256;
-    constexpr std::size_t kBytesPerEntry = 6;  // a head and a narrow offset
+    constexpr std::size_t kBytesPerEntry = 6;  // a key prefix and a narrow offset
     if (entries < kEntriesMin) return 0;
     return kDataBlockHeaderSize + kBytesPerEntry * std::min(entries, kEntriesMax);
   }
@@ -169,12 +171,12 @@ class DataBlock {
   // Returns the number of comparisons that the binary search in this block makes, each on 4 bytes
   // of a key. There is one comparison for each step of the search and one at the end. Lookup traces
   // report this number.
-  std::uint32_t HeadsCompared() const {
+  std::uint32_t KeyPrefixesCompared() const {
     return static_cast<std::uint32_t>(std::bit_width(size_ - 1)) + 1;
   }
   // Returns whether entries i and i + 1 are versions of the same user key.
   bool NextHasSameKey(std::uint32_t i) const {
-    return Head(i) == Head(i + 1) && NextHasSameTail(i);
+    return KeyPrefix(i) == KeyPrefix(i + 1) && NextHasSameTail(i);
   }
   // Returns whether the user key of entry i equals `key`.
   bool KeyEquals(std::uint32_t i, std::string_view key) const;
@@ -191,16 +193,16 @@ class DataBlock {
   // Finishes decoding a varint of several bytes, whose first byte the caller has already read from
   // p[-1]. Stores the value in `size` and returns the address after the varint.
   static const char* LoadLongSize(const char* p, std::uint32_t* size);
-  std::uint32_t FirstByHead(std::uint32_t head) const;
+  std::uint32_t FirstByKeyPrefix(std::uint32_t key_prefix) const;
   int Compare(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;
-  std::uint32_t LowerBoundAmongEqualHeads(std::uint32_t first, std::string_view rest,
-                                          std::uint64_t trailer) const;
+  std::uint32_t LowerBoundAmongEqualPrefixes(std::uint32_t first, std::string_view rest,
+                                             std::uint64_t trailer) const;
 
   const char* base_ = nullptr;
   std::uint32_t size_ = 0;
   std::uint32_t prefix_size_ = 0;
   bool wide_ = false;
-  const char* heads_ = nullptr;
+  const char* key_prefixes_ = nullptr;
   const char* offsets_ = nullptr;
 };
 

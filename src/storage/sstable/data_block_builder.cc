@@ -76,8 +76,8 @@ void EncodeDataBlock(std::span<const EntryView> entries, std::size_t size, char*
   StoreFixed32(out, static_cast<std::uint32_t>(entries.size()));
   StoreFixed32(out + 4, static_cast<std::uint32_t>(prefix_size));
   StoreFixed32(out + 8, static_cast<std::uint32_t>(width));
-  char* head = Append(out + kDataBlockHeaderSize, first.substr(0, prefix_size));
-  char* offset = head + 4 * entries.size();
+  char* key_prefix = Append(out + kDataBlockHeaderSize, first.substr(0, prefix_size));
+  char* offset = key_prefix + 4 * entries.size();
   char* end = offset + width * (entries.size() + 1);
   const auto store_offset = [&] {
     const auto at = static_cast<std::uint32_t>(end - out);
@@ -90,8 +90,8 @@ void EncodeDataBlock(std::span<const EntryView> entries, std::size_t size, char*
   };
   for (const EntryView& entry : entries) {
     const std::string_view remainder = entry.user_key.substr(prefix_size);
-    StoreFixed32(head, KeyHead32(remainder));
-    head += 4;
+    StoreFixed32(key_prefix, KeyPrefix32(remainder));
+    key_prefix += 4;
     store_offset();
     end = AppendEntry(end, remainder, entry);
   }
@@ -167,9 +167,9 @@ DataBlockBuilder::Totals DataBlockBuilder::TotalsWith(const EntryView& entry) co
 }
 
 std::size_t DataBlockBuilder::Totals::BlockSize() const {
-  const std::size_t in_head = std::min<std::size_t>(4, shortest_key - prefix_size);
+  const std::size_t in_key_prefix = std::min<std::size_t>(4, shortest_key - prefix_size);
   const auto size_bytes = static_cast<std::size_t>(VarintLength(longest_key - prefix_size));
-  const std::size_t keys = key_bytes - entries * (prefix_size + in_head);
+  const std::size_t keys = key_bytes - entries * (prefix_size + in_key_prefix);
   const std::size_t fixed = kDataBlockHeaderSize + prefix_size + keys + value_bytes;
   const std::size_t narrow = fixed + entries * (4 + 2 + size_bytes + 8) + 2;
   return narrow < kNarrowLimit ? narrow : narrow + 2 * (entries + 1);

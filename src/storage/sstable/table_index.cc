@@ -12,12 +12,13 @@
 namespace beachdb {
 namespace {
 
-constexpr std::size_t kHeadSize = 8;
+constexpr std::size_t kSeparatorPrefixSize = 8;
 // The number of lowest B-tree levels that are too large to stay in the CPU cache.
 constexpr std::size_t kPrefetchedLevels = 2;
 
 std::string_view SeparatorTail(std::string_view rest) {
-  return rest.size() > kHeadSize ? rest.substr(kHeadSize) : std::string_view();
+  return rest.size() > kSeparatorPrefixSize ? rest.substr(kSeparatorPrefixSize)
+                                            : std::string_view();
 }
 
 }  // namespace
@@ -45,15 +46,15 @@ Result<TableIndex> TableIndex::Decode(std::string_view contents, std::uint64_t d
   // first with the last.
   const std::string_view first = entries.front().separator;
   index.prefix_ = first.substr(0, SharedPrefix(first, entries.back().separator));
-  std::vector<std::uint64_t> heads;
-  heads.reserve(entries.size());
+  std::vector<std::uint64_t> key_prefixes;
+  key_prefixes.reserve(entries.size());
   index.tail_at_.reserve(entries.size());
   for (const IndexEntry& entry : entries) {
-    heads.push_back(KeyHead64(entry.separator.substr(index.prefix_.size())));
+    key_prefixes.push_back(KeyPrefix64(entry.separator.substr(index.prefix_.size())));
     index.AddSeparator(entry);
   }
   index.tails_.shrink_to_fit();
-  index.BuildLevels(heads);
+  index.BuildLevels(key_prefixes);
   return index;
 }
 
@@ -65,8 +66,8 @@ void TableIndex::AddSeparator(const IndexEntry& entry) {
   if (entry.continues) PutFixed64(tails_, entry.trailer);
 }
 
-void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
-  std::vector<std::uint64_t> level = heads;
+void TableIndex::BuildLevels(const std::vector<std::uint64_t>& key_prefixes) {
+  std::vector<std::uint64_t> level = key_prefixes;
   for (;;) {
     std::vector<Node> nodes((level.size() + kFanout - 1) / kFanout);
     std::vector<std::uint64_t> greatest;
@@ -74,7 +75,7 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
     for (std::size_t i = 0; i < nodes.size() * kFanout; ++i) {
       // Fill the unused positions of the last node with UINT64_MAX. A search counts only the values
       // that are less than its target, so this padding never affects the result.
-      nodes[i / kFanout].heads[i % kFanout] = i < level.size() ? level[i] : UINT64_MAX;
+      nodes[i / kFanout].key_prefixes[i % kFanout] = i < level.size() ? level[i] : UINT64_MAX;
     }
     for (std::size_t i = 0; i < nodes.size(); ++i) {
       greatest.push_back(level[std::min((i + 1) * kFanout, level.size()) - 1]);
@@ -96,19 +97,19 @@ void TableIndex::BuildLevels(const std::vector<std::uint64_t>& heads) {
   for (std::size_t i = node * kFanout; i < end; ++i) __builtin_prefetch(&children[i]);
 }
 
-// Returns how many separator keys have a head that is less than `head`. A key's head is its first 8
-// bytes after the common prefix. The search descends the B-tree and reads one 64-byte node per
-// level.
+// Returns how many separator keys have a key prefix that is less than `key_prefix`. A key prefix is
+// the first 8 bytes after the common prefix. The search descends the B-tree and reads one 64-byte
+// node per level.
 //
 // `slots` is the table's array of pointers to cached blocks, or nullptr. If it is given, the search
 // also prefetches the eight pointers that belong to the leaf that it reaches. These pointers take
 // 64 bytes and may straddle two cache lines, so two prefetches are needed.
-std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* slots) const {
+std::uint32_t TableIndex::CountLess(std::uint64_t key_prefix, const BlockCache::Slot* slots) const {
   static_assert(sizeof(BlockCache::Slot) * kFanout == sizeof(Node));
   std::size_t node = 0;
   for (std::size_t level = levels_.size() - 1; level > 0; --level) {
     if (expects_misses_ && level <= kPrefetchedLevels) PrefetchChildren(level, node);
-    node = node * kFanout + levels_[level][node].CountLess(head);
+    node = node * kFanout + levels_[level][node].CountLess(key_prefix);
     if (node >= levels_[level - 1].size()) return static_cast<std::uint32_t>(tail_at_.size());
   }
   if (slots != nullptr) {
@@ -119,7 +120,7 @@ std::uint32_t TableIndex::CountLess(std::uint64_t head, const BlockCache::Slot* 
       __builtin_prefetch(offsets_.data() + std::min((node + 1) * kFanout, tail_at_.size()));
     }
   }
-  return static_cast<std::uint32_t>(node * kFanout + levels_[0][node].CountLess(head));
+  return static_cast<std::uint32_t>(node * kFanout + levels_[0][node].CountLess(key_prefix));
 }
 
 // Returns whether separator key i sorts at or before the search target. `rest` is the target's key
@@ -130,7 +131,7 @@ bool TableIndex::AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_
   std::uint32_t packed = 0;
   CHECK(GetVarint32(in, packed));
   const std::size_t size = packed >> 1;
-  const std::size_t tail = size > kHeadSize ? size - kHeadSize : 0;
+  const std::size_t tail = size > kSeparatorPrefixSize ? size - kSeparatorPrefixSize : 0;
   if (const int order = in.substr(0, tail).compare(SeparatorTail(rest)); order != 0)
     return order < 0;
   if (size != rest.size()) return size < rest.size();
@@ -149,12 +150,12 @@ std::uint32_t TableIndex::Find(std::string_view key, std::uint64_t trailer,
   if (order > 0) return separators;
 
   const std::string_view rest = key.substr(prefix_.size());
-  const std::uint64_t head = KeyHead64(rest);
-  std::uint32_t low = CountLess(head, slots);
-  if (low == separators || Head(low) != head) return low;
+  const std::uint64_t key_prefix = KeyPrefix64(rest);
+  std::uint32_t low = CountLess(key_prefix, slots);
+  if (low == separators || KeyPrefix(low) != key_prefix) return low;
   // Some separator keys match the target in the 8 bytes that the B-tree holds. Do a binary search
   // among them that compares the full keys.
-  std::uint32_t high = head == UINT64_MAX ? separators : CountLess(head + 1, nullptr);
+  std::uint32_t high = key_prefix == UINT64_MAX ? separators : CountLess(key_prefix + 1, nullptr);
   while (low < high) {
     const std::uint32_t middle = low + (high - low) / 2;
     if (AtOrBefore(middle, rest, trailer)) {

@@ -2,12 +2,12 @@
 //
 // The index holds one separator key for each data block, which is a lower bound for the keys in
 // that block. The common prefix of the separators is stored once. The next 8 bytes of each
-// separator, read as a number, are called its "head". The heads are the leaves of a static B-tree
-// without pointers (the layout of Khuong and Morin 2017). Each node holds 8 heads and fills one
-// 64-byte cache line.
+// separator, read as a number, are its key prefix. The key prefixes are the leaves of a static
+// B-tree without pointers (the layout of Khuong and Morin 2017). Each node holds 8 key prefixes and
+// fills one 64-byte cache line.
 //
 // A search among 8000 blocks reads five nodes, and the top three are almost always in the CPU
-// cache. The rest of a separator is read only if its head equals that of the search key.
+// cache. The rest of a separator is read only if its key prefix equals that of the search key.
 //
 // Thread safety: the const functions are thread-safe.
 // Limits: accepts any valid index block, and uses at most a small multiple of that block's size in
@@ -60,22 +60,22 @@ class TableIndex {
  private:
   static constexpr std::size_t kFanout = 8;
   struct alignas(64) Node {
-    std::uint64_t heads[kFanout];
+    std::uint64_t key_prefixes[kFanout];
 
-    std::size_t CountLess(std::uint64_t head) const {
+    std::size_t CountLess(std::uint64_t key_prefix) const {
       std::size_t less = 0;
-      for (const std::uint64_t h : heads) less += h < head ? 1 : 0;
+      for (const std::uint64_t stored : key_prefixes) less += stored < key_prefix ? 1 : 0;
       return less;
     }
   };
 
   void AddSeparator(const IndexEntry& entry);
-  void BuildLevels(const std::vector<std::uint64_t>& heads);
-  std::uint64_t Head(std::uint32_t i) const {
-    return levels_.front()[i / kFanout].heads[i % kFanout];
+  void BuildLevels(const std::vector<std::uint64_t>& key_prefixes);
+  std::uint64_t KeyPrefix(std::uint32_t i) const {
+    return levels_.front()[i / kFanout].key_prefixes[i % kFanout];
   }
   void PrefetchChildren(std::size_t level, std::size_t node) const;
-  std::uint32_t CountLess(std::uint64_t head, const BlockCache::Slot* slots) const;
+  std::uint32_t CountLess(std::uint64_t key_prefix, const BlockCache::Slot* slots) const;
   bool AtOrBefore(std::uint32_t i, std::string_view rest, std::uint64_t trailer) const;
 
   // the file offset of each data block, followed by the end offset of the last block

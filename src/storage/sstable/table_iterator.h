@@ -137,8 +137,8 @@ class TableIterator {
     // may run past the end of the key. That is safe, because both the key buffer and the block are
     // followed by spare bytes.
     char* key = key_.get() + prefix_size_;
-    const std::uint32_t head = __builtin_bswap32(block_.Head(position_));
-    std::memcpy(key, &head, 4);
+    const std::uint32_t key_prefix = __builtin_bswap32(block_.KeyPrefix(position_));
+    std::memcpy(key, &key_prefix, 4);
     for (std::uint32_t i = 0; i < entry.tail_size(); i += 16) {
       std::memcpy(key + 4 + i, entry.tail + i, 16);
     }

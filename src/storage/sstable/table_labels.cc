@@ -53,11 +53,11 @@ void LabelDataBlock(ByteLabels& bytes) {
   bytes.TakeZeros(3);
   bytes.TakeText(block.prefix().size(), "prefix");
   for (std::uint32_t i = 0; i < block.size(); ++i) {
-    char head[4];
-    StoreFixed32(head, __builtin_bswap32(block.Head(i)));
-    const std::size_t size = std::min<std::size_t>(block.At(i).remainder_size, sizeof head);
-    bytes.Take(sizeof head,
-               fmt::format("head {} \"{}\", first byte highest", i, EscapeBytes({head, size})));
+    char key_prefix[4];
+    StoreFixed32(key_prefix, __builtin_bswap32(block.KeyPrefix(i)));
+    const std::size_t size = std::min<std::size_t>(block.At(i).remainder_size, sizeof key_prefix);
+    bytes.Take(sizeof key_prefix, fmt::format("head {} \"{}\", first byte highest", i,
+                                              EscapeBytes({key_prefix, size})));
   }
   for (std::uint32_t i = 0; i <= block.size(); ++i) {
     const char* at = bytes.rest().data();

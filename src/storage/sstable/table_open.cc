@@ -144,7 +144,7 @@ Status Table::CheckProperties(const Footer& footer) const {
 std::size_t Table::ResidentMemory() const {
   if (form() == IndexForm::kResident) return memory_usage_;
   // A resident index also stores the bytes of each separator that follow the common prefix and the
-  // 8 bytes of its head (table_index.h).
+  // 8 bytes of its key prefix (table_index.h).
   const std::size_t blocks = blocks_.size();
   const std::size_t omitted =
       blocks * (kMinIndexEntrySize + sizeof(std::uint64_t) +

@@ -4,7 +4,7 @@
 //
 //   Aim          Searches the index for the block number.
 //   AskForBlock  Finds the block in the cache. If it is not there, the caller uses Miss and Take.
-//   AskForEntry  Searches the block's key heads for the entry.
+//   AskForEntry  Searches the block's key prefixes for the entry.
 //   Finish       Reads the entry and returns the result.
 //
 // Thread safety: not thread-safe.

@@ -22,22 +22,22 @@ LevelView::LevelView(std::vector<TableRef> tables) : tables_(std::move(tables)) 
   smallest_.reserve(tables_.size());
   largest_.reserve(tables_.size());
   for (const TableRef& table : tables_) {
-    smallest_.push_back(HeadOf(table->file().smallest));
-    largest_.push_back(HeadOf(table->file().largest));
+    smallest_.push_back(KeyPrefixOf(table->file().smallest));
+    largest_.push_back(KeyPrefixOf(table->file().largest));
   }
 }
 
 std::size_t LevelView::FirstReaching(std::string_view key, std::size_t begin,
                                      std::size_t end) const {
   if (!HasPrefix(key)) return key < prefix_ ? begin : end;
-  return FirstReaching(key, HeadOf(key), begin, end);
+  return FirstReaching(key, KeyPrefixOf(key), begin, end);
 }
 
-std::size_t LevelView::FirstReaching(std::string_view key, std::uint64_t head, std::size_t begin,
-                                     std::size_t end) const {
+std::size_t LevelView::FirstReaching(std::string_view key, std::uint64_t key_prefix,
+                                     std::size_t begin, std::size_t end) const {
   while (begin < end) {
     const std::size_t middle = begin + (end - begin) / 2;
-    if (Reaches(middle, key, head)) {
+    if (Reaches(middle, key, key_prefix)) {
       end = middle;
     } else {
       begin = middle + 1;
@@ -48,9 +48,9 @@ std::size_t LevelView::FirstReaching(std::string_view key, std::uint64_t head, s
 
 TableSlot* LevelView::Find(std::string_view key) const {
   if (!HasPrefix(key)) return nullptr;
-  const std::uint64_t head = HeadOf(key);
-  const std::size_t i = FirstReaching(key, head, 0, tables_.size());
-  return i < tables_.size() && Begins(i, key, head) ? tables_[i].get() : nullptr;
+  const std::uint64_t key_prefix = KeyPrefixOf(key);
+  const std::size_t i = FirstReaching(key, key_prefix, 0, tables_.size());
+  return i < tables_.size() && Begins(i, key, key_prefix) ? tables_[i].get() : nullptr;
 }
 
 ReadState::ReadState(MemTableRef active_table, std::vector<MemTableRef> waiting_tables,

@@ -51,9 +51,9 @@ class LevelView {
   template <typename Visit>
   void VisitHolders(std::string_view key, Visit visit) const {
     if (!HasPrefix(key)) return;
-    const std::uint64_t head = HeadOf(key);
+    const std::uint64_t key_prefix = KeyPrefixOf(key);
     for (std::size_t i = 0; i < tables_.size(); ++i) {
-      if (Begins(i, key, head) && Reaches(i, key, head)) visit(*tables_[i]);
+      if (Begins(i, key, key_prefix) && Reaches(i, key, key_prefix)) visit(*tables_[i]);
     }
   }
 
@@ -62,23 +62,25 @@ class LevelView {
     return key.size() >= prefix_.size() && EqualBytes({key.data(), prefix_.size()}, prefix_);
   }
   // Returns the 8 bytes of `key` that follow prefix_. REQUIRES: HasPrefix(key).
-  std::uint64_t HeadOf(std::string_view key) const {
+  std::uint64_t KeyPrefixOf(std::string_view key) const {
     const std::size_t rest = key.size() - prefix_.size();
     if (rest == 0 || rest >= 8 || key.size() < 8)
-      return KeyHead64({key.data() + prefix_.size(), rest});
+      return KeyPrefix64({key.data() + prefix_.size(), rest});
     // One load of the key's last 8 bytes is faster than collecting the few bytes one by one.
     return __builtin_bswap64(LoadFixed64(key.data() + key.size() - 8)) << 8 * (8 - rest);
   }
-  std::size_t FirstReaching(std::string_view key, std::uint64_t head, std::size_t begin,
+  std::size_t FirstReaching(std::string_view key, std::uint64_t key_prefix, std::size_t begin,
                             std::size_t end) const;
   // Begins returns true if the smallest key of table i is at most `key`. Reaches returns true if
-  // the largest key of table i is at least `key`. `head` holds the 8 bytes of `key` that follow
-  // prefix_, as an integer. The full keys are compared only if those 8 bytes are equal.
-  bool Begins(std::size_t i, std::string_view key, std::uint64_t head) const {
-    return smallest_[i] < head || (smallest_[i] == head && tables_[i]->file().smallest <= key);
+  // the largest key of table i is at least `key`. `key_prefix` holds the 8 bytes of `key` that
+  // follow prefix_, as an integer. The full keys are compared only if those 8 bytes are equal.
+  bool Begins(std::size_t i, std::string_view key, std::uint64_t key_prefix) const {
+    return smallest_[i] < key_prefix ||
+           (smallest_[i] == key_prefix && tables_[i]->file().smallest <= key);
   }
-  bool Reaches(std::size_t i, std::string_view key, std::uint64_t head) const {
-    return head < largest_[i] || (head == largest_[i] && key <= tables_[i]->file().largest);
+  bool Reaches(std::size_t i, std::string_view key, std::uint64_t key_prefix) const {
+    return key_prefix < largest_[i] ||
+           (key_prefix == largest_[i] && key <= tables_[i]->file().largest);
   }
 
   std::vector<TableRef> tables_;

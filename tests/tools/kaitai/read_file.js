@@ -343,7 +343,7 @@ function* tableLines(table) {
 function* entryLines(block, data) {
   for (const [i, entry] of data.entries.entries()) {
     const head = Buffer.alloc(4);
-    head.writeUInt32BE(data.heads[i]);
+    head.writeUInt32BE(data.keyPrefixes[i]);
     const key = Buffer.concat(
         [data.prefix, head.subarray(0, Math.min(4, entry.remainder.value)), entry.tail]);
     const {kind, seqno} = entry.trailer;
