@@ -39,27 +39,29 @@ Status ReplyReport(Call& call, const Report& report) {
   return Call::Replied(call.reply.Text(call.Is(1, "json") ? report.ToJson() : report.ToString()));
 }
 
-// Returns the head under `key` at the snapshot, or nullopt if the key holds no collection.
-Result<std::optional<types::Head>> HeadAt(const Db& db, const Snapshot& state,
-                                          std::string_view key) {
+// Returns the metadata under `key` at the snapshot, or nullopt if the key holds no collection.
+Result<std::optional<types::Metadata>> MetadataAt(const Db& db, const Snapshot& state,
+                                                  std::string_view key) {
   KeyLookup lookup{key};
   db.LookupMany({&lookup, 1}, {.snapshot = &state});
   RETURN_IF_ERROR(lookup.status);
-  if (!lookup.marked()) return std::optional<types::Head>();
-  ASSIGN_OR_RETURN(types::Head head, types::DecodeHead(lookup.value->view()));
-  return std::optional(std::move(head));
+  if (!lookup.marked()) return std::optional<types::Metadata>();
+  ASSIGN_OR_RETURN(types::Metadata metadata, types::DecodeMetadata(lookup.value->view()));
+  return std::optional(std::move(metadata));
 }
 
 Status ExplainKey(Call& call, std::string_view key) {
   const Snapshot state = call.db()->GetSnapshot();
   ASSIGN_OR_RETURN(GetExplanation explanation, call.db()->Explain(key, {.snapshot = &state}));
   if (!explanation.value) return ReplyReport(call, explanation);
-  ASSIGN_OR_RETURN(const std::optional<types::Head> head, HeadAt(*call.db(), state, key));
-  if (!head) return ReplyReport(call, explanation);
+  ASSIGN_OR_RETURN(const std::optional<types::Metadata> metadata,
+                   MetadataAt(*call.db(), state, key));
+  if (!metadata) return ReplyReport(call, explanation);
   if (!call.Is(1, "json"))
-    return Call::Replied(call.reply.Text(explanation.ToString() + types::CollectionLine(*head)));
+    return Call::Replied(
+        call.reply.Text(explanation.ToString() + types::CollectionLine(*metadata)));
   explanation.value.reset();
-  return Call::Replied(call.reply.Text(types::WithCollection(explanation.ToJson(), *head)));
+  return Call::Replied(call.reply.Text(types::WithCollection(explanation.ToJson(), *metadata)));
 }
 
 Status Explain(Call& call) {
@@ -84,15 +86,15 @@ Status History(Call& call) {
   ASSIGN_OR_RETURN(std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
   // Hide versions that are in the memtable but not yet synced, because they may still be lost.
   std::erase_if(versions, [&](const KeyVersion& version) { return version.seqno > state.seqno(); });
-  std::optional<types::Head> head;
+  std::optional<types::Metadata> metadata;
   if (!versions.empty() && versions.front().kind == VersionKind::kPutMarked) {
-    ASSIGN_OR_RETURN(head, HeadAt(*call.db(), state, call.args[1]));
+    ASSIGN_OR_RETURN(metadata, MetadataAt(*call.db(), state, call.args[1]));
   }
   call.reply.Array(versions.size());
   for (const KeyVersion& version : versions) {
-    const bool is_current_head = head && &version == versions.data();
-    call.reply.Bytes(is_current_head ? types::WithCollection(version.ToJson(), *head)
-                                     : version.ToJson());
+    const bool is_current_metadata = metadata && &version == versions.data();
+    call.reply.Bytes(is_current_metadata ? types::WithCollection(version.ToJson(), *metadata)
+                                         : version.ToJson());
   }
   return OkStatus();
 }

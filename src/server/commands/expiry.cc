@@ -108,7 +108,7 @@ Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms)
     call.service.metrics.keys_expired_by_commands.Add();
     return call.Notify(kGenericEvent, "del", key);
   }
-  RETURN_IF_ERROR(call.Put(key, {value.bytes, expires_at_ms, value.is_head}));
+  RETURN_IF_ERROR(call.Put(key, {value.bytes, expires_at_ms, value.is_metadata}));
   return call.Notify(kGenericEvent, expires_at_ms != 0 ? "expire" : "persist", key);
 }
 

@@ -89,7 +89,7 @@ Status ReleaseHeldKey(Call& call, std::string_view key) {
   if (!value) return OkStatus();
   const std::uint64_t expires_at_ms = types::ReleaseExpiry(value->expires_at_ms);
   if (!call.HasExpired(expires_at_ms))
-    return call.Put(key, {value->bytes, expires_at_ms, value->is_head});
+    return call.Put(key, {value->bytes, expires_at_ms, value->is_metadata});
   RETURN_IF_ERROR(call.Remove(key, *value));
   return call.Notify(kExpiredEvent, "expired", key);
 }

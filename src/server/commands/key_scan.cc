@@ -8,8 +8,8 @@
 namespace beachdb::service {
 
 std::string_view TypeNameOf(const types::Record& record) {
-  if (!record.is_head) return "string";
-  const std::optional<types::Type> type = types::TypeOfHead(record.value);
+  if (!record.is_metadata) return "string";
+  const std::optional<types::Type> type = types::TypeOfMetadata(record.value);
   return type ? types::NameOf(*type) : "unknown";
 }
 

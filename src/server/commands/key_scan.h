@@ -16,7 +16,7 @@
 
 namespace beachdb::service {
 
-// Returns the name that the TYPE command reports for a string or a head.
+// Returns the name that the TYPE command reports for a string or a metadata record.
 std::string_view TypeNameOf(const types::Record& record);
 
 // Visits a range of client keys in the command's database, including the writes of the current

@@ -31,15 +31,16 @@ Status Exists(Call& call) {
       [](Call& exists, std::int64_t count) { return exists.ReplyInteger(count); });
 }
 
-Result<types::Collection> OpenAny(Call& call, std::string_view key, const Value& head) {
-  return types::Collection::Open(call.records(), {key, head.bytes, head.expires_at_ms});
+Result<types::Collection> OpenAny(Call& call, std::string_view key, const Value& metadata) {
+  return types::Collection::Open(call.records(), {key, metadata.bytes, metadata.expires_at_ms});
 }
 
 Status TypeOf(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
-  if (!value || !value->is_head) return Call::Replied(call.reply.Word(value ? "string" : "none"));
-  ASSIGN_OR_RETURN(const types::Head head, types::DecodeHead(value->bytes));
-  return Call::Replied(call.reply.Word(types::NameOf(head.type)));
+  if (!value || !value->is_metadata)
+    return Call::Replied(call.reply.Word(value ? "string" : "none"));
+  ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value->bytes));
+  return Call::Replied(call.reply.Word(types::NameOf(metadata.type)));
 }
 
 enum class Source : std::uint8_t { kKeep, kRemove };
@@ -51,10 +52,10 @@ Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source
   if (!exists) return false;
   ASSIGN_OR_RETURN(const Found existing, call.Find(target));
   if (existing && !replaces) return false;
-  if (existing && existing->is_head) RETURN_IF_ERROR(call.Remove(target, *existing));
+  if (existing && existing->is_metadata) RETURN_IF_ERROR(call.Remove(target, *existing));
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return false;
-  if (value->is_head) {
+  if (value->is_metadata) {
     ASSIGN_OR_RETURN(types::Collection collection, OpenAny(call, call.args[1], *value));
     RETURN_IF_ERROR(source == Source::kKeep ? collection.CopyTo(target)
                                             : collection.MoveTo(target));
@@ -139,20 +140,20 @@ Status FlushKeys(Call& call) {
 }
 
 // Returns the encoding that Redis would report for a similar value. The answer exists only for
-// compatibility, but it tells whether a collection is packed into its head.
+// compatibility, but it tells whether a collection is packed into its metadata.
 Result<std::string_view> EncodingOf(const Value& value) {
   using enum types::Type;
   constexpr std::size_t kEmbeddedBytesMax = 44;
-  if (!value.is_head) {
+  if (!value.is_metadata) {
     if (value.bytes.size() > kEmbeddedBytesMax) return std::string_view("raw");
     return std::string_view(protocol::ParseInteger(value.bytes) ? "int" : "embstr");
   }
-  ASSIGN_OR_RETURN(const types::Head head, types::DecodeHead(value.bytes));
-  return std::string_view(head.type == kStream      ? "stream"
-                          : head.id == 0            ? "listpack"
-                          : head.type == kList      ? "quicklist"
-                          : head.type == kSortedSet ? "skiplist"
-                                                    : "hashtable");
+  ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value.bytes));
+  return std::string_view(metadata.type == kStream      ? "stream"
+                          : metadata.id == 0            ? "listpack"
+                          : metadata.type == kList      ? "quicklist"
+                          : metadata.type == kSortedSet ? "skiplist"
+                                                        : "hashtable");
 }
 
 // Estimates the size of a collection's body from its first records and its number of elements.
@@ -160,7 +161,7 @@ Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
   constexpr std::uint64_t kSamples = 16;
   ASSIGN_OR_RETURN(const types::Collection collection, OpenAny(call, call.args[2], value));
   if (!collection.has_body()) return std::uint64_t{0};
-  const types::Type type = collection.head.type;
+  const types::Type type = collection.metadata.type;
   const types::Part part = type == types::Type::kList     ? types::Part::kListElements
                            : type == types::Type::kStream ? types::Part::kStreamEntries
                                                           : types::Part::kMembers;
@@ -172,7 +173,8 @@ Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
                                         return ++samples < kSamples;
                                       }));
   const std::uint64_t records_per_element = type == types::Type::kSortedSet ? 2 : 1;
-  return bytes * collection.head.count * records_per_element / std::max<std::uint64_t>(samples, 1);
+  return bytes * collection.metadata.count * records_per_element /
+         std::max<std::uint64_t>(samples, 1);
 }
 
 Status Object(Call& call) {
@@ -214,7 +216,7 @@ Status Memory(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.GetAny(2));
   if (!value) return call.ReplyValue({});
   ASSIGN_OR_RETURN(const std::uint64_t body_bytes,
-                   value->is_head ? EstimateBodySize(call, *value) : std::uint64_t{0});
+                   value->is_metadata ? EstimateBodySize(call, *value) : std::uint64_t{0});
   return call.ReplyInteger(
       static_cast<std::int64_t>(call.args[2].size() + value->bytes.size() + body_bytes));
 }

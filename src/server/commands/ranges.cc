@@ -18,14 +18,14 @@ namespace {
 
 constexpr std::size_t kPageBytes = 1u << 20;
 
-// Writes a record as its key, its value and the given expiry time. The head of a collection is not
-// a value, so a collection has a null in that place, and its type as one more element.
+// Writes a record as its key, its value and the given expiry time. The metadata of a collection is
+// not a value, so a collection has a null in that place, and its type as one more element.
 void WriteRecord(protocol::Reply& reply, const types::Record& record,
                  std::optional<std::int64_t> expires_at_ms) {
-  reply.Array(2 + (expires_at_ms ? 1 : 0) + (record.is_head ? 1 : 0)).Bytes(record.key);
-  record.is_head ? reply.Null() : reply.Bytes(record.value);
+  reply.Array(2 + (expires_at_ms ? 1 : 0) + (record.is_metadata ? 1 : 0)).Bytes(record.key);
+  record.is_metadata ? reply.Null() : reply.Bytes(record.value);
   if (expires_at_ms) reply.Integer(*expires_at_ms);
-  if (record.is_head) reply.Bytes(TypeNameOf(record));
+  if (record.is_metadata) reply.Bytes(TypeNameOf(record));
 }
 
 // Implements BEACH.RANGE, which replies with the records of a range, and BEACH.COUNT, which replies

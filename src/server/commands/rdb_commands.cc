@@ -23,9 +23,9 @@
 namespace beachdb::service {
 namespace {
 
-Status DumpCollection(Call& call, const Value& head) {
+Status DumpCollection(Call& call, const Value& metadata) {
   ASSIGN_OR_RETURN(const types::Collection collection,
-                   types::Collection::Open(call.records(), {call.args[1], head.bytes}));
+                   types::Collection::Open(call.records(), {call.args[1], metadata.bytes}));
   const std::uint64_t bytes_max = call.service.settings.max_request_size;
   std::string payload;
   RETURN_IF_ERROR(rdb_keys::WritePayload(collection, [&](std::string_view piece) -> Status {
@@ -46,7 +46,7 @@ Status DumpCollection(Call& call, const Value& head) {
 Status Dump(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return call.ReplyValue({});
-  if (value->is_head) return DumpCollection(call, *value);
+  if (value->is_metadata) return DumpCollection(call, *value);
   ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));
   *payload = rdb::EncodeStringPayload(value->bytes);
   return call.ReplyValue(Value{*payload});

@@ -75,7 +75,7 @@ Status MGet(Call& call) {
   return call.ForEachKey(
       [](Call& mget, std::size_t i) -> Result<bool> {
         ASSIGN_OR_RETURN(const Found value, mget.GetAny(i));
-        RETURN_IF_ERROR(mget.ReplyValue(value && !value->is_head ? value : Found()));
+        RETURN_IF_ERROR(mget.ReplyValue(value && !value->is_metadata ? value : Found()));
         return true;
       },
       [](Call& /*mget*/, std::int64_t /*count*/) { return OkStatus(); });

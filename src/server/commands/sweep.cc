@@ -14,16 +14,17 @@
 namespace beachdb::service {
 namespace {
 
-// Returns whether the head that the owner record names still has this body.
+// Returns whether the metadata that the owner record names still has this body.
 Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
   const Result<Found> read = call.Find(name);
-  // A head that cannot be read may still have its body. The sweeper logs that error.
+  // A metadata record that cannot be read may still have its body. The sweeper logs that error.
   if (!read.ok()) return EndsEnclosingCommand(read.error()) ? Result<bool>(read.error()) : true;
   const Found& value = *read;
-  // An expired head goes with its body. Otherwise a clock that is set back could revive it alone.
+  // Expired metadata goes with its body. Otherwise a clock that is set back could revive
+  // it alone.
   if (!value && IsClientKey(name))
     RETURN_IF_ERROR(call.Write({.what = Change::What::kDelete, .key = name, .is_cleanup = true}));
-  return value && value->is_head && types::MayHaveBody(value->bytes, id);
+  return value && value->is_metadata && types::MayHaveBody(value->bytes, id);
 }
 
 // Deletes the unreachable bodies among those from `first_id` on. IDs are never used twice, so

@@ -56,7 +56,8 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   if (step.what == kPut) return call.Put(key, {step.value, step.expires_at_ms});
   if (step.what == kDelete) return call.Delete(key);
   ASSIGN_OR_RETURN(const Found value, call.Find(key));
-  if (step.what == kRequireAbsent ? !value : value && !value->is_head && value->bytes == step.value)
+  if (step.what == kRequireAbsent ? !value
+                                  : value && !value->is_metadata && value->bytes == step.value)
     return OkStatus();
   const char* has = step.what == kRequireAbsent ? "a value" : value ? "another value" : "no value";
   return Error(Code::kConflict, "key '" + EscapeBytes(step.key) + "' has " + has);

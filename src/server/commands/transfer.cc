@@ -48,10 +48,10 @@ Status ReplyStoredRecords(Call& call, const OpenScans::Scan& scan) {
   RETURN_IF_ERROR(lookup.status);
   if (!lookup.value || !lookup.marked()) return Call::Replied(call.reply.Null());
   if (call.args.size() == 3) return Call::Replied(call.reply.Bytes(lookup.value->view()));
-  ASSIGN_OR_RETURN(const types::Head head, types::DecodeHead(lookup.value->view()));
+  ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(lookup.value->view()));
   // A null and an empty array look alike to the client library, so the page is nested.
   call.reply.Array(1);
-  return ReplyBodyRecords(call, scan, head.id);
+  return ReplyBodyRecords(call, scan, metadata.id);
 }
 
 Status ReplyWhetherScriptsAreStored(Call& call) {

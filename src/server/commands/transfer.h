@@ -5,8 +5,9 @@
 
 namespace beachdb::service {
 
-// Implements BEACH.STORED, which reads the head or the body of a collection at the snapshot of an
-// open scan. It does not move the scan. BEACH.STORED SCRIPTS replies whether any script is stored.
+// Implements BEACH.STORED, which reads the metadata or the body of a collection at the snapshot of
+// an open scan. It does not move the scan. BEACH.STORED SCRIPTS replies whether any script is
+// stored.
 Status ReadStored(Call& call);
 // Implements BEACH.IMPORT. The first chunk of a collection replaces the key, and later chunks
 // extend the collection (see types/transfer/chunk.h).

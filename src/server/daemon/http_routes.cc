@@ -78,7 +78,7 @@ class HttpReader {
     if (!lookup.value) return HttpError(404, "no such key");
     JsonBody json;
     const types::Record record{key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
-    if (record.is_head) {
+    if (record.is_metadata) {
       json.Collection(key, service::TypeNameOf(record), record.expires_at_ms);
     } else {
       json.Record(key, record.value, record.expires_at_ms);

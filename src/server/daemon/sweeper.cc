@@ -77,11 +77,12 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
       next_body_ = id;
       break;
     }
-    KeyLookup head{owner.value()};
-    db.LookupBounded({&head, 1}, {}, UINT64_MAX, service_.log.NowMs());
-    if (!head.status.ok()) {
-      Warn(head.status.error());
-    } else if (!head.value || !head.marked() || !types::MayHaveBody(head.value->view(), id)) {
+    KeyLookup metadata{owner.value()};
+    db.LookupBounded({&metadata, 1}, {}, UINT64_MAX, service_.log.NowMs());
+    if (!metadata.status.ok()) {
+      Warn(metadata.status.error());
+    } else if (!metadata.value || !metadata.marked() ||
+               !types::MayHaveBody(metadata.value->view(), id)) {
       has_more_ = true;
     }
   }

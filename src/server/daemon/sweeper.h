@@ -1,5 +1,5 @@
 // Finds the work that no client's command does, and sends it to the sequencer as BEACH.SWEEP:
-//   - It deletes the bodies of collections whose heads have expired or were overwritten.
+//   - It deletes the bodies of collections whose metadata records have expired or were overwritten.
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //
 // The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does

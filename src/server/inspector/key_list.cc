@@ -28,9 +28,11 @@ std::string KeyItemJson(std::string_view key, std::string_view value, const Iter
   JsonObject json;
   json.Add("key", key);
   // A program that embeds the library may mark any value, so one that does not decode is a string.
-  const Result<types::Head> head = types::DecodeHead(at.marked() ? value : "");
-  if (head.ok()) {
-    json.Add("type", types::NameOf(head->type)).Add("size", head->count).Raw("preview", "null");
+  const Result<types::Metadata> metadata = types::DecodeMetadata(at.marked() ? value : "");
+  if (metadata.ok()) {
+    json.Add("type", types::NameOf(metadata->type))
+        .Add("size", metadata->count)
+        .Raw("preview", "null");
   } else {
     json.Add("type", "string")
         .Add("size", value.size())

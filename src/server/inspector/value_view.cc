@@ -56,7 +56,7 @@ Status AddMembers(const types::Collection& collection, std::uint64_t cursor, std
                   RowPage& page) {
   const types::MemberTable members(collection);
   const auto add = [&](std::string_view name, std::string_view value) -> Result<bool> {
-    collection.head.type == types::Type::kSet ? page.Add({name}) : page.Add({name, value});
+    collection.metadata.type == types::Type::kSet ? page.Add({name}) : page.Add({name, value});
     return true;
   };
   do {
@@ -114,7 +114,7 @@ Status AddStreamEntries(const types::Collection& collection, std::string_view cu
 
 Status AddRows(const Call& call, types::Collection& collection, std::uint64_t limit,
                RowPage& page) {
-  const types::Type type = collection.head.type;
+  const types::Type type = collection.metadata.type;
   if (type == types::Type::kStream) return AddStreamEntries(collection, call.Text("cursor"), page);
   ASSIGN_OR_RETURN(const std::uint64_t cursor, call.Number("cursor", 0));
   if (type == types::Type::kList) return AddElements(collection, cursor, limit, page);
@@ -126,8 +126,8 @@ Status AddCollection(const Call& call, types::Collection& collection, JsonObject
   ASSIGN_OR_RETURN(const std::uint64_t limit, call.Limit(100, 1000));
   RowPage page{JsonPage(limit)};
   RETURN_IF_ERROR(AddRows(call, collection, limit, page));
-  json.Add("type", types::NameOf(collection.head.type))
-      .Add("size", collection.head.count)
+  json.Add("type", types::NameOf(collection.metadata.type))
+      .Add("size", collection.metadata.count)
       .Raw("rows", page.rows.Array())
       .Raw("cut", JsonArray(page.cut))
       .Raw("next", JsonTextOrNull(page.next));
@@ -158,7 +158,7 @@ Reply ValueView(const Call& call) {
   const std::string_view value = lookup.value->view();
   JsonObject json;
   json.Add("key", key.name).Raw("expires_at_ms", ExpiryJson(lookup.expires_at_ms));
-  if (lookup.marked() && types::DecodeHead(value).ok()) {
+  if (lookup.marked() && types::DecodeMetadata(value).ok()) {
     ASSIGN_OR_RETURN(types::Collection collection,
                      types::Collection::Open(records, {key.stored, value, lookup.expires_at_ms}));
     RETURN_IF_ERROR(AddCollection(call, collection, json));

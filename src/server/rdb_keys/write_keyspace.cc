@@ -12,18 +12,18 @@
 namespace beachdb::rdb_keys {
 namespace {
 
-// Writes one key with its TTL. `stored` is a string, or the head of a collection in `records`.
+// Writes one key with its TTL. `stored` is a string, or the metadata of a collection in `records`.
 Status WriteKey(types::Records& records, const types::Record& stored, std::string_view name,
                 rdb::Writer& writer) {
   std::optional<std::uint64_t> expires_at_ms;
   if (stored.expires_at_ms != 0) expires_at_ms = stored.expires_at_ms;
-  if (!stored.is_head) {
+  if (!stored.is_metadata) {
     writer.StartKey(name, rdb::ValueType::kString, expires_at_ms);
     writer.String(stored.value);
     return writer.FlushIfFull();
   }
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
-  writer.StartKey(name, ValueTypeOf(collection.head.type), expires_at_ms);
+  writer.StartKey(name, ValueTypeOf(collection.metadata.type), expires_at_ms);
   RETURN_IF_ERROR(WriteCollection(collection, writer));
   return writer.FlushIfFull();
 }

@@ -147,9 +147,9 @@ rdb::ValueType ValueTypeOf(types::Type type) {
 }
 
 Status WriteCollection(const types::Collection& collection, rdb::Writer& writer) {
-  if (collection.head.type == types::Type::kStream) return WriteStream(collection, writer);
-  CountedItems elements(collection, collection.head.count, writer);
-  if (collection.head.type == types::Type::kSortedSet) {
+  if (collection.metadata.type == types::Type::kStream) return WriteStream(collection, writer);
+  CountedItems elements(collection, collection.metadata.count, writer);
+  if (collection.metadata.type == types::Type::kSortedSet) {
     types::Collection copy = collection;
     RETURN_IF_ERROR(types::SortedSet(copy).Visit([&](std::string_view member, double score) {
       writer.String(member);
@@ -167,13 +167,13 @@ Status WriteCollection(const types::Collection& collection, rdb::Writer& writer)
 
 Status WritePayload(const types::Collection& collection, rdb::ByteSink sink) {
   std::uint16_t version = rdb::kVersionOfRedis5;
-  if (collection.head.type == types::Type::kStream) {
+  if (collection.metadata.type == types::Type::kStream) {
     ASSIGN_OR_RETURN(const types::Stream stream, types::Stream::Open(collection));
     version =
         stream.group_count() == 0 ? rdb::kFirstVersionWithStream2 : rdb::kFirstVersionWithStream3;
   }
   rdb::Writer writer(std::move(sink));
-  writer.StartPayload(ValueTypeOf(collection.head.type), version);
+  writer.StartPayload(ValueTypeOf(collection.metadata.type), version);
   RETURN_IF_ERROR(WriteCollection(collection, writer));
   return writer.FinishPayload();
 }

@@ -295,7 +295,7 @@ Result<Found> Call::GetAny(std::size_t i) { return SpendOn(LookUp(i)); }
 
 Result<Found> Call::Get(std::size_t i) {
   Result<Found> value = GetAny(i);
-  if (value.ok() && *value && (*value)->is_head) value = WrongType();
+  if (value.ok() && *value && (*value)->is_metadata) value = WrongType();
   return value;
 }
 
@@ -308,16 +308,17 @@ Result<types::Collection> Call::Open(std::size_t i, types::Type type) {
 
 Result<types::Collection> Call::Open(std::string_view key, const Found& value, types::Type type) {
   if (!value) return types::Collection(records(), key, type);
-  if (!value->is_head) return WrongType();
+  if (!value->is_metadata) return WrongType();
   auto collection = types::Collection::Open(records(), {key, value->bytes, value->expires_at_ms});
-  if (collection.ok() && collection->head.type != type) collection = WrongType();
+  if (collection.ok() && collection->metadata.type != type) collection = WrongType();
   return collection;
 }
 
 Status Call::Remove(std::string_view key, const Value& value) {
-  if (!value.is_head) return Delete(key);
+  if (!value.is_metadata) return Delete(key);
   auto collection = types::Collection::Open(records(), {key, value.bytes});
-  // A head that cannot be decoded can still be deleted. The sweeper then deletes its body.
+  // Metadata that cannot be decoded can still be deleted. The sweeper then deletes its
+  // body.
   return collection.ok() ? collection->Remove() : Delete(key);
 }
 
@@ -362,8 +363,8 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
 
 Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
-  if (!value.is_head) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
-  return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms, value.is_head});
+  if (!value.is_metadata) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
+  return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms, value.is_metadata});
 }
 
 Status Call::DeleteRange(int database, const KeyRange& range) {

@@ -114,7 +114,7 @@ class Call {
   // Returns the string under the key in argument i, or nullopt if the key does not exist. Returns
   // WRONGTYPE if the key holds a collection.
   Result<Found> Get(std::size_t i);
-  // Works like Get, but also returns the head of a collection.
+  // Works like Get, but also returns the metadata of a collection.
   Result<Found> GetAny(std::size_t i);
   // Works like GetAny, for a key that is not one of the command's arguments. The key must include
   // its database prefix.

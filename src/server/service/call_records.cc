@@ -33,7 +33,7 @@ class ElapsedWork {
 };
 
 // Returns whether the option max-value-size concerns this record of a body. It does not concern the
-// nodes of a count tree, or an element that a head could have held.
+// nodes of a count tree, or an element that a metadata record could have held.
 bool IsLimitedElement(const types::Record& record) {
   constexpr std::size_t kInlineSizeMax = 32u << 10;
   return record.value.size() > kInlineSizeMax &&
@@ -104,9 +104,9 @@ Status CallRecords::Put(const types::Record& record) {
         fmt::format("a field, member or name is too long: shorten it by at least {} bytes",
                     record.key.size() - kMaxKeySize));
   }
-  if (!record.is_head && !IsLimitedElement(record))
+  if (!record.is_metadata && !IsLimitedElement(record))
     return call_.Write({Change::What::kPut, record.key, record.value});
-  return call_.Put(record.key, {record.value, record.expires_at_ms, record.is_head});
+  return call_.Put(record.key, {record.value, record.expires_at_ms, record.is_metadata});
 }
 
 Status CallRecords::Delete(std::string_view key) {

@@ -60,7 +60,7 @@ Found Evaluator::UnlessExpired(Value value) {
 
 Found Evaluator::ValueOf(const Change& change) {
   if (change.what != Change::What::kPut) return std::nullopt;
-  return UnlessExpired({change.value, change.expires_at_ms, change.is_head});
+  return UnlessExpired({change.value, change.expires_at_ms, change.is_metadata});
 }
 
 Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
@@ -250,7 +250,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     // database.
     snapshot_ = db_->GetSnapshot();
   } else if (pipeline.reads_bodies && !snapshot_) {
-    // A head and its body must come from one state, so drop the keys that were looked up earlier.
+    // Metadata and body must come from one state, so drop the keys that were looked up earlier.
     snapshot_ = db_->GetSnapshot();
     held_from_ = kUnplanned;
   }

@@ -39,7 +39,7 @@ class Session;
 struct Value {
   std::string_view bytes;
   std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
-  bool is_head = false;             // true if the bytes are the head of a collection
+  bool is_metadata = false;         // true if the bytes are the metadata of a collection
 };
 using Found = std::optional<Value>;
 

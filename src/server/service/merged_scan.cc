@@ -65,7 +65,7 @@ bool MergedScan::Next() {
   record_ = {key, {}};
   if (exists_) {
     record_ = change != nullptr
-                  ? types::Record{key, change->value, change->expires_at_ms, change->is_head}
+                  ? types::Record{key, change->value, change->expires_at_ms, change->is_metadata}
                   : types::Record{key, stored_.value(), stored_.expires_at_ms(), stored_.marked()};
   } else if (change != nullptr && change->what == Change::What::kDeleteRange) {
     skip_to_ = forward_ ? change->value : change->key;

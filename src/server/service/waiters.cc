@@ -93,7 +93,8 @@ PipelineRef Waiters::NextReady(WriteSet& writes) {
     // If the key has no uncommitted write, its type is not known, and the waiters find out.
     const Change* const change = writes.Find(ready.key);
     const bool may_have_type =
-        change == nullptr || (change->is_head && types::TypeOfHead(change->value) == ready.type);
+        change == nullptr ||
+        (change->is_metadata && types::TypeOfMetadata(change->value) == ready.type);
     // Only readers of streams wait for a removal.
     if (!may_have_type && ready.type != types::Type::kStream) continue;
     for (auto next = queues_.lower_bound({ready.key, ready.type, ready.next_order});

@@ -102,7 +102,7 @@ Status WriteSet::WriteTo(WriteBatch& batch) const {
     const Change& change = changes_[i];
     if (replaced[i]) continue;
     if (change.what == Change::What::kPut) {
-      RETURN_IF_ERROR(change.is_head
+      RETURN_IF_ERROR(change.is_metadata
                           ? batch.PutMarked(change.key, change.value, change.expires_at_ms)
                           : batch.PutExpiringMs(change.key, change.value, change.expires_at_ms));
     }

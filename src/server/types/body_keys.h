@@ -49,7 +49,7 @@ inline std::string KeyWithId(std::string_view prefix, std::uint64_t id) {
 }
 // Returns the prefix of all keys of the body. The body's keys end at BodyKey(id + 1).
 inline std::string BodyKey(std::uint64_t id) { return KeyWithId(kBodyPrefix, id); }
-// Returns the key of the record that names the head of the body.
+// Returns the key of the record that names the metadata of the body.
 inline std::string OwnerKey(std::uint64_t id) { return KeyWithId(kOwnerPrefix, id); }
 // Returns the ID in the key of an owner record or of a body's record.
 inline std::optional<std::uint64_t> IdOf(std::string_view key) {

@@ -25,8 +25,9 @@ class DatabaseCheck {
     ASSIGN_OR_RETURN(const bool has_last, records_.Get(kLastIdKey, last));
     if (last.size() == sizeof last_id_) last_id_ = ReadBigEndian(last);
     if (has_last && last_id_ == 0) Note("the counter of collection IDs is malformed");
-    RETURN_IF_ERROR(records_.ScanKeys(std::string_view("\0", 1), kBodyPrefix, ScanOrder::kForward,
-                                      [this](const Record& record) { return CheckHead(record); }));
+    RETURN_IF_ERROR(
+        records_.ScanKeys(std::string_view("\0", 1), kBodyPrefix, ScanOrder::kForward,
+                          [this](const Record& record) { return CheckMetadata(record); }));
     RETURN_IF_ERROR(CheckOwners());
     RETURN_IF_ERROR(CheckBodiesHaveOwners());
     return report_;
@@ -38,18 +39,19 @@ class DatabaseCheck {
       report_.problems.push_back(std::move(problem));
   }
 
-  Result<bool> CheckHead(const Record& record) {
-    if (!record.is_head) return true;
+  Result<bool> CheckMetadata(const Record& record) {
+    if (!record.is_metadata) return true;
     ++report_.collections;
     const Result<Collection> collection = Collection::Open(records_, record);
     if (!collection.ok()) {
       Note(fmt::format("key '{}': {}", EscapeBytes(record.key), collection.error().message()));
       return true;
     }
-    report_.elements += collection->head.count;
+    report_.elements += collection->metadata.count;
     if (collection->has_body()) {
       std::string owner;
-      ASSIGN_OR_RETURN(const bool has_owner, records_.Get(OwnerKey(collection->head.id), owner));
+      ASSIGN_OR_RETURN(const bool has_owner,
+                       records_.Get(OwnerKey(collection->metadata.id), owner));
       if (has_owner && owner == record.key) {
         ++reachable_bodies_;
       } else {
@@ -101,11 +103,11 @@ class DatabaseCheck {
 }  // namespace
 
 Status CheckCollection(const Collection& collection) {
-  if (collection.head.type == Type::kStream) return CheckStream(collection);
-  if (collection.head.count == 0) return collection.Damaged("it is stored without elements");
-  if (collection.head.type == Type::kHash) return CheckHash(collection);
-  if (collection.head.type == Type::kList) return CheckList(collection);
-  return collection.head.type == Type::kSet ? CheckSet(collection) : CheckSortedSet(collection);
+  if (collection.metadata.type == Type::kStream) return CheckStream(collection);
+  if (collection.metadata.count == 0) return collection.Damaged("it is stored without elements");
+  if (collection.metadata.type == Type::kHash) return CheckHash(collection);
+  if (collection.metadata.type == Type::kList) return CheckList(collection);
+  return collection.metadata.type == Type::kSet ? CheckSet(collection) : CheckSortedSet(collection);
 }
 
 Result<CollectionsReport> CheckAllCollections(Records& records) {

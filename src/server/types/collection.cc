@@ -11,7 +11,7 @@ namespace beachdb::types {
 
 Result<Collection> Collection::Open(Records& records, const Record& stored) {
   Collection collection(records, stored.key, Type::kHash);
-  ASSIGN_OR_RETURN(collection.head, DecodeHead(stored.value));
+  ASSIGN_OR_RETURN(collection.metadata, DecodeMetadata(stored.value));
   collection.expires_at_ms = stored.expires_at_ms;
   collection.is_stored_ = true;
   return collection;
@@ -20,19 +20,19 @@ Result<Collection> Collection::Open(Records& records, const Record& stored) {
 Status Collection::AddBody() {
   std::string last;
   ASSIGN_OR_RETURN(const bool has_last, records_->Get(kLastIdKey, last));
-  if (has_last && last.size() != sizeof head.id)
+  if (has_last && last.size() != sizeof metadata.id)
     return Error(Code::kCorruption, "the counter of collection IDs is malformed");
-  head.id = (has_last ? ReadBigEndian(last) : 0) + 1;
-  head.seed = records_->random().Next();
-  head.records_written = 0;
+  metadata.id = (has_last ? ReadBigEndian(last) : 0) + 1;
+  metadata.seed = records_->random().Next();
+  metadata.records_written = 0;
   last.clear();
-  AppendBigEndian(last, head.id);
+  AppendBigEndian(last, metadata.id);
   RETURN_IF_ERROR(records_->Put({kLastIdKey, last}));
-  return records_->Put({OwnerKey(head.id), name_});
+  return records_->Put({OwnerKey(metadata.id), name_});
 }
 
 std::string Collection::KeyOf(Part part) const {
-  std::string key = BodyKey(head.id);
+  std::string key = BodyKey(metadata.id);
   key += static_cast<char>(part);
   return key;
 }
@@ -46,15 +46,15 @@ std::string Collection::EndOf(Part part) const {
 Status Collection::Put(std::string_view key, std::string_view value) {
   // A large record counts as several, because deleting records one by one reads their values.
   constexpr std::size_t kRecordBytes = 4096;
-  head.records_written =
-      std::min(head.records_written + 1 + value.size() / kRecordBytes, kFewRecords);
+  metadata.records_written =
+      std::min(metadata.records_written + 1 + value.size() / kRecordBytes, kFewRecords);
   return records_->Put({key, value});
 }
 
 Status Collection::Save() {
-  if (head.count == 0 && head.type != Type::kStream) return Remove();
+  if (metadata.count == 0 && metadata.type != Type::kStream) return Remove();
   is_stored_ = true;
-  return records_->Put({name_, EncodeHead(head), expires_at_ms, /*is_head=*/true});
+  return records_->Put({name_, EncodeMetadata(metadata), expires_at_ms, /*is_metadata=*/true});
 }
 
 Status DeleteWholeBody(Records& records, std::uint64_t id) {
@@ -63,9 +63,9 @@ Status DeleteWholeBody(Records& records, std::uint64_t id) {
 }
 
 Status Collection::DeleteBody() {
-  if (head.records_written >= kFewRecords) return DeleteWholeBody(*records_, head.id);
-  RETURN_IF_ERROR(records_->Delete(OwnerKey(head.id)));
-  return records_->ScanKeys(BodyKey(head.id), BodyKey(head.id + 1), ScanOrder::kForward,
+  if (metadata.records_written >= kFewRecords) return DeleteWholeBody(*records_, metadata.id);
+  RETURN_IF_ERROR(records_->Delete(OwnerKey(metadata.id)));
+  return records_->ScanKeys(BodyKey(metadata.id), BodyKey(metadata.id + 1), ScanOrder::kForward,
                             [this](const Record& record) -> Result<bool> {
                               RETURN_IF_ERROR(records_->Delete(record.key));
                               return true;
@@ -74,28 +74,28 @@ Status Collection::DeleteBody() {
 
 Status Collection::Remove() {
   if (has_body()) RETURN_IF_ERROR(DeleteBody());
-  head = {head.type};
+  metadata = {metadata.type};
   expires_at_ms = 0;
   return std::exchange(is_stored_, false) ? records_->Delete(name_) : OkStatus();
 }
 
 Status Collection::MoveTo(std::string_view name) {
   RETURN_IF_ERROR(records_->Delete(std::exchange(name_, name)));
-  if (has_body()) RETURN_IF_ERROR(records_->Put({OwnerKey(head.id), name_}));
+  if (has_body()) RETURN_IF_ERROR(records_->Put({OwnerKey(metadata.id), name_}));
   return Save();
 }
 
 Status Collection::CopyTo(std::string_view name) const {
-  Collection copy(*records_, name, head.type);
-  copy.head = head;
+  Collection copy(*records_, name, metadata.type);
+  copy.metadata = metadata;
   copy.expires_at_ms = expires_at_ms;
   if (!has_body()) return copy.Save();
   RETURN_IF_ERROR(copy.AddBody());
-  copy.head.seed = head.seed;
-  const std::string prefix = BodyKey(copy.head.id);
+  copy.metadata.seed = metadata.seed;
+  const std::string prefix = BodyKey(copy.metadata.id);
   std::string key;
-  RETURN_IF_ERROR(records_->Scan(BodyKey(head.id), BodyKey(head.id + 1), ScanOrder::kForward,
-                                 [&](const Record& record) -> Result<bool> {
+  RETURN_IF_ERROR(records_->Scan(BodyKey(metadata.id), BodyKey(metadata.id + 1),
+                                 ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
                                    key.assign(prefix).append(record.key.substr(prefix.size()));
                                    RETURN_IF_ERROR(copy.Put(key, record.value));
                                    return true;
@@ -104,8 +104,8 @@ Status Collection::CopyTo(std::string_view name) const {
 }
 
 Error Collection::Damaged(std::string_view what) const {
-  return {Code::kCorruption,
-          fmt::format("the {} '{}' is damaged: {}", NameOf(head.type), EscapeBytes(name_), what)};
+  return {Code::kCorruption, fmt::format("the {} '{}' is damaged: {}", NameOf(metadata.type),
+                                         EscapeBytes(name_), what)};
 }
 
 }  // namespace beachdb::types

@@ -1,14 +1,14 @@
-// The part of a collection that all types share: its head, and the lifetime of its body. Each type
-// wraps a Collection, changes `count` and `payload` in the head and the records of the body, and
-// finally calls Save.
+// The part of a collection that all types share: its metadata, and the lifetime of its body. Each
+// type wraps a Collection, changes `count` and `payload` in the metadata and the records of the
+// body, and finally calls Save.
 //
 // Invariants:
-//   1. Only the head has a TTL. A body that no head names is unreachable, and the sweeper deletes
-//      it.
-//   2. A body has exactly one owner record, which holds the name of its head.
+//   1. Only the metadata has a TTL. A body that no metadata record names is unreachable, and the
+//      sweeper deletes it.
+//   2. A body has exactly one owner record, which holds the key of its metadata.
 //   3. An ID is never used twice.
-//   4. Every change of a body also writes the head. Watches, blocked clients and client-side caches
-//      rely on that.
+//   4. Every change of a body also writes the metadata. Watches, blocked clients and client-side
+//      caches rely on that.
 //
 // Lifetime: a Collection serves one command. The records and the name must outlive it.
 #pragma once
@@ -31,16 +31,16 @@ class Collection {
   // deleted as one range.
   static constexpr std::uint64_t kFewRecords = 256;
 
-  // Creates an empty collection that is not stored yet. `name` is the engine key of its head.
+  // Creates an empty collection that is not stored yet. `name` is the engine key of its metadata.
   Collection(Records& records, std::string_view name, Type type)
-      : head{type}, records_(&records), name_(name) {}
+      : metadata{type}, records_(&records), name_(name) {}
   // Decodes a stored collection. The name is `stored.key`.
   static Result<Collection> Open(Records& records, const Record& stored);
 
   Records& records() const { return *records_; }
   std::string_view name() const { return name_; }
   bool is_stored() const { return is_stored_; }
-  bool has_body() const { return head.id != 0; }
+  bool has_body() const { return metadata.id != 0; }
 
   // Gives the collection an empty body. The caller then moves the packed elements into it.
   Status AddBody();
@@ -50,11 +50,11 @@ class Collection {
   // Writes a record of the body. Always use this instead of Records::Put.
   Status Put(std::string_view key, std::string_view value);
 
-  // Writes the head. A collection without elements is removed instead, unless it is a stream.
+  // Writes the metadata. A collection without elements is removed instead, unless it is a stream.
   Status Save();
-  // Deletes the head, the owner record and the body. The object then is an empty collection.
+  // Deletes the metadata, the owner record and the body. The object then is an empty collection.
   Status Remove();
-  // Moves the collection to the head `name`, whose former value the caller has removed.
+  // Moves the collection to the key `name`, whose former value the caller has removed.
   Status MoveTo(std::string_view name);
   // Stores a copy with its own body under `name`, whose former value the caller has removed.
   Status CopyTo(std::string_view name) const;
@@ -62,7 +62,7 @@ class Collection {
   // Returns a kCorruption error that names this collection. `what` says what is wrong with it.
   Error Damaged(std::string_view what) const;
 
-  Head head;
+  Metadata metadata;
   std::uint64_t expires_at_ms = 0;
 
  private:

@@ -1,4 +1,4 @@
-// The head of a collection: the marked record under the collection's own name. See
+// The metadata of a collection: the marked record under the collection's own name. See
 // docs/reference/formats/collections.md.
 #pragma once
 
@@ -17,7 +17,7 @@ enum class Type : std::uint8_t { kHash = 1, kList, kSet, kSortedSet, kStream };
 // Returns the name that the TYPE command reports, such as "zset".
 std::string_view NameOf(Type type);
 
-struct Head {
+struct Metadata {
   Type type = Type::kHash;
   std::uint64_t count = 0;  // the number of elements
   std::uint64_t id = 0;     // the ID of the body, or 0 if the elements are packed into `payload`
@@ -27,13 +27,14 @@ struct Head {
   std::string payload = {};  // Each type defines its own.
 };
 
-std::string EncodeHead(const Head& head);
+std::string EncodeMetadata(const Metadata& metadata);
 // Returns kCorruption for malformed bytes, and kNotSupported for a type of a later version.
-Result<Head> DecodeHead(std::string_view bytes);
-// Returns the type of an encoded head without decoding the rest, or nullopt if it is unknown.
-std::optional<Type> TypeOfHead(std::string_view bytes);
-// Returns false if the encoded head certainly does not have the body `id`. A head that cannot be
-// decoded may have any body.
+Result<Metadata> DecodeMetadata(std::string_view bytes);
+// Returns the type of encoded metadata without decoding the rest, or nullopt if it is
+// unknown.
+std::optional<Type> TypeOfMetadata(std::string_view bytes);
+// Returns false if the encoded metadata certainly does not have the body `id`. Metadata that cannot
+// be decoded may have any body.
 bool MayHaveBody(std::string_view bytes, std::uint64_t id);
 
 }  // namespace beachdb::types

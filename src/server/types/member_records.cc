@@ -19,15 +19,15 @@ constexpr int kBitsBelowBoundary = 32;
 struct Generations {
   static constexpr std::size_t kEncodedSize = 3 * sizeof(std::uint32_t);
 
-  static Generations Of(const Head& head) {
-    if (head.type != Type::kSet || head.payload.size() != kEncodedSize) return {};
-    const char* bytes = head.payload.data();
+  static Generations Of(const Metadata& metadata) {
+    if (metadata.type != Type::kSet || metadata.payload.size() != kEncodedSize) return {};
+    const char* bytes = metadata.payload.data();
     return {LoadFixed32(bytes), LoadFixed32(bytes + 4), LoadFixed32(bytes + 8)};
   }
-  void StoreIn(Head& head) const {
-    head.payload.clear();
+  void StoreIn(Metadata& metadata) const {
+    metadata.payload.clear();
     for (const std::uint32_t number : {current, boundary, removed})
-      PutFixed32(head.payload, number);
+      PutFixed32(metadata.payload, number);
   }
   std::uint64_t first_unmoved_hash() const { return std::uint64_t{boundary} << kBitsBelowBoundary; }
   std::uint32_t OfHash(std::uint64_t hash) const {
@@ -44,12 +44,12 @@ using HashedVisitor =
     std::function<Result<bool>(std::uint64_t hash, std::string_view name, std::string_view value)>;
 
 std::uint64_t HashOfMember(const Collection& collection, std::string_view name) {
-  return XXH3_64bits_withSeed(name.data(), name.size(), collection.head.seed);
+  return XXH3_64bits_withSeed(name.data(), name.size(), collection.metadata.seed);
 }
 
 std::string KeyOfHash(const Collection& collection, std::uint32_t generation, std::uint64_t hash) {
   std::string key = collection.KeyOf(Part::kMembers);
-  if (collection.head.type == Type::kSet) PutVarint32(key, generation);
+  if (collection.metadata.type == Type::kSet) PutVarint32(key, generation);
   AppendBigEndian(key, hash);
   return key;
 }
@@ -80,7 +80,7 @@ Result<bool> VisitGeneration(const Collection& collection, std::uint32_t generat
 Status VisitHashes(const Collection& collection, std::uint64_t first, std::uint64_t last,
                    const HashedVisitor& visit) {
   RETURN_IF_ERROR(CheckMemberState(collection));
-  const Generations generations = Generations::Of(collection.head);
+  const Generations generations = Generations::Of(collection.metadata);
   const std::uint64_t unmoved = generations.first_unmoved_hash();
   for (;;) {
     std::uint64_t until = first <= last ? last : UINT64_MAX;
@@ -131,7 +131,7 @@ Status MoveMembers(Collection& collection, Generations& generations, std::uint64
 
 std::string MemberKey(const Collection& collection, std::string_view name) {
   const std::uint64_t hash = HashOfMember(collection, name);
-  std::string key = KeyOfHash(collection, Generations::Of(collection.head).OfHash(hash), hash);
+  std::string key = KeyOfHash(collection, Generations::Of(collection.metadata).OfHash(hash), hash);
   key += name;
   return key;
 }
@@ -170,7 +170,7 @@ Status VisitMembersFromRandom(const Collection& collection, const MemberVisitor&
 Status VisitRandomMembers(const Collection& collection, std::uint64_t expected,
                           const MemberVisitor& visit) {
   const std::uint64_t first = collection.records().random().Next();
-  const std::uint64_t width = UINT64_MAX / collection.head.count * expected;
+  const std::uint64_t width = UINT64_MAX / collection.metadata.count * expected;
   return VisitHashes(collection, first, first + width, IgnoringHash(visit));
 }
 
@@ -183,7 +183,7 @@ Result<Member> RandomMember(const Collection& collection) {
   constexpr std::uint64_t kPositions = 8;
   constexpr std::uint64_t kFewMembers = 24;
   constexpr int kAttempts = 32;
-  const std::uint64_t count = collection.head.count;
+  const std::uint64_t count = collection.metadata.count;
   if (count == 0) return collection.Damaged("it is stored but empty");
   Random& random = collection.records().random();
   std::uint64_t skips = 0;
@@ -212,25 +212,25 @@ Status LimitTombstones(Collection& collection, std::uint64_t removed) {
   constexpr std::uint64_t kFewTombstones = 64;
   constexpr std::uint64_t kStepMin = 32;
   constexpr std::uint64_t kStepMax = 1024;
-  Generations generations = Generations::Of(collection.head);
+  Generations generations = Generations::Of(collection.metadata);
   generations.removed = static_cast<std::uint32_t>(
       std::min<std::uint64_t>(generations.removed + removed, UINT32_MAX));
   const bool starts =
       generations.boundary == 0 &&
-      generations.removed > kFewTombstones + kTombstonesPerMember * collection.head.count;
+      generations.removed > kFewTombstones + kTombstonesPerMember * collection.metadata.count;
   if (starts) generations.removed = 0;
   if (starts || generations.boundary != 0) {
     RETURN_IF_ERROR(
         MoveMembers(collection, generations, std::clamp(4 * removed, kStepMin, kStepMax)));
   }
-  generations.StoreIn(collection.head);
+  generations.StoreIn(collection.metadata);
   return OkStatus();
 }
 
 Status CheckMemberState(const Collection& collection) {
-  const Head& head = collection.head;
-  if (head.type == Type::kSortedSet || head.payload.empty() ||
-      (head.type == Type::kSet && head.payload.size() == Generations::kEncodedSize))
+  const Metadata& metadata = collection.metadata;
+  if (metadata.type == Type::kSortedSet || metadata.payload.empty() ||
+      (metadata.type == Type::kSet && metadata.payload.size() == Generations::kEncodedSize))
     return OkStatus();
   return collection.Damaged("the payload of its head has a wrong size");
 }
@@ -245,14 +245,14 @@ Status CheckMembers(const Collection& collection) {
         std::string_view rest = record.key.substr(kPartPrefixSize);
         std::uint32_t generation = 0;
         std::uint64_t hash = 0;
-        if ((collection.head.type == Type::kSet && !GetVarint32(rest, generation)) ||
+        if ((collection.metadata.type == Type::kSet && !GetVarint32(rest, generation)) ||
             !GetFixed64(rest, hash))
           return collection.Damaged("a member's key is short");
         if (record.key == MemberKey(collection, rest)) return true;
         return collection.Damaged("a member is stored under a wrong hash or generation");
       }));
-  if (count == collection.head.count) return OkStatus();
-  return collection.Damaged("its head counts " + std::to_string(collection.head.count) +
+  if (count == collection.metadata.count) return OkStatus();
+  return collection.Damaged("its head counts " + std::to_string(collection.metadata.count) +
                             " members, but its body has " + std::to_string(count));
 }
 

@@ -4,7 +4,7 @@
 //
 // The keys of a set also contain a generation. A set with many tombstones moves its members, a few
 // at a time, to the next generation, so that seeks no longer pass those tombstones. The payload of
-// its head records the progress. See docs/reference/formats/collections-set.md.
+// its metadata tracks the progress. See docs/reference/formats/collections-set.md.
 //
 // REQUIRES for all functions: the collection has a body.
 #pragma once
@@ -37,7 +37,7 @@ Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cu
 Status VisitMembersFromRandom(const Collection& collection, const MemberVisitor& visit);
 
 // Visits the members in a random range of hashes that holds `expected` members on average. Every
-// member is equally likely to be in the range. REQUIRES: 0 < expected < the head's count.
+// member is equally likely to be in the range. REQUIRES: 0 < expected < the number of members.
 Status VisitRandomMembers(const Collection& collection, std::uint64_t expected,
                           const MemberVisitor& visit);
 
@@ -49,12 +49,13 @@ struct Member {
 Result<Member> RandomMember(const Collection& collection);
 
 // Counts `removed` deleted members of a set, and moves some members to the next generation if the
-// tombstones far outnumber the members. The caller then saves the head.
+// tombstones far outnumber the members. The caller then saves the metadata.
 Status LimitTombstones(Collection& collection, std::uint64_t removed);
 
 // Checks the payload of a hash or set, on which MemberKey depends. It takes constant time.
 Status CheckMemberState(const Collection& collection);
-// Checks that each member is stored under its hash, and that their number equals the head's count.
+// Checks that each member is stored under its hash, and that their number equals the count in the
+// metadata.
 Status CheckMembers(const Collection& collection);
 
 }  // namespace beachdb::types

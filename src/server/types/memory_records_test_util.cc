@@ -31,7 +31,8 @@ Status MemoryRecords::Scan(std::string_view from, std::string_view to, ScanOrder
     if (key < from || key >= to) break;
     ++accesses;
     const Stored stored = next->second;
-    ASSIGN_OR_RETURN(wants_more, visit({key, stored.value, stored.expires_at_ms, stored.is_head}));
+    ASSIGN_OR_RETURN(wants_more,
+                     visit({key, stored.value, stored.expires_at_ms, stored.is_metadata}));
   }
   return OkStatus();
 }
@@ -39,7 +40,8 @@ Status MemoryRecords::Scan(std::string_view from, std::string_view to, ScanOrder
 Status MemoryRecords::Put(const Record& record) {
   ++accesses;
   cache.NoteWrite(record.key);
-  all[std::string(record.key)] = {std::string(record.value), record.expires_at_ms, record.is_head};
+  all[std::string(record.key)] = {std::string(record.value), record.expires_at_ms,
+                                  record.is_metadata};
   return OkStatus();
 }
 

@@ -17,7 +17,7 @@ class MemoryRecords final : public Records {
   struct Stored {
     std::string value;
     std::uint64_t expires_at_ms = 0;
-    bool is_head = false;
+    bool is_metadata = false;
   };
 
   explicit MemoryRecords(std::uint64_t seed, InlineLimits its_limits = {})

@@ -24,18 +24,18 @@ class BodyCache;
 struct Record {
   std::string_view key;
   std::string_view value;
-  std::uint64_t expires_at_ms = 0;  // Only strings and heads can expire.
-  bool is_head = false;
+  std::uint64_t expires_at_ms = 0;  // Only strings and metadata records can expire.
+  bool is_metadata = false;
 };
 
 // Receives one record of a scan, and returns whether the scan should continue. The record's views
 // are valid only during the call.
 using RecordVisitor = std::function<Result<bool>(const Record&)>;
 
-// Says whether a scan needs the values of records that are not heads.
+// Says whether a scan needs the values of records that are not collection metadata.
 enum class ScanValues : std::uint8_t { kRead, kSkip };
 
-// A hash, list, set or sorted set is packed into its head while it is within both limits.
+// A hash, list, set or sorted set is packed into its metadata while it is within both limits.
 struct InlineLimits {
   std::uint64_t elements = 128;
   std::uint64_t bytes = 4096;
@@ -57,8 +57,8 @@ class Records {
   // yet compacted, so keep the bounds tight. REQUIRES: neither bound is empty.
   virtual Status Scan(std::string_view from, std::string_view to, ScanOrder order,
                       const RecordVisitor& visit) = 0;
-  // Works like Scan for a visitor that needs only keys and heads. The value of any other record may
-  // be empty, so that large values need not be read.
+  // Works like Scan for a visitor that needs only keys and metadata records. The value of any other
+  // record may be empty, so that large values need not be read.
   virtual Status ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
                           const RecordVisitor& visit) {
     return Scan(from, to, order, visit);

@@ -7,10 +7,10 @@
 namespace beachdb::tools {
 
 Result<types::Collection> BatchRecords::Reopen(std::string_view name) {
-  std::string head;
-  ASSIGN_OR_RETURN(const bool exists, Get(name, head));
+  std::string metadata;
+  ASSIGN_OR_RETURN(const bool exists, Get(name, metadata));
   if (!exists) return Error(Code::kCorruption, "its earlier parts are not in the database");
-  return types::Collection::Open(*this, {name, head});
+  return types::Collection::Open(*this, {name, metadata});
 }
 
 Result<bool> BatchRecords::Get(std::string_view key, std::string& value) {
@@ -55,8 +55,9 @@ Status BatchRecords::Scan(std::string_view from, std::string_view to, ScanOrder 
 }
 
 Status BatchRecords::Put(const types::Record& record) {
-  RETURN_IF_ERROR(record.is_head ? batch_.PutMarked(record.key, record.value, record.expires_at_ms)
-                                 : batch_.Put(record.key, record.value));
+  RETURN_IF_ERROR(record.is_metadata
+                      ? batch_.PutMarked(record.key, record.value, record.expires_at_ms)
+                      : batch_.Put(record.key, record.value));
   written_[std::string(record.key)] = record.value;
   return OkStatus();
 }

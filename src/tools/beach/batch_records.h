@@ -1,5 +1,6 @@
 // Collects writes in one batch, and reads a database as if that batch had been written. `beach
-// load` builds collections with it, so that a crash never leaves a head and its body inconsistent.
+// load` builds collections with it, so that a crash never leaves a metadata record and its body
+// inconsistent.
 //
 // Lifetime: the database must outlive this object, and must not be written in the meantime.
 #pragma once

@@ -18,8 +18,8 @@ namespace beachdb::tools {
 namespace {
 
 std::string SummaryOf(const types::Collection& collection) {
-  std::string text = fmt::format("{} of {}", types::NameOf(collection.head.type),
-                                 Counted(collection.head.count, "element"));
+  std::string text = fmt::format("{} of {}", types::NameOf(collection.metadata.type),
+                                 Counted(collection.metadata.count, "element"));
   if (collection.expires_at_ms != 0) {
     text += fmt::format(", expires at {}.{:03}", collection.expires_at_ms / 1000,
                         collection.expires_at_ms % 1000);
@@ -28,7 +28,7 @@ std::string SummaryOf(const types::Collection& collection) {
 }
 
 JsonObject& AddSummary(JsonObject& json, const types::Collection& collection) {
-  json.Add("type", types::NameOf(collection.head.type)).Add("count", collection.head.count);
+  json.Add("type", types::NameOf(collection.metadata.type)).Add("count", collection.metadata.count);
   if (collection.expires_at_ms != 0) json.Add("expires_at_ms", collection.expires_at_ms);
   return json;
 }
@@ -99,9 +99,10 @@ Result<std::string> CollectionPreview(ScanFormat format, const types::Collection
 }
 
 Error FormatHoldsOnlyStrings(std::string_view format, const types::Collection& collection) {
-  return {Code::kInvalidArgument,
-          fmt::format("the key '{}' holds a {}, and {} holds only strings: use --format jsonl",
-                      EscapeBytes(collection.name()), types::NameOf(collection.head.type), format)};
+  return {
+      Code::kInvalidArgument,
+      fmt::format("the key '{}' holds a {}, and {} holds only strings: use --format jsonl",
+                  EscapeBytes(collection.name()), types::NameOf(collection.metadata.type), format)};
 }
 
 }  // namespace beachdb::tools

@@ -55,12 +55,12 @@ Records DatabaseUse::WalkKey(std::string_view key) {
   return Walk(options);
 }
 
-Result<std::optional<types::Head>> DatabaseUse::HeadOf(std::string_view key) {
+Result<std::optional<types::Metadata>> DatabaseUse::MetadataOf(std::string_view key) {
   const Records at = WalkKey(key);
   RETURN_IF_ERROR(at.status());
-  if (!at.Valid() || !at.is_collection()) return std::optional<types::Head>();
+  if (!at.Valid() || !at.is_collection()) return std::optional<types::Metadata>();
   ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-  return std::optional(collection.head);
+  return std::optional(collection.metadata);
 }
 
 Result<std::vector<KeyVersion>> DatabaseUse::History(std::string_view key) {

@@ -32,8 +32,8 @@ class DatabaseUse {
   Records Walk(const IteratorOptions& options, ScanOrder order, ServerRecords included);
   // Returns a scan of the one key.
   Records WalkKey(std::string_view key);
-  // Returns the head of the collection under `key`, or nullopt if the key holds no collection.
-  Result<std::optional<types::Head>> HeadOf(std::string_view key);
+  // Returns the metadata of the collection under `key`, or nullopt if the key holds no collection.
+  Result<std::optional<types::Metadata>> MetadataOf(std::string_view key);
   Result<std::vector<KeyVersion>> History(std::string_view key);
   Status Flush();
   Status CompactRange(std::string_view from, std::string_view to);

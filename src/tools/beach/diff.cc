@@ -61,7 +61,7 @@ Result<int> WhoIsNext(const Records& first, const Records& second) {
 
 // Returns a 64-bit digest of a collection's contents that does not depend on its layout.
 Result<std::uint64_t> DigestOf(const types::Collection& collection) {
-  const types::Type type = collection.head.type;
+  const types::Type type = collection.metadata.type;
   const bool is_ordered = type != types::Type::kHash && type != types::Type::kSet;
   std::uint64_t digest = 0;
   std::string bytes;
@@ -79,7 +79,8 @@ Result<bool> HaveSameValue(const Records& first, const Records& second) {
   if (!first.is_collection()) return first.value() == second.value();
   ASSIGN_OR_RETURN(const types::Collection one, first.OpenCollection());
   ASSIGN_OR_RETURN(const types::Collection other, second.OpenCollection());
-  if (one.head.type != other.head.type || one.head.count != other.head.count) return false;
+  if (one.metadata.type != other.metadata.type || one.metadata.count != other.metadata.count)
+    return false;
   ASSIGN_OR_RETURN(const std::uint64_t digest, DigestOf(one));
   ASSIGN_OR_RETURN(const std::uint64_t other_digest, DigestOf(other));
   return digest == other_digest;

@@ -86,15 +86,15 @@ Outcome ExplainGet(const Common& common, const ExplainGetArguments& arguments, C
     return exists.integer == 1 ? kExitDone : kExitNotFound;
   }
   ASSIGN_OR_RETURN(GetExplanation explanation, db.local().Explain(key));
-  std::optional<types::Head> head;
-  if (explanation.value && types::TypeOfHead(*explanation.value)) {
-    ASSIGN_OR_RETURN(head, db.HeadOf(key));
+  std::optional<types::Metadata> metadata;
+  if (explanation.value && types::TypeOfMetadata(*explanation.value)) {
+    ASSIGN_OR_RETURN(metadata, db.MetadataOf(key));
   }
   RETURN_IF_ERROR(db.Close());
-  if (head) {
-    const std::string text = explanation.ToString() + types::CollectionLine(*head);
+  if (metadata) {
+    const std::string text = explanation.ToString() + types::CollectionLine(*metadata);
     explanation.value.reset();
-    Print(common, text, types::WithCollection(explanation.ToJson(), *head), console);
+    Print(common, text, types::WithCollection(explanation.ToJson(), *metadata), console);
     return kExitDone;
   }
   Print(common, explanation.ToString(), explanation.ToJson(), console);
@@ -131,21 +131,21 @@ Outcome History(const Common& common, const HistoryArguments& arguments, Console
   ASSIGN_OR_RETURN(const std::string key, ArgumentBytes(common, arguments.key));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   ASSIGN_OR_RETURN(const std::vector<KeyVersion> versions, db.History(key));
-  std::optional<types::Head> head;
+  std::optional<types::Metadata> metadata;
   if (!versions.empty() && versions.front().kind == VersionKind::kPutMarked) {
-    ASSIGN_OR_RETURN(head, db.HeadOf(key));
+    ASSIGN_OR_RETURN(metadata, db.MetadataOf(key));
   }
   RETURN_IF_ERROR(db.Close());
   for (const KeyVersion& version : versions) {
-    const bool is_current_head = head && &version == versions.data();
+    const bool is_current_metadata = metadata && &version == versions.data();
     if (common.json) {
-      console.WriteLine(is_current_head ? types::WithCollection(version.ToJson(), *head)
-                                        : version.ToJson());
+      console.WriteLine(is_current_metadata ? types::WithCollection(version.ToJson(), *metadata)
+                                            : version.ToJson());
       continue;
     }
     console.WriteLine(
         fmt::format("seqno {:<12} {:<24} {}", version.seqno, Described(version), PlaceOf(version)));
-    if (is_current_head) console.Write("  " + types::CollectionLine(*head));
+    if (is_current_metadata) console.Write("  " + types::CollectionLine(*metadata));
   }
   if (versions.empty() && !common.json) {
     Say("beach", "no version of this key is stored: " + Readable(key));

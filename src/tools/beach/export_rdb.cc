@@ -99,9 +99,9 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, const rdb::ByteSin
 
 // Calls WarnOfAmbiguousLength for the rows of the key if it is a stream.
 Status CheckStoredStream(types::Records& records, const types::Record& stored) {
-  if (!stored.is_head) return OkStatus();
+  if (!stored.is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
-  if (collection.head.type != types::Type::kStream) return OkStatus();
+  if (collection.metadata.type != types::Type::kStream) return OkStatus();
   const auto database = static_cast<std::uint64_t>(service::DatabaseOf(stored.key));
   return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
     return !WarnOfAmbiguousLength(database, service::ClientKey(stored.key), row);

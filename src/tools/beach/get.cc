@@ -33,9 +33,9 @@ Outcome Get(const Common& common, const GetArguments& arguments, Console& consol
   ASSIGN_OR_RETURN(const std::string key, ArgumentBytes(common, arguments.key));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
   Result<std::optional<std::string>> got = db.Get(key);
-  // A server refuses to get a collection, whereas the library returns its head.
+  // A server refuses to get a collection, whereas the library returns its metadata.
   const bool may_be_collection =
-      got.ok() ? common.remote == nullptr && got->has_value() && types::TypeOfHead(**got)
+      got.ok() ? common.remote == nullptr && got->has_value() && types::TypeOfMetadata(**got)
                : got.error().message().starts_with("WRONGTYPE");
   if (may_be_collection) {
     ASSIGN_OR_RETURN(const bool printed, PrintIfCollection(common, arguments, db, key, console));

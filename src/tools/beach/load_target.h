@@ -1,5 +1,5 @@
 // Stores the batches that `beach load` has read. In such a batch, a marked put holds a chunk of a
-// collection (see types/transfer/chunk.h), not a head.
+// collection (see types/transfer/chunk.h), not a metadata record.
 //
 // The first chunk of a collection replaces its key, so a repeated load duplicates nothing. The TTL
 // is set with the last chunk, so that the collection cannot expire between its chunks.

@@ -51,7 +51,7 @@ void Records::SkipServerRecords() {
 Result<types::Collection> Records::OpenCollection() const {
   types::Records& records = local_ ? static_cast<types::Records&>(*snapshot_) : *remote_;
   Result<types::Collection> collection =
-      types::Collection::Open(records, {key(), value(), expires_at_ms(), /*is_head=*/true});
+      types::Collection::Open(records, {key(), value(), expires_at_ms(), /*is_metadata=*/true});
   if (!collection.ok()) return AboutCollection(key(), collection.error());
   return collection;
 }

@@ -27,7 +27,7 @@ class Records {
   bool Valid() const { return local_ ? status_.ok() && local_->Valid() : remote_->Valid(); }
   void Next();
   std::string_view key() const { return local_ ? local_->key() : remote_->item().key; }
-  // Returns the value of a string, or the encoded head of a collection.
+  // Returns the value of a string, or the encoded metadata of a collection.
   std::string_view value() const { return local_ ? local_->value() : remote_->item().value; }
   std::uint64_t expires_at_ms() const {
     return local_ ? local_->expires_at_ms() : remote_->item().expires_at_ms;
@@ -35,7 +35,7 @@ class Records {
   std::uint64_t expires_at() const {
     return local_ ? local_->expires_at() : (expires_at_ms() + 999) / 1000;
   }
-  bool is_collection() const { return local_ ? local_->marked() : remote_->item().is_head; }
+  bool is_collection() const { return local_ ? local_->marked() : remote_->item().is_metadata; }
   // Returns the current collection, which is valid until Next. REQUIRES: is_collection().
   Result<types::Collection> OpenCollection() const;
   Status status() const;

@@ -66,31 +66,31 @@ Result<std::vector<RemoteScan::Item>> RemoteScan::ReadPage() {
   for (Answer& record : answer.items) {
     // A collection has a null value, and its type as a fourth element.
     std::vector<Answer>& fields = record.items;
-    const bool is_head = fields.size() == 4;
-    if (!is_head && (fields.size() != 3 || !fields[1].bytes)) return MalformedPage();
+    const bool is_metadata = fields.size() == 4;
+    if (!is_metadata && (fields.size() != 3 || !fields[1].bytes)) return MalformedPage();
     if (!fields[0].bytes || !fields[2].integer) return MalformedPage();
     page.push_back({*std::move(fields[0].bytes), std::move(fields[1].bytes).value_or(""),
-                    static_cast<std::uint64_t>(*fields[2].integer), is_head});
+                    static_cast<std::uint64_t>(*fields[2].integer), is_metadata});
   }
-  RETURN_IF_ERROR(ReadHeads(page));
+  RETURN_IF_ERROR(ReadMetadata(page));
   return page;
 }
 
-Status RemoteScan::ReadHeads(std::vector<Item>& page) {
+Status RemoteScan::ReadMetadata(std::vector<Item>& page) {
   std::vector<Client::Words> requests;
   for (const Item& item : page) {
-    if (item.is_head) requests.push_back({"BEACH.STORED", id_, item.key});
+    if (item.is_metadata) requests.push_back({"BEACH.STORED", id_, item.key});
   }
   if (requests.empty()) return OkStatus();
   std::vector<Answer> answers = client_.Pipeline(requests);
   auto answer = answers.begin();
   for (Item& item : page) {
-    if (!item.is_head) continue;
+    if (!item.is_metadata) continue;
     RETURN_IF_ERROR(answer->status);
     item.value = std::move(answer->bytes).value_or("");
     ++answer;
   }
-  std::erase_if(page, [](const Item& item) { return item.is_head && item.value.empty(); });
+  std::erase_if(page, [](const Item& item) { return item.is_metadata && item.value.empty(); });
   return OkStatus();
 }
 

@@ -28,7 +28,7 @@ class RemoteScan final : public types::Records {
     std::string key;
     std::string value;
     std::uint64_t expires_at_ms = 0;
-    bool is_head = false;
+    bool is_metadata = false;
   };
 
   // These functions work like those of Iterator.
@@ -56,8 +56,9 @@ class RemoteScan final : public types::Records {
   Result<Answer> AskOnce(const Client::Words& words);
   void Fetch();
   Result<std::vector<Item>> ReadPage();
-  // Fills in the values of the heads in `page`, and removes the heads that have expired.
-  Status ReadHeads(std::vector<Item>& page);
+  // Fills in the values of the metadata records in `page`, and removes the records that
+  // have expired.
+  Status ReadMetadata(std::vector<Item>& page);
   // Returns the first records of the current body in [from, to). An empty `to` is no bound.
   Result<std::vector<Item>> ReadBody(std::string_view from, std::string_view to, std::size_t count);
 

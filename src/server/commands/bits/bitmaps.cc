@@ -155,7 +155,7 @@ Status BitOp(Call& call) {
   call.reply.Integer(std::ssize(result));
   const std::string_view destination = call.args[2];
   ASSIGN_OR_RETURN(const Found old, call.GetAny(2));
-  if (old && (old->is_head || result.empty())) RETURN_IF_ERROR(call.Remove(destination, *old));
+  if (old && (old->is_metadata || result.empty())) RETURN_IF_ERROR(call.Remove(destination, *old));
   if (result.empty()) return old ? call.Notify(kGenericEvent, "del", destination) : OkStatus();
   RETURN_IF_ERROR(call.Put(destination, {result}));
   return call.Notify(kStringEvent, "set", destination);

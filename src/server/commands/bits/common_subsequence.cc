@@ -139,7 +139,7 @@ Status ReplyMatches(Call& call, const LcsTable& table, std::string_view a, std::
 Status Lcs(Call& call) {
   ASSIGN_OR_RETURN(const Found first, call.GetAny(1));
   ASSIGN_OR_RETURN(const Found second, call.GetAny(2));
-  if ((first && first->is_head) || (second && second->is_head))
+  if ((first && first->is_metadata) || (second && second->is_metadata))
     return InvalidArgument("The specified keys must contain string values");
   ASSIGN_OR_RETURN(const LcsOptions options, ParseLcsOptions(call));
   const std::string_view a = first.value_or(Value()).bytes;

@@ -56,8 +56,9 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
   ASSIGN_OR_RETURN(const Found found, call.Find(key));
   call.CountRead(found);
   if (!found) return OptionalText();
-  if (!found->is_head) return field.empty() ? OptionalText(found->bytes) : OptionalText();
-  if (field.empty() || types::TypeOfHead(found->bytes) != types::Type::kHash) return OptionalText();
+  if (!found->is_metadata) return field.empty() ? OptionalText(found->bytes) : OptionalText();
+  if (field.empty() || types::TypeOfMetadata(found->bytes) != types::Type::kHash)
+    return OptionalText();
   ASSIGN_OR_RETURN(types::Collection hash, call.Open(key, found, types::Type::kHash));
   std::string value;
   ASSIGN_OR_RETURN(const bool exists, types::Hash(std::move(hash)).Get(field, value));
@@ -67,7 +68,8 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
 // Returns the list, set or sorted set to sort. A missing key is an empty list.
 Result<types::Collection> OpenSortSource(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
-  const auto type = value && value->is_head ? types::TypeOfHead(value->bytes) : std::nullopt;
+  const auto type =
+      value && value->is_metadata ? types::TypeOfMetadata(value->bytes) : std::nullopt;
   const bool is_set = type == types::Type::kSet || type == types::Type::kSortedSet;
   return call.Open(call.args[1], value, is_set ? *type : types::Type::kList);
 }
@@ -92,15 +94,15 @@ Result<std::vector<SortItem>> ReadItems(types::Collection& source, types::ListRa
     items.push_back({std::string(element), items.size()});
     return items.size() < range.count;
   };
-  if (source.head.type == types::Type::kSet) {
+  if (source.metadata.type == types::Type::kSet) {
     std::uint64_t position = 0;
     RETURN_IF_ERROR(types::Set(source).Visit([&](std::string_view member) -> Result<bool> {
       return position++ < range.first ? Result<bool>(true) : keep(member);
     }));
     return items;
   }
-  if (from == types::ListEnd::kRight) range.first = source.head.count - range.end();
-  if (source.head.type == types::Type::kList) {
+  if (from == types::ListEnd::kRight) range.first = source.metadata.count - range.end();
+  if (source.metadata.type == types::Type::kList) {
     RETURN_IF_ERROR(types::List(source).Visit(range, from, keep));
   } else {
     RETURN_IF_ERROR(types::SortedSet(source).VisitRanks(
@@ -152,13 +154,13 @@ bool SortsBefore(const SortOptions& options, const SortItem& a, const SortItem& 
 // Returns the elements that LIMIT selects, in their final order.
 Result<std::vector<SortItem>> SelectItems(Call& call, const SortOptions& options,
                                           types::Collection& source) {
-  const types::ListRange limit = LimitOf(options, source.head.count);
+  const types::ListRange limit = LimitOf(options, source.metadata.count);
   if (options.keeps_order) {
     return ReadItems(source, limit,
                      options.descending ? types::ListEnd::kRight : types::ListEnd::kLeft);
   }
   ASSIGN_OR_RETURN(std::vector<SortItem> items,
-                   ReadItems(source, {0, source.head.count}, types::ListEnd::kLeft));
+                   ReadItems(source, {0, source.metadata.count}, types::ListEnd::kLeft));
   if (items.size() < limit.end()) return source.Damaged("it has fewer elements than its count");
   constexpr std::uint64_t kComparisonWork = 16;
   constexpr std::uint64_t kComparedBytesPerUnit = 16;
@@ -205,8 +207,9 @@ Status StoreSorted(Call& call, const SortOptions& options, const std::vector<Sor
   }));
   call.reply.Integer(std::ssize(values));
   ASSIGN_OR_RETURN(const Found old, call.Find(key));
-  // The new head replaces a string by itself, so only a collection must be removed first.
-  if (old && (old->is_head || values.empty())) RETURN_IF_ERROR(call.Remove(key, *old));
+  // The new metadata replaces a string by itself, so only a collection must be removed
+  // first.
+  if (old && (old->is_metadata || values.empty())) RETURN_IF_ERROR(call.Remove(key, *old));
   if (values.empty()) return old ? call.Notify(kGenericEvent, "del", key) : OkStatus();
   types::List list({call.records(), key, types::Type::kList});
   RETURN_IF_ERROR(list.Push(types::ListEnd::kRight,
@@ -226,7 +229,7 @@ Status Sort(Call& call) {
   ASSIGN_OR_RETURN(types::Collection source, OpenSortSource(call));
   // A set has no order to keep. As in Redis, a stored result and a script get alphabetical order.
   const bool is_enclosed = call.in_turn() && !call.may_block();
-  if (options.keeps_order && source.head.type == types::Type::kSet &&
+  if (options.keeps_order && source.metadata.type == types::Type::kSet &&
       (options.store || is_enclosed)) {
     options.keeps_order = false;
     options.alpha = true;

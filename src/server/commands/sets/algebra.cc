@@ -51,7 +51,7 @@ Result<Operands> OpenOperands(Call& call, std::size_t first, std::size_t end) {
   operands.reserve(end - first);
   for (std::size_t i = first; i < end; ++i) {
     ASSIGN_OR_RETURN(Set set, OpenSet(call, i));
-    RETURN_IF_ERROR(call.records().Hold(set.collection().head.payload.size()));
+    RETURN_IF_ERROR(call.records().Hold(set.collection().metadata.payload.size()));
     operands.push_back(std::move(set));
   }
   return operands;

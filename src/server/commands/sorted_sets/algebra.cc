@@ -23,7 +23,7 @@ enum class Aggregate : std::uint8_t { kSum, kMin, kMax };
 
 // One source key. Exactly one of `set` and `sorted` is present.
 struct Operand {
-  std::uint64_t size() const { return set ? set->size() : sorted->head.count; }
+  std::uint64_t size() const { return set ? set->size() : sorted->metadata.count; }
 
   Status Visit(const types::ScoreVisitor& visit) {
     if (sorted) return types::SortedSet(*sorted).Visit(visit);
@@ -54,7 +54,7 @@ Result<Operand> OpenOperand(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, call.GetAny(i));
   RETURN_IF_ERROR(call.records().Hold(3 * sizeof(Operand) + (value ? value->bytes.size() : 0)));
   const bool is_set =
-      value && value->is_head && types::TypeOfHead(value->bytes) == types::Type::kSet;
+      value && value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kSet;
   ASSIGN_OR_RETURN(
       types::Collection collection,
       call.Open(call.args[i], value, is_set ? types::Type::kSet : types::Type::kSortedSet));

@@ -137,7 +137,7 @@ Status ZRem(Call& call) {
 
 Status ZCard(Call& call) {
   ASSIGN_OR_RETURN(const types::Collection collection, call.Open(1, types::Type::kSortedSet));
-  return call.ReplyInteger(static_cast<std::int64_t>(collection.head.count));
+  return call.ReplyInteger(static_cast<std::int64_t>(collection.metadata.count));
 }
 
 Status ZScore(Call& call) {

@@ -34,7 +34,7 @@ Status PopFromOneKey(Call& call, ScanOrder order) {
     listing = ListingWithScores(call);
   }
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
-  count = std::min(count, collection.head.count);
+  count = std::min(count, collection.metadata.count);
   call.reply.Array(ValuesOf(listing, count));
   return PopMembers(call, collection, order, count, listing);
 }
@@ -45,10 +45,10 @@ Status PopFromFirstKey(Call& call, ScanOrder order, std::optional<std::uint64_t>
   const KeyIndexes keys = call.command.spec->KeysOf(call.args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
     ASSIGN_OR_RETURN(types::Collection collection, call.Open(i, types::Type::kSortedSet));
-    if (collection.head.count == 0) continue;
+    if (collection.metadata.count == 0) continue;
     call.reply.Array(count ? 2 : 3).Bytes(ClientKey(call.args[i]));
     if (!count) return PopMembers(call, collection, order, 1, Listing::kFlat);
-    const std::uint64_t popped = std::min(*count, collection.head.count);
+    const std::uint64_t popped = std::min(*count, collection.metadata.count);
     call.reply.Array(popped);
     return PopMembers(call, collection, order, popped, Listing::kPairs);
   }

@@ -180,7 +180,7 @@ Status XDel(Call& call) {
 
 Status XLen(Call& call) {
   ASSIGN_OR_RETURN(const types::Collection stream, call.Open(1, types::Type::kStream));
-  return Call::Replied(WriteUnsigned(call.reply, stream.head.count));
+  return Call::Replied(WriteUnsigned(call.reply, stream.metadata.count));
 }
 
 Status XRange(Call& call) {

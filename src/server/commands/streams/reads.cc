@@ -221,7 +221,7 @@ Status XRead(Call& call) {
     ASSIGN_OR_RETURN(Found value, call.GetAny(i));
     // A waiter ignores a key that has meanwhile been replaced by another type.
     if (has_waited && value &&
-        !(value->is_head && types::TypeOfHead(value->bytes) == types::Type::kStream))
+        !(value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kStream))
       value.reset();
     ASSIGN_OR_RETURN(types::Collection collection,
                      call.Open(call.args[i], value, types::Type::kStream));

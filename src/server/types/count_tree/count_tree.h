@@ -3,12 +3,12 @@
 // and the rank of a leaf, in logarithmic time. The leaves are the runs of a list, or the buckets of
 // a sorted set. See docs/reference/formats/collections-count-tree.md.
 //
-// The root is encoded in the payload of the head, in at most about 600 bytes. A tree with up to 32
-// leaves and short labels has no other node. All other nodes are records in Part::kTreeNodes.
+// The root is encoded in the payload of the metadata, in at most about 600 bytes. A tree with up to
+// 32 leaves and short labels has no other node. All other nodes are records in Part::kTreeNodes.
 //
 // The object has one cursor, which a Seek function places on a leaf. Every change writes the nodes
-// at once, but not the root: the caller finally stores EncodeRoot in the head. After an error the
-// object must not be used again.
+// at once, but not the root: the caller finally stores EncodeRoot in the metadata. After an error
+// the object must not be used again.
 //
 // Lifetime: the collection must outlive the tree, must not move, and must have a body.
 #pragma once

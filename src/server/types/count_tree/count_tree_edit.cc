@@ -91,7 +91,7 @@ Status CountTree::Rebalance(Children children) {
     if (!children.empty() && children.size() < path_[depth].node->size())
       RETURN_IF_ERROR(MergeWithSibling(depth, children, siblings, index));
     ASSIGN_OR_RETURN(const Children nodes, WriteNodes(siblings[index].id, children));
-    // A root with one child is always replaced, because the child may now fit into the head.
+    // A root with one child is always replaced, because the child may now fit into the metadata.
     if (nodes.size() == 1 && siblings.size() == parent.node->size() && siblings.size() > 1 &&
         nodes.front().label == siblings[index].label)
       return SetCountAt(depth - 1, nodes.front().count);

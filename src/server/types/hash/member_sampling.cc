@@ -60,7 +60,7 @@ Result<std::vector<Member>> SampleWithSeeks(const MemberTable& table, std::uint6
     return sample.size() < count;
   };
   while (sample.size() < count) {
-    // The pass also finds out whether the head counts members that do not exist.
+    // The pass also finds out whether the metadata counts members that do not exist.
     if (++fruitless_seeks > kFruitlessSeeksMax) return SampleInOnePass(table, count);
     if (count > kSampleSeeksMax) {
       RETURN_IF_ERROR(VisitRandomMembers(collection, count / kSampleSeeksMax, add));
@@ -98,7 +98,7 @@ Result<std::string> MemberTable::ChooseForPop() const {
   constexpr std::size_t kCandidateBytesMax = 256;
   Records& records = collection_.records();
   std::vector<std::string>* const candidates = collection_.has_body() && size() >= kLargeTable
-                                                   ? records.PopCandidates(collection_.head.id)
+                                                   ? records.PopCandidates(collection_.metadata.id)
                                                    : nullptr;
   while (candidates != nullptr && !candidates->empty()) {
     std::string name = std::move(candidates->back());

@@ -34,23 +34,23 @@ std::optional<std::int64_t> IntegerOfMember(std::string_view name) {
 }
 
 bool MemberTable::NextPacked(Packed& entry) const {
-  std::string_view rest = collection_.head.payload;
+  std::string_view rest = collection_.metadata.payload;
   rest.remove_prefix(entry.end);
   if (!GetPackedString(rest, entry.name) || !(is_set() || GetPackedString(rest, entry.value)))
     return false;
-  entry.begin = std::exchange(entry.end, collection_.head.payload.size() - rest.size());
+  entry.begin = std::exchange(entry.end, collection_.metadata.payload.size() - rest.size());
   return true;
 }
 
 Status MemberTable::CheckPackedEnd(const Packed& last, std::uint64_t count) const {
-  if (last.end != collection_.head.payload.size())
+  if (last.end != collection_.metadata.payload.size())
     return collection_.Damaged("a packed member is truncated");
   if (count != size()) return collection_.Damaged("its head has a wrong count of members");
   return OkStatus();
 }
 
 Result<std::optional<MemberTable::Packed>> MemberTable::FindPacked(std::string_view name) const {
-  RETURN_IF_ERROR(collection_.records().Spend(collection_.head.payload.size() / 8));
+  RETURN_IF_ERROR(collection_.records().Spend(collection_.metadata.payload.size() / 8));
   Packed entry;
   std::uint64_t passed = 0;
   for (; passed < size() && NextPacked(entry); ++passed)
@@ -113,12 +113,12 @@ std::size_t MemberTable::PositionFor(std::string_view name) const {
     const std::optional<std::int64_t> other = IntegerOfMember(entry.name);
     if (!other || *other > *number) return entry.begin;
   }
-  return collection_.head.payload.size();
+  return collection_.metadata.payload.size();
 }
 
 Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_view name,
                               std::string_view value) {
-  std::string& payload = collection_.head.payload;
+  std::string& payload = collection_.metadata.payload;
   const auto packed_size = [](std::string_view bytes) {
     return static_cast<std::size_t>(VarintLength(bytes.size())) + bytes.size();
   };
@@ -136,9 +136,9 @@ Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_vi
 }
 
 Status MemberTable::MoveToBody() {
-  Collection packed(collection_.records(), collection_.name(), collection_.head.type);
-  packed.head.payload = std::exchange(collection_.head.payload, {});
-  packed.head.count = size() - 1;  // The caller stores the remaining member.
+  Collection packed(collection_.records(), collection_.name(), collection_.metadata.type);
+  packed.metadata.payload = std::exchange(collection_.metadata.payload, {});
+  packed.metadata.count = size() - 1;  // The caller stores the remaining member.
   RETURN_IF_ERROR(collection_.AddBody());
   return MemberTable(std::move(packed))
       .VisitPairs([&](std::string_view name, std::string_view value) -> Result<bool> {
@@ -160,7 +160,7 @@ Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
     std::string old;
     ASSIGN_OR_RETURN(const bool exists, collection_.records().Get(key, old));
     if (!exists || !is_set()) RETURN_IF_ERROR(collection_.Put(key, value));
-    if (!exists) ++collection_.head.count;
+    if (!exists) ++collection_.metadata.count;
     return !exists;
   }
   ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
@@ -173,7 +173,7 @@ Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
 }
 
 Status MemberTable::PutNew(std::string_view name, std::string_view value) {
-  ++collection_.head.count;
+  ++collection_.metadata.count;
   if (collection_.has_body()) return collection_.Put(MemberKey(collection_, name), value);
   const std::size_t position = PositionFor(name);
   return PutPacked(position, position, name, value);
@@ -193,9 +193,9 @@ Status MemberTable::RemoveExisting(std::string_view name) {
   } else {
     ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
     if (!entry) return collection_.Damaged("a packed member is missing");
-    collection_.head.payload.erase(entry->begin, entry->end - entry->begin);
+    collection_.metadata.payload.erase(entry->begin, entry->end - entry->begin);
   }
-  --collection_.head.count;
+  --collection_.metadata.count;
   return OkStatus();
 }
 
@@ -230,7 +230,7 @@ Status MemberTable::Check() const {
   RETURN_IF_ERROR(CheckMembers(collection_));
   const std::string members = collection_.KeyOf(Part::kMembers);
   return collection_.records().Scan(
-      BodyKey(collection_.head.id), BodyKey(collection_.head.id + 1), ScanOrder::kForward,
+      BodyKey(collection_.metadata.id), BodyKey(collection_.metadata.id + 1), ScanOrder::kForward,
       [&](const Record& record) -> Result<bool> {
         if (record.key.starts_with(members) && (!is_set() || record.value.empty())) return true;
         return collection_.Damaged("its body has a record that is not a member");

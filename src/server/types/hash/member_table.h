@@ -1,8 +1,8 @@
 // The storage that hashes and sets share: distinct names, each with a value. The values of a set
 // are empty. See docs/reference/formats/collections-hash.md and collections-set.md.
 //
-// A small table is packed into the payload of its head. A large one has one record per member (see
-// member_records.h).
+// A small table is packed into the payload of its metadata. A large one has one record per member
+// (see member_records.h).
 //
 //   payload of a hash = (varint size, name, varint size, value)*     in insertion order
 //   payload of a set  = (varint size, name)*                         integers first, ascending
@@ -31,7 +31,7 @@ class MemberTable {
   explicit MemberTable(Collection collection) : collection_(std::move(collection)) {}
 
   const Collection& collection() const { return collection_; }
-  std::uint64_t size() const { return collection_.head.count; }
+  std::uint64_t size() const { return collection_.metadata.count; }
 
   // Returns whether the member exists, and copies its value into `value` if it does.
   Result<bool> Get(std::string_view name, std::string& value) const;
@@ -57,7 +57,7 @@ class MemberTable {
   Result<bool> Remove(std::string_view name);
   // Works like Remove, but saves a lookup. REQUIRES: the member exists.
   Status RemoveExisting(std::string_view name);
-  // Writes the head, or removes the collection if it is empty.
+  // Writes the metadata, or removes the collection if it is empty.
   Status Save();
   // Removes the whole collection. No Save is needed.
   Status Clear() { return collection_.Remove(); }
@@ -74,7 +74,7 @@ class MemberTable {
     std::size_t end = 0;
   };
 
-  bool is_set() const { return collection_.head.type == Type::kSet; }
+  bool is_set() const { return collection_.metadata.type == Type::kSet; }
   // Advances `entry` to the next member. Returns false at the end, or if the bytes are malformed.
   bool NextPacked(Packed& entry) const;
   // Checks that an iteration that ended at `last` has read the whole payload and `count` members.
@@ -83,7 +83,7 @@ class MemberTable {
   // Returns the position in the payload at which a new member belongs.
   std::size_t PositionFor(std::string_view name) const;
   // Replaces the bytes [begin, end) of the payload by a member, or moves the table to a body if the
-  // result would be too large. The head must already count the member.
+  // result would be too large. The metadata must already count the member.
   Status PutPacked(std::size_t begin, std::size_t end, std::string_view name,
                    std::string_view value);
   Status MoveToBody();

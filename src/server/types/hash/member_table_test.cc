@@ -151,7 +151,7 @@ TEST(MemberTableTest, APackedHashKeepsInsertionOrder) {
   TombstoneRecords records(1);
   MemberTable hash = records.Open(Type::kHash);
   for (const char* field : {"b", "2", "1", "b"}) ASSERT_TRUE(hash.Put(field, "xy").ok());
-  EXPECT_EQ(hash.collection().head.payload, "\1b\2xy\0012\2xy\0011\2xy");
+  EXPECT_EQ(hash.collection().metadata.payload, "\1b\2xy\0012\2xy\0011\2xy");
 }
 
 TEST(MemberTableTest, AReplacedValueDoesNotCountAgainstTheInlineSize) {
@@ -196,7 +196,7 @@ TEST(MemberTableTest, ADrainedSetStaysCompleteWhileItsMembersMove) {
   int steps_during_a_move = 0;
   while (!want.empty()) {
     ASSERT_EQ(want.erase(PopOne(set)), 1u);
-    const std::string& payload = set.collection().head.payload;
+    const std::string& payload = set.collection().metadata.payload;
     if (payload.empty() || LoadFixed32(payload.data() + 4) == 0) continue;
     ++steps_during_a_move;
     ExpectTableHolds(set, want);
@@ -237,14 +237,15 @@ TEST(MemberTableTest, DamageIsReported) {
     int members;
     void (*apply)(Collection&);
   } kCases[] = {
-      {"truncated payload", Type::kHash, 3, [](Collection& c) { c.head.payload.pop_back(); }},
-      {"wrong packed count", Type::kSet, 3, [](Collection& c) { --c.head.count; }},
-      {"repeated member", Type::kSet, 2, [](Collection& c) { c.head.payload = "\1x\1x"; }},
-      {"wrong order", Type::kSet, 2, [](Collection& c) { c.head.payload = "\1x\0011"; }},
-      {"wrong body count", Type::kHash, 130, [](Collection& c) { ++c.head.count; }},
-      {"wrong seed", Type::kSet, 130, [](Collection& c) { ++c.head.seed; }},
-      {"wrong generation", Type::kSet, 130, [](Collection& c) { c.head.payload.assign(12, 1); }},
-      {"payload beside a body", Type::kHash, 130, [](Collection& c) { c.head.payload = "x"; }},
+      {"truncated payload", Type::kHash, 3, [](Collection& c) { c.metadata.payload.pop_back(); }},
+      {"wrong packed count", Type::kSet, 3, [](Collection& c) { --c.metadata.count; }},
+      {"repeated member", Type::kSet, 2, [](Collection& c) { c.metadata.payload = "\1x\1x"; }},
+      {"wrong order", Type::kSet, 2, [](Collection& c) { c.metadata.payload = "\1x\0011"; }},
+      {"wrong body count", Type::kHash, 130, [](Collection& c) { ++c.metadata.count; }},
+      {"wrong seed", Type::kSet, 130, [](Collection& c) { ++c.metadata.seed; }},
+      {"wrong generation", Type::kSet, 130,
+       [](Collection& c) { c.metadata.payload.assign(12, 1); }},
+      {"payload beside a body", Type::kHash, 130, [](Collection& c) { c.metadata.payload = "x"; }},
       {"stray record", Type::kHash, 130,
        [](Collection& c) { ASSERT_TRUE(c.Put(c.KeyOf(Part::kScores), "").ok()); }},
   };

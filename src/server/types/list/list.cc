@@ -37,12 +37,12 @@ Result<std::optional<std::uint64_t>> List::Find(std::string_view element) const 
 Status List::Reserve(std::uint64_t more_elements, std::uint64_t more_bytes) {
   if (collection_.has_body() ||
       collection_.records().inline_limits().Allow(size() + more_elements,
-                                                  collection_.head.payload.size() + more_bytes))
+                                                  collection_.metadata.payload.size() + more_bytes))
     return OkStatus();
   const Collection packed = collection_;
   ASSIGN_OR_RETURN(const std::vector<std::string_view> elements, packed_list::Split(packed));
   RETURN_IF_ERROR(collection_.AddBody());
-  collection_.head.count = 0;
+  collection_.metadata.count = 0;
   return elements.empty() ? OkStatus() : list_body::Push(collection_, ListEnd::kRight, elements);
 }
 
@@ -62,7 +62,7 @@ Status List::Insert(std::uint64_t index, std::string_view element) {
 }
 
 Status List::Set(std::uint64_t index, std::string_view element) {
-  // An element that no head can hold is not copied into the head first.
+  // An element that is too large to be packed is not copied into the metadata first.
   if (!collection_.records().inline_limits().Allow(1, element.size()))
     RETURN_IF_ERROR(Reserve(0, element.size()));
   if (!collection_.has_body()) {
@@ -105,7 +105,7 @@ Result<std::uint64_t> List::Remove(std::string_view element, std::uint64_t limit
 }
 
 Status CheckList(const Collection& collection) {
-  if (collection.is_stored() && collection.head.count == 0)
+  if (collection.is_stored() && collection.metadata.count == 0)
     return collection.Damaged("it has no elements");
   if (collection.has_body()) return list_body::Check(collection);
   RETURN_IF_ERROR(packed_list::Split(collection));

@@ -1,5 +1,5 @@
 // A list: a sequence of strings with cheap changes at both ends, and cheap access by index. A small
-// list is packed into its head (packed_list.h). A large list has one record for each element
+// list is packed into its metadata (packed_list.h). A large list has one record for each element
 // (list_body.h). See docs/reference/formats/collections-list.md.
 //
 // Call Save after the changes of a command. After an error, the list must not be used any more.
@@ -24,7 +24,7 @@ class List {
   explicit List(Collection collection) : collection_(std::move(collection)) {}
 
   const Collection& collection() const { return collection_; }
-  std::uint64_t size() const { return collection_.head.count; }
+  std::uint64_t size() const { return collection_.metadata.count; }
   bool empty() const { return size() == 0; }
   // Returns the range of the `count` outermost elements, or of all elements if there are fewer.
   ListRange Outermost(ListEnd end, std::uint64_t count) const {
@@ -55,11 +55,11 @@ class List {
   // how many it deleted. REQUIRES: limit > 0.
   Result<std::uint64_t> Remove(std::string_view element, std::uint64_t limit, ListEnd from);
 
-  // Writes the head, or removes the collection if the list is empty.
+  // Writes the metadata, or removes the collection if the list is empty.
   Status Save() { return collection_.Save(); }
 
  private:
-  // Moves the list to a body if it cannot grow by this much within its head.
+  // Moves the list to a body if it cannot grow by this much within its metadata.
   Status Reserve(std::uint64_t more_elements, std::uint64_t more_bytes);
   // REQUIRES: the ranges are ascending and disjoint, and have `total` elements together.
   Status EraseRanges(std::span<const ListRange> ranges, std::uint64_t total);

@@ -127,24 +127,26 @@ Status DeleteElements(const Collection& list, ListRuns& runs, ListRange range) {
 // Checks that no two runs of inserted elements share a number.
 Status CheckInsertedRuns(const Collection& list, ListRuns& runs) {
   std::vector<Run> inserted;
-  RETURN_IF_ERROR(runs.Visit({0, list.head.count}, ListEnd::kLeft, [&](Run run) -> Result<bool> {
-    if (run.is_pushed()) return true;
-    RETURN_IF_ERROR(list.records().Hold(2 * sizeof run));
-    inserted.push_back(run);
-    return true;
-  }));
+  RETURN_IF_ERROR(
+      runs.Visit({0, list.metadata.count}, ListEnd::kLeft, [&](Run run) -> Result<bool> {
+        if (run.is_pushed()) return true;
+        RETURN_IF_ERROR(list.records().Hold(2 * sizeof run));
+        inserted.push_back(run);
+        return true;
+      }));
   std::sort(inserted.begin(), inserted.end(), [](Run a, Run b) { return a.number < b.number; });
   const auto overlap = std::adjacent_find(inserted.begin(), inserted.end(),
                                           [](Run a, Run b) { return a.end() > b.number; });
   return overlap == inserted.end() ? OkStatus() : list.Damaged("two runs share a number");
 }
 
-// Checks that the body has as many element records as the head says, and otherwise only tree nodes.
+// Checks that the body has as many element records as the metadata says, and otherwise only tree
+// nodes.
 Status CheckRecordCount(const Collection& list, const ListRuns& runs) {
   const std::string elements = list.KeyOf(Part::kListElements);
   const std::string nodes = list.KeyOf(Part::kTreeNodes);
   std::uint64_t count = 0;
-  RETURN_IF_ERROR(list.records().Scan(BodyKey(list.head.id), BodyKey(list.head.id + 1),
+  RETURN_IF_ERROR(list.records().Scan(BodyKey(list.metadata.id), BodyKey(list.metadata.id + 1),
                                       ScanOrder::kForward,
                                       [&](const Record& record) -> Result<bool> {
                                         if (runs.has_tree() && record.key.starts_with(nodes))
@@ -154,8 +156,8 @@ Status CheckRecordCount(const Collection& list, const ListRuns& runs) {
                                         ++count;
                                         return true;
                                       }));
-  return count == list.head.count ? OkStatus()
-                                  : list.Damaged("its element records do not match its count");
+  return count == list.metadata.count ? OkStatus()
+                                      : list.Damaged("its element records do not match its count");
 }
 
 }  // namespace
@@ -170,7 +172,7 @@ Status Visit(const Collection& list, ListRange range, ListEnd from, const ListVi
 
 Status Push(Collection& list, ListEnd end, ListElements elements) {
   ListRuns runs(list);
-  if (list.head.count > 0) RETURN_IF_ERROR(runs.Load());
+  if (list.metadata.count > 0) RETURN_IF_ERROR(runs.Load());
   ASSIGN_OR_RETURN(const Run added, runs.Push(end, elements.size()));
   ElementKey key(list);
   for (std::size_t i = 0; i < elements.size(); ++i) {
@@ -209,10 +211,10 @@ Status Erase(Collection& list, std::span<const ListRange> ranges) {
 Status DeleteIfShort(Collection& list) {
   ListRuns runs(list);
   RETURN_IF_ERROR(runs.Load());
-  if (runs.has_tree() || list.head.count >= kRangeDeleteMin) return OkStatus();
-  RETURN_IF_ERROR(DeleteElements(list, runs, {0, list.head.count}));
-  RETURN_IF_ERROR(list.records().Delete(OwnerKey(list.head.id)));
-  list.head.id = 0;
+  if (runs.has_tree() || list.metadata.count >= kRangeDeleteMin) return OkStatus();
+  RETURN_IF_ERROR(DeleteElements(list, runs, {0, list.metadata.count}));
+  RETURN_IF_ERROR(list.records().Delete(OwnerKey(list.metadata.id)));
+  list.metadata.id = 0;
   return OkStatus();
 }
 
@@ -223,7 +225,7 @@ Status Check(const Collection& list) {
   RETURN_IF_ERROR(CheckRecordCount(list, runs));
   RETURN_IF_ERROR(runs.Check());
   RETURN_IF_ERROR(CheckInsertedRuns(list, runs));
-  return Visit(list, {0, list.head.count}, ListEnd::kLeft,
+  return Visit(list, {0, list.metadata.count}, ListEnd::kLeft,
                [](std::string_view /*element*/) -> Result<bool> { return true; });
 }
 

@@ -1,6 +1,6 @@
 // The layout of a large list. Each element is one record, whose key ends with the element's number.
-// The head's payload maps indexes to numbers (list_runs.h). The functions that change the list also
-// update its count.
+// The metadata payload maps indexes to numbers (list_runs.h). The functions that change the list
+// also update its count.
 //
 // REQUIRES for all functions: the collection has a body, and all indexes are within the list.
 #pragma once

@@ -19,7 +19,7 @@ std::string LabelOfRun(std::uint64_t number) {
 }  // namespace
 
 Status ListRuns::Load() {
-  std::string_view payload = collection_.head.payload;
+  std::string_view payload = collection_.metadata.payload;
   bool is_valid = GetFixed64(payload, low_) && size() > 0 && size() < kLowestPushed;
   high_ = low_ + size();
   if (is_valid && !payload.empty()) {
@@ -45,7 +45,7 @@ Status ListRuns::Store() {
       high_ = only.end();
     }
   }
-  std::string& payload = collection_.head.payload;
+  std::string& payload = collection_.metadata.payload;
   payload.clear();
   PutFixed64(payload, low_);
   if (!tree_) return OkStatus();
@@ -117,7 +117,7 @@ Result<ListRuns::Run> ListRuns::Push(ListEnd end, std::uint64_t count) {
   } else {
     high_ = added.end();
   }
-  collection_.head.count += count;
+  collection_.metadata.count += count;
   if (!tree_) return added;
   if (outer.is_pushed()) {
     RETURN_IF_ERROR(Change(outer, {std::min(outer.number, added.number), outer.count + count}));
@@ -133,7 +133,7 @@ Result<std::uint64_t> ListRuns::Insert(std::uint64_t index) {
   ASSIGN_OR_RETURN(const Run before, Seek(index - 1));
   const std::uint64_t kept = index - tree_->rank();
   const std::uint64_t number = next_inserted_++;
-  ++collection_.head.count;
+  ++collection_.metadata.count;
   if (kept == before.count && before.end() == number) {
     RETURN_IF_ERROR(tree_->SetCount(kept + 1));
     return number;
@@ -172,7 +172,7 @@ Status ListRuns::JoinAt(std::uint64_t index) {
 Status ListRuns::Erase(ListRange range) {
   const bool is_inside = range.first > 0 && range.end() < size();
   if (is_inside) RETURN_IF_ERROR(CreateTree());
-  collection_.head.count -= range.count;
+  collection_.metadata.count -= range.count;
   if (!tree_) {
     if (range.first == 0) low_ += range.count;
     high_ = low_ + size();

@@ -9,7 +9,8 @@
 //   3. A list that is one run of pushed elements, such as a queue, stores only `low`. Any other
 //      list stores its runs in a count tree, with their first numbers as labels.
 //
-// The functions that change the list also update the count in the head. Store writes the payload.
+// The functions that change the list also update the count in the metadata. Store writes the
+// payload.
 //
 // Lifetime: the collection must outlive the object, and must not move.
 #pragma once
@@ -62,7 +63,7 @@ class ListRuns {
   Status Check();
 
  private:
-  std::uint64_t size() const { return collection_.head.count; }
+  std::uint64_t size() const { return collection_.metadata.count; }
   Status CreateTree();
   // Moves the tree's cursor to the run that holds `index`, and returns that run.
   Result<Run> Seek(std::uint64_t index);

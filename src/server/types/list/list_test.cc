@@ -159,11 +159,12 @@ TEST(ListTest, PushesAndPopsTouchOneElementAndKeepTheHeadSmall) {
     const ListEnd push = step % 2 == 0 ? kLeft : kRight, pop = step % 4 < 2 ? kLeft : kRight;
     EXPECT_EQ(model.CostOf([&] { model.Push(push, {"x"}); }), 2u);
     EXPECT_EQ(model.CostOf([&] { model.Pop(pop, 1); }), 2u);
-    EXPECT_EQ(model.Open().collection().head.payload.size(), 8u);
+    EXPECT_EQ(model.Open().collection().metadata.payload.size(), 8u);
   }
   model.Insert(20, "inserted");
   model.Erase({20, 1});
-  EXPECT_EQ(model.Open().collection().head.payload.size(), 8u) << "the runs must be joined again";
+  EXPECT_EQ(model.Open().collection().metadata.payload.size(), 8u)
+      << "the runs must be joined again";
   model.CompareAll();
 }
 
@@ -188,14 +189,14 @@ TEST(ListTest, DamageIsReported) {
       const Status status = CheckList(collection);
       EXPECT_TRUE(!status.ok() && status.error().code() == Code::kCorruption) << status.ToString();
     };
-    for (std::size_t size = 0; size < intact.head.payload.size(); ++size) {
+    for (std::size_t size = 0; size < intact.metadata.payload.size(); ++size) {
       Collection truncated = intact;
-      truncated.head.payload.resize(size);
+      truncated.metadata.payload.resize(size);
       expect_damage(truncated);
     }
     for (const std::uint64_t count : {std::uint64_t{24}, std::uint64_t{26}, UINT64_MAX}) {
       Collection miscounted = intact;
-      miscounted.head.count = count;
+      miscounted.metadata.count = count;
       expect_damage(miscounted);
     }
     if (!intact.has_body()) continue;

@@ -41,10 +41,10 @@ std::uint64_t SizeOf(ListElements elements) {
 }
 
 Result<std::vector<std::string_view>> Split(const Collection& list) {
-  std::string_view rest = list.head.payload;
-  if (list.head.count > rest.size()) return Mismatch(list);
-  RETURN_IF_ERROR(list.records().Hold(list.head.count * sizeof(std::string_view)));
-  std::vector<std::string_view> elements(list.head.count);
+  std::string_view rest = list.metadata.payload;
+  if (list.metadata.count > rest.size()) return Mismatch(list);
+  RETURN_IF_ERROR(list.records().Hold(list.metadata.count * sizeof(std::string_view)));
+  std::vector<std::string_view> elements(list.metadata.count);
   for (std::string_view& element : elements) {
     if (!Take(rest, element)) return Mismatch(list);
   }
@@ -61,7 +61,7 @@ Status Visit(const Collection& list, ListRange range, ListEnd from, const ListVi
     }
     return OkStatus();
   }
-  std::string_view rest = list.head.payload;
+  std::string_view rest = list.metadata.payload;
   if (!Skip(rest, range.first)) return Mismatch(list);
   for (std::string_view element; range.count > 0; --range.count) {
     if (!Take(rest, element)) return Mismatch(list);
@@ -72,8 +72,8 @@ Status Visit(const Collection& list, ListRange range, ListEnd from, const ListVi
 }
 
 Status Push(Collection& list, ListEnd end, ListElements elements) {
-  std::string& payload = list.head.payload;
-  list.head.count += elements.size();
+  std::string& payload = list.metadata.payload;
+  list.metadata.count += elements.size();
   if (end == ListEnd::kRight) {
     for (const std::string_view element : elements) PutLengthPrefixed(payload, element);
     return OkStatus();
@@ -86,7 +86,7 @@ Status Push(Collection& list, ListEnd end, ListElements elements) {
 }
 
 Status Replace(Collection& list, ListRange range, std::string_view element) {
-  std::string& payload = list.head.payload;
+  std::string& payload = list.metadata.payload;
   std::string_view rest = payload;
   if (!Skip(rest, range.first)) return Mismatch(list);
   const std::size_t bytes_from_range = rest.size();
@@ -94,14 +94,14 @@ Status Replace(Collection& list, ListRange range, std::string_view element) {
   std::string encoded;
   PutLengthPrefixed(encoded, element);
   payload.replace(payload.size() - bytes_from_range, bytes_from_range - rest.size(), encoded);
-  list.head.count = list.head.count - range.count + 1;
+  list.metadata.count = list.metadata.count - range.count + 1;
   return OkStatus();
 }
 
 Status Erase(Collection& list, std::span<const ListRange> ranges) {
   std::string kept;
-  kept.reserve(list.head.payload.size());
-  std::string_view rest = list.head.payload;
+  kept.reserve(list.metadata.payload.size());
+  std::string_view rest = list.metadata.payload;
   std::uint64_t index = 0;
   for (const ListRange& range : ranges) {
     const char* const begin = rest.data();
@@ -109,10 +109,10 @@ Status Erase(Collection& list, std::span<const ListRange> ranges) {
     kept.append(begin, rest.data());
     if (!Skip(rest, range.count)) return Mismatch(list);
     index = range.end();
-    list.head.count -= range.count;
+    list.metadata.count -= range.count;
   }
   kept.append(rest);
-  list.head.payload.swap(kept);
+  list.metadata.payload.swap(kept);
   return OkStatus();
 }
 

@@ -1,4 +1,4 @@
-// The layout of a small list. The head's payload holds the elements from left to right, each as a
+// The layout of a small list. The metadata payload holds the elements from left to right, each as a
 // varint size followed by its bytes. The functions that change the list also update its count.
 //
 // REQUIRES for all functions: the collection has no body, and all ranges are within the list.

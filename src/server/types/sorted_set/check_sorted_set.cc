@@ -34,9 +34,9 @@ Status CheckPackedScores(const Collection& collection) {
 // The parts of a sorted set have the letters m, s and t, so other records are in three ranges.
 Status CheckPartsOfSortedSet(const Collection& collection) {
   const std::pair<std::string, std::string> gaps[] = {
-      {BodyKey(collection.head.id), collection.KeyOf(Part::kMembers)},
+      {BodyKey(collection.metadata.id), collection.KeyOf(Part::kMembers)},
       {collection.EndOf(Part::kMembers), collection.KeyOf(Part::kScores)},
-      {collection.EndOf(Part::kTreeNodes), BodyKey(collection.head.id + 1)}};
+      {collection.EndOf(Part::kTreeNodes), BodyKey(collection.metadata.id + 1)}};
   for (const auto& [from, to] : gaps) {
     RETURN_IF_ERROR(collection.records().Scan(
         from, to, ScanOrder::kForward, [&](const Record& /*record*/) -> Result<bool> {
@@ -49,7 +49,7 @@ Status CheckPartsOfSortedSet(const Collection& collection) {
 }  // namespace
 
 Status CheckSortedSet(const Collection& collection) {
-  if (collection.head.count == 0) return collection.Damaged("it has no members");
+  if (collection.metadata.count == 0) return collection.Damaged("it has no members");
   if (!collection.has_body()) return CheckPackedScores(collection);
   RETURN_IF_ERROR(CheckPartsOfSortedSet(collection));
   RETURN_IF_ERROR(CheckMembers(collection));

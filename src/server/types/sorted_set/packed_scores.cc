@@ -14,9 +14,9 @@ template <typename Predicate>
 Result<std::optional<std::string_view>> FindPackedKey(const Collection& collection,
                                                       const Predicate& is_wanted) {
   constexpr std::uint64_t kWorkPerKey = 8;
-  std::string_view in = collection.head.payload;
+  std::string_view in = collection.metadata.payload;
   RETURN_IF_ERROR(collection.records().Spend(
-      std::min<std::uint64_t>(collection.head.count, in.size()) * kWorkPerKey + in.size() / 8));
+      std::min<std::uint64_t>(collection.metadata.count, in.size()) * kWorkPerKey + in.size() / 8));
   std::uint64_t count = 0;
   for (std::string_view key; !in.empty(); ++count) {
     if (const auto size = static_cast<unsigned char>(in.front()); size < 0x80 && size < in.size()) {
@@ -28,14 +28,14 @@ Result<std::optional<std::string_view>> FindPackedKey(const Collection& collecti
     if (key.size() < kScoreSize) return collection.Damaged("a packed member has no score");
     if (is_wanted(key)) return std::optional(key);
   }
-  if (count != collection.head.count)
+  if (count != collection.metadata.count)
     return collection.Damaged("the count in its head differs from its packed members");
   return std::optional<std::string_view>();
 }
 
 // Returns the offset in the payload of the length that precedes `key`.
 std::size_t PackedOffsetOf(const Collection& collection, std::string_view key) {
-  return static_cast<std::size_t>(key.data() - collection.head.payload.data() -
+  return static_cast<std::size_t>(key.data() - collection.metadata.payload.data() -
                                   VarintLength(key.size()));
 }
 
@@ -43,7 +43,8 @@ std::size_t PackedOffsetOf(const Collection& collection, std::string_view key) {
 
 Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collection) {
   std::vector<std::string_view> keys;
-  keys.reserve(std::min(collection.head.count, collection.head.payload.size() / kScoreSize));
+  keys.reserve(
+      std::min(collection.metadata.count, collection.metadata.payload.size() / kScoreSize));
   RETURN_IF_ERROR(FindPackedKey(collection, [&](std::string_view key) {
     keys.push_back(key);
     return false;
@@ -60,22 +61,22 @@ Result<std::optional<std::string_view>> FindPackedMember(const Collection& colle
 Status InsertPackedKey(Collection& collection, std::string_view key) {
   ASSIGN_OR_RETURN(const auto next,
                    FindPackedKey(collection, [&](std::string_view other) { return other > key; }));
-  std::string& payload = collection.head.payload;
+  std::string& payload = collection.metadata.payload;
   const std::size_t offset = next ? PackedOffsetOf(collection, *next) : payload.size();
   std::string entry;
   PutLengthPrefixed(entry, key);
   payload.insert(offset, entry);
-  ++collection.head.count;
+  ++collection.metadata.count;
   return OkStatus();
 }
 
 void ErasePackedKeys(Collection& collection, std::string_view first, std::string_view last,
                      std::uint64_t count) {
-  std::string& payload = collection.head.payload;
+  std::string& payload = collection.metadata.payload;
   const std::size_t offset = PackedOffsetOf(collection, first);
   payload.erase(offset,
                 static_cast<std::size_t>(last.data() - payload.data()) + last.size() - offset);
-  collection.head.count -= count;
+  collection.metadata.count -= count;
 }
 
 }  // namespace beachdb::types

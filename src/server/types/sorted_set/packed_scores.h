@@ -1,5 +1,5 @@
-// The layout of a small sorted set. The payload of its head is the sequence of its length-prefixed
-// sort keys, in ascending order.
+// The layout of a small sorted set. The payload of its metadata is the sequence of its
+// length-prefixed sort keys, in ascending order.
 //
 // Lifetime: views are valid until the payload changes.
 #pragma once
@@ -20,7 +20,7 @@ Result<std::vector<std::string_view>> UnpackSortKeys(const Collection& collectio
 Result<std::optional<std::string_view>> FindPackedMember(const Collection& collection,
                                                          std::string_view member);
 
-// These functions also update the count in the head.
+// These functions also update the count in the metadata.
 // REQUIRES: the member is absent.
 Status InsertPackedKey(Collection& collection, std::string_view key);
 // Removes the `count` adjacent keys from `first` to `last`, which are views of the payload.

@@ -10,8 +10,8 @@
 namespace beachdb::types {
 
 Status ScoreIndex::Open() {
-  std::string_view in = collection_.head.payload;
-  if (in.empty() && collection_.head.count == 0) return OkStatus();
+  std::string_view in = collection_.metadata.payload;
+  if (in.empty() && collection_.metadata.count == 0) return OkStatus();
   std::string_view lowest;
   std::string_view highest;
   if (!GetLengthPrefixed(in, lowest) || !GetLengthPrefixed(in, highest) ||
@@ -20,7 +20,7 @@ Status ScoreIndex::Open() {
     return collection_.Damaged("the bounds in its head are malformed");
   lowest_ = lowest;
   highest_ = highest;
-  root_offset_ = collection_.head.payload.size() - in.size();
+  root_offset_ = collection_.metadata.payload.size() - in.size();
   return OkStatus();
 }
 
@@ -28,22 +28,23 @@ Status ScoreIndex::OpenTree() {
   if (state_ != nullptr) return OkStatus();
   // A body never changes its type, so its state has this class.
   if (BodyCache* const cache = collection_.records().body_cache())
-    state_.reset(static_cast<State*>(cache->Take(collection_.head.id).release()));
+    state_.reset(static_cast<State*>(cache->Take(collection_.metadata.id).release()));
   if (state_ != nullptr) {
     tree().Attach(collection_);
   } else {
-    const std::string_view root = std::string_view(collection_.head.payload).substr(root_offset_);
+    const std::string_view root =
+        std::string_view(collection_.metadata.payload).substr(root_offset_);
     ASSIGN_OR_RETURN(CountTree opened,
                      CountTree::Open(collection_, root, CountTree::Labels::kOrdered));
     state_ = std::make_unique<State>(std::move(opened));
   }
-  if (tree().total() == collection_.head.count) return OkStatus();
+  if (tree().total() == collection_.metadata.count) return OkStatus();
   return collection_.Damaged("the count in its head differs from its count tree");
 }
 
 void ScoreIndex::Flush() {
   if (state_ == nullptr) return;
-  std::string& payload = collection_.head.payload;
+  std::string& payload = collection_.metadata.payload;
   payload.clear();
   PutLengthPrefixed(payload, lowest_);
   PutLengthPrefixed(payload, highest_);
@@ -51,7 +52,7 @@ void ScoreIndex::Flush() {
   root_offset_ = payload.size();
   tree().EncodeRoot(payload);
   if (BodyCache* const cache = collection_.records().body_cache())
-    cache->Put(collection_.head.id, std::move(state_));
+    cache->Put(collection_.metadata.id, std::move(state_));
 }
 
 std::string ScoreIndex::RecordKey(std::string_view key) const {
@@ -88,7 +89,7 @@ Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrd
 
 Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
   if (key <= lowest_) return std::uint64_t{0};
-  if (EdgeOf(key) > highest_) return collection_.head.count;
+  if (EdgeOf(key) > highest_) return collection_.metadata.count;
   RETURN_IF_ERROR(OpenTree());
   RETURN_IF_ERROR(tree().SeekLabel(key));
   std::uint64_t below = 0;
@@ -101,7 +102,7 @@ Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
 
 Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
   const bool is_at_edge =
-      order == ScanOrder::kForward ? ranks.begin == 0 : ranks.end == collection_.head.count;
+      order == ScanOrder::kForward ? ranks.begin == 0 : ranks.end == collection_.metadata.count;
   const std::string& edge = order == ScanOrder::kForward ? lowest_ : highest_;
   if (is_at_edge && ranks.size() == 1 && edge.size() < kMaxEdgeSize) {
     RETURN_IF_ERROR(visit(edge));
@@ -110,7 +111,7 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   std::string_view from;
   std::string_view to = kEndOfSortKeys;
   std::uint64_t skips = 0;
-  // A scan from either end needs no tree, unless the key in the head is cut.
+  // A scan from either end needs no tree, unless the key in the metadata is cut.
   if (order == ScanOrder::kForward && (!is_at_edge || edge.size() == kMaxEdgeSize)) {
     RETURN_IF_ERROR(OpenTree());
     RETURN_IF_ERROR(tree().SeekRank(ranks.begin));

@@ -38,7 +38,8 @@ class ScoreIndex {
 
   // Decodes the lowest and highest key. Call it first. The tree is decoded when it is needed.
   Status Open();
-  // Stores the changes in the payload of the head, and leaves the decoded state in the BodyCache.
+  // Stores the changes in the payload of the metadata, and leaves the decoded state in the
+  // BodyCache.
   // REQUIRES: the index is not empty.
   void Flush();
 
@@ -52,7 +53,7 @@ class ScoreIndex {
   // REQUIRES: `ranks` is not empty, and is within the index.
   Status VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit);
 
-  // The changes also update the count in the head. A removal must leave at least one key.
+  // The changes also update the count in the metadata. A removal must leave at least one key.
   // REQUIRES: `key` is absent.
   Status Insert(std::string_view key);
   // REQUIRES: `key` is present.

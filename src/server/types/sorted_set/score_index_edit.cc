@@ -27,7 +27,7 @@ Status ScoreIndex::Insert(std::string_view key) {
   lookahead().NoteChange(key);
   RETURN_IF_ERROR(collection_.Put(RecordKey(key), {}));
   RETURN_IF_ERROR(AddToBucket(key));
-  if (collection_.head.count++ == 0 || key < lowest_) lowest_ = EdgeOf(key);
+  if (collection_.metadata.count++ == 0 || key < lowest_) lowest_ = EdgeOf(key);
   if (key > highest_) highest_ = EdgeOf(key);
   return tree().count() > kFullBucket ? SplitBucket() : OkStatus();
 }
@@ -69,7 +69,7 @@ Status ScoreIndex::SplitBucket() {
 
 Status ScoreIndex::ShrinkBucket(std::uint64_t count) {
   CountTree& tree = state_->tree;
-  collection_.head.count -= count;
+  collection_.metadata.count -= count;
   const std::uint64_t left = tree.count() - count;
   if (left == 0) return tree.Erase();
   RETURN_IF_ERROR(tree.SetCount(left));
@@ -106,7 +106,7 @@ Status ScoreIndex::FindHighest(std::uint64_t count, ScanOrder order) {
     highest = EdgeOf(key);
     return false;
   };
-  const std::uint64_t size = collection_.head.count;
+  const std::uint64_t size = collection_.metadata.count;
   const bool has_left_bucket = order == ScanOrder::kForward;
   RETURN_IF_ERROR(has_left_bucket ? VisitRanks({size - 1, size}, order, take)
                                   : VisitKeys({}, kEndOfSortKeys, order, take));
@@ -156,7 +156,7 @@ Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   RETURN_IF_ERROR(OpenTree());
   RETURN_IF_ERROR(tree().SeekRank(ranks.begin));
   const bool erases_lowest = ranks.begin == 0;
-  const bool erases_highest = ranks.end == collection_.head.count;
+  const bool erases_highest = ranks.end == collection_.metadata.count;
   const bool starts_bucket = ranks.begin == tree().rank();
   const SortKeyVisitor erase = [&](std::string_view key) -> Result<bool> {
     RETURN_IF_ERROR(visit(key));

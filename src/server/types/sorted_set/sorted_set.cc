@@ -108,7 +108,8 @@ Result<std::uint64_t> SortedSet::RankOfName(const NameBound& bound, std::uint64_
 
 Status SortedSet::VisitRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit) {
   if (ranks.size() == 0) return OkStatus();
-  // A single member has no order. The head has the keys at both ends, and forward scans are faster.
+  // A single member has no order. The metadata has the keys at both ends, and forward scans are
+  // faster.
   if (ranks.size() == 1) order = ranks.end == size() ? ScanOrder::kReverse : ScanOrder::kForward;
   if (collection_.has_body()) {
     ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
@@ -153,8 +154,8 @@ Status SortedSet::AddToBody(std::string_view key) {
 Status SortedSet::MoveToBody() {
   const Collection packed = collection_;
   ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(packed));
-  collection_.head.payload.clear();
-  collection_.head.count = 0;
+  collection_.metadata.payload.clear();
+  collection_.metadata.count = 0;
   RETURN_IF_ERROR(collection_.AddBody());
   for (const std::string_view key : keys) RETURN_IF_ERROR(AddToBody(key));
   return OkStatus();
@@ -163,7 +164,7 @@ Status SortedSet::MoveToBody() {
 Status SortedSet::Add(std::string_view member, double score) {
   const std::string key = SortKey(CodeOfScore(score), member);
   if (!collection_.has_body()) {
-    const std::uint64_t bytes = collection_.head.payload.size() + key.size() +
+    const std::uint64_t bytes = collection_.metadata.payload.size() + key.size() +
                                 static_cast<std::size_t>(VarintLength(key.size()));
     if (collection_.records().inline_limits().Allow(size() + 1, bytes))
       return InsertPackedKey(collection_, key);

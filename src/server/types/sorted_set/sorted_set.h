@@ -1,4 +1,4 @@
-// A sorted set in either layout: packed into its head (packed_scores.h), or in a body of member
+// A sorted set in either layout: packed into its metadata (packed_scores.h), or in a body of member
 // records and a score index (score_index.h). See docs/reference/formats/collections-sorted-set.md.
 //
 // Lifetime: the collection must outlive this object, and must not move. After changes, call Save
@@ -34,7 +34,7 @@ class SortedSet {
   explicit SortedSet(Collection& collection) : collection_(collection) {}
 
   const Collection& collection() const { return collection_; }
-  std::uint64_t size() const { return collection_.head.count; }
+  std::uint64_t size() const { return collection_.metadata.count; }
 
   // Returns the score of a member, or nullopt if it is absent.
   Result<std::optional<double>> Score(std::string_view member) const;
@@ -65,7 +65,7 @@ class SortedSet {
   // Removes a range as in VisitRanks. It passes each member to `visit` unless that is null, and
   // ignores a request to stop.
   Status RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit);
-  // Writes the head, or removes the collection if it is empty.
+  // Writes the metadata, or removes the collection if it is empty.
   Status Save();
 
  private:

@@ -384,8 +384,8 @@ TEST(SortedSetTest, ATruncatedHeadIsReportedAsDamage) {
     MemoryRecords records(1, limits);
     ASSERT_TRUE(FillSortedSet(records, 5).ok());
     Collection collection = records.Open("z", Type::kSortedSet).value();
-    while (!collection.head.payload.empty()) {
-      collection.head.payload.pop_back();
+    while (!collection.metadata.payload.empty()) {
+      collection.metadata.payload.pop_back();
       EXPECT_FALSE(CheckSortedSet(collection).ok());
       EXPECT_FALSE(SortedSet(collection).RemoveRanks({1, 2}, ScanOrder::kForward, nullptr).ok());
     }

@@ -14,7 +14,7 @@ Result<Stream> Stream::Open(Collection collection) {
   const Collection& opened = stream.collection_;
   if (!opened.is_stored()) return stream;
   StreamCounters& counters = stream.counters_;
-  std::string_view in = opened.head.payload;
+  std::string_view in = opened.metadata.payload;
   if (!opened.has_body() || !GetStreamId(in, counters.last_id) ||
       !GetStreamId(in, counters.max_deleted_id) || !GetVarint64(in, counters.entries_added) ||
       !GetStreamId(in, stream.first_id_) || !GetStreamId(in, stream.trim_hint_) ||
@@ -28,7 +28,7 @@ Result<Stream> Stream::Open(Collection collection) {
 
 Status Stream::Save() {
   RETURN_IF_ERROR(EnsureBody());
-  std::string& out = collection_.head.payload;
+  std::string& out = collection_.metadata.payload;
   out.clear();
   PutStreamId(out, counters_.last_id);
   PutStreamId(out, counters_.max_deleted_id);
@@ -111,7 +111,7 @@ Status Stream::Append(const StreamEntry& entry) {
   for (const std::string_view field : entry.fields) PutLengthPrefixed(value, field);
   RETURN_IF_ERROR(
       collection_.Put(WithStreamId(collection_.KeyOf(Part::kStreamEntries), entry.id), value));
-  if (collection_.head.count++ == 0) first_id_ = entry.id;
+  if (collection_.metadata.count++ == 0) first_id_ = entry.id;
   counters_.last_id = entry.id;
   ++counters_.entries_added;
   return OkStatus();
@@ -127,7 +127,7 @@ Result<bool> Stream::Erase(StreamId id) {
   }
   RETURN_IF_ERROR(
       collection_.records().Delete(WithStreamId(collection_.KeyOf(Part::kStreamEntries), id)));
-  --collection_.head.count;
+  --collection_.metadata.count;
   return true;
 }
 

@@ -56,7 +56,7 @@ class Stream {
   static Result<Stream> Open(Collection collection);
 
   const Collection& collection() const { return collection_; }
-  std::uint64_t size() const { return collection_.head.count; }
+  std::uint64_t size() const { return collection_.metadata.count; }
   StreamId first_id() const { return first_id_; }  // 0-0 if the stream is empty
   StreamId last_id() const { return counters_.last_id; }
   const StreamCounters& counters() const { return counters_; }
@@ -77,7 +77,7 @@ class Stream {
   Result<std::uint64_t> Trim(const StreamTrim& trim);
   // Replaces the counters. Returns kInvalidArgument if they would break invariant 3.
   Status SetCounters(const StreamCounters& counters);
-  // Writes the head. Call it after any change.
+  // Writes the metadata. Call it after any change.
   Status Save();
 
  private:
@@ -105,8 +105,8 @@ class Stream {
   std::uint64_t last_group_number_ = 0;
 };
 
-// Checks the head, the entries and the groups against each other, and that the body has no other
-// records.
+// Checks the metadata, the entries and the groups against each other, and that the body has no
+// other records.
 Status CheckStream(const Collection& collection);
 
 }  // namespace beachdb::types

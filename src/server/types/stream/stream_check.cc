@@ -95,7 +95,7 @@ Status CheckStream(const Collection& collection) {
   if (numbers.size() != stream.group_count())
     return collection.Damaged("its count of groups is wrong");
   std::uint64_t found = 0;
-  const std::uint64_t body = collection.head.id;
+  const std::uint64_t body = collection.metadata.id;
   RETURN_IF_ERROR(collection.records().Scan(BodyKey(body), BodyKey(body + 1), ScanOrder::kForward,
                                             [&found](const Record&) -> Result<bool> {
                                               ++found;

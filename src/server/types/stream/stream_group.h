@@ -93,10 +93,10 @@ class StreamGroup {
   // Removes a pending entry, and returns whether it existed.
   Result<bool> Acknowledge(StreamId id);
 
-  // Writes the records that have changed, and the head of the stream. Writes nothing if nothing has
-  // changed.
+  // Writes the records that have changed, and the metadata of the stream. Writes nothing if nothing
+  // has changed.
   Status Save();
-  // Deletes the group with all its records, and writes the head of the stream.
+  // Deletes the group with all its records, and writes the metadata of the stream.
   Status Destroy();
   // Checks the invariants, and returns the number of records that belong to the group.
   Result<std::uint64_t> Check() const;
@@ -138,7 +138,7 @@ class StreamGroup {
   PendingSummary pending_;
   std::string stored_;  // the value of the group's record; empty if it has none yet
   std::map<std::string, OpenConsumer, std::less<>> open_consumers_;
-  bool has_written_ = false;  // since the head was last saved
+  bool has_written_ = false;  // since the metadata was last saved
 };
 
 }  // namespace beachdb::types

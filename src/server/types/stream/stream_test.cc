@@ -305,14 +305,14 @@ TEST(StreamTest, CheckFindsEachMissingMalformedOrStrayRecord) {
   };
   for (const auto& [key, stored] : intact) {
     SCOPED_TRACE(testing::PrintToString(key));
-    if (!stored.is_head && !key.starts_with(kBodyPrefix)) continue;
+    if (!stored.is_metadata && !key.starts_with(kBodyPrefix)) continue;
     records.memory.all[key].value += '\xff';
     expect_damage("a longer value");
     if (!stored.value.empty()) {
       records.memory.all[key].value.pop_back();
       expect_damage("a shorter value");
     }
-    if (stored.is_head) continue;
+    if (stored.is_metadata) continue;
     records.memory.all.erase(key);
     expect_damage("a missing record");
     records.memory.all[key + "x"] = stored;

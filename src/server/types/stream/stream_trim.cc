@@ -99,7 +99,7 @@ Status Stream::RemoveOldest(std::uint64_t entries) {
       return collection_.Damaged("the number of its entries differs from the count in its head");
   }
   first_id_ = new_first;
-  collection_.head.count -= entries;
+  collection_.metadata.count -= entries;
   return OkStatus();
 }
 

@@ -63,7 +63,7 @@ std::string Chunk::Encode() const {
 }
 
 Result<Chunk> Chunk::Decode(std::string_view bytes) {
-  const std::optional<Type> chunk_type = TypeOfHead(bytes);
+  const std::optional<Type> chunk_type = TypeOfMetadata(bytes);
   if (!chunk_type)
     return Error(Code::kInvalidArgument, "a collection has an unknown type; upgrade BeachDB");
   Chunk chunk{*chunk_type};

@@ -74,7 +74,7 @@ Status SendStream(const Collection& collection, RowSender& out) {
 Status VisitContents(const Collection& collection, const RowVisitor& visit) {
   RowSender out(visit);
   const auto send_element = [&](std::string_view element) { return out.Send({element}); };
-  switch (collection.head.type) {
+  switch (collection.metadata.type) {
     case Type::kHash:
       return Hash(collection).VisitPairs([&](std::string_view field, std::string_view value) {
         return out.Send({field, value});
@@ -104,7 +104,7 @@ Status WriteChunks(const Collection& collection, const std::function<Status(cons
   std::uint64_t part = 0;
   RETURN_IF_ERROR(VisitContents(collection, [&](Row row) -> Result<bool> {
     if (count == kRowsMax || rows.size() >= kBytesMax) {
-      RETURN_IF_ERROR(write({collection.head.type, part++, /*more=*/true, rows}));
+      RETURN_IF_ERROR(write({collection.metadata.type, part++, /*more=*/true, rows}));
       rows.clear();
       count = 0;
     }
@@ -112,7 +112,7 @@ Status WriteChunks(const Collection& collection, const std::function<Status(cons
     ++count;
     return true;
   }));
-  return write({collection.head.type, part, /*more=*/false, rows});
+  return write({collection.metadata.type, part, /*more=*/false, rows});
 }
 
 }  // namespace beachdb::types
