@@ -17,7 +17,7 @@
 #include "service/errors.h"
 #include "types/checker.h"
 #include "types/description.h"
-#include "types/head.h"
+#include "types/metadata.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::service {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::service {
 

@@ -9,7 +9,7 @@
 #include "service/cursors.h"
 #include "service/errors.h"
 #include "types/body_keys.h"
-#include "types/head.h"
+#include "types/metadata.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::service {

@@ -8,7 +8,7 @@
 #include "service/key_events.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::server {
 namespace {

@@ -13,7 +13,7 @@
 #include "inspector/views.h"
 #include "service/keyspace.h"
 #include "service/time_units.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::inspector {
 namespace {

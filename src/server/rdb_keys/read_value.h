@@ -7,7 +7,7 @@
 
 #include "beachdb/result.h"
 #include "rdb/format.h"
-#include "types/head.h"
+#include "types/metadata.h"
 #include "types/records.h"
 
 namespace beachdb::rdb_keys {

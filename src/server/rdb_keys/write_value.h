@@ -5,7 +5,7 @@
 #include "rdb/format.h"
 #include "rdb/writer.h"
 #include "types/collection.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::rdb_keys {
 

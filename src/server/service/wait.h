@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <string>
 
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::service {
 

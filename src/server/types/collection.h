@@ -20,7 +20,7 @@
 
 #include "beachdb/result.h"
 #include "types/body_keys.h"
-#include "types/head.h"
+#include "types/metadata.h"
 #include "types/records.h"
 
 namespace beachdb::types {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::types {
 

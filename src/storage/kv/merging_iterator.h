@@ -32,7 +32,7 @@
 #include "beachdb/result.h"
 #include "kv/internal_key.h"
 #include "kv/iterator.h"
-#include "kv/key_head.h"
+#include "kv/key_prefix.h"
 
 namespace beachdb {
 

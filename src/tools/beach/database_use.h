@@ -14,7 +14,7 @@
 #include "beachdb/db.h"
 #include "tools/beach/records.h"
 #include "tools/beach/remote.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::tools {
 

@@ -7,7 +7,7 @@
 #include "text/encodings.h"
 #include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::tools {
 namespace {

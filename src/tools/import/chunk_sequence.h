@@ -8,7 +8,7 @@
 
 #include "beachdb/result.h"
 #include "beachdb/write_batch.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::tools {
 

@@ -28,7 +28,7 @@
 
 #include "beachdb/result.h"
 #include "types/collection.h"
-#include "types/head.h"
+#include "types/metadata.h"
 
 namespace beachdb::types {
 

@@ -1,4 +1,4 @@
-#include "types/head.h"
+#include "types/metadata.h"
 
 #include "base/coding.h"
 

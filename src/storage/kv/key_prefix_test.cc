@@ -1,4 +1,4 @@
-#include "kv/key_head.h"
+#include "kv/key_prefix.h"
 
 #include <cstdlib>
 #include <string>
@@ -7,7 +7,7 @@
 
 #include "base/random.h"
 
-namespace beachdb::key_head_test {
+namespace beachdb::key_prefix_test {
 namespace {
 
 TEST(KeyHeadTest, HoldsTheFirstSixteenBytesPaddedWithZeros) {
@@ -42,4 +42,4 @@ TEST(KeyHeadTest, OrdersAsTheBytesDoAndNeverAgainstThem) {
 }
 
 }  // namespace
-}  // namespace beachdb::key_head_test
+}  // namespace beachdb::key_prefix_test
