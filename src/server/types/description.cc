@@ -26,7 +26,7 @@ std::string CollectionLine(const Metadata& metadata) {
           ? "packed into this value"
           : fmt::format("stored in body {}, the keys from {} to {}", metadata.id,
                         EscapeBytes(BodyKey(metadata.id)), EscapeBytes(BodyKey(metadata.id + 1)));
-  return fmt::format("The value is the head of a {} with {} element{}, {}.\n",
+  return fmt::format("The value is the metadata of a {} with {} element{}, {}.\n",
                      NameOf(metadata.type), metadata.count, metadata.count == 1 ? "" : "s", layout);
 }
 

@@ -201,7 +201,7 @@ Result<Member> RandomMember(const Collection& collection) {
     RETURN_IF_ERROR(count <= kFewMembers ? VisitMembers(collection, choose)
                                          : VisitMembersFromRandom(collection, choose));
   }
-  if (!chosen) return collection.Damaged("it has fewer members than its head counts");
+  if (!chosen) return collection.Damaged("it has fewer members than its metadata counts");
   return *std::move(chosen);
 }
 
@@ -232,7 +232,7 @@ Status CheckMemberState(const Collection& collection) {
   if (metadata.type == Type::kSortedSet || metadata.payload.empty() ||
       (metadata.type == Type::kSet && metadata.payload.size() == Generations::kEncodedSize))
     return OkStatus();
-  return collection.Damaged("the payload of its head has a wrong size");
+  return collection.Damaged("the payload of its metadata has a wrong size");
 }
 
 Status CheckMembers(const Collection& collection) {
@@ -252,7 +252,7 @@ Status CheckMembers(const Collection& collection) {
         return collection.Damaged("a member is stored under a wrong hash or generation");
       }));
   if (count == collection.metadata.count) return OkStatus();
-  return collection.Damaged("its head counts " + std::to_string(collection.metadata.count) +
+  return collection.Damaged("its metadata counts " + std::to_string(collection.metadata.count) +
                             " members, but its body has " + std::to_string(count));
 }
 

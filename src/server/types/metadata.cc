@@ -40,7 +40,7 @@ Result<Metadata> DecodeMetadata(std::string_view bytes) {
   if (!GetVarint64(bytes, metadata.count) || !GetVarint64(bytes, metadata.id) ||
       (metadata.id != 0 &&
        !(GetFixed64(bytes, metadata.seed) && GetVarint64(bytes, metadata.records_written))))
-    return Error(Code::kCorruption, "the head of a collection is truncated");
+    return Error(Code::kCorruption, "the metadata of a collection is truncated");
   metadata.payload = bytes;
   return metadata;
 }

@@ -75,8 +75,8 @@ check_same "scan on both paths" remote scan --from a --reverse == beach --db ser
 check "count hides the server's records" "12 records*" beach --db served count
 check "so does a reverse scan" "*list of 300*" beach --db served scan --reverse --limit 1
 check "unless they are asked for" "7 records*" beach --db served --hex count --prefix ffff6f
-check "explain" "*head of a set with 300 elements, stored in body*" beach --db served explain get big-set
-check "history" "*head of a set with 3 elements, packed*" remote history set
+check "explain" "*metadata of a set with 300 elements, stored in body*" beach --db served explain get big-set
+check "history" "*metadata of a set with 3 elements, packed*" remote history set
 for format in tsv csv; do
   check "$format refuses" "*'big-hash' holds a hash*--format jsonl or batches*<exit 2>" remote export "no.$format" --from a
 done

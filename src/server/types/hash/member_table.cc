@@ -45,7 +45,7 @@ bool MemberTable::NextPacked(Packed& entry) const {
 Status MemberTable::CheckPackedEnd(const Packed& last, std::uint64_t count) const {
   if (last.end != collection_.metadata.payload.size())
     return collection_.Damaged("a packed member is truncated");
-  if (count != size()) return collection_.Damaged("its head has a wrong count of members");
+  if (count != size()) return collection_.Damaged("its metadata has a wrong count of members");
   return OkStatus();
 }
 
@@ -90,7 +90,7 @@ Status MemberTable::VisitPairs(const MemberVisitor& visit) const {
           return wants_more;
         }));
     if (!wants_more || visited == size()) return OkStatus();
-    return collection_.Damaged("its head has a wrong count of members");
+    return collection_.Damaged("its metadata has a wrong count of members");
   }
   Packed entry;
   for (; wants_more && NextPacked(entry); ++visited) {
@@ -186,7 +186,7 @@ Result<bool> MemberTable::Remove(std::string_view name) {
 }
 
 Status MemberTable::RemoveExisting(std::string_view name) {
-  if (size() == 0) return collection_.Damaged("it has more members than its head counts");
+  if (size() == 0) return collection_.Damaged("it has more members than its metadata counts");
   if (collection_.has_body()) {
     RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, name)));
     ++removed_records_;

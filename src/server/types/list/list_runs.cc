@@ -30,7 +30,7 @@ Status ListRuns::Load() {
     }
   }
   if (!is_valid || next_inserted_ >= kLowestPushed || low_ < kLowestPushed || low_ > high_)
-    return collection_.Damaged("its head is malformed");
+    return collection_.Damaged("its metadata is malformed");
   return OkStatus();
 }
 

@@ -29,7 +29,7 @@ Result<std::optional<std::string_view>> FindPackedKey(const Collection& collecti
     if (is_wanted(key)) return std::optional(key);
   }
   if (count != collection.metadata.count)
-    return collection.Damaged("the count in its head differs from its packed members");
+    return collection.Damaged("the count in its metadata differs from its packed members");
   return std::optional<std::string_view>();
 }
 

@@ -17,7 +17,7 @@ Status ScoreIndex::Open() {
   if (!GetLengthPrefixed(in, lowest) || !GetLengthPrefixed(in, highest) ||
       !GetVarint64(in, top_removals_) || lowest.size() < kScoreSize ||
       highest.size() < kScoreSize || highest >= kEndOfSortKeys)
-    return collection_.Damaged("the bounds in its head are malformed");
+    return collection_.Damaged("the bounds in its metadata are malformed");
   lowest_ = lowest;
   highest_ = highest;
   root_offset_ = collection_.metadata.payload.size() - in.size();
@@ -39,7 +39,7 @@ Status ScoreIndex::OpenTree() {
     state_ = std::make_unique<State>(std::move(opened));
   }
   if (tree().total() == collection_.metadata.count) return OkStatus();
-  return collection_.Damaged("the count in its head differs from its count tree");
+  return collection_.Damaged("the count in its metadata differs from its count tree");
 }
 
 void ScoreIndex::Flush() {
@@ -134,7 +134,7 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
     return left > 0;
   }));
   if (left == 0) return OkStatus();
-  return collection_.Damaged("it has fewer sort keys than its head counts");
+  return collection_.Damaged("it has fewer sort keys than its metadata counts");
 }
 
 Status ScoreIndex::Check(const SortKeyVisitor& visit) {
@@ -152,12 +152,12 @@ Status ScoreIndex::Check(const SortKeyVisitor& visit) {
           return collection_.Damaged("a bucket of its count tree has a wrong count");
         if ((rank == 0 && EdgeOf(key) != lowest_) ||
             (rank + 1 == tree().total() && EdgeOf(key) != highest_))
-          return collection_.Damaged("its head has a wrong lowest or highest key");
+          return collection_.Damaged("its metadata has a wrong lowest or highest key");
         ++rank;
         return visit(key);
       }));
   if (rank == tree().total()) return OkStatus();
-  return collection_.Damaged("it has fewer sort keys than its head counts");
+  return collection_.Damaged("it has fewer sort keys than its metadata counts");
 }
 
 }  // namespace beachdb::types

@@ -20,9 +20,9 @@ Result<Stream> Stream::Open(Collection collection) {
       !GetStreamId(in, stream.first_id_) || !GetStreamId(in, stream.trim_hint_) ||
       !GetVarint64(in, stream.group_count_) || !GetVarint64(in, stream.last_group_number_) ||
       !in.empty())
-    return opened.Damaged("its head is malformed");
+    return opened.Damaged("its metadata is malformed");
   if (counters.entries_added < stream.size() || stream.first_id_ > counters.last_id)
-    return opened.Damaged("the counters in its head contradict each other");
+    return opened.Damaged("the counters in its metadata contradict each other");
   return stream;
 }
 
@@ -84,7 +84,7 @@ Result<StreamId> Stream::IdAt(std::uint64_t rank) const {
                                 if (to_skip-- == 0) found = id;
                                 return !found;
                               }));
-  if (!found) return collection_.Damaged("it has fewer entries than its head counts");
+  if (!found) return collection_.Damaged("it has fewer entries than its metadata counts");
   return *found;
 }
 

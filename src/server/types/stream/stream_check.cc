@@ -42,9 +42,9 @@ Status CheckStreamEntries(const Stream& stream, StreamId trim_hint) {
   const Collection& collection = stream.collection();
   if (count != stream.size()) return collection.Damaged("it has fewer entries than it counts");
   if (first != stream.first_id() || (count > 0 && first == kMinStreamId))
-    return collection.Damaged("the first ID in its head is wrong");
+    return collection.Damaged("the first ID in its metadata is wrong");
   if (below_hint >= Stream::kBlockEntries || trim_hint > stream.last_id())
-    return collection.Damaged("the trim hint in its head is too high");
+    return collection.Damaged("the trim hint in its metadata is too high");
   return OkStatus();
 }
 
