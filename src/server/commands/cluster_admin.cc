@@ -6,7 +6,7 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
-#include "service/cluster_report.h"
+#include "service/status/cluster_report.h"
 #include "service/errors.h"
 
 namespace beachdb::service {

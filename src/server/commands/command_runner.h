@@ -9,10 +9,10 @@
 
 #include "beachdb/client.h"
 #include "beachdb/result.h"
-#include "service/budget.h"
+#include "service/limits/budget.h"
 #include "service/pipeline.h"
 #include "service/service.h"
-#include "service/session.h"
+#include "service/session/session.h"
 
 namespace beachdb::service {
 

@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "beachdb/backup.h"
 #include "cluster/stats_report.h"
-#include "commands/ranges.h"
+#include "commands/keys/ranges.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"

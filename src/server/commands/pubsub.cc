@@ -11,9 +11,9 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
-#include "service/client_tracking.h"
+#include "service/notify/client_tracking.h"
 #include "service/errors.h"
-#include "service/session.h"
+#include "service/session/session.h"
 
 namespace beachdb::service {
 namespace {

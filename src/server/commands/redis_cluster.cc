@@ -13,7 +13,7 @@
 #include "service/call.h"
 #include "service/command_docs.h"
 #include "service/errors.h"
-#include "service/topology.h"
+#include "service/status/topology.h"
 
 namespace beachdb::service {
 namespace {

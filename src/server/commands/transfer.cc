@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "service/cursors.h"
+#include "service/session/cursors.h"
 #include "service/errors.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"

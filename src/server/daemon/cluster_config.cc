@@ -17,7 +17,7 @@
 #include "net/address.h"
 #include "net/tls.h"
 #include "service/errors.h"
-#include "service/topology.h"
+#include "service/status/topology.h"
 
 namespace beachdb::server {
 namespace {

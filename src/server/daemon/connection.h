@@ -33,7 +33,7 @@
 #include "daemon/stall_timer.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
-#include "service/session.h"
+#include "service/session/session.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {

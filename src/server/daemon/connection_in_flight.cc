@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "daemon/connection.h"
-#include "service/client_tracking.h"
+#include "service/notify/client_tracking.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 

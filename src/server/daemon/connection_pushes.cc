@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "daemon/connection.h"
-#include "service/client_tracking.h"
-#include "service/monitors.h"
+#include "service/notify/client_tracking.h"
+#include "service/notify/monitors.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {

@@ -10,15 +10,15 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "commands/command_runner.h"
-#include "commands/key_scan.h"
+#include "commands/keys/key_scan.h"
 #include "daemon/http_json.h"
 #include "inspector/page.h"
 #include "inspector/routes.h"
 #include "protocol/reply.h"
 #include "protocol/words.h"
 #include "service/errors.h"
-#include "service/metric_export.h"
-#include "service/session.h"
+#include "service/status/metric_export.h"
+#include "service/session/session.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {

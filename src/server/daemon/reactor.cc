@@ -5,7 +5,7 @@
 
 #include "base/try.h"
 #include "service/time_units.h"
-#include "service/tracking.h"
+#include "service/notify/tracking.h"
 
 namespace beachdb::server {
 namespace {

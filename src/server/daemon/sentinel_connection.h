@@ -13,7 +13,7 @@
 #include "daemon/sentinel_session.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
-#include "service/budget.h"
+#include "service/limits/budget.h"
 #include "service/service.h"
 
 namespace beachdb::server {

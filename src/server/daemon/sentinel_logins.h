@@ -18,7 +18,7 @@
 #include "base/mutex.h"
 #include "daemon/sentinel_session.h"
 #include "net/network.h"
-#include "service/users.h"
+#include "service/auth/users.h"
 
 namespace beachdb::server {
 

@@ -23,7 +23,7 @@
 #include "net/network.h"
 #include "net/tls.h"
 #include "service/service.h"
-#include "service/users.h"
+#include "service/auth/users.h"
 
 namespace beachdb::server {
 

@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "commands/client.h"
+#include "commands/clients/client.h"
 #include "protocol/words.h"
 #include "service/errors.h"
 

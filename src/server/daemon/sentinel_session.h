@@ -13,7 +13,7 @@
 #include "protocol/reply.h"
 #include "protocol/request.h"
 #include "service/service.h"
-#include "service/users.h"
+#include "service/auth/users.h"
 
 namespace beachdb::server {
 

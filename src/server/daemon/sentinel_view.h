@@ -13,7 +13,7 @@
 #include "protocol/reply.h"
 #include "protocol/request.h"
 #include "service/service.h"
-#include "service/topology.h"
+#include "service/status/topology.h"
 
 namespace beachdb::server {
 

@@ -11,9 +11,9 @@
 #include "daemon/rdb_sender.h"
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
-#include "service/key_events.h"
-#include "service/relaxed_atomic.h"
-#include "service/sequencer.h"
+#include "service/notify/key_events.h"
+#include "service/status/relaxed_atomic.h"
+#include "service/write/sequencer.h"
 
 namespace beachdb::server {
 

@@ -8,7 +8,7 @@
 //
 // Disk reads, scans, maintenance commands and password checks have separate thread pools, so that
 // one kind of work never waits for another. A read that turns out to be expensive moves to the pool
-// for scans, where it runs in slices (see service/work.h).
+// for scans, where it runs in slices (see service/limits/work.h).
 //
 // One thread must call Start, Stop and the destructor. Any thread may call the other methods.
 #pragma once
@@ -27,7 +27,7 @@
 #include "net/network.h"
 #include "net/tls.h"
 #include "raft_store/entry.h"
-#include "service/relaxed_atomic.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/service.h"
 
 namespace beachdb::cluster {

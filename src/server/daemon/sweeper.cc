@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "base/try.h"
-#include "commands/sweep.h"
-#include "service/key_events.h"
+#include "commands/keys/sweep.h"
+#include "service/notify/key_events.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"

@@ -12,9 +12,9 @@
 
 #include "base/mutex.h"
 #include "net/network.h"
-#include "service/fair_queue.h"
+#include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
-#include "service/relaxed_atomic.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/service.h"
 
 namespace beachdb::server {

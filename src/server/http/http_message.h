@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "service/budget.h"
+#include "service/limits/budget.h"
 
 namespace beachdb::server {
 

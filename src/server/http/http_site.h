@@ -9,8 +9,8 @@
 #include "base/logger.h"
 #include "http/http_message.h"
 #include "io/clock.h"
-#include "service/budget.h"
-#include "service/relaxed_atomic.h"
+#include "service/limits/budget.h"
+#include "service/status/relaxed_atomic.h"
 
 namespace beachdb::server {
 

@@ -15,7 +15,7 @@
 #include "beachdb/result.h"
 #include "http/http_message.h"
 #include "inspector/subject.h"
-#include "service/users.h"
+#include "service/auth/users.h"
 
 namespace beachdb::inspector {
 

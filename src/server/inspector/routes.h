@@ -8,7 +8,7 @@
 #include "http/http_message.h"
 #include "http/http_site.h"
 #include "inspector/subject.h"
-#include "service/users.h"
+#include "service/auth/users.h"
 
 namespace beachdb::inspector {
 

@@ -9,7 +9,7 @@
 #include "base/try.h"
 #include "cluster/cluster_control.h"
 #include "inspector/views.h"
-#include "service/cluster_report.h"
+#include "service/status/cluster_report.h"
 #include "service/service.h"
 #include "text/encodings.h"
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "inspector/call.h"
-#include "service/users.h"
+#include "service/auth/users.h"
 
 namespace beachdb::inspector {
 

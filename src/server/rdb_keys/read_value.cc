@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "rdb/payload.h"
 #include "rdb_keys/write_value.h"
-#include "service/work.h"
+#include "service/limits/work.h"
 #include "types/transfer/chunk.h"
 #include "types/transfer/row_numbers.h"
 

@@ -15,7 +15,7 @@
 #include "peers/peer_identity.h"
 #include "raft_store/member_directory.h"
 #include "replication/shared_state.h"
-#include "service/fair_queue.h"
+#include "service/limits/fair_queue.h"
 
 namespace beachdb::cluster {
 

@@ -7,9 +7,9 @@
 
 #include "base/try.h"
 #include "service/errors.h"
-#include "service/key_events.h"
-#include "service/tracking.h"
-#include "service/watches.h"
+#include "service/notify/key_events.h"
+#include "service/notify/tracking.h"
+#include "service/write/watches.h"
 
 namespace beachdb::cluster {
 namespace {

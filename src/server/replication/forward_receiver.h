@@ -12,8 +12,8 @@
 
 #include "replication/forwarder.h"
 #include "replication/messages.h"
-#include "service/fair_queue.h"
-#include "service/proposal.h"
+#include "service/limits/fair_queue.h"
+#include "service/write/proposal.h"
 
 namespace beachdb::cluster {
 

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "service/errors.h"
-#include "service/tracking.h"
-#include "service/watches.h"
+#include "service/notify/tracking.h"
+#include "service/write/watches.h"
 
 namespace beachdb::cluster {
 

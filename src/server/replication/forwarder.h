@@ -33,7 +33,7 @@
 
 #include "replication/messages.h"
 #include "replication/shared_state.h"
-#include "service/fair_queue.h"
+#include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
 
 namespace beachdb::cluster {

@@ -14,7 +14,7 @@
 #include "consensus/core.h"
 #include "protocol/reply.h"
 #include "raft_store/entry.h"
-#include "service/wait.h"
+#include "service/write/wait.h"
 
 namespace beachdb::cluster {
 
@@ -132,7 +132,7 @@ struct Forward {
   std::string_view user;
   bool by_password = false;
   std::vector<Item> commands = {};
-  // The state of the first command's wait, if that command may block (see service/wait.h).
+  // The state of the first command's wait, if that command may block (see service/write/wait.h).
   struct Wait {
     service::WaitEnd end = service::WaitEnd::kNone;
     bool has_begun = false;

@@ -9,9 +9,9 @@
 
 #include "protocol/batch_steps.h"
 #include "service/evaluator.h"
-#include "service/key_events.h"
-#include "service/tracking.h"
-#include "service/watches.h"
+#include "service/notify/key_events.h"
+#include "service/notify/tracking.h"
+#include "service/write/watches.h"
 
 namespace beachdb::cluster {
 namespace {

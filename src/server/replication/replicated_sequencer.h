@@ -1,5 +1,5 @@
 // The sequencer of a cluster's node. Its thread applies the committed entries. On the leader it
-// also runs the write commands of all nodes in turns (see service/proposal.h), and on a follower it
+// also runs the write commands of all nodes in turns (see service/write/proposal.h), and on a follower it
 // forwards them. While there is no leader, the commands wait.
 //
 // Invariants:
@@ -25,7 +25,7 @@
 #include "replication/forward_receiver.h"
 #include "replication/forwarder.h"
 #include "replication/shared_state.h"
-#include "service/proposal.h"
+#include "service/write/proposal.h"
 
 namespace beachdb::cluster {
 

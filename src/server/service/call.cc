@@ -8,9 +8,9 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "service/client_tracking.h"
+#include "service/notify/client_tracking.h"
 #include "service/errors.h"
-#include "service/monitors.h"
+#include "service/notify/monitors.h"
 
 namespace beachdb::service {
 namespace {

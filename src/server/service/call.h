@@ -20,7 +20,7 @@
 #include "protocol/words.h"
 #include "service/call_records.h"
 #include "service/evaluator.h"
-#include "service/key_events.h"
+#include "service/notify/key_events.h"
 #include "types/collection.h"
 
 namespace beachdb::service {

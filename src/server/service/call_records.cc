@@ -8,7 +8,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "service/merged_scan.h"
+#include "service/write/merged_scan.h"
 
 namespace beachdb::service {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "beachdb/iterator.h"
-#include "service/budget.h"
+#include "service/limits/budget.h"
 #include "types/records.h"
 
 namespace beachdb::service {

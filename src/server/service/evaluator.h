@@ -27,10 +27,10 @@
 #include "base/random.h"
 #include "beachdb/db.h"
 #include "service/pipeline.h"
-#include "service/relaxed_atomic.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/service.h"
-#include "service/work.h"
-#include "service/write_set.h"
+#include "service/limits/work.h"
+#include "service/write/write_set.h"
 
 namespace beachdb::service {
 

@@ -6,7 +6,7 @@
 
 #include "base/try.h"
 #include "service/time_units.h"
-#include "service/work.h"
+#include "service/limits/work.h"
 #include "types/body_keys.h"
 
 namespace beachdb::service {

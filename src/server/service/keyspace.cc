@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "service/work.h"
+#include "service/limits/work.h"
 
 namespace beachdb::service {
 namespace {

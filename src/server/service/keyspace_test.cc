@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/strings.h"
-#include "service/work.h"
+#include "service/limits/work.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 

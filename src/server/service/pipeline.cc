@@ -7,9 +7,9 @@
 
 #include "base/try.h"
 #include "protocol/words.h"
-#include "service/cursors.h"
+#include "service/session/cursors.h"
 #include "service/keyspace.h"
-#include "service/watches.h"
+#include "service/write/watches.h"
 
 namespace beachdb::service {
 

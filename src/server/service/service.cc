@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/try.h"
-#include "service/monitors.h"
-#include "service/tracking.h"
+#include "service/notify/monitors.h"
+#include "service/notify/tracking.h"
 
 namespace beachdb::service {
 namespace {

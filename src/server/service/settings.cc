@@ -10,8 +10,8 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
-#include "service/key_events.h"
-#include "service/relaxed_atomic.h"
+#include "service/notify/key_events.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

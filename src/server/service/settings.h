@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "service/relaxed_atomic.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

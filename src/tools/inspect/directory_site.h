@@ -17,8 +17,8 @@
 #include "http/http_site.h"
 #include "inspector/subject.h"
 #include "io/clock.h"
-#include "service/budget.h"
-#include "service/relaxed_atomic.h"
+#include "service/limits/budget.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
 
 namespace beachdb::tools {

@@ -2,7 +2,7 @@
 // the rights and the memory limit of its client.
 #include <string>
 
-#include "service/users.h"
+#include "service/auth/users.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 

@@ -9,7 +9,7 @@
 
 #include "commands/table.h"
 #include "service/command_docs.h"
-#include "service/metric_export.h"
+#include "service/status/metric_export.h"
 #include "tests/server/simulated/sim_server.h"
 
 namespace beachdb::server_test {

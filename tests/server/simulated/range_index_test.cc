@@ -1,4 +1,4 @@
-#include "service/range_index.h"
+#include "service/write/range_index.h"
 
 #include <gtest/gtest.h>
 

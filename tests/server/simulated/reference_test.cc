@@ -20,7 +20,7 @@
 #include "commands/table.h"
 #include "daemon/config.h"
 #include "service/command_docs.h"
-#include "service/metric_export.h"
+#include "service/status/metric_export.h"
 #include "service/settings.h"
 #include "tests/server/simulated/fake_cluster.h"
 

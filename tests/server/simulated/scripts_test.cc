@@ -2,7 +2,7 @@
 #include <string>
 
 #include "service/evaluator.h"
-#include "service/session.h"
+#include "service/session/session.h"
 #include "tests/server/simulated/scenario.h"
 
 namespace beachdb::server_test::scripts_test {

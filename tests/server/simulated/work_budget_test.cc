@@ -7,7 +7,7 @@
 
 #include "commands/table.h"
 #include "service/evaluator.h"
-#include "service/session.h"
+#include "service/session/session.h"
 #include "tests/server/simulated/sim_server.h"
 #include "tests/server/simulated/work_budget_collections.h"
 

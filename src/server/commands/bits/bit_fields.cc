@@ -9,7 +9,7 @@
 #include "commands/bits/bit_access.h"
 #include "commands/bits/handlers.h"
 #include "commands/option_parser.h"
-#include "commands/substrings.h"
+#include "commands/strings/substrings.h"
 #include "service/errors.h"
 
 namespace beachdb::service::bits {

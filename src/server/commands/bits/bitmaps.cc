@@ -10,7 +10,7 @@
 #include "base/try.h"
 #include "commands/bits/bit_access.h"
 #include "commands/bits/handlers.h"
-#include "commands/substrings.h"
+#include "commands/strings/substrings.h"
 #include "service/errors.h"
 
 namespace beachdb::service::bits {

@@ -5,7 +5,7 @@
 #include "base/try.h"
 #include "commands/bits/handlers.h"
 #include "commands/bits/hyperloglog.h"
-#include "commands/substrings.h"
+#include "commands/strings/substrings.h"
 
 namespace beachdb::service::bits {
 namespace {

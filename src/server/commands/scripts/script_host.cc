@@ -10,8 +10,8 @@
 #include "base/strings.h"
 #include "protocol/words.h"
 #include "service/errors.h"
-#include "service/login.h"
-#include "service/work.h"
+#include "service/auth/login.h"
+#include "service/limits/work.h"
 
 namespace beachdb::service {
 namespace {

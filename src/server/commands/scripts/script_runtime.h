@@ -12,7 +12,7 @@
 #include <string_view>
 
 #include "scripts/interpreter.h"
-#include "service/budget.h"
+#include "service/limits/budget.h"
 #include "service/service.h"
 
 namespace beachdb::service {

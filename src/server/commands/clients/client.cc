@@ -1,0 +1,278 @@
+// Implements CLIENT, which lists, names and closes connections.
+#include "commands/clients/client.h"
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/clients/client_modes.h"
+#include "commands/option_parser.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/notify/client_tracking.h"
+#include "service/errors.h"
+#include "service/time_units.h"
+
+namespace beachdb::service {
+namespace {
+
+std::uint64_t SecondsSince(std::uint64_t then, std::uint64_t now) {
+  return (now - std::min(now, then)) / kSecond;
+}
+
+// Returns the line that CLIENT LIST prints for one connection. The fields and their order are those
+// of Redis 7.2. docs/reference/resp.md explains the fields that have constant values.
+std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
+  const ClientActivity& activity = *info.activity;
+  const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,
+                      capacity = activity.input_capacity_bytes, unsent = activity.unsent_bytes;
+  const bool in_transaction = queued != ClientActivity::kNoTransaction;
+  std::string flags;
+  const TrackingOptions* const tracking = info.tracking.get();
+  if (info.monitors) flags += 'O';
+  if (activity.subscribes()) flags += 'P';
+  if (in_transaction) flags += 'x';
+  if (activity.waits + activity.paused > 0) flags += 'b';
+  if (tracking != nullptr) flags += 't';
+  if (tracking != nullptr && tracking->redirect_is_broken()) flags += 'R';
+  if (tracking != nullptr && tracking->broadcast) flags += 'B';
+  if (info.no_evict) flags += 'e';
+  if (info.no_touch) flags += 'T';
+  return fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem=0 obl={} oll=0 omem={} tot-mem={} "
+      "events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
+      info.id, info.address, info.local_address, info.descriptor, info.name,
+      SecondsSince(info.since, now),
+      SecondsSince(std::max<std::uint64_t>(info.since, activity.received_at), now),
+      flags.empty() ? "N" : flags, info.database, std::uint64_t{activity.channels},
+      std::uint64_t{activity.patterns}, std::uint64_t{activity.shard_channels},
+      in_transaction ? static_cast<std::int64_t>(queued) : -1, unparsed,
+      capacity - std::min(capacity, unparsed), unsent, unsent, std::uint64_t{activity.memory_bytes},
+      unsent > 0 ? "rw" : "r", activity.LatestCommand(BuiltinCommands()), info.user,
+      tracking != nullptr ? static_cast<std::int64_t>(tracking->redirect) : -1, info.resp,
+      info.library, info.library_version);
+}
+
+// The filter of CLIENT LIST and CLIENT KILL. A connection must meet all conditions that are set.
+struct ClientFilter {
+  enum class Type : std::uint8_t { kAny, kNormal, kPubsub, kReplication };
+
+  bool Matches(const ClientInfo& info, std::uint64_t now) const {
+    const Type client_type = info.activity->subscribes() ? Type::kPubsub : Type::kNormal;
+    return info.id != skipped_id && (type == Type::kAny || type == client_type) &&
+           (!address || *address == info.address) &&
+           (!local_address || *local_address == info.local_address) &&
+           (!user || *user == info.user) && SecondsSince(info.since, now) >= age_min;
+  }
+
+  std::set<std::uint64_t> ids = {};  // If the set is empty, every ID matches.
+  std::optional<std::uint64_t> skipped_id = {};
+  Type type = Type::kAny;
+  std::optional<std::string_view> address = {}, local_address = {}, user = {};
+  std::uint64_t age_min = 0;  // in seconds
+};
+
+Result<ClientFilter::Type> ClientTypeAt(const Call& call, std::size_t i) {
+  if (call.Is(i, "normal")) return ClientFilter::Type::kNormal;
+  if (call.Is(i, "pubsub")) return ClientFilter::Type::kPubsub;
+  if (call.Is(i, "master") || call.Is(i, "primary") || call.Is(i, "replica") || call.Is(i, "slave"))
+    return ClientFilter::Type::kReplication;
+  return InvalidArgument("Unknown client type '" + EscapeBytes(call.args[i]) + "'");
+}
+
+// Parses the list of client IDs after the keyword ID, and adds them to the filter. The caller has
+// already consumed the first ID, which is options.value(). The list ends at the first argument that
+// is not an integer.
+Status TakeClientIds(const Call& call, OptionParser& options, ClientFilter& filter) {
+  for (;; options.Skip()) {
+    const std::optional<std::int64_t> id = protocol::ParseInteger(options.value());
+    if (call.Is(1, "kill") && id.value_or(0) <= 0)
+      return InvalidArgument("client-id should be greater than 0");
+    if (!id) return InvalidArgument("Invalid client ID");
+    filter.ids.insert(static_cast<std::uint64_t>(*id));
+    if (options.done() || !protocol::ParseInteger(options.Peek())) return OkStatus();
+  }
+}
+
+// Consumes the next condition and adds it to the filter.
+Status TakeClientCondition(const Call& call, OptionParser& options, ClientFilter& filter) {
+  if (options.TakeValue("id")) return TakeClientIds(call, options, filter);
+  if (options.TakeValue("type")) {
+    ASSIGN_OR_RETURN(filter.type, ClientTypeAt(call, options.index()));
+  } else if (options.TakeValue("addr")) {
+    filter.address = options.value();
+  } else if (options.TakeValue("laddr")) {
+    filter.local_address = options.value();
+  } else if (options.TakeValue("user")) {
+    const std::string_view value = options.value();
+    const UserRef everybody = call.service.users.WithoutPassword("");
+    if (call.service.users.Find(value) == nullptr && (!everybody || everybody->name != value))
+      return InvalidArgument("No such user '" + EscapeBytes(value) + "'");
+    filter.user = value;
+  } else if (options.TakeValue("maxage")) {
+    const std::optional<std::int64_t> age = protocol::ParseInteger(options.value());
+    if (!age) return InvalidArgument("maxage is not an integer or out of range");
+    if (*age <= 0) return InvalidArgument("maxage should be greater than 0");
+    filter.age_min = static_cast<std::uint64_t>(*age);
+  } else if (options.TakeValue("skipme")) {
+    const bool skips = protocol::Is(options.value(), "yes");
+    if (!skips && !protocol::Is(options.value(), "no")) return SyntaxError();
+    filter.skipped_id = skips ? std::optional(call.pipeline.connection) : std::nullopt;
+  } else {
+    return SyntaxError();
+  }
+  return OkStatus();
+}
+
+Result<ClientFilter> ParseClientFilter(const Call& call, ClientFilter filter) {
+  constexpr std::size_t kFilterArgumentsMax = 10'000;
+  if (call.args.size() > 2 + kFilterArgumentsMax)
+    return InvalidArgument("too many filter arguments: the limit is 10000; use several commands");
+  for (OptionParser options(call.args, 2); !options.done();)
+    RETURN_IF_ERROR(TakeClientCondition(call, options, filter));
+  return filter;
+}
+
+// Calls `visit` for each matching connection until it returns false. The ClientInfo records are not
+// copied.
+void VisitMatchingClients(const Call& call, const ClientFilter& filter, std::uint64_t now,
+                          const std::function<bool(const ClientInfo&)>& visit) {
+  bool more = true;
+  const auto visit_if_matching = [&](const ClientInfo& info) {
+    call.work() += kEntryWork;
+    return more = !filter.Matches(info, now) || visit(info);
+  };
+  if (filter.ids.empty()) call.service.clients.Visit(0, UINT64_MAX, visit_if_matching);
+  for (const std::uint64_t id : filter.ids) {
+    if (more) call.service.clients.Visit(id, id, visit_if_matching);
+  }
+}
+
+Status ListClients(Call& call) {
+  ASSIGN_OR_RETURN(const ClientFilter filter, ParseClientFilter(call, {}));
+  const std::uint64_t now = call.service.clock.MonotonicNanos();
+  const std::uint64_t size_max = call.service.settings.max_request_size;
+  std::string lines;
+  Charge charge(call.service.memory);
+  Status charged;
+  VisitMatchingClients(call, filter, now, [&](const ClientInfo& info) {
+    const std::string line = ClientLine(info, now);
+    charged = charge.Grow(line.size());
+    if (charged.ok()) lines += line;
+    return charged.ok() && lines.size() <= size_max;
+  });
+  RETURN_IF_ERROR(charged);
+  if (lines.size() <= size_max) return Call::Replied(call.reply.Text(lines));
+  call.service.metrics.too_large.Add();
+  return InvalidArgument("the list of clients exceeds " + FormatBytes(size_max) +
+                         " (max-request-size): add a filter");
+}
+
+Status KillClients(Call& call) {
+  const bool by_address_alone = call.args.size() == 3;
+  ClientFilter filter{.address = call.args[2]};
+  if (!by_address_alone) {
+    ASSIGN_OR_RETURN(filter, ParseClientFilter(call, {.skipped_id = call.pipeline.connection}));
+  }
+  std::vector<std::uint64_t> ids;
+  VisitMatchingClients(call, filter, call.service.clock.MonotonicNanos(),
+                       [&](const ClientInfo& info) {
+                         ids.push_back(info.id);
+                         return true;
+                       });
+  if (by_address_alone && ids.empty()) return InvalidArgument("No such client");
+  call.AfterCommit([&host = call.service.host, ids] {
+    for (const std::uint64_t id : ids) host.Disconnect(id);
+  });
+  return by_address_alone ? call.ReplyOk() : call.ReplyInteger(std::ssize(ids));
+}
+
+template <typename Field>
+Status SetOwnField(Call& call, Field ClientInfo::*field, const Field& value) {
+  const auto set = [&clients = call.service.clients, id = call.pipeline.connection,
+                    field](const Field& to) {
+    clients.Update(id, [&](ClientInfo& info) { info.*field = to; });
+  };
+  call.OnRollback([set, before = call.service.clients.InfoOf(call.pipeline.connection).*field] {
+    set(before);
+  });
+  set(value);
+  return call.ReplyOk();
+}
+
+Status SetClientName(Call& call) {
+  RETURN_IF_ERROR(CheckClientLabel(call.args[2]));
+  return SetOwnField(call, &ClientInfo::name, std::string(call.args[2]));
+}
+
+Status SetClientLibrary(Call& call) {
+  const bool is_name = call.Is(2, "lib-name");
+  if (!is_name && !call.Is(2, "lib-ver"))
+    return InvalidArgument("Unrecognized option '" + EscapeBytes(call.args[2]) + "'");
+  RETURN_IF_ERROR(CheckClientLabel(call.args[3], call.args[2]));
+  return SetOwnField(call, is_name ? &ClientInfo::library : &ClientInfo::library_version,
+                     std::string(call.args[3]));
+}
+
+Status RunClientCommand(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "id") return call.ReplyInteger(call.pipeline.connection);
+  if (subcommand == "list") return ListClients(call);
+  if (subcommand == "kill") return KillClients(call);
+  if (subcommand == "setname") return SetClientName(call);
+  if (subcommand == "setinfo") return SetClientLibrary(call);
+  if (subcommand == "help") return ReplyHelp(call);
+  if (subcommand == "tracking") return SetClientTracking(call);
+  if (subcommand == "caching") return SetClientCaching(call);
+  if (subcommand == "getredir") return ReplyTrackingRedirect(call);
+  if (subcommand == "trackinginfo") return ReplyTrackingInfo(call);
+  if (subcommand == "reply") return SetClientReplies(call);
+  if (subcommand == "unblock") return UnblockClient(call);
+  if (subcommand == "pause") return PauseClients(call);
+  if (subcommand == "unpause") return UnpauseClients(call);
+  if (subcommand == "capa") return call.ReplyOk();
+  if (subcommand == "info" || subcommand == "getname") {
+    const ClientInfo own = call.service.clients.InfoOf(call.pipeline.connection);
+    if (subcommand == "getname")
+      return call.ReplyValue(own.name.empty() ? Found() : Value{own.name});
+    return Call::Replied(call.reply.Text(ClientLine(own, call.service.clock.MonotonicNanos())));
+  }
+  // The remaining CLIENT subcommands (NO-EVICT, NO-TOUCH and MAINT_NOTIFICATIONS) all take ON or
+  // OFF.
+  if (!call.Is(2, "on") && !call.Is(2, "off")) return SyntaxError();
+  if (subcommand == "maint_notifications") return call.ReplyOk();
+  return SetOwnField(call, subcommand == "no-evict" ? &ClientInfo::no_evict : &ClientInfo::no_touch,
+                     call.Is(2, "on"));
+}
+
+}  // namespace
+
+Status CheckClientLabel(std::string_view text, std::string_view subject) {
+  constexpr std::size_t kLabelBytesMax = 256;
+  if (text.size() > kLabelBytesMax)
+    return InvalidArgument(
+        fmt::format("{} cannot have more than {} bytes.", subject, kLabelBytesMax));
+  if (std::any_of(text.begin(), text.end(), [](char c) { return c < '!' || c > '~'; }))
+    return InvalidArgument(
+        fmt::format("{} cannot contain spaces, newlines or special characters.", subject));
+  return OkStatus();
+}
+
+std::span<const CommandSpec> ClientCommands() {
+  static constexpr CommandSpec kCommands[] = {
+      {"client", -2, Route::kSession, kNoKey, RunClientCommand, "subcommand [argument ...]",
+       kInMulti | kThisNode},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,157 @@
+// Implements the commands that set up and test a connection, such as PING, AUTH, HELLO and SELECT.
+#include <optional>
+#include <string>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/clients/client.h"
+#include "commands/option_parser.h"
+#include "commands/subcommands.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "service/session/session.h"
+#include "service/time_units.h"
+
+namespace beachdb::service {
+namespace {
+
+using protocol::Dialect;
+
+Status Echo(Call& call) { return call.ReplyValue(Value{call.args[1]}); }
+
+Status Ping(Call& call) {
+  if (call.args.size() > 2) return WrongArity("ping");
+  return call.args.size() == 2 ? Echo(call) : Call::Replied(call.reply.Word("PONG"));
+}
+
+Status Auth(Call& call) {
+  if (call.args.size() > 3) return SyntaxError();
+  if (call.args.size() == 2 && call.service.users.WithoutPassword("") != nullptr) {
+    return InvalidArgument(
+        "AUTH <password> called without any password configured for the default user.");
+  }
+  call.reply.Ok();
+  return call.session().LogIn(call.pipeline.verified);
+}
+
+Status Hello(Call& call) {
+  Session& session = call.session();
+  if (!protocol::IsResp(session.dialect))
+    return InvalidArgument("HELLO is only available over RESP, not over the native protocol");
+  if (call.args.size() > 1 && !protocol::ParseInteger(call.args[1]))
+    return InvalidArgument("Protocol version is not an integer or out of range");
+  if (call.args.size() > 1 && !call.Is(1, "2") && !call.Is(1, "3"))
+    return InvalidArgument("NOPROTO unsupported protocol version");
+  std::optional<std::string_view> name;
+  for (OptionParser options(call.args, 2); !options.done();) {
+    if (options.TakeValue("setname")) {
+      name = options.value();
+      // Check the name before logging in, so that a failed HELLO changes nothing.
+      RETURN_IF_ERROR(CheckClientLabel(*name));
+    } else if (!options.Take("auth", 2)) {
+      return InvalidArgument("Syntax error in HELLO option '" + EscapeBytes(options.Peek()) + "'");
+    }
+  }
+  if (CredentialsIn(*call.command.spec, call.args))
+    RETURN_IF_ERROR(session.LogIn(call.pipeline.verified));
+  if (!session.logged_in())
+    return InvalidArgument(
+        "NOAUTH HELLO requires authentication: use HELLO <proto> AUTH <user> <pass>");
+  if (call.args.size() > 1) session.dialect = call.Is(1, "3") ? Dialect::kResp3 : Dialect::kResp2;
+  const int resp = session.dialect == Dialect::kResp3 ? 3 : 2;
+  call.service.clients.Update(session.id(), [&](ClientInfo& info) {
+    info.resp = resp;
+    if (name) info.name = *name;
+  });
+
+  // HELLO may have changed the protocol version, and call.reply still uses the old one. Encode the
+  // reply in a separate buffer with the new version.
+  std::string greeting;
+  protocol::Reply reply(greeting, session.dialect);
+  reply.Map(7).Bytes("server").Bytes("beachdb").Bytes("version").Bytes(kRedisVersion);
+  reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());
+  reply.Bytes("mode").Bytes(call.service.redis_mode());
+  reply.Bytes("role").Bytes("master").Bytes("modules").Array(0);
+  return Call::Replied(call.reply.Raw(greeting));
+}
+
+// Runs a SELECT that is part of a transaction. The session handles every other SELECT itself.
+Status Select(Call& call) {
+  ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(1));
+  call.AfterCommit(
+      [&pipeline = call.pipeline, selection = Pipeline::Selection{call.index(), database}] {
+        pipeline.selected = selection;
+      });
+  return call.ReplyOk();
+}
+
+Status Quit(Call& call) {
+  call.session().closing = true;
+  return call.ReplyOk();
+}
+
+Status ResetSession(Call& call) {
+  call.session().Reset();
+  call.pipeline.silent = false;
+  return Call::Replied(call.reply.Word("RESET"));
+}
+
+Status Monitor(Call& call) {
+  if (!protocol::IsResp(call.pipeline.dialect))
+    return InvalidArgument("MONITOR is only available over RESP, not over the native protocol");
+  call.session().SetMonitoring(true);
+  return call.ReplyOk();
+}
+
+Status Acl(Call& call) {
+  if (FindSubcommand(*call.command.spec, call.args[1]) == nullptr) {
+    return InvalidArgument("ACL supports only WHOAMI and HELP, not '" + EscapeBytes(call.args[1]) +
+                           "': define users and their rights in the users file (option "
+                           "users-file), and reload it with SIGHUP");
+  }
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  return subcommand == "help" ? ReplyHelp(call) : call.ReplyValue(Value{call.user().name});
+}
+
+Status SetDurability(Call& call) {
+  if (call.args.size() == 1)
+    return Call::Replied(call.reply.Word(call.session().buffered ? "BUFFERED" : "SYNC"));
+  if (!call.IsSubcommand("sync", 0, 0) && !call.IsSubcommand("buffered", 0, 0))
+    return call.NoSubcommand();
+  call.session().buffered = call.Is(1, "buffered");
+  return call.ReplyOk();
+}
+
+Status SetDeadline(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t ms, call.Integer(1));
+  if (ms < 0 || ms > UINT32_MAX)
+    return InvalidArgument(
+        "the deadline is out of range: use 1 to 4294967295 ms, or 0 for the server's default");
+  call.session().deadline = ms * kMillisecond;
+  return call.ReplyOk();
+}
+
+}  // namespace
+
+std::span<const CommandSpec> ConnectionCommands() {
+  using enum Route;
+  constexpr unsigned kAlways = kBeforeLogin | kSubscribed | kNotQueued;
+  static constexpr CommandSpec kCommands[] = {
+      {"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed, Special::kPing},
+      {"echo", 2, kRead, kNoKey, Echo, "message"},
+      {"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin, Special::kAuth},
+      {"hello", -1, kPassword, kNoKey, Hello, "[2|3 [AUTH user password] [SETNAME name]]",
+       kBeforeLogin},
+      {"select", 2, kSession, kNoKey, Select, "index", kInMulti, Special::kSelect},
+      {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
+      {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
+      {"monitor", 1, kSession, kNoKey, Monitor, "", kAdmin | kThisNode},
+      {"acl", -2, kRead, kNoKey, Acl, "WHOAMI", kNotInScripts},
+      {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
+      {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,109 @@
+#include "commands/keys/random_key.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/random.h"
+#include "base/try.h"
+#include "commands/keys/key_scan.h"
+
+namespace beachdb::service {
+namespace {
+
+// Works like KeyIterator on the sequencer, where it also sees the writes of the current turn. Each
+// move is a scan of its own.
+class TurnKeyIterator {
+ public:
+  TurnKeyIterator(Call& call, KeyRange range, ScanOrder order)
+      : call_(call), rest_(std::move(range)) {
+    ReadFirst(order);
+  }
+
+  bool Valid() const { return valid_; }
+  // REQUIRES: the order is ascending.
+  void Next() { Seek(key_ + '\0'); }
+  void Seek(std::string_view key) {
+    rest_.from = key;
+    ReadFirst(ScanOrder::kForward);
+  }
+  std::string_view key() const { return key_; }
+  Status status() const { return status_; }
+
+ private:
+  void ReadFirst(ScanOrder order) {
+    valid_ = false;
+    const types::RecordVisitor take_first = [this](const types::Record& record) -> Result<bool> {
+      key_ = record.key;
+      valid_ = true;
+      return false;
+    };
+    status_ = ScanInTurn(call_, rest_, order, types::ScanValues::kSkip, take_first);
+  }
+
+  Call& call_;
+  KeyRange rest_;
+  std::string key_;
+  bool valid_ = false;
+  Status status_;
+};
+
+// Picks a random key without reading all keys. It treats the keys as a trie, descends into a random
+// branch until few keys remain, and picks one of them. If large values use up the work limit first,
+// it returns one of the keys that it has seen so far. open(range, order) returns an iterator.
+template <typename Open>
+Status ReplyRandomKey(Call& call, Open open) {
+  constexpr std::uint64_t kCandidates = 128;
+  const std::uint64_t work_end = call.work() + 16 * kSliceWork;
+  Random random(call.service.environment.Seed());
+  std::optional<std::string> chosen;
+  for (std::string prefix; call.work() < work_end;) {
+    const KeyRange range = KeyRange::OfPrefix(prefix);
+    auto few = open(range, ScanOrder::kForward);
+    for (std::uint64_t seen = 0;
+         few.Valid() && (seen == 0 || (seen < kCandidates && call.work() < work_end)); few.Next()) {
+      if (random.OneIn(++seen)) chosen = few.key();
+    }
+    RETURN_IF_ERROR(few.status());
+    if (!few.Valid() || call.work() >= work_end) break;
+
+    auto branch = open(range, ScanOrder::kForward);
+    RETURN_IF_ERROR(branch.status());
+    const auto last = open(range, ScanOrder::kReverse);
+    RETURN_IF_ERROR(last.status());
+    if (!branch.Valid() || !last.Valid() || branch.key() == last.key()) break;
+    const std::string_view first = branch.key();
+    const auto depth = static_cast<std::size_t>(
+        std::mismatch(first.begin(), first.end(), last.key().begin(), last.key().end()).first -
+        first.begin());
+    // The loop below picks a random group of keys by the byte that follows their common prefix. A
+    // key that equals the prefix has no such byte, so skip it.
+    if (first.size() == depth) branch.Next();
+    for (std::uint64_t seen = 0; branch.Valid() && call.work() < work_end;) {
+      const KeyRange child = KeyRange::OfPrefix(branch.key().substr(0, depth + 1));
+      if (random.OneIn(++seen)) prefix = child.from;
+      if (child.to.empty()) break;
+      branch.Seek(child.to);
+    }
+    RETURN_IF_ERROR(branch.status());
+  }
+  return Call::Replied(chosen ? call.reply.Bytes(*chosen) : call.reply.Null());
+}
+
+}  // namespace
+
+Status RandomKey(Call& call) {
+  if (call.in_turn()) {
+    return ReplyRandomKey(call, [&](const KeyRange& range, ScanOrder order) {
+      return TurnKeyIterator(call, range, order);
+    });
+  }
+  const Snapshot state = call.db()->GetSnapshot();
+  return ReplyRandomKey(call, [&](const KeyRange& range, ScanOrder order) {
+    return KeyIterator(*call.db(), state, call.command.database, range, order,
+                       types::ScanValues::kSkip, call.work());
+  });
+}
+
+}  // namespace beachdb::service

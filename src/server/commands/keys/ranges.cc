@@ -1,0 +1,220 @@
+// Implements the BEACH.* commands that read, count and delete ordered ranges of keys. Redis has no
+// equivalent.
+#include "commands/keys/ranges.h"
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "commands/keys/key_scan.h"
+#include "commands/option_parser.h"
+#include "commands/table.h"
+#include "commands/transfer.h"
+#include "service/errors.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::size_t kPageBytes = 1u << 20;
+
+// Writes a record as its key, its value and the given expiry time. The metadata of a collection is
+// not a value, so a collection has a null in that place, and its type as one more element.
+void WriteRecord(protocol::Reply& reply, const types::Record& record,
+                 std::optional<std::int64_t> expires_at_ms) {
+  reply.Array(2 + (expires_at_ms ? 1 : 0) + (record.is_metadata ? 1 : 0)).Bytes(record.key);
+  record.is_metadata ? reply.Null() : reply.Bytes(record.value);
+  if (expires_at_ms) reply.Integer(*expires_at_ms);
+  if (record.is_metadata) reply.Bytes(TypeNameOf(record));
+}
+
+// Implements BEACH.RANGE, which replies with the records of a range, and BEACH.COUNT, which replies
+// with their number.
+class ReadRange final : public KeyScan {
+ public:
+  enum class Answer : std::uint8_t { kRecords, kCount };
+  ReadRange(Call& call, const RangeQuery& query, Answer answer)
+      : KeyScan(call.db(), call.command.database, {query.range}, query.order,
+                answer == Answer::kCount ? types::ScanValues::kSkip : types::ScanValues::kRead),
+        range_(query.range),
+        limit_(query.limit),
+        answer_(answer),
+        mark_(call.reply.mark()) {}
+
+ private:
+  Result<Step> Visit(Call& call, const types::Record& at) override {
+    if (answer_ == Answer::kRecords) WriteRecord(call.reply, at, std::nullopt);
+    return ++count_ < limit_ ? Step::kNext : Step::kStop;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
+    // Check the permission again, because the users may have been reloaded during the scan.
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, range_));
+    if (answer_ == Answer::kCount) return call.ReplyInteger(count_);
+    call.reply.EncloseSince(mark_, count_);
+    return OkStatus();
+  }
+
+  const KeyRange range_;
+  const std::int64_t limit_;
+  const Answer answer_;
+  const std::size_t mark_;
+  std::int64_t count_ = 0;
+};
+
+template <ReadRange::Answer kAnswer>
+Status Range(Call& call) {
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  return call.RunInSlices(std::make_unique<ReadRange>(call, query, kAnswer));
+}
+
+Status DelRange(Call& call) {
+  if (call.args.size() != (call.Is(3, "prefix") ? 5 : 3)) return SyntaxError();
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  // Reject a range without bounds, so that a script with two unset variables cannot delete the
+  // whole database.
+  if (query.range.from.empty() && query.range.to.empty())
+    return InvalidArgument(
+        "a range without bounds cannot be deleted: use FLUSHDB to delete all keys");
+  call.reply.Ok();
+  return call.DeleteRange(call.command.database, query.range);
+}
+
+Status OpenScan(Call& call) {
+  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  if (query.limit != INT64_MAX) return SyntaxError();
+  std::unique_ptr<OpenScans::Scan> scan(new OpenScans::Scan{
+      call.db(), call.db()->GetSnapshot(), call.command.database, query.range, query.order,
+      Charge(call.service.memory, call.pipeline.charge().owner(),
+             call.pipeline.charge().owner() != nullptr ? Charge::Kind::kRetained
+                                                       : Charge::Kind::kTransient),
+      call.service.clock.MonotonicNanos()});
+  RETURN_IF_ERROR(
+      scan->charge.Grow(sizeof *scan + query.range.from.size() + query.range.to.size()));
+  ASSIGN_OR_RETURN(const std::int64_t number, call.pipeline.scans->Add(std::move(scan)));
+  return call.ReplyInteger(number);
+}
+
+// Replies with one page of an open scan. If the page cannot be delivered, the scan is closed,
+// because continuing it would silently skip records.
+class ReadPage final : public KeyScan {
+ public:
+  ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
+           std::int64_t limit)
+      : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, types::ScanValues::kRead,
+                &scan->state),
+        scans_(call.pipeline.scans),
+        number_(number),
+        scan_(std::move(scan)),
+        limit_(limit),
+        mark_(call.reply.mark()),
+        enough_(mark_ +
+                std::min<std::size_t>(kPageBytes, call.service.settings.max_request_size / 4)) {}
+  ReadPage(const ReadPage&) = delete;
+  ReadPage& operator=(const ReadPage&) = delete;
+  ~ReadPage() override {
+    if (scan_ != nullptr) scans_->Close(number_);
+  }
+
+ private:
+  Result<Step> Visit(Call& call, const types::Record& at) override {
+    if (count_ == limit_ || call.reply.mark() >= enough_) return Step::kStop;
+    WriteRecord(call.reply, at, std::min<std::uint64_t>(at.expires_at_ms, INT64_MAX));
+    last_ = at.key;
+    ++count_;
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    scan_->exhausted = !next;
+    return EndPage(call);
+  }
+  // Handles a read error in the middle of a page. If some records were read before the error, it
+  // sends them as a shorter page. The client's request for the next page then hits the same error
+  // and reports it.
+  Status OnReadError(Call& call, const Status& error) override {
+    return last_.empty() ? error : EndPage(call);
+  }
+  Status EndPage(Call& call) {
+    KeyRange& rest = scan_->rest;
+    RETURN_IF_ERROR(call.user().Check(Right::kRead, rest));
+    call.reply.EncloseSince(mark_, count_);
+    if (count_ == 0 || call.reply_unwanted()) return OkStatus();
+    if (!scan_->exhausted && scan_->order == ScanOrder::kForward) rest.from = last_ + '\0';
+    if (!scan_->exhausted && scan_->order == ScanOrder::kReverse) rest.to = last_;
+    scan_->charge.Set(sizeof *scan_ + rest.from.size() + rest.to.size());
+    scan_->used = call.service.clock.MonotonicNanos();
+    scans_->PutBack(number_, std::move(scan_));
+    return OkStatus();
+  }
+
+  const std::shared_ptr<OpenScans> scans_;
+  const std::int64_t number_;
+  std::unique_ptr<OpenScans::Scan> scan_;
+  const std::int64_t limit_;
+  const std::size_t mark_;
+  const std::size_t enough_;
+  std::int64_t count_ = 0;
+  std::string last_;
+};
+
+Status NextPage(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
+  ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(2));
+  if (limit < 1) return InvalidArgument("the page size must be at least 1");
+  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
+  if (scan == nullptr)
+    return InvalidArgument(
+        "no such scan: it has finished, failed or been idle for longer than scan-timeout");
+  const Status allowed = call.user().Check(Right::kRead, scan->rest);
+  if (allowed.ok() && !scan->exhausted)
+    return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
+  call.pipeline.scans->Close(number);
+  call.reply.Array(0);
+  return allowed;
+}
+
+Status CloseScan(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
+  return call.ReplyInteger(call.pipeline.scans->Close(number) ? 1 : 0);
+}
+
+}  // namespace
+
+Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
+  RangeQuery query;
+  if (i + 1 == call.args.size()) return SyntaxError();
+  if (i < call.args.size())
+    query.range = {std::string(call.args[i]), std::string(call.args[i + 1])};
+  for (OptionParser options(call.args, i + 2); !options.done();) {
+    if (options.TakeFlag("rev")) {
+      query.order = ScanOrder::kReverse;
+    } else if (options.TakeValue("prefix")) {
+      query.range.NarrowTo(KeyRange::OfPrefix(options.value()));
+    } else if (options.TakeValue("limit")) {
+      ASSIGN_OR_RETURN(query.limit, call.Integer(options.index()));
+      if (query.limit < 1) return InvalidArgument("LIMIT must be greater than 0");
+    } else {
+      return SyntaxError();
+    }
+  }
+  RETURN_IF_ERROR(call.user().Check(Right::kRead, query.range));
+  return query;
+}
+
+std::span<const CommandSpec> RangeCommands() {
+  using enum Route;
+  static constexpr CommandSpec kCommands[] = {
+      {"beach.range", -3, kScan, kNoKey, Range<ReadRange::Answer::kRecords>,
+       "from to [PREFIX prefix] [REV] [LIMIT count]"},
+      {"beach.count", -1, kScan, kNoKey, Range<ReadRange::Answer::kCount>,
+       "[from to [PREFIX prefix] [LIMIT count]]"},
+      {"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"},
+      {"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
+      {"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext},
+      {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
+      {"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS"},
+      {"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service

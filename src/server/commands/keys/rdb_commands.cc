@@ -1,0 +1,184 @@
+// Implements the commands that exchange data in the RDB format: DUMP and RESTORE for one key, and
+// the part of Redis's replication protocol that `redis-cli --rdb` uses for all keys.
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/keys/expiry.h"
+#include "commands/option_parser.h"
+#include "commands/table.h"
+#include "rdb/payload.h"
+#include "rdb_keys/read_value.h"
+#include "rdb_keys/write_value.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "service/session/session.h"
+#include "types/transfer/chunk.h"
+
+namespace beachdb::service {
+namespace {
+
+Status DumpCollection(Call& call, const Value& metadata) {
+  ASSIGN_OR_RETURN(const types::Collection collection,
+                   types::Collection::Open(call.records(), {call.args[1], metadata.bytes}));
+  const std::uint64_t bytes_max = call.service.settings.max_request_size;
+  std::string payload;
+  RETURN_IF_ERROR(rdb_keys::WritePayload(collection, [&](std::string_view piece) -> Status {
+    if (payload.size() + piece.size() > bytes_max) {
+      call.service.metrics.too_large.Add();
+      return InvalidArgument("the payload would have more than " + FormatBytes(bytes_max) +
+                             " (max-request-size): use `beach export`, or raise that option");
+    }
+    RETURN_IF_ERROR(call.Spend(piece.size()));
+    // The buffer doubles when it grows.
+    RETURN_IF_ERROR(call.records().Hold(2 * piece.size()));
+    payload += piece;
+    return OkStatus();
+  }));
+  return call.ReplyValue(Value{payload});
+}
+
+Status Dump(Call& call) {
+  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  if (!value) return call.ReplyValue({});
+  if (value->is_metadata) return DumpCollection(call, *value);
+  ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));
+  *payload = rdb::EncodeStringPayload(value->bytes);
+  return call.ReplyValue(Value{*payload});
+}
+
+Status RestoreString(Call& call, std::uint64_t expiry_ms) {
+  const auto invalid = [] {
+    return InvalidArgument("Bad data format, or the value exceeds max-value-size");
+  };
+  const std::string_view payload = call.args[3];
+  const std::size_t bytes_max = call.service.settings.max_value_size;
+  Result<std::string*> buffer = call.NewBuffer(std::min(payload.size(), bytes_max));
+  RETURN_IF_ERROR(buffer);
+  const auto make_space = [&](std::size_t bytes) -> Status {
+    if (bytes > bytes_max) return invalid();
+    buffer = call.NewBuffer(bytes - std::min(bytes, payload.size()));
+    return buffer.ok() ? OkStatus() : buffer.error();
+  };
+  Result<std::string> value =
+      rdb::PayloadReader(payload, {.bytes_max = SIZE_MAX, .before_decompression = make_space})
+          .ReadString();
+  RETURN_IF_ERROR(buffer);
+  if (!value.ok()) return invalid();
+  **buffer = *std::move(value);
+  RETURN_IF_ERROR(call.Put(call.args[1], {**buffer, expiry_ms}));
+  return call.Notify(kGenericEvent, "restore", call.args[1]);
+}
+
+Status RestoreCollection(Call& call, std::uint64_t expiry_ms) {
+  const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
+  ASSIGN_OR_RETURN(const rdb_keys::DecodedCollection decoded,
+                   rdb_keys::DecodeCollection(call.args[3], now_ms, call.records()));
+  ASSIGN_OR_RETURN(const bool existed, call.Remove(1));
+  if (expiry_ms != 0 && expiry_ms <= now_ms)
+    return existed ? call.Notify(kGenericEvent, "del", call.args[1]) : OkStatus();
+  types::Collection collection(call.records(), call.args[1], decoded.type);
+  collection.expires_at_ms = expiry_ms;
+  RETURN_IF_ERROR(
+      types::AddChunk(std::move(collection), {.type = decoded.type, .rows = decoded.rows}));
+  return call.Notify(kGenericEvent, "restore", call.args[1]);
+}
+
+// Consumes and validates RESTORE's IDLETIME or FREQ option, and returns a syntax error for any
+// other option. Redis uses these values to choose keys to evict. BeachDB never evicts keys, so it
+// ignores them.
+Status TakeEvictionHint(const Call& call, OptionParser& options, OptionParser::Group& group) {
+  const bool is_frequency = options.TakeValue("freq", &group);
+  if (!is_frequency && !options.TakeValue("idletime", &group)) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(options.index()));
+  if (is_frequency && (number < 0 || number > 255))
+    return InvalidArgument("Invalid FREQ value, must be >= 0 and <= 255");
+  return number < 0 ? InvalidArgument("Invalid IDLETIME value, must be >= 0") : OkStatus();
+}
+
+Status Restore(Call& call) {
+  bool replaces = false;
+  TimeForm form = kPx;
+  OptionParser::Group hint;
+  for (OptionParser options(call.args, 4); !options.done();) {
+    if (options.TakeFlag("replace")) {
+      replaces = true;
+    } else if (options.TakeFlag("absttl")) {
+      form = kPxAt;
+    } else {
+      RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
+    }
+  }
+  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.GetAny(1));
+  if (existing) return InvalidArgument("BUSYKEY Target key name already exists.");
+  ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
+  if (ttl < 0) return InvalidArgument("Invalid TTL value, must be >= 0");
+  ASSIGN_OR_RETURN(const std::uint64_t expiry_ms, ttl == 0 ? 0 : ParseExpiry(call, 2, form));
+  if (!rdb::HasValidChecksum(call.args[3]))
+    return InvalidArgument("DUMP payload version or checksum are wrong");
+  call.reply.Ok();
+  return rdb::HoldsString(call.args[3]) ? RestoreString(call, expiry_ms)
+                                        : RestoreCollection(call, expiry_ms);
+}
+
+Error NoReplicas() {
+  return InvalidArgument(
+      "BeachDB cannot be the primary of a Redis or Valkey replica, because it has no stream of "
+      "commands. Copy a snapshot with redis-cli --rdb (version 6.2 or later), or replicate with a "
+      "BeachDB cluster");
+}
+
+Status ReplConf(Call& call) {
+  if (call.args.size() % 2 == 0) return SyntaxError();
+  Session::Sync sync = call.session().sync;
+  for (std::size_t i = 1; i < call.args.size(); i += 2) {
+    if (call.Is(i, "capa")) {
+      sync.accepts_end_mark = sync.accepts_end_mark || call.Is(i + 1, "eof");
+    } else if (call.Is(i, "rdb-only")) {
+      ASSIGN_OR_RETURN(const std::int64_t flag, call.Integer(i + 1));
+      sync.wants_only_rdb = flag != 0;
+    } else if (!call.Is(i, "listening-port") && !call.Is(i, "ip-address") &&
+               !call.Is(i, "version") && !call.Is(i, "rdb-no-compress") &&
+               !call.Is(i, "rdb-no-checksum")) {
+      return InvalidArgument("Unrecognized REPLCONF option: " + EscapeBytes(call.args[i]));
+    }
+  }
+  call.session().sync = sync;
+  return call.ReplyOk();
+}
+
+// A replica tries SYNC after PSYNC has failed. It would discard its data for a snapshot that no
+// updates follow, so only a client that has asked for nothing more gets one. The connection then
+// sends the file in place of a reply (see daemon/rdb_sender.h).
+Status SendSnapshot(Call& call) {
+  Session::Sync& sync = call.session().sync;
+  if (!protocol::IsResp(call.pipeline.dialect))
+    return InvalidArgument("SYNC is only available over RESP, not over the native protocol");
+  if (!sync.wants_only_rdb || !sync.accepts_end_mark) return NoReplicas();
+  sync.is_requested = true;
+  return OkStatus();
+}
+
+Status RefuseReplica(Call& /*call*/) { return NoReplicas(); }
+
+}  // namespace
+
+std::span<const CommandSpec> RdbCommands() {
+  using enum Route;
+  static constexpr CommandSpec kCommands[] = {
+      {"dump", 2, kRead, kOneKey, Dump, "key", kReadsBodies},
+      {"restore", -4, kWrite, kOneKey, Restore,
+       "key ms payload [REPLACE] [ABSTTL] [IDLETIME seconds|FREQ frequency]"},
+      {"replconf", -1, kSession, kNoKey, ReplConf, "[option value ...]"},
+      {"sync", 1, kSession, kNoKey, SendSnapshot, "", kReadsAllKeys | kCopiesData},
+      {"psync", -3, kSession, kNoKey, RefuseReplica, "replication-id offset"},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service

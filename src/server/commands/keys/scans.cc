@@ -1,0 +1,221 @@
+// Implements KEYS, SCAN and DBSIZE. KEYS and SCAN iterate in key order, read only the keys that
+// start with the pattern's literal prefix, and skip keys that the user may not read.
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/try.h"
+#include "commands/collections.h"
+#include "commands/keys/key_scan.h"
+#include "commands/option_parser.h"
+#include "commands/keys/random_key.h"
+#include "commands/sliced_glob.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/errors.h"
+
+namespace beachdb::service {
+namespace {
+
+// The maximum length of a pattern, in bytes. It bounds the cost of matching, which in the worst
+// case is the pattern's length times the key's length.
+constexpr std::size_t kPatternMax = 4096;
+
+// Returns the parts of `wanted` that the user may read, sorted and disjoint.
+std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
+  if (user.admin) return {wanted};
+  std::vector<std::string_view> prefixes(user.reads.begin(), user.reads.end());
+  prefixes.insert(prefixes.end(), user.writes.begin(), user.writes.end());
+  std::sort(prefixes.begin(), prefixes.end());
+  std::vector<KeyRange> parts;
+  std::optional<std::string_view> covering;
+  for (const std::string_view prefix : prefixes) {
+    if (covering && prefix.starts_with(*covering)) continue;
+    covering = prefix;
+    KeyRange part = KeyRange::OfPrefix(prefix);
+    part.NarrowTo(wanted);
+    if (part.to.empty() || part.from < part.to) parts.push_back(std::move(part));
+  }
+  return parts;
+}
+
+std::uint64_t NewCursor(Service& service, const std::string& key) {
+  const std::uint64_t cursor = service.cursors.Remember(key, service.CursorBytesMax());
+  if (service.cluster != nullptr) service.cluster->ShareCursor(cursor, key);
+  return cursor;
+}
+
+struct KeyFilter {
+  std::string_view pattern = "*";
+  std::optional<std::string_view> type = {};
+};
+
+// Implements KEYS and SCAN. KEYS has no `count`, and replies with all matching keys. SCAN examines
+// the next `count` keys, and replies with the matching ones and a cursor.
+class MatchKeys final : public KeyScan {
+ public:
+  static Result<std::unique_ptr<Task>> New(Call& call, const KeyFilter& filter,
+                                           const std::string& from,
+                                           std::optional<std::int64_t> count) {
+    if (filter.pattern.size() > kPatternMax)
+      return InvalidArgument("the pattern is too long: the limit is 4096 bytes");
+    KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(filter.pattern));
+    range.NarrowTo({from});
+    return std::unique_ptr<Task>(std::make_unique<MatchKeys>(call, range, filter, count));
+  }
+  MatchKeys(Call& call, const KeyRange& range, const KeyFilter& filter,
+            std::optional<std::int64_t> count)
+      : KeyScan(call.db(), call.command.database, ReadableParts(call.user(), range),
+                ScanOrder::kForward, types::ScanValues::kSkip),
+        filter_(filter),
+        glob_(filter.pattern),
+        left_(count),
+        mark_(call.reply.mark()) {}
+
+ private:
+  Result<Step> Visit(Call& call, const types::Record& at) override {
+    if (left_ == 0) return Step::kStop;
+    std::optional<bool> matches;
+    if (filter_.type && !protocol::Is(*filter_.type, TypeNameOf(at))) {
+      matches = false;
+    } else if (call.in_turn()) {
+      ASSIGN_OR_RETURN(matches, MatchesPattern(call, filter_.pattern, at.key));
+    } else {
+      matches = glob_.Matches(call, at.key);
+    }
+    if (!matches) return Step::kYield;
+    if (left_) --*left_;
+    if (*matches && call.user().May(Right::kRead, at.key)) {
+      call.reply.Bytes(at.key);
+      ++matches_;
+    }
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    call.reply.EncloseSince(mark_, matches_);
+    if (!left_) return OkStatus();
+    const std::size_t keys_end = call.reply.mark();
+    call.reply.Array(2).Bytes(
+        std::to_string(next ? NewCursor(call.service, std::string(*next)) : 0));
+    call.reply.MoveBefore(mark_, keys_end);
+    return OkStatus();
+  }
+
+  const KeyFilter filter_;
+  SlicedGlob glob_;
+  std::optional<std::int64_t> left_;
+  const std::size_t mark_;
+  std::size_t matches_ = 0;
+};
+
+Status Keys(Call& call) {
+  ASSIGN_OR_RETURN(auto task, MatchKeys::New(call, {call.args[1]}, "", std::nullopt));
+  return call.RunInSlices(std::move(task));
+}
+
+// Looks up the cursor of a SCAN, and then runs the scan. In a cluster, the cursor may come from
+// another node and may still be on its way to this one, so the task waits briefly for it,
+// unless it runs on the sequencer.
+class ScanFromCursor final : public Task {
+ public:
+  ScanFromCursor(Call& call, std::uint64_t cursor, const KeyFilter& filter, std::int64_t count)
+      : cursor_(cursor),
+        filter_(filter),
+        count_(count),
+        give_up_at_(call.service.cluster != nullptr && !call.in_turn()
+                        ? call.service.clock.MonotonicNanos() + 500 * kMillisecond
+                        : 0) {}
+
+  Result<bool> Run(Call& call) override {
+    if (scan_ == nullptr) {
+      const auto from = cursor_ == 0 ? std::string() : call.service.cursors.Recall(cursor_);
+      if (!from && call.service.clock.MonotonicNanos() < give_up_at_) {
+        call.service.clock.SleepNanos(kMillisecond);
+        return false;
+      }
+      if (!from)
+        return InvalidArgument(
+            "invalid cursor: it is too old, or from before a restart; scan again from 0");
+      ASSIGN_OR_RETURN(scan_, MatchKeys::New(call, filter_, *from, count_));
+    }
+    return scan_->Run(call);
+  }
+
+ private:
+  const std::uint64_t cursor_;
+  const KeyFilter filter_;
+  const std::int64_t count_;
+  const std::uint64_t give_up_at_;
+  std::unique_ptr<Task> scan_;
+};
+
+Status Scan(Call& call) {
+  ASSIGN_OR_RETURN(const std::uint64_t cursor, ParseCursor(call.args[1]));
+  KeyFilter filter;
+  std::int64_t count = 10;
+  for (OptionParser options(call.args, 2); !options.done();) {
+    if (options.TakeValue("match")) {
+      filter.pattern = options.value();
+    } else if (options.TakeValue("type")) {
+      filter.type = options.value();
+    } else if (options.TakeValue("count")) {
+      ASSIGN_OR_RETURN(count, call.Integer(options.index()));
+      if (count < 1) return SyntaxError();
+    } else {
+      return SyntaxError();
+    }
+  }
+  return call.RunInSlices(std::make_unique<ScanFromCursor>(call, cursor, filter, count));
+}
+
+// Implements DBSIZE by counting keys. It stops early and replies with an estimate after a million
+// keys, or once it has read both 10,000 keys and 256 MiB. On the sequencer it also stops after a
+// quarter of the work that a transaction may do, because it delays all other writers.
+class CountKeys final : public KeyScan {
+ public:
+  explicit CountKeys(Call& call)
+      : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward,
+                types::ScanValues::kSkip),
+        work_end_(call.in_turn() ? call.work() + LongCommandWork(call.service.settings) / 4
+                                 : UINT64_MAX) {}
+
+ private:
+  Result<Step> Visit(Call& call, const types::Record& at) override {
+    if (keys_ >= KeyCounts::kKeysCountedMax || (keys_ >= 10'000 && bytes_ >= 256u << 20) ||
+        call.work() > work_end_)
+      return Step::kStop;
+    ++keys_;
+    bytes_ += at.key.size() + at.value.size();
+    return Step::kNext;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    if (next) {
+      ASSIGN_OR_RETURN(keys_, call.service.key_counts.Estimate(db(), call.command.database, keys_));
+    }
+    return call.ReplyInteger(static_cast<std::int64_t>(keys_));
+  }
+
+  const std::uint64_t work_end_;
+  std::uint64_t keys_ = 0;
+  std::uint64_t bytes_ = 0;
+};
+
+Status DbSize(Call& call) { return call.RunInSlices(std::make_unique<CountKeys>(call)); }
+
+}  // namespace
+
+std::span<const CommandSpec> ScanCommands() {
+  using enum Route;
+  static constexpr CommandSpec kCommands[] = {
+      {"keys", 2, kScan, kNoKey, Keys, "pattern", kInMulti},
+      {"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+       kInMulti},
+      {"dbsize", 1, kScan, kNoKey, DbSize, "", kReadsAllKeys | kInMulti},
+      {"randomkey", 1, kScan, kNoKey, RandomKey, "", kReadsAllKeys | kInMulti},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,74 @@
+// The identity of an authenticated client, password verification, and the ACL checks for commands
+// and keys.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "service/command_spec.h"
+#include "service/status/relaxed_atomic.h"
+#include "service/auth/users.h"
+
+namespace beachdb::service {
+
+// The user that a connection is authenticated as. The session and each of its pipelines hold their
+// own copy and refresh it themselves, so a reload of the users also applies to commands that are
+// already queued. Thread safety: none.
+struct Login {
+  // Updates this login after the server has reloaded its users. The user gets the new permissions,
+  // or is logged out if the password has changed or the user was removed. Returns false if the
+  // login was already up to date.
+  bool Refresh(const Users& users) {
+    if (generation == users.generation()) return false;
+    Resolve(users);
+    return true;
+  }
+  void Resolve(const Users& users);
+  // Makes the next Refresh determine the user again.
+  void Invalidate() { generation = 0; }
+
+  UserRef user;  // null if the client is not authenticated
+  bool by_password = false;
+  std::string certified_name;
+  std::uint64_t generation = 0;  // the value of Users::generation() when `user` was set
+};
+
+// Counts the failed login attempts of one connection. Thread safety: thread-safe.
+struct FailedLogins {
+  bool too_many() const { return count >= 10; }
+
+  std::string address;
+  RelaxedAtomic count;
+};
+
+struct Credentials {
+  std::string_view name;
+  std::string_view password;
+};
+// Returns the user name and password from an AUTH or HELLO command, or nullopt if the command
+// contains none.
+std::optional<Credentials> CredentialsIn(const CommandSpec& spec, Arguments args);
+
+struct Service;
+// Returns the user if the credentials are correct. Otherwise counts the failure and returns
+// nullptr. After too many failures it returns nullptr without checking. It may compute a slow
+// password hash, so do not call it on a reactor.
+UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins& failures);
+
+// Returns NOAUTH or NOPERM if the user is not allowed to run the command. `user` is null for a
+// client that is not authenticated.
+Status CheckCommandRight(const User* user, const CommandSpec& spec);
+// Returns NOPERM if the user is not allowed to access `key`, which is argument i of the command.
+inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
+                            std::string_view key) {
+  const bool is_first = spec.keys.has_destination ? i == 1 : std::cmp_equal(i, spec.keys.first);
+  const bool only_reads =
+      spec.has(kScripting) || (is_first ? spec.has(kKeepsSource) : spec.has(kWritesFirstKey));
+  const bool writes = spec.writes() && !only_reads;
+  return user.Check(writes ? Right::kWrite : Right::kRead, key);
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,154 @@
+#include "service/auth/users.h"
+
+#include <algorithm>
+#include <optional>
+
+#include <fmt/format.h>
+#include <openssl/crypto.h>
+#include <openssl/evp.h>
+#include <openssl/rand.h>
+
+#include "base/crc32c.h"
+#include "base/try.h"
+#include "cluster/codec.h"
+#include "protocol/words.h"
+#include "text/encodings.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::size_t kSaltSize = 16;
+constexpr std::size_t kHashSize = 32;
+constexpr int kCostMax = 18;
+
+struct ScryptParams {
+  int cost = kPasswordCost;
+  std::string salt = std::string(kSaltSize, '\0');
+};
+
+std::optional<ScryptParams> ParseScryptParams(std::string_view hash) {
+  constexpr std::string_view kName = "scrypt:";
+  constexpr std::size_t kTail = 2 + 2 * (kSaltSize + kHashSize);
+  if (!hash.starts_with(kName) || hash.size() <= kName.size() + kTail) return std::nullopt;
+  const auto cost =
+      protocol::ParseInteger(hash.substr(kName.size(), hash.size() - kName.size() - kTail));
+  const auto salt = HexDecode(hash.substr(hash.size() - kTail + 1, 2 * kSaltSize));
+  if (!cost || *cost < 1 || *cost > kCostMax || !salt) return std::nullopt;
+  return ScryptParams{static_cast<int>(*cost), *salt};
+}
+
+Result<std::string> Scrypt(std::string_view password, const ScryptParams& params) {
+  std::string hash(kHashSize, '\0');
+  if (EVP_PBE_scrypt(password.data(), password.size(),
+                     reinterpret_cast<const unsigned char*>(params.salt.data()), params.salt.size(),
+                     std::uint64_t{1} << params.cost, 8, 1, std::uint64_t{2048} << kCostMax,
+                     reinterpret_cast<unsigned char*>(hash.data()), hash.size()) != 1) {
+    return Error(Code::kIoError, "cannot hash the password: scrypt failed");
+  }
+  return fmt::format("scrypt:{}:{}:{}", params.cost, HexEncode(params.salt), HexEncode(hash));
+}
+
+// Compares two hashes in constant time, so that timing does not reveal where they differ.
+bool IsSameSecret(const Result<std::string>& a, std::string_view b) {
+  return a.ok() && a->size() == b.size() && CRYPTO_memcmp(a->data(), b.data(), b.size()) == 0;
+}
+
+template <typename Covers>
+bool HasRight(const User& user, Right right, Covers covers) {
+  return user.admin || std::any_of(user.writes.begin(), user.writes.end(), covers) ||
+         (right == Right::kRead && std::any_of(user.reads.begin(), user.reads.end(), covers));
+}
+
+Error NoPermission(const User& user, Right right, const std::string& what) {
+  return {Code::kInvalidArgument,
+          fmt::format("NOPERM User {} has no permissions to {} {}", user.name,
+                      right == Right::kRead ? "read" : "write", what)};
+}
+
+}  // namespace
+
+bool User::May(Right right, std::string_view key) const {
+  return HasRight(*this, right,
+                  [key](const std::string& prefix) { return key.starts_with(prefix); });
+}
+
+Status User::Check(Right right, std::string_view key) const {
+  return May(right, key) ? OkStatus() : NoPermission(*this, right, "'" + EscapeBytes(key) + "'");
+}
+
+Status User::Check(Right right, const KeyRange& range) const {
+  const auto covers = [&](const std::string& prefix) {
+    return KeyRange::OfPrefix(prefix).Contains(range);
+  };
+  return HasRight(*this, right, covers) ? OkStatus()
+                                        : NoPermission(*this, right, "all of these keys");
+}
+
+Result<std::string> HashPassword(std::string_view password, int cost) {
+  if (password.find('\0') != std::string_view::npos)
+    return Error(Code::kInvalidArgument, "a password must not contain a zero byte");
+  ScryptParams params{cost};
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(params.salt.data()), kSaltSize) != 1) {
+    return Error(Code::kIoError,
+                 "cannot hash the password: no random bytes are available for its salt");
+  }
+  return Scrypt(password, params);
+}
+
+Status CheckPasswordHash(std::string_view hash) {
+  if (ParseScryptParams(hash)) return OkStatus();
+  return Error(
+      Code::kInvalidArgument,
+      "password-hash: expected the output of beachd --hash-password, not the password itself");
+}
+
+void Users::Replace(const std::vector<User>& users) {
+  MutexLock lock(mu_);
+  users_.clear();
+  verified_.clear();
+  for (const User& user : users) users_[user.name] = std::make_shared<User>(user);
+  std::string rights;
+  for (const auto& [name, user] : users_) {
+    cluster::Encoder{rights}(name, user->reads, user->writes, user->admin);
+    // Users without this right keep the digest that older versions compute.
+    if (user->scripts) rights += "scripts";
+  }
+  digest_ = crc32c::Value(rights);
+  anonymous_ =
+      users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
+  generation_.Add();
+}
+
+UserRef Users::Find(std::string_view name) const {
+  MutexLock lock(mu_);
+  const auto user = users_.find(name);
+  return user != users_.end() ? user->second : nullptr;
+}
+
+UserRef Users::WithoutPassword(std::string_view certified_name) const {
+  if (UserRef user = certified_name.empty() ? nullptr : Find(certified_name)) return user;
+  MutexLock lock(mu_);
+  return anonymous_;
+}
+
+UserRef Users::Verify(std::string_view name, std::string_view password) {
+  if (UserRef anonymous = WithoutPassword("")) return name == anonymous->name ? anonymous : nullptr;
+  // Reject a password that ends with a zero byte. HMAC pads its key with zero bytes, so scrypt
+  // would otherwise accept the correct password followed by zero bytes.
+  if (password.ends_with('\0')) return nullptr;
+  // Compute a hash even for an unknown user, so that timing does not reveal which user names exist.
+  UserRef user = Find(name);
+  const std::string hash = user != nullptr ? user->password_hash : "";
+  const ScryptParams params = ParseScryptParams(hash).value_or(ScryptParams());
+  const Result<std::string> quick = Scrypt(password, {1, params.salt});
+  {
+    MutexLock lock(mu_);
+    if (IsSameSecret(quick, verified_[hash])) return user;
+  }
+  if (!IsSameSecret(Scrypt(password, params), hash)) return nullptr;
+  MutexLock lock(mu_);
+  if (quick.ok()) verified_[hash] = *quick;
+  return user;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,81 @@
+// The server's users, with their password hashes and ACLs.
+//
+// A password is stored as "scrypt:COST:SALT:HASH". scrypt runs with 2^COST blocks of 1 KiB, and
+// SALT and HASH are hexadecimal.
+//
+// Thread safety: thread-safe. A User is immutable, and a reload creates new User objects.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/mutex.h"
+#include "beachdb/result.h"
+#include "service/keyspace.h"
+#include "service/status/relaxed_atomic.h"
+
+namespace beachdb::service {
+
+enum class Right : std::uint8_t { kRead, kWrite };
+
+struct User {
+  std::string name;
+  std::string password_hash;  // If empty, the user cannot log in with a password.
+  // The prefixes of the keys and channels that the user may read and write, in every database. The
+  // empty prefix matches everything. Write access includes read access.
+  std::vector<std::string> reads;
+  std::vector<std::string> writes;
+  bool admin = false;    // An admin may run every command on every key.
+  bool scripts = false;  // If true, the user may run Lua scripts.
+
+  // Check() returns a NOPERM error unless the user has the permission `right` for the key, or for
+  // the whole range. May() makes the same check and returns a bool.
+  Status Check(Right right, std::string_view key) const;
+  Status Check(Right right, const KeyRange& range) const;
+  bool May(Right right, std::string_view key) const;
+  friend bool operator==(const User&, const User&) = default;
+};
+using UserRef = std::shared_ptr<const User>;
+
+inline constexpr int kPasswordCost = 14;  // A hash at this cost takes 16 MiB and about 50 ms.
+// Returns the hash of `password` with a new random salt, in the format "scrypt:COST:SALT:HASH".
+Result<std::string> HashPassword(std::string_view password, int cost = kPasswordCost);
+// Returns kInvalidArgument if `hash` is not in the format "scrypt:COST:SALT:HASH".
+Status CheckPasswordHash(std::string_view hash);
+
+class Users {
+ public:
+  // Replaces all users. An empty list turns authentication off, and every client is then the admin
+  // user "default".
+  void Replace(const std::vector<User>& users) EXCLUDES(mu_);
+  // Returns a number that increases with each call of Replace.
+  std::uint64_t generation() const { return generation_; }
+
+  // Returns a hash of the names and rights of all users, for comparing the nodes of a cluster.
+  std::uint64_t digest() const { return digest_; }
+  UserRef Find(std::string_view name) const EXCLUDES(mu_);
+  // Returns the user of a connection that has not sent a password. That is the user named in its
+  // TLS certificate, or "default" if authentication is off. Returns nullptr if the connection must
+  // log in first.
+  UserRef WithoutPassword(std::string_view certified_name) const EXCLUDES(mu_);
+  // Returns the user if the password is correct, and nullptr otherwise. The first check of a
+  // password computes a slow hash. A correct password is then cached, so that many clients can
+  // reconnect at once without repeating the slow hash.
+  UserRef Verify(std::string_view name, std::string_view password) EXCLUDES(mu_);
+
+ private:
+  RelaxedAtomic generation_;
+  RelaxedAtomic digest_;
+  mutable Mutex mu_;
+  std::map<std::string, UserRef, std::less<>> users_ GUARDED_BY(mu_);
+  UserRef anonymous_ GUARDED_BY(mu_);
+  // The cache of correct passwords. It maps a user's stored (slow) password hash to a fast hash of
+  // the password that matched it.
+  std::map<std::string, std::string> verified_ GUARDED_BY(mu_);
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,196 @@
+#include "service/notify/key_events.h"
+
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/hash.h"
+#include "base/try.h"
+#include "service/call.h"
+#include "service/write/proposal.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::string_view kByTimePrefix = "\xff\xffx";
+constexpr std::string_view kByKeyPrefix = "\xff\xffy";
+constexpr std::string_view kExpiryIndexEnd = "\xff\xffz";
+
+// The order is the one in which Redis prints the letters.
+constexpr std::pair<char, EventClass> kEventLetters[] = {
+    {'g', kGenericEvent},    {'$', kStringEvent},    {'l', kListEvent},    {'s', kSetEvent},
+    {'h', kHashEvent},       {'z', kSortedSetEvent}, {'x', kExpiredEvent}, {'e', kEvictedEvent},
+    {'t', kStreamEvent},     {'d', kModuleEvent},    {'n', kNewKeyEvent},  {'K', kKeyspaceChannel},
+    {'E', kKeyeventChannel}, {'m', kMissEvent}};
+// The classes that the letter A stands for.
+constexpr std::uint64_t kUsualEvents = kMissEvent - kGenericEvent;
+
+// A read outside the sequencer has no commit, so its event goes to this server's subscribers at
+// once.
+Status PublishOn(Call& call, std::string_view channel, std::string_view text) {
+  if (call.in_turn()) return call.Write({Change::What::kPublish, channel, text});
+  std::shared_ptr<Broadcast> broadcast;
+  AddDeliveries(call.service, channel, text, /*is_sharded=*/false, broadcast);
+  if (broadcast != nullptr) call.service.host.Deliver(broadcast);
+  return OkStatus();
+}
+
+std::string ByKey(std::string_view key) {
+  return std::string(kByKeyPrefix).append(key.substr(0, kMaxKeySize - kByKeyPrefix.size()));
+}
+
+std::string ByTime(std::uint64_t ms, std::string_view key) {
+  std::string index_key = ExpiryIndexKey(ms);
+  types::AppendBigEndian(index_key, Hash64(key));
+  return index_key;
+}
+
+// Returns the expiry time that the index has for `key`, or 0.
+Result<std::uint64_t> IndexedExpiry(Call& call, std::string_view key) {
+  std::string time;
+  ASSIGN_OR_RETURN(const bool found, call.records().Get(ByKey(key), time));
+  return found && time.size() == sizeof(std::uint64_t) ? types::ReadBigEndian(time) : 0;
+}
+
+void SetHasExpiryIndex(Call& call, std::uint64_t value) {
+  RelaxedAtomic& flag = call.service.has_expiry_index;
+  call.OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
+  flag = value;
+}
+
+// Makes the index say that `key` expires at `expires_at_ms`, or never if that is 0.
+Status Reindex(Call& call, std::string_view key, std::uint64_t expires_at_ms) {
+  if (key.size() > kMaxKeySize - kByKeyPrefix.size()) return OkStatus();
+  types::Records& records = call.records();
+  if (call.service.has_expiry_index == 0) {
+    if (expires_at_ms == 0) return OkStatus();
+    SetHasExpiryIndex(call, 1);
+    RETURN_IF_ERROR(records.Put({kExpiryIndexStateKey, ""}));
+  }
+  ASSIGN_OR_RETURN(const std::uint64_t indexed, IndexedExpiry(call, key));
+  if (indexed == expires_at_ms) return OkStatus();
+  if (indexed != 0) {
+    RETURN_IF_ERROR(records.Delete(ByTime(indexed, key)));
+    if (call.HasExpired(indexed)) RETURN_IF_ERROR(call.Notify(kExpiredEvent, "expired", key));
+  }
+  if (expires_at_ms == 0) return records.Delete(ByKey(key));
+  std::string time;
+  types::AppendBigEndian(time, expires_at_ms);
+  RETURN_IF_ERROR(records.Put({ByKey(key), time}));
+  return call.Write({Change::What::kPut, ByTime(expires_at_ms, key), key});
+}
+
+}  // namespace
+
+std::optional<std::uint64_t> ParseEventClasses(std::string_view letters) {
+  std::uint64_t classes = 0;
+  for (const char given : letters) {
+    std::uint64_t named = given == 'A' ? kUsualEvents : 0;
+    for (const auto& [letter, event_class] : kEventLetters) {
+      if (letter == given) named = event_class;
+    }
+    if (named == 0) return std::nullopt;
+    classes |= named;
+  }
+  return classes;
+}
+
+std::string FormatEventClasses(std::uint64_t classes) {
+  std::string letters;
+  if ((classes & kUsualEvents) == kUsualEvents) {
+    letters = "A";
+    classes -= kUsualEvents;
+  }
+  for (const auto& [letter, event_class] : kEventLetters) {
+    if ((classes & event_class) != 0) letters += letter;
+  }
+  return letters;
+}
+
+Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key) {
+  const std::uint64_t classes = call.service.settings.keyspace_events;
+  const int database = DatabaseOf(key);
+  if ((classes & kKeyspaceChannel) != 0) {
+    RETURN_IF_ERROR(
+        PublishOn(call, fmt::format("__keyspace@{}__:{}", database, ClientKey(key)), event));
+  }
+  if ((classes & kKeyeventChannel) == 0) return OkStatus();
+  return PublishOn(call, fmt::format("__keyevent@{}__:{}", database, event), ClientKey(key));
+}
+
+Status NoteKeyChange(Call& call, const Change& change) {
+  if (change.what > Change::What::kDeleteRange || !IsClientKey(change.key)) return OkStatus();
+  const std::uint64_t classes = call.service.settings.keyspace_events;
+  const bool has_index = call.service.has_expiry_index != 0;
+  if (change.what == Change::What::kDeleteRange) {
+    return has_index ? call.records().DeleteRange(ByKey(change.key), ByKey(change.value))
+                     : OkStatus();
+  }
+  if (has_index || WantsExpiryEvents(classes))
+    RETURN_IF_ERROR(Reindex(call, change.key, change.expires_at_ms));
+  if (change.what != Change::What::kPut || (classes & kNewKeyEvent) == 0) return OkStatus();
+  ASSIGN_OR_RETURN(const Found before, call.Find(change.key));
+  return before ? OkStatus() : PublishKeyEvent(call, "new", change.key);
+}
+
+std::string ExpiryIndexKey(std::uint64_t ms) { return types::KeyWithId(kByTimePrefix, ms); }
+
+Status AddToExpiryIndex(Call& call, std::string_view key) {
+  if (!WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
+  ASSIGN_OR_RETURN(const Found value, call.Find(key));
+  return value && value->expires_at_ms != 0 ? Reindex(call, key, value->expires_at_ms) : OkStatus();
+}
+
+Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count) {
+  return call.records().Scan(
+      ExpiryIndexKey(from_ms), ExpiryIndexKey(static_cast<std::uint64_t>(call.now_ms()) + 1),
+      ScanOrder::kForward, [&](const types::Record& due) -> Result<bool> {
+        ASSIGN_OR_RETURN(const std::uint64_t indexed, IndexedExpiry(call, due.value));
+        // A key can be alive if it was written while the server was not running.
+        ASSIGN_OR_RETURN(const Found alive, call.Find(due.value));
+        if (alive || due.key != ByTime(indexed, due.value) || !IsClientKey(due.value)) {
+          if (due.key == ByTime(indexed, due.value)) RETURN_IF_ERROR(call.Delete(ByKey(due.value)));
+          RETURN_IF_ERROR(call.Delete(due.key));
+        } else {
+          // NoteKeyChange removes the key from the index, and publishes the event.
+          RETURN_IF_ERROR(
+              call.Write({.what = Change::What::kDelete, .key = due.value, .is_cleanup = true}));
+        }
+        return --count > 0;
+      });
+}
+
+Status FinishExpiryIndex(Call& call) {
+  if (!WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
+  SetHasExpiryIndex(call, 1);
+  return call.records().Put({kExpiryIndexStateKey, "1"});
+}
+
+Status DropExpiryIndex(Call& call) {
+  if (WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
+  SetHasExpiryIndex(call, 0);
+  RETURN_IF_ERROR(call.Delete(kExpiryIndexStateKey));
+  return call.records().DeleteRange(kByTimePrefix, kExpiryIndexEnd);
+}
+
+bool ConcernsEventsOption(const CommandSpec& spec, Arguments args) {
+  return spec.name == "config" && args.size() >= 3 && protocol::Is(args[2], kEventsOption) &&
+         (args.size() == 3 ? protocol::Is(args[1], "get")
+                           : args.size() == 4 && protocol::Is(args[1], "set"));
+}
+
+Status LoadKeyEventState(Service& service) {
+  const std::shared_ptr<Db> db = service.db.Current();
+  Iterator state = db->NewIterator(ScanOptions{.fill_cache = false, .prefix = kEventStatePrefix});
+  bool has_index = false;
+  for (state.SeekToFirst(); state.Valid(); state.Next()) {
+    has_index = has_index || state.key() == kExpiryIndexStateKey;
+    if (state.key() == kEventsOptionKey && service.cluster != nullptr)
+      service.settings.keyspace_events = ParseEventClasses(state.value()).value_or(0);
+  }
+  service.has_expiry_index = has_index ? 1 : 0;
+  return state.status();
+}
+
+}  // namespace beachdb::service

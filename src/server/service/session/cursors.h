@@ -1,0 +1,100 @@
+// The positions of scans that span several requests. Thread safety: both classes are thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+#include "base/mutex.h"
+#include "service/limits/budget.h"
+#include "service/keyspace.h"
+
+namespace beachdb::service {
+
+// Maps the cursors of SCAN to the keys at which their scans continue.
+//
+// A cursor cannot simply contain the key, because client libraries parse it as a number, which must
+// be below 2^53 in JavaScript. Clients may also send it on any connection, so the table is shared
+// by the whole server.
+//
+// When the table is full, the oldest cursors are evicted. Cursors that a client has already used
+// are evicted first, as long as they make up more than half of the entries. They are not removed
+// right after use, because a client that lost a reply repeats its call with the same cursor.
+class ScanCursors {
+ public:
+  // Cursor numbers start at a random value, so that a cursor from before a restart is rejected as
+  // unknown.
+  ScanCursors(std::uint64_t seed, Budget& budget) : last_(seed >> 12), charge_(budget) {}
+
+  // Stores `key` and returns a new cursor for it. First evicts old cursors until the table uses at
+  // most `bytes_max` bytes.
+  std::uint64_t Remember(std::string key, std::size_t bytes_max) EXCLUDES(mu_);
+  // Works like Remember, for a cursor that another node of the cluster has created.
+  void Adopt(std::uint64_t cursor, std::string key, std::size_t bytes_max) EXCLUDES(mu_);
+  // Returns the cursor's key and marks the cursor as used. Returns nullopt if the cursor is unknown
+  // or was evicted.
+  std::optional<std::string> Recall(std::uint64_t cursor) EXCLUDES(mu_);
+
+ private:
+  struct Entry {
+    std::uint64_t cursor;
+    std::string key;
+    bool used = false;
+  };
+  using Entries = std::list<Entry>;
+
+  void Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) REQUIRES(mu_);
+
+  Mutex mu_;
+  std::uint64_t last_ GUARDED_BY(mu_);
+  Entries unused_ GUARDED_BY(mu_);  // cursors that no client has used yet, oldest first
+  Entries used_ GUARDED_BY(mu_);
+  std::unordered_map<std::uint64_t, Entries::iterator> by_cursor_ GUARDED_BY(mu_);
+  Charge charge_ GUARDED_BY(mu_);
+};
+
+// The scans that one connection has opened with BEACH.OPEN. Each scan holds a snapshot, but no
+// iterator, because an iterator would keep its current value in memory, however large that value
+// is.
+class OpenScans {
+ public:
+  struct Scan {
+    std::shared_ptr<Db> db;
+    Snapshot state;
+    int database = 0;
+    KeyRange rest;
+    ScanOrder order = ScanOrder::kForward;
+    Charge charge;
+    std::uint64_t used = 0;  // time of the last use, in monotonic nanoseconds
+    bool exhausted = false;
+  };
+
+  // Registers the scan and returns its number. Returns an error if the connection has too many open
+  // scans.
+  Result<std::int64_t> Add(std::unique_ptr<Scan> scan) EXCLUDES(mu_);
+  // Hands the scan to the caller, which reads a page and then calls PutBack. Returns nullptr if no
+  // such scan is open or if it is already taken out.
+  std::unique_ptr<Scan> TakeOut(std::int64_t number) EXCLUDES(mu_);
+  // Closes the scan, and returns whether it was open. If the scan is currently taken out, PutBack
+  // will discard it.
+  bool Close(std::int64_t number) EXCLUDES(mu_);
+  void PutBack(std::int64_t number, std::unique_ptr<Scan> scan) EXCLUDES(mu_);
+  // Closes the scans that were last used before the monotonic time `nanos`, and returns their
+  // number.
+  std::size_t CloseUnusedSince(std::uint64_t nanos) EXCLUDES(mu_);
+  void CloseUnlessOn(const Db* db) EXCLUDES(mu_);  // Closes the scans of any other database.
+
+ private:
+  Mutex mu_;
+  std::int64_t last_ GUARDED_BY(mu_) = 0;
+  // The open scans, by number. An entry is null between TakeOut and PutBack.
+  std::map<std::int64_t, std::unique_ptr<Scan>> scans_ GUARDED_BY(mu_);
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,391 @@
+#include "service/session/session.h"
+
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "protocol/words.h"
+#include "service/notify/client_tracking.h"
+#include "service/errors.h"
+#include "service/notify/key_events.h"
+#include "service/notify/monitors.h"
+#include "service/time_units.h"
+#include "service/write/watches.h"
+
+namespace beachdb::service {
+namespace {
+
+// Parses the argument of a SELECT, and returns the database number.
+Result<std::uint8_t> SelectedBy(Arguments args) {
+  const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
+  if (!number) return InvalidArgument("value is not an integer or out of range");
+  if (*number < 0 || *number >= kDatabases) return InvalidArgument("DB index is out of range");
+  return static_cast<std::uint8_t>(*number);
+}
+
+Error NoSuchCommand(Arguments args) {
+  constexpr std::size_t kShown = 128;  // bytes
+  std::string shown;
+  for (std::size_t i = 1; i < args.size() && shown.size() < kShown; ++i)
+    shown += "'" + EscapeBytes(args[i]) + "' ";
+  return InvalidArgument(fmt::format("unknown command '{}', with args beginning with: {}",
+                                     EscapeBytes(args[0]), shown));
+}
+
+// Returns the number of bytes that a subscription counts against the memory budget.
+std::size_t BytesOf(const Subscription& subscription) { return 2 * subscription.name.size() + 384; }
+
+// Limits the total length of a connection's subscription patterns, counting only the bytes after
+// each pattern's first '*'. Matching may compare each of those bytes with every byte of a channel
+// name. It runs on the sequencer's thread, so slow matching would delay all writes.
+constexpr std::size_t kWildcardBytesMax = 4096;
+std::size_t WildcardBytesOf(const Subscription& subscription) {
+  const std::size_t star = subscription.name.find('*');
+  return subscription.kind == Subscription::Kind::kPattern && star != std::string::npos
+             ? subscription.name.size() - star - 1
+             : 0;
+}
+
+// Returns whether the command is SUBSCRIBE or one of its relatives. Their confirmations are push
+// messages, which CLIENT REPLY does not suppress.
+bool ConfirmsSubscriptions(const CommandSpec* spec) {
+  return spec != nullptr && spec->name.ends_with("subscribe");
+}
+
+bool StartsTracking(const CommandSpec& spec, Arguments args) {
+  return spec.route == Route::kSession && spec.name == "client" && args.size() > 2 &&
+         protocol::Is(args[1], "tracking") && protocol::Is(args[2], "on");
+}
+
+}  // namespace
+
+Session::Session(Service& service, std::uint64_t id, std::string address)
+    : service_(service),
+      id_(id),
+      address_(std::move(address)),
+      subscriptions_charge_(service.memory, memory_, Charge::Kind::kRetained) {
+  service_.clients.Add({.id = id,
+                        .address = address_,
+                        .since = service_.clock.MonotonicNanos(),
+                        .activity = activity_});
+  // CurrentUser stores the user's name in the registry of connections as a side effect. Call it
+  // now, so that CLIENT KILL USER can find this connection before it has sent a command.
+  CurrentUser();
+}
+
+Session::~Session() {
+  activity_->closed = 1;
+  Reset();
+  service_.clients.Remove(id_);
+}
+
+void Session::Reset() {
+  while (!subscriptions_.empty()) Unsubscribe(Subscription(*subscriptions_.begin()));
+  tracking.reset();
+  SetMonitoring(false);
+  replies = Replies::kOn;
+  sync = {};
+  transaction_.Reset();
+  authenticator_.LogOut();
+  scans_.reset();
+  if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
+  buffered = stale_reads_ = false;
+  deadline = database_ = 0;
+  service_.clients.Update(id_, [](ClientInfo& info) { info.Reset(); });
+  CurrentUser();
+}
+
+// ---- users --------------------------------------------------------------------------------------
+
+const UserRef& Session::CurrentUser() {
+  if (authenticator_.Refresh()) transaction_.NoteUser(authenticator_.user());
+  return authenticator_.user();
+}
+
+void Session::SetCertifiedName(std::string name) {
+  authenticator_.SetCertifiedName(std::move(name));
+  CurrentUser();
+}
+
+Status Session::LogIn(UserRef user) {
+  if (Status status = authenticator_.LogIn(std::move(user)); !status.ok()) {
+    closing = failed_logins()->too_many();
+    return status;
+  }
+  CurrentUser();
+  return OkStatus();
+}
+
+// ---- requests -----------------------------------------------------------------------------------
+
+Status Session::Check(const CommandSpec* spec, Arguments args) {
+  const User* const user = CurrentUser().get();
+  if (spec == nullptr) return NoSuchCommand(args);
+  if (const Status arity = spec->CheckArity(args); !arity.ok()) {
+    if (!spec->is(Special::kExec)) return arity;
+    return InvalidArgument("EXECABORT Transaction discarded because of: " +
+                           arity.error().message());
+  }
+  RETURN_IF_ERROR(CheckCommandRight(user, *spec));
+  if (in_subscribed_mode() && !spec->has(kSubscribed)) {
+    return InvalidArgument(
+        fmt::format("Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+                    "RESET are allowed in this context",
+                    spec->name));
+  }
+  const KeyIndexes keys = spec->KeysOf(args);
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
+    RETURN_IF_ERROR(CheckKey(NextDatabase(), args[i]));
+    RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
+  }
+  if (transaction_.active()) return transaction_.Check(*spec, args);
+  if (spec->is(Special::kSelect)) RETURN_IF_ERROR(SelectedBy(args));
+  if (spec->is(Special::kExec)) return InvalidArgument("EXEC without MULTI");
+  if (spec->is(Special::kDiscard)) return InvalidArgument("DISCARD without MULTI");
+  return OkStatus();
+}
+
+// Returns whether the session answers the command immediately, instead of passing it on to be run.
+// Such commands do not access keys, so they need not wait for earlier writes.
+bool Session::IsAnsweredHere(const CommandSpec& spec) const {
+  if (transaction_.active()) return !spec.has(kNotQueued) || spec.is(Special::kDiscard);
+  return spec.is(Special::kMulti) || spec.is(Special::kUnwatch) || spec.is(Special::kSelect) ||
+         (in_subscribed_mode() && spec.is(Special::kPing));
+}
+
+void Session::SetDatabase(std::uint8_t database) {
+  if (std::exchange(database_, database) != database)
+    service_.clients.Update(id_, [database](ClientInfo& info) { info.database = database; });
+}
+
+bool Session::DependsOnDatabase(const CommandSpec* spec, Arguments args) const {
+  if (spec == nullptr || !spec->CheckArity(args).ok()) return false;
+  if (spec->is(Special::kMulti) || spec->is(Special::kSelect) || spec->is(Special::kExec))
+    return false;
+  return !transaction_.selected_database();
+}
+
+Status Session::ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline) {
+  if (transaction_.Queues(spec)) return transaction_.Reserve(args);
+  // Commands such as SELECT, MULTI and DISCARD are never refused for lack of memory, because the
+  // meaning of the following commands depends on them.
+  if (IsAnsweredHere(spec)) return OkStatus();
+  return spec.is(Special::kExec) ? transaction_.ReserveExec(pipeline) : pipeline.Reserve(args);
+}
+
+bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
+                  const protocol::Request& request) {
+  std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
+  if (timeout == 0)
+    timeout = route == Route::kMaintenance ? kForever : std::uint64_t{service_.settings.deadline};
+  const Login& login = authenticator_.login();
+  const bool unordered = request.unordered && !ChangesSession(route) && !transaction_.active();
+  const bool silent = replies != Replies::kOn && !ConfirmsSubscriptions(spec);
+  const bool tracked = tracking != nullptr && tracking->tracks_next();
+  if (!pipeline.commands().empty()) {
+    return CanJoin(route, pipeline.route) && timeout == pipeline.timeout && !unordered &&
+           pipeline.login.user == login.user && silent == pipeline.silent &&
+           tracked == (pipeline.tracker != nullptr);
+  }
+  if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
+  if (pipeline.login.user != login.user || pipeline.login.generation != login.generation ||
+      pipeline.login.by_password != login.by_password)
+    pipeline.login = login;
+  if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
+  pipeline.scans = route == Route::kScan ? scans_ : nullptr;
+  pipeline.tracker = tracked ? tracking->tracker() : nullptr;
+  pipeline.no_loop = tracking != nullptr && tracking->options().no_loop;
+  pipeline.silent = silent;
+  pipeline.dialect = dialect;
+  pipeline.route = route;
+  pipeline.timeout = timeout;
+  pipeline.unordered = unordered;
+  pipeline.closed = unordered || !IsBatchable(route);
+  return true;
+}
+
+bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
+  const Arguments args = request.args;
+  if (latest_spec_ == nullptr || !protocol::Is(args[0], latest_spec_->name))
+    latest_spec_ = service_.commands.Find(args[0]);
+  const CommandSpec* const spec = latest_spec_;
+  if (pipeline.commands().empty()) {
+    database_undecided_ = false;
+    selected_at_ = 0;
+  }
+  if (database_undecided_ && DependsOnDatabase(spec, args)) return false;
+  Status allowed = Check(spec, args);
+  const bool answered_here = !allowed.ok() || IsAnsweredHere(*spec);
+  Route route = answered_here ? Route::kRead : spec->route;
+  if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
+    route = Route::kWrite;
+  if (route == Route::kSession && service_.cluster != nullptr && ConcernsEventsOption(*spec, args))
+    route = Route::kWrite;
+  if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
+  if (!Fit(pipeline, route, spec, request)) return false;
+  if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
+  if (!allowed.ok() && !answered_here) {
+    // The memory budget has no space for this request. If the pipeline already has commands, return
+    // false, so that the caller runs them and then retries with an empty pipeline. An empty
+    // pipeline always accepts a small request.
+    if (!pipeline.commands().empty()) return false;
+    pipeline.route = Route::kRead;
+    if (spec->is(Special::kWatch)) transaction_.CurrentWatch()->broken = true;
+  }
+  if (route == Route::kPassword) closing = closing || failed_logins()->too_many();
+
+  activity_->NoteCommand(service_.commands, spec, args);
+  if (spec != nullptr)
+    (allowed.ok() ? service_.metrics.Of(*spec).calls : service_.metrics.Of(*spec).rejected).Add();
+  const std::size_t index = pipeline.commands().size();
+  const bool is_shown = !service_.monitors->empty() && allowed.ok() && !transaction_.Queues(*spec);
+  if (answered_here || !allowed.ok()) {
+    std::string answer;
+    protocol::Reply reply(answer, dialect);
+    allowed.ok() ? AnswerHere(*spec, args, index, reply) : Reject(spec, allowed.error(), reply);
+    const std::string_view only = answer;
+    pipeline.Add({.id = request.id}, {&only, 1});
+  } else {
+    Add(*spec, request, pipeline);
+  }
+  if (is_shown) ShowToMonitors(*spec, args, pipeline, index);
+  if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
+  pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
+                    pipeline.size() >= Pipeline::kBytesMax;
+  return true;
+}
+
+void Session::AdvanceModes(const CommandSpec* spec, Pipeline& pipeline) {
+  if (replies == Replies::kSkipNext) replies = Replies::kOn;
+  if (tracking == nullptr || transaction_.active()) return;
+  if (spec == nullptr || spec->name != "client") tracking->has_caching_command = false;
+  // Invalidations wait for the replies of tracked reads, so no read may follow a blocking command.
+  if (spec != nullptr && spec->timeout != Timeout::kNone) pipeline.closed = true;
+}
+
+void Session::ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
+                             std::size_t index) {
+  using enum Monitors::Keys;
+  Monitors& monitors = *service_.monitors;
+  for (std::size_t i = index + 1; i < pipeline.After(index); ++i) {
+    const Command& member = pipeline.commands()[i];
+    monitors.Show(Monitors::Describe(*member.spec, pipeline.ArgsOf(member), kAsStored,
+                                     member.database, address_));
+  }
+  monitors.Show(Monitors::Describe(spec, args, kAsSent, database_, address_));
+}
+
+void Session::SetMonitoring(bool on) {
+  if (std::exchange(monitors_, on) == on) return;
+  on ? service_.monitors->Add(id_) : service_.monitors->Remove(id_);
+  service_.clients.Update(id_, [on](ClientInfo& info) { info.monitors = on; });
+}
+
+void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
+  reply.Failure(why);
+  if (!transaction_.active()) return;
+  spec != nullptr && spec->is(Special::kExec) ? transaction_.Reset() : transaction_.Fail();
+}
+
+void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
+                         protocol::Reply& reply) {
+  if (transaction_.Queues(spec)) {
+    transaction_.Queue(spec, args, NextDatabase());
+    if (spec.is(Special::kSelect) && SelectedBy(args).ok()) transaction_.Select(*SelectedBy(args));
+    reply.Word("QUEUED");
+  } else if (spec.is(Special::kSelect)) {
+    SetDatabase(*SelectedBy(args));
+    database_undecided_ = false;
+    selected_at_ = index;
+    reply.Ok();
+  } else if (spec.is(Special::kPing)) {
+    reply.Array(2).Bytes("pong").Bytes(args.size() > 1 ? args[1] : "");
+  } else if (spec.is(Special::kMulti)) {
+    transaction_.Begin(authenticator_.user());
+    reply.Ok();
+  } else {  // The command is DISCARD or UNWATCH.
+    transaction_.Reset();
+    reply.Ok();
+  }
+}
+
+void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
+  Command command{&spec, request.id, database_, buffered || request.buffered};
+  if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
+    stale_reads_ = spec.is(Special::kReadOnly);
+  if (spec.NeedsBarrier()) {
+    pipeline.reads_data = true;
+    pipeline.reads_bodies = pipeline.reads_bodies || spec.has(kReadsBodies);
+    pipeline.reads_latest = pipeline.reads_latest || !stale_reads_;
+  }
+  // A follower must first catch up, or it would send invalidations for earlier writes.
+  if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads_latest = true;
+  if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
+  if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
+  database_undecided_ = database_undecided_ || NextDatabase() != database_;
+  transaction_.AddExec(std::move(command), request.args, pipeline);
+}
+
+void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
+  if (const auto selected = std::exchange(pipeline.selected, std::nullopt);
+      selected && selected->command > selected_at_)
+    SetDatabase(selected->database);
+  activity_->NoteTransaction(transaction_.queued_count());
+  const std::uint64_t nanos = now - pipeline.timing.sent;
+  service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(nanos);
+  if (nanos <= service_.settings.slow_request) return;
+  service_.slow_log.Add(pipeline, pipeline.timing.slowest, TimeBreakdown(pipeline, now),
+                        service_.clients.InfoOf(id_), nanos,
+                        static_cast<std::int64_t>(service_.log.NowMs() / 1000));
+}
+
+void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent,
+                       std::uint64_t now) {
+  service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(now - sent);
+  if (now - sent <= service_.settings.slow_request) return;
+  service_.slow_log.Add(pipeline, from, "The request passed its deadline.\n",
+                        service_.clients.InfoOf(id_), now - sent,
+                        static_cast<std::int64_t>(service_.log.NowMs() / 1000));
+}
+
+void Session::CloseUnusedScans(std::uint64_t now) {
+  if (scans_ != nullptr && service_.cluster != nullptr)
+    scans_->CloseUnlessOn(service_.db.Current().get());
+  const std::uint64_t timeout = service_.settings.scan_timeout;
+  if (scans_ != nullptr && now > timeout)
+    service_.metrics.scans_timed_out.Add(scans_->CloseUnusedSince(now - timeout));
+}
+
+// ---- channels -----------------------------------------------------------------------------------
+
+Status Session::Subscribe(const Subscription& subscription) {
+  if (subscriptions_.contains(subscription)) return OkStatus();
+  if (wildcard_bytes_ + WildcardBytesOf(subscription) > kWildcardBytesMax)
+    return InvalidArgument(
+        "subscription patterns are too long: the limit is 4 KiB per connection, counted after each "
+        "pattern's first '*'");
+  RETURN_IF_ERROR(subscriptions_charge_.Grow(BytesOf(subscription)));
+  wildcard_bytes_ += WildcardBytesOf(subscription);
+  subscriptions_.insert(subscription);
+  activity_->Subscriptions(subscription.kind).Add();
+  service_.channels.Add(subscription, id_);
+  return OkStatus();
+}
+
+void Session::Unsubscribe(const Subscription& subscription) {
+  if (subscriptions_.erase(subscription) == 0) return;
+  activity_->Subscriptions(subscription.kind).Subtract();
+  wildcard_bytes_ -= WildcardBytesOf(subscription);
+  subscriptions_charge_.Set(subscriptions_charge_.bytes() - BytesOf(subscription));
+  service_.channels.Remove(subscription, id_);
+}
+
+bool Session::Wants(const Subscription& subscription, const Message& message) {
+  return subscriptions_.contains(subscription) && logged_in() &&
+         authenticator_.user()->May(Right::kRead, message.channel);
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,151 @@
+// The state of one client connection, such as its protocol, database, user, transaction and
+// subscriptions. The session also groups the connection's requests into batches called pipelines.
+// It first checks that each command exists, has the right number of arguments, and is allowed by
+// the user's ACL.
+//
+// Consecutive reads share a pipeline. A pipeline that starts with a write accepts both reads and
+// writes, so `SET a 1, GET a, SET a 2, GET a` in one packet returns 1 and 2 and needs only one
+// sync. Any other command gets a pipeline of its own.
+//
+// Thread safety: none. Only the thread that owns the connection uses its session.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "protocol/reply.h"
+#include "protocol/request.h"
+#include "service/auth/authenticator.h"
+#include "service/pipeline.h"
+#include "service/service.h"
+#include "service/session/transaction_state.h"
+
+namespace beachdb::service {
+
+class ClientTracking;
+
+class Session {
+ public:
+  Session(Service& service, std::uint64_t id, std::string address);
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+  ~Session();
+
+  // Adds the request to the pipeline, either as a command to run or as a finished reply. Returns
+  // false, without adding it, if the request cannot join this pipeline. The caller must then offer
+  // it again with an empty pipeline.
+  bool Admit(const protocol::Request& request, Pipeline& pipeline);
+  // Updates the session, the latency metrics and the slow log after commands of the pipeline have
+  // run and produced replies.
+  void NoteAnswered(Pipeline& pipeline, std::uint64_t now);
+  // Records in the latency metrics and the slow log that a submitted pipeline has missed its
+  // deadline. `from` is the index of its first command without a reply.
+  void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
+  // Returns whether `message` should be delivered to this connection. The connection must still
+  // have the subscription, and its user must be allowed to read the message's channel.
+  bool Wants(const Subscription& subscription, const Message& message);
+  // Closes the scans that have not been used for longer than the option scan-timeout, and those
+  // on a database that a snapshot has replaced.
+  void CloseUnusedScans(std::uint64_t now);
+
+  // Records the name in the client's TLS certificate. If a user with that name exists, the client
+  // is logged in as that user without a password.
+  void SetCertifiedName(std::string name);
+  // Logs in as `user`, which is the result of VerifyPassword. Returns WRONGPASS if `user` is
+  // nullptr, and sets `closing` after too many failures.
+  Status LogIn(UserRef user);
+  const std::shared_ptr<FailedLogins>& failed_logins() { return authenticator_.failed_logins(); }
+  const std::shared_ptr<ConnectionMemory>& memory() const { return memory_; }
+  bool logged_in() { return CurrentUser() != nullptr; }
+  // Returns the current user, or nullptr if the client is not authenticated.
+  const User* user() { return CurrentUser().get(); }
+  // Restores the state of a new connection, as the RESET command requires.
+  void Reset();
+
+  Status Subscribe(const Subscription& subscription);
+  void Unsubscribe(const Subscription& subscription);
+  const std::set<Subscription>& subscriptions() const { return subscriptions_; }
+  void SetMonitoring(bool on);
+  bool monitors() const { return monitors_; }
+  std::uint64_t id() const { return id_; }
+  ClientActivity& activity() { return *activity_; }
+
+  protocol::Dialect dialect = protocol::Dialect::kResp2;
+  bool buffered = false;  // If true, writes are acknowledged before they are synced.
+  // The timeout of requests, in nanoseconds; 0 for the server's default.
+  std::uint64_t deadline = 0;
+  bool closing = false;  // If true, the connection closes after sending its pending replies.
+  enum class Replies : std::uint8_t { kOn, kOff, kSkipNext };
+  Replies replies = Replies::kOn;            // the mode of CLIENT REPLY
+  std::unique_ptr<ClientTracking> tracking;  // null while client-side caching is off
+  // REPLCONF sets the first two fields. SYNC sets the last, and the connection then sends the file.
+  struct Sync {
+    bool accepts_end_mark = false;
+    bool wants_only_rdb = false;
+    bool is_requested = false;
+  } sync;
+
+ private:
+  // Returns the user after applying any reload of the users, or nullptr if the client is not
+  // authenticated.
+  const UserRef& CurrentUser();
+  // Returns an error if the command must be rejected without running. `spec` is null for an unknown
+  // command.
+  Status Check(const CommandSpec* spec, Arguments args);
+  bool in_subscribed_mode() const {
+    return dialect == protocol::Dialect::kResp2 && !subscriptions_.empty();
+  }
+  // Returns the database that the next command uses, which a queued SELECT may have changed.
+  std::uint8_t NextDatabase() const { return transaction_.selected_database().value_or(database_); }
+  void SetDatabase(std::uint8_t database);
+  // Returns whether the command needs to know which logical database is selected. Such a command
+  // must wait until an earlier transaction that contains a SELECT has finished (see
+  // database_undecided_).
+  bool DependsOnDatabase(const CommandSpec* spec, Arguments args) const;
+  Status ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline);
+  bool IsAnsweredHere(const CommandSpec& spec) const;
+  // Returns whether the request, which runs on `route`, can be appended to the pipeline. An empty
+  // pipeline accepts any request, and takes its route and timeout from that request.
+  bool Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
+           const protocol::Request& request);
+  // Ends the modes that last for one command, after that command was added to the pipeline.
+  void AdvanceModes(const CommandSpec* spec, Pipeline& pipeline);
+  // Shows an accepted command to the monitors. For EXEC, it first shows the transaction's commands,
+  // which follow the EXEC at `index` in the pipeline.
+  void ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
+                      std::size_t index);
+  void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
+  void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
+                  protocol::Reply& reply);
+  void Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline);
+
+  Service& service_;
+  const std::uint64_t id_;
+  const std::string address_;
+  const std::shared_ptr<ClientActivity> activity_ = std::make_shared<ClientActivity>();
+  const CommandSpec* latest_spec_ = nullptr;  // caches the latest lookup in the command table
+  const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
+  std::uint8_t database_ = 0;
+  bool monitors_ = false;
+  bool stale_reads_ = false;  // true after READONLY
+  // True if it is not yet known which logical database later commands will use. This happens when
+  // the current pipeline contains a transaction with a SELECT, which takes effect only if the
+  // transaction commits.
+  bool database_undecided_ = false;
+  // The index in the current pipeline of the latest SELECT outside a transaction. If a transaction
+  // earlier in the pipeline also contains a SELECT, this later one takes precedence.
+  std::size_t selected_at_ = 0;
+
+  Authenticator authenticator_{service_, id_};
+  TransactionState transaction_{service_, memory_};
+  std::shared_ptr<OpenScans> scans_;
+  std::set<Subscription> subscriptions_;
+  // The total number of bytes after the first '*' in the patterns of subscriptions_.
+  std::size_t wildcard_bytes_ = 0;
+  Charge subscriptions_charge_;
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,80 @@
+#include "service/session/transaction_state.h"
+
+#include <string_view>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "protocol/words.h"
+#include "service/errors.h"
+#include "service/write/watches.h"
+
+namespace beachdb::service {
+
+void TransactionState::Begin(UserRef user) {
+  queue_ = std::make_unique<CommandQueue>(service_.memory, memory_, std::move(user));
+}
+
+void TransactionState::Reset() {
+  queue_.reset();
+  watch_.reset();
+}
+
+void TransactionState::NoteUser(const UserRef& user) {
+  if (active() && (user == nullptr || *user != *queue_->user)) queue_->failed = true;
+}
+
+const std::shared_ptr<Watch>& TransactionState::CurrentWatch() {
+  if (watch_ == nullptr) watch_ = service_.watches.Begin(service_.memory, memory_);
+  return watch_;
+}
+
+Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
+  if (spec.is(Special::kExec) && queue_->failed)
+    return InvalidArgument("EXECABORT Transaction discarded because of previous errors.");
+  if (spec.has(kNotQueued)) return OkStatus();
+  if (spec.is(Special::kMulti) || spec.is(Special::kWatch) ||
+      (!IsBatchable(spec.route) && !spec.has(kInMulti))) {
+    return InvalidArgument(fmt::format("Command '{}' not allowed inside a transaction", spec.name));
+  }
+  if (spec.name == "client" && args.size() > 1 && protocol::Is(args[1], "reply"))
+    return InvalidArgument("Command 'client|reply' not allowed inside a transaction");
+  if (service_.cluster != nullptr && spec.has(kThisNode) && spec.route == Route::kSession) {
+    return InvalidArgument(
+        fmt::format("Command not allowed inside a transaction in a cluster: '{}' concerns this "
+                    "node, but the leader runs the transaction; send it outside MULTI",
+                    spec.name));
+  }
+  std::size_t bytes = queue_->commands.size();
+  for (const std::string_view arg : args) bytes += arg.size();
+  if (bytes <= service_.settings.max_request_size) return OkStatus();
+  service_.metrics.too_large.Add();
+  return InvalidArgument("transaction is too large: the limit is " +
+                         FormatBytes(service_.settings.max_request_size) +
+                         " (max-request-size); split it, or raise that option");
+}
+
+Status TransactionState::Reserve(Arguments args) {
+  return queue_->failed ? OkStatus() : queue_->commands.Reserve(args);
+}
+
+void TransactionState::Queue(const CommandSpec& spec, Arguments args, std::uint8_t database) {
+  // A failed transaction never runs, so its commands are not stored.
+  if (!queue_->failed) queue_->commands.Add({.spec = &spec, .database = database}, args);
+  queue_->commands.Account();
+}
+
+void TransactionState::Fail() {
+  queue_->failed = true;
+  queue_->commands.Clear();
+}
+
+void TransactionState::AddExec(Command exec, Arguments args, Pipeline& pipeline) {
+  const std::unique_ptr<CommandQueue> queue = std::move(queue_);
+  exec.watch = std::move(watch_);
+  exec.members = static_cast<std::uint32_t>(queue->commands.commands().size());
+  pipeline.Add(std::move(exec), args);
+  pipeline.AddAllOf(queue->commands);
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,241 @@
+#include "service/status/cluster_diagnosis.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+
+namespace beachdb::service {
+namespace {
+
+using cluster::ClusterStatus;
+using cluster::IdText;
+using cluster::MemberStatus;
+
+// Reports are up to 100 ms old, so the members of a busy cluster always seem to lag a little.
+constexpr std::uint64_t kVoterLagMax = 10'000;  // log entries
+constexpr std::int64_t kClockOffsetMsMax = 1000;
+
+class ClusterDiagnoser {
+ public:
+  explicit ClusterDiagnoser(const ClusterStatus& status) : status_(status) {
+    for (const MemberStatus& member : status.members) {
+      voters_ += member.member.voter ? 1 : 0;
+      live_voters_ += member.member.voter && member.live ? 1 : 0;
+    }
+  }
+
+  ClusterDiagnosis Run() && {
+    const bool is_member = CheckOwnRole();
+    if (is_member) CheckQuorum();
+    for (const std::string& problem : status_.problems) Add("{}", EscapeBytes(problem, 1000));
+    if (is_member) {
+      for (const MemberStatus& member : status_.members)
+        member.live ? CheckLiveMember(member) : ExplainSilence(member);
+      CheckAgreement();
+    }
+    const bool healthy = problems_.empty();
+    if (is_member) AdviseOnVoters();
+    return {std::move(problems_), healthy};
+  }
+
+ private:
+  template <typename... Args>
+  void Add(fmt::format_string<Args...> format, Args&&... args) {
+    problems_.push_back(fmt::format(format, std::forward<Args>(args)...));
+  }
+  std::size_t majority() const { return voters_ / 2 + 1; }
+  static std::string Subject(const MemberStatus& member) {
+    return fmt::format("Member {} ({})", IdText(member.member.id),
+                       EscapePeerText(AddressesOf(member).peer));
+  }
+
+  // Returns whether this node is a member. Otherwise its view of the other nodes is incomplete.
+  bool CheckOwnRole() {
+    if (status_.role == cluster::Role::kJoining) {
+      Add("This node has not joined a cluster yet. Check that cluster-peers names a running "
+          "member, or run `beach cluster add ADDRESS` on a member, with this node's peer address.");
+    } else if (status_.role == cluster::Role::kRemoved) {
+      Add("This node was removed from the cluster and serves no data. Stop it. To add it again as "
+          "a new member, run `beach cluster rejoin DIR` on its data directory and start it.");
+    }
+    return problems_.empty();
+  }
+
+  void CheckQuorum() {
+    // A follower may have lost only its links to the other followers, so a known leader counts for
+    // more than the number of live voters.
+    if (status_.leader == 0 && live_voters_ < majority()) {
+      Add("There is no quorum: this node reaches {} of {} voters and needs {}, so it cannot serve "
+          "reads or writes. Start the missing members or repair the network. Only if the majority "
+          "is lost for good, stop the survivors and run `beach cluster recover DIR` on the most "
+          "recent one, which can lose acknowledged writes.",
+          live_voters_, voters_, majority());
+    } else if (status_.leader == 0) {
+      Add("There is no leader, although this node reaches {} of {} voters. Requests wait for an "
+          "election, which normally takes less than a second. If this lasts, check the disks and "
+          "the links between the other members, or raise election-timeout.",
+          live_voters_, voters_);
+    } else if (live_voters_ <= majority() && live_voters_ < voters_) {
+      Add("The cluster cannot tolerate another failure: this node reaches {} of {} voters, and a "
+          "quorum needs {}. Do not stop another member until the missing ones are back or "
+          "replaced.",
+          live_voters_, voters_, majority());
+    }
+  }
+
+  void ExplainSilence(const MemberStatus& member) {
+    const std::string id = IdText(member.member.id);
+    for (const MemberStatus& other : status_.members) {
+      if (!other.live || AddressesOf(other).peer != AddressesOf(member).peer) continue;
+      return Add(
+          "{} is silent, and member {} now uses its address, so its data directory was probably "
+          "wiped. Run `beach cluster replace {}` to remove the old member.",
+          Subject(member), IdText(other.member.id), id);
+    }
+    Add("{} has been silent for {} s{}. Start it or repair the network. If it is lost for good, "
+        "start a new node with --cluster join and run `beach cluster replace {}`.",
+        Subject(member), member.silent_ms / 1000,
+        member.link_error.empty() ? "" : " (" + EscapePeerText(member.link_error) + ")", id);
+  }
+
+  void CheckLiveMember(const MemberStatus& member) {
+    CheckProgress(member);
+    if (!member.report) return;
+    if (member.report->diverged) {
+      Add("{} has data that differs from the majority's, and serves no reads. Stop it, check its "
+          "disk and memory, run `beach cluster rejoin DIR` on its data directory and start it.",
+          Subject(member));
+    }
+    if (member.report->low_on_space)
+      Add("{} is low on disk space. Enlarge its disk or delete data.", Subject(member));
+    const std::int64_t offset = member.clock_offset_ms;
+    if (offset > kClockOffsetMsMax || offset < -kClockOffsetMsMax) {
+      Add("{} has a clock that is {:.1f} s {} the cluster's time. Synchronize the clocks with NTP, "
+          "because the cluster's time decides when keys expire.",
+          Subject(member), static_cast<double>(offset) / (offset > 0 ? 1000 : -1000),
+          offset > 0 ? "ahead of" : "behind");
+    }
+  }
+
+  void CheckProgress(const MemberStatus& member) {
+    const std::uint64_t lag = LagOf(status_, member);
+    if (member.report && member.report->snapshot_bytes > 0) {
+      Add("{} is fetching a snapshot and has {} of {}. Wait for it, or raise snapshot-rate on the "
+          "leader.",
+          Subject(member), FormatBytes(member.report->snapshot_bytes_done),
+          FormatBytes(member.report->snapshot_bytes));
+    } else if (!member.member.voter) {
+      Add("{} is a learner and is {} entries behind. It becomes a voter when it has caught up. If "
+          "the lag does not shrink, check its disk and its network.",
+          Subject(member), lag);
+    } else if (member.report && lag > kVoterLagMax) {
+      Add("{} is {} entries behind, so reads on it are slow. If the lag does not shrink, check its "
+          "disk and its network.",
+          Subject(member), lag);
+    }
+  }
+
+  void CheckAgreement() {
+    const std::string digests = Disagreement(
+        [](const cluster::NodeReport& report) { return IdText(report.config_digest); });
+    if (!digests.empty()) {
+      Add("The members have different users or request limits (config digest {}), so a request may "
+          "be treated differently after a failover. Give all nodes the same users-file, "
+          "password-hash and limits, and reload them with SIGHUP.",
+          digests);
+    }
+    const std::string versions = Disagreement(
+        [](const cluster::NodeReport& report) { return std::to_string(report.protocol_version); });
+    if (!versions.empty()) {
+      Add("The members support different protocol versions (version {}). Finish the upgrade by "
+          "restarting the older members with the new beachd, one at a time.",
+          versions);
+    }
+  }
+
+  // Returns a list of the values that the live members report, each with the IDs of those members.
+  // Returns an empty string if they all report the same value.
+  std::string Disagreement(std::string (*value_of)(const cluster::NodeReport&)) const {
+    std::map<std::string, std::string> members_by_value;
+    for (const MemberStatus& member : status_.members) {
+      if (!member.live || !member.report) continue;
+      std::string& ids = members_by_value[value_of(*member.report)];
+      ids += (ids.empty() ? "" : ", ") + IdText(member.member.id);
+    }
+    if (members_by_value.size() < 2) return "";
+    std::string text;
+    for (const auto& [value, ids] : members_by_value)
+      text += fmt::format("{}{} on {}", text.empty() ? "" : "; ", value, ids);
+    return text;
+  }
+
+  // Gives no advice while a member is joining or missing, because the number is about to change.
+  void AdviseOnVoters() {
+    if (live_voters_ != status_.members.size()) return;
+    if (voters_ == 1 || voters_ == 2) {
+      Add("The cluster has only {}, so it cannot tolerate a failure. Start {} with --cluster join.",
+          voters_ == 1 ? "one voter" : "two voters",
+          voters_ == 1 ? "two more nodes" : "a third node");
+    } else if (voters_ > 0 && voters_ % 2 == 0) {
+      Add("The cluster has an even number of voters: {} tolerate no more failures than {}. Start "
+          "another node with --cluster join, or run `beach cluster remove ID`.",
+          voters_, voters_ - 1);
+    }
+  }
+
+  const ClusterStatus& status_;
+  std::size_t voters_ = 0;
+  std::size_t live_voters_ = 0;
+  std::vector<std::string> problems_;
+};
+
+}  // namespace
+
+ClusterDiagnosis DiagnoseCluster(const ClusterStatus& status) {
+  return ClusterDiagnoser(status).Run();
+}
+
+std::string_view RoleName(cluster::Role role) {
+  switch (role) {
+    case cluster::Role::kJoining:
+      return "joining";
+    case cluster::Role::kLearner:
+      return "learner";
+    case cluster::Role::kFollower:
+      return "follower";
+    case cluster::Role::kCandidate:
+      return "candidate";
+    case cluster::Role::kLeader:
+      return "leader";
+    case cluster::Role::kRemoved:
+      break;
+  }
+  return "removed";
+}
+
+const cluster::Addresses& AddressesOf(const MemberStatus& member) {
+  return member.report && !member.report->addresses.peer.empty() ? member.report->addresses
+                                                                 : member.member.addresses;
+}
+
+std::uint64_t AppliedIndexOf(const ClusterStatus& status, const MemberStatus& member) {
+  if (member.member.id == status.self) return status.applied_index;
+  return member.report ? member.report->applied_index : 0;
+}
+
+std::uint64_t LagOf(const ClusterStatus& status, const MemberStatus& member) {
+  // This node may be the one that lags, and its commit index is then outdated too.
+  std::uint64_t committed = std::max(status.commit_index, AppliedIndexOf(status, member));
+  for (const MemberStatus& other : status.members)
+    committed = std::max(committed, AppliedIndexOf(status, other));
+  return committed - AppliedIndexOf(status, member);
+}
+
+std::string EscapePeerText(std::string_view text) { return EscapeBytes(text, 300); }
+
+}  // namespace beachdb::service

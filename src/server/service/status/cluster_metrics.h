@@ -1,0 +1,14 @@
+// Lists the metrics without labels that only a node of a cluster has.
+#pragma once
+
+#include <vector>
+
+#include "cluster/cluster_control.h"
+#include "service/status/metric_export.h"
+
+namespace beachdb::service {
+
+// Appends the current value of each of these metrics to `all`.
+void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<ExportedMetric>& all);
+
+}  // namespace beachdb::service

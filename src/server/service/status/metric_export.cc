@@ -1,0 +1,365 @@
+#include "service/status/metric_export.h"
+
+#include <iterator>
+#include <memory>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/json_object.h"
+#include "service/status/cluster_diagnosis.h"
+#include "service/status/cluster_metrics.h"
+#include "service/status/cluster_report.h"
+#include "service/time_units.h"
+
+namespace beachdb::service {
+namespace {
+
+// The values of the Prometheus label "route", in the order of the enum Route. Users' dashboards
+// depend on these values, so "walk" (for kScan) and "chore" (for kMaintenance) must not be renamed.
+constexpr const char* kRouteNames[kRoutes] = {"read",  "write",    "walk",
+                                              "chore", "password", "session"};
+
+// Builds a response in the Prometheus text format.
+class Exposition {
+ public:
+  // Starts a new metric by writing its HELP and TYPE lines. If `type` is empty, a name that ends in
+  // "_total" is a counter and any other name is a gauge.
+  void Begin(std::string_view metric, std::string_view help, std::string_view type = {}) {
+    metric_ = fmt::format("beachd_{}", metric);
+    if (type.empty()) type = metric.ends_with("_total") ? "counter" : "gauge";
+    text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", metric_, help, type);
+  }
+  // Adds a sample to the current metric. `rest` is appended to the metric's name, and may hold a
+  // suffix such as "_sum", labels in braces, or both.
+  void Add(std::string_view rest, double value) {
+    text_ += fmt::format("{}{} {}\n", metric_, rest, value);
+  }
+  const std::string& text() const { return text_; }
+
+ private:
+  std::string metric_;
+  std::string text_;
+};
+
+// Adds the samples of one histogram, whose `label` may be empty. Prometheus expects cumulative
+// bucket counts.
+void AddHistogram(const Latencies& latencies, const std::string& label, Exposition& out) {
+  double count = 0;
+  for (std::size_t i = 0; i < Latencies::kBuckets; ++i) {
+    const double end = static_cast<double>(Latencies::kFirstNanos << i) / kSecond;
+    const std::string le = i + 1 < Latencies::kBuckets ? fmt::format("{}", end) : "+Inf";
+    out.Add(fmt::format("_bucket{{{}{}le=\"{}\"}}", label, label.empty() ? "" : ",", le),
+            count += static_cast<double>(latencies.buckets[i]));
+  }
+  const std::string labels = label.empty() ? "" : "{" + label + "}";
+  out.Add("_sum" + labels, static_cast<double>(latencies.sum_nanos) / kSecond);
+  out.Add("_count" + labels, count);
+}
+
+// Adds the request latency histogram of each route.
+void AddLatencies(const Metrics& metrics, Exposition& out) {
+  out.Begin("request_duration_seconds",
+            "Time from reading a request until its reply is ready, in seconds. Pipelined commands "
+            "that run together count as one request.",
+            "histogram");
+  for (std::size_t route = 0; route < kRoutes; ++route)
+    AddHistogram(metrics.latencies[route], fmt::format("route=\"{}\"", kRouteNames[route]), out);
+}
+
+// Adds the metrics of a cluster that have labels.
+void AddClusterFamilies(const cluster::ClusterStatus& status, const Metrics& metrics,
+                        Exposition& out) {
+  using enum cluster::Role;
+  out.Begin("raft_role", "1 for the current Raft role of this node, and 0 for the other roles.");
+  for (const cluster::Role role : {kJoining, kLearner, kFollower, kCandidate, kLeader, kRemoved})
+    out.Add(fmt::format("{{role=\"{}\"}}", RoleName(role)), role == status.role ? 1 : 0);
+  const auto label = [](const cluster::MemberStatus& member) {
+    return fmt::format("{{member=\"{}\"}}", cluster::IdText(member.member.id));
+  };
+  out.Begin("raft_member_live",
+            "1 if this node has heard from the member within the last second, and 0 otherwise.");
+  for (const cluster::MemberStatus& member : status.members)
+    out.Add(label(member), member.live ? 1 : 0);
+  out.Begin("raft_member_lag_entries",
+            "Number of committed log entries that the member has not reported as applied.");
+  for (const cluster::MemberStatus& member : status.members)
+    out.Add(label(member), static_cast<double>(LagOf(status, member)));
+  out.Begin("raft_commit_duration_seconds",
+            "Time from proposing a log entry until the leader has applied it, in seconds.",
+            "histogram");
+  AddHistogram(metrics.commit_latency, "", out);
+}
+
+// Returns a command's counters after passing each one through `adjust(name, value)`. `name` is the
+// key under which StatsBaseline stores the counter's value at the last CONFIG RESETSTAT.
+template <typename Adjust>
+CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& spec,
+                                    Adjust adjust) {
+  const CommandMetrics& m = metrics.commands[metrics.table.IndexOf(spec)];
+  const auto count = [&](const char* counter, std::uint64_t value) {
+    return adjust(fmt::format("{}:{}", spec.name, counter), value);
+  };
+  return {count("calls", m.calls), count("rejected", m.rejected), count("failed", m.failed),
+          count("nanos", m.nanos)};
+}
+
+}  // namespace
+
+std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
+                                           const ValueStats& values) {
+  const Metrics& m = service.metrics;
+  const ProcessUsage process = service.host.Usage();
+  std::uint64_t commands = 0;
+  for (const CommandMetrics& spec : m.commands) commands += spec.calls;
+  std::uint64_t table_bytes = values.bytes;
+  for (const LevelStats& level : stats.levels) table_bytes += level.bytes;
+  const std::uint64_t engine_memory =
+      stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes;
+  const std::uint64_t used_memory = engine_memory + service.memory.used();
+  const auto seconds = [](std::uint64_t micros) { return static_cast<double>(micros) / 1e6; };
+
+  std::vector<ExportedMetric> all;
+  const char* section = "Server";
+  const auto add = [&](const char* name, const char* metric, const auto& value, const char* help) {
+    all.push_back({section, name, metric, static_cast<double>(value), help});
+  };
+  // clang-format off
+  add("uptime_in_seconds", "uptime_seconds", (service.clock.MonotonicNanos() - service.started) / kSecond,
+      "Time since the server started, in seconds.");
+  add("ready", "ready", service.health.ready(),
+      "1 if the server is ready for clients, or 0 if it is stopping or needs a restart.");
+  section = "Clients";
+  add("connected_clients", "connections", m.connections,
+      "Number of open client connections, not counting HTTP.");
+  add("blocked_clients", "connections_blocked", service.waiters.blocked_clients,
+      "Number of connections that wait in a blocking command, such as BLPOP.");
+  add("maxclients", "connections_max", service.ConnectionsMax(),
+      "Maximum number of client connections: the option max-connections, or less if the open "
+      "file limit is too low for it.");
+  section = "Memory";
+  add("used_memory", "memory_bytes", used_memory,
+      "Memory that the storage engine and the clients use together, in bytes.");
+  add("used_memory_peak", "memory_peak_bytes", service.metrics.baseline.NoteMemory(used_memory),
+      "Largest value of beachd_memory_bytes that the server has reported, in bytes.");
+  add("used_memory_rss", "resident_bytes", process.resident_bytes,
+      "Resident memory of the process without file-backed pages, in bytes.");
+  add("engine_memory", "engine_memory_bytes", engine_memory,
+      "Memory that the memtables, the block cache, and the indexes and filters of tables use, in "
+      "bytes.");
+  add("engine_memory_max", "engine_memory_max_bytes", stats.memory_budget,
+      "Memory limit of the storage engine (the option memory), in bytes.");
+  add("client_memory", "client_memory_bytes", service.memory.used(),
+      "Memory that the requests, replies, transactions, subscriptions and open scans of clients "
+      "use, in bytes.");
+  add("client_memory_max", "client_memory_max_bytes", service.settings.client_memory,
+      "Memory limit for all clients together (the option client-memory), in bytes.");
+  section = "Stats";
+  add("total_connections_received", "connections_accepted_total", m.connections_accepted,
+      "Number of client connections that the server accepted, not counting HTTP.");
+  add("rejected_connections", "connections_refused_total", m.connections_refused,
+      "Number of client connections that the server rejected because it was at its connection "
+      "limit.");
+  add("total_commands_processed", "requests_total", commands,
+      "Number of commands that the server accepted, including those that it ran for HTTP reads.");
+  add("total_net_input_bytes", "received_bytes_total", m.bytes_received,
+      "Bytes received from clients, not counting HTTP.");
+  add("total_net_output_bytes", "sent_bytes_total", m.bytes_sent,
+      "Bytes sent to clients, not counting HTTP.");
+  add("keyspace_hits", "keys_found_total", m.keyspace_hits,
+      "Number of key reads that found the key.");
+  add("keyspace_misses", "keys_missed_total", m.keyspace_misses,
+      "Number of key reads that did not find the key.");
+  add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands,
+      "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past. Keys "
+      "whose TTL runs out are not counted.");
+  add("bodies_swept", "bodies_swept_total", m.bodies_swept,
+      "Number of large collections whose space the server has reclaimed after they expired or were "
+      "overwritten.");
+  add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(Subscription::Kind::kChannel),
+      "Number of channels that have at least one subscriber.");
+  add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(Subscription::Kind::kPattern),
+      "Number of channel patterns that have at least one subscriber.");
+  add("reads_from_device", "reads_from_device_total", m.reads_from_device,
+      "Number of times that a read was passed to the read threads because its data was not in "
+      "memory.");
+  add("turns", "turns_total", m.turns,
+      "Number of committed turns. A turn is a group of write commands that the server commits "
+      "together.");
+  add("writes_deferred", "writes_deferred_total", m.writes_deferred,
+      "Number of times that a write command was put off until a record was read from the disk.");
+  add("writes_refused", "writes_refused_total", m.writes_refused,
+      "Number of writes that the server rejected because the disk was full or had failed.");
+  add("writes_unknown", "writes_unknown_total", m.writes_unknown,
+      "Number of writes that got the error UNKNOWN, which means that they may or may not have "
+      "been applied.");
+  add("deadlines_passed", "deadlines_passed_total", m.deadlines_passed,
+      "Number of commands and HTTP requests that timed out.");
+  add("refused_for_memory", "refused_for_memory_total", service.memory.refusals(),
+      "Number of requests and replies that the server rejected because they did not fit into "
+      "client-memory.");
+  add("refused_for_size", "refused_for_size_total", m.too_large,
+      "Number of commands that failed because they exceeded max-value-size, max-request-size or "
+      "the work limit.");
+  add("clients_paused", "connections_paused_total", m.paused,
+      "Number of times that the server paused a connection because the client had too many "
+      "unread replies (see connection-window).");
+  add("clients_stalled", "connections_stalled_total", m.dropped_stalled,
+      "Number of connections that the server closed after stall-timeout, or because a subscriber "
+      "read its messages too slowly.");
+  add("clients_idle", "connections_idle_total", m.dropped_idle,
+      "Number of connections that the server closed after idle-timeout.");
+  add("scans_timed_out", "scans_timed_out_total", m.scans_timed_out,
+      "Number of open scans that the server closed after scan-timeout.");
+  add("protocol_errors", "protocol_errors_total", m.protocol_errors,
+      "Number of connections that the server closed because it could not parse or accept a "
+      "request, or because the TLS handshake failed.");
+  add("acl_access_denied_auth", "logins_failed_total", m.logins_failed,
+      "Number of authentication attempts with a wrong user name or password.");
+  add("slow_requests", "slow_requests_total", service.slow_log.count(),
+      "Number of requests that took longer than the option slow-request.");
+  section = "CPU";
+  add("used_cpu_user", "cpu_user_seconds_total", seconds(process.user_micros),
+      "Total user CPU time of the process, in seconds.");
+  add("used_cpu_sys", "cpu_system_seconds_total", seconds(process.system_micros),
+      "Total system CPU time of the process, in seconds.");
+  section = "Engine";
+  add("table_bytes", "table_bytes", table_bytes,
+      "Total size of the table files (SSTables) on disk, including value tables, in bytes.");
+  add("value_table_files", "value_table_files", values.tables.size(),
+      "Number of value tables, which hold large values outside the levels of the LSM tree.");
+  add("value_table_bytes", "value_table_bytes", values.bytes,
+      "Total size of the value tables on disk, in bytes.");
+  add("value_live_bytes", "value_live_bytes", values.live_bytes,
+      "Size of the values in value tables that the levels refer to, in bytes before compression.");
+  add("value_dead_bytes", "value_dead_bytes", values.dead_bytes,
+      "Size of the values in value tables that wait for garbage collection, in bytes before "
+      "compression.");
+  add("value_collections", "value_collections_total", values.collections,
+      "Number of garbage collections of value tables.");
+  add("value_copied_bytes", "value_copied_bytes_total", values.bytes_copied,
+      "Bytes that garbage collections of value tables have written.");
+  add("compaction_debt_bytes", "compaction_debt_bytes", stats.pending_compaction_bytes,
+      "Estimated amount of data that is waiting for compaction, in bytes.");
+  add("write_stalls", "write_stalls_total", stats.stalls,
+      "Number of times that the engine stalled writes because flushes or compactions could not "
+      "keep up.");
+  add("write_stall_seconds", "write_stall_seconds_total", seconds(stats.stall_micros),
+      "Total time that the engine stalled writes, in seconds.");
+  add("wal_syncs", "wal_syncs_total", stats.wal_syncs,
+      "Number of syncs of the write-ahead log (WAL).");
+  add("wal_sync_p99_seconds", "wal_sync_p99_seconds", seconds(stats.wal_sync_micros_p99),
+      "99th percentile of the WAL sync latency since the database was opened, in seconds.");
+  add("block_cache_hits", "block_cache_hits_total", stats.block_cache_hits,
+      "Number of block reads that the block cache served.");
+  add("block_cache_misses", "block_cache_misses_total", stats.block_cache_misses,
+      "Number of block reads that missed the block cache.");
+  add("write_amplification", "write_amplification", stats.write_amplification,
+      "Bytes written to table files per byte of user data, since the database was opened.");
+  // clang-format on
+  if (service.cluster != nullptr) CollectClusterMetrics(*service.cluster->status(), all);
+  return all;
+}
+
+std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
+  std::vector<std::string> messages = service.health.Messages();
+  if (!stats.background_error.empty() && service.health.halted().ok()) {
+    messages.push_back("a flush or compaction failed and will be retried: " +
+                       stats.background_error);
+  }
+  if (service.memory.left() == 0)
+    messages.emplace_back(
+        "client-memory is used up, so large requests are rejected; raise it, or find the clients "
+        "that use it with CLIENT LIST");
+  if (service.metrics.connections >= service.ConnectionsMax()) {
+    messages.emplace_back(
+        "the connection limit is reached, so new connections are rejected; raise max-connections "
+        "or the open file limit (ulimit -n)");
+  }
+  if (service.cluster != nullptr) {
+    for (std::string& problem : DiagnoseCluster(*service.cluster->status()).problems)
+      messages.push_back(std::move(problem));
+  }
+  return messages;
+}
+
+CommandCounts CommandCountsSinceReset(const Metrics& metrics, const CommandSpec& spec) {
+  return AdjustedCommandCounts(metrics, spec, [&](const std::string& name, std::uint64_t value) {
+    return value == 0 ? 0 : metrics.baseline.Since(name, value);
+  });
+}
+
+void ResetInfoCounters(Service& service) {
+  StatsBaseline::Counters counters;
+  // Pass empty objects instead of the engine's statistics. CONFIG RESETSTAT resets none of
+  // the engine's metrics, and collecting them would block the event loop for too long.
+  for (const ExportedMetric& metric : CollectMetrics(service, Stats(), ValueStats())) {
+    if (metric.is_reset_by_resetstat())
+      counters[metric.name] = static_cast<std::uint64_t>(metric.value);
+  }
+  for (const CommandSpec& spec : service.commands.all()) {
+    AdjustedCommandCounts(service.metrics, spec, [&](const std::string& name, std::uint64_t value) {
+      return counters[name] = value;
+    });
+  }
+  service.metrics.baseline.Reset(std::move(counters));
+}
+
+std::string MetricsText(Service& service) {
+  const std::shared_ptr<Db> db = service.db.Current();
+  const Stats stats = db->GetStats();
+  Exposition out;
+  for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats())) {
+    out.Begin(metric.prometheus_name, metric.help);
+    out.Add("", metric.value);
+  }
+  const auto by_command = [&](const char* metric, const char* help, auto count) {
+    out.Begin(metric, help);
+    for (const CommandSpec& spec : service.commands.all()) {
+      const std::uint64_t value = count(service.metrics.Of(spec));
+      if (value > 0) out.Add(fmt::format("{{verb=\"{}\"}}", spec.name), static_cast<double>(value));
+    }
+  };
+  by_command("commands_total", "Number of commands that the server accepted, by command name.",
+             [](const CommandMetrics& m) { return m.calls; });
+  by_command("commands_failed_total",
+             "Number of commands that were rejected before they ran or that failed while running, "
+             "by command name.",
+             [](const CommandMetrics& m) { return m.failed + m.rejected; });
+  const auto by_level = [&](const char* metric, const char* help,
+                            std::uint64_t LevelStats::*value) {
+    out.Begin(metric, help);
+    for (const LevelStats& level : stats.levels)
+      out.Add(fmt::format("{{level=\"{}\"}}", level.level), static_cast<double>(level.*value));
+  };
+  by_level("level_files", "Number of table files in each level of the LSM tree.",
+           &LevelStats::files);
+  by_level("level_bytes", "Size of the table files in each level of the LSM tree, in bytes.",
+           &LevelStats::bytes);
+  AddLatencies(service.metrics, out);
+  if (service.cluster != nullptr)
+    AddClusterFamilies(*service.cluster->status(), service.metrics, out);
+  return out.text();
+}
+
+std::string StatusJson(Service& service) {
+  const std::shared_ptr<Db> db = service.db.Current();
+  const Stats stats = db->GetStats();
+  std::vector<std::string> messages = MessagesOf(service, stats);
+  if (messages.empty()) messages.emplace_back("all is well");
+  for (std::string& message : messages) message = JsonText(message);
+  JsonObject metrics;
+  for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats()))
+    metrics.Raw(metric.name, fmt::format("{}", metric.value));
+  JsonObject status;
+  status.Add("ready", service.health.ready())
+      .Raw("messages", JsonArray(messages))
+      .Add("version", Version())
+      .Raw("figures", metrics.Text());
+  if (service.cluster != nullptr)
+    status.Raw("cluster", ClusterStatusJson(*service.cluster->status()));
+  return status.Text();
+}
+
+}  // namespace beachdb::service

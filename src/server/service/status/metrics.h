@@ -1,0 +1,84 @@
+// The server's counters and latency histograms. metric_export.cc describes each one. Thread safety:
+// thread-safe.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstdint>
+#include <vector>
+
+#include "service/command_spec.h"
+#include "service/status/rates.h"
+#include "service/status/relaxed_atomic.h"
+#include "service/status/stats_baseline.h"
+
+namespace beachdb::service {
+
+// A latency histogram. The first bucket ends at 8 microseconds, each further bound is twice the
+// previous one, and the last bucket has no upper bound.
+struct alignas(64) Latencies {
+  static constexpr std::size_t kBuckets = 22;
+  static constexpr std::uint64_t kFirstNanos = 8000;
+
+  void Add(std::uint64_t nanos) {
+    buckets[std::min<std::size_t>(std::bit_width(nanos / kFirstNanos), kBuckets - 1)].Add();
+    sum_nanos.Add(nanos);
+  }
+  std::array<RelaxedAtomic, kBuckets> buckets;
+  RelaxedAtomic sum_nanos;
+};
+
+// The counters of one command. The fields that reactors update and the fields that the sequencer
+// updates are in separate cache lines, to avoid false sharing.
+struct CommandMetrics {
+  alignas(64) RelaxedAtomic calls;
+  RelaxedAtomic rejected;  // calls that were rejected before they ran
+  alignas(64) RelaxedAtomic failed;
+  RelaxedAtomic nanos;
+};
+
+// Counts keyspace hits and misses, for keys whose values were read on behalf of a client. A lookup
+// that a write command makes only for its own use is not counted.
+struct KeyReads {
+  std::uint64_t hits = 0;
+  std::uint64_t misses = 0;
+};
+
+struct Metrics {
+  explicit Metrics(const CommandTable& command_table) : table(command_table) {}
+
+  CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
+  // Updates the number of changes that are not yet synced, after a batch of writes has committed.
+  // Only the sequencer calls this function.
+  void NoteCommitted(std::uint64_t changes, bool synced) {
+    changes_since_sync = synced ? 0 : changes_since_sync + changes;
+  }
+  void Add(KeyReads reads) {
+    if (reads.hits > 0) keyspace_hits.Add(reads.hits);
+    if (reads.misses > 0) keyspace_misses.Add(reads.misses);
+  }
+  Rates::Sample SampleAt(std::uint64_t now) const {
+    Rates::Sample sample{.at = now, .bytes_received = bytes_received, .bytes_sent = bytes_sent};
+    for (const CommandMetrics& spec : commands) sample.commands += spec.calls;
+    return sample;
+  }
+
+  const CommandTable& table;
+  std::vector<CommandMetrics> commands = std::vector<CommandMetrics>(table.all().size());
+  std::array<Latencies, kRoutes> latencies;
+  // In a cluster, the time from proposing a log entry until the leader has applied it.
+  Latencies commit_latency;
+  RelaxedAtomic connections, connections_accepted, connections_refused;
+  RelaxedAtomic bytes_received, bytes_sent;
+  RelaxedAtomic paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
+  RelaxedAtomic deadlines_passed, too_large, scans_timed_out, reads_from_device;
+  RelaxedAtomic keyspace_hits, keyspace_misses;
+  Rates rates;
+  StatsBaseline baseline;
+  alignas(64) RelaxedAtomic turns;
+  RelaxedAtomic changes_since_sync, keys_expired_by_commands, bodies_swept;
+  RelaxedAtomic writes_refused, writes_unknown, writes_deferred;
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,45 @@
+// The slow log. It keeps the most recent requests that took longer than the option slow-request,
+// each with a breakdown of its time. Thread safety: thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "service/session/clients.h"
+#include "service/pipeline.h"
+
+namespace beachdb::service {
+
+struct SlowRequest {
+  std::int64_t id = 0;
+  std::int64_t second = 0;  // when the request was logged, in seconds since 1970
+  std::int64_t micros = 0;
+  std::vector<std::string> args = {};  // the first 32 arguments, each truncated to 128 bytes
+  ClientInfo client = {};
+  std::string why = {};
+};
+
+// Returns a description of how a pipeline spent its time between its submission and `now`.
+std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now);
+
+class SlowLog {
+ public:
+  // Adds command i of the pipeline to the log. It reads only the pipeline's commands, so it is safe
+  // to call while another thread owns the pipeline.
+  void Add(const Pipeline& pipeline, std::size_t i, std::string why, ClientInfo client,
+           std::uint64_t nanos, std::int64_t second) EXCLUDES(mu_);
+  std::deque<SlowRequest> Latest() const EXCLUDES(mu_);  // Returns the entries, newest first.
+  void Reset() EXCLUDES(mu_);
+  // Returns the number of entries that were ever added, including those removed since.
+  std::int64_t count() const EXCLUDES(mu_);
+
+ private:
+  mutable Mutex mu_;
+  std::deque<SlowRequest> latest_ GUARDED_BY(mu_);
+  std::int64_t count_ GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,87 @@
+// Compares scans over a database and two write sets with a plain map.
+#include "service/write/merged_scan.h"
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_world.h"
+#include "tests/support/campaign_seeds.h"
+
+namespace beachdb::service::merged_scan_test {
+namespace {
+
+constexpr std::string_view kNames[] = {"a", "aa", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k"};
+using Model = std::map<std::string_view, std::string_view>;
+
+std::string_view AnyName(Random& random) { return kNames[random.Uniform(std::size(kNames))]; }
+
+void ChangeAtRandom(Random& random, WriteSet& writes, Model& model) {
+  const std::string_view key = AnyName(random), other = AnyName(random);
+  if (random.OneIn(6) && key < other) {
+    writes.Add({Change::What::kDeleteRange, key, other});
+    model.erase(model.lower_bound(key), model.lower_bound(other));
+  } else if (random.OneIn(3)) {
+    writes.Add({Change::What::kDelete, key});
+    model.erase(key);
+  } else {
+    writes.Add({Change::What::kPut, key, other});
+    model[key] = other;
+  }
+}
+
+void ExpectSameScan(Random& random, const Db& db, WriteSet& writes, const Model& model) {
+  const std::string_view from = AnyName(random), to = random.OneIn(2) ? "z" : AnyName(random);
+  if (from >= to) return;
+  const ScanOrder order = random.OneIn(2) ? ScanOrder::kForward : ScanOrder::kReverse;
+  std::vector<std::pair<std::string, std::string>> seen,
+      expected(model.lower_bound(from), model.lower_bound(to));
+  if (order == ScanOrder::kReverse) std::reverse(expected.begin(), expected.end());
+  MergedScan scan(db.NewIterator(ScanOptions{.lower = from, .upper = to}), &writes, from, to,
+                  order);
+  while (scan.Next()) {
+    if (scan.exists()) seen.emplace_back(scan.record().key, scan.record().value);
+  }
+  EXPECT_TRUE(scan.status().ok());
+  EXPECT_EQ(seen, expected);
+}
+
+TEST(MergedScanTest, AScanSeesTheDatabaseUnderAllPendingWrites) {
+  const RelaxedAtomic limit = 1u << 30;
+  Budget budget(limit);
+  Watches watches;
+  SimDisk disk;
+  SimWorld world(disk, 1, SimWorld::Threads::kInline);
+  Result<Db> db =
+      Db::Open("/db", {.log = [](LogLevel, std::string_view) {}, .environment = &world});
+  ASSERT_TRUE(db.ok());
+  Model model;
+  for (CampaignSeeds seeds(100); const auto seed = seeds.Next();) {
+    SCOPED_TRACE("seed " + std::to_string(*seed));
+    Random random(*seed);
+    WriteSet lower(watches, budget), upper(watches, budget);
+    upper.below = &lower;
+    for (WriteSet* writes : {&lower, &upper}) {
+      for (std::uint64_t left = random.Uniform(8); left > 0; --left) {
+        const WriteSet::Mark mark = writes->mark();
+        const Model before = model;
+        ChangeAtRandom(random, *writes, model);
+        ExpectSameScan(random, *db, *writes, model);
+        if (!random.OneIn(4)) continue;
+        writes->Rewind(mark);
+        model = before;
+        ExpectSameScan(random, *db, *writes, model);
+      }
+    }
+    WriteBatch batch;
+    ASSERT_TRUE(lower.WriteTo(batch).ok() && upper.WriteTo(batch).ok() && db->Write(batch).ok());
+  }
+}
+
+}  // namespace
+}  // namespace beachdb::service::merged_scan_test

@@ -1,0 +1,242 @@
+#include "service/write/proposal.h"
+
+#include <algorithm>
+#include <deque>
+#include <span>
+#include <utility>
+
+#include "base/check.h"
+#include "service/errors.h"
+#include "service/notify/tracking.h"
+
+namespace beachdb::service {
+
+Error RefusalFor(const Error& cause) {
+  const bool persistent = cause.code() == Code::kNoSpace || cause.code() == Code::kShutDown;
+  return persistent ? cause : TryAgain(cause.ToString());
+}
+
+void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max) {
+  // The waiters that are left from earlier turns must not use up the share of the other commands.
+  ServeWaiters(evaluator);
+  AddServedSlices();
+  const std::uint64_t work_end = evaluator.work() + kTurnWorkMax;
+  const std::size_t first_slice = slices.size();
+  const std::uint64_t began = service_.clock.MonotonicNanos();
+  const auto has_capacity = [&] {
+    return evaluator.work() < work_end &&
+           (slices.size() == first_slice || slices.back().pipeline->timing.run - began < nanos_max);
+  };
+  std::deque<PipelineRef>& short_work = waiting.short_work();
+  std::vector<std::size_t> planned;
+  for (std::size_t commands = 0;
+       planned.size() < short_work.size() && commands < kTurnCommandsMax;) {
+    commands += short_work[planned.size()]->commands().size();
+    planned.push_back(evaluator.Plan(*short_work[planned.size()]));
+  }
+  for (std::size_t i = 0; i < planned.size() && has_capacity(); ++i) {
+    PipelineRef pipeline = std::move(short_work.front());
+    short_work.pop_front();
+    RunSlice(evaluator, std::move(pipeline), planned[i], waiting);
+  }
+  for (bool first = true; waiting.has_long() && (first || has_capacity()); first = false) {
+    PipelineRef pipeline = waiting.PopLong();
+    const std::size_t long_plan = evaluator.Plan(*pipeline);
+    RunSlice(evaluator, std::move(pipeline), long_plan, waiting);
+  }
+}
+
+void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned,
+                        FairQueue& waiting) {
+  Pipeline& pipeline = *taken;
+  // Take fails if the connection no longer waits for this pipeline. Its commands are then skipped,
+  // but it must stay alive until this batch is finished, because the evaluator's list of keys to
+  // prefetch points into it.
+  if (!pipeline.Take()) return skipped_.push_back(std::move(taken));
+  pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
+  evaluator.BeginSlice();
+  const std::size_t from = pipeline.next;
+  const std::size_t changes = writes.changes().size();
+  do {
+    const std::optional<Effect> effect = RunNext(evaluator, pipeline, planned);
+    if (!effect) break;
+    effects.push_back(*effect);
+    if (service_.waiters.empty()) {
+      changes_shown_to_waiters_ = writes.changes().size();
+    } else {
+      ServeWaiters(evaluator);
+    }
+  } while (!pipeline.done() && !evaluator.IsSliceOver(pipeline) &&
+           pipeline.replies.size() < Pipeline::kBytesMax);
+  if (pipeline.next > from) {
+    const auto own = std::span(writes.changes()).subspan(changes);
+    const bool publishes = std::any_of(own.begin(), own.end(), [](const Change& change) {
+      return change.what == Change::What::kPublish;
+    });
+    pipeline.cold_read.reset();
+    slices.push_back({std::move(taken), from, pipeline.next, publishes});
+    return AddServedSlices();
+  }
+  skipped_.push_back(taken);
+  PutOff(std::move(taken), evaluator.blocked(), waiting);
+}
+
+void Proposal::PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting) {
+  if (is_blocked) return Park(std::move(pipeline));
+  if (!pipeline->Requeue()) return;
+  if (pipeline->cold_read == nullptr) return waiting.Push(std::move(pipeline));
+  pipeline->cold_tries += pipeline->work_class == WorkClass::kShort ? 1 : ColdRead::kLongWorkTries;
+  service_.metrics.writes_deferred.Add();
+  service_.host.Prefetch(std::move(pipeline));
+}
+
+void Proposal::Park(PipelineRef pipeline) {
+  if (!pipeline->Requeue()) return;
+  service_.waiters.Park(pipeline);
+  parked.push_back(std::move(pipeline));
+}
+
+// A turn serves waiters for a limited time. The next turn continues with the queues that are left.
+void Proposal::ServeWaiters(Evaluator& evaluator) {
+  Waiters& waiters = service_.waiters;
+  for (;;) {
+    while (changes_shown_to_waiters_ < writes.changes().size())
+      waiters.NoteWrite(writes.changes()[changes_shown_to_waiters_++]);
+    if (!waiters.has_ready() || evaluator.work() >= 2 * kTurnWorkMax) return;
+    PipelineRef waiter = waiters.NextReady(writes);
+    if (waiter == nullptr) return;
+    std::optional<Effect> effect;
+    const std::size_t from = waiter->next;
+    if (waiter->Take()) {
+      waiter->timing.taken = waiter->timing.run = service_.clock.MonotonicNanos();
+      effect = RunNow(evaluator, *waiter, Evaluator::kUnplanned);
+      if (!effect && waiter->Requeue()) continue;
+    }
+    waiters.Remove(*waiter);
+    if (effect) served_.push_back({{waiter, from, waiter->next}, *effect});
+  }
+}
+
+void Proposal::AddServedSlices() {
+  for (auto& [slice, effect] : served_) {
+    slices.push_back(std::move(slice));
+    effects.push_back(effect);
+  }
+  served_.clear();
+}
+
+std::optional<Proposal::Effect> Proposal::RunNow(Evaluator& evaluator, Pipeline& pipeline,
+                                                 std::size_t planned) {
+  pipeline.work_class = WorkClass::kLong;
+  pipeline.cold_tries = ColdRead::kTriesMax;
+  return RunNext(evaluator, pipeline, planned);
+}
+
+std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline& pipeline,
+                                                  std::size_t planned) {
+  const std::size_t index = pipeline.next;
+  const std::size_t replied = pipeline.replies.size();
+  const WriteSet::Mark mark = writes.mark();
+  if (!evaluator.Run(pipeline, planned, pipeline.replies)) {
+    // Only a blocked command can have left writes.
+    if (may_write != MayWrite::kAll) writes.Rewind(mark);
+    if (writes.changes().size() > mark.changes) sync = puts = true;
+    return std::nullopt;
+  }
+
+  bool stores = false;
+  bool has_put = false;
+  bool syncs = !pipeline.commands()[index].buffered;
+  for (const Change& change : std::span(writes.changes()).subspan(mark.changes)) {
+    stores = stores || change.what != Change::What::kPublish;
+    has_put = has_put || change.what == Change::What::kPut;
+    syncs = syncs || change.what == Change::What::kSync;
+  }
+  if (!stores) {
+    // The command changed nothing. If it is a durable write, such as a DEL of a missing key, its
+    // reply still depends on earlier writes, so those must be synced first (invariant 4 in
+    // sequencer.h).
+    const CommandSpec* const spec = pipeline.commands()[index].spec;
+    if (spec == nullptr || !spec->writes() || !syncs) return Effect::kNone;
+    if (may_write != MayWrite::kNothing) sync = true;
+    if (may_write != MayWrite::kNothing || !follows_unsynced) return Effect::kNone;
+  } else if (may_write == MayWrite::kAll || (may_write == MayWrite::kDeletions && !has_put)) {
+    sync = sync || syncs;
+    puts = puts || has_put;
+    return Effect::kWrote;
+  }
+  // An earlier failure, such as a full disk, has restricted what this batch may write, and the
+  // command breaks that restriction. Undo the command and reply with an error.
+  writes.Rewind(mark);
+  pipeline.replies.resize(replied);
+  pipeline.Refuse(index, RefusalFor(failure.error()), pipeline.replies);
+  service_.metrics.writes_refused.Add();
+  return Effect::kNone;
+}
+
+void Proposal::BuildBatch() {
+  writes.body_cache().Clear();  // No further command uses it, so free its memory.
+  const Status built = writes.WriteTo(batch);
+  // Building the batch cannot fail, because the server's size limits are lower than those of a
+  // WriteBatch.
+  CHECK(built.ok());
+}
+
+void Proposal::Commit(std::vector<PipelineRef>& answered) {
+  for (const Change& change : writes.changes()) {
+    if (change.what == Change::What::kSync) service_.last_save = service_.log.NowMs() / 1000;
+  }
+  service_.metrics.NoteCommitted(batch.count(), sync);
+  service_.metrics.turns.Add();
+  writes.RunCommitHooks();
+  InvalidateCaches();
+  Publish();
+  Complete(answered);
+}
+
+void Proposal::InvalidateCaches() {
+  Tracking& tracking = *service_.tracking;
+  if (!tracking.IsInUse()) return;
+  for (const Change& change : writes.changes()) tracking.NoteWrite(change);
+  tracking.EndBatch();
+}
+
+void AddDeliveries(Service& service, std::string_view channel, std::string_view text,
+                   bool is_sharded, std::shared_ptr<Broadcast>& broadcast) {
+  std::uint64_t work = 0;
+  Audiences audiences = service.channels.AudiencesOf(channel, is_sharded, work, UINT64_MAX);
+  if (audiences.empty()) return;
+  if (broadcast == nullptr) broadcast = std::make_shared<Broadcast>(service.memory);
+  const auto message = std::make_shared<const Message>(service.memory, channel, text);
+  for (auto& audience : audiences) broadcast->deliveries.push_back({message, std::move(audience)});
+  broadcast->charge.Set(broadcast->deliveries.capacity() * sizeof(Broadcast::Delivery));
+}
+
+// Passes the pub/sub messages to the reactors for delivery. The publishers' pipelines are passed
+// along, so that the publishers get their replies only after the delivery.
+void Proposal::Publish() {
+  // Look up the subscribers after the commit, not when PUBLISH ran. A client may have subscribed in
+  // between and read values from before this batch, and that client must still get the message.
+  std::shared_ptr<Broadcast> broadcast;
+  for (const Change& change : writes.changes()) {
+    if (change.what == Change::What::kPublish)
+      AddDeliveries(service_, change.key, change.value, change.is_sharded, broadcast);
+  }
+  if (broadcast == nullptr) return;
+  for (PipelineSlice& slice : slices) {
+    if (!slice.publishes || slice.pipeline->is_forwarded()) continue;
+    slice.pipeline->Account();
+    broadcast->publishers.push_back(std::move(slice.pipeline));
+  }
+  service_.host.Deliver(broadcast);
+}
+
+void Proposal::Complete(std::vector<PipelineRef>& answered) {
+  for (PipelineSlice& slice : slices) {
+    if (slice.pipeline == nullptr) continue;
+    slice.pipeline->Account();
+    answered.push_back(std::move(slice.pipeline));
+  }
+}
+
+}  // namespace beachdb::service

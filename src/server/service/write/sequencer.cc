@@ -1,0 +1,162 @@
+#include "service/write/sequencer.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "service/errors.h"
+
+namespace beachdb::service {
+
+using Effect = Proposal::Effect;
+using MayWrite = Proposal::MayWrite;
+
+bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
+  Waiters& waiters = service_.waiters;
+  for (PipelineRef& pipeline : waiters.TakeInterrupted()) {
+    if (waiters.Remove(*pipeline)) waiting.Push(std::move(pipeline));
+  }
+  const bool begins = (!waiting.empty() || waiters.has_ready()) && proposals_.size() < log_.depth();
+  if (begins) Begin(waiting);
+  std::optional<ProposalResult> result = proposals_.empty() ? std::nullopt : log_.TakeResult();
+  if (!result) return begins;
+  Finish(*std::move(result), answered);
+  if (proposals_.empty()) log_.NoteIdle();
+  return true;
+}
+
+void Sequencer::Begin(FairQueue& waiting) {
+  WriteSet* const below = proposals_.empty() ? nullptr : &proposals_.back().writes;
+  Proposal& proposal = proposals_.emplace_back(service_);
+  proposal.writes.below = below;
+  std::swap(proposal.batch, spare_batch_);
+  proposal.failure = service_.health.halted();
+  if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
+
+  proposal.follows_unsynced = unsynced_;
+  Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
+  // A turn that takes much longer than its sync saves little by growing. If it ends, the clients
+  // that it answers prepare their next requests while the others are served.
+  constexpr std::uint64_t kTurnNanosMin = 2 * kMillisecond;
+  proposal.Fill(evaluator, waiting,
+                std::clamp(3 * apply_nanos_ / 2, kTurnNanosMin, Proposal::kTurnNanosMax));
+  Propose(proposal);
+}
+
+void Sequencer::Propose(Proposal& proposal) {
+  proposal.BuildBatch();
+  log_.Propose(proposal.batch);
+}
+
+ProposalResult Sequencer::Apply(const Proposal& proposal) {
+  const std::shared_ptr<Db> db = service_.db.Current();
+  BatchWrite write{&proposal.batch, {proposal.sync ? Durability::kSync : Durability::kBuffered}};
+  const std::uint64_t began = service_.clock.MonotonicNanos();
+  db->WriteMany({&write, 1});
+  apply_nanos_ = service_.clock.MonotonicNanos() - began;
+  if (write.result.ok() && proposal.sync && proposal.batch.empty() && unsynced_)
+    write.result = db->SyncWal();
+  if (write.result.ok()) unsynced_ = !proposal.sync && (unsynced_ || !proposal.batch.empty());
+  // Report the result to the health monitor, unless the batch succeeded and had no puts. Deletes
+  // can succeed on a full disk, so their success does not show that writes work again.
+  if (proposal.puts || !write.result.ok()) service_.health.NoteWrite(write.result);
+  if (write.result.ok()) return {};
+  if (const Code code = write.result.error().code(); code == Code::kNoSpace || code == Code::kBusy)
+    return {.outcome = ProposalOutcome::kReplaced, .why = write.result};
+  // Find out whether the write failed while appending to the WAL or while syncing it, by syncing
+  // again. The engine recovers from a failed append. After a failed sync it returns kShutDown, and
+  // the server must become read-only.
+  if (const Status probe = db->SyncWal(); !probe.ok() && probe.error().code() == Code::kShutDown) {
+    service_.health.Halt(probe.error());
+  }
+  // The WAL may contain the failed batch, so record that there may be unsynced data. From now on,
+  // even a write that changes nothing must wait for a successful sync before it is acknowledged.
+  unsynced_ = true;
+  return {.outcome = ProposalOutcome::kUnknown, .why = write.result};
+}
+
+void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered) {
+  if (result.outcome == ProposalOutcome::kCommitted) result = Apply(proposals_.front());
+  if (result.outcome == ProposalOutcome::kCommitted) {
+    proposals_.front().Commit(answered);
+    KeepBatchMemory(proposals_.front());
+    proposals_.pop_front();
+    if (!proposals_.empty()) proposals_.front().writes.below = nullptr;
+    return;
+  }
+  // The proposal failed, and so did all later ones. Undo them, newest first, and then evaluate them
+  // again in their original order.
+  for (auto proposal = proposals_.rbegin(); proposal != proposals_.rend(); ++proposal)
+    proposal->writes.Rewind({});
+  WriteSet* below = nullptr;
+  proposals_.remove_if([&](Proposal& proposal) {
+    proposal.writes.below = below;
+    const bool reproposed = Redo(proposal, result);
+    if (reproposed) below = &proposal.writes;
+    if (!reproposed) proposal.Complete(answered);
+    return !reproposed;
+  });
+  service_.waiters.NoteAllChanged();
+}
+
+// A batch that grows anew in each turn copies large values twice and causes page faults. The batch
+// of a proposal that has failed before may hold more memory than its size shows.
+void Sequencer::KeepBatchMemory(Proposal& proposal) {
+  constexpr std::size_t kKeptBytesMax = 1u << 20;
+  if (!proposal.failure.ok() || proposal.batch.bytes().size() > kKeptBytesMax) return;
+  proposal.batch.Clear();
+  std::swap(proposal.batch, spare_batch_);
+}
+
+bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
+  const bool gives_up = proposal.may_write == MayWrite::kNothing;
+  if (result.outcome == ProposalOutcome::kUnknown || !proposal.failure.ok()) {
+    proposal.may_write = MayWrite::kNothing;
+  } else if (result.why.error().code() == Code::kNoSpace) {
+    proposal.may_write = MayWrite::kDeletions;
+  }
+  proposal.failure = result.why;
+  proposal.batch.Clear();
+  proposal.sync = proposal.puts = false;
+
+  proposal.follows_unsynced = unsynced_;
+  Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
+  auto effect = proposal.effects.begin();
+  for (Proposal::PipelineSlice& slice : proposal.slices) {
+    Pipeline& pipeline = *slice.pipeline;
+    const std::size_t planned = evaluator.Plan(pipeline);
+    pipeline.replies.clear();
+    for (pipeline.next = slice.from; pipeline.next < slice.to; ++effect) {
+      if (*effect == Effect::kWrote && result.outcome == ProposalOutcome::kUnknown) {
+        *effect = Effect::kUnknown;
+        service_.metrics.writes_unknown.Add();
+      }
+      if (*effect != Effect::kUnknown && !gives_up) {
+        // The command must not be put off to a later batch, which would change the order of the
+        // commands.
+        const std::optional<Effect> redone = proposal.RunNow(evaluator, pipeline, planned);
+        *effect = redone.value_or(Effect::kNone);
+        if (redone) continue;
+        // The data that the command had found is gone. It can wait if nothing else of its pipeline
+        // has run.
+        if (pipeline.next == pipeline.wait.command && pipeline.After(pipeline.next) == slice.to) {
+          effect = proposal.effects.erase(effect);
+          proposal.Park(std::move(slice.pipeline));
+          break;
+        }
+      }
+      const Error& why = result.why.error();
+      pipeline.Refuse(
+          pipeline.next,
+          *effect == Effect::kUnknown ? UnknownOutcome(why.ToString()) : RefusalFor(why),
+          pipeline.replies);
+      pipeline.next = pipeline.After(pipeline.next);
+    }
+  }
+  std::erase_if(proposal.slices, [](const auto& slice) { return slice.pipeline == nullptr; });
+  if (!gives_up) Propose(proposal);
+  return !gives_up;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,114 @@
+#include "service/write/waiters.h"
+
+namespace beachdb::service {
+namespace {
+
+template <typename Visit>
+void ForEachAwaitedKey(const Pipeline& pipeline, const Visit& visit) {
+  const Command& command = pipeline.commands()[pipeline.wait.command];
+  const Arguments args = pipeline.ArgsOf(command);
+  const KeyIndexes keys = command.spec->KeysOf(args);
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
+    visit(args[i]);
+    if (pipeline.wait.wanted.only_first_key) return;
+  }
+}
+
+}  // namespace
+
+void Waiters::Interrupt(const PipelineRef& pipeline, WaitEnd why) {
+  WaitEnd none = WaitEnd::kNone;
+  if (!pipeline->wait.end.compare_exchange_strong(none, why)) return;
+  MutexLock lock(mu_);
+  interrupted_.push_back(pipeline);
+  has_interrupted_ = true;
+}
+
+std::vector<PipelineRef> Waiters::TakeInterrupted() {
+  if (!has_interrupted_) return {};
+  MutexLock lock(mu_);
+  has_interrupted_ = false;
+  // A pipeline may have been answered and submitted again in the meantime.
+  std::erase_if(interrupted_,
+                [](const PipelineRef& pipeline) { return pipeline->wait.end == WaitEnd::kNone; });
+  return std::exchange(interrupted_, {});
+}
+
+void Waiters::Park(const PipelineRef& pipeline) {
+  Wait& wait = pipeline->wait;
+  if (wait.order == 0) wait.order = ++last_order_;
+  parked_.emplace(pipeline.get(), changes_);
+  ForEachAwaitedKey(*pipeline, [&](std::string_view key) {
+    queues_.emplace(Place{key, wait.wanted.type, wait.order}, pipeline);
+  });
+  charge_.Set(queues_.size() * kBytesPerKey);
+  if (!pipeline->is_forwarded()) blocked_clients.Add();
+}
+
+bool Waiters::Remove(const Pipeline& pipeline) {
+  if (parked_.erase(&pipeline) == 0) return false;
+  ForEachAwaitedKey(pipeline, [&](std::string_view key) {
+    queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order});
+  });
+  charge_.Set(queues_.size() * kBytesPerKey);
+  if (!pipeline.is_forwarded()) blocked_clients.Subtract();
+  return true;
+}
+
+std::vector<PipelineRef> Waiters::RemoveIf(const std::function<bool(const Pipeline&)>& selects) {
+  std::map<std::uint64_t, PipelineRef> by_order;
+  for (const auto& [place, pipeline] : queues_) {
+    if (selects(*pipeline)) by_order.emplace(pipeline->wait.order, pipeline);
+  }
+  std::vector<PipelineRef> removed;
+  for (auto& [order, pipeline] : by_order) {
+    Remove(*pipeline);
+    removed.push_back(std::move(pipeline));
+  }
+  return removed;
+}
+
+// Marks the queues of the keys in [from, to), or those of the key `from` if there is no `to`.
+void Waiters::MarkReady(std::string_view from, std::optional<std::string_view> to) {
+  for (auto next = queues_.lower_bound({from, {}, 0}); next != queues_.end();) {
+    const auto [key, type, order] = next->first;
+    if (to ? !to->empty() && key >= *to : key != from) return;
+    ++changes_;
+    if (untouched_.emplace(key, type).second) ready_.push_back({std::string(key), type});
+    next = queues_.upper_bound({key, type, UINT64_MAX});
+  }
+}
+
+void Waiters::NoteWrite(const Change& change) {
+  if (change.what == Change::What::kDeleteRange) return MarkReady(change.key, change.value);
+  if (change.what <= Change::What::kDelete) MarkReady(change.key, std::nullopt);
+}
+
+void Waiters::NoteAllChanged() { MarkReady("", ""); }
+
+PipelineRef Waiters::NextReady(WriteSet& writes) {
+  for (; !ready_.empty(); ready_.pop_front()) {
+    Ready& ready = ready_.front();
+    if (ready.next_order == 0) untouched_.erase({ready.key, ready.type});
+    // If the key has no uncommitted write, its type is not known, and the waiters find out.
+    const Change* const change = writes.Find(ready.key);
+    const bool may_have_type =
+        change == nullptr ||
+        (change->is_metadata && types::TypeOfMetadata(change->value) == ready.type);
+    // Only readers of streams wait for a removal.
+    if (!may_have_type && ready.type != types::Type::kStream) continue;
+    for (auto next = queues_.lower_bound({ready.key, ready.type, ready.next_order});
+         next != queues_.end(); ++next) {
+      const auto& [key, type, order] = next->first;
+      if (key != ready.key || type != ready.type) break;
+      ready.next_order = order + 1;
+      const PipelineRef& waiter = next->second;
+      if ((may_have_type || waiter->wait.wanted.or_removal) &&
+          std::exchange(parked_[waiter.get()], changes_) != changes_)
+        return waiter;
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,95 @@
+// The pipelines whose next command is blocked, in one queue for each key.
+//
+// A blocking command that finds no data is parked here. When a later command writes one of its
+// keys, the sequencer runs it again in the same turn, so a push and the pop that it serves share
+// one sync. Running a waiter again is always safe: it either finishes or stays in its place.
+//
+// The connection keeps the timer. It ends a wait with Interrupt, and the sequencer then answers the
+// command in a turn. A wait therefore ends in exactly one way, also in a cluster.
+//
+// Thread safety: any thread may call Interrupt. Only the sequencer calls the other functions.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <unordered_map>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "service/pipeline.h"
+#include "service/write/write_set.h"
+
+namespace beachdb::service {
+
+class Waiters {
+ public:
+  // The memory that a waiter needs for each of its keys.
+  static constexpr std::size_t kBytesPerKey = 128;
+
+  explicit Waiters(Budget& budget) : charge_(budget) {}
+
+  // Ends the pipeline's wait, or keeps it from beginning. The caller must then wake the sequencer.
+  void Interrupt(const PipelineRef& pipeline, WaitEnd why) EXCLUDES(mu_);
+  // Returns the pipelines for which Interrupt was called since the previous call, and whose waits
+  // are still to be ended.
+  std::vector<PipelineRef> TakeInterrupted() EXCLUDES(mu_);
+
+  bool empty() const { return queues_.empty(); }
+  // Returns whether a waiter may be able to finish, so that the sequencer must begin a turn.
+  bool has_ready() const { return !ready_.empty(); }
+
+  // Adds a pipeline to the queues of its keys. A pipeline that has waited before keeps its place.
+  void Park(const PipelineRef& pipeline);
+  // Removes a pipeline from all queues. Returns false if it was not parked. The caller must hold a
+  // reference to it.
+  bool Remove(const Pipeline& pipeline);
+  // Removes and returns the pipelines that `selects` chooses, in the order in which they began.
+  std::vector<PipelineRef> RemoveIf(const std::function<bool(const Pipeline&)>& selects);
+
+  // Marks the queues that a write may concern as ready.
+  void NoteWrite(const Change& change);
+  // Marks all queues as ready. The sequencer calls it when writes that waiters have seen are
+  // undone.
+  void NoteAllChanged();
+  // Returns the next waiter of a ready queue, which stays parked, or null if there is none.
+  PipelineRef NextReady(WriteSet& writes);
+
+  // The number of this server's own clients that are blocked, here or on the cluster's leader.
+  RelaxedAtomic blocked_clients;
+
+ private:
+  using Place = std::tuple<std::string_view, types::Type, std::uint64_t>;  // key, type and order
+  struct Ready {
+    std::string key;
+    types::Type type;
+    std::uint64_t next_order = 0;
+  };
+
+  void MarkReady(std::string_view from, std::optional<std::string_view> to);
+
+  std::map<Place, PipelineRef> queues_;  // The keys point into the pipelines.
+  // For each waiter, the value of changes_ when it last ran. A waiter with many keys thus runs once
+  // after a transaction that writes all of them.
+  std::unordered_map<const Pipeline*, std::uint64_t> parked_;
+  std::uint64_t changes_ = 0;
+  std::deque<Ready> ready_;
+  // The queues in ready_ of which no waiter has been returned yet.
+  std::set<std::pair<std::string, types::Type>> untouched_;
+  std::uint64_t last_order_ = 0;
+  Charge charge_;
+
+  std::atomic<bool> has_interrupted_{false};
+  Mutex mu_;
+  std::vector<PipelineRef> interrupted_ GUARDED_BY(mu_);
+};
+
+}  // namespace beachdb::service

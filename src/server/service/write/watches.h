@@ -1,0 +1,91 @@
+// Implements WATCH. The sequencer marks a watch as touched when it writes one of the watched keys.
+// This needs no snapshot, so an idle client does not keep old versions on disk.
+//
+// When a watched key is written, it is removed from the table of watched keys. Later writes to that
+// key therefore do not spend time on watches that are already marked.
+//
+// Thread safety: only the sequencer calls Add, Touch and Undo. Any thread may begin or end a watch.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "service/limits/budget.h"
+#include "service/status/relaxed_atomic.h"
+#include "service/time_units.h"
+
+namespace beachdb::service {
+
+// The keys that one connection watches until its next EXEC.
+struct Watch : std::enable_shared_from_this<Watch> {
+  Watch(Budget& budget, const std::shared_ptr<ConnectionMemory>& owner)
+      : charge(budget, owner, Charge::Kind::kRetained) {}
+
+  // The number of watched keys that were written. EXEC aborts if it is above 0.
+  std::size_t touches = 0;
+  // The earliest time at which a watched key expires. EXEC aborts from that time on.
+  std::uint64_t first_expiry_ms = kForever;
+  // Set, by any thread, if a WATCH command failed. EXEC then aborts.
+  std::atomic<bool> broken{false};
+  // In a cluster, the keys are watched by the leader of one term, and EXEC aborts in any other.
+  // `term` is 0 until the watch is first used. `number` names the watch on the leader, and is 0
+  // until the watch is first forwarded. Only the sequencer uses these two fields.
+  std::uint64_t term = 0;
+  std::uint64_t number = 0;
+  Charge charge;
+  // The fields `keys` and `ended` are guarded by Watches::mu_.
+  std::set<std::string, std::less<>> keys;
+  bool ended = false;
+};
+
+class Watches {
+ public:
+  enum class KeyState : std::uint8_t { kAbsent, kPresent };
+  // One change to the table of watched keys, with the information that Undo needs to reverse it.
+  struct Step {
+    std::shared_ptr<Watch> watch;
+    std::string_view key;
+    KeyState state;
+    // True if the key was added to the watch, and false if a write to the key marked the watch.
+    bool added;
+  };
+  using Log = std::vector<Step>;
+
+  // Returns a new watch without keys. The watch ends, and its keys are removed from the table, when
+  // the last copy of the pointer is destroyed.
+  std::shared_ptr<Watch> Begin(Budget& budget, const std::shared_ptr<ConnectionMemory>& owner);
+  // Adds `key` to the watch, and records the change in `log`. `state` tells whether the key
+  // currently exists. Returns TRYAGAIN if the memory budget does not allow it.
+  Status Add(Watch& watch, std::string_view key, KeyState state, Log& log) EXCLUDES(mu_);
+  // Reports a write, and marks the affected watches so that their EXEC aborts. The first overload
+  // handles a write to one key. The second handles a range delete of [from, to), which affects only
+  // watched keys that exist. Both record their changes in `log`.
+  void Touch(std::string_view key, Log& log) EXCLUDES(mu_);
+  void Touch(std::string_view from, std::string_view to, Log& log) EXCLUDES(mu_);
+  void Undo(const Step& step) EXCLUDES(mu_);
+
+ private:
+  using Table = std::set<std::pair<std::string_view, Watch*>>;
+
+  Table& TableOf(KeyState state) REQUIRES(mu_) {
+    return state == KeyState::kPresent ? present_ : absent_;
+  }
+  Table::iterator TouchEntry(KeyState state, Table::iterator entry, Log& log) REQUIRES(mu_);
+  void End(Watch& watch) EXCLUDES(mu_);
+
+  // The number of open watches. While it is 0, a write to a single key does not take the lock.
+  RelaxedAtomic open_;
+  Mutex mu_;
+  Table absent_ GUARDED_BY(mu_);
+  Table present_ GUARDED_BY(mu_);
+};
+
+}  // namespace beachdb::service

@@ -1,0 +1,136 @@
+// Collects the writes of one round (turn) of the sequencer, before they reach the database. Later
+// commands read them as an overlay on the database. At the end of the round they become one batch,
+// which the engine applies atomically.
+//
+// The writes are kept as a list of changes, so a failed command is undone by truncating the list.
+// The index for lookups is built on the first read, so commands that only write do not pay for it.
+//
+// Thread safety: only the sequencer uses a WriteSet. Lifetime: the key and value of a change must
+// outlive the WriteSet. If they might not, copy them with Keep.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <forward_list>
+#include <functional>
+#include <memory_resource>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "beachdb/write_batch.h"
+#include "service/write/key_index.h"
+#include "service/write/range_index.h"
+#include "service/write/watches.h"
+#include "types/body_cache.h"
+
+namespace beachdb::service {
+
+struct Change {
+  enum class What : std::uint8_t {
+    kPut,
+    kDelete,
+    kDeleteRange,  // Deletes the keys in [key, value).
+    kPublish,      // Publishes `value` on the channel `key` after the commit.
+    kSync,         // Makes all earlier writes durable.
+  };
+  What what = What::kPut;
+  std::string_view key = {};
+  std::string_view value = {};
+  std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
+  bool is_metadata = false;         // true if a put writes the metadata of a collection
+  // If true, this deletes a key that has already expired, which does not concern WATCH.
+  bool is_cleanup = false;
+  bool is_sharded = false;  // true if a message is published on a shard channel
+  // The connection of this node that made the change, or Pipeline::Origin::writer, or 0.
+  std::uint64_t writer = 0;
+};
+
+class WriteSet {
+ public:
+  // A savepoint to which Rewind can return.
+  struct Mark {
+    std::size_t changes = 0;
+    std::size_t watch_steps = 0;
+    std::size_t hooks = 0;
+  };
+
+  // A command's side effect outside the database. Either function may be empty.
+  struct Hook {
+    std::function<void()> on_commit = {};
+    std::function<void()> on_rollback = {};
+  };
+
+  WriteSet(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
+
+  // Counts `bytes` that the caller is about to allocate against the memory budget, or returns
+  // TRYAGAIN if they do not fit. The first kFreeBytes of each WriteSet are not counted, and so are
+  // never refused.
+  Status Reserve(std::size_t bytes);
+  void AddHook(Hook hook) { hooks_.push_back(std::move(hook)); }
+  void RunCommitHooks();
+  Status WatchKey(Watch& watch, std::string_view key, Watches::KeyState state) {
+    return watches_.Add(watch, key, state, watch_log_);
+  }
+  // Returns a new empty string that lives as long as the WriteSet.
+  std::string& NewBuffer() { return kept_.emplace_front(); }
+  bool IsNewestBuffer(std::string_view bytes) const {
+    return !kept_.empty() && kept_.front().data() == bytes.data();
+  }
+  // Appends a change. If clients watch (WATCH) a key that it writes, their transactions will abort.
+  void Add(const Change& change);
+  // Returns a copy of `bytes` that lives as long as the WriteSet.
+  std::string_view Keep(std::string_view bytes);
+  // Returns the latest put, delete or range delete that affects `key`. It searches this write set
+  // and then the earlier uncommitted ones (see `below`). Returns nullptr if there is none, and the
+  // caller must then read the database.
+  const Change* Find(std::string_view key);
+
+  // Returns the keys that this write set has put, in order, for scans (see merged_scan.h). A later
+  // change may have deleted such a key again.
+  using OrderedKeys = std::pmr::set<std::string_view>;
+  const OrderedKeys& PutKeys();
+  // Returns the state of collections that commands have left for later ones. Add and Rewind drop
+  // the state that they invalidate.
+  types::BodyCache& body_cache() { return body_cache_; }
+
+  Mark mark() const { return {changes_.size(), watch_log_.size(), hooks_.size()}; }
+  // Undoes all changes and watch updates since `mark`, and runs the rollback hooks that were added
+  // since then, newest first.
+  void Rewind(Mark mark);
+
+  const std::vector<Change>& changes() const { return changes_; }
+  // Returns the total size of all changes that were added, including those undone by Rewind.
+  std::size_t bytes() const { return bytes_; }
+  // Appends the puts, deletes and range deletes to `batch`.
+  Status WriteTo(WriteBatch& batch) const;
+
+  // The write set of the previous batch while that batch is not yet committed, and null otherwise.
+  WriteSet* below = nullptr;
+
+ private:
+  static constexpr std::size_t kFreeBytes = 8u << 20;
+  void Index();
+
+  Watches& watches_;
+  Watches::Log watch_log_;
+  std::vector<Hook> hooks_;
+  Charge charge_;
+  std::size_t reserved_ = 0;
+  std::vector<Change> changes_;
+  std::size_t bytes_ = 0;
+  std::forward_list<std::string> kept_;
+  std::pmr::monotonic_buffer_resource small_objects_;  // short keys and values, and ordered_keys_
+  // The indexes for Find are built lazily, and cover only the first latest_.size() changes.
+  KeyIndex latest_;
+  RangeIndex ranges_;
+  // This index is built by the first scan, and covers the first ordered_changes_ changes.
+  OrderedKeys ordered_keys_{&small_objects_};
+  std::size_t ordered_changes_ = 0;
+  std::vector<std::size_t> first_puts_;  // the changes that have added a key to ordered_keys_
+  types::BodyCache body_cache_;
+};
+
+}  // namespace beachdb::service
