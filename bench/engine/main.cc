@@ -10,13 +10,13 @@
 #include <fmt/format.h>
 
 #include "bench/engine/bulk_load.h"
-#include "bench/engine/workloads/groups.h"
-#include "bench/report/growth_report.h"
 #include "bench/engine/mixes.h"
-#include "bench/report/results.h"
 #include "bench/engine/run_info.h"
 #include "bench/engine/runner.h"
 #include "bench/engine/sustain.h"
+#include "bench/engine/workloads/groups.h"
+#include "bench/report/growth_report.h"
+#include "bench/report/results.h"
 #include "bench/report/sustain_report.h"
 #include "bench/report/targets.h"
 

@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
-#include "bench/engine/workloads/groups.h"
 #include "bench/engine/stores/map_store_test_util.h"
+#include "bench/engine/workloads/groups.h"
 
 namespace beachdb::bench::runner_test {
 namespace {

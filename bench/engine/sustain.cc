@@ -16,10 +16,10 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "bench/engine/workloads/lane.h"
 #include "bench/engine/measure.h"
 #include "bench/engine/process.h"
 #include "bench/engine/pulse.h"
+#include "bench/engine/workloads/lane.h"
 #include "bench/engine/workloads/workload_functions.h"
 
 namespace beachdb::bench {

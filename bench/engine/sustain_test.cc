@@ -12,9 +12,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "bench/engine/stores/map_store_test_util.h"
 #include "bench/engine/measure.h"
 #include "bench/engine/pulse.h"
+#include "bench/engine/stores/map_store_test_util.h"
 #include "bench/report/sustain_report.h"
 
 namespace beachdb::bench::sustain_test {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "bench/report/figures.h"
 #include "bench/engine/run_info.h"
+#include "bench/report/figures.h"
 
 namespace beachdb::bench {
 

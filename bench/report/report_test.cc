@@ -10,12 +10,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "bench/engine/workloads/groups.h"
+#include "bench/engine/workloads/workloads.h"
 #include "bench/report/charts.h"
 #include "bench/report/figures.h"
-#include "bench/engine/workloads/groups.h"
 #include "bench/report/results.h"
 #include "bench/report/targets.h"
-#include "bench/engine/workloads/workloads.h"
 
 namespace beachdb::bench::report_test {
 namespace {

@@ -15,8 +15,8 @@
 #include "base/histogram.h"
 #include "base/random.h"
 #include "bench/engine/measure.h"
-#include "bench/engine/workloads/records.h"
 #include "bench/engine/stores/store.h"
+#include "bench/engine/workloads/records.h"
 
 namespace beachdb::bench {
 

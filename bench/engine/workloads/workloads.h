@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "bench/engine/workloads/records.h"
 #include "bench/engine/stores/store.h"
+#include "bench/engine/workloads/records.h"
 
 namespace beachdb::bench {
 

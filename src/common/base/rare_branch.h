@@ -6,7 +6,8 @@
 // In test builds (BEACHDB_INVARIANTS), each RARE_BRANCH records that it was reached. In other
 // builds, the macro does nothing. The environment variable BEACHDB_RARE_BRANCHES can name a file.
 // At exit, each process appends the names of the branches that it reached to that file.
-// scripts/check/check-rare-branches then reports the branches that no process of a test run reached.
+// scripts/check/check-rare-branches then reports the branches that no process of a test run
+// reached.
 //
 // The macro is thread-safe. The idea comes from FoundationDB's code probes ("TEST" macros).
 #pragma once

@@ -6,8 +6,8 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
-#include "service/status/cluster_report.h"
 #include "service/errors.h"
+#include "service/status/cluster_report.h"
 
 namespace beachdb::service {
 namespace {

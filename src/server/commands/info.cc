@@ -9,10 +9,10 @@
 #include "base/try.h"
 #include "commands/table.h"
 #include "service/call.h"
+#include "service/notify/tracking.h"
 #include "service/status/cluster_report.h"
 #include "service/status/metric_export.h"
 #include "service/time_units.h"
-#include "service/notify/tracking.h"
 
 namespace beachdb::service {
 namespace {

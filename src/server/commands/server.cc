@@ -13,9 +13,9 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/session/session.h"
 #include "service/status/metric_export.h"
 #include "service/status/relaxed_atomic.h"
-#include "service/session/session.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/try.h"
-#include "service/session/cursors.h"
 #include "service/errors.h"
+#include "service/session/cursors.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"
 #include "types/transfer/chunk.h"

@@ -6,9 +6,9 @@
 #include "base/try.h"
 #include "daemon/rdb_sender.h"
 #include "protocol/frame.h"
-#include "service/notify/client_tracking.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
+#include "service/notify/client_tracking.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {

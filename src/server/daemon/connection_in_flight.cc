@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "daemon/connection.h"
-#include "service/notify/client_tracking.h"
 #include "service/errors.h"
+#include "service/notify/client_tracking.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {

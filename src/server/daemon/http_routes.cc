@@ -17,8 +17,8 @@
 #include "protocol/reply.h"
 #include "protocol/words.h"
 #include "service/errors.h"
-#include "service/status/metric_export.h"
 #include "service/session/session.h"
+#include "service/status/metric_export.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {

@@ -4,8 +4,8 @@
 #include <iterator>
 
 #include "base/try.h"
-#include "service/time_units.h"
 #include "service/notify/tracking.h"
+#include "service/time_units.h"
 
 namespace beachdb::server {
 namespace {

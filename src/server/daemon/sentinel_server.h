@@ -22,8 +22,8 @@
 #include "daemon/sentinel_view.h"
 #include "net/network.h"
 #include "net/tls.h"
-#include "service/service.h"
 #include "service/auth/users.h"
+#include "service/service.h"
 
 namespace beachdb::server {
 

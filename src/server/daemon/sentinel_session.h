@@ -12,8 +12,8 @@
 #include "daemon/sentinel_view.h"
 #include "protocol/reply.h"
 #include "protocol/request.h"
-#include "service/service.h"
 #include "service/auth/users.h"
+#include "service/service.h"
 
 namespace beachdb::server {
 

@@ -27,8 +27,8 @@
 #include "net/network.h"
 #include "net/tls.h"
 #include "raft_store/entry.h"
-#include "service/status/relaxed_atomic.h"
 #include "service/service.h"
+#include "service/status/relaxed_atomic.h"
 
 namespace beachdb::cluster {
 class ClusterNode;

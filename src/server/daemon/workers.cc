@@ -7,8 +7,8 @@
 #include "daemon/lone_writer.h"
 #include "io/thread_inheritance.h"
 #include "service/evaluator.h"
-#include "service/write/proposal.h"
 #include "service/session/session.h"
+#include "service/write/proposal.h"
 
 namespace beachdb::server {
 

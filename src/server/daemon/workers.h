@@ -14,8 +14,8 @@
 #include "net/network.h"
 #include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
-#include "service/status/relaxed_atomic.h"
 #include "service/service.h"
+#include "service/status/relaxed_atomic.h"
 
 namespace beachdb::server {
 

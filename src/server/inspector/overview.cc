@@ -10,8 +10,8 @@
 #include "base/strings.h"
 #include "file_views/json_page.h"
 #include "inspector/views.h"
-#include "service/status/metric_export.h"
 #include "service/service.h"
+#include "service/status/metric_export.h"
 #include "service/time_units.h"
 
 namespace beachdb::inspector {

@@ -9,8 +9,8 @@
 #include "base/try.h"
 #include "cluster/cluster_control.h"
 #include "inspector/views.h"
-#include "service/status/cluster_report.h"
 #include "service/service.h"
+#include "service/status/cluster_report.h"
 #include "text/encodings.h"
 
 namespace beachdb::inspector {

@@ -1,6 +1,6 @@
 // The sequencer of a cluster's node. Its thread applies the committed entries. On the leader it
-// also runs the write commands of all nodes in turns (see service/write/proposal.h), and on a follower it
-// forwards them. While there is no leader, the commands wait.
+// also runs the write commands of all nodes in turns (see service/write/proposal.h), and on a
+// follower it forwards them. While there is no leader, the commands wait.
 //
 // Invariants:
 //   1. A leader runs no turn until it has applied an entry of its own term, and knows the time.

@@ -8,8 +8,8 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "service/notify/client_tracking.h"
 #include "service/errors.h"
+#include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
 
 namespace beachdb::service {

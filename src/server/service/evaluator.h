@@ -26,10 +26,10 @@
 
 #include "base/random.h"
 #include "beachdb/db.h"
-#include "service/pipeline.h"
-#include "service/status/relaxed_atomic.h"
-#include "service/service.h"
 #include "service/limits/work.h"
+#include "service/pipeline.h"
+#include "service/service.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/write/write_set.h"
 
 namespace beachdb::service {

@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "base/try.h"
-#include "service/time_units.h"
 #include "service/limits/work.h"
+#include "service/time_units.h"
 #include "types/body_keys.h"
 
 namespace beachdb::service {

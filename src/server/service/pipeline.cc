@@ -7,8 +7,8 @@
 
 #include "base/try.h"
 #include "protocol/words.h"
-#include "service/session/cursors.h"
 #include "service/keyspace.h"
+#include "service/session/cursors.h"
 #include "service/write/watches.h"
 
 namespace beachdb::service {

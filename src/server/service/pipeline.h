@@ -25,12 +25,12 @@
 
 #include "base/shared_atomic.h"
 #include "protocol/reply.h"
-#include "service/limits/budget.h"
+#include "service/auth/login.h"
 #include "service/cold_read.h"
 #include "service/command_spec.h"
-#include "service/auth/login.h"
-#include "service/write/wait.h"
+#include "service/limits/budget.h"
 #include "service/limits/work.h"
+#include "service/write/wait.h"
 
 namespace beachdb::service {
 

@@ -1,5 +1,5 @@
-// Tests beachdb/backup.h on a real file system. Power failures are tested in tests/engine/power_cut, and
-// killed processes by the crash test program.
+// Tests beachdb/backup.h on a real file system. Power failures are tested in
+// tests/engine/power_cut, and killed processes by the crash test program.
 #include "beachdb/backup.h"
 
 #include <atomic>

@@ -11,8 +11,8 @@
 namespace beachdb::metamorphic {
 
 // Returns a history of about `steps` operations. The same arguments must always give the same
-// history, because tests/engine/seeds/ refers to seeds. Before you change the generator, store those cases
-// as full histories.
+// history, because tests/engine/seeds/ refers to seeds. Before you change the generator, store
+// those cases as full histories.
 History GenerateHistory(std::uint64_t seed, std::size_t steps);
 
 }  // namespace beachdb::metamorphic

@@ -4,7 +4,8 @@
 // model.
 //
 //   BEACHDB_SEED=n tests_engine_metamorphic --gtest_filter='*ManyTables*'       runs one history
-//   BEACHDB_SECONDS=600 tests_engine_metamorphic --gtest_filter='*ManyTables*'  runs for 600 seconds
+//   BEACHDB_SECONDS=600 tests_engine_metamorphic --gtest_filter='*ManyTables*'  runs for 600
+//   seconds
 #include <algorithm>
 #include <array>
 #include <cstdint>

@@ -9,7 +9,8 @@
 // A failing history is shrunk, and written with its configuration to $TEST_TMPDIR (default /tmp).
 // To replay a failure, run one of:
 //   BEACHDB_SEED=n tests_engine_metamorphic         runs the history of seed n
-//   BEACHDB_HISTORY=file tests_engine_metamorphic   runs a shrunk history, or one from tests/engine/seeds/
+//   BEACHDB_HISTORY=file tests_engine_metamorphic   runs a shrunk history, or one from
+//   tests/engine/seeds/
 //
 // With BEACHDB_ISOLATE=1, each run uses its own process, so that crashes can be shrunk too.
 #include <sys/wait.h>
@@ -163,8 +164,8 @@ void ReplayFile(const std::filesystem::path& path) {
 TEST(MetamorphicTest, HistoriesThatOnceFailedPass) {
   if (const char* file = std::getenv("BEACHDB_HISTORY")) return ReplayFile(file);
   std::vector<std::filesystem::path> kept;
-  for (const auto& entry :
-       std::filesystem::directory_iterator(std::string(BEACHDB_SOURCE_DIR) + "/tests/engine/seeds")) {
+  for (const auto& entry : std::filesystem::directory_iterator(std::string(BEACHDB_SOURCE_DIR) +
+                                                               "/tests/engine/seeds")) {
     if (entry.path().extension() == ".history") kept.push_back(entry.path());
   }
   std::sort(kept.begin(), kept.end());

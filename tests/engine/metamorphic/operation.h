@@ -1,6 +1,6 @@
 // Defines a history, which is a list of database operations (steps). The generator creates
-// histories, the runner executes them, the shrinker minimises them, and the files in tests/engine/seeds/
-// store them.
+// histories, the runner executes them, the shrinker minimises them, and the files in
+// tests/engine/seeds/ store them.
 //
 // A step refers to snapshots, iterators and pinned values by slot number, and an empty slot is
 // never an error. Any subsequence of a history is therefore a valid history, which shrinking

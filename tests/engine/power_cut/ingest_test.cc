@@ -1,5 +1,5 @@
-// Simulates power cuts during ingestion. tests/engine/skipped_syncs checks that each sync involved is
-// necessary.
+// Simulates power cuts during ingestion. tests/engine/skipped_syncs checks that each sync involved
+// is necessary.
 #include <gtest/gtest.h>
 
 #include "tests/support/ingest_story.h"

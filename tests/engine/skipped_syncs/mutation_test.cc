@@ -101,8 +101,8 @@ std::string WhatBreaksWithout(const FailpointInfo& step, std::uint64_t seed, std
   return noticed;
 }
 
-// The checkers must pass when no sync is skipped. tests/engine/power_cut verifies this for the other
-// checkers.
+// The checkers must pass when no sync is skipped. tests/engine/power_cut verifies this for the
+// other checkers.
 TEST(MutationTest, NothingBreaksOnAFullDiskWhileEverySyncIsDone) {
   EXPECT_EQ(CutAroundTakenBackEdit(), "");
   EXPECT_EQ(CutAfterOpeningOnFullDisk(), "");

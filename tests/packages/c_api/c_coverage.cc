@@ -158,7 +158,8 @@ std::vector<std::string> CheckCCoverage(const fs::path& root) {
           fmt::format("{}: {}", header.filename().string(), member.QualifiedName());
       const auto prefixes = Prefixes().find(member.scope);
       if (prefixes == Prefixes().end()) {
-        complaints.push_back(where + ": tests/packages/c_api/c_coverage.cc knows no C name for its class");
+        complaints.push_back(where +
+                             ": tests/packages/c_api/c_coverage.cc knows no C name for its class");
         continue;
       }
       for (std::string prefix : prefixes->second) {

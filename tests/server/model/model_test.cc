@@ -3,8 +3,8 @@
 #include <string>
 
 #include "commands/table.h"
-#include "tests/server/simulated/sim_server.h"
 #include "tests/server/model/model_run.h"
+#include "tests/server/simulated/sim_server.h"
 #include "tests/support/campaign_seeds.h"
 
 namespace beachdb::server_model {

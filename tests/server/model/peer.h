@@ -39,7 +39,8 @@ class Peer {
     for (char c = 0; !said.ends_with(ready) && ::read(log[0], &c, 1) == 1;) said += c;
     ::close(log[0]);
     if (!said.ends_with(ready))
-      throw std::runtime_error(program + " did not start; run scripts/setup/install-packages. " + said);
+      throw std::runtime_error(program + " did not start; run scripts/setup/install-packages. " +
+                               said);
   }
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;

@@ -8,9 +8,9 @@
 #include "daemon/http_routes.h"
 #include "protocol/words.h"
 #include "service/command_docs.h"
-#include "tests/server/simulated/sim_server.h"
 #include "tests/server/model/rows.h"
 #include "tests/server/model/wire.h"
+#include "tests/server/simulated/sim_server.h"
 
 namespace beachdb::server_model::rights {
 namespace {

@@ -20,8 +20,8 @@
 #include "commands/table.h"
 #include "daemon/config.h"
 #include "service/command_docs.h"
-#include "service/status/metric_export.h"
 #include "service/settings.h"
+#include "service/status/metric_export.h"
 #include "tests/server/simulated/fake_cluster.h"
 
 namespace beachdb::server_test::reference_test {

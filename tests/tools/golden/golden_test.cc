@@ -1,8 +1,8 @@
 // Compares the complete output of the dump programs with golden files, for intact and corrupted
 // sample files. The expected output of each case is <name>.txt in this folder.
 //
-// Run `tests_tools_golden --rewrite`, or set BEACHDB_REWRITE=1, to regenerate the golden files. Review
-// the diff before you commit it.
+// Run `tests_tools_golden --rewrite`, or set BEACHDB_REWRITE=1, to regenerate the golden files.
+// Review the diff before you commit it.
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>

@@ -62,10 +62,9 @@ class KaitaiTest : public testing::Test {
   // Runs read_file.js on `file` and returns its output lines.
   std::vector<std::string> Read(const std::string& kind, const std::string& file) const {
     const std::string out = folder_.Path("out");
-    const std::string command =
-        fmt::format("node '{}' '{}' '{}' {} '{}' > '{}'",
-                    (kSource / "tests/tools/kaitai/read_file.js").string(), kModules.string(),
-                    kFormats.string(), kind, file, out);
+    const std::string command = fmt::format("node '{}' '{}' '{}' {} '{}' > '{}'",
+                                            (kSource / "tests/tools/kaitai/read_file.js").string(),
+                                            kModules.string(), kFormats.string(), kind, file, out);
     EXPECT_EQ(std::system(command.c_str()), 0) << command;
     return LinesOf(ReadWholeFile(out));
   }

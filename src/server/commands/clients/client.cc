@@ -17,8 +17,8 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
-#include "service/notify/client_tracking.h"
 #include "service/errors.h"
+#include "service/notify/client_tracking.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

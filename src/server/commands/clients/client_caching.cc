@@ -12,8 +12,8 @@
 #include "base/try.h"
 #include "commands/clients/client_modes.h"
 #include "commands/option_parser.h"
-#include "service/notify/client_tracking.h"
 #include "service/errors.h"
+#include "service/notify/client_tracking.h"
 #include "service/session/session.h"
 
 namespace beachdb::service {

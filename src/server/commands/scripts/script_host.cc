@@ -9,8 +9,8 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
-#include "service/errors.h"
 #include "service/auth/login.h"
+#include "service/errors.h"
 #include "service/limits/work.h"
 
 namespace beachdb::service {

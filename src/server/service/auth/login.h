@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "service/auth/users.h"
 #include "service/command_spec.h"
 #include "service/status/relaxed_atomic.h"
-#include "service/auth/users.h"
 
 namespace beachdb::service {
 

@@ -15,10 +15,10 @@
 
 #include "beachdb/result.h"
 #include "service/limits/budget.h"
-#include "service/session/clients.h"
+#include "service/notify/tracking.h"
 #include "service/pipeline.h"
 #include "service/service.h"
-#include "service/notify/tracking.h"
+#include "service/session/clients.h"
 
 namespace beachdb::service {
 

@@ -13,8 +13,8 @@
 #include <string_view>
 
 #include "base/mutex.h"
-#include "service/limits/budget.h"
 #include "service/command_spec.h"
+#include "service/limits/budget.h"
 #include "service/service.h"
 
 namespace beachdb::service {

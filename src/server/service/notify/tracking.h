@@ -27,9 +27,9 @@
 
 #include "base/mutex.h"
 #include "service/limits/budget.h"
-#include "service/status/relaxed_atomic.h"
-#include "service/service.h"
 #include "service/notify/tracked_keys.h"
+#include "service/service.h"
+#include "service/status/relaxed_atomic.h"
 #include "service/write/write_set.h"
 
 namespace beachdb::service {

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "service/notify/channels.h"
 #include "service/command_spec.h"
+#include "service/notify/channels.h"
 #include "service/status/relaxed_atomic.h"
 
 namespace beachdb::service {

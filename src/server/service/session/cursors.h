@@ -12,8 +12,8 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "service/limits/budget.h"
 #include "service/keyspace.h"
+#include "service/limits/budget.h"
 
 namespace beachdb::service {
 

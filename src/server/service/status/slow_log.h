@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "service/session/clients.h"
 #include "service/pipeline.h"
+#include "service/session/clients.h"
 
 namespace beachdb::service {
 

@@ -110,7 +110,8 @@ Status ScoreIndex::FindHighest(std::uint64_t count, ScanOrder order) {
   const bool has_left_bucket = order == ScanOrder::kForward;
   RETURN_IF_ERROR(has_left_bucket ? VisitRanks({size - 1, size}, order, take)
                                   : VisitKeys({}, kEndOfSortKeys, order, take));
-  if (highest.empty()) return collection_.Damaged("it has fewer sort keys than its metadata counts");
+  if (highest.empty())
+    return collection_.Damaged("it has fewer sort keys than its metadata counts");
   SetHighest(highest, has_left_bucket ? kManyTopRemovals : count);
   return OkStatus();
 }

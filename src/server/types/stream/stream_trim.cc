@@ -96,7 +96,8 @@ Status Stream::RemoveOldest(std::uint64_t entries) {
                                   return --left > 0 || !removes_all;
                                 }));
     if (left > 0 || removes_all != (new_first == kMinStreamId))
-      return collection_.Damaged("the number of its entries differs from the count in its metadata");
+      return collection_.Damaged(
+          "the number of its entries differs from the count in its metadata");
   }
   first_id_ = new_first;
   collection_.metadata.count -= entries;
