@@ -23,3 +23,5 @@ copy_checkout
 # The tests create about a thousand databases, and their syncs would take most of the time.
 [ ! -w /dev/shm ] || export TMPDIR=/dev/shm
 test_package "$work/project"
+# Checks that the package still offers what its releases did (tests/packages/released/README.md).
+run_empty node "$root/tests/packages/released/api/node/package.cjs" "$work/project"

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Runs the examples of the README and the package's tests against an installed Python package, in a
-# temporary directory outside the checkout.
+# Runs the examples of the README, the package's tests and the compatibility check against an
+# installed Python package, in a temporary directory outside the checkout.
 #
 #   tests/packages/python/use_package.sh COMMAND...    COMMAND starts the interpreter that has the package
 set -euo pipefail
@@ -27,3 +27,8 @@ diff expected printed || { echo "FAILED: the README's examples print something e
 
 cp -r "$root/bindings/python/tests" tests
 "$@" -m unittest discover --start-directory tests
+
+# Checks that the package still offers what its releases did (tests/packages/released/README.md).
+mkdir released
+cd released
+"$@" "$root/tests/packages/released/api/python/package.py"
