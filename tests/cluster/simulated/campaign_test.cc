@@ -11,6 +11,7 @@
 #include "tests/cluster/simulated/random_queues.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 #include "tests/support/campaign_seeds.h"
+#include "tests/support/sample_size.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -108,7 +109,7 @@ class CampaignRun : public SimCluster {
 
 // Runs the seeds of one part of the ordinary suite, or those that the environment selects.
 void RunCampaign(std::uint64_t part) {
-  constexpr std::uint64_t kSeedsPerPart = 25;
+  constexpr std::uint64_t kSeedsPerPart = SampleSize(50, 10);
   const bool is_selected = CampaignSeeds::IsCampaign() || std::getenv("BEACHDB_SEED") != nullptr;
   if (is_selected && part != 0) GTEST_SKIP() << "the first part runs the selected seeds";
   CampaignSeeds seeds(kSeedsPerPart);

@@ -17,6 +17,7 @@
 #include "tests/engine/damage/anatomy.h"
 #include "tests/engine/damage/campaign.h"
 #include "tests/engine/damage/tally.h"
+#include "tests/support/sample_size.h"
 #include "wal/log_format.h"
 
 namespace beachdb::flip_test {
@@ -50,14 +51,14 @@ class Flips {
       if (at >= kFileHeader && at < kLogStageStart - 1 && !FullCampaign()) return 37;
       const bool staged = plan.pieces.back().staged_end > at;
       if (at >= kLogStageStart + 64 && at < kLogDataStart - 1021 && !staged) return 1021;
-      if (!FullCampaign()) return 7;
+      if (!FullCampaign()) return SampleSize(3, 7);
     }
     if (plan.role == Role::kLeftover && !FullCampaign()) return 101;
     // Only sample a WAL file that has no records or is unreferenced.
     if (plan.role != Role::kTable && plan.pieces.empty() && at >= kLogStageStart) return 1021;
     if (FullCampaign()) return 1;
-    if (plan.role != Role::kTable) return 3;
-    return partitioned_ ? 17 : 11;
+    if (plan.role != Role::kTable) return SampleSize(1, 3);
+    return partitioned_ ? 17 : SampleSize(5, 11);
   }
 
   void Flip(const std::string& file, std::uint64_t at, unsigned bit) {

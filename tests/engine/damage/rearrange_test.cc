@@ -18,6 +18,7 @@
 #include "tests/engine/damage/campaign.h"
 #include "tests/engine/damage/tally.h"
 #include "tests/engine/damage/world.h"
+#include "tests/support/sample_size.h"
 #include "wal/log_format.h"
 
 namespace beachdb::rearrange_test {
@@ -141,8 +142,8 @@ class Rearranger {
     }
     if (FullCampaign()) return 1;
     if (plan.role == Role::kLog && !plan.pieces.empty())
-      return at > plan.pieces.back().end ? 61 : 11;
-    return plan.role == Role::kTable ? 23 : 3;
+      return at > plan.pieces.back().end ? 61 : SampleSize(5, 11);
+    return plan.role == Role::kTable ? SampleSize(11, 23) : SampleSize(1, 3);
   }
 
   void Cut(const std::string& file, std::uint64_t at) {

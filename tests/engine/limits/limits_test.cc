@@ -1,9 +1,10 @@
 // Tests the limits of the data model. Operations within a limit must work. Operations beyond it
 // must return an error that states the limit, without losing acknowledged data.
 //
-// Set BEACHDB_LIMITS=full to also test 1 GiB values and the largest batches. This needs several GB
-// of memory.
+// The test of 1 GiB values and the largest batches needs several GB of memory. BEACHDB_LIMITS=full
+// also runs it with a sanitizer or on a small machine.
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <filesystem>
@@ -19,9 +20,14 @@
 namespace beachdb::limits_test {
 namespace {
 
-bool FullCampaign() {
+bool MayUseGigabytes() {
   const char* text = std::getenv("BEACHDB_LIMITS");
-  return text != nullptr && std::string_view(text) == "full";
+  if (text != nullptr && std::string_view(text) == "full") return true;
+#if defined(BEACHDB_SANITIZED)
+  return false;
+#else
+  return ::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE) >= (std::int64_t{12} << 30);
+#endif
 }
 
 class LimitsTest : public testing::Test {
@@ -109,7 +115,7 @@ TEST_F(LimitsTest, AValueOfOneByteMoreThan1GiBIsRefusedBeforeItIsTouched) {
 }
 
 TEST_F(LimitsTest, AValueOf1GiBIsWrittenRecoveredFlushedAndRead) {
-  if (!FullCampaign()) GTEST_SKIP() << "BEACHDB_LIMITS=full runs it";
+  if (!MayUseGigabytes()) GTEST_SKIP() << "it needs 12 GiB and no sanitizer, or BEACHDB_LIMITS=full";
   const std::string value(kMaxValueSize, 'v');
   WriteBatch batch;
   ASSERT_TRUE(batch.Put("huge", value).ok());
