@@ -1,5 +1,5 @@
 #!/bin/bash
-# The test scripts of this folder source this file. It gives them a private working directory, the
+# Test scripts source this file. It gives them a private working directory, the
 # programs in $BEACHDB_BIN_DIR, the functions of scripts/lib/beachd.sh, and these two checks:
 #
 #   check WHAT PATTERN COMMAND...   the output, plus "<exit N>" after a failure, matches PATTERN.

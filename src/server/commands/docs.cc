@@ -1,4 +1,5 @@
-// Describes the commands of this folder. Each subfolder describes its own.
+// Describes the commands of this folder, and those in clients/, keys/ and strings/. Each other
+// subfolder describes its own.
 #include "commands/table.h"
 
 namespace beachdb::service {

@@ -32,8 +32,8 @@ bench hashed-100 hashed-1k
 [ "$(calls)" = "hashed-100 hashed-1k hashed-1k" ] || { echo "FAILED: what ran: $(calls)"; exit 1; }
 echo "ok: only what is not complete runs again"
 
-mkdir -p "$work/tree/bench" "$work/tree/docs" "$work/tree/scripts"
-cp "$root/scripts/bench/bench-figures" "$work/tree/scripts"
+mkdir -p "$work/tree/bench" "$work/tree/docs" "$work/tree/scripts/bench"
+cp "$root/scripts/bench/bench-figures" "$work/tree/scripts/bench"
 printf '<!-- figures: hashed-1k: scan -->\nold\n<!-- end -->\n' > "$work/tree/README.md"
 "$work/tree/scripts/bench/bench-figures" "$work/out/summary.md"
 grep -qxF '| `scan` | 3.0M records | 2.0 |' "$work/tree/README.md" || { cat "$work/tree/README.md"; exit 1; }
@@ -43,7 +43,7 @@ echo "ok: a page shows the figures that it names"
 cp -r "$root/README.md" "$root/docs" "$work/tree"
 cp "$root/bench/results.md" "$work/tree/bench"
 "$work/tree/scripts/bench/bench-figures"
-cp "$root/scripts/bench/draw-headline-chart" "$work/tree/scripts"
+cp "$root/scripts/bench/draw-headline-chart" "$work/tree/scripts/bench"
 rm "$work/tree/docs/headline.svg"
 "$work/tree/scripts/bench/draw-headline-chart"
 diff "$root/README.md" "$work/tree/README.md"
