@@ -6,12 +6,12 @@ MAKEFLAGS += --no-print-directory
 JOBS ?= 2
 # Many tests wait for the disk, so one extra job keeps the processors busy.
 TEST_JOBS ?= $(shell expr $(JOBS) + 1)
-# Disable address space randomisation for the thread sanitizer. The one in GCC 12 cannot handle the
-# larger random ranges of newer kernels.
-FIXED_ADDRESSES := $(shell setarch -R true 2> /dev/null && echo setarch -R)
+# Further options for ctest, such as CTEST_ARGS='-R Torn'.
+CTEST_ARGS ?=
+RUN_TESTS = -j $(TEST_JOBS) $(CTEST_ARGS)
 
 PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \
-            $(if $(wildcard bench/*.cc),bench bench_load)
+            bench bench_load
 INSTALLED := beachdb_archive beachdb_shared beachdb_client_archive said
 NEWEST_PEERS := redis-server valkey-server
 
@@ -86,8 +86,8 @@ deb: ## make the Debian packages, judged by lintian, in build/deb
 	@scripts/build release $(INSTALLED)
 	@scripts/release/build-deb build/release build/deb
 
-.PHONY: test
-test: ## all tests under the address and undefined-behaviour sanitizers
+.PHONY: test-tools
+test-tools: ## install what the tests need
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
 	@scripts/setup/install-npm-packages
@@ -96,8 +96,35 @@ test: ## all tests under the address and undefined-behaviour sanitizers
 	@scripts/setup/install-python-tools
 	@scripts/setup/install-promtool
 	@scripts/setup/build-go-program tests/cluster/processes
-	@scripts/build asan-ubsan
-	@scripts/run-tests asan-ubsan -j $(TEST_JOBS)
+
+.PHONY: test-unit
+test-unit: ## the tests of the layers on a debug build, or of one layer with LAYER=wal
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
+	@scripts/run-tests dev $(or $(LAYER),unit) $(RUN_TESTS)
+
+.PHONY: test
+test: test-tools ## the whole suite on the optimised build, or one suite with SUITE=engine/crash
+	@scripts/build --configure -DBEACHDB_TESTS=ON release beachdb_commit
+	@scripts/run-tests release $(or $(SUITE),release) $(RUN_TESTS)
+
+.PHONY: sanitize
+sanitize: asan tsan ## make asan and make tsan
+	@echo "make sanitize: all passed"
+
+.PHONY: asan
+asan: test-tools ## the tests under the address and undefined-behaviour sanitizers, or one SUITE=
+	@scripts/setup/install-packages sanitize
+	@scripts/run-tests asan-ubsan $(or $(SUITE),asan) $(RUN_TESTS)
+
+.PHONY: tsan
+tsan: test-tools ## the tests with real threads under the thread sanitizer, or one SUITE=
+	@scripts/setup/install-packages sanitize
+	@scripts/run-tests tsan $(or $(SUITE),tsan) $(RUN_TESTS)
+
+.PHONY: check-tiers
+check-tiers: ## after make test and make sanitize: fail if a test has run in neither
+	@scripts/check/check-tiers
 
 .PHONY: check
 check: check-code lint-alone check-instructions tsan ## check-code, each file alone, instruction counts, the thread sanitizer
@@ -125,24 +152,21 @@ check-instructions: ## bench-instructions, after a test of its script
 	@scripts/bench/bench-instructions --self-test
 	@$(MAKE) bench-instructions
 
-.PHONY: lint
-lint: ## clang-tidy, clang's thread-safety analysis, every public header alone
+.PHONY: lint-tools
+lint-tools: ## install what make lint needs
 	@scripts/setup/install-packages check
 	@scripts/setup/install-npm-packages bindings/node build/node-package
-	@scripts/build clang lint all_verify_interface_header_sets
+	@scripts/setup/install-python-tools
+
+.PHONY: lint
+lint: lint-tools ## clang-tidy and the thread-safety analysis on what has changed; each public header alone
+	@scripts/build --configure clang all_verify_interface_header_sets
+	@scripts/check/check-cpp
 
 .PHONY: lint-alone
-lint-alone: ## parse every source file and header alone, with the compiler of the fuzzers
-	@scripts/setup/install-packages check
-	@scripts/setup/install-npm-packages bindings/node build/node-package
-	@scripts/build clang lint_alone
-
-.PHONY: tsan
-tsan: ## the tests under the thread sanitizer
-	@scripts/setup/install-packages test
-	@scripts/setup/install-rust
-	@scripts/build tsan
-	@$(FIXED_ADDRESSES) scripts/run-tests tsan -j $(JOBS)
+lint-alone: lint-tools ## parse every source file and header alone, with the compiler of the fuzzers
+	@scripts/build --configure clang all_verify_interface_header_sets
+	@scripts/check/check-cpp --alone
 
 .PHONY: bench-program
 bench-program: ## build bin/bench with the newest RocksDB and LMDB, or those in ENGINES=folder
@@ -214,6 +238,13 @@ crash-check: ## kill processes at every failpoint and at random moments: three m
 	@scripts/build release crash
 	@bin/crash run --dir build/crash-check
 
+.PHONY: check-upgrade
+check-upgrade: ## upgrade a cluster of release 0.3.0 node by node, while clients write
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
+	@scripts/build release beach beachd
+	@scripts/check/check-upgrade
+
 .PHONY: client-libraries
 client-libraries: ## install the Redis client libraries that cluster-clients tests
 	@scripts/setup/install-packages test
@@ -260,24 +291,31 @@ node-package: ## install the Node package from source in three ways, and test it
 	@scripts/setup/install-npm-packages bindings/node build/node-package
 	@tests/packages/node/install_from_source.sh
 
-.PHONY: proof-programs
-proof-programs: client-libraries job-queue-libraries ## build what the proof runs
+.PHONY: soak-programs
+soak-programs: test-tools client-libraries job-queue-libraries ## build what make soak runs
 	@scripts/setup/install-packages check
-	@scripts/setup/install-rust
-	@scripts/setup/build-go-program tests/cluster/processes
-	@scripts/build asan-ubsan
+	@scripts/build asan-ubsan label_asan
 	@scripts/build tsan tests_engine_concurrency
 	@scripts/build fuzz fuzzers
 	@scripts/build release crash beach beachd
 	@scripts/setup/install-packages --only g++-aarch64-linux-gnu qemu-user mmdebstrap
 
-.PHONY: proof
-proof: proof-programs ## every campaign of docs/internals/testing.md at length: MINUTES=30, after the builds
+.PHONY: soak
+soak: soak-programs ## every campaign of docs/internals/testing.md at length: MINUTES=30, after the builds
 	@scripts/soak --minutes $(or $(MINUTES),30)
 
-.PHONY: proof-long
-proof-long: proof-programs ## the same, round after round with new seeds: HOURS=8; goes on where it stopped
+.PHONY: soak-long
+soak-long: soak-programs ## the same, round after round with new seeds: HOURS=8; goes on where it stopped
 	@scripts/soak --hours $(or $(HOURS),8)
+
+.PHONY: proof
+proof: soak ## another name for make soak
+
+.PHONY: proof-long
+proof-long: soak-long ## another name for make soak-long
+
+.PHONY: proof-programs
+proof-programs: soak-programs ## another name for make soak-programs
 
 .PHONY: mutants
 mutants: ## put known bugs in, one at a time: the tests must find each
@@ -288,10 +326,8 @@ mutants: ## put known bugs in, one at a time: the tests must find each
 .PHONY: scale
 scale: ## load 10 million records, verify and scan them; checks memory and stalls
 	@scripts/setup/install-packages test
-	@cmake -S . -B build/scale -G Ninja -DCMAKE_BUILD_TYPE=Release -DBEACHDB_INVARIANTS=OFF \
-	  -DBEACHDB_BENCH=OFF > /dev/null
-	@cmake --build build/scale --target tests_engine_scale -j $(JOBS) > /dev/null
-	@BEACHDB_SCALE_RECORDS=10000000 build/scale/tests_engine_scale
+	@scripts/build --configure -DBEACHDB_TESTS=ON release tests_engine_scale
+	@BEACHDB_SCALE_RECORDS=10000000 build/release/tests_engine_scale
 
 .PHONY: fuzz
 fuzz: ## run one fuzz target, T=table SECONDS=60; without T each of them

@@ -10,7 +10,8 @@
 #   share/man, share/*completion*              manual pages and shell completions
 #
 # The install components are runtime (needed to run a linked program), dev (needed to link one),
-# tools and server. tests/packages/install/ builds external projects against the installed files.
+# tools and server. The component debug has the debug symbols of a release, and is installed only on
+# request. tests/packages/install/ builds external projects against the installed files.
 #
 # On Debian, libraries go into the multi-arch folder under any prefix, because the linker and
 # pkg-config search that folder in both /usr and /usr/local.
@@ -54,13 +55,14 @@ add_custom_command(OUTPUT "${export_map}"
           -P "${PROJECT_SOURCE_DIR}/cmake/ExportMap.cmake"
   DEPENDS ${api_headers} "${PROJECT_SOURCE_DIR}/cmake/ExportMap.cmake" VERBATIM)
 target_sources(beachdb_shared PRIVATE "${export_map}")
-# Before 1.0, a minor version may change the API, so it is part of the soname.
+# Programs that were linked with any release keep working, so the soname does not follow the version.
 set_target_properties(beachdb_shared PROPERTIES
   EXPORT_NAME shared
   VERSION ${PROJECT_VERSION}
-  SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}
+  SOVERSION 0.1
   LINK_DEPENDS "${export_map}")
 target_link_options(beachdb_shared PRIVATE "-Wl,--version-script=${export_map}")
+beachdb_split_debug_symbols(beachdb_shared)
 
 set(beachdb_system_libraries "")  # linker flags for the pkg-config files
 foreach(package IN LISTS library_packages)
@@ -76,8 +78,9 @@ target_link_libraries(beachdb_shared PRIVATE Threads::Threads)
 # The library installs a signal handler and starts threads, so it must never be unloaded.
 target_link_options(beachdb_shared PRIVATE "-Wl,-z,nodelete")
 # Make the loader reject a processor that lacks the instruction set chosen in Compiler.cmake,
-# instead of crashing later on an illegal instruction.
-if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+# instead of crashing later on an illegal instruction. mold, which links debug builds, lacks the option.
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64" AND
+   (CMAKE_BUILD_TYPE STREQUAL "Release" OR NOT BEACHDB_FAST_LINKER))
   foreach(target IN ITEMS beachdb_shared beachd ${BEACHDB_TOOL_PROGRAMS})
     if(TARGET ${target})
       target_link_options(${target} PRIVATE "-Wl,-z,x86-64-v2")
@@ -92,6 +95,13 @@ install(TARGETS beachdb_shared EXPORT beachdb
 install(TARGETS beachdb_archive EXPORT beachdb
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
 install(FILES ${api_headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/beachdb COMPONENT dev)
+function(beachdb_install_debug_symbols target folder)
+  if(BEACHDB_SPLIT_DEBUG_SYMBOLS)
+    install(FILES "$<TARGET_FILE_DIR:${target}>/.debug/$<TARGET_FILE_NAME:${target}>.debug"
+      DESTINATION ${folder}/.debug COMPONENT debug EXCLUDE_FROM_ALL)
+  endif()
+endfunction()
+beachdb_install_debug_symbols(beachdb_shared ${CMAKE_INSTALL_LIBDIR})
 set(pkg_configs beachdb beachdb-static)
 if(BEACHDB_PROGRAMS)
   add_library(beachdb_client_archive STATIC $<TARGET_OBJECTS:beachdb_client>
@@ -116,6 +126,7 @@ if(BEACHDB_PROGRAMS)
     add_custom_command(OUTPUT "${said}/${program}.1"
       COMMAND ${program} --man > "${said}/${program}.1" DEPENDS ${program} VERBATIM)
     list(APPEND pages "${said}/${program}.1")
+    beachdb_install_debug_symbols(${program} ${CMAKE_INSTALL_BINDIR})
   endforeach()
   set(completions "")
   foreach(shell_file bash=beach zsh=_beach fish=beach.fish)
@@ -144,7 +155,7 @@ install(EXPORT beachdb NAMESPACE beachdb:: FILE beachdbTargets.cmake
 configure_package_config_file(cmake/beachdbConfig.cmake.in
   "${PROJECT_BINARY_DIR}/beachdbConfig.cmake" INSTALL_DESTINATION ${package_folder})
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/beachdbConfigVersion.cmake"
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion)
 install(FILES "${PROJECT_BINARY_DIR}/beachdbConfig.cmake"
               "${PROJECT_BINARY_DIR}/beachdbConfigVersion.cmake"
   DESTINATION ${package_folder} COMPONENT dev)

@@ -2,7 +2,6 @@
 # library beachdb_sstable, which is built from src/storage/sstable/*.cc and linked to exactly those
 # four layers. A layer without a .cc file is an INTERFACE library. With BEACHDB_LIBRARY_ALONE, only
 # the layer c and the layers below it are built.
-include("${CMAKE_CURRENT_LIST_DIR}/Optimization.cmake")
 
 # This target holds the public headers, which every layer may include.
 file(GLOB api_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/beachdb/*.h")
@@ -12,24 +11,30 @@ target_sources(beachdb_api INTERFACE FILE_SET HEADERS
 target_include_directories(beachdb_api INTERFACE "${PROJECT_SOURCE_DIR}/include")
 target_compile_features(beachdb_api INTERFACE cxx_std_20)
 
-# Lists the sources, headers and tests of one layer. A layer may have one level of subfolders.
-function(beachdb_layer_files layer out_sources out_headers out_tests)
+# Lists the sources and the tests of one layer. A layer may have one level of subfolders.
+function(beachdb_layer_files layer out_sources out_tests)
   set(folder "${PROJECT_SOURCE_DIR}/src/${BEACHDB_FOLDER_${layer}}")
   file(GLOB sources CONFIGURE_DEPENDS "${folder}/*.cc" "${folder}/*/*.cc")
-  file(GLOB headers CONFIGURE_DEPENDS "${folder}/*.h" "${folder}/*/*.h")
   # x_test.cc is a test. x_test_util.h and x_test_util.cc are helpers for the tests of the layer.
   set(tests ${sources})
   list(FILTER tests INCLUDE REGEX "_test(_[a-z]+)?\\.cc$")
   list(FILTER sources EXCLUDE REGEX "_(test(_[a-z]+)?|main)\\.cc$")
-  list(FILTER headers EXCLUDE REGEX "_test_[a-z]+\\.h$")
-  # A header with its own .cc file needs no separate check that it is self-contained, because that
-  # file includes it first.
-  list(TRANSFORM sources REPLACE "\\.cc$" ".h" OUTPUT_VARIABLE included_first)
-  list(REMOVE_ITEM headers ${included_first})
   set(${out_sources} ${sources} PARENT_SCOPE)
-  set(${out_headers} ${headers} PARENT_SCOPE)
   set(${out_tests} ${tests} PARENT_SCOPE)
 endfunction()
+
+# These are the only compiler options that differ between the groups of src/LAYERS.
+set(options_of_storage "")
+set(options_of_server "")
+set(options_of_tools "")
+if(BEACHDB_UNITY AND CMAKE_BUILD_TYPE STREQUAL "Release")
+  # GCC limits the growth of a large unit, and would then not inline even tiny functions.
+  set(options_of_storage $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=200>)
+elseif(BEACHDB_SANITIZE AND NOT BEACHDB_LIBFUZZER)
+  # Optimising these groups with a sanitizer takes longer than it saves in the tests.
+  set(options_of_server -O0)
+  set(options_of_tools -O0)
+endif()
 
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/src/LAYERS")
 file(STRINGS "${PROJECT_SOURCE_DIR}/src/LAYERS" layer_lines REGEX "^[a-z]")
@@ -68,52 +73,12 @@ endif()
 
 foreach(layer IN LISTS BEACHDB_LAYERS)
   set(below ${BEACHDB_BELOW_${layer}})
-  beachdb_layer_files(${layer} sources headers BEACHDB_UNIT_TESTS_${layer})
+  beachdb_layer_files(${layer} sources BEACHDB_UNIT_TESTS_${layer})
   if(sources)
     add_library(beachdb_${layer} STATIC ${sources})
-    if(BEACHDB_UNITY AND (BEACHDB_LTO OR CMAKE_BUILD_TYPE STREQUAL "Release"))
-      # The headers of these files take most of the time, and the compiler can inline across them.
-      beachdb_compile_together(beachdb_${layer} ALWAYS)
-      beachdb_optimize_layer(${layer} ${sources})
-    else()
-      beachdb_compile_together(beachdb_${layer})
-    endif()
-    if(layer MATCHES "^(types|commands)$")
-      beachdb_compile_by_folder(beachdb_${layer} ${sources})
-    endif()
-    if(layer STREQUAL "c")
-      # In a unity build, clang-tidy treats these .cc files as headers and would reject their global
-      # using-declarations.
-      beachdb_lint(beachdb_c --checks=-google-global-names-in-headers)
-    else()
-      beachdb_lint(beachdb_${layer})
-    endif()
-    if(layer MATCHES "^(backup|c|text|stream|protocol|rdb|rdb_keys|client|cluster|raft_store|consensus|peers|snapshots|replication|types|scripts|service|commands|http|file_views|inspector|daemon|tools)$")
-      beachdb_parse_alone(beachdb_${layer} ${sources} ${headers})
-    elseif(BEACHDB_TIDY)
-      # bench-instructions already compiles these layers' sources separately. Parse them together,
-      # to check that clang 14, which builds the fuzzers, accepts them.
-      set(together "${PROJECT_BINARY_DIR}/alone/${layer}.cc")
-      list(TRANSFORM sources REPLACE ".+" "#include \"\\0\"\n" OUTPUT_VARIABLE includes)
-      string(JOIN "" includes ${includes})
-      file(CONFIGURE OUTPUT "${together}" CONTENT "${includes}")
-      beachdb_parse_alone(beachdb_${layer} ${headers} "${together}")
-    endif()
-    if(NOT BEACHDB_QUICK)
-      beachdb_precompile(beachdb_${layer})
-    endif()
-    if(layer MATCHES "^(text|net|protocol|rdb|rdb_keys|client|cluster|raft_store|consensus|peers|snapshots|replication|types|scripts|service|commands|http|file_views|inspector|daemon)$")
-      beachdb_compile_fast(beachdb_${layer})
-    endif()
-    if(layer MATCHES "^(text|rdb_keys|client|cluster|raft_store|consensus|peers|snapshots|replication|types|scripts|service|commands|http|file_views|inspector|daemon|tools)$")
-      beachdb_without_pointer_checks(beachdb_${layer})
-    endif()
-    if(layer STREQUAL "tools")
-      beachdb_compile_fast(beachdb_tools)
-      if(NOT BEACHDB_PROGRAMS)  # then only the tests need it, if they are built
-        set_target_properties(beachdb_tools PROPERTIES EXCLUDE_FROM_ALL ON)
-      endif()
-    endif()
+    beachdb_compile_by_folder(beachdb_${layer})
+    string(REGEX MATCH "^[a-z_]+" group "${BEACHDB_FOLDER_${layer}}")
+    target_compile_options(beachdb_${layer} PRIVATE ${options_of_${group}})
     set(visibility PUBLIC)
   else()
     add_library(beachdb_${layer} INTERFACE)
@@ -127,12 +92,6 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     target_link_libraries(beachdb_${layer} ${visibility} beachdb_pkg_${package})
   endforeach()
 endforeach()
-
-set_property(SOURCE "${PROJECT_SOURCE_DIR}/src/c/library.cc" APPEND PROPERTY
-             COMPILE_DEFINITIONS "BEACHDB_VERSION=\"${PROJECT_VERSION}\"")
-if(TARGET beachdb_service)
-  target_compile_definitions(beachdb_service PRIVATE BEACHDB_VERSION="${PROJECT_VERSION}")
-endif()
 
 # Applications link this target. It contains the whole engine and the C API, but exposes only the
 # public headers.

@@ -111,3 +111,9 @@ if(BEACHDB_BENCH)
   # Only the header is needed, for the macros that start and stop callgrind's counting.
   beachdb_package(valgrind OPTIONAL HEADER valgrind/callgrind.h DEBIAN valgrind)
 endif()
+
+# beach_import is built only if all three of these engines are found.
+set(BEACHDB_IMPORTED_ENGINES "")
+if(BEACHDB_PROGRAMS AND TARGET beachdb_pkg_rocksdb AND TARGET beachdb_pkg_leveldb AND TARGET beachdb_pkg_lmdb)
+  set(BEACHDB_IMPORTED_ENGINES beachdb_pkg_rocksdb beachdb_pkg_leveldb beachdb_pkg_lmdb)
+endif()

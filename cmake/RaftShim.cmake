@@ -12,9 +12,6 @@ set(BEACHDB_CARGO_TARGET_DIR "${cargo_target_dir}" CACHE PATH
     "Where cargo keeps the compiled crates, which all presets share")
 
 add_library(beachdb_pkg_raft INTERFACE)
-if(BEACHDB_TIDY)
-  return()  # the lint build links nothing, so it does not need the crate
-endif()
 
 set(shim_folder "${PROJECT_SOURCE_DIR}/src/server/consensus/shim")
 set(shim_library "${PROJECT_BINARY_DIR}/libbeachdb_raft_shim.a")

@@ -14,6 +14,7 @@
 
 #include "bench/engine/stores/map_store_test_util.h"
 #include "bench/engine/workloads/groups.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::bench::runner_test {
 namespace {
@@ -64,7 +65,7 @@ class RunnerTest : public ::testing::Test {
                        const std::vector<Workload>& workloads) const {
     std::string command =
         fmt::format("{0}/bench --quick --dir {1} --json {1}/json > {1}/report 2> {1}/progress",
-                    BEACHDB_BIN_DIR, directory_);
+                    BinDir(), directory_);
     for (const Engine& e : engines) command += " --engines " + e.name;
     for (const Workload& w : workloads) command += " --workloads '" + w.name + "'";
     const int exit_code = std::system(command.c_str());

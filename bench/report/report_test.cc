@@ -16,6 +16,7 @@
 #include "bench/report/figures.h"
 #include "bench/report/results.h"
 #include "bench/report/targets.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::bench::report_test {
 namespace {
@@ -169,7 +170,7 @@ TEST(TargetsTest, EveryTargetOfTheRepositoryIsOfAWorkloadThatExists) {
     for (const Workload& workload : group.workloads) workloads.insert(workload.name);
   }
   for (const std::string name : {"targets.txt", "targets-1k.txt"}) {
-    const auto targets = ReadTargets(std::string(BEACHDB_SOURCE_DIR) + "/bench/" + name);
+    const auto targets = ReadTargets(SourceDir() + "/bench/report/" + name);
     ASSERT_TRUE(targets.ok()) << targets.error().ToString();
     EXPECT_FALSE(targets->empty()) << name;
     for (const Target& target : *targets) {

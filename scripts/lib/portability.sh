@@ -11,7 +11,7 @@ library_packages() {
 # Configures FOLDER for one run of the tests. Further arguments go to CMake.
 configure_for_tests() {  # FOLDER [OPTION...]
   cmake -S . -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=Debug "-DCMAKE_CXX_FLAGS_DEBUG=${OPTIMISATION:--O1}" \
-    -DBEACHDB_QUICK=ON -DBEACHDB_BENCH=OFF "${@:2}" > /dev/null
+    -DBEACHDB_BENCH=OFF "${@:2}" > /dev/null
 }
 
 # Builds and runs test programs such as io_test and tests_engine_model, without the tests that match

@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "rdb/payload.h"
 #include "rdb/writer.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::rdb::reader_test {
 namespace {
@@ -43,7 +44,7 @@ std::string File(std::string_view items, const char* header = "REDIS0014") {
 }
 
 std::string CorpusFile(const char* name) {
-  std::ifstream file(BEACHDB_SOURCE_DIR "/fuzz/corpus/rdb/"s + name, std::ios::binary);
+  std::ifstream file(SourceDir() + "/fuzz/corpus/rdb/"s + name, std::ios::binary);
   return {std::istreambuf_iterator<char>(file), {}};
 }
 

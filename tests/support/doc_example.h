@@ -27,6 +27,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
+
 namespace beachdb {
 
 class DocPage {
@@ -41,7 +43,7 @@ class DocPage {
 
   // `path` is relative to the root of the source tree.
   explicit DocPage(const std::string& path) : path_(path) {
-    std::ifstream in(std::string(BEACHDB_SOURCE_DIR) + "/" + path);
+    std::ifstream in(SourceDir() + "/" + path);
     if (!in) {
       ADD_FAILURE() << path << " cannot be read";
       return;

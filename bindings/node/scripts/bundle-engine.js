@@ -29,7 +29,7 @@ const checkout = findCheckout();
 if (checkout !== undefined) {
   fs.rmSync(bundledEngine, { recursive: true, force: true });
   if (process.argv[2] !== "--remove") {
-    const files = ["CMakeLists.txt", "LICENSE", "cmake", "include", "src/LAYERS"];
+    const files = ["CMakeLists.txt", "LICENSE", "VERSION.txt", "cmake", "include", "src/LAYERS"];
     for (const name of [...files, ...libraryFolders(checkout)]) {
       fs.cpSync(path.join(checkout, name), path.join(bundledEngine, name), {
         recursive: true,

@@ -165,7 +165,7 @@ class ProcessTest(DatabaseTest):
 
     def test_a_forked_child_gets_errors_and_leaves_the_parent_intact(self):
         # The allocator of the address sanitizer can deadlock in a child if another thread used it during the fork.
-        sanitized = "libasan" in os.environ.get("LD_PRELOAD", "")
+        sanitized = "asan" in os.environ.get("LD_PRELOAD", "")
         output = self.run_program(
             self.WAITING_THREAD
             + ("" if sanitized else self.BUSY_THREADS)

@@ -186,12 +186,12 @@ Result<int> Print(const std::string& text) {
   return Error(Code::kIoError, "cannot write to standard output");
 }
 
-Result<int> RunInvocation(const std::vector<std::string_view>& words) {
+Result<int> RunInvocation(const std::vector<std::string_view>& words, std::string_view version) {
   using enum Invocation::Action;
   ASSIGN_OR_RETURN(const Invocation invocation, ParseInvocation(words));
   if (invocation.action == kHelp) return Print(HelpText());
   if (invocation.action == kMan) return Print(ManualPage());
-  if (invocation.action == kVersion) return Print(fmt::format("beachd {}\n", service::Version()));
+  if (invocation.action == kVersion) return Print(fmt::format("beachd {}\n", version));
   if (invocation.action == kHashPassword) {
     const std::string password = ReadSecret("password: ");
     ASSIGN_OR_RETURN(const std::string hash, password.empty()
@@ -223,8 +223,8 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words) {
 
 }  // namespace
 
-int RunBeachd(int argc, char** argv) {
-  const Result<int> code = RunInvocation({argv + 1, argv + argc});
+int RunBeachd(int argc, char** argv, const char* version) {
+  const Result<int> code = RunInvocation({argv + 1, argv + argc}, version);
   if (code.ok()) return *code;
   std::fprintf(stderr, "beachd: %s\n", Readable(code.error().message()).c_str());
   return ExitCodeFor(code.error());

@@ -4,7 +4,8 @@
 
 namespace beachdb::server {
 
-// Runs beachd with these command-line arguments, and returns the process's exit code.
-int RunBeachd(int argc, char** argv);
+// Runs beachd with these command-line arguments, and returns the process's exit code. --version
+// prints `version`.
+int RunBeachd(int argc, char** argv, const char* version);
 
 }  // namespace beachdb::server

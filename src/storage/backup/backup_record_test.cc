@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/crc32c.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::backup_record_test {
 namespace {
@@ -41,7 +42,7 @@ TEST(BackupRecordTest, WhatIsWrittenIsRead) {
 }
 
 TEST(BackupRecordTest, TheExampleOfThePageIsARecord) {
-  std::ifstream in(BEACHDB_SOURCE_DIR "/docs/reference/formats/backup.md");
+  std::ifstream in(SourceDir() + "/docs/reference/formats/backup.md");
   const std::string page{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   const std::string begin = "```text\n";
   const std::size_t at = page.find(begin);

@@ -11,6 +11,7 @@
 #include "beachdb/db.h"
 #include "io/environment.h"
 #include "sim/fault_file_system.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::event_log_test {
 namespace {
@@ -60,8 +61,7 @@ class EventLogTest : public testing::Test {
 
 TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
   // This event is the example in docs/reference/formats/events.md.
-  const std::string page =
-      Contents(std::string(BEACHDB_SOURCE_DIR) + "/docs/reference/formats/events.md");
+  const std::string page = Contents(SourceDir() + "/docs/reference/formats/events.md");
   const std::size_t begin = page.find("```json\n") + 8;
   ASSERT_NE(page.find("```json\n"), std::string::npos);
   Event event{.kind = EventKind::kFlush,

@@ -16,6 +16,7 @@
 #include "manifest/manifest_snapshot.h"
 #include "tests/support/doc_example.h"
 #include "tests/support/memory_file_system.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::manifest_damage_test {
 namespace {
@@ -278,7 +279,7 @@ TEST(ManifestDocTest, TheExampleOfThePageIsWhatTheCodeWritesAndReads) {
 }
 
 TEST(ManifestDocTest, ThePageNamesEveryTag) {
-  std::ifstream in(std::string(BEACHDB_SOURCE_DIR) + "/docs/reference/formats/manifest.md");
+  std::ifstream in(SourceDir() + "/docs/reference/formats/manifest.md");
   const std::string page{std::istreambuf_iterator<char>(in), {}};
   const struct {
     std::uint32_t tag;

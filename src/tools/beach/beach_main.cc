@@ -1,4 +1,7 @@
 // The entry point of `beach`, the command-line tool of BeachDB.
+#include "base/commit.h"
 #include "tools/beach/command_line.h"
 
-int main(int argc, char** argv) { return beachdb::tools::RunBeach(argc, argv, BEACHDB_VERSION); }
+int main(int argc, char** argv) {
+  return beachdb::tools::RunBeach(argc, argv, beachdb::VersionAndCommit());
+}

@@ -57,7 +57,7 @@ struct Arguments {
   std::uint64_t attempts = 1;
 };
 
-// The totals of a run. They are printed in the summary line, which `make proof` also reads.
+// The totals of a run. They are printed in the summary line, which `make soak` also reads.
 struct Tally {
   std::uint64_t scenarios = 0, cycles = 0, crashes = 0, kills = 0, errors_hit = 0, operations = 0;
   std::set<std::string> crashed_at, failed_at;

@@ -145,6 +145,7 @@ class StandstillTest : public testing::Test {
 };
 
 TEST_F(StandstillTest, AGetSeesOneState) {
+  if (!kInvariants) GTEST_SKIP() << "only a build with invariants can stop a read halfway";
   std::uint64_t seen = 0;
   const auto look = [&](Db&) { return seen; };
   SeesOneStateWhereverItStops([&](Db& db) { seen = WriteOf({*db.Get("conch")}); }, look);
@@ -152,6 +153,7 @@ TEST_F(StandstillTest, AGetSeesOneState) {
 }
 
 TEST_F(StandstillTest, AnIteratorShowsOneStateForAsLongAsItLives) {
+  if (!kInvariants) GTEST_SKIP() << "only a build with invariants can stop a read halfway";
   std::optional<Iterator> it;
   SeesOneStateWhereverItStops([&](Db& db) { it.emplace(db.NewIterator()); },
                               [&](Db&) {
@@ -184,6 +186,7 @@ TEST_F(StandstillTest, WhoSeesAWriteSeesTheLoadBeforeIt) {
 }
 
 TEST_F(StandstillTest, ASnapshotIsOneStateForAsLongAsItLives) {
+  if (!kInvariants) GTEST_SKIP() << "only a build with invariants can stop a read halfway";
   std::optional<Snapshot> snapshot;
   SeesOneStateWhereverItStops([&](Db& db) { snapshot.emplace(db.GetSnapshot()); },
                               [&](Db& db) {

@@ -16,6 +16,7 @@
 #include <gtest/gtest.h>
 
 #include "base/failpoint_list.h"
+#include "tests/support/paths.h"
 #include "tools/crash/campaign.h"
 #include "tools/crash/controller.h"
 #include "tools/crash/scenario.h"
@@ -26,7 +27,7 @@ namespace {
 namespace fs = std::filesystem;
 using testing::HasSubstr;
 
-const char* const kProgram = BEACHDB_BIN_DIR "/crash";
+const std::string kProgram = BinDir() + "/crash";
 
 class HarnessTest : public testing::Test {
  protected:
@@ -42,8 +43,8 @@ class HarnessTest : public testing::Test {
 
   // Runs the `crash` program and returns its exit code. Its output is stored in said_.
   int Crash(const std::string& arguments) {
-    const std::string command = std::string(kProgram) + " " + arguments + " --dir " + Path("work") +
-                                " > " + Path("out") + " 2>&1";
+    const std::string command =
+        kProgram + " " + arguments + " --dir " + Path("work") + " > " + Path("out") + " 2>&1";
     const int status = std::system(command.c_str());
     said_ = Read("out");
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;

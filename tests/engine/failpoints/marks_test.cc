@@ -9,6 +9,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
+
 namespace beachdb::marks_test {
 namespace {
 
@@ -17,11 +19,11 @@ using testing::HasSubstr;
 using testing::IsEmpty;
 
 TEST(FailpointMarksTest, ListAndSourcesAgreeAndEverySyncHasAName) {
-  EXPECT_THAT(CheckMarks(ReadEngineSources(BEACHDB_SOURCE_DIR)), IsEmpty());
+  EXPECT_THAT(CheckMarks(ReadEngineSources(SourceDir())), IsEmpty());
 }
 
 TEST(FailpointMarksTest, ListAndPageAgree) {
-  std::ifstream in(std::string(BEACHDB_SOURCE_DIR) + "/docs/internals/failpoints.md");
+  std::ifstream in(SourceDir() + "/docs/internals/failpoints.md");
   std::ostringstream page;
   page << in.rdbuf();
   EXPECT_THAT(CheckPage(page.str()), IsEmpty());
@@ -32,7 +34,7 @@ TEST(FailpointMarksTest, ListAndPageAgree) {
 // violations. They also include all failpoints of other files, which then have no call site.
 std::vector<std::string> FaultsWith(const std::string& file, const std::string& line,
                                     const std::string& other) {
-  std::vector<SourceFile> sources = ReadEngineSources(BEACHDB_SOURCE_DIR);
+  std::vector<SourceFile> sources = ReadEngineSources(SourceDir());
   std::erase_if(sources, [&](const SourceFile& source) { return source.path != file; });
   for (SourceFile& source : sources) {
     const std::size_t at = source.text.find(line);

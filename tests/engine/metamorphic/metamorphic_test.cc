@@ -34,6 +34,8 @@
 #include "tests/engine/metamorphic/runner.h"
 #include "tests/engine/metamorphic/shrinker.h"
 #include "tests/support/campaign_seeds.h"
+#include "tests/support/paths.h"
+#include "tests/support/sample_size.h"
 #include "tests/support/scratch.h"
 
 namespace beachdb::metamorphic::metamorphic_test {
@@ -130,7 +132,7 @@ void TryHistory(std::uint64_t seed, Totals& totals) {
 }
 
 TEST(MetamorphicTest, EveryConfigurationGivesTheSameAnswers) {
-  constexpr std::uint64_t kQuick = 6;
+  constexpr std::uint64_t kQuick = SampleSize(10, 4);
   CampaignSeeds seeds(kQuick);
   Totals totals;
   while (const auto seed = seeds.Next()) {
@@ -164,8 +166,8 @@ void ReplayFile(const std::filesystem::path& path) {
 TEST(MetamorphicTest, HistoriesThatOnceFailedPass) {
   if (const char* file = std::getenv("BEACHDB_HISTORY")) return ReplayFile(file);
   std::vector<std::filesystem::path> kept;
-  for (const auto& entry : std::filesystem::directory_iterator(std::string(BEACHDB_SOURCE_DIR) +
-                                                               "/tests/engine/seeds")) {
+  for (const auto& entry :
+       std::filesystem::directory_iterator(SourceDir() + "/tests/engine/seeds")) {
     if (entry.path().extension() == ".history") kept.push_back(entry.path());
   }
   std::sort(kept.begin(), kept.end());

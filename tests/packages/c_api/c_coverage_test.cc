@@ -14,6 +14,7 @@
 
 #include "beachdb/db.h"
 #include "tests/packages/c_api/header_reader.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::c_coverage_test {
 namespace {
@@ -23,13 +24,11 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-TEST(CCoverageTest, WhatCppCanDoCCanDoToo) {
-  EXPECT_THAT(CheckCCoverage(BEACHDB_SOURCE_DIR), IsEmpty());
-}
+TEST(CCoverageTest, WhatCppCanDoCCanDoToo) { EXPECT_THAT(CheckCCoverage(SourceDir()), IsEmpty()); }
 
 // The C API has no statistics struct. C programs read each statistic by name from the JSON.
 TEST(CCoverageTest, EveryFigureOfTheStatsIsNamedInTheJson) {
-  std::ifstream in(fs::path(BEACHDB_SOURCE_DIR) / "include/beachdb/stats.h");
+  std::ifstream in(fs::path(SourceDir()) / "include/beachdb/stats.h");
   const std::string header{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   Stats stats;
   stats.levels.emplace_back();

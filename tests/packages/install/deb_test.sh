@@ -2,14 +2,10 @@
 # Checks that each Debian package contains exactly the expected files. Nothing is installed.
 # shellcheck source=tests/packages/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
-if [ -n "$sanitizers" ]; then
-  echo "skipped: packaging sanitized programs takes minutes; make proof runs this test on the release"
-  exit 0
-fi
 export DPKG_DEB_COMPRESSOR_LEVEL=0
 "$root/scripts/release/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
 version=$(cached CMAKE_PROJECT_VERSION)
-library=libbeachdb${version%.*}
+library=libbeachdb0.1
 package() { echo "$work/out/$1_$version-1_$(dpkg --print-architecture).deb"; }
 
 # Prints the sorted files of a package, without directories and with the multi-arch folder removed.
@@ -22,7 +18,7 @@ expected() { printf '%s\n' "$@" | sort | xargs; }
 
 # shellcheck disable=SC2046
 check "$library: files" \
-  "$(expected "usr/lib/libbeachdb.so.${version%.*}" "usr/lib/libbeachdb.so.$version" $(documents "$library"))" \
+  "$(expected "usr/lib/libbeachdb.so.0.1" "usr/lib/libbeachdb.so.$version" $(documents "$library"))" \
   "$(files "$library")"
 headers=$(cd "$root/include" && find beachdb -name '*.h')
 # shellcheck disable=SC2046,SC2086

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Checks that the shared library exports exactly the public API, including every symbol that was
-# ever released under this soname. Also checks that the soname is the major and minor version.
+# ever released under this soname. Also checks that the soname has not changed.
 # shellcheck source=tests/packages/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 library=$build/libbeachdb.so
@@ -42,12 +42,11 @@ check "whatever compiled programs may call is still there" "" \
 check "the library has no static object with a destructor (see base/exit_safe.h)" "" \
   "$(nm --quiet --print-file-name --undefined-only "$build/libbeachdb.a" | grep -w __cxa_atexit || true)"
 
-version=$(cached CMAKE_PROJECT_VERSION)
-check "the soname is major.minor" "libbeachdb.so.${version%.*}" \
+check "the soname is that of all releases" "libbeachdb.so.0.1" \
   "$(readelf -d "$library" | sed -n 's/.*soname: \[\(.*\)\]/\1/p')"
 check "the examples in other languages load that soname" \
   "$(grep -c . <<< "$(ls "$root"/examples/*.py "$root"/examples/node/*.cjs)")" \
-  "$(grep -lF "\"libbeachdb.so.${version%.*}\"" "$root"/examples/*.py "$root"/examples/node/*.cjs | wc -l)"
+  "$(grep -lF "\"libbeachdb.so.0.1\"" "$root"/examples/*.py "$root"/examples/node/*.cjs | wc -l)"
 if [ "$(uname -m)" = x86_64 ] && "$(cached CMAKE_CXX_COMPILER)" --version | grep -q 'Free Software Foundation'; then
   check "the loader learns which processors it runs on" yes \
     "$(readelf -n "$library" | grep -q 'x86 ISA needed:.*x86-64-v2' && echo yes)"

@@ -27,11 +27,6 @@ check() {
 cached() { sed -n "s/^$1:[A-Z]*=//p" "$build/CMakeCache.txt"; }
 sanitizers=$(cached BEACHDB_SANITIZE)
 
-if [ -n "$sanitizers" ] && "$(cached CMAKE_CXX_COMPILER)" --version | grep -q clang; then
-  echo "skipped: strangers to a library with the sanitizers of clang are not set up"
-  exit 0
-fi
-
 # A program that links a sanitized library must be sanitized too, and an interpreter must preload
 # the sanitizer's runtime.
 mkdir "$work/bin"
@@ -41,12 +36,13 @@ wrap() {  # NAME COMMAND...
 }
 CC=$(cached CMAKE_C_COMPILER)
 CXX=$(cached CMAKE_CXX_COMPILER)
+asan_runtime=${sanitizers:+$("$CXX" -print-file-name="libclang_rt.asan-$(uname -m).so")}
 wrap cc "$CC" ${sanitizers:+-fsanitize=$sanitizers}
 wrap c++ "$CXX" ${sanitizers:+-fsanitize=$sanitizers}
 for name in python3 node; do
   interpreter=$(command -v "$name") || continue
-  wrap "$name" env ${sanitizers:+LD_PRELOAD=$("$CXX" -print-file-name=libasan.so)} \
-    ${sanitizers:+ASAN_OPTIONS=detect_leaks=0:quarantine_size_mb=32:malloc_context_size=0:report_globals=0} "$interpreter"
+  wrap "$name" env ${sanitizers:+LD_PRELOAD=$asan_runtime} \
+    ${sanitizers:+ASAN_OPTIONS=detect_leaks=0:quarantine_size_mb=32} "$interpreter"
 done
 export NODE_PATH=$root/build/node/node_modules
 export CC=$work/bin/cc CXX=$work/bin/c++ PATH=$work/bin:$PATH

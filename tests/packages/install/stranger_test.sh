@@ -58,7 +58,7 @@ check "add_subdirectory: the build type is left alone" "CMAKE_BUILD_TYPE:STRING=
   "$(grep '^CMAKE_BUILD_TYPE:' "$work/embeds/CMakeCache.txt")"
 
 check "versions agree" "$(cached CMAKE_PROJECT_VERSION)" "$(pkg-config --modversion beachdb)"
-check "the programs run" "beach $(cached CMAKE_PROJECT_VERSION)" "$("$prefix/bin/beach" --version)"
+check "the programs run" "beach $(cached CMAKE_PROJECT_VERSION)" "$("$prefix/bin/beach" --version | cut -d ' ' -f 1,2)"
 check "no program for developers is installed" "" \
   "$(find "$prefix/bin" -name crash -o -name bench -o -name '*_test')"
 check "nothing leads back to the sources or the build" "" \

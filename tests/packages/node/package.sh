@@ -10,7 +10,7 @@ npm_options=(--offline --no-audit --no-fund --no-update-notifier --cache "$work/
 # checkout alone.
 copy_checkout() {
   mkdir -p "$work/checkout/bindings/node"
-  cp -r "$root"/{CMakeLists.txt,LICENSE,cmake,include,src} "$work/checkout"
+  cp -r "$root"/{CMakeLists.txt,LICENSE,VERSION.txt,cmake,include,src} "$work/checkout"
   tar -C "$root/bindings/node" --exclude=./node_modules --exclude=./build --exclude=./engine -c . |
     tar -C "$work/checkout/bindings/node" -x
 }

@@ -26,7 +26,7 @@ environment=()
 if [[ $sanitizers == *address* ]]; then
   # The sanitizer intercepts C++ exceptions only if libstdc++ is loaded at the start. With
   # PYTHONMALLOC, it also detects invalid accesses to Python objects.
-  environment=("LD_PRELOAD=$("$CXX" -print-file-name=libasan.so) $("$CXX" -print-file-name=libstdc++.so)"
+  environment=("LD_PRELOAD=$asan_runtime $("$CXX" -print-file-name=libstdc++.so)"
     ASAN_OPTIONS=detect_leaks=0:quarantine_size_mb=32:malloc_context_size=0 PYTHONMALLOC=malloc)
 fi
 BEACHDB_PYTHON_STEPS=2000 "$root/tests/packages/python/use_package.sh" env "${environment[@]}" "$work/venv/bin/python"

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
+
 namespace beachdb::console_blocks_test {
 namespace {
 
@@ -22,20 +24,20 @@ class ConsoleBlocksTest : public testing::Test {
   ConsoleOutcome RunPage(const std::string& contents) {
     std::ofstream(folder_ / "page.md") << contents;
     fs::create_directories(folder_ / "work");
-    return RunConsoleBlocks(folder_ / "page.md", BEACHDB_BIN_DIR, folder_ / "work");
+    return RunConsoleBlocks(folder_ / "page.md", BinDir(), folder_ / "work");
   }
 
   const fs::path folder_;
 };
 
 TEST_F(ConsoleBlocksTest, EveryPageShowsWhatItsCommandsPrint) {
-  const fs::path root = BEACHDB_SOURCE_DIR;
+  const fs::path root = SourceDir();
   int commands = 0;
   for (const fs::path& page : PagesWithConsoleBlocks(root)) {
     SCOPED_TRACE(page);
     const fs::path work = folder_ / page.stem();
     fs::create_directories(work);
-    const ConsoleOutcome outcome = RunConsoleBlocks(page, BEACHDB_BIN_DIR, work);
+    const ConsoleOutcome outcome = RunConsoleBlocks(page, BinDir(), work);
     commands += outcome.commands;
     for (const std::string& fault : outcome.faults) ADD_FAILURE() << fault;
   }

@@ -12,6 +12,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
+
 namespace beachdb::docs_check_test {
 namespace {
 
@@ -20,7 +22,7 @@ using testing::ElementsAre;
 using testing::IsEmpty;
 
 TEST(DocsTest, WhatThePagesTellAReaderToTypeAndOpenExists) {
-  EXPECT_THAT(CheckDocs(BEACHDB_SOURCE_DIR), IsEmpty());
+  EXPECT_THAT(CheckDocs(SourceDir()), IsEmpty());
 }
 
 // Creates a minimal repository, for which each test writes a README.md.

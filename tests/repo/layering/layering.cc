@@ -142,6 +142,7 @@ class Checker {
         is_layer |= folder == path;
         is_group |= folder.parent_path() == path;
       }
+      if (path == "src/CMakeLists.txt") continue;
       if (is_group) {
         CheckFolders(path);
       } else if (entry.is_directory() ? !is_layer

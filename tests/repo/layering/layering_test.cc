@@ -12,6 +12,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
+
 namespace beachdb::layering_test {
 namespace {
 
@@ -56,7 +58,7 @@ class LayeringTest : public testing::Test {
 };
 
 TEST(SourceTreeTest, StandsAsTheFloorPlanSays) {
-  EXPECT_THAT(CheckLayering(BEACHDB_SOURCE_DIR), IsEmpty());
+  EXPECT_THAT(CheckLayering(SourceDir()), IsEmpty());
 }
 
 TEST_F(LayeringTest, AnOrderlyTreeHasNoComplaint) { EXPECT_THAT(CheckLayering(root_), IsEmpty()); }

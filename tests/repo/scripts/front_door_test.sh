@@ -1,10 +1,7 @@
 #!/bin/bash
-# Checks the targets and the help of the Makefile, and that the CI script fails when a step fails.
-# Nothing is built, because make either does a dry run or is replaced by a stub.
+# Checks the targets and the help of the Makefile. Nothing is built, because make only does dry runs.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 unset MAKEFLAGS MAKELEVEL MFLAGS
 
 failures=0
@@ -17,7 +14,7 @@ check() {  # DESCRIPTION EXPECTED FOUND
   fi
 }
 # Prints the programs that a target runs, in order and without their arguments.
-plan() { make -C "$root" -n "$1" | sed -nE 's,.*\b(scripts/[a-z-]+|bin/[a-z]+).*,\1,p' | xargs; }
+plan() { make -C "$root" -n "$1" | sed -nE 's,.*\b(scripts/[a-z/-]+|bin/[a-z]+).*,\1,p' | xargs; }
 
 check "make alone prints the help" "$(make -C "$root" help)" "$(make -C "$root")"
 check "every target is in the help" \
@@ -41,30 +38,14 @@ check "make install says where" "cmake --install build/release --prefix /opt/bea
   "$(make --no-print-directory -C "$root" -n install PREFIX=/opt/beach | tail -n 1)"
 check "make deb installs packages, builds, packs" \
   "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/release/build-deb" "$(plan deb)"
-for step in install-ruff check-format check-scripts check-python check-python-package check-rust check-web check-the-checks \
-  "build clang lint all_verify_interface_header_sets" "build tsan"; do
+check "make test uses the build of make run" release \
+  "$(make -C "$root" -n test | awk '$1 == "scripts/run-tests" { print $2 }')"
+check "make sanitize runs both sanitizer builds" "asan-ubsan asan tsan tsan" \
+  "$(make -C "$root" -n sanitize | awk '$1 == "scripts/run-tests" { print $2, $3 }' | xargs)"
+check "make proof is make soak" "$(make -C "$root" -n soak)" "$(make -C "$root" -n proof)"
+for step in setup/install-ruff check/check-{format,scripts,python,python-package,rust,web,the-checks,cpp} \
+  "check/check-cpp --alone" "run-tests tsan .*"; do
   check "make check has the step $step" 1 "$(make -C "$root" -n check | grep -c "scripts/$step\$")"
 done
-
-# Run .ci/run with a stub for make, which fails on the target named in FAILS_AT.
-mkdir "$work/bin"
-cat > "$work/bin/make" << 'END'
-#!/bin/bash
-echo "$1" >> "$WORK/calls"
-[ "$1" != "$FAILS_AT" ]
-END
-chmod +x "$work/bin/make"
-ci() {  # takes the target that should fail; sets $status and $calls
-  : > "$work/calls"
-  status=0
-  WORK=$work FAILS_AT=$1 PATH=$work/bin:$PATH "$root/.ci/run" > /dev/null || status=$?
-  calls=$(xargs < "$work/calls")
-}
-ci none
-check "ci: all well" "0: check-code test" "$status: $calls"
-ci check-code
-check "ci: a failed make check-code fails it" "1: check-code" "$status: $calls"
-ci test
-check "ci: a failed make test fails it" "1: check-code test" "$status: $calls"
 
 [ "$failures" -eq 0 ] || exit 1

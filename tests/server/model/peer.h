@@ -12,6 +12,7 @@
 #include <string>
 
 #include "tests/server/model/wire.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::server_model {
 
@@ -63,7 +64,7 @@ class Peer {
   // Debian's redis-check-rdb is the whole server, and acts as one when it is called redis-server.
   static std::string Program() {
     if (const char* chosen = std::getenv("BEACHDB_MODEL_PEER")) return chosen;
-    const std::string newest = BEACHDB_SOURCE_DIR "/build/conda/clients/bin/redis-server";
+    const std::string newest = SourceDir() + "/build/conda/clients/bin/redis-server";
     return std::filesystem::exists(newest) ? newest : "redis-check-rdb";
   }
 

@@ -17,6 +17,7 @@
 #include "daemon/log_writer.h"
 #include "tests/support/campaign_seeds.h"
 #include "tests/support/counter_history.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::process_test {
 namespace {
@@ -39,13 +40,14 @@ class ProcessTest : public testing::Test {
   // Starts beachd. The test stops reading the log once the server is ready, so every later log line
   // raises SIGPIPE in the server.
   void Start() {
+    const std::string program = BinDir() + "/beachd";
     int log[2];
     ASSERT_EQ(::pipe2(log, O_CLOEXEC), 0);
     if ((pid_ = ::fork()) == 0) {
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
       ::dup2(log[1], STDERR_FILENO);
       ::setrlimit(RLIMIT_NOFILE, &files_);
-      ::execl(BEACHDB_BIN_DIR "/beachd", "beachd", "--dir", directory_.c_str(), "--bind=127.0.0.1",
+      ::execl(program.c_str(), "beachd", "--dir", directory_.c_str(), "--bind=127.0.0.1",
               "--port=0", "--http-port=off", "--reactors=2", "--write-buffer=64kb", nullptr);
       ::_exit(127);
     }

@@ -8,6 +8,7 @@
 #include "base/strings.h"
 #include "commands/table.h"
 #include "tests/server/simulated/sim_server.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::server_test {
 namespace {
@@ -16,7 +17,7 @@ namespace {
 std::map<std::string, std::vector<std::string>> CommandScripts() {
   std::map<std::string, std::vector<std::string>> scripts;
   for (const auto& entry :
-       std::filesystem::directory_iterator(BEACHDB_SOURCE_DIR "/tests/server/simulated/commands")) {
+       std::filesystem::directory_iterator(SourceDir() + "/tests/server/simulated/commands")) {
     std::ifstream file(entry.path());
     for (std::string line; std::getline(file, line);)
       scripts[entry.path().filename()].push_back(line);

@@ -7,6 +7,7 @@
 #include "inspector/routes.h"
 #include "inspector/web_files.h"
 #include "tests/server/simulated/inspector_client.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::server_test::inspector_access_test {
 namespace {
@@ -129,7 +130,7 @@ SIM_TEST(InspectorAccessTest, ThePageNeedsNoLoginAndHasAStrictPolicy) {
 }
 
 SIM_TEST(InspectorAccessTest, EveryRouteAndEveryFieldIsDocumented) {
-  std::ifstream file(BEACHDB_SOURCE_DIR "/docs/reference/http-inspector.md");
+  std::ifstream file(SourceDir() + "/docs/reference/http-inspector.md");
   const std::string manual(std::istreambuf_iterator<char>(file), {});
   const auto requests = FillAndListRequests(*this);
   InspectorClient get(*this);

@@ -23,6 +23,7 @@
 #include "service/settings.h"
 #include "service/status/metric_export.h"
 #include "tests/server/simulated/fake_cluster.h"
+#include "tests/support/paths.h"
 
 namespace beachdb::server_test::reference_test {
 namespace {
@@ -37,7 +38,7 @@ constexpr std::string_view kBeginMarker =
 constexpr std::string_view kEndMarker = "<!-- End of generated text. -->\n";
 
 std::string PagePath(std::string_view name) {
-  return fmt::format("{}/docs/reference/{}", BEACHDB_SOURCE_DIR, name);
+  return fmt::format("{}/docs/reference/{}", SourceDir(), name);
 }
 
 std::string ReadPage(std::string_view name) {

@@ -13,6 +13,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "tests/support/paths.h"
 #include "tests/support/test_world.h"
 #include "tests/tools/cli/program.h"
 
@@ -38,7 +39,7 @@ class HostileTest : public testing::Test {
   ProgramResult Shell(const std::string& command) const {
     const std::string errors = folder_.Path("stderr");
     const int status = std::system(  // NOLINT(cert-env33-c): the shell's redirections are the test
-        fmt::format("timeout 60 {}/{} 2> {}", BEACHDB_BIN_DIR, command, errors).c_str());
+        fmt::format("timeout 60 {}/{} 2> {}", BinDir(), command, errors).c_str());
     ProgramResult result;
     result.exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : 128;
     result.err = ReadWholeFile(errors);

@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
 #include "tests/tools/cli/program.h"
 
 namespace beachdb::load_kinds_test {
@@ -173,7 +174,7 @@ TEST_F(LoadKindsTest, AMistakeLateInAFileIsToldBeforeAnythingIsStored) {
   // A pipe can be read only once, so the records before the error are stored and reported.
   const std::string file = folder_.Write("file", lines + "no tab\n");
   const std::string command = fmt::format("cat {} | {}/beach --db {} load - --format tsv 2> {}",
-                                          file, BEACHDB_BIN_DIR, db_, folder_.Path("said"));
+                                          file, BinDir(), db_, folder_.Path("said"));
   EXPECT_NE(std::system(command.c_str()), 0);  // NOLINT(cert-env33-c): the shell's pipe is the test
   EXPECT_THAT(ReadWholeFile(folder_.Path("said")),
               HasSubstr("; 5,000 records before it committed"));

@@ -17,6 +17,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
+
 namespace beachdb {
 namespace {
 
@@ -56,7 +58,7 @@ std::string TestFolder::Write(const std::string& name, const std::string& conten
 
 ProgramResult RunProgram(const std::string& name, const std::vector<std::string>& arguments,
                          const std::string& input) {
-  std::string program = std::string(BEACHDB_BIN_DIR) + "/" + name;
+  std::string program = BinDir() + "/" + name;
   std::vector<std::string> words = arguments;
   std::vector<char*> argv = {program.data()};
   for (std::string& word : words) argv.push_back(word.data());
@@ -85,7 +87,7 @@ ProgramResult RunProgram(const std::string& name, const std::vector<std::string>
 }
 
 void LoadAndKill(const std::string& database, const std::string& lines) {
-  const std::string program = std::string(BEACHDB_BIN_DIR) + "/beach";
+  const std::string program = BinDir() + "/beach";
   const std::string wanted = std::to_string(std::count(lines.begin(), lines.end(), '\n')) + "\n";
   // The ack log is a named pipe, so that reading it waits for the acknowledgements.
   const std::string ack_log = database + ".acks";

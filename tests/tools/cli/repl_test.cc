@@ -16,6 +16,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
 #include "tests/tools/cli/program.h"
 
 namespace beachdb::repl_test {
@@ -117,7 +118,7 @@ class Terminal {
     EXPECT_EQ(::grantpt(master_), 0);
     EXPECT_EQ(::unlockpt(master_), 0);
     const std::string name = ::ptsname(master_);
-    const std::string program = std::string(BEACHDB_BIN_DIR) + "/beach";
+    const std::string program = BinDir() + "/beach";
     child_ = ::fork();
     if (child_ == 0) {
       ::setsid();

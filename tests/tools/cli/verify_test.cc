@@ -21,6 +21,7 @@
 #include "sstable/filter.h"
 #include "sstable/index_block.h"
 #include "sstable/table_properties.h"
+#include "tests/support/paths.h"
 #include "tests/tools/cli/handmade_database.h"
 #include "tests/tools/cli/program.h"
 
@@ -292,7 +293,7 @@ std::string OnATerminal(const Strings& arguments) {
   EXPECT_EQ(::grantpt(terminal), 0);
   EXPECT_EQ(::unlockpt(terminal), 0);
   const std::string name = ::ptsname(terminal);
-  std::string program = std::string(BEACHDB_BIN_DIR) + "/beach";
+  std::string program = BinDir() + "/beach";
   Strings words = arguments;
   std::vector<char*> argv = {program.data()};
   for (std::string& word : words) argv.push_back(word.data());

@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "tests/support/paths.h"
 #include "tests/support/sample_files.h"
 #include "tests/tools/cli/program.h"
 
@@ -107,7 +108,7 @@ const std::vector<GoldenCase> kCases = {
 };
 // clang-format on
 
-fs::path GoldenFolder() { return fs::path(BEACHDB_SOURCE_DIR) / "tests/tools/golden"; }
+fs::path GoldenFolder() { return fs::path(SourceDir()) / "tests/tools/golden"; }
 
 // Runs the case, and returns its command line, output and exit code as one text.
 std::string Transcript(const GoldenCase& c) {

@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "sstable/part_rules.h"
+#include "tests/support/paths.h"
 #include "tests/support/sample_files.h"
 #include "tests/tools/cli/program.h"
 
@@ -25,7 +26,7 @@ namespace {
 namespace fs = std::filesystem;
 using testing::UnorderedElementsAreArray;
 
-const fs::path kSource = BEACHDB_SOURCE_DIR;
+const fs::path kSource = SourceDir();
 const fs::path kModules = kSource / "build" / "npm";
 const fs::path kFormats = kSource / "docs" / "reference" / "formats";
 

@@ -1,0 +1,41 @@
+# Defines the fuzz targets. As a test, a target replays its inputs in corpus/. The preset fuzz builds
+# the targets with libFuzzer.
+set(labels fuzz release asan)
+add_custom_target(fuzzers)
+add_library(beachdb_fuzz_replay OBJECT EXCLUDE_FROM_ALL replay_main.cc)
+
+# Defines <name>_fuzz, which links the layers in the further arguments.
+function(beachdb_fuzz_target name)
+  add_executable(${name}_fuzz ${name}_fuzz.cc)
+  beachdb_test_code(${name}_fuzz)
+  list(TRANSFORM ARGN PREPEND beachdb_)
+  target_link_libraries(${name}_fuzz PRIVATE ${ARGN})
+  if(BEACHDB_LIBFUZZER)
+    target_compile_options(${name}_fuzz PRIVATE -O1)
+    target_link_options(${name}_fuzz PRIVATE -fsanitize=fuzzer)
+    set(replay -runs=0)
+  else()
+    target_link_libraries(${name}_fuzz PRIVATE beachdb_fuzz_replay)
+  endif()
+  add_dependencies(fuzzers ${name}_fuzz)
+  beachdb_build_for_labels("${labels}" ${name}_fuzz)
+  add_test(NAME fuzz/${name} COMMAND ${name}_fuzz ${replay} "${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name}")
+  set_tests_properties(fuzz/${name} PROPERTIES LABELS "${labels}" TIMEOUT ${BEACHDB_TEST_TIMEOUT_S})
+endfunction()
+
+foreach(name backup_record batch export file_header key load_input log manifest raft_log record
+             record_text table text_line)
+  beachdb_fuzz_target(${name} tools)
+endforeach()
+beachdb_fuzz_target(api engine sim)
+beachdb_fuzz_target(database engine sim)
+beachdb_fuzz_target(frame protocol)
+beachdb_fuzz_target(message_pack scripts)
+beachdb_fuzz_target(peer peers)
+beachdb_fuzz_target(peer_message replication)
+beachdb_fuzz_target(rdb rdb)
+beachdb_fuzz_target(resp protocol)
+
+foreach(part comparison follower operation outside_tables reads runner setup)
+  target_sources(api_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/tests/engine/metamorphic/${part}.cc")
+endforeach()

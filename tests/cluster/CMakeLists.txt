@@ -1,0 +1,5 @@
+# Defines the suites of the cluster. cmake/Tests.cmake explains the arguments.
+beachdb_suite(clients NEEDS beachd beach TIERS release asan tsan)
+beachdb_suite(processes NEEDS beachd TIERS release asan tsan)
+beachdb_suite(scripts NEEDS ${programs})
+beachdb_suite(simulated LINKS daemon client SOURCES ../engine/concurrency/linearizability.cc)

@@ -1,0 +1,21 @@
+# Defines the suites of the storage engine. cmake/Tests.cmake explains the arguments.
+beachdb_suite(concurrency LINKS engine TIERS release asan tsan)
+beachdb_suite(crash LINKS tools NEEDS crash)
+beachdb_suite(damage LINKS tools)
+beachdb_suite(direct_reads LINKS engine)
+beachdb_suite(errors LINKS engine)
+beachdb_suite(failpoints LINKS engine)
+beachdb_suite(limits LINKS engine TIERS release asan tsan)
+beachdb_suite(metamorphic LINKS engine TIERS release asan tsan)
+beachdb_suite(model LINKS engine)
+beachdb_suite(os LINKS tools)
+beachdb_suite(power_cut LINKS engine)
+beachdb_suite(real_disk LINKS engine)
+beachdb_suite(scale LINKS engine)
+beachdb_suite(skipped_syncs LINKS engine)
+
+if(TARGET beachdb_pkg_leveldb)
+  target_link_libraries(tests_engine_metamorphic PRIVATE beachdb_pkg_leveldb)
+endif()
+target_compile_definitions(tests_engine_metamorphic PRIVATE
+                           BEACHDB_PEER_LEVELDB=$<TARGET_EXISTS:beachdb_pkg_leveldb>)
