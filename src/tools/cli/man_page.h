@@ -16,7 +16,7 @@ class Success;
 namespace beachdb::tools {
 
 // Returns the page as roff text. `what` is the summary in the NAME section, and `version` is a text
-// such as "beach 0.1.0". The page has no date, so that builds are reproducible.
+// such as "beach 0.4.0". The page has no date, so that builds are reproducible.
 std::string ManPage(const CommandModel& program, std::string_view what, std::string_view version);
 
 // Adds the flag --man, which prints the manual page.
