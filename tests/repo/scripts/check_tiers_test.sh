@@ -1,0 +1,35 @@
+#!/bin/bash
+# Checks that scripts/check/check-tiers finds each kind of test that has run in no tier.
+# shellcheck source=tests/support/checks.sh
+. "$(dirname "$0")/../../support/checks.sh"
+
+mkdir -p src/storage/wal tests/engine/crash fuzz scripts/check build/{release,asan-ubsan,tsan}/results
+echo "storage/wal: base" > src/LAYERS
+printf 'TEST(LogTest, Plain) {}\nTEST_P(LogTest,\n       WithParameter) {}\n' > src/storage/wal/log_test.cc
+echo 'TEST_F(KillTest, NeedsInvariants) {}' > tests/engine/crash/kill_test.cc
+touch src/storage/wal/in_c_test.c tests/engine/crash/script_test.sh fuzz/log_fuzz.cc scripts/check/may-be-skipped.txt
+tests=(wal/LogTest.Plain wal/Sizes/LogTest.WithParameter/4096 wal/in_c_test engine/crash/script_test fuzz/log)
+
+results() {  # FILE STATUS NAME...
+  { echo "<testsuite>"; printf "<testcase name='%s' status='$2'/>\n" "${@:3}"; echo "</testsuite>"; } > "build/$1"
+}
+tiers() { "$root/scripts/check/check-tiers" --root "$work"; }
+
+results release/results/label_release.xml run "${tests[@]}"
+results asan-ubsan/results/label_asan.xml run engine/crash/KillTest.NeedsInvariants
+check "a tier without results is an error" "*run make tsan first <exit 1>" tiers
+results tsan/results/label_tsan.xml notrun wal/LogTest.Plain
+check "one tier is enough for each test" "tiers: 6 of 6 tests *" tiers
+
+for left_out in "${!tests[@]}"; do
+  results release/results/label_release.xml run "${tests[@]:0:left_out}" "${tests[@]:left_out+1}"
+  check "${tests[left_out]} is missed if it has no result" "*has not passed in any tier*<exit 1>" tiers
+done
+
+results release/results/label_release.xml run "${tests[@]}"
+results asan-ubsan/results/label_asan.xml notrun engine/crash/KillTest.NeedsInvariants
+check "a skipped test is named with its file" "*kill_test.cc: engine/crash/KillTest.NeedsInvariants has not*<exit 1>" tiers
+echo 'engine/crash/KillTest.*' > scripts/check/may-be-skipped.txt
+check "a test that depends on the machine is only reported" "*cannot run engine/crash/KillTest.NeedsInvariants*5 of 6*" tiers
+
+[ "$failures" -eq 0 ] || exit 1
