@@ -67,8 +67,8 @@ TEST(ThreadExecutorTest, TasksOfTheFlushLaneRunOneByOneInOrder) {
 }
 
 TEST(ThreadExecutorTest, AFlushNeverWaitsBehindACompaction) {
-  const auto executor = MakeThreadExecutor(1).value();
   std::atomic<std::uint32_t> flushed{0};
+  const auto executor = MakeThreadExecutor(1).value();
   executor->Schedule(Lane::kCompact, [&] { executor->WaitWhile(flushed, 0); });
   executor->Schedule(Lane::kFlush, [&] {
     flushed = 1;
@@ -79,8 +79,8 @@ TEST(ThreadExecutorTest, AFlushNeverWaitsBehindACompaction) {
 }
 
 TEST(ThreadExecutorTest, CompactionsRunSideBySideOnAsManyThreadsAsAskedFor) {
-  const auto executor = MakeThreadExecutor(3).value();
   std::atomic<std::uint32_t> together{0};
+  const auto executor = MakeThreadExecutor(3).value();
   for (int i = 0; i < 3; ++i) {
     executor->Schedule(Lane::kCompact, [&] {
       together.fetch_add(1);
@@ -238,9 +238,9 @@ TEST(ThreadExecutorTest, NoWakeUpIsLost) {
 }
 
 TEST(ThreadExecutorTest, OneWakeReachesEveryWaiter) {
-  const auto executor = MakeThreadExecutor(1).value();
   std::atomic<std::uint32_t> word{7};
   std::atomic<int> woken{0};
+  const auto executor = MakeThreadExecutor(1).value();
   std::vector<std::thread> waiters;
   for (int i = 0; i < 16; ++i) {
     waiters.emplace_back([&] {
