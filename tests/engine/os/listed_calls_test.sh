@@ -9,7 +9,7 @@ trap 'rm -rf "$work"' EXIT
 strace -qq -o /dev/null true 2> /dev/null || { echo "skipped: strace cannot trace here"; exit 0; }
 
 # These calls come from the loader, the sanitizers, and the example that kills its child process.
-not_ours="access arch_prctl execve exit_group gettid ioctl kill open pipe2 read readlink
+not_ours="access arch_prctl execve exit_group gettid ioctl kill open pipe2 read readlink readlinkat
           sched_getaffinity set_tid_address sigaltstack wait4"
 
 for example in "${BEACHDB_BUILD_DIR:?names the build}"/example_*; do
