@@ -148,9 +148,10 @@ endif()
 
 # mold links the tests and the large debug programs many times faster than the default linker. The
 # programs of a release do not use it.
-find_program(BEACHDB_MOLD mold)
 set(BEACHDB_FAST_LINKER "")
-if(PROJECT_IS_TOP_LEVEL AND BEACHDB_MOLD AND NOT BEACHDB_LTO AND NOT CMAKE_CROSSCOMPILING)
+find_program(BEACHDB_MOLD mold)
+if(PROJECT_IS_TOP_LEVEL AND BEACHDB_MOLD AND NOT BEACHDB_LTO AND NOT CMAKE_CROSSCOMPILING AND
+   CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 12.1)
   set(BEACHDB_FAST_LINKER $<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:-fuse-ld=mold>)
 endif()
 if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
