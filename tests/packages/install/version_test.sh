@@ -14,9 +14,9 @@ commit_of() {
 project=$work/project
 in_project() { git -C "$project" -c user.name=Test -c user.email=test@example.org -c commit.gpgsign=false "$@"; }
 mkdir -p "$project"/{cmake,vendored/cmake} "$work/archive"
-printf 'cmake/WriteCommit.cmake export-subst\n' > "$project/.gitattributes"
+cp "$root/.gitattributes" "$project"
 # In an archive of BeachDB, git has already replaced the placeholder.
-sed -E 's/^set\(commit "[^"]*"\)/set(commit "$Format:%h$")/' "$root/cmake/WriteCommit.cmake" |
+sed -E 's/^set\(commit "[0-9a-f]+"\)/set(commit "$Format:%h$")/' "$root/cmake/WriteCommit.cmake" |
   tee "$project/vendored/cmake/WriteCommit.cmake" > "$project/cmake/WriteCommit.cmake"
 in_project init --quiet
 in_project add .
@@ -24,6 +24,8 @@ in_project commit --quiet --message first
 in_project tag --annotate --message release v1
 in_project archive HEAD | tar -x -C "$work/archive"
 check "a checkout reports its commit, even if it has a tag" "$(in_project rev-parse --short=8 HEAD)" "$(commit_of "$project")"
+in_project worktree add --quiet --detach "$work/second"
+check "a second work tree reports its commit" "$(in_project rev-parse --short=8 HEAD)" "$(commit_of "$work/second")"
 check "an archive reports its commit" "$(in_project rev-parse --short HEAD)" "$(commit_of "$work/archive")"
 check "a copy inside another repository reports no commit" unknown "$(commit_of "$project/vendored")"
 echo >> "$project/.gitattributes"

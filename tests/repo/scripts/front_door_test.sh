@@ -2,7 +2,7 @@
 # Checks the targets and the help of the Makefile. Nothing is built, because make only does dry runs.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
-unset MAKEFLAGS MAKELEVEL MFLAGS
+unset MAKEFLAGS MAKELEVEL MFLAGS SUITE LAYER CTEST_ARGS
 
 failures=0
 check() {  # DESCRIPTION EXPECTED FOUND
