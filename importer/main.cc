@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/commit.h"
 #include "base/try.h"
 #include "importer/files.h"
 #include "importer/import.h"
@@ -33,6 +34,7 @@ complete. A keyspace is a column family of RocksDB or a database of LMDB.
   --duplicates-as-keys  LMDB: store each pair of an MDB_DUPSORT database as the key
                         EncodeKey(key, value), with an empty value.
   --help                Print this text.
+  --version             Print the version.
 
 Exit codes: 0 done, 2 invalid arguments, 3 corrupt data, 4 I/O error, 5 in use, 6 not supported.
 )";
@@ -49,20 +51,23 @@ Result<std::uint32_t> ParseTtl(std::string_view text) {
   return UsageError("--ttl needs a whole number of seconds below 2^32");
 }
 
-// Returns the settings, or nullopt if the user asked for help.
+// Returns the settings, or nullopt after it has answered --help or --version.
 Result<std::optional<Settings>> ParseArguments(int argc, char** argv) {
-  constexpr std::array<option, 9> kOptions = {{{"keyspace", required_argument, nullptr, 'k'},
-                                               {"prefix", required_argument, nullptr, 'p'},
-                                               {"reorder", no_argument, nullptr, 'r'},
-                                               {"skip-unfit", no_argument, nullptr, 's'},
-                                               {"ttl", required_argument, nullptr, 't'},
-                                               {"wal-dir", required_argument, nullptr, 'w'},
-                                               {"duplicates-as-keys", no_argument, nullptr, 'd'},
-                                               {"help", no_argument, nullptr, 'h'},
-                                               {}}};
+  constexpr std::array<option, 10> kOptions = {{{"keyspace", required_argument, nullptr, 'k'},
+                                                {"prefix", required_argument, nullptr, 'p'},
+                                                {"reorder", no_argument, nullptr, 'r'},
+                                                {"skip-unfit", no_argument, nullptr, 's'},
+                                                {"ttl", required_argument, nullptr, 't'},
+                                                {"wal-dir", required_argument, nullptr, 'w'},
+                                                {"duplicates-as-keys", no_argument, nullptr, 'd'},
+                                                {"help", no_argument, nullptr, 'h'},
+                                                {"version", no_argument, nullptr, 'v'},
+                                                {}}};
   Settings settings;
   for (int found = 0; (found = getopt_long(argc, argv, ":h", kOptions.data(), nullptr)) != -1;) {
-    if (found == 'h') return std::optional<Settings>();
+    if (found == 'h') std::fputs(kHelp, stdout);
+    if (found == 'v') std::printf("beach_import %s\n", VersionAndCommit());
+    if (found == 'h' || found == 'v') return std::optional<Settings>();
     if (found == ':') return UsageError(argv[optind - 1] + std::string(" needs a value"));
     if (found == '?') return UsageError(std::string("unknown option ") + argv[optind - 1]);
     if (found == 'k' && settings.keyspace.has_value()) return UsageError("give --keyspace once");
@@ -86,10 +91,7 @@ Result<std::optional<Settings>> ParseArguments(int argc, char** argv) {
 
 Status Run(int argc, char** argv) {
   ASSIGN_OR_RETURN(const auto settings, ParseArguments(argc, argv));
-  if (!settings.has_value()) {
-    std::fputs(kHelp, stdout);
-    return OkStatus();
-  }
+  if (!settings.has_value()) return OkStatus();
   ASSIGN_OR_RETURN(const std::string summary, Import(*settings));
   std::puts(summary.c_str());
   return OkStatus();

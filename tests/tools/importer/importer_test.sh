@@ -127,6 +127,8 @@ imports "$series" lmdb
 [ "$(stat -c %a "$work/previous")" = 700 ] || failed "the target lost its permissions"
 target=$work/previous run "$importer" level
 said "exists and is not an empty directory"
+run "$importer" --version
+said "beach_import $("$BEACHDB_BIN_DIR/beach" --version | cut -d " " -f 2) (commit "
 
 [ "$(describe_sources)" = "$before" ] || failed "a source has changed"
 [ "$failures" -eq 0 ]
