@@ -30,7 +30,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: run
-run: ## build, then run the main job on real data (installs what is missing)
+run: ## build, then load real data and demonstrate crash recovery and failover (installs what is missing)
 	@[ -x bin/beachd ] || echo "The first run takes about six minutes on two processors, plus" \
 	  "downloads. The first result appears after about two. A slow machine needs half as long again."
 	@scripts/setup/install-packages run
@@ -101,12 +101,12 @@ test-tools: ## install what the tests need
 test-unit: ## the tests of the layers on a debug build, or of one layer with LAYER=wal
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
-	@scripts/run-tests dev $(or $(LAYER),unit) $(RUN_TESTS)
+	@scripts/run-tests dev $(or $(LAYER),$(SUITE),unit) $(RUN_TESTS)
 
 .PHONY: test
 test: test-tools ## the whole suite on the optimised build, or one suite with SUITE=engine/crash
 	@scripts/build --configure -DBEACHDB_TESTS=ON release beachdb_commit
-	@scripts/run-tests release $(or $(SUITE),release) $(RUN_TESTS)
+	@scripts/run-tests release $(or $(LAYER),$(SUITE),release) $(RUN_TESTS)
 
 .PHONY: sanitize
 sanitize: asan tsan ## make asan and make tsan
@@ -115,15 +115,15 @@ sanitize: asan tsan ## make asan and make tsan
 .PHONY: asan
 asan: test-tools ## the tests under the address and undefined-behaviour sanitizers, or one SUITE=
 	@scripts/setup/install-packages sanitize
-	@scripts/run-tests asan-ubsan $(or $(SUITE),asan) $(RUN_TESTS)
+	@scripts/run-tests asan-ubsan $(or $(LAYER),$(SUITE),asan) $(RUN_TESTS)
 
 .PHONY: tsan
 tsan: test-tools ## the tests with real threads under the thread sanitizer, or one SUITE=
 	@scripts/setup/install-packages sanitize
-	@scripts/run-tests tsan $(or $(SUITE),tsan) $(RUN_TESTS)
+	@scripts/run-tests tsan $(or $(LAYER),$(SUITE),tsan) $(RUN_TESTS)
 
 .PHONY: check-tiers
-check-tiers: ## after make test and make sanitize: fail if a test has run in neither
+check-tiers: ## after make test and make sanitize: fail if a test has passed in no tier
 	@scripts/check/check-tiers
 
 .PHONY: check
@@ -305,7 +305,7 @@ soak: soak-programs ## every campaign of docs/internals/testing.md at length: MI
 	@scripts/soak --minutes $(or $(MINUTES),30)
 
 .PHONY: soak-long
-soak-long: soak-programs ## the same, round after round with new seeds: HOURS=8; goes on where it stopped
+soak-long: soak-programs ## repeat the campaigns with new seeds for HOURS=8; resumes if interrupted
 	@scripts/soak --hours $(or $(HOURS),8)
 
 .PHONY: proof
