@@ -25,3 +25,8 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
     beachdb_program_test(${layer}/${name} "${labels}" $<TARGET_FILE:${layer}_${name}>)
   endforeach()
 endforeach()
+
+# c_test replaces operator new, so it cannot also link the one of Clang's thread sanitizer.
+if(BEACHDB_SANITIZE STREQUAL "thread")
+  target_link_options(c_test PRIVATE $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize-link-c++-runtime>)
+endif()

@@ -170,7 +170,7 @@ TEST_F(ProcessTest, ClientsCannotTakeTheDescriptorsOfTheEngine) {
 }
 
 TEST_F(ProcessTest, MemoryReturnsToTheSystemAfterLargeValues) {
-#if defined(__SANITIZE_ADDRESS__)
+#if defined(BEACHDB_SANITIZED)
   GTEST_SKIP() << "the sanitizer replaces the allocator";
 #endif
   Start();
@@ -191,8 +191,8 @@ TEST(LogWriterTest, AFullPipeBlocksNoCallerAndEveryLineIsWrittenOrCounted) {
   ASSERT_EQ(::pipe2(ends, O_CLOEXEC), 0);
   const service::Settings settings;
   constexpr int kLines = 3000;
-  server::LogWriter writer(settings, ends[1]);
-  for (int i = 0; i < kLines; ++i) writer.Log(LogLevel::kInfo, std::string(1000, 'x'));
+  std::optional<server::LogWriter> writer(std::in_place, settings, ends[1]);
+  for (int i = 0; i < kLines; ++i) writer->Log(LogLevel::kInfo, std::string(1000, 'x'));
   FILE* const log = ::fdopen(ends[0], "r");
   int written = 0, dropped = 0;
   for (char line[2000];
@@ -202,6 +202,7 @@ TEST(LogWriterTest, AFullPipeBlocksNoCallerAndEveryLineIsWrittenOrCounted) {
   }
   EXPECT_GT(dropped, 0);
   EXPECT_EQ(written + dropped, kLines);
+  writer.reset();
   std::fclose(log);
   ::close(ends[1]);
 }
