@@ -115,7 +115,8 @@ TEST_F(LimitsTest, AValueOfOneByteMoreThan1GiBIsRefusedBeforeItIsTouched) {
 }
 
 TEST_F(LimitsTest, AValueOf1GiBIsWrittenRecoveredFlushedAndRead) {
-  if (!MayUseGigabytes()) GTEST_SKIP() << "it needs 12 GiB and no sanitizer, or BEACHDB_LIMITS=full";
+  if (!MayUseGigabytes())
+    GTEST_SKIP() << "it needs 12 GiB and no sanitizer, or BEACHDB_LIMITS=full";
   const std::string value(kMaxValueSize, 'v');
   WriteBatch batch;
   ASSERT_TRUE(batch.Put("huge", value).ok());
