@@ -95,8 +95,10 @@ std::optional<Mismatch> Fault(const Case& c, RunOutcome* outcome = nullptr) {
 void Report(const Case& failing, const Mismatch& mismatch, const std::string& replay) {
   std::cerr << "step " << mismatch.step << ": " << mismatch.what << "\nreplay: " << replay
             << "\nshrinking\n";
+  // Shrinking takes minutes in a debug build, and make mutants needs only the verdict.
+  const std::size_t tries = GTEST_FLAG_GET(fail_fast) ? 0 : kShrinkTries;
   const Case shrunk = Shrink(
-      failing, [](const Case& c) { return Fault(c).has_value(); }, kShrinkTries);
+      failing, [](const Case& c) { return Fault(c).has_value(); }, tries);
   const std::optional<Mismatch> again = Fault(shrunk);
   const std::string path = testing::TempDir() + "metamorphic_failure.history";
   const std::string text = ToText(shrunk);
