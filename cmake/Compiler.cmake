@@ -63,7 +63,8 @@ if(PROJECT_IS_TOP_LEVEL)
   set(BEACHDB_CCACHE "${BEACHDB_CCACHE_PROGRAM}" CACHE STRING "The ccache program, or OFF")
   if(BEACHDB_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     set(CMAKE_CXX_COMPILER_LAUNCHER
-        env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 "${BEACHDB_CCACHE}")
+        env "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1
+        CCACHE_SLOPPINESS=pch_defines,time_macros "${BEACHDB_CCACHE}")
     add_compile_options(-fmacro-prefix-map=../../=)
   endif()
 endif()
@@ -176,6 +177,25 @@ function(beachdb_compile_by_folder target)
     cmake_path(GET folder FILENAME folder)
     set_source_files_properties("${source}" PROPERTIES UNITY_GROUP "${folder}")
   endforeach()
+endfunction()
+
+# Lets a target use precompiled standard headers, and the headers in the further arguments. The first
+# target of a `kind` compiles them for all others, which must have the same compiler options. Only a
+# release with GCC uses them, so that the other builds still notice a missing #include.
+function(beachdb_precompile_headers target kind)
+  if(NOT (PROJECT_IS_TOP_LEVEL AND BEACHDB_UNITY AND CMAKE_BUILD_TYPE STREQUAL "Release" AND
+          CMAKE_CXX_COMPILER_ID STREQUAL "GNU"))
+    return()
+  endif()
+  target_compile_options(${target} PRIVATE -fpch-preprocess)  # ccache needs this option.
+  get_property(first GLOBAL PROPERTY beachdb_precompiled_${kind})
+  if(first)
+    target_precompile_headers(${target} REUSE_FROM ${first})
+  else()
+    set_property(GLOBAL PROPERTY beachdb_precompiled_${kind} ${target})
+    target_precompile_headers(${target} PRIVATE <algorithm> <atomic> <chrono> <deque> <functional>
+      <map> <memory> <mutex> <optional> <set> <span> <string> <vector> <fmt/format.h> ${ARGN})
+  endif()
 endfunction()
 
 # In a release, moves the debug symbols of a program or shared library into the folder .debug beside
