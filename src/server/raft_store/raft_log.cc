@@ -54,7 +54,13 @@ Status RaftLog::Recover() {
       SyncStep("raft_recover_directory_sync", [&] { return fs.SyncDirectory(directory_); }));
   ASSIGN_OR_RETURN(ReplayedLog log, ReplayRaftLog(fs, directory_, group_));
   RETURN_IF_ERROR(spares_.Load());
-  if (log.outline.files().empty()) return Reset({});
+  if (log.outline.files().empty()) {
+    // The log is created before the vote file, and is never without a file afterwards.
+    ASSIGN_OR_RETURN(const bool has_vote, fs.Exists(VoteFilePath(directory_)));
+    if (!has_vote) return Reset({});
+    return RaftFileDamage(VoteFilePath(directory_), 0,
+                          "the node has a vote, but all files of its Raft log are missing");
+  }
 
   outline_ = std::move(log.outline);
   ASSIGN_OR_RETURN(writer_, LogFileWriter::Resume(fs, directory_, log.tail, options_.piece_bytes));

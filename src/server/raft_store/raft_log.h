@@ -43,7 +43,8 @@ class RaftLog {
  public:
   // Opens the log of `group` in `directory`, or creates an empty one whose base is {0, 0}. It
   // discards a write that a crash has interrupted, and makes everything that it keeps durable.
-  // Returns kCorruption, with the file and the offset, if an entry that was synced is damaged.
+  // Returns kCorruption, with the file and the offset, if an entry that was synced is damaged,
+  // or if the directory has a vote file but no log.
   static Result<std::unique_ptr<RaftLog>> Open(Environment& environment,
                                                const std::string& directory, GroupId group,
                                                const RaftLogOptions& options = {});
