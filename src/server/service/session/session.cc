@@ -319,7 +319,8 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
   if (spec.NeedsBarrier()) {
     pipeline.reads_data = true;
     pipeline.reads_bodies = pipeline.reads_bodies || spec.has(kReadsBodies);
-    pipeline.reads_latest = pipeline.reads_latest || !stale_reads_;
+    // A stale read after WATCH could miss a write that the watch does not report either.
+    pipeline.reads_latest = pipeline.reads_latest || !stale_reads_ || transaction_.is_watching();
   }
   // A follower must first catch up, or it would send invalidations for earlier writes.
   if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads_latest = true;

@@ -26,6 +26,7 @@ class TransactionState {
 
   // Returns whether the connection is between MULTI and EXEC.
   bool active() const { return queue_ != nullptr; }
+  bool is_watching() const { return watch_ != nullptr; }
   // Returns whether `spec` would be queued now instead of run.
   bool Queues(const CommandSpec& spec) const { return active() && !spec.has(kNotQueued); }
   // Returns the number of queued commands, or nullopt outside a transaction.
