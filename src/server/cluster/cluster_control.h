@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "cluster/condition.h"
 #include "cluster/ids.h"
 #include "cluster/membership.h"
 
@@ -42,6 +43,17 @@ struct NodeReport {
   std::uint64_t snapshot_bytes = 0;
   bool comparing = false;  // The node is computing a newer checksum.
   Checksum checksum;
+  // This field is sent only in a HealthReport, so a node of protocol version 1 has none.
+  std::optional<NodeHealth> health = {};
+
+  // Returns the node's condition, or what the other fields show of it.
+  Condition condition() const {
+    if (health) return health->condition;
+    if (diverged) return Condition::kDiverged;
+    if (stopping) return Condition::kStopping;
+    if (snapshot_bytes > 0) return Condition::kNeedsSnapshot;
+    return low_on_space ? Condition::kLowOnSpace : Condition::kFit;
+  }
 
   static void Fields(auto& self, auto& visit) {
     visit(self.protocol_version, self.addresses, self.wall_ms, self.term, self.leader,

@@ -22,8 +22,12 @@ struct GroupId {
   friend bool operator==(GroupId, GroupId) = default;
 };
 
-// The newest version of log entries and peer messages that this build understands.
-inline constexpr std::uint32_t kProtocolVersion = 1;
+// The newest version of the peer messages that this build understands. A node sends a peer only the
+// messages of that peer's version. Version 2 adds HealthReport.
+inline constexpr std::uint32_t kProtocolVersion = 2;
+// The version of log entries, of the stored state and of snapshot requests. It is independent of
+// kProtocolVersion, because every member must be able to read what any other one writes.
+inline constexpr std::uint32_t kRecordVersion = 1;
 
 struct LogPosition {
   std::uint64_t index = 0;

@@ -385,6 +385,10 @@ bool Connection::Sweep() {
   if (AnswerTimedOut() || DropIfStalled()) return true;
   session_.CloseUnusedScans(loop_.now);
   if (tracks() && SweepTracking()) return true;
+  // A closed connection is the only way to tell a Redis client that it has missed messages.
+  if (service_.cluster != nullptr && phase_ == Phase::kOpen && !loop_.stopping_since &&
+      MissesMessages())
+    Drop();
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
   if (!in_flight_.empty()) return gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);

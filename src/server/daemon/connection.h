@@ -146,6 +146,8 @@ class Connection {
   void WriteInvalidations(const std::vector<std::string>& encoded);
   // Returns true if the connection must be served. REQUIRES: tracking is on.
   bool SweepTracking();
+  // Returns whether the connection has subscriptions, and its node may have missed a message.
+  bool MissesMessages();
   void SendMonitorLines();
 
   // connection_rdb.cc defines the next three functions.
@@ -192,6 +194,8 @@ class Connection {
   std::optional<Barrier> barrier_;  // the read barrier that pipeline_ is waiting for
   std::vector<InFlight> in_flight_;
   std::uint64_t paused_until_ = 0;  // while CLIENT PAUSE holds pipeline_ back, the pause's end
+
+  std::uint64_t message_gaps_ = service_.message_gaps;  // its value at the latest sweep
 
   // True if invalidations must wait for the replies of the pipeline that is in flight.
   bool reads_tracked_keys_ = false;

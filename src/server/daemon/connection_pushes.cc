@@ -112,6 +112,12 @@ bool Connection::SweepTracking() {
   return invalidations_due_ <= loop_.now;
 }
 
+bool Connection::MissesMessages() {
+  const std::uint64_t gaps = service_.message_gaps;
+  const bool has_new_gap = std::exchange(message_gaps_, gaps) != gaps;
+  return !session_.subscriptions().empty() && (has_new_gap || !service_.log.Available().ok());
+}
+
 void Connection::SendMonitorLines() {
   // A reload of the users, or AUTH, may have taken the right to monitor away.
   if (const service::User* const user = session_.user(); user == nullptr || !user->admin)

@@ -178,8 +178,7 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   if (path == "/" && request.accept.starts_with("text/html")) return inspector::RedirectToPage();
   if (path == "/") return HttpResponse{200, kIndex, kPlainText};
   if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
-  if (service.health.ready() && service.log.ready())
-    return HttpResponse{200, "ready\n", kPlainText};
+  if (service.ready()) return HttpResponse{200, "ready\n", kPlainText};
   return HttpResponse{503, "not ready: /status says why\n", kPlainText};
 }
 

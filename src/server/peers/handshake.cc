@@ -169,6 +169,7 @@ Status Handshake::OnHello(std::string_view payload) {
   }
   peer_hello_ = payload;
   peer_ = std::move(hello.sender);
+  peer_.version = hello.version_max;
   step_ = Step::kProof;
   if (is_dialler_) {
     if (hello.purpose != own_.purpose) return Refusal("the hellos name different purposes");

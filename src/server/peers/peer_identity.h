@@ -15,6 +15,7 @@ struct PeerIdentity {
   NodeId node = 0;
   std::uint64_t process = 0;  // a random number that a node chooses each time it starts
   std::string address;        // the advertised peer address, as "host:port"
+  std::uint32_t version = kProtocolVersion;  // the newest protocol version that the node knows
 };
 
 // If neither a secret nor TLS is set, peers are not authenticated.

@@ -14,11 +14,11 @@ Result<T> DecodeVersioned(std::string_view payload) {
   std::uint32_t version = 0;
   Decoder decoder(payload);
   decoder(version);
-  if (decoder.ok() && version > kProtocolVersion) {
+  if (decoder.ok() && version > kRecordVersion) {
     return Error(Code::kNotSupported,
                  fmt::format("the log entry has version {}, but this build reads only up to "
                              "version {}: upgrade this node",
-                             version, kProtocolVersion));
+                             version, kRecordVersion));
   }
   std::optional<T> value = decoder.ok() && version > 0 ? Decode<T>(decoder.rest()) : std::nullopt;
   if (!value) return Error(Code::kCorruption, "the log entry is malformed");
@@ -30,7 +30,7 @@ Result<T> DecodeVersioned(std::string_view payload) {
 Payload EncodeEntry(const Entry& entry) {
   std::string bytes;
   bytes.reserve(entry.batch.size() + 64);
-  Encoder{bytes}(kProtocolVersion, entry);
+  Encoder{bytes}(kRecordVersion, entry);
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
@@ -39,7 +39,7 @@ Result<Entry> DecodeEntry(std::string_view payload) {
 }
 
 Payload EncodeMembers(const Membership& members) {
-  return std::make_shared<const std::string>(Encode(kProtocolVersion, members));
+  return std::make_shared<const std::string>(Encode(kRecordVersion, members));
 }
 
 Result<Membership> DecodeMembers(std::string_view payload) {

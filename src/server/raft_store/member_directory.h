@@ -20,10 +20,12 @@ namespace beachdb::cluster {
 struct NodeIdentity {
   NodeId node = 0;
   ClusterId cluster = 0;  // 0 until the node has found the cluster that it joins
-  // The ID that this directory had before `beach cluster rejoin`, or 0. The cluster removes that
-  // member once this node has become a voter.
+  // The ID that this directory had before `beach cluster rejoin`, or that of the silent member at
+  // this node's address, or 0. The cluster removes that member once this node has become a voter.
   NodeId replaces = 0;
   bool diverged = false;  // A comparison has shown that the data differs from the majority's.
+  // The node has started an empty cluster, and serves no clients until another node has joined.
+  bool awaits_peers = false;
 };
 
 inline std::string RaftDirectory(const std::string& directory) { return directory + "/raft"; }

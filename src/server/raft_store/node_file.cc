@@ -18,13 +18,16 @@ namespace beachdb::cluster {
 namespace {
 
 constexpr std::array<std::string_view, 4> kUnfinishedNames = {"none", "recover", "leave", "rejoin"};
+constexpr std::string_view kAwaitsPeersSuffix = " awaits-peers";
 constexpr std::string_view kDamagedNodeRemedy =
     "; start the node with an empty data directory, so that it joins as a new member";
 
 std::string NodeLine(const NodeFile& file) {
   const NodeIdentity& id = file.identity;
-  return fmt::format("{}1 {} {} {} {:d} {}", kNodeLabel, IdText(id.node), IdText(id.cluster),
-                     IdText(id.replaces), id.diverged, UnfinishedName(file.unfinished));
+  // Version 2 is written only while it is needed, so that an older build can open the directory.
+  return fmt::format("{}{} {} {} {} {:d} {}{}", kNodeLabel, id.awaits_peers ? 2 : 1,
+                     IdText(id.node), IdText(id.cluster), IdText(id.replaces), id.diverged,
+                     UnfinishedName(file.unfinished), id.awaits_peers ? kAwaitsPeersSuffix : "");
 }
 
 Result<NodeFile> DecodeNodeFile(std::string_view contents) {
@@ -37,11 +40,13 @@ Result<NodeFile> DecodeNodeFile(std::string_view contents) {
     std::from_chars(word.data(), word.data() + word.size(), number, 16);
     return number;
   };
-  if (const std::uint64_t version = take_number(); version > 1) {
+  if (const std::uint64_t version = take_number(); version > 2) {
     return Error(Code::kNotSupported,
-                 fmt::format("NODE: version {}, this build reads 1: use a newer build", version));
+                 fmt::format("NODE: version {}, this build reads 2: use a newer build", version));
   }
   NodeFile file{{take_number(), take_number(), take_number(), take_number() != 0}};
+  file.identity.awaits_peers = rest.ends_with(kAwaitsPeersSuffix);
+  if (file.identity.awaits_peers) rest.remove_suffix(kAwaitsPeersSuffix.size());
   for (std::size_t i = 0; i < kUnfinishedNames.size(); ++i) {
     if (rest == kUnfinishedNames[i]) file.unfinished = static_cast<Unfinished>(i);
   }

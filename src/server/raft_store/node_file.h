@@ -2,6 +2,7 @@
 //
 //   beachdb-node 1 <node> <cluster> <replaces> <diverged: 0 or 1> <unfinished> <checksum>
 //
+// Version 2 has the word "awaits-peers" before the checksum.
 // docs/reference/formats/member-directory.md specifies the fields.
 #pragma once
 

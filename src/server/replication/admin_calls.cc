@@ -27,6 +27,14 @@ Result<NodeId> AdminCalls::Resolve(const std::string& name) const {
       EscapeBytes(name), found.empty() ? "no member" : "several members"));
 }
 
+NodeId AdminCalls::RemovedNodeNamed(const std::string& name) const {
+  if (name.size() < 4 || Resolve(name).ok()) return 0;
+  for (const NodeId node : group_.removed()) {
+    if (IdText(node).starts_with(name)) return node;
+  }
+  return 0;
+}
+
 Status AdminCalls::Prepare(Open& open) const {
   AdminRequest& request = open.call.request;
   if (request.what == AdminWhat::kAdd) {
@@ -36,6 +44,9 @@ Status AdminCalls::Prepare(Open& open) const {
     if (!address.path.empty())
       return service::InvalidArgument("expected a peer address, host:port");
     request.target = address.ToString();
+  } else if (const NodeId replaced = RemovedNodeNamed(request.target);
+             replaced != 0 && request.what == AdminWhat::kReplace) {
+    open.node = replaced;  // A new node at the member's address has already replaced it.
   } else if (request.what != AdminWhat::kCompare &&
              (request.what != AdminWhat::kTransfer || !request.target.empty())) {
     ASSIGN_OR_RETURN(open.node, Resolve(request.target));
@@ -97,6 +108,7 @@ AdminCalls::Outcome AdminCalls::AdvanceAdd(const Open& open) const {
 AdminCalls::Outcome AdminCalls::AdvanceRemove(Open& open, bool removed) {
   if (group_.members().Find(open.node) != nullptr && !(removed && open.node == context_.id))
     return Ask(open, ChangeRequest::What::kRemove);
+  if (open.node != context_.id && !group_.has_stored_members()) return std::nullopt;
   return fmt::format("Node {} was removed. Stop its process if it still runs.", IdText(open.node));
 }
 

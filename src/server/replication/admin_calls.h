@@ -48,6 +48,8 @@ class AdminCalls {
   using Outcome = std::optional<Result<std::string>>;
 
   Result<NodeId> Resolve(const std::string& name) const;
+  // Returns the former member whose ID starts with `name`, or 0.
+  NodeId RemovedNodeNamed(const std::string& name) const;
   Status Prepare(Open& open) const;
   void Extend(Open& open) const;
   Outcome Ask(Open& open, ChangeRequest::What what);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/try.h"
@@ -53,13 +54,9 @@ Result<std::string> FindMember(service::Service& service, net::Network& network,
   return probe.member;
 }
 
-}  // namespace
-
-Result<bool> MustAwaitPeers(const NodeContext& context, const AppliedState& applied,
-                            const std::vector<std::string>& peers) {
-  const auto is_other = [&](const std::string& peer) { return peer != context.addresses.peer; };
+Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& applied) {
   if (context.service.settings.cluster != service::kClusterInit ||
-      applied.members.members.size() != 1 || std::none_of(peers.begin(), peers.end(), is_other))
+      applied.members.members.size() != 1)
     return false;
   const std::shared_ptr<Db> db = context.service.db.Current();
   Iterator keys = db->NewIterator();
@@ -68,6 +65,19 @@ Result<bool> MustAwaitPeers(const NodeContext& context, const AppliedState& appl
   while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
   RETURN_IF_ERROR(keys.status());
   return !keys.Valid();
+}
+
+}  // namespace
+
+Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
+                          const std::vector<std::string>& peers, NodeIdentity& identity) {
+  const auto is_other = [&](const std::string& peer) { return peer != context.addresses.peer; };
+  bool awaits = std::any_of(peers.begin(), peers.end(), is_other);
+  if (awaits && !identity.awaits_peers) {
+    ASSIGN_OR_RETURN(awaits, IsEmptyFirstNode(context, applied));
+  }
+  if (std::exchange(identity.awaits_peers, awaits) == awaits) return OkStatus();
+  return WriteNodeIdentity(context.service.db.fs(), context.service.settings.dir, identity);
 }
 
 Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,

@@ -17,10 +17,10 @@ namespace beachdb::cluster {
 Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
                                        const NodeOptions& options);
 
-// Returns whether this node must wait for one of `peers` before it serves clients. That is so for
-// an empty cluster of one that `init` has started, because its peers may merely have been
-// unreachable.
-Result<bool> MustAwaitPeers(const NodeContext& context, const AppliedState& applied,
-                            const std::vector<std::string>& peers);
+// Decides whether this node must wait for one of `peers` before it serves clients, and stores that
+// in `identity` and on disk. An empty cluster of one that `init` has started must wait, because its
+// peers may merely have been unreachable. It keeps waiting for as long as it is given any peers.
+Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
+                          const std::vector<std::string>& peers, NodeIdentity& identity);
 
 }  // namespace beachdb::cluster

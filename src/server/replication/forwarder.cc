@@ -166,6 +166,10 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
 
 void Forwarder::OnLinkUp(NodeId node) {
   linked_.insert(node);
+  SendFences(node);
+}
+
+void Forwarder::SendFences(NodeId node) {
   std::set<std::uint64_t> terms;
   for (const auto& [sequence, sent] : sent_) {
     if (sent.to.leader == node) terms.insert(sent.to.term);

@@ -14,7 +14,8 @@
 //
 // A blocked command has no entry until it is served, so it is sent again to each new leader.
 //
-// A fence is sent when a link is replaced within a term, because messages may have been lost.
+// A fence is sent when a link is replaced within a term, because messages may have been lost. It is
+// also sent after this node's engine has hung, because the leader then drops the node's waits.
 //
 // While clients of this node cache keys, a reply from the leader is held back until this node has
 // applied the writes. As on the leader, their invalidations are then queued before the reply is
@@ -62,6 +63,8 @@ class Forwarder {
 
   void OnLinkUp(NodeId node);
   void OnLinkDown(NodeId node) { linked_.erase(node); }
+  // Finds out which forwards to `node` were lost or dropped, so that they are sent again.
+  void SendFences(NodeId node);
   void OnResult(const ForwardResult& result, Source source);
   // Maps each key of the entry that only a NOLOOP client of this node has written to the client's
   // connection. Call it before OnResult for that entry.

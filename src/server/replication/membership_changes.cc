@@ -1,6 +1,7 @@
 #include "replication/membership_changes.h"
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
@@ -9,39 +10,78 @@
 
 namespace beachdb::cluster {
 
-const char* MembershipChanges::WhyUnfit(NodeId node) const {
-  if (!group_.members().IsVoter(node)) return "is not a voter yet";
+Condition MembershipChanges::ConditionOf(NodeId node) const {
   const NodeReport* const report = peers_.LiveReport(node);
-  if (report == nullptr) return "does not answer";
-  if (report->stopping) return "is stopping";
-  if (node == context_.id && context_.shared.stalled) return "has a storage engine that hangs";
-  if (report->diverged) return "has data that differs from the majority's";
-  return report->low_on_space ? "is low on disk space" : nullptr;
+  return report != nullptr ? report->condition() : Condition::kNoLeader;
 }
 
 NodeId MembershipChanges::Successor() const {
+  const auto rank = [this](NodeId node) {
+    return std::pair(VerdictOf(ConditionOf(node)), UINT64_MAX - group_.core().Matched(node));
+  };
   NodeId best = 0;
   for (const Member& member : group_.members().members) {
-    if (member.id == context_.id || WhyUnfit(member.id) != nullptr) continue;
-    if (best == 0 || group_.core().Matched(member.id) > group_.core().Matched(best))
-      best = member.id;
+    if (member.id == context_.id || !member.voter ||
+        !TraitsOf(ConditionOf(member.id)).may_take_over)
+      continue;
+    if (best == 0 || rank(member.id) < rank(best)) best = member.id;
   }
   return best;
 }
 
-Status MembershipChanges::Transfer(NodeId to) {
+Status MembershipChanges::OnTransferRequest(NodeId to) {
   if (to == context_.id) return OkStatus();
+  // Just after an election, the other nodes' reports do not show the leader yet. The sender repeats
+  // its request, so it is ignored while a voter is only passing through a condition.
+  const auto may_soon_lead = [this](NodeId node) {
+    const Condition condition = ConditionOf(node);
+    return node != context_.id && group_.members().IsVoter(node) && peers_.IsLive(node) &&
+           (condition == Condition::kNoLeader || condition == Condition::kStarting ||
+            condition == Condition::kBacklog);
+  };
   if (to == 0) to = Successor();
-  if (to == 0) return service::InvalidArgument("no other voter is able to take over as the leader");
-  if (const char* why = WhyUnfit(to))
-    return service::InvalidArgument(fmt::format("node {} cannot lead: it {}", IdText(to), why));
+  if (to == 0) {
+    for (const Member& member : group_.members().members) {
+      if (may_soon_lead(member.id)) return OkStatus();
+    }
+    return service::InvalidArgument("no other voter is able to take over as the leader");
+  }
+  if (may_soon_lead(to)) return OkStatus();
+
+  // A node with a worse verdict than this one would hand the leadership straight back.
+  const ConditionTraits& target = TraitsOf(ConditionOf(to));
+  std::string_view why;
+  if (!group_.members().IsVoter(to)) {
+    why = "is not a voter yet";
+  } else if (!peers_.IsLive(to)) {
+    why = "does not answer";
+  } else if (!target.may_take_over || target.verdict > VerdictOf(ConditionOf(context_.id))) {
+    why = target.description;
+  } else {
+    TransferTo(to);
+    return OkStatus();
+  }
+  return service::InvalidArgument(fmt::format("node {} cannot lead: it {}", IdText(to), why));
+}
+
+bool MembershipChanges::HandOverIfUnfit() {
+  const Condition own = ConditionOf(context_.id);
+  const NodeId successor = Successor();
+  // Every new leader is starting for a moment. If that lasts, it has a backlog instead.
+  if (successor == 0 || own == Condition::kStarting ||
+      VerdictOf(ConditionOf(successor)) >= VerdictOf(own))
+    return false;
+  TransferTo(successor);
+  return true;
+}
+
+void MembershipChanges::TransferTo(NodeId to) {
   // Writes wait during a transfer, so they get time to run between two attempts.
-  if (group_.state().transferee != 0 || context_.Now() < next_transfer_at_) return OkStatus();
+  if (group_.state().transferee != 0 || context_.Now() < next_transfer_at_) return;
   next_transfer_at_ = context_.Now() + 2 * context_.service.settings.election_timeout;
   context_.service.logger.Info("transferring the leadership to node " + IdText(to));
   group_.core().Transfer(to);
   group_.Drain();
-  return OkStatus();
 }
 
 Status MembershipChanges::Remove(NodeId node, bool force) {
@@ -64,7 +104,7 @@ Status MembershipChanges::Remove(NodeId node, bool force) {
         IdText(node), live, next.voters(), next.majority()));
   }
   // A leader never proposes its own removal. The request is repeated to its successor.
-  if (node == context_.id) return Transfer(0);
+  if (node == context_.id) return OnTransferRequest(0);
   group_.ProposeMembers(next);
   return OkStatus();
 }
@@ -76,7 +116,7 @@ Status MembershipChanges::OnRequest(const ChangeRequest& request) {
   }
   if (!group_.leads()) return OkStatus();
   if (request.what == ChangeRequest::What::kRemove) return Remove(request.node, request.force);
-  if (request.what == ChangeRequest::What::kTransfer) return Transfer(request.node);
+  if (request.what == ChangeRequest::What::kTransfer) return OnTransferRequest(request.node);
   return service::InvalidArgument("the leader does not know this request; upgrade it");
 }
 
@@ -89,7 +129,7 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
   Status outcome;
   if (next.IsVoter(request.node)) {
     if (!peers_.IsLive(request.replaces)) outcome = Remove(request.replaces, false);
-  } else if (group_.WasRemoved(request.node)) {
+  } else if (group_.removed().contains(request.node)) {
     outcome = service::InvalidArgument(
         "this node was removed; to add it again, start it with an empty directory");
   } else if (next.Find(request.node) == nullptr) {
@@ -103,8 +143,8 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
 
 void MembershipChanges::Advance() {
   const std::uint64_t caught_up = std::exchange(earlier_commit_, group_.state().commit);
-  if (!group_.leads()) return;
-  if (WhyUnfit(context_.id) != nullptr && Transfer(0).ok()) return;
+  // A leader whose engine hangs may never get as far as leads(), and must still hand over.
+  if (group_.state().leader != context_.id || HandOverIfUnfit() || !group_.leads()) return;
 
   Membership next = group_.members();
   for (Member& member : next.members) {

@@ -24,18 +24,20 @@ class MembershipChanges {
   // Returns an error with the reason if the request is refused.
   Status OnRequest(const ChangeRequest& request);
 
-  // Promotes a learner that has caught up, records a changed address, or hands the leadership over
-  // if this node is unfit for it. The loop calls this ten times per second.
+  // Promotes a learner that has caught up, records a changed address, or hands the leadership to a
+  // voter with a better verdict. The loop calls this ten times per second.
   void Advance();
 
-  // Returns the voter that should lead instead of this node, or 0 if no voter is fit to.
-  NodeId Successor() const;
-
  private:
-  // Returns why the member should not be the leader, or nullptr if it may be.
-  const char* WhyUnfit(NodeId node) const;
+  // Returns the condition that the node has reported. A silent node counts as having no leader.
+  Condition ConditionOf(NodeId node) const;
+  // Returns the other voter with the best verdict and the longest log, or 0 if none may take over.
+  NodeId Successor() const;
   Status Remove(NodeId node, bool force);
-  Status Transfer(NodeId to);
+  Status OnTransferRequest(NodeId to);  // `to` is 0 for the best successor.
+  // Starts a transfer, and returns true, if another voter has a better verdict than this node.
+  bool HandOverIfUnfit();
+  void TransferTo(NodeId to);
 
   const NodeContext& context_;
   RaftGroup& group_;

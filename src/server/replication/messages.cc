@@ -10,6 +10,8 @@ namespace {
 
 constexpr std::size_t kMessageKinds = std::variant_size_v<PeerMessage>;
 constexpr std::size_t kFirstSequencerKind = 10;
+constexpr std::size_t kLastSequencerKind = 16;
+static_assert(std::is_same_v<std::variant_alternative_t<kLastSequencerKind, PeerMessage>, EndWait>);
 static_assert(
     std::is_same_v<std::variant_alternative_t<kFirstSequencerKind, PeerMessage>, Forward>);
 
@@ -41,7 +43,8 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
 }
 
 bool IsForSequencer(std::string_view bytes) {
-  return !bytes.empty() && static_cast<std::uint8_t>(bytes.front()) >= kFirstSequencerKind;
+  const std::size_t kind = bytes.empty() ? 0 : static_cast<std::uint8_t>(bytes.front());
+  return kind >= kFirstSequencerKind && kind <= kLastSequencerKind;
 }
 
 }  // namespace beachdb::cluster

@@ -187,12 +187,20 @@ struct EndWait {
   static void Fields(auto& self, auto& visit) { visit(self.id, self.why); }
 };
 
+// Takes the place of a NodeReport between nodes that know protocol version 2.
+struct HealthReport {
+  NodeReport report;
+  NodeHealth health;
+
+  static void Fields(auto& self, auto& visit) { visit(self.report, self.health); }
+};
+
 // The order is part of the protocol. A ForwardResult with no commands means that the leader had no
 // memory for the forward.
 using PeerMessage =
     std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
-                 Fence, FenceReply, EndWatches, WaitBegun, EndWait>;
+                 Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

@@ -1,7 +1,7 @@
 #include "replication/node_status.h"
 
-#include <algorithm>
 #include <memory>
+#include <string>
 #include <utility>
 
 #include <fmt/format.h>
@@ -10,16 +10,40 @@
 
 namespace beachdb::cluster {
 
-std::string NodeStatus::WhyUnavailable(const ClusterStatus& status) const {
-  if (context_.shared.diverged) return "this node's data differs from that of the majority";
-  if (status.role == Role::kRemoved) return "this node was removed from the cluster";
-  if (awaits_peers)
-    return "this node has started a new cluster, and waits for one of cluster-peers to join";
-  const std::uint64_t leader_timeout =
-      std::max(3 * kSecond, 10 * context_.service.settings.election_timeout);
-  if (context_.Now() - led_at_ < leader_timeout) return "";
-  return status.role == Role::kJoining ? "this node has not joined the cluster yet"
-                                       : "this node has no leader, or cannot keep up with it";
+void NodeStatus::SetCondition(Condition condition, bool has_caught_up) {
+  using Serves = ConditionTraits::Serves;
+  SharedState& shared = context_.shared;
+  const ConditionTraits& traits = TraitsOf(condition);
+  MutexLock lock(mu_);
+  const std::uint64_t now = context_.Now();
+  if (traits.serves == Serves::kYes) served_at_ = now;
+  const bool refuses = traits.serves == Serves::kNo || now - served_at_ >= context_.StallNanos();
+  std::string why;
+  if (refuses) {
+    why = condition == Condition::kDiverged ? "this node's data differs from that of the majority"
+                                            : fmt::format("this node {}", traits.description);
+    shared.availability.Set(
+        service::TryAgain(why + "; try another node, or see: beach cluster status"));
+  }
+  shared.ready = has_caught_up && !refuses;
+  if (shared.unavailable.exchange(refuses) == refuses) return;
+  refuses ? context_.service.logger.Warning("refusing reads and writes: " + why)
+          : context_.service.logger.Info("this node serves clients again");
+  if (context_.callbacks.wake_readers) context_.callbacks.wake_readers();
+}
+
+void NodeStatus::PublishHangingLog() {
+  SetCondition(Condition::kLogHangs, false);
+  MutexLock lock(mu_);
+  ClusterStatus status = *context_.shared.status.Get();
+  // The other nodes have not heard from this one for seconds, and may have elected another leader.
+  status.leader = 0;
+  if (status.role == Role::kLeader) status.role = Role::kFollower;
+  for (MemberStatus& member : status.members) {
+    if (member.member.id == status.self && member.report)
+      member.report->health = NodeHealth{.condition = Condition::kLogHangs};
+  }
+  context_.shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
 }
 
 void NodeStatus::NoteLeader(const ClusterStatus& status) {
@@ -31,7 +55,7 @@ void NodeStatus::NoteLeader(const ClusterStatus& status) {
       {context_.service.clock.WallMicros() / 1000, status.term, status.leader});
 }
 
-void NodeStatus::Publish(ClusterStatus status, bool keeps_up) {
+void NodeStatus::Publish(ClusterStatus status) {
   SharedState& shared = context_.shared;
   leadership_ = {status.term, status.leader};
   if (status.leader != 0 && std::exchange(latest_leader_, leadership_) != leadership_) {
@@ -43,22 +67,9 @@ void NodeStatus::Publish(ClusterStatus status, bool keeps_up) {
   status.counters.leader_changes = leader_changes_;
   NoteLeader(status);
   status.recent_leaders = recent_leaders_;
-  if (keeps_up && status.role != Role::kJoining) led_at_ = context_.Now();
-  // A node is not ready after its start until it has applied an entry of the current leader.
-  caught_up_ = caught_up_ || (keeps_up && shared.applied_term == status.term);
-
-  const std::string why = WhyUnavailable(status);
-  if (!why.empty())
-    shared.availability.Set(
-        service::TryAgain(why + "; try another node, or see: beach cluster status"));
-  if (shared.unavailable.exchange(!why.empty()) == why.empty()) {
-    why.empty() ? context_.service.logger.Info("this node serves clients again")
-                : context_.service.logger.Warning("refusing reads and writes: " + why);
-    if (context_.callbacks.wake_readers) context_.callbacks.wake_readers();
-  }
   shared.has_data =
       status.role != Role::kJoining && status.role != Role::kRemoved && !shared.diverged;
-  shared.ready = caught_up_ && why.empty();
+  MutexLock lock(mu_);
   shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
 }
 

@@ -1,11 +1,13 @@
-// Derives from the state of the Raft loop whether this node can serve clients, and publishes that
-// and the node's status to the other threads. Only the Raft loop uses this class.
+// Derives from this node's condition whether it serves clients, and publishes that and the node's
+// status to the other threads.
+//
+// Thread safety: the watchdog calls PublishHangingLog, and the Raft loop calls the other methods.
 #pragma once
 
 #include <cstdint>
-#include <string>
 #include <vector>
 
+#include "base/mutex.h"
 #include "cluster/cluster_control.h"
 #include "replication/shared_state.h"
 
@@ -13,21 +15,19 @@ namespace beachdb::cluster {
 
 class NodeStatus {
  public:
-  explicit NodeStatus(const NodeContext& context) : context_(context), led_at_(context.Now()) {}
+  explicit NodeStatus(const NodeContext& context) : context_(context), served_at_(context.Now()) {}
 
   // Returns the leadership of the latest published status.
   Leadership leadership() const { return leadership_; }
 
-  // While this is true, the node refuses clients (see MustAwaitPeers).
-  bool awaits_peers = false;
-
-  // `keeps_up` says whether the leader in `status` is alive, and this node can apply its entries.
-  void Publish(ClusterStatus status, bool keeps_up);
+  // Lets requests wait or refuses them, as the condition demands. A node is not ready after its
+  // start until it has caught up.
+  void SetCondition(Condition condition, bool has_caught_up) EXCLUDES(mu_);
+  void Publish(ClusterStatus status) EXCLUDES(mu_);
+  // Speaks for the Raft loop while it hangs. The loop's next calls undo the effects.
+  void PublishHangingLog() EXCLUDES(mu_);
 
  private:
-  // Returns why requests should not wait on this node, or an empty string if they should.
-  std::string WhyUnavailable(const ClusterStatus& status) const;
-
   // Records the leader of `status` in recent_leaders_, if it has changed.
   void NoteLeader(const ClusterStatus& status);
 
@@ -36,8 +36,9 @@ class NodeStatus {
   Leadership latest_leader_;  // the latest leadership that had a leader
   std::uint64_t leader_changes_ = 0;
   std::vector<LeaderChange> recent_leaders_;
-  std::uint64_t led_at_;  // when this node last had a leader, or when it started
-  bool caught_up_ = false;
+
+  Mutex mu_;
+  std::uint64_t served_at_ GUARDED_BY(mu_);  // when the node could last serve, or when it started
 };
 
 }  // namespace beachdb::cluster

@@ -1,6 +1,7 @@
 #include "replication/peer_table.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace beachdb::cluster {
 
@@ -8,7 +9,10 @@ void PeerTable::NoteLinkUp(const PeerIdentity& identity) {
   Peer& peer = peers_[identity.node];
   peer.linked = true;
   peer.address = identity.address;
+  peer.version = identity.version;
   peer.heard_at = context_.Now();
+  // The node may have restarted since its latest report.
+  if (peer.report && peer.report->health) peer.report->health = NodeHealth();
 }
 
 void PeerTable::NoteLinkDown(NodeId node) { peers_[node].linked = false; }
@@ -35,6 +39,21 @@ void PeerTable::SendToLinked(const PeerMessage& message) {
   const std::string bytes = EncodeMessage(message);
   for (const auto& [node, peer] : peers_) {
     if (peer.linked) transport_.Send(node, Transport::Priority::kUrgent, bytes);
+  }
+}
+
+void PeerTable::SendReport(NodeId to, NodeReport report) {
+  // A node of version 1 would call the cluster unhealthy if it saw another version, and a rolling
+  // upgrade waits for a healthy status.
+  report.protocol_version = std::min(report.protocol_version, peers_[to].version);
+  if (report.protocol_version < 2) return Send(to, report);
+  NodeHealth health = *std::exchange(report.health, std::nullopt);
+  Send(to, HealthReport{std::move(report), std::move(health)});
+}
+
+void PeerTable::SendReportToLinked(const NodeReport& report) {
+  for (const auto& [node, peer] : peers_) {
+    if (peer.linked) SendReport(node, report);
   }
 }
 

@@ -29,6 +29,9 @@ class PeerTable {
   // Sends a small message ahead of any large ones. It is dropped if there is no link.
   void Send(NodeId to, const PeerMessage& message);
   void SendToLinked(const PeerMessage& message);
+  // Sends this node's report, in the form that the peer understands. REQUIRES: it has its health.
+  void SendReport(NodeId to, NodeReport report);
+  void SendReportToLinked(const NodeReport& report);
 
   // Returns whether `node` is this node, or has a link and was heard from recently.
   bool IsLive(NodeId node) const;
@@ -53,6 +56,7 @@ class PeerTable {
  private:
   struct Peer {
     bool linked = false;
+    std::uint32_t version = 0;  // the newest protocol version that it knows
     std::string address;
     std::uint64_t heard_at = 0;
     std::optional<NodeReport> report;

@@ -47,6 +47,7 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, T
   std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, applied));
   RETURN_IF_ERROR(opened->OpenFiles(group));
   const RaftLog& log = *opened->log_;
+  opened->synced_commit_ = log.commit();
   const std::vector<EntryOutline> outline = log.Outline();
   opened->core_.emplace(
       CoreOptions{.id = context.id,
@@ -176,7 +177,7 @@ bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status
       !Check(log_->Reset(snapshot.position)))
     return false;
   members_ = snapshot.members;
-  members_index_ = snapshot.position.index;
+  members_index_ = synced_commit_ = snapshot.position.index;
   passed_ = snapshot.position;
   passed_time_ms_ = snapshot.time_ms;
   ++counters_.snapshots_installed;
@@ -273,10 +274,12 @@ void RaftGroup::Persist() {
     std::uint64_t pieces = 1;
     const auto between_pieces = [&] {
       ++pieces;
+      context_.shared.loop_progress.Advance();
       SendKeepAlives();
     };
     if (!Check(StoreVote()) || !Check(log_->Sync(between_pieces))) return;
     has_unsynced_entries_ = false;
+    synced_commit_ = log_->commit();
     const std::uint64_t nanos = context_.Now() - began;
     recent_sync_nanos_[++counters_.log_syncs % recent_sync_nanos_.size()] = nanos / pieces;
     counters_.log_sync_nanos += nanos;
@@ -306,14 +309,14 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
   }
   if (next->voters() > members_.voters()) promoted_at_ = context_.Now();
   members_ = *std::move(next);
-  members_index_ = entry.index;
+  members_index_ = members_changed_at_ = entry.index;
 }
 
-// The commit index reaches the disk only with a later entry. Without one, the last voter would
-// restart with the old members, and wait for the vote of a removed node that has been shut down.
+// The commit index reaches the disk only with a later entry. Without one, the nodes would restart
+// with the old members, and might wait for a vote that the new members do not need.
 void RaftGroup::RecordCommit() {
   constexpr std::uint32_t kEmptyEntry[] = {0};
-  if (leads() && members_.voters() == 1 && HasRoomFor(1, 0) && core_->Propose(kEmptyEntry)) Drain();
+  if (leads() && HasRoomFor(1, 0) && core_->Propose(kEmptyEntry)) Drain();
 }
 
 void RaftGroup::PassCommitted() {

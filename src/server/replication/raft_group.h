@@ -49,10 +49,13 @@ class RaftGroup {
   std::uint64_t passed_time_ms() const { return passed_time_ms_; }
   // Returns an index at which the members were already what they are now.
   std::uint64_t members_index() const { return members_index_; }
+  // Returns whether the log durably records that the latest change of the members is committed.
+  // Until then, a restart would bring back the earlier members.
+  bool has_stored_members() const { return members_changed_at_ <= synced_commit_; }
   // Returns when this process last saw a member become a voter, or 0.
   std::uint64_t promoted_at() const { return promoted_at_; }
-  // Returns whether this process has seen the removal of `node`.
-  bool WasRemoved(NodeId node) const { return removed_.contains(node); }
+  // Returns the nodes whose removal this process has seen.
+  const std::set<NodeId>& removed() const { return removed_; }
   // Returns whether this node is the leader and has committed an entry of its term. Until then it
   // must not start reads or changes of the members.
   bool leads() const {
@@ -126,6 +129,8 @@ class RaftGroup {
   std::set<NodeId> removed_;
   std::uint64_t promoted_at_ = 0;
   std::uint64_t members_index_;
+  std::uint64_t members_changed_at_ = 0;  // the index of the latest change that was passed
+  std::uint64_t synced_commit_ = 0;       // the highest commit index that the log has on disk
   LogPosition passed_;
   std::uint64_t passed_time_ms_;
   Leadership passed_leadership_;

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "cluster/codec.h"
 #include "replication/first_start.h"
+#include "replication/watchdog.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {
@@ -38,6 +39,7 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
       admin(loop.context_, *loop.transport_, *group, *loop.peers_, changes),
       retention(loop.context_, *group, *loop.peers_, housekeeping),
       snapshots(loop.context_, *group, *loop.peers_, housekeeping, loop.Self(), loop.security_),
+      monitor(loop.context_, *group, *loop.peers_, snapshots),
       housekeeping(loop.context_.network) {}
 
 RaftLoop::RaftLoop(const NodeContext& context, NodeIdentity identity, PeerSecurity security,
@@ -57,10 +59,10 @@ Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
                       const AppliedState& applied) {
   service::Service& service = context_.service;
   context_.shared.diverged = identity_.diverged;
+  RETURN_IF_ERROR(DecideToAwaitPeers(context_, applied, seeds_, identity_));
   ASSIGN_OR_RETURN(transport_,
                    Transport::Start(context_.network, std::move(listeners), Self(), security_,
                                     service.environment.Seed(), service.logger, *this));
-  ASSIGN_OR_RETURN(status_.awaits_peers, MustAwaitPeers(context_, applied, seeds_));
   peers_.emplace(context_, *transport_);
   context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
   if (identity_.cluster != 0) RETURN_IF_ERROR(OpenGroup(applied));
@@ -68,6 +70,7 @@ Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
     const RaftLog& log = parts_->group->log();
     replay_end_ = {log.last_index(), *log.TermAt(log.last_index())};
   }
+  UpdateHealth();
   PublishStatus();
   return OkStatus();
 }
@@ -101,7 +104,7 @@ void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
   if (parts_ == nullptr) return;
   parts_->reads.OnLinkUp(peer.node);
   parts_->snapshots.OnLinkChange(peer.node);
-  peers_->Send(peer.node, Report());
+  peers_->SendReport(peer.node, Report());
 }
 
 void RaftLoop::OnLinkDown(NodeId peer) {
@@ -137,6 +140,10 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
     parts.reads.OnReply(*reply);
   } else if (const auto* report = std::get_if<NodeReport>(&message)) {
     OnReport(from, *report);
+  } else if (const auto* with_health = std::get_if<HealthReport>(&message)) {
+    NodeReport complete = with_health->report;
+    complete.health = with_health->health;
+    OnReport(from, complete);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
     parts.snapshots.OnOffer(from, *offer);
   } else if (const auto* join = std::get_if<JoinRequest>(&message)) {
@@ -161,12 +168,16 @@ void RaftLoop::OnReport(NodeId from, const NodeReport& report) {
   context_.shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
   if (group.leads() && report.applied_index != 0 && group.members().Find(from) == nullptr)
     peers_->Send(from, NotMember{group.passed().index});
+  if (group.leads() && report.condition() == Condition::kEngineHangs)
+    peer_events_.push_back({PeerEvent::What::kPeerHangs, from});
 }
 
 // ---- the loop -----------------------------------------------------------------------------------
 
 void RaftLoop::Run() {
   SharedState& shared = context_.shared;
+  Watchdog watchdog(context_, status_);
+  if (const Status started = watchdog.Start(); !started.ok()) return context_.Fail(started.error());
   if (parts_ != nullptr) {
     parts_->group->core().CampaignIfAlone();
     parts_->group->Drain();
@@ -177,6 +188,7 @@ void RaftLoop::Run() {
         (parts_ == nullptr || !parts_->group->has_work()) && shared.loop_inbox.PrepareToSleep();
     transport_->Poll(sleeps ? due - std::min(due, context_.Now()) : 0);
     now_ = context_.Now();
+    shared.loop_progress.Advance();
     Iterate(shared.loop_inbox.Take());
   }
   if (shared.failed) return;
@@ -213,7 +225,9 @@ void RaftLoop::Iterate(LoopInput input) {
   group.PassCommitted();
   parts_->reads.Advance();
   parts_->snapshots.Advance();
-  if (group.leadership() != status_.leadership()) PublishStatus();
+  if (group.leadership() == status_.leadership()) return;
+  periodic_at_ = 0;  // The next iteration reports the new condition.
+  PublishStatus();
 }
 
 void RaftLoop::SendFromSequencer(std::vector<OutgoingMessage>& messages) {
@@ -244,20 +258,14 @@ void RaftLoop::PostPeerEvents() {
 void RaftLoop::DoPeriodicWork() {
   SharedState& shared = context_.shared;
   periodic_at_ = now_ + kPeriod;
+  if (parts_ != nullptr) CheckChecksums();
+  UpdateHealth();
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
-    CheckChecksums();
-    // The time is measured from the first timer that the sequencer has not seen, so that a stall of
-    // this loop itself does not count.
-    if (shared.stepped_at >= timer_posted_at_) timer_posted_at_ = now_;
-    shared.stalled = now_ - timer_posted_at_ > 10 * context_.service.settings.election_timeout;
-    shared.low_on_space = parts_->retention.low_on_space() || !group.log_space().ok() ||
-                          !shared.apply_error.Get().ok();
-    group.core().SetCampaign(shared.diverged || shared.handing_over ? Core::Campaign::kForbidden
-                                                                    : Core::Campaign::kAllowed);
+    AdoptPredecessor();
     const NodeReport report = Report();
     peers_->NoteReport(context_.id, report);
-    peers_->SendToLinked(report);
+    peers_->SendReportToLinked(report);
     peers_->ForgetStrangers(group.members());
     shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
 
@@ -270,6 +278,33 @@ void RaftLoop::DoPeriodicWork() {
   UpdateTargets();
   PublishStatus();
   shared.sequencer_inbox.Post([](SequencerInput& input) { input.timer = true; });
+}
+
+void RaftLoop::UpdateHealth() {
+  if (parts_ == nullptr) return status_.SetCondition(Condition::kJoining, false);
+  SharedState& shared = context_.shared;
+  RaftGroup& group = *parts_->group;
+  HealthMonitor& monitor = parts_->monitor;
+  if (identity_.awaits_peers && group.members().members.size() > 1) {
+    identity_.awaits_peers = false;
+    StoreIdentity();
+  }
+  shared.low_on_space =
+      parts_->retention.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
+  monitor.Update(RoleOf(group, context_.id, not_member_at_), identity_.awaits_peers);
+  const Condition previous = std::exchange(health_, monitor.health()).condition;
+  status_.SetCondition(health_.condition, monitor.has_caught_up());
+  health_.ready = shared.ready;
+  group.core().SetCampaign(monitor.may_campaign() ? Core::Campaign::kAllowed
+                                                  : Core::Campaign::kForbidden);
+  if (previous == Condition::kEngineHangs && health_.condition != previous)
+    peer_events_.push_back({PeerEvent::What::kRecovered, group.state().leader});
+}
+
+void RaftLoop::StoreIdentity() {
+  service::Service& service = context_.service;
+  const Status stored = WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_);
+  if (!stored.ok()) context_.Fail(stored.error());
 }
 
 NodeReport RaftLoop::Report() const {
@@ -297,7 +332,31 @@ NodeReport RaftLoop::Report() const {
           .snapshot_bytes_done = fetch.active ? fetch.bytes_done : 0,
           .snapshot_bytes = fetch.active ? fetch.bytes : 0,
           .comparing = comparing > checksum.index,
-          .checksum = checksum};
+          .checksum = checksum,
+          .health = health_};
+}
+
+// A new node at the address of a silent member has taken over that member's machine. It asks for
+// the member's removal once it is a voter itself, so that lost disks do not use up the quorum.
+void RaftLoop::AdoptPredecessor() {
+  const Membership& members = parts_->group->members();
+  const Member* const self = members.Find(context_.id);
+  if (self == nullptr || self->voter || members.Find(identity_.replaces) != nullptr) return;
+  const Member* predecessor = nullptr;
+  for (const Member& member : members.members) {
+    // On a node of protocol version 1, `cluster replace` would fail once the member is gone.
+    const NodeReport* const report = peers_->LiveReport(member.id);
+    if (report != nullptr && !report->health) return;
+    if (!peers_->IsLive(member.id) && peers_->AddressOf(member) == context_.addresses.peer &&
+        (predecessor == nullptr || member.voter))
+      predecessor = &member;
+  }
+  if (predecessor == nullptr) return;
+  identity_.replaces = predecessor->id;
+  context_.service.logger.Info(
+      fmt::format("this node has the address of the silent member {}, and will replace it",
+                  IdText(predecessor->id)));
+  StoreIdentity();
 }
 
 void RaftLoop::AskToJoin() {
@@ -353,9 +412,7 @@ void RaftLoop::CheckChecksums() {
                      fmt::format("this node's data differs from that of the majority at entry {}; "
                                  "stop it and run: beach cluster rejoin {}",
                                  own.index, service.settings.dir));
-  if (const Status noted = WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_);
-      !noted.ok())
-    context_.Fail(noted.error());
+  StoreIdentity();
 }
 
 void RaftLoop::PublishStatus() {
@@ -364,12 +421,9 @@ void RaftLoop::PublishStatus() {
     if (!cause.ok())
       status.problems.push_back(fmt::format("{}: {}", what, cause.error().message()));
   };
-  bool keeps_up = false;
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
     status.role = RoleOf(group, context_.id, not_member_at_);
-    if (group.members().members.size() > 1 || group.promoted_at() != 0)
-      status_.awaits_peers = false;
     status.term = group.state().term;
     status.leader = group.state().leader;
     status.commit_index = group.state().commit;
@@ -385,14 +439,8 @@ void RaftLoop::PublishStatus() {
     add_problem("This node cannot append to its Raft log", group.log_space());
     add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
     add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());
-    const SharedState& shared = context_.shared;
-    if (shared.stalled)
-      status.problems.emplace_back("This node's storage engine does not respond.");
-    const bool is_stuck = shared.stalled || !shared.apply_error.Get().ok() ||
-                          !group.log_space().ok() || parts_->snapshots.progress().active;
-    keeps_up = status.leader != 0 && peers_->IsLive(status.leader) && !is_stuck;
   }
-  if (status_.awaits_peers) {
+  if (identity_.awaits_peers) {
     status.problems.emplace_back(
         "This node has started a new, empty cluster, and serves no clients until one of "
         "cluster-peers joins. If those nodes already have a cluster, stop this node, empty its "
@@ -403,7 +451,7 @@ void RaftLoop::PublishStatus() {
     const std::string why = status.role == Role::kJoining ? transport_->ErrorOf(seed) : "";
     if (!why.empty()) status.problems.push_back(fmt::format("{} cannot be joined: {}", seed, why));
   }
-  status_.Publish(std::move(status), keeps_up);
+  status_.Publish(std::move(status));
 }
 
 }  // namespace beachdb::cluster

@@ -19,6 +19,7 @@
 #include "peers/transport.h"
 #include "raft_store/member_directory.h"
 #include "replication/admin_calls.h"
+#include "replication/health_monitor.h"
 #include "replication/log_retention.h"
 #include "replication/membership_changes.h"
 #include "replication/node_status.h"
@@ -56,6 +57,7 @@ class RaftLoop final : private PeerHandler {
     AdminCalls admin;
     LogRetention retention;
     SnapshotExchange snapshots;
+    HealthMonitor monitor;
     TaskThread housekeeping;  // is declared last, because its tasks use the other parts
   };
 
@@ -74,6 +76,9 @@ class RaftLoop final : private PeerHandler {
   void PostPeerEvents();
   void DoPeriodicWork();
   NodeReport Report() const;
+  void UpdateHealth();
+  void StoreIdentity();
+  void AdoptPredecessor();
   void AskToJoin();
   void UpdateTargets();
   void CheckChecksums();
@@ -87,12 +92,12 @@ class RaftLoop final : private PeerHandler {
   std::optional<PeerTable> peers_;
   std::unique_ptr<Parts> parts_;
   NodeStatus status_{context_};
+  NodeHealth health_;
 
   LogPosition replay_end_;
   std::uint64_t now_ = 0;  // when the current iteration began to handle input
   std::uint64_t tick_at_ = 0;
   std::uint64_t periodic_at_ = 0;
-  std::uint64_t timer_posted_at_ = 0;
   std::vector<PeerEvent> peer_events_;
   std::vector<Transport::Target> targets_;
   std::uint64_t not_member_at_ = 0;  // the index in the latest NotMember message

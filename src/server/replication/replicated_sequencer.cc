@@ -74,6 +74,7 @@ ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedStat
 bool ReplicatedSequencer::Step(service::FairQueue& waiting,
                                std::vector<service::PipelineRef>& answered) {
   SharedState& shared = context_.shared;
+  shared.sequencer_progress.Advance();
   if (shared.failed) {
     waiting.RemoveAbandoned();
     return false;
@@ -127,6 +128,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   if (input.installed) {
     applier_.Restart(*std::move(input.installed));
     service_.tracking->InvalidateAll();
+    service_.message_gaps.Add();
     FailTurns(Failure::kUnknown);
     reloads_event_state_ = true;
     forwarder_.OnSnapshot(applier_.state().position);
@@ -137,7 +139,6 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
     wants_comparison_ = wants_comparison_ || input.compare;
   }
   if (!input.timer) return;
-  context_.shared.stepped_at = context_.Now();
   applier_.AllowRetry();
   output_.waiting->RemoveAbandoned();
   runnable_.RemoveAbandoned();
@@ -166,6 +167,8 @@ void ReplicatedSequencer::NoteSpace() {
 }
 
 void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
+  if (event.what == PeerEvent::What::kPeerHangs) return receiver_.OnLinkChange(event.node);
+  if (event.what == PeerEvent::What::kRecovered) return forwarder_.SendFences(event.node);
   if (event.what != PeerEvent::What::kMessage) {
     receiver_.OnLinkChange(event.node);
     return event.what == PeerEvent::What::kLinkUp ? forwarder_.OnLinkUp(event.node)
@@ -262,7 +265,9 @@ bool ReplicatedSequencer::BeginTurn() {
   if (!space_.ok()) proposal.may_write = service::Proposal::MayWrite::kDeletions;
   service::Evaluator evaluator(service_, {.writes = &proposal.writes, .logged_ms = logged_ms},
                                now_ms);
+  context_.shared.sequencer_progress.Advance(service_.settings.script_time);
   if (has_room) proposal.Fill(evaluator, runnable_);
+  context_.shared.sequencer_progress.Advance();
   for (const service::PipelineRef& pipeline : proposal.parked) {
     if (pipeline->is_forwarded()) receiver_.AnnounceWait(*pipeline);
   }

@@ -1,6 +1,7 @@
 // The state that the threads of one node share. Thread safety: thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -43,6 +44,18 @@ class Published {
   T value_ GUARDED_BY(mu_){};
 };
 
+// Shows the watchdog that a thread makes progress.
+struct ProgressMark {
+  // Ends one step of the thread. The next one may take `nanos` longer than usual.
+  void Advance(std::uint64_t nanos = 0) {
+    ++steps;
+    allowed_nanos = nanos;
+  }
+
+  std::atomic<std::uint64_t> steps{0};
+  std::atomic<std::uint64_t> allowed_nanos{0};
+};
+
 struct Leadership {
   std::uint64_t term = 0;
   NodeId leader = 0;  // 0 if the node knows no leader in this term
@@ -76,7 +89,14 @@ struct LoopInput {
 };
 
 struct PeerEvent {
-  enum class What : std::uint8_t { kMessage, kLinkUp, kLinkDown };
+  enum class What : std::uint8_t {
+    kMessage,
+    kLinkUp,
+    kLinkDown,
+    kPeerHangs,  // The peer's engine hangs, so it has closed its clients without telling the
+                 // leader.
+    kRecovered,  // This node's engine works again. `node` is the leader.
+  };
 
   What what = What::kMessage;
   NodeId node = 0;
@@ -117,7 +137,7 @@ struct SharedState {
   std::atomic<std::uint64_t> applied_term{0};
   std::atomic<std::uint64_t> applied_time_ms{0};
   std::atomic<std::uint64_t> forwards{0};
-  std::atomic<std::uint64_t> stepped_at{0};  // when the sequencer last got the timer
+  ProgressMark sequencer_progress;
   std::atomic<bool> sequencer_awaits_barrier{false};
   Published<Status> apply_error;  // why committed entries cannot be applied at the moment
   std::atomic<std::uint64_t> comparing_index{0};
@@ -128,13 +148,16 @@ struct SharedState {
   std::atomic<bool> diverged{false};
   std::atomic<bool> low_on_space{false};
   std::atomic<std::uint64_t> free_bytes{UINT64_MAX};  // on the disk
-  std::atomic<bool> stalled{false};                   // The sequencer has been blocked for seconds.
+  ProgressMark loop_progress;
   std::atomic<bool> has_data{false};  // false while joining, and if removed or diverged
+
+  // NodeStatus writes these fields.
   std::atomic<bool> ready{false};
   std::atomic<bool> unavailable{false};
   Published<Status> availability;  // the reason, while `unavailable` is true
   Published<std::shared_ptr<const ClusterStatus>> status;
 
+  std::atomic<bool> engine_hangs{false};  // The watchdog sets it while the sequencer is blocked.
   std::atomic<bool> handing_over{false};
   std::atomic<bool> stopping{false};
   std::atomic<bool> failed{false};
@@ -151,6 +174,10 @@ struct NodeCallbacks {
 // threads have started.
 struct NodeContext {
   std::uint64_t Now() const { return service.clock.MonotonicNanos(); }
+  // Returns for how long a thread may stand still, or a leader may be missing, before that counts.
+  std::uint64_t StallNanos() const {
+    return std::max(3 * kSecond, 10 * service.settings.election_timeout);
+  }
 
   // Ends the node's part in the cluster, after an error that it cannot recover from.
   void Fail(const Error& cause) const {

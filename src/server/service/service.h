@@ -85,6 +85,8 @@ struct Service {
   std::uint64_t ConnectionsMax() const;
   std::uint64_t HttpConnectionsMax() const;
   std::uint64_t SentinelConnectionsMax() const;
+  // Returns whether a load balancer should send clients to this server.
+  bool ready() const { return health.ready() && log.ready(); }
   // Returns whether the server presents itself to clients as a node of Redis Cluster.
   bool in_redis_cluster_mode() const {
     return cluster != nullptr && settings.redis_cluster_mode != 0;
@@ -118,6 +120,8 @@ struct Service {
   Clients clients;
   Channels channels;
   RelaxedAtomic broadcasts_pending;
+  // Counts the times that this node has skipped log entries, and with them pub/sub messages.
+  RelaxedAtomic message_gaps;
   const std::unique_ptr<Tracking> tracking;
   const std::unique_ptr<Monitors> monitors;
   Pause pause;

@@ -57,6 +57,14 @@ check "the leader after the transfer" "$successor" "$(leader_among 1 2 3)"
 exits 2 . beach_at 1 cluster transfer no-such-member
 exits 0 . beach_at "$third" cluster compare
 
+step "a script that takes longer than a hanging engine may, but less than script-time, runs once"
+script='while os.clock() < 3.6 do math.fmod(1e308, 3.3) end return 42'
+exec 3<> "/dev/tcp/127.0.0.1/$(node_port "$third")"
+printf 'EVAL "%s" 0\r\n' "$script" >&3
+read -r reply <&3
+exec 3<&-
+check "the reply of the script" $':42\r' "$reply"
+
 step "kill the leader"
 dead=$successor
 dead_id=$(node_field "$dead" node)

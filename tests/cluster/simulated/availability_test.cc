@@ -80,7 +80,7 @@ CLUSTER_TEST(AvailabilityTest, ALeaderWhoseEngineHangsIsReplacedAndIsNotReady) {
   for (int i = 0; i < 40 && Leader() == 0; ++i)
     ASSERT_EQ(client.Ask("SETRANGE key" + std::to_string(i) + " 100000 x"), "100001");
   ASSERT_NE(Leader(), 0);
-  EXPECT_THAT(StatusOf(0).problems, testing::Contains(HasSubstr("engine does not respond")));
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), HasSubstr("engine that does not respond"));
   WaitUntil("the node is not ready", [&] { return !ServiceOf(0).log.ready(); });
 }
 

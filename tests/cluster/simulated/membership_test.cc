@@ -28,7 +28,8 @@ CLUSTER_TEST(MembershipTest, AWipedFirstNodeJoinsInsteadOfStartingASecondCluster
   Wipe(0);
   node(0).settings.cluster = service::kClusterInit;
   Start(0);
-  AwaitVoters(4);
+  WaitUntil("the node is a voter", [&] { return StatusOf(0).role == Role::kFollower; });
+  AwaitVoters(3);
   EXPECT_EQ(StatusOf(0).cluster, StatusOf(1).cluster);
   EXPECT_EQ(Ask(0, "GET a"), "\"1\"");
   EXPECT_THAT(Ask(0, "BEACH.CLUSTER REPLACE " + old_id), HasSubstr("was removed"));

@@ -27,7 +27,8 @@ CLUSTER_TEST(ClusterTrackingTest, AFollowerInvalidatesLocalAndForwardedReads) {
   EXPECT_THAT(client.Read(2), testing::AllOf(HasSubstr(R"(>["smessage" "c" "sharded"])"),
                                              HasSubstr(R"(>["invalidate" nil])")));
 
-  // A node without its cluster no longer learns of writes.
+  // A node without its cluster no longer learns of writes. It would disconnect a subscriber.
+  EXPECT_EQ(client.Ask("SUNSUBSCRIBE c"), R"(>["sunsubscribe" "c" 0])");
   Isolate(1);
   EXPECT_EQ(client.Read(), R"(>["invalidate" nil])");
 }

@@ -47,7 +47,7 @@ TEST(ClusterDiagnosisTest, EachProblemIsExplainedWithItsRemedy) {
       {[](S s) { s.members[2].clock_offset_ms = -2500; }, "0003 .* 2.5 s behind"},
       {[](S s) { s.members[2].clock_offset_ms = 1000; }, "^$", true},
       {[](S s) { s.members[2].report->config_digest = 0xab; }, "00ab on 0000000000000003"},
-      {[](S s) { s.members[2].report->protocol_version = 99; }, "; 99 on 0000000000000003"},
+      {[](S s) { s.members[2].report->protocol_version = 99; }, "; 99 on 0000000000000003", true},
       {[](S s) { s = {.self = 1}; }, "^This node has not joined.*`beach cluster add[^\n]*\n$"},
       {[](S s) { s.role = cluster::Role::kRemoved; }, "^This node was removed"},
       {[](S s) { s.problems = {"The log is damaged."}; }, "^The log is damaged.\n$"},

@@ -13,9 +13,11 @@ namespace beachdb::service {
 namespace {
 
 using cluster::ClusterStatus;
+using cluster::Condition;
 using cluster::IdText;
 using cluster::MemberStatus;
 
+// A member of protocol version 1 does not report a backlog, so its lag is compared with this limit.
 // Reports are up to 100 ms old, so the members of a busy cluster always seem to lag a little.
 constexpr std::uint64_t kVoterLagMax = 10'000;  // log entries
 constexpr std::int64_t kClockOffsetMsMax = 1000;
@@ -30,6 +32,7 @@ class ClusterDiagnoser {
   }
 
   ClusterDiagnosis Run() && {
+    if (CheckOwnLog()) return {std::move(problems_), false};
     const bool is_member = CheckOwnRole();
     if (is_member) CheckQuorum();
     for (const std::string& problem : status_.problems) Add("{}", EscapeBytes(problem, 1000));
@@ -39,7 +42,10 @@ class ClusterDiagnoser {
       CheckAgreement();
     }
     const bool healthy = problems_.empty();
-    if (is_member) AdviseOnVoters();
+    if (is_member) {
+      AdviseOnVersions();
+      AdviseOnVoters();
+    }
     return {std::move(problems_), healthy};
   }
 
@@ -52,6 +58,21 @@ class ClusterDiagnoser {
   static std::string Subject(const MemberStatus& member) {
     return fmt::format("Member {} ({})", IdText(member.member.id),
                        EscapePeerText(AddressesOf(member).peer));
+  }
+
+  void AddCondition(const MemberStatus& member, Condition condition) {
+    const cluster::ConditionTraits& traits = TraitsOf(condition);
+    Add("{} {}. {}", Subject(member), traits.description, traits.remedy);
+  }
+
+  // Returns whether this node's Raft log hangs. Its view of the other nodes is then outdated.
+  bool CheckOwnLog() {
+    for (const MemberStatus& member : status_.members) {
+      if (member.member.id == status_.self && member.report &&
+          member.report->condition() == Condition::kLogHangs)
+        AddCondition(member, Condition::kLogHangs);
+    }
+    return !problems_.empty();
   }
 
   // Returns whether this node is a member. Otherwise its view of the other nodes is incomplete.
@@ -104,15 +125,20 @@ class ClusterDiagnoser {
   }
 
   void CheckLiveMember(const MemberStatus& member) {
-    CheckProgress(member);
+    const bool is_behind = CheckProgress(member);
     if (!member.report) return;
-    if (member.report->diverged) {
-      Add("{} has data that differs from the majority's, and serves no reads. Stop it, check its "
-          "disk and memory, run `beach cluster rejoin DIR` on its data directory and start it.",
-          Subject(member));
-    }
-    if (member.report->low_on_space)
-      Add("{} is low on disk space. Enlarge its disk or delete data.", Subject(member));
+    const Condition condition = member.report->condition();
+    const cluster::Verdict verdict = VerdictOf(condition);
+    // Leave out the conditions that an earlier sentence has explained in more detail.
+    const bool is_explained = (is_behind && verdict == cluster::Verdict::kCatchingUp) ||
+                              (is_behind && condition == Condition::kJoining) ||
+                              (status_.leader == 0 && condition == Condition::kNoLeader) ||
+                              condition == Condition::kAwaitsPeers;
+    if (verdict != cluster::Verdict::kFit && !is_explained) AddCondition(member, condition);
+    if (member.report->low_on_space && condition != Condition::kLowOnSpace &&
+        condition != Condition::kDiskFull)
+      AddCondition(member, Condition::kLowOnSpace);
+    CheckLinks(member);
     const std::int64_t offset = member.clock_offset_ms;
     if (offset > kClockOffsetMsMax || offset < -kClockOffsetMsMax) {
       Add("{} has a clock that is {:.1f} s {} the cluster's time. Synchronize the clocks with NTP, "
@@ -122,7 +148,21 @@ class ClusterDiagnoser {
     }
   }
 
-  void CheckProgress(const MemberStatus& member) {
+  // Reports the voters that this node hears, but that `member` does not.
+  void CheckLinks(const MemberStatus& member) {
+    if (!member.member.voter || member.member.id == status_.self || !member.report->health) return;
+    const std::vector<cluster::NodeId>& silent = member.report->health->silent_voters;
+    for (const MemberStatus& other : status_.members) {
+      if (!other.live || std::find(silent.begin(), silent.end(), other.member.id) == silent.end())
+        continue;
+      Add("{} cannot reach member {} ({}), so the failure of a third member could stop the "
+          "cluster. Check the network between them, and their advertise-host.",
+          Subject(member), IdText(other.member.id), EscapePeerText(AddressesOf(other).peer));
+    }
+  }
+
+  // Returns whether it has reported that the member is behind.
+  bool CheckProgress(const MemberStatus& member) {
     const std::uint64_t lag = LagOf(status_, member);
     if (member.report && member.report->snapshot_bytes > 0) {
       Add("{} is fetching a snapshot and has {} of {}. Wait for it, or raise snapshot-rate on the "
@@ -133,11 +173,16 @@ class ClusterDiagnoser {
       Add("{} is a learner and is {} entries behind. It becomes a voter when it has caught up. If "
           "the lag does not shrink, check its disk and its network.",
           Subject(member), lag);
-    } else if (member.report && lag > kVoterLagMax) {
+    } else if (member.report && !member.report->health && lag > kVoterLagMax) {
       Add("{} is {} entries behind, so reads on it are slow. If the lag does not shrink, check its "
           "disk and its network.",
           Subject(member), lag);
+    } else if (!member.report && member.member.id != status_.self) {
+      AddCondition(member, Condition::kStarting);
+    } else {
+      return false;
     }
+    return true;
   }
 
   void CheckAgreement() {
@@ -149,6 +194,10 @@ class ClusterDiagnoser {
           "password-hash and limits, and reload them with SIGHUP.",
           digests);
     }
+  }
+
+  // Different versions leave the cluster healthy, because a rolling upgrade waits for health.
+  void AdviseOnVersions() {
     const std::string versions = Disagreement(
         [](const cluster::NodeReport& report) { return std::to_string(report.protocol_version); });
     if (!versions.empty()) {

@@ -14,7 +14,7 @@ namespace beachdb::service {
 struct ClusterDiagnosis {
   // The most urgent problem comes first. Text that comes from other nodes is already escaped.
   std::vector<std::string> problems;
-  // Advice about the number of voters is listed as a problem, but leaves the cluster healthy.
+  // Advice about versions and the number of voters is listed, but leaves the cluster healthy.
   bool healthy = true;
 };
 

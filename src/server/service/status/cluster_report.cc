@@ -29,10 +29,14 @@ std::string_view MemberRole(const ClusterStatus& status, const MemberStatus& mem
 std::string_view MemberState(const MemberStatus& member) {
   if (!member.live) return "silent";
   if (!member.report) return "live";
-  if (member.report->diverged) return "diverged";
+  const cluster::Condition condition = member.report->condition();
+  if (condition == cluster::Condition::kDiverged) return "diverged";
   if (member.report->stopping) return "stopping";
   if (member.report->snapshot_bytes > 0) return "snapshot";
-  return member.report->low_on_space ? "low-space" : "live";
+  if (VerdictOf(condition) == cluster::Verdict::kStuck) return "stuck";
+  if (member.report->low_on_space) return "low-space";
+  if (condition == cluster::Condition::kBacklog) return "behind";
+  return condition == cluster::Condition::kSlowSyncs ? "slow" : "live";
 }
 
 MemberRow MemberRowOf(const ClusterStatus& status, const MemberStatus& member) {

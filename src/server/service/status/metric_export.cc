@@ -128,8 +128,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   // clang-format off
   add("uptime_in_seconds", "uptime_seconds", (service.clock.MonotonicNanos() - service.started) / kSecond,
       "Time since the server started, in seconds.");
-  add("ready", "ready", service.health.ready(),
-      "1 if the server is ready for clients, or 0 if it is stopping or needs a restart.");
+  add("ready", "ready", service.ready(),
+      "1 if the server is ready for clients, or 0 if /ready reports 503.");
   section = "Clients";
   add("connected_clients", "connections", m.connections,
       "Number of open client connections, not counting HTTP.");
@@ -353,7 +353,7 @@ std::string StatusJson(Service& service) {
   for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats()))
     metrics.Raw(metric.name, fmt::format("{}", metric.value));
   JsonObject status;
-  status.Add("ready", service.health.ready())
+  status.Add("ready", service.ready())
       .Raw("messages", JsonArray(messages))
       .Add("version", Version())
       .Raw("figures", metrics.Text());

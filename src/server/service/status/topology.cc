@@ -7,13 +7,23 @@
 #include "service/status/cluster_diagnosis.h"
 
 namespace beachdb::service {
+namespace {
+
+bool AcceptsClients(const cluster::ClusterStatus& status, const cluster::MemberStatus& member) {
+  const bool is_ready = !member.report || !member.report->health || member.report->health->ready;
+  if (member.member.id != status.leader) return member.live && is_ready;
+  // The report of a new leader may be from before its election.
+  return is_ready || VerdictOf(member.report->condition()) != cluster::Verdict::kStuck;
+}
+
+}  // namespace
 
 std::vector<TopologyNode> TopologyOf(const cluster::ClusterStatus& status) {
   std::vector<TopologyNode> nodes;
   for (const cluster::MemberStatus& member : status.members) {
     const cluster::Addresses& addresses = AddressesOf(member);
     const std::optional<Endpoint> client = ParseEndpoint(addresses.client);
-    if (!client || (!member.live && member.member.id != status.leader)) continue;
+    if (!client || !AcceptsClients(status, member)) continue;
     nodes.push_back({member.member.id, *client,
                      ParseEndpoint(addresses.peer).value_or(Endpoint()).port,
                      ParseEndpoint(addresses.sentinel), AppliedIndexOf(status, member)});

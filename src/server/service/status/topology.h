@@ -28,9 +28,9 @@ struct TopologyNode {
   std::uint64_t applied_index = 0;
 };
 
-// Returns the master, followed by the other live members. The master is the leader. Without a known
-// leader it is this node, or another live member if this node is not a member. Members with a
-// malformed client address are omitted. The result is empty if this node knows no usable member.
+// Returns the master, followed by the other members that are live and ready. The master is the
+// leader. Without a known leader it is this node if that is ready, and otherwise another member.
+// Members with a malformed client address are omitted. The result may be empty.
 std::vector<TopologyNode> TopologyOf(const cluster::ClusterStatus& status);
 
 // Splits an advertised "host:port". Returns nullopt if it is malformed, or if the host has a

@@ -1,0 +1,69 @@
+#include "replication/health_monitor.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+namespace beachdb::cluster {
+
+void HealthMonitor::Update(Role role, bool awaits_peers) {
+  const SharedState& shared = context_.shared;
+  const CoreState& state = group_.state();
+  const std::uint64_t now = context_.Now();
+  const bool has_leader = state.leader != 0 && peers_.IsLive(state.leader);
+  if (has_leader) had_leader_at_ = now;
+
+  // A follower's own commit index covers only the entries that have reached it.
+  std::optional<std::uint64_t> committed;
+  if (state.leader == context_.id) {
+    committed = state.commit;
+  } else if (const NodeReport* const leader = peers_.LiveReport(state.leader)) {
+    committed = std::max(state.commit, leader->applied_index);
+  }
+  backlog_.Update(now, committed, shared.applied_index);
+  syncs_.Update(now, group_.counters(), PeersSyncMicros());
+  const bool has_applied_term = has_leader && shared.applied_term == state.term;
+  has_caught_up_ = has_caught_up_ || (has_applied_term && backlog_.has_caught_up());
+
+  // A leader that runs commands is not behind. Its entries wait only while it runs a long one.
+  const bool runs_commands = role == Role::kLeader && has_applied_term;
+  facts_ = {.role = role,
+            .has_leader = has_leader,
+            .diverged = shared.diverged,
+            .awaits_peers = awaits_peers,
+            .stopping = shared.handing_over,
+            .engine_hangs = shared.engine_hangs,
+            .disk_is_full = !group_.log_space().ok() || !shared.apply_error.Get().ok(),
+            .fetches_snapshot = snapshots_.progress().active,
+            .has_backlog = backlog_.has_backlog() && !runs_commands,
+            .is_starting = !has_caught_up_ || !group_.has_stored_members(),
+            .is_low_on_space = shared.low_on_space,
+            .has_slow_syncs = syncs_.is_slow()};
+}
+
+NodeHealth HealthMonitor::health() const {
+  NodeHealth health{.condition = ConditionFor(facts_), .sync_micros = syncs_.median_micros()};
+  for (const Member& member : group_.members().members) {
+    if (member.voter && !peers_.IsLive(member.id)) health.silent_voters.push_back(member.id);
+  }
+  return health;
+}
+
+bool HealthMonitor::may_campaign() const {
+  const bool is_overdue = context_.Now() - had_leader_at_ > context_.StallNanos();
+  return MayCampaign(facts_, is_overdue || group_.members().voters() == 1);
+}
+
+std::uint64_t HealthMonitor::PeersSyncMicros() const {
+  std::vector<std::uint64_t> micros;
+  for (const Member& member : group_.members().members) {
+    const NodeReport* const report = peers_.LiveReport(member.id);
+    if (member.voter && member.id != context_.id && report != nullptr && report->health &&
+        report->health->sync_micros != 0)
+      micros.push_back(report->health->sync_micros);
+  }
+  std::sort(micros.begin(), micros.end());
+  return micros.empty() ? 0 : micros[micros.size() / 2];
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,113 @@
+// Checks that a node derives no safety property from its flags or from the absence of a file, and
+// that the cluster remembers its members.
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "service/status/cluster_diagnosis.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+// Crashes a node, and removes those of its Raft files whose names contain `part`.
+void ExpectRefusalWithoutRaftFiles(int victim, const std::string& part) {
+  SCOPED_TRACE("node " + std::to_string(victim) + " loses the files *" + part);
+  SimCluster sim;
+  sim.Run([&] {
+    sim.Form(3);
+    EXPECT_EQ(sim.Ask(0, "SET a 1"), "OK");
+    sim.Crash(victim);
+    FileSystem& fs = sim.machine(victim).file_system();
+    const Result<std::vector<std::string>> names = fs.List("/db/raft");
+    ASSERT_TRUE(names.ok());
+    for (const std::string& name : *names) {
+      if (name.find(part) == std::string::npos) continue;
+      ASSERT_TRUE(fs.RemoveFile("/db/raft/" + name).ok());
+    }
+    sim.node(victim).may_fail = true;
+    // The second start shows that the first one has not covered up the loss.
+    for (int start = 0; start < 2; ++start) {
+      sim.Start(victim);
+      ASSERT_TRUE(sim.node(victim).error.has_value());
+      EXPECT_THAT(sim.node(victim).error->message(), HasSubstr("beach cluster rejoin"));
+      sim.Crash(victim);
+    }
+    EXPECT_EQ(sim.Ask((victim + 1) % 3, "GET a"), "\"1\"");
+  });
+}
+
+TEST(StoredStateTest, ANodeThatHasLostItsLogOrItsVoteRefusesToStart) {
+  for (const int victim : {0, 2}) {
+    for (const char* part : {".raft", "VOTE", ""}) ExpectRefusalWithoutRaftFiles(victim, part);
+  }
+}
+
+CLUSTER_TEST(StoredStateTest, AnEmptyFirstNodeKeepsWaitingForItsPeersWhenItsOptionsChange) {
+  AddNode();
+  AddNode();
+  for (const std::uint64_t mode : {service::kClusterInit, service::kClusterJoin}) {
+    node(0).settings.cluster = mode;
+    Start(0);
+    Pass(500);
+    EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("waits for one of cluster-peers"));
+    CutPower(0);
+  }
+  Start(0);
+  Start(1);
+  AwaitVoters(2);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER REMOVE " + IdOf(1)), HasSubstr("was removed"));
+  Wipe(1);
+  node(0).settings.cluster = service::kClusterJoin;
+  Restart(0);
+  EXPECT_EQ(Ask(0, "SET a 1"), "OK") << "a cluster that has had a second member waits no more";
+}
+
+TEST(StoredStateTest, AnyTwoVotersServeAfterAPowerCutThatFollowsAHealthyStatus) {
+  for (int lost = 0; lost < 3; ++lost) {
+    SimCluster sim;
+    sim.Run([&] {
+      sim.Form(2);
+      sim.Start(sim.AddNode());
+      sim.WaitUntil("three voters are healthy", [&] {
+        const ClusterStatus status = sim.StatusOf(0);
+        return status.members.size() == 3 && service::DiagnoseCluster(status).healthy;
+      });
+      for (int i = 0; i < 3; ++i) sim.machine(i).CutPower({});
+      for (int i = 0; i < 3; ++i) sim.CutPower(i);
+      sim.Start((lost + 1) % 3);
+      sim.Start((lost + 2) % 3);
+      EXPECT_EQ(sim.Ask((lost + 1) % 3, "SET a 1"), "OK") << "without node " << lost;
+    });
+  }
+}
+
+CLUSTER_TEST(StoredStateTest, ANewNodeAtASilentMembersAddressReplacesThatMember) {
+  Form(3);
+  for (int losses = 0; losses < 2; ++losses) {
+    const std::string old_id = IdOf(2);
+    Wipe(2);
+    Start(2);
+    WaitUntil("the old member is removed", [&] {
+      Pass(100);
+      return Ask(0, "BEACH.CLUSTER STATUS").find(old_id) == std::string::npos;
+    });
+    AwaitVoters(3);
+    EXPECT_THAT(Ask(1, "BEACH.CLUSTER REPLACE " + old_id.substr(0, 8)), HasSubstr("was removed"));
+  }
+  EXPECT_EQ(Ask(2, "SET a 1"), "OK");
+}
+
+CLUSTER_TEST(StoredStateTest, AMemberThatMovesToASilentMembersAddressReplacesNobody) {
+  Form(3);
+  Crash(2);
+  node(1).settings.peer_port = node(2).settings.peer_port;
+  Restart(1);
+  Pass(3000);
+  EXPECT_EQ(Ask(1, "SET a 1"), "OK");
+  EXPECT_EQ(StatusOf(0).members.size(), 3u);
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
