@@ -42,9 +42,10 @@ void BacklogMeter::Update(std::uint64_t now, std::optional<std::uint64_t> commit
     return now - sample.at > service::kSecond;
   };
   if (committed) unapplied_.push_back({now, *committed});
+  if (!first_committed_) first_committed_ = committed;
+  has_caught_up_ = first_committed_ && *first_committed_ <= applied;
   while (unapplied_.size() > 1 && is_overdue(unapplied_[1])) unapplied_.pop_front();
-  for (; !unapplied_.empty() && unapplied_.front().committed <= applied; unapplied_.pop_front())
-    has_caught_up_ = true;
+  while (!unapplied_.empty() && unapplied_.front().committed <= applied) unapplied_.pop_front();
   has_backlog_ = !unapplied_.empty() && is_overdue(unapplied_.front());
 }
 

@@ -53,6 +53,7 @@ class BacklogMeter {
   };
 
   std::deque<Sample> unapplied_;
+  std::optional<std::uint64_t> first_committed_;
   bool has_backlog_ = false;
   bool has_caught_up_ = false;
 };

@@ -69,7 +69,7 @@ TEST(BacklogMeterTest, ANodeHasABacklogIfItIsMoreThanASecondBehindAtAnyRate) {
                      (step - steps_behind) * entries_per_step);
       }
       EXPECT_EQ(meter.has_backlog(), steps_behind > 10);
-      EXPECT_EQ(meter.has_caught_up(), steps_behind < 10);
+      EXPECT_TRUE(meter.has_caught_up());
     }
   }
 }
@@ -78,7 +78,9 @@ TEST(BacklogMeterTest, ANodeThatHasHeardNoLeaderHasNotCaughtUp) {
   BacklogMeter meter;
   meter.Update(0, std::nullopt, 7);
   EXPECT_FALSE(meter.has_caught_up());
-  meter.Update(1, 7, 7);
+  meter.Update(1, 8, 7);
+  EXPECT_FALSE(meter.has_caught_up());
+  meter.Update(2, 9, 8);
   EXPECT_TRUE(meter.has_caught_up());
 }
 

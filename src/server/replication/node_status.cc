@@ -33,9 +33,13 @@ void NodeStatus::SetCondition(Condition condition, bool has_caught_up) {
 }
 
 void NodeStatus::PublishHangingLog() {
-  SetCondition(Condition::kLogHangs, false);
-  MutexLock lock(mu_);
   ClusterStatus status = *context_.shared.status.Get();
+  // The clients of a sole member have nowhere else to go, so they wait, as on a standalone server.
+  if (status.members.size() == 1) {
+    context_.shared.ready = false;
+  } else {
+    SetCondition(Condition::kLogHangs, false);
+  }
   // The other nodes have not heard from this one for seconds, and may have elected another leader.
   status.leader = 0;
   if (status.role == Role::kLeader) status.role = Role::kFollower;
@@ -69,7 +73,6 @@ void NodeStatus::Publish(ClusterStatus status) {
   status.recent_leaders = recent_leaders_;
   shared.has_data =
       status.role != Role::kJoining && status.role != Role::kRemoved && !shared.diverged;
-  MutexLock lock(mu_);
   shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
 }
 

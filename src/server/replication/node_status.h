@@ -23,7 +23,7 @@ class NodeStatus {
   // Lets requests wait or refuses them, as the condition demands. A node is not ready after its
   // start until it has caught up.
   void SetCondition(Condition condition, bool has_caught_up) EXCLUDES(mu_);
-  void Publish(ClusterStatus status) EXCLUDES(mu_);
+  void Publish(ClusterStatus status);
   // Speaks for the Raft loop while it hangs. The loop's next calls undo the effects.
   void PublishHangingLog() EXCLUDES(mu_);
 

@@ -274,7 +274,9 @@ void RaftGroup::Persist() {
     std::uint64_t pieces = 1;
     const auto between_pieces = [&] {
       ++pieces;
+      // The watchdog expects the sequencer to make progress whenever the loop does.
       context_.shared.loop_progress.Advance();
+      context_.shared.sequencer_inbox.Notify();
       SendKeepAlives();
     };
     if (!Check(StoreVote()) || !Check(log_->Sync(between_pieces))) return;

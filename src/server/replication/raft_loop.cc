@@ -285,7 +285,8 @@ void RaftLoop::UpdateHealth() {
   SharedState& shared = context_.shared;
   RaftGroup& group = *parts_->group;
   HealthMonitor& monitor = parts_->monitor;
-  if (identity_.awaits_peers && group.members().members.size() > 1) {
+  // A replay of the log may pass both the addition and the removal of a member at once.
+  if (identity_.awaits_peers && (group.members().members.size() > 1 || !group.removed().empty())) {
     identity_.awaits_peers = false;
     StoreIdentity();
   }
@@ -297,8 +298,9 @@ void RaftLoop::UpdateHealth() {
   health_.ready = shared.ready;
   group.core().SetCampaign(monitor.may_campaign() ? Core::Campaign::kAllowed
                                                   : Core::Campaign::kForbidden);
-  if (previous == Condition::kEngineHangs && health_.condition != previous)
-    peer_events_.push_back({PeerEvent::What::kRecovered, group.state().leader});
+  if (previous != Condition::kEngineHangs || health_.condition == previous) return;
+  for (const Member& member : group.members().members)
+    peer_events_.push_back({PeerEvent::What::kRecovered, member.id});
 }
 
 void RaftLoop::StoreIdentity() {
@@ -340,6 +342,10 @@ NodeReport RaftLoop::Report() const {
 // the member's removal once it is a voter itself, so that lost disks do not use up the quorum.
 void RaftLoop::AdoptPredecessor() {
   const Membership& members = parts_->group->members();
+  if (peers_->IsLive(identity_.replaces)) {  // It has only moved to another address.
+    identity_.replaces = 0;
+    StoreIdentity();
+  }
   const Member* const self = members.Find(context_.id);
   if (self == nullptr || self->voter || members.Find(identity_.replaces) != nullptr) return;
   const Member* predecessor = nullptr;

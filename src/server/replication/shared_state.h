@@ -95,7 +95,7 @@ struct PeerEvent {
     kLinkDown,
     kPeerHangs,  // The peer's engine hangs, so it has closed its clients without telling the
                  // leader.
-    kRecovered,  // This node's engine works again. `node` is the leader.
+    kRecovered,  // This node's engine works again. `node` may have dropped its waits.
   };
 
   What what = What::kMessage;

@@ -42,8 +42,8 @@ write_through 2
 check_data 3
 
 step "status"
-exits 0 "$(node_field 2 node)" beach_at 1 cluster status
-exits 0 '"healthy": ?true' beach_at 2 cluster status --json
+exits 0 "$(node_field 2 node)" beach_at 1 cluster status --wait 60
+exits 0 '"healthy": ?true' beach_at 2 cluster status --wait 60 --json
 exits 1 'has 3 voters, but --voters requires 4' beach_at 3 cluster status --voters 4
 exits 2 '--connect' "$beach" cluster status
 exits 2 '--read-only' beach_at 1 --read-only cluster transfer
@@ -58,10 +58,10 @@ exits 2 . beach_at 1 cluster transfer no-such-member
 exits 0 . beach_at "$third" cluster compare
 
 step "a script that takes longer than a hanging engine may, but less than script-time, runs once"
-script='while os.clock() < 3.6 do math.fmod(1e308, 3.3) end return 42'
+script='while os.clock() < 3.5 do math.fmod(1e308, 3.3) end return 42'
 exec 3<> "/dev/tcp/127.0.0.1/$(node_port "$third")"
 printf 'EVAL "%s" 0\r\n' "$script" >&3
-read -r reply <&3
+read -r -t 60 reply <&3
 exec 3<&-
 check "the reply of the script" $':42\r' "$reply"
 

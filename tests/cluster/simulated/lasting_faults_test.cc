@@ -240,6 +240,17 @@ CLUSTER_TEST(ClusterHealthTest, ARestartedNodeIsNeitherHealthyNorOfferedBeforeIt
 
 // ---- clients ------------------------------------------------------------------------------------
 
+CLUSTER_TEST(ClusterHealthTest, ASoleMemberWhoseDiskHangsIsNotReadyButKeepsItsClients) {
+  Form(1);
+  RespClient client = Connect(0);
+  machine(0).StallDisk();
+  client.Send("SET a 1");
+  Pass(6000);
+  EXPECT_FALSE(SaysReady(*this, 0));
+  machine(0).ResumeDisk();
+  EXPECT_EQ(client.Read(), "OK");
+}
+
 CLUSTER_TEST(ClusterHealthTest, ASubscriberIsDisconnectedIfItsNodeInstallsASnapshot) {
   // The node is not without a leader for long enough to refuse its clients.
   settings.election_timeout = 2 * kSecond;

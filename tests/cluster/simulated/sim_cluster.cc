@@ -193,6 +193,7 @@ void SimCluster::OnLog(int i, std::string_view line) {
   if (machine(i).crashed()) return;
   node(i).logged.append(line).append("\n");
   Note(fmt::format("  [{}] {}", i, line));
+  if (node(i).on_log) node(i).on_log(line);
 
   constexpr std::string_view kElected = "this node is the leader in term ";
   const std::size_t at = line.find(kElected);

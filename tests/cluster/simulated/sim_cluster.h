@@ -53,6 +53,8 @@ struct SimNode {
   bool may_fail = false;       // Lets the process end with an error without failing the test.
   std::optional<Error> error;  // why the latest process has failed to start or has ended by itself
   std::string logged;          // the log of all of the node's processes
+  // Is called for each log line, on the thread that has written it. It may be empty.
+  std::function<void(std::string_view)> on_log;
 
   // The fixture maintains the remaining fields.
   State state = State::kDown;

@@ -2,6 +2,8 @@
 // that the cluster remembers its members.
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "service/status/cluster_diagnosis.h"
@@ -64,6 +66,18 @@ CLUSTER_TEST(StoredStateTest, AnEmptyFirstNodeKeepsWaitingForItsPeersWhenItsOpti
   EXPECT_EQ(Ask(0, "SET a 1"), "OK") << "a cluster that has had a second member waits no more";
 }
 
+CLUSTER_TEST(StoredStateTest, AFirstNodeWhoseLogShowsAFormerMemberDoesNotWaitForItsPeers) {
+  Form(2);
+  EXPECT_EQ(Ask(0, "SET a 1"), "OK");
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER REMOVE " + IdOf(1)), HasSubstr("was removed"));
+  Wipe(1);
+  CutPower(0);
+  node(0).settings.cluster = service::kClusterInit;
+  Start(0);
+  AwaitVoters(1);
+  EXPECT_EQ(Ask(0, "GET a"), "\"1\"");
+}
+
 TEST(StoredStateTest, AnyTwoVotersServeAfterAPowerCutThatFollowsAHealthyStatus) {
   for (int lost = 0; lost < 3; ++lost) {
     SimCluster sim;
@@ -97,6 +111,28 @@ CLUSTER_TEST(StoredStateTest, ANewNodeAtASilentMembersAddressReplacesThatMember)
     EXPECT_THAT(Ask(1, "BEACH.CLUSTER REPLACE " + old_id.substr(0, 8)), HasSubstr("was removed"));
   }
   EXPECT_EQ(Ask(2, "SET a 1"), "OK");
+}
+
+CLUSTER_TEST(StoredStateTest, ASilentMemberThatReturnsAtAnotherAddressIsNotReplacedLater) {
+  Form(3);
+  Crash(2);
+  const int newcomer = AddNode();
+  std::swap(node(newcomer).settings.peer_port, node(2).settings.peer_port);
+  // The new node cannot become a voter before the old member is back.
+  node(newcomer).on_log = [&](std::string_view line) {
+    if (line.ends_with("will replace it")) Isolate(newcomer);
+  };
+  Start(newcomer);
+  WaitUntil("the new node has chosen its predecessor",
+            [&] { return node(newcomer).logged.find("will replace it") != std::string::npos; });
+  Start(2);
+  WaitUntil("the old member is back", [&] { return ServiceOf(2).ready(); });
+  Heal();
+  AwaitVoters(4);
+  Pass(1000);
+  Stop(2);
+  Pass(2000);
+  EXPECT_EQ(StatusOf(Leader()).members.size(), 4U);
 }
 
 CLUSTER_TEST(StoredStateTest, AMemberThatMovesToASilentMembersAddressReplacesNobody) {
