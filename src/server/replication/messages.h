@@ -191,8 +191,11 @@ struct EndWait {
 struct HealthReport {
   NodeReport report;
   NodeHealth health;
+  std::uint64_t recent_sync_nanos = 0;  // see RaftGroup::RecentSyncNanos
 
-  static void Fields(auto& self, auto& visit) { visit(self.report, self.health); }
+  static void Fields(auto& self, auto& visit) {
+    visit(self.report, self.health, self.recent_sync_nanos);
+  }
 };
 
 // The order is part of the protocol. A ForwardResult with no commands means that the leader had no

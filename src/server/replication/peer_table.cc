@@ -48,7 +48,7 @@ void PeerTable::SendReport(NodeId to, NodeReport report) {
   report.protocol_version = std::min(report.protocol_version, peers_[to].version);
   if (report.protocol_version < 2) return Send(to, report);
   NodeHealth health = *std::exchange(report.health, std::nullopt);
-  Send(to, HealthReport{std::move(report), std::move(health)});
+  Send(to, HealthReport{std::move(report), std::move(health), peers_[context_.id].sync_nanos});
 }
 
 void PeerTable::SendReportToLinked(const NodeReport& report) {
@@ -93,6 +93,18 @@ std::int64_t PeerTable::ClockOffsetMs(const Membership& members) const {
   if (offsets.size() < members.majority()) return SharedState::kClockUnknown;
   std::sort(offsets.begin(), offsets.end());
   return offsets[(offsets.size() - 1) / 2];
+}
+
+std::uint64_t PeerTable::QuorumSyncNanos(const Membership& members) const {
+  std::vector<std::uint64_t> nanos;
+  for (const Member& member : members.members) {
+    // A node is silent during its syncs, so a slow one is linked but not always live.
+    const Peer* const peer = Find(member.id);
+    if (member.voter && peer != nullptr && (peer->linked || member.id == context_.id))
+      nanos.push_back(peer->sync_nanos);
+  }
+  std::sort(nanos.begin(), nanos.end());
+  return nanos.size() < members.majority() ? 0 : nanos[members.majority() - 1];
 }
 
 std::vector<MemberStatus> PeerTable::StatusOf(const Membership& members) const {

@@ -24,7 +24,8 @@ class PeerTable {
   void NoteLinkDown(NodeId node);
   void NoteHeard(NodeId node, std::uint64_t now) { peers_[node].heard_at = now; }
   void NoteReport(NodeId node, const NodeReport& report);  // `node` may be this node.
-  void ForgetStrangers(const Membership& members);         // keeps members and linked nodes
+  void NoteSyncTime(NodeId node, std::uint64_t nanos) { peers_[node].sync_nanos = nanos; }
+  void ForgetStrangers(const Membership& members);  // keeps members and linked nodes
 
   // Sends a small message ahead of any large ones. It is dropped if there is no link.
   void Send(NodeId to, const PeerMessage& message);
@@ -51,6 +52,10 @@ class PeerTable {
   // kClockUnknown unless a majority of the voters is live.
   std::int64_t ClockOffsetMs(const Membership& members) const;
 
+  // Returns how long the fastest majority of the linked voters needs for a sync, or 0 if fewer are
+  // linked.
+  std::uint64_t QuorumSyncNanos(const Membership& members) const;
+
   std::vector<MemberStatus> StatusOf(const Membership& members) const;
 
  private:
@@ -60,6 +65,7 @@ class PeerTable {
     std::string address;
     std::uint64_t heard_at = 0;
     std::optional<NodeReport> report;
+    std::uint64_t sync_nanos = 0;
     std::int64_t clock_offset_ms = 0;  // from this node's monotonic clock
   };
 

@@ -99,10 +99,14 @@ std::uint64_t RaftGroup::TickNanos() const {
   // A slow node refuses its vote for 30 of its ticks, which must not delay an obvious failover.
   const NodeId leader = state().leader;
   if (leader != 0 && leader != context_.id && !transport_.IsLinked(leader)) return usual;
-  // A single stall must not slow down the next failover, so the second slowest sync counts.
+  const std::uint64_t sync_nanos = std::max(RecentSyncNanos(), quorum_sync_nanos_);
+  return std::max(usual, std::min(sync_nanos / 3, kSecond / 2));
+}
+
+std::uint64_t RaftGroup::RecentSyncNanos() const {
   auto syncs = recent_sync_nanos_;
   std::sort(syncs.begin(), syncs.end());
-  return std::max(usual, std::min(syncs[1] / 3, kSecond / 2));
+  return syncs[1];
 }
 
 // ---- input to the core --------------------------------------------------------------------------

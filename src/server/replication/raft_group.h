@@ -67,9 +67,12 @@ class RaftGroup {
   const Status& log_space() const { return log_space_; }
   const ClusterCounters& counters() const { return counters_; }
 
-  // Returns the length of a tick. It grows while this node's syncs are slow, so that a cluster in
-  // which every disk is slow does not hold election after election.
+  // Returns the length of a tick. It grows while the syncs of this node, or of a node that its
+  // majority needs, are slow. Otherwise such a cluster would hold election after election.
   std::uint64_t TickNanos() const;
+  // Returns the median time of the latest three syncs, so that a single stall does not count.
+  std::uint64_t RecentSyncNanos() const;
+  void SetQuorumSyncNanos(std::uint64_t nanos) { quorum_sync_nanos_ = nanos; }
 
   void Step(NodeId from, const RaftFrame& frame);
   void Propose(std::vector<ProposedEntry>& proposals);  // may be empty, to retry waiting ones
@@ -140,6 +143,7 @@ class RaftGroup {
   bool has_backlog_ = false;
 
   std::array<std::uint64_t, 3> recent_sync_nanos_{};
+  std::uint64_t quorum_sync_nanos_ = 0;
   ClusterCounters counters_;
 };
 

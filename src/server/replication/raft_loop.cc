@@ -143,6 +143,7 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
   } else if (const auto* with_health = std::get_if<HealthReport>(&message)) {
     NodeReport complete = with_health->report;
     complete.health = with_health->health;
+    peers_->NoteSyncTime(from, with_health->recent_sync_nanos);
     OnReport(from, complete);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
     parts.snapshots.OnOffer(from, *offer);
@@ -263,6 +264,8 @@ void RaftLoop::DoPeriodicWork() {
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
     AdoptPredecessor();
+    peers_->NoteSyncTime(context_.id, group.RecentSyncNanos());
+    group.SetQuorumSyncNanos(peers_->QuorumSyncNanos(group.members()));
     const NodeReport report = Report();
     peers_->NoteReport(context_.id, report);
     peers_->SendReportToLinked(report);

@@ -215,6 +215,24 @@ CLUSTER_TEST(ClusterHealthTest, TheLeaderStaysIfEveryVoterIsDegraded) {
   EXPECT_EQ(Ask(1, "DEL a"), "0");
 }
 
+TEST(ClusterHealthTest, AFastNodeWaitsForASlowOneThatItsMajorityNeeds) {
+  for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    SimCluster sim(seed);
+    sim.Run([&sim] {
+      sim.Form(3);
+      sim.machine(1).SetSyncTime(kSecond);
+      for (int i = 0; i < 4; ++i, sim.Pass(1000)) EXPECT_EQ(sim.Ask(0, "SET a 1"), "OK");
+      sim.Crash(0);
+      sim.WaitUntil("a write succeeds", [&sim] { return sim.Ask(2, "SET a 2") == "OK"; });
+      const std::uint64_t term = sim.StatusOf(2).term;
+      for (int i = 0; i < 3; ++i) EXPECT_EQ(sim.Ask(2, "SET a 3"), "OK");
+      // The slow node may hand over once.
+      EXPECT_LE(sim.StatusOf(2).term, term + 1);
+    });
+  }
+}
+
 CLUSTER_TEST(ClusterHealthTest, TheLeaderReportsFollowersThatCannotReachEachOther) {
   Form(3);
   WaitUntil("the status is healthy", [&] { return SaysHealthy(*this, 0); });
