@@ -57,6 +57,11 @@ int Mappings() {
 
 TEST(HugePagesTest, ManyPagesAreFewMappingsWhicheverAreGivenBack) {
   constexpr std::size_t kPages = 600;
+#if defined(BEACHDB_SANITIZED)
+  constexpr int kMappingsMax = 100;  // A sanitizer adds mappings for its shadow memory.
+#else
+  constexpr int kMappingsMax = 40;
+#endif
   // Disable huge pages, so that touching one byte of each page uses 4 KiB and not 2 MiB.
   ::prctl(PR_SET_THP_DISABLE, 1, 0, 0, 0);
   const int before = Mappings();
@@ -70,9 +75,9 @@ TEST(HugePagesTest, ManyPagesAreFewMappingsWhicheverAreGivenBack) {
     pages.back()[i] = 'x';
     if (i % 50 == 0) others.push_back(MapPages(8192));
   }
-  EXPECT_LT(Mappings() - before, 40);
+  EXPECT_LT(Mappings() - before, kMappingsMax);
   for (std::size_t i = 0; i < kPages; i += 2) GiveBackHugePage(pages[i]);
-  EXPECT_LT(Mappings() - before, 40);
+  EXPECT_LT(Mappings() - before, kMappingsMax);
   for (std::size_t i = 0; i < kPages; i += 2) {
     pages[i] = TakeHugePage();
     ASSERT_TRUE(std::all_of(pages[i], pages[i] + kPages, [](char byte) { return byte == 0; }));
