@@ -103,6 +103,7 @@ struct LeaderChange {
 // One node's view of the cluster. It is available without a quorum.
 struct ClusterStatus {
   ClusterId cluster = 0;
+  std::uint32_t version = kFirstVersion;  // see Membership::version
   NodeId self = 0;
   Role role = Role::kJoining;
   std::uint64_t term = 0;

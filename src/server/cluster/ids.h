@@ -22,12 +22,12 @@ struct GroupId {
   friend bool operator==(GroupId, GroupId) = default;
 };
 
-// The newest version of the peer messages that this build understands. A node sends a peer only the
-// messages of that peer's version. Version 2 adds HealthReport.
+// The newest version that this build understands. Peer messages, log entries and the file NODE
+// share one sequence of versions. A node sends a peer only the messages of that peer's version, and
+// writes only the records of the cluster's version (see Membership::version).
 inline constexpr std::uint32_t kProtocolVersion = 2;
-// The version of log entries, of the stored state and of snapshot requests. It is independent of
-// kProtocolVersion, because every member must be able to read what any other one writes.
-inline constexpr std::uint32_t kRecordVersion = 1;
+// The version of release 0.3.0. A record keeps it unless it has a field of a later version.
+inline constexpr std::uint32_t kFirstVersion = 1;
 
 struct LogPosition {
   std::uint64_t index = 0;

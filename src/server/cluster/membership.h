@@ -48,6 +48,9 @@ struct Membership {
   static void Fields(auto& self, auto& visit) { visit(self.members); }
 
   std::vector<Member> members;  // in the order in which they joined
+  // The cluster version. Every member understands it, so the leader may write its formats. It only
+  // rises, and is stored as the version of the record that holds the members.
+  std::uint32_t version = kFirstVersion;
 };
 
 }  // namespace beachdb::cluster

@@ -120,7 +120,8 @@ Status Server::OpenDatabase() {
         settings.dir);
   }
   cluster::NodeOptions options{
-      .engine = service::EngineOptions(settings, context_.environment, context_.sink)};
+      .engine = service::EngineOptions(settings, context_.environment, context_.sink),
+      .version = context_.peer_version};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
   ASSIGN_OR_RETURN(options.addresses, AdvertisedAddresses(settings));
   ASSIGN_OR_RETURN(options.security, LoadPeerSecurity(settings));

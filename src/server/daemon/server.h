@@ -51,6 +51,8 @@ struct ServerContext {
   // Lets tests observe each log entry that a node of a cluster applies.
   std::function<void(const cluster::LogEntry&)> on_applied = {};
   std::uint64_t processors = 1;  // the number of processors that the process may use
+  // Lets tests run a node that presents itself to its peers as an older release.
+  std::uint32_t peer_version = cluster::kProtocolVersion;
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.

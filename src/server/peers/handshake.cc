@@ -83,6 +83,7 @@ Status Handshake::Prepare(std::unique_ptr<net::Stream> stream, const PeerIdentit
   frames_->out().Append(kMagic);
   secret_ = security.secret;
   own_.sender = self;
+  own_.version_max = self.version;
   own_.has_secret = !secret_.empty();
   // The nonce changes no size and no decision, so a simulated run still depends only on its seed.
   if (own_.has_secret && RAND_bytes(reinterpret_cast<unsigned char*>(own_.nonce.data()),

@@ -16,7 +16,7 @@ namespace {
 
 // The value of the key that every applied batch rewrites.
 struct Progress {
-  std::uint32_t version = kRecordVersion;
+  std::uint32_t version = kFirstVersion;
   ClusterId cluster = 0;
   std::uint64_t term = 0;
   std::uint64_t time_ms = 0;
@@ -62,7 +62,7 @@ Result<AppliedState> ReadAppliedState(const Db& db) {
 }
 
 Status WriteAppliedState(Db& db, const AppliedState& state) {
-  const Progress progress{kRecordVersion, state.cluster, state.position.term, state.time_ms};
+  const Progress progress{kFirstVersion, state.cluster, state.position.term, state.time_ms};
   return BatchBuilder()
       .Put(ProgressKey(), Encode(progress))
       .Put(MembersKey(), *EncodeMembers(state.members))
@@ -72,7 +72,7 @@ Status WriteAppliedState(Db& db, const AppliedState& state) {
 Status ApplyEntries(Db& db, std::span<const LogEntry> entries, AppliedState& state) {
   CHECK(entries.front().index == state.position.index + 1);
   WriteBatch batch;
-  Progress progress{kRecordVersion, state.cluster, state.position.term, state.time_ms};
+  Progress progress{kFirstVersion, state.cluster, state.position.term, state.time_ms};
   std::optional<Membership> members;
   for (const LogEntry& entry : entries) {
     if (const Status added = AddEntry(entry, batch, progress, members); !added.ok())

@@ -9,20 +9,32 @@
 namespace beachdb::cluster {
 namespace {
 
+// Decodes a payload's version, and then lets `decode` decode the rest.
 template <typename T>
-Result<T> DecodeVersioned(std::string_view payload) {
+Result<T> DecodeVersioned(std::string_view payload, void (*decode)(Decoder&, std::uint32_t, T&)) {
   std::uint32_t version = 0;
   Decoder decoder(payload);
   decoder(version);
-  if (decoder.ok() && version > kRecordVersion) {
+  if (decoder.ok() && version > kProtocolVersion) {
     return Error(Code::kNotSupported,
                  fmt::format("the log entry has version {}, but this build reads only up to "
                              "version {}: upgrade this node",
-                             version, kRecordVersion));
+                             version, kProtocolVersion));
   }
-  std::optional<T> value = decoder.ok() && version > 0 ? Decode<T>(decoder.rest()) : std::nullopt;
-  if (!value) return Error(Code::kCorruption, "the log entry is malformed");
-  return *std::move(value);
+  T value;
+  decode(decoder, version, value);
+  if (!decoder.ok() || version == 0 || !decoder.rest().empty())
+    return Error(Code::kCorruption, "the log entry is malformed");
+  return value;
+}
+
+void DecodeEntryFields(Decoder& decoder, std::uint32_t /*version*/, Entry& entry) {
+  decoder(entry);
+}
+
+void DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& members) {
+  decoder(members);
+  members.version = version;
 }
 
 }  // namespace
@@ -30,20 +42,20 @@ Result<T> DecodeVersioned(std::string_view payload) {
 Payload EncodeEntry(const Entry& entry) {
   std::string bytes;
   bytes.reserve(entry.batch.size() + 64);
-  Encoder{bytes}(kRecordVersion, entry);
+  Encoder{bytes}(kFirstVersion, entry);
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
 Result<Entry> DecodeEntry(std::string_view payload) {
-  return payload.empty() ? Entry() : DecodeVersioned<Entry>(payload);
+  return payload.empty() ? Entry() : DecodeVersioned(payload, DecodeEntryFields);
 }
 
 Payload EncodeMembers(const Membership& members) {
-  return std::make_shared<const std::string>(Encode(kRecordVersion, members));
+  return std::make_shared<const std::string>(Encode(members.version, members));
 }
 
 Result<Membership> DecodeMembers(std::string_view payload) {
-  return DecodeVersioned<Membership>(payload);
+  return DecodeVersioned(payload, DecodeMembersFields);
 }
 
 std::uint64_t TimeOf(const LogEntry& entry) {

@@ -90,7 +90,7 @@ struct Entry {
   }
 };
 
-// A payload starts with kRecordVersion. The decoders return kNotSupported for a newer
+// A payload starts with its version. The decoders return kNotSupported for a newer
 // version, and kCorruption for a malformed payload. An empty payload is an Entry with no content.
 Payload EncodeEntry(const Entry& entry);
 Result<Entry> DecodeEntry(std::string_view payload);

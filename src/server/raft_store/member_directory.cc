@@ -65,15 +65,16 @@ Status WriteNodeIdentity(FileSystem& fs, const std::string& directory,
 }
 
 Result<NodeIdentity> InitCluster(const std::string& directory, const Options& options,
-                                 const Addresses& addresses) {
+                                 const Addresses& addresses, std::uint32_t version) {
   Environment& environment = *options.environment;
   ASSIGN_OR_RETURN(Db db, OpenStandalone(directory, options));
   ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
-  const NodeIdentity identity{.node = RandomId(environment), .cluster = RandomId(environment)};
+  const NodeIdentity identity{
+      .node = RandomId(environment), .cluster = RandomId(environment), .version = version};
   // Standalone data has followed the system clock, and an expired key must not reappear.
   const std::uint64_t time_ms =
       old.cluster != 0 ? old.time_ms : environment.clock().WallMicros() / 1000;
-  const Membership members{{Member{identity.node, true, addresses}}};
+  const Membership members{{Member{identity.node, true, addresses}}, version};
   RETURN_IF_ERROR(
       WriteAppliedState(db, {identity.cluster, {db.AppliedIndex() + 1, 1}, time_ms, members}));
   RETURN_IF_ERROR(db.Flush());

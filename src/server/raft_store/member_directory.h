@@ -26,6 +26,8 @@ struct NodeIdentity {
   bool diverged = false;  // A comparison has shown that the data differs from the majority's.
   // The node has started an empty cluster, and serves no clients until another node has joined.
   bool awaits_peers = false;
+  // The oldest build that may open the directory. It is at least the cluster version of the data.
+  std::uint32_t version = kFirstVersion;
 };
 
 inline std::string RaftDirectory(const std::string& directory) { return directory + "/raft"; }
@@ -40,10 +42,11 @@ Status WriteNodeIdentity(FileSystem& fs, const std::string& directory,
 // Makes `directory` the only member of a new cluster, and keeps any standalone database or restored
 // backup in it without copying. The applied state is durable afterwards, at term 1 and at an index
 // above any earlier one, and `raft/` is absent. After a crash the call can be repeated.
-// `options` are those of the database, and must name an environment.
-// REQUIRES: the directory is not a member's.
+// `options` are those of the database, and must name an environment. `version` becomes the cluster
+// version. REQUIRES: the directory is not a member's.
 Result<NodeIdentity> InitCluster(const std::string& directory, const Options& options,
-                                 const Addresses& addresses);
+                                 const Addresses& addresses,
+                                 std::uint32_t version = kProtocolVersion);
 
 // Makes `directory` that of a new node that will join a cluster. Returns kInvalidArgument if the
 // directory holds a database with any key, because joining would discard it.

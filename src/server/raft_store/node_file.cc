@@ -1,5 +1,6 @@
 #include "raft_store/node_file.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <cstddef>
@@ -24,9 +25,9 @@ constexpr std::string_view kDamagedNodeRemedy =
 
 std::string NodeLine(const NodeFile& file) {
   const NodeIdentity& id = file.identity;
-  // Version 2 is written only while it is needed, so that an older build can open the directory.
-  return fmt::format("{}{} {} {} {} {:d} {}{}", kNodeLabel, id.awaits_peers ? 2 : 1,
-                     IdText(id.node), IdText(id.cluster), IdText(id.replaces), id.diverged,
+  return fmt::format("{}{} {} {} {} {:d} {}{}", kNodeLabel,
+                     std::max(id.version, id.awaits_peers ? 2u : 1u), IdText(id.node),
+                     IdText(id.cluster), IdText(id.replaces), id.diverged,
                      UnfinishedName(file.unfinished), id.awaits_peers ? kAwaitsPeersSuffix : "");
 }
 
@@ -40,11 +41,14 @@ Result<NodeFile> DecodeNodeFile(std::string_view contents) {
     std::from_chars(word.data(), word.data() + word.size(), number, 16);
     return number;
   };
-  if (const std::uint64_t version = take_number(); version > 2) {
+  const std::uint64_t version = take_number();
+  if (version > kProtocolVersion) {
     return Error(Code::kNotSupported,
-                 fmt::format("NODE: version {}, this build reads 2: use a newer build", version));
+                 fmt::format("NODE: version {}, this build reads {}: use a newer build", version,
+                             kProtocolVersion));
   }
   NodeFile file{{take_number(), take_number(), take_number(), take_number() != 0}};
+  file.identity.version = static_cast<std::uint32_t>(version);
   file.identity.awaits_peers = rest.ends_with(kAwaitsPeersSuffix);
   if (file.identity.awaits_peers) rest.remove_suffix(kAwaitsPeersSuffix.size());
   for (std::size_t i = 0; i < kUnfinishedNames.size(); ++i) {

@@ -61,9 +61,12 @@ class StoppedMember {
     RETURN_IF_ERROR(Begin(Unfinished::kRecover));
     ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
     ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
-    const NodeIdentity identity{.node = node_.identity.node, .cluster = RandomId(environment_)};
+    const std::uint32_t version = old.members.version;
+    const NodeIdentity identity{
+        .node = node_.identity.node, .cluster = RandomId(environment_), .version = version};
     const Member* self = old.members.Find(identity.node);
-    const Membership members{{{identity.node, true, self ? self->addresses : Addresses()}}};
+    const Membership members{{{identity.node, true, self ? self->addresses : Addresses()}},
+                             version};
     RETURN_IF_ERROR(WriteAppliedState(
         db,
         {identity.cluster, {db.AppliedIndex() + 1, 1}, std::min(old.time_ms, NowMs()), members}));

@@ -21,7 +21,7 @@ ClusterNode::ClusterNode(Clock& clock) : clock_(clock) {
 ClusterNode::~ClusterNode() = default;
 
 Status ClusterNode::Open(service::Service& service, net::Network& network, NodeOptions options) {
-  ASSIGN_OR_RETURN(const NodeIdentity identity, EstablishIdentity(service, network, options));
+  ASSIGN_OR_RETURN(NodeIdentity identity, EstablishIdentity(service, network, options));
   RETURN_IF_ERROR(service.db.Open());
   RETURN_IF_ERROR(RemoveOldEngines(service.db.fs(), service.settings.dir, service.db.path()));
   ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*service.db.Current()));
@@ -32,9 +32,10 @@ Status ClusterNode::Open(service::Service& service, net::Network& network, NodeO
                     service.settings.dir, IdText(identity.cluster), IdText(applied.cluster)));
   }
   context_.emplace(NodeContext{service, network, shared_, identity.node, service.environment.Seed(),
-                               options.addresses});
+                               options.addresses, options.version});
   service.logger.Info(fmt::format("this is node {}, with the peer address {}",
                                   IdText(identity.node), options.addresses.peer));
+  RETURN_IF_ERROR(DecideToAwaitPeers(*context_, applied, options.peers, identity));
   loop_ = std::make_unique<RaftLoop>(*context_, identity, std::move(options.security),
                                      std::move(options.peers));
   RETURN_IF_ERROR(loop_->Open(std::move(options.listeners), applied));

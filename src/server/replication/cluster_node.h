@@ -28,6 +28,7 @@ struct NodeOptions {
   Addresses addresses = {};
   PeerSecurity security = {};
   std::vector<std::string> peers = {};
+  std::uint32_t version = kProtocolVersion;  // the newest version that the node claims to know
 };
 
 class ClusterNode final : public LogView, public ClusterControl {

@@ -97,7 +97,7 @@ Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& 
     return PrepareToJoin(directory, options.engine).WithContext(why + ": ");
   }
   ASSIGN_OR_RETURN(const NodeIdentity first,
-                   InitCluster(directory, options.engine, options.addresses));
+                   InitCluster(directory, options.engine, options.addresses, options.version));
   service.logger.Info("started the new cluster " + IdText(first.cluster));
   return first;
 }

@@ -121,6 +121,13 @@ Status MembershipChanges::OnRequest(const ChangeRequest& request) {
 }
 
 void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
+  const std::uint32_t version = group_.members().version;
+  if (from == request.node && peers_.VersionOf(from) < version) {
+    return peers_.Send(
+        from, ChangeRefusal{0, fmt::format("the cluster has version {}, but this node knows only "
+                                           "version {}; upgrade it to the members' release",
+                                           version, peers_.VersionOf(from))});
+  }
   const NodeId leader = group_.state().leader;
   if (leader != 0 && leader != context_.id && from == request.node) peers_.Send(leader, request);
   if (!group_.leads() || request.node == 0) return;
@@ -141,12 +148,20 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
   if (!outcome.ok()) peers_.Send(request.node, ChangeRefusal{0, outcome.error().message()});
 }
 
+std::uint32_t MembershipChanges::CommonVersion() const {
+  std::uint32_t version = context_.version;
+  for (const Member& member : group_.members().members)
+    version = std::min(version, peers_.IsLive(member.id) ? peers_.VersionOf(member.id) : 0);
+  return version;
+}
+
 void MembershipChanges::Advance() {
   const std::uint64_t caught_up = std::exchange(earlier_commit_, group_.state().commit);
   // A leader whose engine hangs may never get as far as leads(), and must still hand over.
   if (group_.state().leader != context_.id || HandOverIfUnfit() || !group_.leads()) return;
 
   Membership next = group_.members();
+  next.version = std::max(next.version, CommonVersion());
   for (Member& member : next.members) {
     const NodeReport* const report = peers_.LiveReport(member.id);
     if (report == nullptr) continue;

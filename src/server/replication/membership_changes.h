@@ -24,8 +24,9 @@ class MembershipChanges {
   // Returns an error with the reason if the request is refused.
   Status OnRequest(const ChangeRequest& request);
 
-  // Promotes a learner that has caught up, records a changed address, or hands the leadership to a
-  // voter with a better verdict. The loop calls this ten times per second.
+  // Promotes a learner that has caught up, records a changed address, raises the cluster version,
+  // or hands the leadership to a voter with a better verdict. The loop calls this ten times per
+  // second.
   void Advance();
 
  private:
@@ -33,6 +34,9 @@ class MembershipChanges {
   Condition ConditionOf(NodeId node) const;
   // Returns the other voter with the best verdict and the longest log, or 0 if none may take over.
   NodeId Successor() const;
+  // Returns the newest version that all members know. It is 0 while one of them is silent, because
+  // that member may come back with any release.
+  std::uint32_t CommonVersion() const;
   Status Remove(NodeId node, bool force);
   Status OnTransferRequest(NodeId to);  // `to` is 0 for the best successor.
   // Starts a transfer, and returns true, if another voter has a better verdict than this node.

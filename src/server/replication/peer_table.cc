@@ -9,7 +9,7 @@ void PeerTable::NoteLinkUp(const PeerIdentity& identity) {
   Peer& peer = peers_[identity.node];
   peer.linked = true;
   peer.address = identity.address;
-  peer.version = identity.version;
+  peer.version = std::min(identity.version, context_.version);
   peer.heard_at = context_.Now();
   // The node may have restarted since its latest report.
   if (peer.report && peer.report->health) peer.report->health = NodeHealth();
@@ -77,6 +77,25 @@ const NodeReport* PeerTable::LatestReport(NodeId node) const {
 
 const NodeReport* PeerTable::LiveReport(NodeId node) const {
   return IsLive(node) ? LatestReport(node) : nullptr;
+}
+
+std::uint32_t PeerTable::VersionOf(NodeId node) const {
+  if (node == context_.id) return context_.version;
+  return Find(node) != nullptr ? Find(node)->version : 0;
+}
+
+bool PeerTable::MajorityDiffersFrom(const Checksum& own, const Membership& members) const {
+  std::vector<Checksum> others;
+  for (const Member& member : members.members) {
+    const NodeReport* const report = LatestReport(member.id);
+    if (member.voter && report != nullptr && report->checksum.index == own.index &&
+        report->checksum != own)
+      others.push_back(report->checksum);
+  }
+  return std::any_of(others.begin(), others.end(), [&](const Checksum& checksum) {
+    return std::cmp_greater_equal(std::count(others.begin(), others.end(), checksum),
+                                  members.majority());
+  });
 }
 
 std::string PeerTable::AddressOf(const Member& member) const {

@@ -44,6 +44,10 @@ class PeerTable {
   const NodeReport* LiveReport(NodeId node) const;
   // Returns the latest report, or nullptr if none has arrived since this node started.
   const NodeReport* LatestReport(NodeId node) const;
+  // Returns the newest protocol version that both nodes know, or 0 if they have never had a link.
+  std::uint32_t VersionOf(NodeId node) const;
+  // Returns whether a majority of the voters agrees on another checksum for the same entry.
+  bool MajorityDiffersFrom(const Checksum& own, const Membership& members) const;
   // Returns the peer address that the member has announced most recently.
   std::string AddressOf(const Member& member) const;
 
@@ -61,7 +65,7 @@ class PeerTable {
  private:
   struct Peer {
     bool linked = false;
-    std::uint32_t version = 0;  // the newest protocol version that it knows
+    std::uint32_t version = 0;  // see VersionOf
     std::string address;
     std::uint64_t heard_at = 0;
     std::optional<NodeReport> report;

@@ -34,18 +34,21 @@ Error LostData(const NodeContext& context, const std::string& what) {
 
 // ---- starting -----------------------------------------------------------------------------------
 
-RaftGroup::RaftGroup(const NodeContext& context, Transport& transport, const AppliedState& applied)
+RaftGroup::RaftGroup(const NodeContext& context, Transport& transport, StoredIdentity& identity,
+                     const AppliedState& applied)
     : context_(context),
       transport_(transport),
+      identity_(identity),
       members_(applied.members),
       members_index_(applied.position.index),
       passed_(applied.position),
       passed_time_ms_(applied.time_ms) {}
 
 Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, Transport& transport,
-                                                   GroupId group, const AppliedState& applied) {
-  std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, applied));
-  RETURN_IF_ERROR(opened->OpenFiles(group));
+                                                   StoredIdentity& identity,
+                                                   const AppliedState& applied) {
+  std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, identity, applied));
+  RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster}));
   const RaftLog& log = *opened->log_;
   opened->synced_commit_ = log.commit();
   const std::vector<EntryOutline> outline = log.Outline();
@@ -173,6 +176,7 @@ void RaftGroup::ProposeMembers(const Membership& members) {
 }
 
 bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status()>& install) {
+  identity_.RequireVersion(snapshot.members.version);
   Persist();
   core_->StepSnapshot(state().leader, state().term, snapshot.position, snapshot.members);
   Drain();
@@ -297,6 +301,9 @@ void RaftGroup::Persist() {
 void RaftGroup::ApplyMembers(const LogEntry& entry) {
   Result<Membership> next = DecodeMembers(*entry.payload);
   if (!next.ok()) return context_.Fail(next.error());
+  identity_.RequireVersion(next->version);
+  if (next->version > members_.version)
+    context_.service.logger.Info(fmt::format("the cluster version is now {}", next->version));
   const auto change = [this](Core::Change what, const Member& member, const char* text) {
     core_->ApplyChange(what, member.id);
     context_.service.logger.Info(
@@ -341,6 +348,7 @@ void RaftGroup::PassCommitted() {
     Result<LogEntry> entry = log_->Read(passed_.index + 1);
     if (!entry.ok()) return context_.Fail(entry.error());
     if (entry->kind == EntryKind::kMembers) ApplyMembers(*entry);
+    if (context_.shared.failed) return;
     passed_ = {entry->index, entry->term};
     passed_time_ms_ = std::max(passed_time_ms_, TimeOf(*entry));
     bytes += entry->payload->size() + kEntryOverheadBytes;

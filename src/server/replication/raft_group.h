@@ -30,6 +30,7 @@
 #include "raft_store/vote_file.h"
 #include "replication/messages.h"
 #include "replication/shared_state.h"
+#include "replication/stored_identity.h"
 
 namespace beachdb::cluster {
 
@@ -37,7 +38,8 @@ class RaftGroup {
  public:
   // Opens the log and the vote file, and starts the core from the database's state `applied`.
   static Result<std::unique_ptr<RaftGroup>> Open(const NodeContext& context, Transport& transport,
-                                                 GroupId group, const AppliedState& applied);
+                                                 StoredIdentity& identity,
+                                                 const AppliedState& applied);
 
   Core& core() { return *core_; }  // Call Drain after changing the core.
   RaftLog& log() { return *log_; }
@@ -99,7 +101,8 @@ class RaftGroup {
   std::vector<NodeId> TakeSnapshotNeeds() { return std::exchange(snapshot_needs_, {}); }
 
  private:
-  RaftGroup(const NodeContext& context, Transport& transport, const AppliedState& applied);
+  RaftGroup(const NodeContext& context, Transport& transport, StoredIdentity& identity,
+            const AppliedState& applied);
 
   Status OpenFiles(GroupId group);
   bool Check(const Status& status) const;  // Ends the node after an error, and returns false.
@@ -114,6 +117,7 @@ class RaftGroup {
 
   const NodeContext& context_;
   Transport& transport_;
+  StoredIdentity& identity_;
   std::unique_ptr<RaftLog> log_;
   std::unique_ptr<VoteFile> vote_;
   std::optional<Core> core_;

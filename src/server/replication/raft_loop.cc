@@ -10,7 +10,6 @@
 #include "base/crc32c.h"
 #include "base/try.h"
 #include "cluster/codec.h"
-#include "replication/first_start.h"
 #include "replication/watchdog.h"
 #include "service/errors.h"
 
@@ -36,6 +35,7 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
     : group(std::move(raft_group)),
       reads(loop.context_, *group, *loop.peers_),
       changes(loop.context_, *group, *loop.peers_),
+      join(loop.context_, loop.identity_, *group, *loop.peers_, changes),
       admin(loop.context_, *loop.transport_, *group, *loop.peers_, changes),
       retention(loop.context_, *group, *loop.peers_, housekeeping),
       snapshots(loop.context_, *group, *loop.peers_, housekeeping, loop.Self(), loop.security_),
@@ -45,27 +45,30 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
 RaftLoop::RaftLoop(const NodeContext& context, NodeIdentity identity, PeerSecurity security,
                    std::vector<std::string> seeds)
     : context_(context),
-      identity_(identity),
+      identity_(context, identity),
       security_(std::move(security)),
       seeds_(std::move(seeds)) {}
 
 RaftLoop::~RaftLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
 
 PeerIdentity RaftLoop::Self() const {
-  return {{identity_.cluster}, context_.id, context_.process, context_.addresses.peer};
+  return {{identity_.get().cluster},
+          context_.id,
+          context_.process,
+          context_.addresses.peer,
+          context_.version};
 }
 
 Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
                       const AppliedState& applied) {
   service::Service& service = context_.service;
-  context_.shared.diverged = identity_.diverged;
-  RETURN_IF_ERROR(DecideToAwaitPeers(context_, applied, seeds_, identity_));
+  context_.shared.diverged = identity_.get().diverged;
   ASSIGN_OR_RETURN(transport_,
                    Transport::Start(context_.network, std::move(listeners), Self(), security_,
                                     service.environment.Seed(), service.logger, *this));
   peers_.emplace(context_, *transport_);
   context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
-  if (identity_.cluster != 0) RETURN_IF_ERROR(OpenGroup(applied));
+  if (identity_.get().cluster != 0) RETURN_IF_ERROR(OpenGroup(applied));
   if (parts_ != nullptr) {
     const RaftLog& log = parts_->group->log();
     replay_end_ = {log.last_index(), *log.TermAt(log.last_index())};
@@ -76,18 +79,16 @@ Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
 }
 
 Status RaftLoop::OpenGroup(const AppliedState& applied) {
-  ASSIGN_OR_RETURN(auto group,
-                   RaftGroup::Open(context_, *transport_, {identity_.cluster}, applied));
+  ASSIGN_OR_RETURN(auto group, RaftGroup::Open(context_, *transport_, identity_, applied));
   parts_ = std::make_unique<Parts>(*this, std::move(group));
   return parts_->housekeeping.Start("beachd-upkeep");
 }
 
 Status RaftLoop::JoinCluster(ClusterId cluster) {
-  service::Service& service = context_.service;
-  identity_.cluster = cluster;
-  RETURN_IF_ERROR(WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_));
+  identity_.Set(&NodeIdentity::cluster, cluster);
+  if (context_.shared.failed) return OkStatus();
   transport_->JoinCluster(cluster);
-  service.logger.Info("joining the cluster " + IdText(cluster));
+  context_.service.logger.Info("joining the cluster " + IdText(cluster));
   periodic_at_ = 0;
   return OpenGroup({});
 }
@@ -97,7 +98,7 @@ Status RaftLoop::JoinCluster(ClusterId cluster) {
 void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
   peers_->NoteLinkUp(peer);
   peer_events_.push_back({PeerEvent::What::kLinkUp, peer.node});
-  if (identity_.cluster == 0 && peer.group.cluster != 0) {
+  if (identity_.get().cluster == 0 && peer.group.cluster != 0) {
     if (const Status joined = JoinCluster(peer.group.cluster); !joined.ok())
       context_.Fail(joined.error());
   }
@@ -153,7 +154,7 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
     if (const Status accepted = parts.changes.OnRequest(*change); !accepted.ok())
       peers_->Send(from, ChangeRefusal{change->number, accepted.error().message()});
   } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
-    if (refusal->number == 0) join_refusal_ = refusal->reason;
+    if (refusal->number == 0) parts.join.OnRefusal(refusal->reason);
     parts.admin.OnRefusal(*refusal);
   } else if (const auto* not_member = std::get_if<NotMember>(&message)) {
     not_member_at_ = not_member->index;
@@ -263,7 +264,6 @@ void RaftLoop::DoPeriodicWork() {
   UpdateHealth();
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
-    AdoptPredecessor();
     peers_->NoteSyncTime(context_.id, group.RecentSyncNanos());
     group.SetQuorumSyncNanos(peers_->QuorumSyncNanos(group.members()));
     const NodeReport report = Report();
@@ -272,7 +272,7 @@ void RaftLoop::DoPeriodicWork() {
     peers_->ForgetStrangers(group.members());
     shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
 
-    AskToJoin();
+    parts_->join.Advance();
     parts_->admin.Advance(RoleOf(group, context_.id, not_member_at_) == Role::kRemoved);
     parts_->changes.Advance();
     parts_->snapshots.Sweep();
@@ -289,13 +289,11 @@ void RaftLoop::UpdateHealth() {
   RaftGroup& group = *parts_->group;
   HealthMonitor& monitor = parts_->monitor;
   // A replay of the log may pass both the addition and the removal of a member at once.
-  if (identity_.awaits_peers && (group.members().members.size() > 1 || !group.removed().empty())) {
-    identity_.awaits_peers = false;
-    StoreIdentity();
-  }
+  if (group.members().members.size() > 1 || !group.removed().empty())
+    identity_.Set(&NodeIdentity::awaits_peers, false);
   shared.low_on_space =
       parts_->retention.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
-  monitor.Update(RoleOf(group, context_.id, not_member_at_), identity_.awaits_peers);
+  monitor.Update(RoleOf(group, context_.id, not_member_at_), identity_.get().awaits_peers);
   const Condition previous = std::exchange(health_, monitor.health()).condition;
   status_.SetCondition(health_.condition, monitor.has_caught_up());
   health_.ready = shared.ready;
@@ -304,12 +302,6 @@ void RaftLoop::UpdateHealth() {
   if (previous != Condition::kEngineHangs || health_.condition == previous) return;
   for (const Member& member : group.members().members)
     peer_events_.push_back({PeerEvent::What::kRecovered, member.id});
-}
-
-void RaftLoop::StoreIdentity() {
-  service::Service& service = context_.service;
-  const Status stored = WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_);
-  if (!stored.ok()) context_.Fail(stored.error());
 }
 
 NodeReport RaftLoop::Report() const {
@@ -322,7 +314,8 @@ NodeReport RaftLoop::Report() const {
       std::max<std::uint64_t>(shared.applied_index, group.log().base().index);
   const std::uint64_t comparing = shared.comparing_index;
   const Checksum checksum = shared.checksum.Get();
-  return {.addresses = context_.addresses,
+  return {.protocol_version = context_.version,
+          .addresses = context_.addresses,
           .wall_ms = service.clock.WallMicros() / 1000,
           .term = group.state().term,
           .leader = group.state().leader,
@@ -339,43 +332,6 @@ NodeReport RaftLoop::Report() const {
           .comparing = comparing > checksum.index,
           .checksum = checksum,
           .health = health_};
-}
-
-// A new node at the address of a silent member has taken over that member's machine. It asks for
-// the member's removal once it is a voter itself, so that lost disks do not use up the quorum.
-void RaftLoop::AdoptPredecessor() {
-  const Membership& members = parts_->group->members();
-  if (peers_->IsLive(identity_.replaces)) {  // It has only moved to another address.
-    identity_.replaces = 0;
-    StoreIdentity();
-  }
-  const Member* const self = members.Find(context_.id);
-  if (self == nullptr || self->voter || members.Find(identity_.replaces) != nullptr) return;
-  const Member* predecessor = nullptr;
-  for (const Member& member : members.members) {
-    // On a node of protocol version 1, `cluster replace` would fail once the member is gone.
-    const NodeReport* const report = peers_->LiveReport(member.id);
-    if (report != nullptr && !report->health) return;
-    if (!peers_->IsLive(member.id) && peers_->AddressOf(member) == context_.addresses.peer &&
-        (predecessor == nullptr || member.voter))
-      predecessor = &member;
-  }
-  if (predecessor == nullptr) return;
-  identity_.replaces = predecessor->id;
-  context_.service.logger.Info(
-      fmt::format("this node has the address of the silent member {}, and will replace it",
-                  IdText(predecessor->id)));
-  StoreIdentity();
-}
-
-void RaftLoop::AskToJoin() {
-  const Membership& members = parts_->group->members();
-  const bool replaces_member =
-      members.IsVoter(context_.id) && members.Find(identity_.replaces) != nullptr;
-  if (!members.members.empty() && !replaces_member) return join_refusal_.clear();
-  const JoinRequest request{context_.id, context_.addresses, identity_.replaces};
-  parts_->group->leads() ? parts_->changes.OnJoin(context_.id, request)
-                         : peers_->SendToLinked(request);
 }
 
 void RaftLoop::UpdateTargets() {
@@ -401,37 +357,26 @@ void RaftLoop::UpdateTargets() {
 
 void RaftLoop::CheckChecksums() {
   const Checksum own = context_.shared.checksum.Get();
-  const Membership& members = parts_->group->members();
-  std::vector<Checksum> others;
-  for (const Member& member : members.members) {
-    const NodeReport* const report = peers_->LatestReport(member.id);
-    if (member.voter && report != nullptr && report->checksum.index == own.index &&
-        report->checksum != own)
-      others.push_back(report->checksum);
-  }
-  const auto is_of_majority = [&](const Checksum& checksum) {
-    return std::cmp_greater_equal(std::count(others.begin(), others.end(), checksum),
-                                  members.majority());
-  };
-  if (identity_.diverged || std::none_of(others.begin(), others.end(), is_of_majority)) return;
-
+  if (identity_.get().diverged || !peers_->MajorityDiffersFrom(own, parts_->group->members()))
+    return;
   service::Service& service = context_.service;
-  context_.shared.diverged = identity_.diverged = true;
+  context_.shared.diverged = true;
   service.logger.Log(LogLevel::kError,
                      fmt::format("this node's data differs from that of the majority at entry {}; "
                                  "stop it and run: beach cluster rejoin {}",
                                  own.index, service.settings.dir));
-  StoreIdentity();
+  identity_.Set(&NodeIdentity::diverged, true);
 }
 
 void RaftLoop::PublishStatus() {
-  ClusterStatus status{.cluster = identity_.cluster, .self = context_.id};
+  ClusterStatus status{.cluster = identity_.get().cluster, .self = context_.id};
   const auto add_problem = [&status](const char* what, const Status& cause) {
     if (!cause.ok())
       status.problems.push_back(fmt::format("{}: {}", what, cause.error().message()));
   };
   if (parts_ != nullptr) {
     RaftGroup& group = *parts_->group;
+    status.version = group.members().version;
     status.role = RoleOf(group, context_.id, not_member_at_);
     status.term = group.state().term;
     status.leader = group.state().leader;
@@ -448,14 +393,15 @@ void RaftLoop::PublishStatus() {
     add_problem("This node cannot append to its Raft log", group.log_space());
     add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
     add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());
+    if (!parts_->join.refusal().empty())
+      status.problems.push_back("The leader refuses: " + parts_->join.refusal());
   }
-  if (identity_.awaits_peers) {
+  if (identity_.get().awaits_peers) {
     status.problems.emplace_back(
         "This node has started a new, empty cluster, and serves no clients until one of "
         "cluster-peers joins. If those nodes already have a cluster, stop this node, empty its "
         "directory, and start it with --cluster join.");
   }
-  if (!join_refusal_.empty()) status.problems.push_back("The leader refuses: " + join_refusal_);
   for (const std::string& seed : seeds_) {
     const std::string why = status.role == Role::kJoining ? transport_->ErrorOf(seed) : "";
     if (!why.empty()) status.problems.push_back(fmt::format("{} cannot be joined: {}", seed, why));

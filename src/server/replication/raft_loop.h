@@ -17,9 +17,9 @@
 #include <vector>
 
 #include "peers/transport.h"
-#include "raft_store/member_directory.h"
 #include "replication/admin_calls.h"
 #include "replication/health_monitor.h"
+#include "replication/join_requests.h"
 #include "replication/log_retention.h"
 #include "replication/membership_changes.h"
 #include "replication/node_status.h"
@@ -27,6 +27,7 @@
 #include "replication/raft_group.h"
 #include "replication/read_rounds.h"
 #include "replication/snapshot_exchange.h"
+#include "replication/stored_identity.h"
 #include "replication/task_thread.h"
 
 namespace beachdb::cluster {
@@ -54,6 +55,7 @@ class RaftLoop final : private PeerHandler {
     const std::unique_ptr<RaftGroup> group;
     ReadRounds reads;
     MembershipChanges changes;
+    JoinRequests join;
     AdminCalls admin;
     LogRetention retention;
     SnapshotExchange snapshots;
@@ -77,15 +79,12 @@ class RaftLoop final : private PeerHandler {
   void DoPeriodicWork();
   NodeReport Report() const;
   void UpdateHealth();
-  void StoreIdentity();
-  void AdoptPredecessor();
-  void AskToJoin();
   void UpdateTargets();
   void CheckChecksums();
   void PublishStatus();
 
   const NodeContext& context_;
-  NodeIdentity identity_;
+  StoredIdentity identity_;
   const PeerSecurity security_;
   const std::vector<std::string> seeds_;
   std::unique_ptr<Transport> transport_;
@@ -101,7 +100,6 @@ class RaftLoop final : private PeerHandler {
   std::vector<PeerEvent> peer_events_;
   std::vector<Transport::Target> targets_;
   std::uint64_t not_member_at_ = 0;  // the index in the latest NotMember message
-  std::string join_refusal_;
 };
 
 }  // namespace beachdb::cluster

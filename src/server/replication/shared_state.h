@@ -193,6 +193,7 @@ struct NodeContext {
   NodeId id = 0;
   std::uint64_t process = 0;  // a random number that differs between the node's starts
   Addresses addresses;
+  std::uint32_t version = kProtocolVersion;  // see NodeOptions::version
   NodeCallbacks callbacks = {};
 };
 

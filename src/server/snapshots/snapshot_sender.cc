@@ -139,7 +139,7 @@ class SnapshotSender::Transfer {
       ASSIGN_OR_RETURN(const std::string message, channel.Receive(kTransferTimeoutNanos));
       const std::optional<TransferRequest> request = Decode<TransferRequest>(message);
       Status prepared = OkStatus();
-      if (!request || request->version != kRecordVersion || request->what > What::kReject) {
+      if (!request || request->version != kFirstVersion || request->what > What::kReject) {
         prepared = Error(Code::kNotSupported, "the request is malformed or has another version");
       } else if (request->what == What::kList) {
         prepared = List(request->index_min, reply);

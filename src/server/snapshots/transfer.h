@@ -26,7 +26,7 @@ struct TransferRequest {
     kReject,     // Ends a transfer whose files are unusable. There is no reply.
   };
 
-  std::uint32_t version = kRecordVersion;
+  std::uint32_t version = kFirstVersion;
   What what = What::kList;
   std::uint64_t index_min = 0;
   std::uint32_t file = 0;  // a position in SnapshotListing::files

@@ -21,6 +21,8 @@ void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<Exp
   // clang-format off
   add("raft_healthy", "raft_healthy", DiagnoseCluster(status).healthy,
       "1 if BEACH.CLUSTER STATUS on this node reports a healthy cluster, and 0 otherwise.");
+  add("raft_cluster_version", "raft_cluster_version", status.version,
+      "Version of the cluster's formats. It rises when all members run a newer release.");
   add("raft_term", "raft_term", status.term,
       "Current Raft term of this node.");
   add("raft_has_leader", "raft_has_leader", status.leader != 0,

@@ -145,6 +145,7 @@ std::string ClusterStatusJson(const ClusterStatus& status) {
   for (const MemberStatus& member : status.members) members.push_back(MemberJson(status, member));
   return JsonObject()
       .Raw("cluster", IdOrNull(status.cluster))
+      .Add("cluster_version", status.version)
       .Add("node", IdText(status.self))
       .Add("role", RoleName(status.role))
       .Add("term", status.term)

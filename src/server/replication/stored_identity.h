@@ -1,0 +1,41 @@
+// Holds this node's identity, and keeps the file NODE equal to it. Only the Raft loop uses this
+// class.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <type_traits>
+#include <utility>
+
+#include "raft_store/member_directory.h"
+#include "replication/shared_state.h"
+
+namespace beachdb::cluster {
+
+class StoredIdentity {
+ public:
+  StoredIdentity(const NodeContext& context, NodeIdentity identity)
+      : context_(context), identity_(identity) {}
+
+  const NodeIdentity& get() const { return identity_; }
+
+  // Changes one field durably. It ends the node if the file cannot be written.
+  template <typename T>
+  void Set(T NodeIdentity::*field, std::type_identity_t<T> value) {
+    if (std::exchange(identity_.*field, value) == value) return;
+    service::Service& service = context_.service;
+    const Status stored = WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_);
+    if (!stored.ok()) context_.Fail(stored.error());
+  }
+
+  // Makes older builds refuse the directory. Call it before the database gets data of `version`.
+  void RequireVersion(std::uint32_t version) {
+    Set(&NodeIdentity::version, std::max(version, identity_.version));
+  }
+
+ private:
+  const NodeContext& context_;
+  NodeIdentity identity_;
+};
+
+}  // namespace beachdb::cluster
