@@ -1,0 +1,180 @@
+#include "replication/leader_turns.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "service/evaluator.h"
+
+namespace beachdb::cluster {
+namespace {
+
+using service::Change;
+
+// The commands that arrive while this many turns are pending share the next turn.
+constexpr std::size_t kPendingTurnsMax = 2;
+// An idle leader logs its time this often, so that stale reads and compactions see keys expire.
+constexpr std::uint64_t kIdleEntryMs = 1000;
+constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
+
+bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
+
+// Refuses a turn that is too large for the disk. Once proposed, it would block all later entries.
+void RefuseForSpace(service::Proposal& proposal) {
+  const Error why(Code::kNoSpace, "the disk of the cluster's leader has no room for this write");
+  proposal.writes.Rewind({});
+  proposal.batch.Clear();
+  for (const service::Proposal::PipelineSlice& slice : proposal.slices) {
+    service::Pipeline& pipeline = *slice.pipeline;
+    pipeline.replies.clear();
+    for (std::size_t i = slice.from; i < slice.to; i = pipeline.After(i))
+      pipeline.Refuse(i, why, pipeline.replies);
+  }
+}
+
+}  // namespace
+
+void LeaderTurns::SetTerm(std::uint64_t term) {
+  term_ = term;
+  proposed_time_ms_ = wanted_time_ms_ = 0;
+  wants_comparison_ = false;
+}
+
+void LeaderTurns::NoteRequests(const SequencerInput& input) {
+  if (term_ == 0) return;
+  wanted_time_ms_ = std::max(wanted_time_ms_, input.wanted_time_ms);
+  wants_comparison_ = wants_comparison_ || input.compare;
+}
+
+bool LeaderTurns::leads() const {
+  return term_ != 0 && applier_.state().position.term == term_ && !context_.shared.diverged;
+}
+
+// ---- starting a turn ----------------------------------------------------------------------------
+
+bool LeaderTurns::Begin(service::FairQueue& runnable) {
+  const std::uint64_t cluster_ms = context_.shared.ClusterMs(service_.clock);
+  if (!leads() || cluster_ms == 0) return false;
+  const std::uint64_t now_ms = std::max({cluster_ms, logged_ms(), wanted_time_ms_});
+  const bool needs_entry = wanted_time_ms_ > logged_ms() || wants_comparison_ ||
+                           (turns_.empty() && now_ms >= logged_ms() + kIdleEntryMs);
+  const bool has_work = !runnable.empty() || service_.waiters.has_ready();
+  if (!needs_entry && !(has_work && turns_.size() < kPendingTurnsMax)) return false;
+
+  service::WriteSet* const below = turns_.empty() ? nullptr : &turns_.back().proposal.writes;
+  Turn& turn = turns_.emplace_back(service_);
+  turn.number = ++last_number_;
+  turn.term = term_;
+  turn.proposal.writes.below = below;
+  const bool saw_new_expiry = RunCommands(turn.proposal, runnable, now_ms);
+  const std::vector<Change>& changes = turn.proposal.writes.changes();
+  if (needs_entry || saw_new_expiry || !turn.proposal.batch.empty() ||
+      std::any_of(changes.begin(), changes.end(), Publishes)) {
+    Propose(turn, now_ms);
+  } else {
+    context_.shared.sequencer_awaits_barrier = true;
+    turn.barrier = service_.log.RequestBarrier();
+  }
+  return true;
+}
+
+bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& runnable,
+                              std::uint64_t now_ms) {
+  SharedState& shared = context_.shared;
+  if (shared.low_on_space) {
+    proposal.failure = Error(Code::kNoSpace, "the disk of the cluster's leader is almost full");
+    proposal.may_write = service::Proposal::MayWrite::kDeletions;
+  }
+  service::Evaluator evaluator(service_, {.writes = &proposal.writes, .logged_ms = logged_ms()},
+                               now_ms);
+  shared.sequencer_progress.Advance(service_.settings.script_time);
+  proposal.Fill(evaluator, runnable);
+  shared.sequencer_progress.Advance();
+  for (const service::PipelineRef& pipeline : proposal.parked) {
+    if (pipeline->is_forwarded()) receiver_.AnnounceWait(*pipeline);
+  }
+  proposal.BuildBatch();
+  if (proposal.batch.bytes().size() > shared.free_bytes / 2 && proposal.puts) {
+    RefuseForSpace(proposal);
+    service_.waiters.NoteAllChanged();
+  }
+  proposal.sync = true;  // A cluster has no buffered writes.
+  return evaluator.saw_new_expiry();
+}
+
+void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
+  const service::Proposal& proposal = turn.proposal;
+  Entry entry{
+      .time_ms = now_ms, .number = turn.number, .forwards = ForwardReceiver::RecordsOf(proposal)};
+  for (const Change& change : proposal.writes.changes()) {
+    if (Publishes(change)) entry.messages.push_back({change.key, change.value, change.is_sharded});
+  }
+  std::pair<std::string, std::string> range;
+  const bool is_new_day = logged_ms() != 0 && now_ms / kDayMs != logged_ms() / kDayMs;
+  if (is_new_day && !wants_comparison_) range = RangeOfDay(applier_.db(), now_ms / kDayMs);
+  if (std::exchange(wants_comparison_, false) || is_new_day)
+    entry.compare = {range.first, range.second};
+  if (!proposal.batch.empty()) entry.batch = proposal.batch.bytes();
+  output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
+  proposed_time_ms_ = now_ms;
+  turn.proposed_at = context_.Now();
+}
+
+// ---- finishing a turn ---------------------------------------------------------------------------
+
+bool LeaderTurns::OnApplied(const LogEntry& entry, const Entry& content) {
+  if (!turns_.empty() && entry.term > turns_.front().term) Fail(Failure::kNotApplied);
+  if (turns_.empty() || entry.term != turns_.front().term) return false;
+  while (!turns_.empty() && turns_.front().number <= content.number) CommitOldest();
+  // The subscribers of the followers get the messages when those nodes apply the entry.
+  if (!content.messages.empty()) output_.to_loop.announce_commit = true;
+  return true;
+}
+
+// A barrier that another leader has confirmed passes only after this node has applied an entry of
+// that leader, which has failed the turn.
+void LeaderTurns::CommitConfirmed() {
+  while (!turns_.empty() && turns_.front().barrier != 0 &&
+         context_.shared.barriers.HasPassed(turns_.front().barrier))
+    CommitOldest();
+}
+
+void LeaderTurns::CommitOldest() {
+  Turn& turn = turns_.front();
+  if (turn.barrier == 0) service_.metrics.commit_latency.Add(context_.Now() - turn.proposed_at);
+  std::vector<service::PipelineRef> finished;
+  turn.proposal.Commit(finished);
+  for (service::PipelineRef& pipeline : finished) {
+    pipeline->is_forwarded() ? receiver_.Reply(*pipeline)
+                             : output_.answered->push_back(std::move(pipeline));
+  }
+  turns_.pop_front();
+  if (!turns_.empty()) turns_.front().proposal.writes.below = nullptr;
+}
+
+// A forwarded pipeline is simply dropped, because its own node draws the same conclusion from the
+// log.
+void LeaderTurns::Fail(Failure failure) {
+  for (auto turn = turns_.rbegin(); turn != turns_.rend(); ++turn) turn->proposal.writes.Rewind({});
+  service_.waiters.NoteAllChanged();
+  for (Turn& turn : turns_) {
+    for (service::Proposal::PipelineSlice& slice : turn.proposal.slices) {
+      service::Pipeline& pipeline = *slice.pipeline;
+      if (pipeline.is_forwarded()) continue;
+      pipeline.replies.clear();
+      pipeline.next = slice.from;
+      if (failure == Failure::kUnknown && turn.barrier == 0) {
+        AnswerUnknown(service_, pipeline, slice.to,
+                      "this node has lost the leadership, and has installed a snapshot");
+        output_.answered->push_back(std::move(slice.pipeline));
+      } else if (pipeline.Requeue()) {
+        output_.waiting->Push(std::move(slice.pipeline));
+      }
+    }
+  }
+  turns_.clear();
+}
+
+}  // namespace beachdb::cluster
