@@ -63,6 +63,9 @@ struct NodeReport {
   }
 };
 
+// A smaller difference between a system clock and the cluster's time is not worth reporting.
+inline constexpr std::int64_t kClockDifferenceMsMin = 1000;
+
 struct MemberStatus {
   Member member;
   // True for this node itself, and for a member that has sent a message within the last second.
@@ -116,6 +119,8 @@ struct ClusterStatus {
   std::vector<MemberStatus> members;
   // The number of nodes, beyond the first, that have every acknowledged write on disk.
   std::uint64_t durable_replicas = 0;
+  // How far the cluster's time is ahead of the system clocks of a majority of the voters.
+  std::int64_t clock_lead_ms = 0;
   // This node's own problems that the fields above do not show, as sentences for an operator.
   std::vector<std::string> problems;
   ClusterCounters counters;

@@ -45,10 +45,10 @@ class LocalCommitLog : public CommitLog {
     const std::uint64_t now = SteadyMs();
     return Advance(now - std::min(now, lag_ms_.load()));
   }
-  std::uint64_t ClockLeadMs() override {
+  std::int64_t ClockLeadMs() override {
     const std::uint64_t steady = SteadyMs();
     const std::uint64_t wall = clock_.WallMicros() / 1000;
-    return steady >= wall + 1000 ? steady - wall : 0;
+    return steady >= wall + 1000 ? static_cast<std::int64_t>(steady - wall) : 0;
   }
 
  private:

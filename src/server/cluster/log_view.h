@@ -20,9 +20,15 @@ class LogView {
   // Returns the time that decides whether keys have expired, in milliseconds since 1970. This time
   // never decreases.
   virtual std::uint64_t NowMs() = 0;
-  // Returns how many milliseconds NowMs is ahead of the system clock because the system clock was
-  // set back. Returns 0 if the difference is less than one second.
-  virtual std::uint64_t ClockLeadMs() = 0;
+  // Returns the best estimate of the present time, which is at least NowMs. On a cluster's node,
+  // NowMs is the time of the last applied entry, and this estimate keeps running between entries.
+  virtual std::uint64_t EstimatedMs() { return NowMs(); }
+  // Asks for NowMs to reach `time_ms`, which EstimatedMs has returned. Readers are woken then.
+  virtual void RequestTime(std::uint64_t /*time_ms*/) {}
+  // Returns how many milliseconds that time is ahead of the system clock, for example because the
+  // system clock was set back. Returns 0 if the difference is less than one second. Only a
+  // cluster's time can be behind.
+  virtual std::int64_t ClockLeadMs() = 0;
 
   // Returns a TRYAGAIN error with the cause if barriers and writes should not wait any longer, for
   // example because a cluster has had no leader for several seconds.

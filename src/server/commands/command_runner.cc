@@ -6,6 +6,7 @@
 #include "protocol/answer.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 
@@ -27,7 +28,12 @@ Result<Answer> CommandRunner::RunAdmitted(Pipeline& pipeline) {
       service_.clock.MonotonicNanos();
   while (!pipeline.done()) {
     RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
-    Evaluator(service_, {}, service_.log.NowMs()).RunSome(pipeline, pipeline.replies);
+    if (HasReachedAwaitedTime(service_.log, pipeline)) {
+      Evaluator(service_, {}).RunSome(pipeline, pipeline.replies);
+    } else {
+      RETURN_IF_ERROR(service_.log.Available());
+      service_.clock.SleepNanos(kMillisecond);
+    }
   }
   pipeline.Account();
   session_.NoteAnswered(pipeline, pipeline.timing.run);

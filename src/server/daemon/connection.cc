@@ -191,6 +191,12 @@ std::size_t Connection::Window() {
 }
 
 Connection::Wants Connection::Serve() {
+  const Wants wants = ServeRequests();
+  const bool awaits_time = service_.cluster != nullptr && !gone() && !ResubmitAfterTime();
+  return awaits_time && wants == Wants::kNothing ? Wants::kBarrier : wants;
+}
+
+Connection::Wants Connection::ServeRequests() {
   if (const Status trusted = stream_->CheckPeer(); !trusted.ok() && !gone()) {
     service_.logger.Info("dropping " + stream_->peer() +
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
@@ -281,8 +287,7 @@ bool Connection::Dispatch() {
     pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
     std::string& out = out_.tail();
     const std::size_t replied = out.size();
-    const bool ran = service::Evaluator(service_, {.session = &session_}, service_.log.NowMs())
-                         .RunSome(pipeline, out);
+    const bool ran = service::Evaluator(service_, {.session = &session_}).RunSome(pipeline, out);
     if (pipeline.silent) out.resize(replied);
     pipeline.Account();
     if (ran) {
@@ -290,7 +295,8 @@ bool Connection::Dispatch() {
       ++loop_.answered;
       return true;
     }
-    if (pipeline.work_class == service::WorkClass::kShort) service_.metrics.reads_from_device.Add();
+    if (pipeline.work_class == service::WorkClass::kShort && pipeline.awaited_time_ms == 0)
+      service_.metrics.reads_from_device.Add();
     pipeline.timing.slowest_nanos = 0;
   }
   Submit();

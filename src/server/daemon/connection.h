@@ -107,8 +107,11 @@ class Connection {
     std::uint64_t deadline;
     // Set while the first command may block: the time at which its wait ends, or kForever.
     std::optional<std::uint64_t> waits_until = {};
+    // If true, no worker has the pipeline, because it waits for Pipeline::awaited_time_ms.
+    bool awaits_time = false;
   };
 
+  Wants ServeRequests();
   // Parses buffered requests into pipeline_. Returns false if there is no request to run.
   bool FillPipeline();
   Result<std::size_t> Parse();
@@ -125,6 +128,8 @@ class Connection {
   // first wait for its read barrier.
   bool Dispatch();
   void Submit();
+  // Submits the pipelines whose awaited time has been logged. Returns false if any still waits.
+  bool ResubmitAfterTime();
   void EndWait(InFlight& submitted, service::WaitEnd why);
   // Replies with an error to every command of the pipeline from index `from` on. Writes and
   // maintenance commands get the error `unknown`, because they may have been applied. All other

@@ -5,6 +5,7 @@
 
 #include "daemon/connection.h"
 #include "service/errors.h"
+#include "service/evaluator.h"
 #include "service/notify/client_tracking.h"
 #include "service/time_units.h"
 
@@ -45,8 +46,23 @@ void Connection::Submit() {
     // is available at once.
     if (input_ended_ || peer_lost_) EndWait(submitted, service::WaitEnd::kTimeout);
   }
+  submitted.awaits_time = pipeline.awaited_time_ms != 0;
+  if (submitted.awaits_time) return pipeline_.reset();
   pipeline.Send();
   loop_.outgoing.push_back(std::move(pipeline_));
+}
+
+bool Connection::ResubmitAfterTime() {
+  bool waits = false;
+  for (InFlight& submitted : in_flight_) {
+    if (!submitted.awaits_time) continue;
+    submitted.awaits_time = !HasReachedAwaitedTime(service_.log, *submitted.pipeline);
+    waits = waits || submitted.awaits_time;
+    if (submitted.awaits_time) continue;
+    submitted.pipeline->Send();
+    loop_.outgoing.push_back(submitted.pipeline);
+  }
+  return !waits;
 }
 
 void Connection::EndWait(InFlight& submitted, service::WaitEnd why) {
@@ -66,6 +82,8 @@ void Connection::OnComplete(const service::PipelineRef& pipeline) {
       std::find_if(in_flight_.begin(), in_flight_.end(),
                    [&](const InFlight& each) { return each.pipeline == pipeline; });
   if (submitted == in_flight_.end()) return;
+  submitted->awaits_time = pipeline->awaited_time_ms != 0;
+  if (submitted->awaits_time) return;
   if (submitted->waits_until) session_.activity().waits.Subtract();
   if (session_.tracking != nullptr) session_.tracking->AfterRun(*pipeline, submitted->from);
   in_flight_.erase(submitted);
@@ -118,7 +136,8 @@ bool Connection::AnswerTimedOut() {
     if (submitted.waits_until <= loop_.now) EndWait(submitted, service::WaitEnd::kTimeout);
   }
   const auto answer_if_late = [&](const InFlight& submitted) {
-    const bool hopeless = !available.ok() && submitted.pipeline->route == Route::kWrite;
+    const bool hopeless =
+        !available.ok() && (submitted.pipeline->route == Route::kWrite || submitted.awaits_time);
     if (submitted.deadline > loop_.now && !hopeless) return false;
     closes_when_answered_ = closes_when_answered_ || hopeless;
     const Error refused =

@@ -168,7 +168,8 @@ void Reactor::DeliverSlice() {
 }
 
 void Reactor::Sweep() {
-  service_.health.NoteClockLead(service_.log.ClockLeadMs());
+  // The status of a cluster reports the difference with its own remedy.
+  if (service_.cluster == nullptr) service_.health.NoteClockLead(service_.log.ClockLeadMs());
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
   sweep_at_ = loop_.now + std::clamp(loop_.stopping_since ? 0 : timeout / 4, kSweepIntervalMin,

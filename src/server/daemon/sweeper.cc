@@ -95,7 +95,7 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
 // late.
 Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
   constexpr std::uint64_t kRoundsPerFullScan = 200, kMarginMs = 1000;
-  const std::uint64_t now_ms = service_.log.NowMs();
+  const std::uint64_t now_ms = service_.log.EstimatedMs();
   const std::string from =
       service::ExpiryIndexKey(rounds_++ % kRoundsPerFullScan == 0 ? 0 : expired_from_ms_);
   const std::string to = service::ExpiryIndexKey(now_ms + 1);

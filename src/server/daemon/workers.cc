@@ -127,7 +127,7 @@ void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {
 }
 
 void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
-  service::Evaluator evaluator(service_, {.waiting = &waiting_count_}, service_.log.NowMs());
+  service::Evaluator evaluator(service_, {.waiting = &waiting_count_});
   for (const service::PipelineRef& pipeline : pipelines) evaluator.Plan(*pipeline);
   const std::uint64_t now = service_.clock.MonotonicNanos();
   std::size_t planned = 0;

@@ -21,6 +21,12 @@ inline constexpr std::string_view kStatePrefix =
     "\xff\xff"
     "c";
 
+// This key exists in a cluster that started empty, until the first TTL is set. The time of such a
+// cluster may step forward, because that cannot end a lease.
+inline constexpr std::string_view kNoTtlKey =
+    "\xff\xff"
+    "cno-ttl";
+
 struct AppliedState {
   ClusterId cluster = 0;
   LogPosition position;       // of the last applied entry

@@ -75,6 +75,10 @@ Result<NodeIdentity> InitCluster(const std::string& directory, const Options& op
   const std::uint64_t time_ms =
       old.cluster != 0 ? old.time_ms : environment.clock().WallMicros() / 1000;
   const Membership members{{Member{identity.node, true, addresses}}, version};
+  ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
+  // A leader of the first version would not delete the key.
+  const bool has_no_ttl = !has_keys && old.cluster == 0 && version > kFirstVersion;
+  RETURN_IF_ERROR(has_no_ttl ? db.Put(kNoTtlKey, "") : db.Delete(kNoTtlKey));
   RETURN_IF_ERROR(
       WriteAppliedState(db, {identity.cluster, {db.AppliedIndex() + 1, 1}, time_ms, members}));
   RETURN_IF_ERROR(db.Flush());

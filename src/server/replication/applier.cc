@@ -11,6 +11,7 @@ namespace beachdb::cluster {
 Applier::Applier(const NodeContext& context, AppliedState state)
     : context_(context), db_(context.service.db.Current()), state_(std::move(state)) {
   PublishState();
+  ReleaseReaders();
 }
 
 void Applier::PublishState() {
@@ -18,7 +19,13 @@ void Applier::PublishState() {
   shared.applied_term = state_.position.term;
   shared.applied_time_ms = state_.time_ms;
   shared.applied_index = state_.position.index;
-  if (shared.barriers.NoteApplied(state_.position.index)) context_.callbacks.wake_readers();
+}
+
+void Applier::ReleaseReaders() {
+  SharedState& shared = context_.shared;
+  const bool awaits_time = shared.wanted_time_ms > std::exchange(released_time_ms_, state_.time_ms);
+  if (shared.barriers.NoteApplied(state_.position.index) || awaits_time)
+    context_.callbacks.wake_readers();
 }
 
 void Applier::Add(std::vector<LogEntry>& entries) {
@@ -30,6 +37,7 @@ void Applier::Restart(InstalledSnapshot snapshot) {
   db_ = std::move(snapshot.db);
   state_ = std::move(snapshot.state);
   PublishState();
+  ReleaseReaders();
 }
 
 bool Applier::ApplySome(const OnApplied& on_applied) {
@@ -70,6 +78,7 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
     if (context_.callbacks.on_applied) context_.callbacks.on_applied(entries[i]);
     on_applied(entries[i], contents[i]);
   }
+  ReleaseReaders();
   return true;
 }
 

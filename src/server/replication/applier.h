@@ -3,7 +3,7 @@
 // error it ends the node.
 //
 // Readers first take the time and then the state. The time therefore advances only after the
-// entries are in the database, and barriers pass only after that.
+// entries are in the database, and barriers pass only after their messages are delivered.
 //
 // Only the sequencer's thread uses this class.
 #pragma once
@@ -43,10 +43,13 @@ class Applier {
 
  private:
   void PublishState();
+  // Wakes the reads that wait for the applied index or time.
+  void ReleaseReaders();
 
   const NodeContext& context_;
   std::shared_ptr<Db> db_;
   AppliedState state_;
+  std::uint64_t released_time_ms_ = 0;
   std::deque<LogEntry> queue_;
   bool waits_for_retry_ = false;
   bool has_failed_ = false;  // True if the latest write has failed.

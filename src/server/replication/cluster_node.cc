@@ -100,10 +100,17 @@ std::uint64_t ClusterNode::RequestBarrier() {
   return barrier;
 }
 
-std::uint64_t ClusterNode::ClockLeadMs() {
-  const std::uint64_t logged_ms = shared_.applied_time_ms;
-  const std::uint64_t cluster_ms = shared_.ClusterMs(clock_);
-  return cluster_ms != 0 && logged_ms >= cluster_ms + 1000 ? logged_ms - cluster_ms : 0;
+std::uint64_t ClusterNode::EstimatedMs() {
+  // A node that has not joined a cluster knows no time.
+  const std::uint64_t logged_ms = NowMs();
+  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.ClusterMs(clock_.MonotonicNanos()));
+}
+
+void ClusterNode::RequestTime(std::uint64_t time_ms) {
+  for (std::uint64_t wanted_ms = shared_.wanted_time_ms; wanted_ms < time_ms;) {
+    if (shared_.wanted_time_ms.compare_exchange_weak(wanted_ms, time_ms))
+      return shared_.loop_inbox.Notify();
+  }
 }
 
 Status ClusterNode::Available() const {

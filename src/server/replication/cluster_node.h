@@ -56,7 +56,9 @@ class ClusterNode final : public LogView, public ClusterControl {
     return shared_.barriers.HasPassed(barrier);
   }
   std::uint64_t NowMs() override { return shared_.applied_time_ms; }
-  std::uint64_t ClockLeadMs() override;
+  std::uint64_t EstimatedMs() override;
+  void RequestTime(std::uint64_t time_ms) override;
+  std::int64_t ClockLeadMs() override { return shared_.clock_lead_ms; }
   Status Available() const override;
   Status AvailableForStaleReads() const override;
   bool ready() const override { return shared_.ready && !shared_.failed; }

@@ -6,6 +6,9 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
+#include "base/check.h"
 #include "service/evaluator.h"
 
 namespace beachdb::cluster {
@@ -15,10 +18,11 @@ using service::Change;
 
 // The commands that arrive while this many turns are pending share the next turn.
 constexpr std::size_t kPendingTurnsMax = 2;
-// An idle leader logs its time this often, so that stale reads and compactions see keys expire.
+// An idle leader logs its time this often, so that compactions see keys expire.
 constexpr std::uint64_t kIdleEntryMs = 1000;
 constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
 
+bool SetsTtl(const Change& change) { return change.expires_at_ms != 0; }
 bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
 
 // Refuses a turn that is too large for the disk. Once proposed, it would block all later entries.
@@ -39,29 +43,53 @@ void RefuseForSpace(service::Proposal& proposal) {
 void LeaderTurns::SetTerm(std::uint64_t term) {
   term_ = term;
   proposed_time_ms_ = wanted_time_ms_ = 0;
-  wants_comparison_ = false;
+  wants_comparison_ = wants_step_ = false;
+  has_no_ttl_.reset();
 }
 
 void LeaderTurns::NoteRequests(const SequencerInput& input) {
   if (term_ == 0) return;
   wanted_time_ms_ = std::max(wanted_time_ms_, input.wanted_time_ms);
   wants_comparison_ = wants_comparison_ || input.compare;
+  wants_step_ = wants_step_ || input.step_time;
 }
 
 bool LeaderTurns::leads() const {
-  return term_ != 0 && applier_.state().position.term == term_ && !context_.shared.diverged;
+  return term_ != 0 && applier_.state().position.term == term_ &&
+         context_.shared.time_term == term_ && !context_.shared.diverged;
 }
 
 // ---- starting a turn ----------------------------------------------------------------------------
 
+// Returns whether no key has ever had a TTL. After an error, it assumes that one has.
+bool LeaderTurns::HasNoTtl() {
+  if (!has_no_ttl_) {
+    const auto marker = applier_.db().Get(kNoTtlKey);
+    if (!marker.ok())
+      service_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
+    has_no_ttl_ = marker.ok() && marker->has_value();
+  }
+  return *has_no_ttl_;
+}
+
 bool LeaderTurns::Begin(service::FairQueue& runnable) {
-  const std::uint64_t cluster_ms = context_.shared.ClusterMs(service_.clock);
-  if (!leads() || cluster_ms == 0) return false;
-  const std::uint64_t now_ms = std::max({cluster_ms, logged_ms(), wanted_time_ms_});
-  const bool needs_entry = wanted_time_ms_ > logged_ms() || wants_comparison_ ||
+  const SharedState& shared = context_.shared;
+  if (!leads() || turns_.size() >= kPendingTurnsMax) return false;
+  const std::uint64_t now = context_.Now();
+  std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
+  // The Raft loop's clock follows a step when it appends the entry.
+  const std::uint64_t system_ms = shared.SystemMs(now);
+  const bool steps = (std::exchange(wants_step_, false) || HasNoTtl()) &&
+                     system_ms >= now_ms + kClockDifferenceMsMin / 2;
+  if (steps) {
+    service_.logger.Warning(fmt::format(
+        "stepping the cluster's time forward by {} ms, to the system clocks", system_ms - now_ms));
+    now_ms = system_ms;
+  }
+  const bool needs_entry = std::exchange(wanted_time_ms_, 0) > logged_ms() || steps ||
+                           wants_comparison_ ||
                            (turns_.empty() && now_ms >= logged_ms() + kIdleEntryMs);
-  const bool has_work = !runnable.empty() || service_.waiters.has_ready();
-  if (!needs_entry && !(has_work && turns_.size() < kPendingTurnsMax)) return false;
+  if (!needs_entry && runnable.empty() && !service_.waiters.has_ready()) return false;
 
   service::WriteSet* const below = turns_.empty() ? nullptr : &turns_.back().proposal.writes;
   Turn& turn = turns_.emplace_back(service_);
@@ -87,8 +115,7 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
     proposal.failure = Error(Code::kNoSpace, "the disk of the cluster's leader is almost full");
     proposal.may_write = service::Proposal::MayWrite::kDeletions;
   }
-  service::Evaluator evaluator(service_, {.writes = &proposal.writes, .logged_ms = logged_ms()},
-                               now_ms);
+  service::Evaluator evaluator(service_, {.writes = &proposal.writes}, now_ms, logged_ms());
   shared.sequencer_progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);
   shared.sequencer_progress.Advance();
@@ -99,6 +126,12 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
   if (proposal.batch.bytes().size() > shared.free_bytes / 2 && proposal.puts) {
     RefuseForSpace(proposal);
     service_.waiters.NoteAllChanged();
+  }
+  const std::vector<Change>& changes = proposal.writes.changes();
+  if (HasNoTtl() && std::any_of(changes.begin(), changes.end(), SetsTtl)) {
+    has_no_ttl_ = false;
+    const Status deleted = proposal.batch.Delete(kNoTtlKey);
+    CHECK(deleted.ok());
   }
   proposal.sync = true;  // A cluster has no buffered writes.
   return evaluator.saw_new_expiry();

@@ -18,6 +18,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <list>
+#include <optional>
 
 #include "replication/applier.h"
 #include "replication/forward_receiver.h"
@@ -71,6 +72,7 @@ class LeaderTurns {
   };
 
   bool leads() const;
+  bool HasNoTtl();
   // Runs the turn's commands, and builds its batch. Returns whether they have seen a key expire.
   bool RunCommands(service::Proposal& proposal, service::FairQueue& runnable, std::uint64_t now_ms);
   void Propose(Turn& turn, std::uint64_t now_ms);
@@ -90,6 +92,8 @@ class LeaderTurns {
   std::uint64_t proposed_time_ms_ = 0;  // of the latest entry that this leader has proposed
   std::uint64_t wanted_time_ms_ = 0;
   bool wants_comparison_ = false;
+  bool wants_step_ = false;
+  std::optional<bool> has_no_ttl_;  // is read once in each term
 };
 
 }  // namespace beachdb::cluster

@@ -14,6 +14,7 @@
 #include "consensus/core.h"
 #include "protocol/reply.h"
 #include "raft_store/entry.h"
+#include "replication/cluster_clock.h"
 #include "service/write/wait.h"
 
 namespace beachdb::cluster {
@@ -187,23 +188,45 @@ struct EndWait {
   static void Fields(auto& self, auto& visit) { visit(self.id, self.why); }
 };
 
+// The readings of clocks in a HealthReport, apart from NodeReport::wall_ms.
+struct ClockReport {
+  std::uint64_t sent_at_ms = 0;  // on the sender's monotonic clock
+  // The latest `sent_at_ms` of the receiver, plus the time for which the sender has held it, or 0.
+  std::uint64_t echo_ms = 0;
+  TimeEstimate estimate;
+  bool keeps_time = false;  // The sender leads, and its estimate is the cluster's time.
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.sent_at_ms, self.echo_ms, self.estimate, self.keeps_time);
+  }
+};
+
 // Takes the place of a NodeReport between nodes that know protocol version 2.
 struct HealthReport {
   NodeReport report;
   NodeHealth health;
   std::uint64_t recent_sync_nanos = 0;  // see RaftGroup::RecentSyncNanos
+  ClockReport clock;
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.report, self.health, self.recent_sync_nanos);
+    visit(self.report, self.health, self.recent_sync_nanos, self.clock);
   }
 };
 
-// The order is part of the protocol. A ForwardResult with no commands means that the leader had no
+// Asks the leader to log its time, unless an entry has at least this time.
+struct TimeRequest {
+  std::uint64_t time_ms = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.time_ms); }
+};
+
+// The order is part of the protocol, and the messages from HealthReport on need version 2.
+// A ForwardResult with no commands means that the leader had no
 // memory for the forward.
 using PeerMessage =
     std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
-                 Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport>;
+                 Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

@@ -17,13 +17,6 @@ void PeerTable::NoteLinkUp(const PeerIdentity& identity) {
 
 void PeerTable::NoteLinkDown(NodeId node) { peers_[node].linked = false; }
 
-void PeerTable::NoteReport(NodeId node, const NodeReport& report) {
-  Peer& peer = peers_[node];
-  peer.report = report;
-  // The time that the report was under way makes the peer's clock seem earlier, which is safe.
-  peer.clock_offset_ms = static_cast<std::int64_t>(report.wall_ms - context_.Now() / kMillisecond);
-}
-
 void PeerTable::ForgetStrangers(const Membership& members) {
   std::erase_if(peers_, [&](const auto& entry) {
     return !entry.second.linked && entry.first != context_.id &&
@@ -42,19 +35,22 @@ void PeerTable::SendToLinked(const PeerMessage& message) {
   }
 }
 
-void PeerTable::SendReport(NodeId to, NodeReport report) {
+void PeerTable::SendReport(NodeId to, NodeReport report, const ClockReport& clock) {
   // A node of version 1 would call the cluster unhealthy if it saw another version, and a rolling
   // upgrade waits for a healthy status.
   report.protocol_version = std::min(report.protocol_version, peers_[to].version);
   if (report.protocol_version < 2) return Send(to, report);
   NodeHealth health = *std::exchange(report.health, std::nullopt);
-  Send(to, HealthReport{std::move(report), std::move(health), peers_[context_.id].sync_nanos});
+  Send(to,
+       HealthReport{std::move(report), std::move(health), peers_[context_.id].sync_nanos, clock});
 }
 
-void PeerTable::SendReportToLinked(const NodeReport& report) {
+std::vector<NodeId> PeerTable::Linked() const {
+  std::vector<NodeId> nodes;
   for (const auto& [node, peer] : peers_) {
-    if (peer.linked) SendReport(node, report);
+    if (peer.linked) nodes.push_back(node);
   }
+  return nodes;
 }
 
 const PeerTable::Peer* PeerTable::Find(NodeId node) const {
@@ -103,17 +99,6 @@ std::string PeerTable::AddressOf(const Member& member) const {
   return peer != nullptr && !peer->address.empty() ? peer->address : member.addresses.peer;
 }
 
-std::int64_t PeerTable::ClockOffsetMs(const Membership& members) const {
-  std::vector<std::int64_t> offsets;
-  for (const Member& member : members.members) {
-    if (member.voter && LiveReport(member.id) != nullptr)
-      offsets.push_back(Find(member.id)->clock_offset_ms);
-  }
-  if (offsets.size() < members.majority()) return SharedState::kClockUnknown;
-  std::sort(offsets.begin(), offsets.end());
-  return offsets[(offsets.size() - 1) / 2];
-}
-
 std::uint64_t PeerTable::QuorumSyncNanos(const Membership& members) const {
   std::vector<std::uint64_t> nanos;
   for (const Member& member : members.members) {
@@ -127,7 +112,6 @@ std::uint64_t PeerTable::QuorumSyncNanos(const Membership& members) const {
 }
 
 std::vector<MemberStatus> PeerTable::StatusOf(const Membership& members) const {
-  const std::int64_t cluster_offset = ClockOffsetMs(members);
   std::vector<MemberStatus> all;
   for (const Member& member : members.members) {
     MemberStatus& status = all.emplace_back();
@@ -135,8 +119,6 @@ std::vector<MemberStatus> PeerTable::StatusOf(const Membership& members) const {
     status.member = member;
     status.live = IsLive(member.id);
     if (peer != nullptr) status.report = peer->report;
-    if (status.report && cluster_offset != SharedState::kClockUnknown)
-      status.clock_offset_ms = peer->clock_offset_ms - cluster_offset;
     if (member.id == context_.id) continue;
     const std::uint64_t heard_at = std::max(started_, peer != nullptr ? peer->heard_at : 0);
     status.silent_ms = (context_.Now() - heard_at) / kMillisecond;

@@ -1,5 +1,5 @@
-// Tracks whether the other nodes are alive, their addresses and their clocks, from their links and
-// reports. Only the Raft loop uses this class.
+// Tracks whether the other nodes are alive, their addresses and their versions, from their links
+// and reports. Only the Raft loop uses this class.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +23,8 @@ class PeerTable {
   void NoteLinkUp(const PeerIdentity& identity);
   void NoteLinkDown(NodeId node);
   void NoteHeard(NodeId node, std::uint64_t now) { peers_[node].heard_at = now; }
-  void NoteReport(NodeId node, const NodeReport& report);  // `node` may be this node.
+  // `node` may be this node.
+  void NoteReport(NodeId node, const NodeReport& report) { peers_[node].report = report; }
   void NoteSyncTime(NodeId node, std::uint64_t nanos) { peers_[node].sync_nanos = nanos; }
   void ForgetStrangers(const Membership& members);  // keeps members and linked nodes
 
@@ -31,9 +32,9 @@ class PeerTable {
   void Send(NodeId to, const PeerMessage& message);
   void SendToLinked(const PeerMessage& message);
   // Sends this node's report, in the form that the peer understands. REQUIRES: it has its health.
-  void SendReport(NodeId to, NodeReport report);
-  void SendReportToLinked(const NodeReport& report);
+  void SendReport(NodeId to, NodeReport report, const ClockReport& clock);
 
+  std::vector<NodeId> Linked() const;
   // Returns whether `node` is this node, or has a link and was heard from recently.
   bool IsLive(NodeId node) const;
   // Returns when the latest message of `node` arrived, or 0.
@@ -51,11 +52,6 @@ class PeerTable {
   // Returns the peer address that the member has announced most recently.
   std::string AddressOf(const Member& member) const;
 
-  // Returns the offset from this node's monotonic clock to the median of the voters' clocks, and
-  // to the earlier of two medians. One wrong clock among three therefore expires no keys. Returns
-  // kClockUnknown unless a majority of the voters is live.
-  std::int64_t ClockOffsetMs(const Membership& members) const;
-
   // Returns how long the fastest majority of the linked voters needs for a sync, or 0 if fewer are
   // linked.
   std::uint64_t QuorumSyncNanos(const Membership& members) const;
@@ -70,7 +66,6 @@ class PeerTable {
     std::uint64_t heard_at = 0;
     std::optional<NodeReport> report;
     std::uint64_t sync_nanos = 0;
-    std::int64_t clock_offset_ms = 0;  // from this node's monotonic clock
   };
 
   const Peer* Find(NodeId node) const;

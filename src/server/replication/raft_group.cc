@@ -49,6 +49,7 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, T
                                                    const AppliedState& applied) {
   std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, identity, applied));
   RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster}));
+  ASSIGN_OR_RETURN(opened->appended_time_, opened->LastStoredTime());
   const RaftLog& log = *opened->log_;
   opened->synced_commit_ = log.commit();
   const std::vector<EntryOutline> outline = log.Outline();
@@ -90,6 +91,14 @@ Status RaftGroup::OpenFiles(GroupId group) {
   // The log lacks the applied entry in a new cluster, and after a crash during the installation of
   // a snapshot.
   return log_->TermAt(passed_.index) == passed_.term ? OkStatus() : log_->Reset(passed_);
+}
+
+Result<LeaderTime> RaftGroup::LastStoredTime() {
+  for (std::uint64_t index = log_->last_index(); index > passed_.index; --index) {
+    ASSIGN_OR_RETURN(const LogEntry entry, log_->Read(index));
+    if (TimeOf(entry) != 0) return LeaderTime{entry.term, TimeOf(entry), context_.Now()};
+  }
+  return LeaderTime{passed_.term, passed_time_ms_, context_.Now()};
 }
 
 bool RaftGroup::Check(const Status& status) const {
@@ -188,6 +197,7 @@ bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status
   members_index_ = synced_commit_ = snapshot.position.index;
   passed_ = snapshot.position;
   passed_time_ms_ = snapshot.time_ms;
+  appended_time_ = {passed_.term, passed_time_ms_, context_.Now()};
   ++counters_.snapshots_installed;
   Persist();
   core_->Applied(passed_.index);
@@ -221,9 +231,11 @@ void RaftGroup::DrainWith(std::uint64_t first_index, std::span<const Payload> pa
     for (const EntryOutline& entry : ready_.entries) {
       // The core itself creates only empty entries.
       CHECK(entry.size == 0 || entry.index - first_index < payloads.size());
-      log_->Append({entry.index, entry.term, entry.kind,
-                    entry.size == 0 ? empty_payload_ : payloads[entry.index - first_index]},
-                   state().commit);
+      LogEntry appended{entry.index, entry.term, entry.kind,
+                        entry.size == 0 ? empty_payload_ : payloads[entry.index - first_index]};
+      if (const std::uint64_t time_ms = TimeOf(appended); time_ms != 0)
+        appended_time_ = {entry.term, time_ms, context_.Now()};
+      log_->Append(std::move(appended), state().commit);
       has_unsynced_entries_ = true;
     }
     for (const RaftMessage& message : ready_.messages) Send(message);

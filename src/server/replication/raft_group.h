@@ -97,6 +97,9 @@ class RaftGroup {
   void PassCommitted();
 
   std::vector<Ready::ConfirmedRead> TakeConfirmedReads() { return std::exchange(reads_, {}); }
+  // Returns the time of the latest entry or snapshot that has arrived since the last call. The
+  // first call returns the last time that the node had stored.
+  std::optional<LeaderTime> TakeAppendedTime() { return std::exchange(appended_time_, {}); }
   // Returns the members for which the core has asked for a snapshot since the last call.
   std::vector<NodeId> TakeSnapshotNeeds() { return std::exchange(snapshot_needs_, {}); }
 
@@ -105,6 +108,7 @@ class RaftGroup {
             const AppliedState& applied);
 
   Status OpenFiles(GroupId group);
+  Result<LeaderTime> LastStoredTime();
   bool Check(const Status& status) const;  // Ends the node after an error, and returns false.
   bool HasRoomFor(std::size_t entries, std::uint64_t bytes);
   // Works like Drain. `payloads` belong to the entries from `first_index` on.
@@ -131,6 +135,7 @@ class RaftGroup {
   std::vector<Ready::ConfirmedRead> reads_;
   std::vector<NodeId> snapshot_needs_;
   bool wants_snapshot_ = false;
+  std::optional<LeaderTime> appended_time_;
 
   Membership members_;
   std::set<NodeId> removed_;

@@ -39,6 +39,7 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
       admin(loop.context_, *loop.transport_, *group, *loop.peers_, changes),
       retention(loop.context_, *group, *loop.peers_, housekeeping),
       snapshots(loop.context_, *group, *loop.peers_, housekeeping, loop.Self(), loop.security_),
+      time(loop.context_, *group, *loop.peers_, housekeeping),
       monitor(loop.context_, *group, *loop.peers_, snapshots),
       housekeeping(loop.context_.network) {}
 
@@ -105,7 +106,8 @@ void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
   if (parts_ == nullptr) return;
   parts_->reads.OnLinkUp(peer.node);
   parts_->snapshots.OnLinkChange(peer.node);
-  peers_->SendReport(peer.node, Report());
+  parts_->time.OnLinkUp(peer.node);
+  SendReport(peer.node);
 }
 
 void RaftLoop::OnLinkDown(NodeId peer) {
@@ -137,15 +139,18 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
     parts.group->Step(from, *frame);
   } else if (const auto* read = std::get_if<ReadRequest>(&message)) {
     parts.reads.OnRequest(from, *read);
+    parts.time.OnReadRequest(from);
+  } else if (const auto* time = std::get_if<TimeRequest>(&message)) {
+    parts.time.OnRequest(*time);
   } else if (const auto* reply = std::get_if<ReadReply>(&message)) {
     parts.reads.OnReply(*reply);
   } else if (const auto* report = std::get_if<NodeReport>(&message)) {
-    OnReport(from, *report);
+    OnReport(from, *report, nullptr);
   } else if (const auto* with_health = std::get_if<HealthReport>(&message)) {
     NodeReport complete = with_health->report;
     complete.health = with_health->health;
     peers_->NoteSyncTime(from, with_health->recent_sync_nanos);
-    OnReport(from, complete);
+    OnReport(from, complete, &with_health->clock);
   } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
     parts.snapshots.OnOffer(from, *offer);
   } else if (const auto* join = std::get_if<JoinRequest>(&message)) {
@@ -164,10 +169,10 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
   }
 }
 
-void RaftLoop::OnReport(NodeId from, const NodeReport& report) {
+void RaftLoop::OnReport(NodeId from, const NodeReport& report, const ClockReport* clock) {
   const RaftGroup& group = *parts_->group;
   peers_->NoteReport(from, report);
-  context_.shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
+  parts_->time.OnReport(from, report, clock);
   if (group.leads() && report.applied_index != 0 && group.members().Find(from) == nullptr)
     peers_->Send(from, NotMember{group.passed().index});
   if (group.leads() && report.condition() == Condition::kEngineHangs)
@@ -222,9 +227,11 @@ void RaftLoop::Iterate(LoopInput input) {
   for (AdminCall& call : input.calls) parts_->admin.Begin(std::move(call));
   if (now_ >= periodic_at_ || !input.calls.empty()) DoPeriodicWork();
   parts_->reads.Advance();
+  parts_->time.Advance();
 
   group.Persist();
   group.PassCommitted();
+  parts_->time.Advance();
   parts_->reads.Advance();
   parts_->snapshots.Advance();
   if (group.leadership() == status_.leadership()) return;
@@ -266,11 +273,10 @@ void RaftLoop::DoPeriodicWork() {
     RaftGroup& group = *parts_->group;
     peers_->NoteSyncTime(context_.id, group.RecentSyncNanos());
     group.SetQuorumSyncNanos(peers_->QuorumSyncNanos(group.members()));
-    const NodeReport report = Report();
-    peers_->NoteReport(context_.id, report);
-    peers_->SendReportToLinked(report);
+    parts_->time.Sweep();
+    peers_->NoteReport(context_.id, Report());
+    for (const NodeId peer : peers_->Linked()) SendReport(peer);
     peers_->ForgetStrangers(group.members());
-    shared.clock_offset_ms = peers_->ClockOffsetMs(group.members());
 
     parts_->join.Advance();
     parts_->admin.Advance(RoleOf(group, context_.id, not_member_at_) == Role::kRemoved);
@@ -302,6 +308,12 @@ void RaftLoop::UpdateHealth() {
   if (previous != Condition::kEngineHangs || health_.condition == previous) return;
   for (const Member& member : group.members().members)
     peer_events_.push_back({PeerEvent::What::kRecovered, member.id});
+}
+
+void RaftLoop::SendReport(NodeId to) {
+  // The monotonic clock is read first, so that the system clock was read after the echoed time.
+  const ClockReport clock = parts_->time.ReportFor(to);
+  peers_->SendReport(to, Report(), clock);
 }
 
 NodeReport RaftLoop::Report() const {
@@ -386,6 +398,7 @@ void RaftLoop::PublishStatus() {
     status.log_last_index = group.log().last_index();
     status.log_bytes = group.log().BytesAfter(group.log().base().index);
     status.members = peers_->StatusOf(group.members());
+    parts_->time.Describe(status);
     status.durable_replicas = group.members().majority() - 1;
     status.counters = group.counters();
     status.counters.snapshots_sent = parts_->snapshots.sent();

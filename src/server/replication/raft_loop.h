@@ -29,6 +29,7 @@
 #include "replication/snapshot_exchange.h"
 #include "replication/stored_identity.h"
 #include "replication/task_thread.h"
+#include "replication/time_keeper.h"
 
 namespace beachdb::cluster {
 
@@ -59,6 +60,7 @@ class RaftLoop final : private PeerHandler {
     AdminCalls admin;
     LogRetention retention;
     SnapshotExchange snapshots;
+    TimeKeeper time;
     HealthMonitor monitor;
     TaskThread housekeeping;  // is declared last, because its tasks use the other parts
   };
@@ -68,7 +70,7 @@ class RaftLoop final : private PeerHandler {
   void OnMessage(NodeId from, std::string_view bytes) override;
   void OnChannel(std::unique_ptr<Channel> channel) override;
   void Handle(NodeId from, const PeerMessage& message);
-  void OnReport(NodeId from, const NodeReport& report);
+  void OnReport(NodeId from, const NodeReport& report, const ClockReport* clock);
 
   PeerIdentity Self() const;
   Status OpenGroup(const AppliedState& applied);
@@ -78,6 +80,7 @@ class RaftLoop final : private PeerHandler {
   void PostPeerEvents();
   void DoPeriodicWork();
   NodeReport Report() const;
+  void SendReport(NodeId to);
   void UpdateHealth();
   void UpdateTargets();
   void CheckChecksums();

@@ -11,7 +11,6 @@ void ReadRounds::NoteLeadership() {
   waiting_.clear();
   in_round_.clear();
   awaited_indexes_.clear();
-  asked_for_time_at_ms_ = 0;
 }
 
 void ReadRounds::Advance() {
@@ -57,33 +56,18 @@ void ReadRounds::OnRequest(NodeId from, const ReadRequest& request) {
   NoteLeadership();
   if (leadership_.leader != context_.id) return;
   std::erase_if(waiting_, [from](const Waiter& waiter) { return waiter.node == from; });
-  waiting_.push_back({from, request.number, 0});
+  waiting_.push_back({from, request.number});
 }
 
 void ReadRounds::StartRound() {
-  if (waiting_.empty() || !group_.leads()) return;
-  const std::uint64_t now_ms = context_.shared.ClusterMs(context_.service.clock);
-  if (now_ms == 0) return;
-  if (std::max(group_.passed_time_ms(), asked_for_time_at_ms_) + kTimeLagMsMax / 2 < now_ms) {
-    asked_for_time_at_ms_ = now_ms;
-    context_.shared.sequencer_inbox.Post(
-        [now_ms](SequencerInput& input) { input.wanted_time_ms = now_ms - kTimeLagMsMax / 2; });
-  }
-  for (Waiter& waiter : waiting_) {
-    if (waiter.time_ms_min == 0) waiter.time_ms_min = now_ms - kTimeLagMsMax;
-  }
-  if (!in_round_.empty()) return;
-
-  std::erase_if(waiting_, [this](const Waiter& waiter) {
-    if (waiter.time_ms_min > group_.passed_time_ms()) return false;
-    in_round_.push_back(waiter);
+  if (waiting_.empty() || !in_round_.empty() || !group_.leads()) return;
+  in_round_.swap(waiting_);
+  for (const Waiter& waiter : in_round_) {
     // A heartbeat tells a follower the commit index only up to the entries that it has
     // acknowledged.
     if (waiter.node != context_.id && group_.core().Matched(waiter.node) < group_.state().commit)
       awaited_indexes_[waiter.node] = group_.state().commit;
-    return true;
-  });
-  if (in_round_.empty()) return;
+  }
   round_number_ = ++last_number_;
   group_.core().Read(round_number_);
   group_.Drain();

@@ -2,10 +2,6 @@
 // has at most one request at the leader, which covers all barriers that were requested before it.
 // The leader confirms all waiting requests with one round of heartbeats.
 //
-// Reads use the time of the last applied entry. If that time is more than kTimeLagMsMax old, the
-// leader first commits an entry with a newer time. It asks for that entry already at half of the
-// limit, so that under a steady load no read waits for it.
-//
 // Only the Raft loop uses this class.
 #pragma once
 
@@ -21,8 +17,6 @@ namespace beachdb::cluster {
 
 class ReadRounds {
  public:
-  static constexpr std::uint64_t kTimeLagMsMax = 100;
-
   ReadRounds(const NodeContext& context, RaftGroup& group, PeerTable& peers)
       : context_(context), group_(group), peers_(peers) {}
 
@@ -42,9 +36,6 @@ class ReadRounds {
   struct Waiter {
     NodeId node;
     std::uint64_t number;
-    // The time that a committed entry must have before the round starts. It is 0 until the leader
-    // knows the cluster's time.
-    std::uint64_t time_ms_min;
   };
 
   void NoteLeadership();
@@ -68,7 +59,6 @@ class ReadRounds {
   std::vector<Waiter> waiting_;
   std::vector<Waiter> in_round_;
   std::uint64_t round_number_ = 0;
-  std::uint64_t asked_for_time_at_ms_ = 0;
   // The followers whose reads wait for a commit index that they have not acknowledged yet.
   std::map<NodeId, std::uint64_t> awaited_indexes_;
 };

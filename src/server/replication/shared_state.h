@@ -116,21 +116,26 @@ struct SequencerInput {
   std::vector<LogEntry> committed;
   std::uint64_t wanted_time_ms = 0;  // Reads need a log entry with at least this time.
   bool compare = false;              // An operator has asked for a comparison of all data.
+  bool step_time = false;            // An operator has asked to step the time to the system clocks.
   bool timer = false;                // Set ten times per second.
 };
 
 struct SharedState {
-  static constexpr std::int64_t kClockUnknown = INT64_MIN;
-
-  // Returns the median of the voters' clocks, or 0 if no majority has been heard recently.
-  std::uint64_t ClusterMs(Clock& clock) const {
-    const std::int64_t offset = clock_offset_ms;
-    return offset == kClockUnknown ? 0 : clock.MonotonicNanos() / kMillisecond + offset;
+  // Returns this node's estimate of the cluster's time at the monotonic time `now`.
+  std::uint64_t ClusterMs(std::uint64_t now) const {
+    return (now / 1000 + time_offset_micros) / 1000;
+  }
+  // Returns the time of the voters' system clocks if the cluster's time is far behind them and this
+  // node leads. Otherwise it returns 0.
+  std::uint64_t SystemMs(std::uint64_t now) const {
+    const std::uint64_t offset = system_time_offset_micros;
+    return offset == 0 ? 0 : (now / 1000 + offset) / 1000;
   }
 
   Inbox<LoopInput> loop_inbox;
   Inbox<SequencerInput> sequencer_inbox;
   Barriers barriers;
+  std::atomic<std::uint64_t> wanted_time_ms{0};  // Reads wait for an entry with at least this time.
 
   // The sequencer writes these fields.
   std::atomic<std::uint64_t> applied_index{0};
@@ -144,7 +149,10 @@ struct SharedState {
   Published<Checksum> checksum;
 
   // The Raft loop writes these fields.
-  std::atomic<std::int64_t> clock_offset_ms{kClockUnknown};  // from the monotonic clock
+  std::atomic<std::uint64_t> time_offset_micros{0};
+  std::atomic<std::uint64_t> system_time_offset_micros{0};
+  std::atomic<std::uint64_t> time_term{0};  // the latest term in which this node has kept the time
+  std::atomic<std::int64_t> clock_lead_ms{0};  // see LogView::ClockLeadMs
   std::atomic<bool> diverged{false};
   std::atomic<bool> low_on_space{false};
   std::atomic<std::uint64_t> free_bytes{UINT64_MAX};  // on the disk

@@ -179,6 +179,9 @@ class Call {
   bool HasExpired(std::uint64_t expires_at_ms) {
     return !evaluator_.UnlessExpired({{}, expires_at_ms});
   }
+  // Returns whether the reply will be discarded, because the command has found an expired key and
+  // must run again (see Pipeline::awaited_time_ms).
+  bool must_await_time() const { return evaluator_.MustAwaitTime(); }
   const User& user() const { return *pipeline.login.user; }
   Session& session() const { return *evaluator_.place_.session; }  // REQUIRES: Route::kSession
   WriteSet& writes() const { return *evaluator_.place_.writes; }   // REQUIRES: Route::kWrite

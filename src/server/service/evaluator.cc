@@ -10,6 +10,17 @@
 
 namespace beachdb::service {
 
+bool HasReachedAwaitedTime(LogView& log, Pipeline& pipeline) {
+  if (pipeline.awaited_time_ms == 0) return true;
+  // The estimate falls if it came from a wrong system clock, and the leader has corrected it.
+  pipeline.awaited_time_ms = std::min(pipeline.awaited_time_ms, log.EstimatedMs());
+  log.RequestTime(pipeline.awaited_time_ms);
+  if (log.NowMs() < pipeline.awaited_time_ms) return false;
+  pipeline.awaited_time_ms = 0;
+  pipeline.has_awaited_time = true;
+  return true;
+}
+
 std::size_t Evaluator::Plan(const Pipeline& pipeline) {
   const std::size_t begin = plan_.size();
   if (begin == 0) plan_.reserve(pipeline.lookups());
@@ -47,14 +58,14 @@ void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t 
     held_[0][i].key = i == 0 ? key : plan_[planned + i];
   const std::uint64_t loaded = db_->LookupBounded(
       held_[0], {.snapshot = snapshot(), .memory_only = place_.session != nullptr}, load_bytes_max,
-      place_.logged_ms != 0 ? place_.logged_ms : now_ms_);
+      logged_ms_ != 0 ? logged_ms_ : now_ms_);
   bytes_loaded_ += loaded;
   work_ += loaded;
 }
 
 Found Evaluator::UnlessExpired(Value value) {
   if (value.expires_at_ms == 0 || value.expires_at_ms > now_ms_) return value;
-  saw_new_expiry_ = saw_new_expiry_ || value.expires_at_ms > place_.logged_ms;
+  saw_new_expiry_ = saw_new_expiry_ || value.expires_at_ms > logged_ms_;
   return std::nullopt;
 }
 
@@ -88,10 +99,9 @@ Result<Found> Evaluator::ReadRecord(std::string_view key) {
   // On the sequencer, a refusal must have a single cause, so only one of the two limits applies.
   const bool defers = place_.writes != nullptr && AvoidsDisk();
   const bool is_bounded = pipeline_->work_class == WorkClass::kShort && !defers;
-  const std::uint64_t loaded =
-      db_->LookupBounded({&lookup, 1}, {.snapshot = snapshot(), .memory_only = AvoidsDisk()},
-                         is_bounded ? kShortCommandWork : UINT64_MAX,
-                         place_.logged_ms != 0 ? place_.logged_ms : now_ms_);
+  const std::uint64_t loaded = db_->LookupBounded(
+      {&lookup, 1}, {.snapshot = snapshot(), .memory_only = AvoidsDisk()},
+      is_bounded ? kShortCommandWork : UINT64_MAX, logged_ms_ != 0 ? logged_ms_ : now_ms_);
   bytes_loaded_ += loaded;
   work_ += loaded;
   if (lookup.status.ok() || lookup.status.error().code() != Code::kBusy) return ValueOf(lookup);
@@ -155,7 +165,7 @@ Status Evaluator::ReplyError() const {
 void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark) {
   pipeline.suspension = std::make_shared<Suspension>(
       Suspension{db_, std::exchange(snapshot_, std::nullopt), std::move(unfinished_), now_ms_,
-                 reply_begin, reply_mark});
+                 logged_ms_, reply_begin, reply_mark});
   pipeline.work_class = WorkClass::kLong;
 }
 
@@ -179,6 +189,15 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   if (done.ok())
     done = resumed != nullptr ? call.RunInSlices(std::move(resumed->task)) : call.Run();
 
+  if (MustAwaitTime()) {
+    pipeline.awaited_time_ms = now_ms_;
+    saw_new_expiry_ = false;
+    key_reads_ = reads_before;
+    unfinished_.reset();
+    out.resize(begin);
+    pipeline.work_class = WorkClass::kShort;
+    return false;
+  }
   if (unfinished_ != nullptr && !reply.overflowed()) {
     Suspend(pipeline, begin, mark);
     return false;
@@ -238,10 +257,15 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     return command.looks_up && command.arg_count > 2;
   };
   const bool is_long = pipeline.work_class != WorkClass::kShort;
+  if (estimated_ms_ != 0) {
+    now_ms_ = pipeline.has_awaited_time ? logged_ms_ : estimated_ms_;
+    saw_new_expiry_ = false;
+  }
   if (pipeline.suspension != nullptr) {
     db_ = pipeline.suspension->db;
     snapshot_ = std::move(pipeline.suspension->snapshot);
     now_ms_ = pipeline.suspension->now_ms;
+    logged_ms_ = pipeline.suspension->logged_ms;
   } else if (is_long || (pipeline.lookups() > kLookahead &&
                          std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
                                      has_several_keys))) {

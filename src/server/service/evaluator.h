@@ -59,9 +59,14 @@ struct Suspension {
   std::optional<Snapshot> snapshot;
   std::unique_ptr<Task> task;
   std::uint64_t now_ms = 0;
+  std::uint64_t logged_ms = 0;
   std::size_t reply_begin = 0;
   std::size_t reply_mark = 0;
 };
+
+// Returns whether the pipeline need not wait for the cluster to log a time any longer (see
+// Pipeline::awaited_time_ms). Otherwise it asks for that time.
+bool HasReachedAwaitedTime(LogView& log, Pipeline& pipeline);
 
 class Evaluator final : private protocol::ReplyMemory {
  public:
@@ -82,13 +87,22 @@ class Evaluator final : private protocol::ReplyMemory {
     // 0, a long task keeps running instead of yielding. If the pointer is null, the task yields
     // after every time slice.
     const RelaxedAtomic* waiting = nullptr;
-    // On a cluster's leader, the time of the latest log entry, which may be earlier than the time
-    // of the turn. It is 0 everywhere else. See saw_new_expiry.
-    std::uint64_t logged_ms = 0;
   };
 
-  Evaluator(Service& service, Place place, std::uint64_t now_ms)
-      : service_(service), db_(service.db.Current()), place_(place), now_ms_(now_ms) {}
+  // Creates the evaluator of a turn. On a cluster's leader, `logged_ms` is the time of the latest
+  // log entry (see saw_new_expiry).
+  Evaluator(Service& service, Place place, std::uint64_t now_ms, std::uint64_t logged_ms = 0)
+      : service_(service),
+        db_(service.db.Current()),
+        place_(place),
+        now_ms_(now_ms),
+        logged_ms_(logged_ms) {}
+  // Creates an evaluator for reads at the present time.
+  Evaluator(Service& service, Place place) : Evaluator(service, place, service.log.NowMs()) {
+    if (service.cluster == nullptr) return;
+    logged_ms_ = now_ms_;
+    estimated_ms_ = service.log.EstimatedMs();
+  }
   Evaluator(const Evaluator&) = delete;
   Evaluator& operator=(const Evaluator&) = delete;
   ~Evaluator() override { service_.metrics.Add(key_reads_); }
@@ -97,10 +111,12 @@ class Evaluator final : private protocol::ReplyMemory {
   // of the pipeline's first key in that list, which the caller must pass to Run as `planned`.
   std::size_t Plan(const Pipeline& pipeline);
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
-  // has not finished, for one of four reasons:
+  // has not finished, for one of five reasons:
   //  - It must read from disk, but this is an event loop thread or the sequencer (see cold_read.h).
   //  - It waits for data (see blocked). Its writes, if any, are kept.
   //  - It exceeded its work limit, and must run again with a higher work_class.
+  //  - It has found a key that has expired since the cluster last logged its time (see
+  //    Pipeline::awaited_time_ms).
   //  - It was suspended at the end of its time slice.
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
   // Runs the pipeline's commands for at most one time slice. Returns false if a command did not
@@ -119,7 +135,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::uint64_t work() const { return work_; }
   // Returns whether the latest Run has ended because its command waits for data.
   bool blocked() const { return blocked_; }
-  // Returns whether a command has found a key that expired after Place::logged_ms. The turn must
+  // Returns whether a command has found a key that expired after the logged time. The turn must
   // then log its time even if it wrote nothing, or a later read could find the key alive again.
   bool saw_new_expiry() const { return saw_new_expiry_; }
 
@@ -137,6 +153,10 @@ class Evaluator final : private protocol::ReplyMemory {
     return OkStatus();
   }
   Status ExceedBudget();
+  // Returns whether the running command is a linearizable read that must not use its result.
+  bool MustAwaitTime() const {
+    return saw_new_expiry_ && estimated_ms_ != 0 && pipeline_->reads_latest;
+  }
   Found UnlessExpired(Value value);
   Result<Found> Read(std::string_view key, std::size_t planned);
   // Looks up one key that Plan does not know, without disturbing the prefetched keys.
@@ -163,6 +183,10 @@ class Evaluator final : private protocol::ReplyMemory {
   std::shared_ptr<Db> db_;
   const Place place_;
   std::uint64_t now_ms_;
+  // The next two times are 0 on a standalone server. Lookups use the logged time, so that they find
+  // the keys that have expired since.
+  std::uint64_t logged_ms_;
+  std::uint64_t estimated_ms_ = 0;
   std::vector<std::string_view> plan_;
   // The snapshot that lookups read from. It is set if a command's keys may need more than one batch
   // of lookups, so that all batches see the same state of the database.

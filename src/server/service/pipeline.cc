@@ -168,8 +168,8 @@ void Pipeline::Clear() {
   clear(args_);
   clear(lookups_);
   clear(replies);
-  next = first_expiry_ms = 0;
-  closed = rights_changed = reads_data = reads_latest = reads_bodies = false;
+  next = first_expiry_ms = awaited_time_ms = 0;
+  closed = has_awaited_time = rights_changed = reads_data = reads_latest = reads_bodies = false;
   cold_tries = 0;
   work_class = WorkClass::kShort;
   suspension.reset();

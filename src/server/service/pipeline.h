@@ -169,6 +169,12 @@ class Pipeline {
   // at all other times.
   std::shared_ptr<Suspension> suspension;
   Wait wait;
+  // In a cluster, only a logged time may hide a key from a linearizable read, or the next leader
+  // could bring the key back. A read that finds a key expired since the last entry waits for an
+  // entry with this time, unless it is 0. The pipeline then uses the logged time, and so waits
+  // once.
+  std::uint64_t awaited_time_ms = 0;
+  bool has_awaited_time = false;
   // The read that the command at index `next` has just missed on the sequencer, and the number of
   // its misses so far.
   std::unique_ptr<ColdRead> cold_read;

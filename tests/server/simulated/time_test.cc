@@ -42,7 +42,7 @@ TEST(TimeTest, ItRunsOnAfterTheClockWasSetBackUntilThatHasCaughtUp) {
 
   clock.elapsed_ms += 7'000'000;
   EXPECT_EQ(log.NowMs(), clock.WallMicros() / 1000);
-  EXPECT_EQ(log.ClockLeadMs(), 0u);
+  EXPECT_EQ(log.ClockLeadMs(), 0);
 }
 
 }  // namespace time_test

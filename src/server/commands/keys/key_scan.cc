@@ -42,8 +42,14 @@ Result<bool> KeyScan::Run(Call& call) {
     for (bool first = true; keys.Valid() && !call.reply_unwanted(); keys.Next(), first = false) {
       const Iterator& at = keys.at();
       const types::Record record{keys.key(), at.value(), at.expires_at_ms(), at.marked()};
-      ASSIGN_OR_RETURN(const Step step,
-                       !first && call.ShouldYield() ? Step::kYield : Visit(call, record));
+      Step step = !first && call.ShouldYield() ? Step::kYield : Step::kNext;
+      // A cluster's database hides keys only up to the logged time. An open scan cannot be repeated
+      // at a later time, so it goes by that time alone.
+      const bool has_expired = shared_snapshot_ == nullptr && call.HasExpired(record.expires_at_ms);
+      if (call.must_await_time()) return true;
+      if (step == Step::kNext && !has_expired) {
+        ASSIGN_OR_RETURN(step, Visit(call, record));
+      }
       if (step == Step::kStop) return End(call, record.key);
       if (step == Step::kNext) continue;
       if (order_ == ScanOrder::kForward) {

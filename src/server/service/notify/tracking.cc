@@ -225,9 +225,10 @@ void Tracking::FinishChange() {
   due_ms_ = discarded_.empty() ? table_.first_expiry().first : 0;
 }
 
-// The time of an idle cluster lags behind the clock. An early invalidation is harmless, because the
+// The time that reads use can lag behind the clock. An early invalidation is harmless, because the
 // client then reads the key again.
 std::uint64_t Tracking::NowMs() const {
+  if (service_.cluster != nullptr) return service_.log.EstimatedMs();
   return std::max<std::uint64_t>(service_.log.NowMs(), service_.clock.WallMicros() / 1000);
 }
 

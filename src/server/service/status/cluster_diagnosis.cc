@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdlib>
 #include <map>
 #include <utility>
 
@@ -20,7 +21,6 @@ using cluster::MemberStatus;
 // A member of protocol version 1 does not report a backlog, so its lag is compared with this limit.
 // Reports are up to 100 ms old, so the members of a busy cluster always seem to lag a little.
 constexpr std::uint64_t kVoterLagMax = 10'000;  // log entries
-constexpr std::int64_t kClockOffsetMsMax = 1000;
 
 class ClusterDiagnoser {
  public:
@@ -43,6 +43,7 @@ class ClusterDiagnoser {
     }
     const bool healthy = problems_.empty();
     if (is_member) {
+      AdviseOnTime();
       AdviseOnVersions();
       AdviseOnVoters();
     }
@@ -139,13 +140,17 @@ class ClusterDiagnoser {
         condition != Condition::kDiskFull)
       AddCondition(member, Condition::kLowOnSpace);
     CheckLinks(member);
-    const std::int64_t offset = member.clock_offset_ms;
-    if (offset > kClockOffsetMsMax || offset < -kClockOffsetMsMax) {
-      Add("{} has a clock that is {:.1f} s {} the cluster's time. Synchronize the clocks with NTP, "
-          "because the cluster's time decides when keys expire.",
-          Subject(member), static_cast<double>(offset) / (offset > 0 ? 1000 : -1000),
-          offset > 0 ? "ahead of" : "behind");
+    const std::int64_t offset = member.clock_offset_ms + status_.clock_lead_ms;
+    if (std::abs(offset) > cluster::kClockDifferenceMsMin) {
+      Add("{} has a clock that is {} the cluster's time. Synchronize the clocks with NTP, because "
+          "a majority of them sets the cluster's time.",
+          Subject(member), ClockDifferenceText(member.clock_offset_ms));
     }
+  }
+
+  static std::string ClockDifferenceText(std::int64_t ms) {
+    return fmt::format("{:.1f} s {}", static_cast<double>(std::abs(ms)) / 1000,
+                       ms > 0 ? "ahead of" : "behind");
   }
 
   // Reports the voters that this node hears, but that `member` does not.
@@ -194,6 +199,17 @@ class ClusterDiagnoser {
           "password-hash and limits, and reload them with SIGHUP.",
           digests);
     }
+  }
+
+  // The difference leaves the cluster healthy, because TTLs work and any node may still stop.
+  void AdviseOnTime() {
+    if (std::abs(status_.clock_lead_ms) < cluster::kClockDifferenceMsMin) return;
+    Add("The cluster's time is {} the system clocks, and runs 1% {} until it matches them. TTLs "
+        "keep running, and absolute expiry times are converted. {}",
+        ClockDifferenceText(status_.clock_lead_ms), status_.clock_lead_ms > 0 ? "slower" : "faster",
+        status_.clock_lead_ms > 0
+            ? "Check that the clocks are right now."
+            : "If the clocks are right, `beach cluster step-time` corrects it at once.");
   }
 
   // Different versions leave the cluster healthy, because a rolling upgrade waits for health.

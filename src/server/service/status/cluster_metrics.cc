@@ -29,6 +29,9 @@ void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<Exp
       "1 if this node knows a leader, and 0 otherwise.");
   add("raft_is_leader", "raft_is_leader", status.role == cluster::Role::kLeader,
       "1 if this node is the leader, and 0 otherwise.");
+  add("raft_clock_lead_seconds", "raft_clock_lead_seconds",
+      static_cast<double>(status.clock_lead_ms) / 1000,
+      "How far the cluster's time is ahead of the voters' system clocks. Negative if it is behind.");
   add("raft_voters", "raft_voters", voters,
       "Number of voting members of the cluster.");
   add("raft_live_voters", "raft_live_voters", live_voters,

@@ -158,6 +158,7 @@ std::string ClusterStatusJson(const ClusterStatus& status) {
       .Add("log_last_index", status.log_last_index)
       .Add("log_bytes", status.log_bytes)
       .Add("durable_replicas", status.durable_replicas)
+      .Add("clock_lead_ms", status.clock_lead_ms)
       .Raw("counters", ClusterCountersJson(status.counters))
       .Raw("members", JsonArray(members))
       .Text();

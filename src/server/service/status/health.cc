@@ -12,7 +12,7 @@ std::string WriteFailureText(const Error& error) {
          error.message() + ")";
 }
 
-std::string ClockText(std::uint64_t lead_ms) {
+std::string ClockText(std::int64_t lead_ms) {
   return "the system clock was set back, and the clock used for TTLs is " +
          std::to_string(lead_ms / 1000) +
          " s ahead of it; check the clock, and read \"Time\" in docs/operations/server.md before a "
@@ -21,7 +21,7 @@ std::string ClockText(std::uint64_t lead_ms) {
 
 }  // namespace
 
-void Health::NoteClockLead(std::uint64_t lead_ms) {
+void Health::NoteClockLead(std::int64_t lead_ms) {
   {
     MutexLock lock(mu_);
     if ((std::exchange(clock_lead_ms_, lead_ms) > 0) == (lead_ms > 0)) return;

@@ -25,7 +25,7 @@ class Health {
   void NoteWrite(const Status& outcome) EXCLUDES(mu_);
   // Records how far the clock used for TTLs is ahead of the system clock (see
   // LogView::ClockLeadMs).
-  void NoteClockLead(std::uint64_t lead_ms) EXCLUDES(mu_);
+  void NoteClockLead(std::int64_t lead_ms) EXCLUDES(mu_);
   void BeginStopping() { stopping_.store(true); }
 
   // Returns whether a load balancer should send clients to this server. A full disk does not make
@@ -44,7 +44,7 @@ class Health {
   const Logger& logger_;
   std::atomic<bool> stopping_{false};
   mutable Mutex mu_;
-  std::uint64_t clock_lead_ms_ GUARDED_BY(mu_) = 0;
+  std::int64_t clock_lead_ms_ GUARDED_BY(mu_) = 0;
   Status halted_ GUARDED_BY(mu_);
   Status latest_write_ GUARDED_BY(mu_);
 };
