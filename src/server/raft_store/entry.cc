@@ -28,8 +28,9 @@ Result<T> DecodeVersioned(std::string_view payload, void (*decode)(Decoder&, std
   return value;
 }
 
-void DecodeEntryFields(Decoder& decoder, std::uint32_t /*version*/, Entry& entry) {
+void DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   decoder(entry);
+  if (version >= 2) decoder(entry.watched);
 }
 
 void DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& members) {
@@ -42,7 +43,8 @@ void DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& me
 Payload EncodeEntry(const Entry& entry) {
   std::string bytes;
   bytes.reserve(entry.batch.size() + 64);
-  Encoder{bytes}(kFirstVersion, entry);
+  Encoder encoder(bytes);
+  entry.watched.empty() ? encoder(kFirstVersion, entry) : encoder(2u, entry, entry.watched);
   return std::make_shared<const std::string>(std::move(bytes));
 }
 

@@ -61,6 +61,19 @@ struct ForwardResult {
   }
 };
 
+// A key that a turn has added to the watch of a client (WATCH).
+struct WatchedKey {
+  std::uint64_t process = 0;  // of the client's node
+  std::uint64_t watch = 0;
+  std::string_view key;
+  bool is_present = false;
+  std::uint64_t first_expiry_ms = 0;  // of all keys of the watch, or 0 if none has a TTL
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.process, self.watch, self.key, self.is_present, self.first_expiry_ms);
+  }
+};
+
 // The payload of an entry of the kind kData. Its views point into the payload.
 struct Entry {
   struct Message {
@@ -84,6 +97,8 @@ struct Entry {
   std::vector<Message> messages = {};  // for pub/sub
   std::optional<Range> compare = {};   // Every node hashes this range after applying the entry.
   std::string_view batch = {};         // an encoded WriteBatch, or empty
+  // An entry that has such keys is of version 2, and they follow its other fields.
+  std::vector<WatchedKey> watched = {};
 
   static void Fields(auto& self, auto& visit) {
     visit(self.time_ms, self.number, self.forwards, self.messages, self.compare, self.batch);

@@ -113,14 +113,19 @@ void ForwardReceiver::OnEndWait(NodeId from, const EndWait& end) {
     context_.service.waiters.Interrupt(pipeline, end.why);
 }
 
-std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin,
+std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin, const Forward& forward,
                                                           const Forward::Item& item) {
-  std::shared_ptr<service::Watch>& watch = origin.watches[item.watch];
+  const auto found = origin.watches.find(item.watch);
+  std::shared_ptr<service::Watch> watch =
+      found != origin.watches.end() && !item.watch_is_new ? found->second : nullptr;
   if (watch == nullptr) {
     service::Service& service = context_.service;
     watch = service.watches.Begin(service.memory, std::make_shared<service::ConnectionMemory>());
-    // This node does not hold the keys that the watch already has, so its EXEC must abort.
-    watch->broken = !item.watch_is_new;
+    watch->process = forward.id.process;
+    watch->number = item.watch;
+    // This node does not hold the keys that the watch already has.
+    watch->lost = !item.watch_is_new;
+    if (item.watch_is_new) origin.watches[item.watch] = watch;
   }
   if (item.watch_is_broken) watch->broken = true;
   return watch;
@@ -147,7 +152,7 @@ Status ForwardReceiver::Fill(service::Pipeline& pipeline, Origin& origin, const 
       continue;
     }
     command.spec = *spec;
-    if (item.watch != 0) command.watch = WatchFor(origin, item);
+    if (item.watch != 0) command.watch = WatchFor(origin, forward, item);
     pipeline.AddStored(std::move(command), item.args);
   }
   pipeline.Account();
@@ -241,6 +246,23 @@ std::vector<ForwardResult> ForwardReceiver::RecordsOf(const service::Proposal& p
     records[found->second].own_keys.push_back(key);
   }
   return records;
+}
+
+void ForwardReceiver::AnnounceWatches(const service::Proposal& proposal,
+                                      const WatchesBegun& begun) {
+  std::map<std::uint64_t, NodeId> node_of_process;
+  for (const service::Proposal::PipelineSlice& slice : proposal.slices) {
+    const service::Pipeline& pipeline = *slice.pipeline;
+    if (pipeline.is_forwarded()) node_of_process[pipeline.origin.process] = pipeline.origin.node;
+  }
+  for (const auto& [process, node] : node_of_process) {
+    WatchesBegun own{begun.term, begun.turn};
+    for (const WatchedKey& key : begun.keys) {
+      if (key.process == process) own.keys.push_back(key);
+    }
+    if (!own.keys.empty())
+      output_.to_loop.messages.push_back({node, EncodeMessage(std::move(own))});
+  }
 }
 
 void ForwardReceiver::Reply(const service::Pipeline& pipeline) {

@@ -42,6 +42,8 @@ class ForwardReceiver {
 
   // Returns what a log entry records about the forwarded pipelines that its turn has run.
   static std::vector<ForwardResult> RecordsOf(const service::Proposal& proposal);
+  // Tells the other nodes about the keys of their watches in `begun`.
+  void AnnounceWatches(const service::Proposal& proposal, const WatchesBegun& begun);
   void Reply(const service::Pipeline& pipeline);
 
   // Answers the fences that waited for the proposals up to `finished_proposal`.
@@ -64,7 +66,8 @@ class ForwardReceiver {
   // Drops the forwards that `selects` chooses, unless a turn has already run them.
   void Drop(const std::function<bool(const service::Pipeline&)>& selects);
   Status Fill(service::Pipeline& pipeline, Origin& origin, const Forward& forward);
-  std::shared_ptr<service::Watch> WatchFor(Origin& origin, const Forward::Item& item);
+  std::shared_ptr<service::Watch> WatchFor(Origin& origin, const Forward& forward,
+                                           const Forward::Item& item);
 
   const NodeContext& context_;
   StepOutput& output_;

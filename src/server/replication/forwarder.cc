@@ -41,12 +41,10 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
         Forward::Item{command.spec == nullptr, command.id, command.database, command.members});
     item.args.assign(args.begin(), args.end());
     if (command.watch == nullptr) continue;
-    item.watch_is_new = command.watch->number == 0;
-    if (item.watch_is_new) {
-      command.watch->number = ++last_watch_;
-      watches_[last_watch_] = command.watch;
-    }
-    item.watch = command.watch->number;
+    // The leader answers the EXEC of a watch that it does not know with TRYAGAIN.
+    const bool is_lost = command.watch->lost;
+    item.watch = is_lost ? UINT64_MAX : command.watch->number;
+    item.watch_is_new = !is_lost && !std::exchange(command.watch->is_known_to_leader, true);
     item.watch_is_broken = command.watch->broken;
   }
   if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)
@@ -139,6 +137,7 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
   const std::size_t commands =
       std::min(result.commands, pipeline.commands().size() - pipeline.next);
   if (commands == 0) {
+    if (const auto& watch = pipeline.commands()[pipeline.next].watch) watch->broken = true;
     pipeline.Refuse(pipeline.next, service::Budget::RefusalError(), pipeline.replies);
     pipeline.next = pipeline.After(pipeline.next);
   } else if (result.replies && result.replies->size() > service::Budget::kSmall &&
@@ -224,7 +223,7 @@ void Forwarder::OnSnapshot(LogPosition position) {
   }
 }
 
-void Forwarder::Sweep(Leadership current) {
+void Forwarder::Sweep() {
   const std::uint64_t now = context_.Now();
   for (auto entry = sent_.begin(); entry != sent_.end();) {
     Sent& sent = entry->second;
@@ -233,15 +232,6 @@ void Forwarder::Sweep(Leadership current) {
     if (!is_lost && sent.pipeline->abandoned()) OnInterrupted(*sent.pipeline);
     entry = is_lost || sent.pipeline->abandoned() ? sent_.erase(entry) : std::next(entry);
   }
-
-  EndWatches ended;
-  std::erase_if(watches_, [&](const auto& watch) {
-    const bool has_ended = watch.second.expired();
-    if (has_ended) ended.watches.push_back(watch.first);
-    return has_ended;
-  });
-  if (!ended.watches.empty() && current.leader != 0 && current.leader != context_.id)
-    output_.to_loop.messages.push_back({current.leader, EncodeMessage(std::move(ended))});
 }
 
 }  // namespace beachdb::cluster

@@ -78,8 +78,8 @@ class Forwarder {
   void OnApplied(LogPosition applied);
   void OnSnapshot(LogPosition position);
 
-  // Drops the forwards whose clients no longer wait, and tells the leader which watches have ended.
-  void Sweep(Leadership current);
+  // Drops the forwards whose clients no longer wait.
+  void Sweep();
 
  private:
   struct Uncount {
@@ -109,8 +109,6 @@ class Forwarder {
   std::map<std::uint64_t, Sent> held_;  // the forwards whose replies are held back
   std::vector<FenceReply> fences_;
   std::uint64_t applied_term_ = 0;
-  std::uint64_t last_watch_ = 0;
-  std::map<std::uint64_t, std::weak_ptr<service::Watch>> watches_;
 };
 
 }  // namespace beachdb::cluster

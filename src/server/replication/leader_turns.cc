@@ -25,6 +25,18 @@ constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
 bool SetsTtl(const Change& change) { return change.expires_at_ms != 0; }
 bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
 
+std::vector<WatchedKey> WatchedKeysOf(const service::WriteSet& writes) {
+  std::vector<WatchedKey> keys;
+  for (const service::Watches::Step& step : writes.watch_log()) {
+    const service::Watch& watch = *step.watch;
+    if (!step.added) continue;
+    keys.push_back({watch.process, watch.number, step.key,
+                    step.state == service::Watches::KeyState::kPresent,
+                    watch.first_expiry_ms != service::kForever ? watch.first_expiry_ms : 0});
+  }
+  return keys;
+}
+
 // Refuses a turn that is too large for the disk. Once proposed, it would block all later entries.
 void RefuseForSpace(service::Proposal& proposal) {
   const Error why(Code::kNoSpace, "the disk of the cluster's leader has no room for this write");
@@ -150,6 +162,9 @@ void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
   if (std::exchange(wants_comparison_, false) || is_new_day)
     entry.compare = {range.first, range.second};
   if (!proposal.batch.empty()) entry.batch = proposal.batch.bytes();
+  // A node may learn the results of its forwards from the entry alone.
+  if (!entry.forwards.empty() && knows_watched_keys())
+    entry.watched = WatchedKeysOf(proposal.writes);
   output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
   proposed_time_ms_ = now_ms;
   turn.proposed_at = context_.Now();
@@ -177,6 +192,9 @@ void LeaderTurns::CommitConfirmed() {
 void LeaderTurns::CommitOldest() {
   Turn& turn = turns_.front();
   if (turn.barrier == 0) service_.metrics.commit_latency.Add(context_.Now() - turn.proposed_at);
+  const WatchesBegun begun{turn.term, turn.number, WatchedKeysOf(turn.proposal.writes)};
+  watches_.OnWatched({turn.term, turn.number}, begun.keys);
+  if (!begun.keys.empty() && knows_watched_keys()) receiver_.AnnounceWatches(turn.proposal, begun);
   std::vector<service::PipelineRef> finished;
   turn.proposal.Commit(finished);
   for (service::PipelineRef& pipeline : finished) {

@@ -24,6 +24,7 @@
 #include "replication/forward_receiver.h"
 #include "replication/forwarder.h"
 #include "replication/shared_state.h"
+#include "replication/watch_keeper.h"
 #include "service/write/proposal.h"
 
 namespace beachdb::cluster {
@@ -33,12 +34,13 @@ class LeaderTurns {
   enum class Failure : std::uint8_t { kNotApplied, kUnknown };
 
   LeaderTurns(const NodeContext& context, StepOutput& output, const Applier& applier,
-              ForwardReceiver& receiver)
+              ForwardReceiver& receiver, WatchKeeper& watches)
       : context_(context),
         service_(context.service),
         output_(output),
         applier_(applier),
-        receiver_(receiver) {}
+        receiver_(receiver),
+        watches_(watches) {}
 
   // `term` is the term in which this node now leads, or 0 if it does not lead.
   void SetTerm(std::uint64_t term);
@@ -73,6 +75,8 @@ class LeaderTurns {
 
   bool leads() const;
   bool HasNoTtl();
+  // Returns whether all members understand Entry::watched and WatchesBegun.
+  bool knows_watched_keys() const { return applier_.state().members.version >= 2; }
   // Runs the turn's commands, and builds its batch. Returns whether they have seen a key expire.
   bool RunCommands(service::Proposal& proposal, service::FairQueue& runnable, std::uint64_t now_ms);
   void Propose(Turn& turn, std::uint64_t now_ms);
@@ -85,6 +89,7 @@ class LeaderTurns {
   StepOutput& output_;
   const Applier& applier_;
   ForwardReceiver& receiver_;
+  WatchKeeper& watches_;
 
   std::uint64_t term_ = 0;
   std::list<Turn> turns_;  // the pending turns, oldest first

@@ -9,11 +9,15 @@ namespace beachdb::cluster {
 namespace {
 
 constexpr std::size_t kMessageKinds = std::variant_size_v<PeerMessage>;
-constexpr std::size_t kFirstSequencerKind = 10;
-constexpr std::size_t kLastSequencerKind = 16;
-static_assert(std::is_same_v<std::variant_alternative_t<kLastSequencerKind, PeerMessage>, EndWait>);
-static_assert(
-    std::is_same_v<std::variant_alternative_t<kFirstSequencerKind, PeerMessage>, Forward>);
+
+template <typename Message, std::size_t kKind = 0>
+constexpr std::size_t KindOf() {
+  if constexpr (std::is_same_v<std::variant_alternative_t<kKind, PeerMessage>, Message>) {
+    return kKind;
+  } else {
+    return KindOf<Message, kKind + 1>();
+  }
+}
 
 template <std::size_t kKind = 0>
 void DecodeFields(std::size_t kind, Decoder& decoder, PeerMessage& message) {
@@ -44,7 +48,7 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
 
 bool IsForSequencer(std::string_view bytes) {
   const std::size_t kind = bytes.empty() ? 0 : static_cast<std::uint8_t>(bytes.front());
-  return kind >= kFirstSequencerKind && kind <= kLastSequencerKind;
+  return (kind >= KindOf<Forward>() && kind <= KindOf<EndWait>()) || kind == KindOf<WatchesBegun>();
 }
 
 }  // namespace beachdb::cluster

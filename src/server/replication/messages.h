@@ -220,13 +220,23 @@ struct TimeRequest {
   static void Fields(auto& self, auto& visit) { visit(self.time_ms); }
 };
 
+// Tells a node which keys a committed turn has added to the watches of its clients. It is sent
+// before the results of that turn's forwards.
+struct WatchesBegun {
+  std::uint64_t term = 0;
+  std::uint64_t turn = 0;  // see Entry::number
+  std::vector<WatchedKey> keys = {};
+
+  static void Fields(auto& self, auto& visit) { visit(self.term, self.turn, self.keys); }
+};
+
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
 // A ForwardResult with no commands means that the leader had no
 // memory for the forward.
-using PeerMessage =
-    std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
-                 ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
-                 Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest>;
+using PeerMessage = std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply,
+                                 JoinRequest, ChangeRequest, ChangeRefusal, NotMember, SharedCursor,
+                                 Forward, ForwardResult, Fence, FenceReply, EndWatches, WaitBegun,
+                                 EndWait, HealthReport, TimeRequest, WatchesBegun>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

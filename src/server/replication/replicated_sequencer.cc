@@ -10,19 +10,9 @@
 #include "protocol/batch_steps.h"
 #include "service/notify/key_events.h"
 #include "service/notify/tracking.h"
-#include "service/write/watches.h"
 
 namespace beachdb::cluster {
 namespace {
-
-// Ties the pipeline's watches to `term`. A watch of an earlier term has missed the writes since.
-void BindWatches(const service::Pipeline& pipeline, std::uint64_t term) {
-  for (const service::Command& command : pipeline.commands()) {
-    if (command.watch == nullptr) continue;
-    if (command.watch->term == 0) command.watch->term = term;
-    if (command.watch->term != term) command.watch->broken = true;
-  }
-}
 
 // Reports the writes of an applied entry to the clients of this node that cache keys.
 void InvalidateCaches(service::Tracking& tracking, const Entry& entry, const Forwarder& forwarder) {
@@ -72,12 +62,14 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   forwarder_.OnApplied(applier_.state().position);
   turns_.CommitConfirmed();
   receiver_.AnswerFences(turns_.finished_number(), applier_.state().position.index);
+  watches_.Advance();
 
   RouteInterrupted();
   RouteWaiting();
   // Replies go out before the next turn begins, because a turn can take milliseconds.
   const bool begun = answered.empty() && turns_.Begin(runnable_);
-  if (turns_.empty() && !forwarder_.awaits_barrier()) shared.sequencer_awaits_barrier = false;
+  if (turns_.empty() && !forwarder_.awaits_barrier() && !watches_.awaits_barrier())
+    shared.sequencer_awaits_barrier = false;
   PostToLoop();
   return applied || begun || !answered.empty() || !shared.sequencer_inbox.PrepareToSleep();
 }
@@ -105,6 +97,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
     service_.tracking->InvalidateAll();
     service_.message_gaps.Add();
     turns_.Fail(LeaderTurns::Failure::kUnknown);
+    watches_.OnSnapshot();
     reloads_event_state_ = true;
     forwarder_.OnSnapshot(applier_.state().position);
   }
@@ -114,7 +107,8 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   applier_.AllowRetry();
   output_.waiting->RemoveAbandoned();
   runnable_.RemoveAbandoned();
-  forwarder_.Sweep(leadership_);
+  forwarder_.Sweep();
+  watches_.Sweep(leadership_.leader);
   NoteSpace();
 }
 
@@ -123,6 +117,7 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
   const std::uint64_t own_term = leadership.leader == context_.id ? leadership.term : 0;
   turns_.SetTerm(own_term);
   receiver_.Reset(own_term);
+  watches_.NoteLeaderHasForgotten();
   while (!runnable_.empty()) output_.waiting->Push(runnable_.Pop());
   for (service::PipelineRef& pipeline :
        service_.waiters.RemoveIf([](const auto&) { return true; })) {
@@ -139,6 +134,8 @@ void ReplicatedSequencer::NoteSpace() {
 
 void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
   if (event.what == PeerEvent::What::kPeerHangs) return receiver_.OnLinkChange(event.node);
+  if (event.what != PeerEvent::What::kMessage && event.node == leadership_.leader)
+    watches_.NoteLeaderHasForgotten();
   if (event.what == PeerEvent::What::kRecovered) return forwarder_.SendFences(event.node);
   if (event.what != PeerEvent::What::kMessage) {
     receiver_.OnLinkChange(event.node);
@@ -160,12 +157,15 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
     receiver_.OnEndWatches(event.node, *ended);
   } else if (const auto* begun = std::get_if<WaitBegun>(&*message)) {
     forwarder_.OnWaitBegun(*begun);
+  } else if (const auto* watched = std::get_if<WatchesBegun>(&*message)) {
+    watches_.OnWatched({watched->term, watched->turn}, watched->keys);
   } else if (const auto* end = std::get_if<EndWait>(&*message)) {
     receiver_.OnEndWait(event.node, *end);
   }
 }
 
 void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content) {
+  watches_.OnApplied(entry, content);
   if (turns_.OnApplied(entry, content)) return;
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos)
     reloads_event_state_ = true;
@@ -191,7 +191,7 @@ void ReplicatedSequencer::RouteWaiting() {
       if (receiver_.MayRun(*pipeline)) runnable_.Push(std::move(pipeline));
       continue;
     }
-    BindWatches(*pipeline, leadership_.term);
+    if (!watches_.Admit(pipeline)) continue;
     is_local ? runnable_.Push(std::move(pipeline))
              : forwarder_.Send(std::move(pipeline), leadership_);
   }

@@ -12,6 +12,7 @@
 #include "replication/forwarder.h"
 #include "replication/leader_turns.h"
 #include "replication/shared_state.h"
+#include "replication/watch_keeper.h"
 
 namespace beachdb::cluster {
 
@@ -45,7 +46,8 @@ class ReplicatedSequencer {
   service::FairQueue runnable_;  // on the leader, the pipelines of all nodes that wait for a turn
   Forwarder forwarder_{context_, output_};
   ForwardReceiver receiver_{context_, output_, runnable_};
-  LeaderTurns turns_{context_, output_, applier_, receiver_};
+  WatchKeeper watches_{context_, output_};
+  LeaderTurns turns_{context_, output_, applier_, receiver_, watches_};
 
   Leadership leadership_;
   // True if entries of other leaders may have changed the state of keyspace notifications.

@@ -35,11 +35,13 @@ struct Watch : std::enable_shared_from_this<Watch> {
   std::uint64_t first_expiry_ms = kForever;
   // Set, by any thread, if a WATCH command failed. EXEC then aborts.
   std::atomic<bool> broken{false};
-  // In a cluster, the keys are watched by the leader of one term, and EXEC aborts in any other.
-  // `term` is 0 until the watch is first used. `number` names the watch on the leader, and is 0
-  // until the watch is first forwarded. Only the sequencer uses these two fields.
-  std::uint64_t term = 0;
+  // The next four fields are for a cluster, and only the sequencer uses them (see
+  // replication/watch_keeper.h). The first two identify the watch among those of all nodes.
+  std::uint64_t process = 0;
   std::uint64_t number = 0;
+  bool is_known_to_leader = false;
+  // Set if it is unknown whether a watched key has changed. EXEC then fails with TRYAGAIN.
+  bool lost = false;
   Charge charge;
   // The fields `keys` and `ended` are guarded by Watches::mu_.
   std::set<std::string, std::less<>> keys;

@@ -102,6 +102,7 @@ class WriteSet {
   void Rewind(Mark mark);
 
   const std::vector<Change>& changes() const { return changes_; }
+  const Watches::Log& watch_log() const { return watch_log_; }
   // Returns the total size of all changes that were added, including those undone by Rewind.
   std::size_t bytes() const { return bytes_; }
   // Appends the puts, deletes and range deletes to `batch`.
