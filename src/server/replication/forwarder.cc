@@ -61,7 +61,7 @@ void Forwarder::OnWaitBegun(const WaitBegun& begun) {
   if (begun.id.process != context_.process || found == sent_.end()) return;
   Sent& sent = found->second;
   sent.pipeline->wait.wanted.memo = begun.memo;
-  sent.pipeline->wait.has_begun = true;
+  sent.pipeline->wait.has_begun = sent.pipeline->wait.is_confirmed = true;
   service::RelaxedAtomic& count = context_.service.waiters.blocked_clients;
   count.Add();
   sent.blocked.reset(&count);

@@ -131,9 +131,6 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
   shared.sequencer_progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);
   shared.sequencer_progress.Advance();
-  for (const service::PipelineRef& pipeline : proposal.parked) {
-    if (pipeline->is_forwarded()) receiver_.AnnounceWait(*pipeline);
-  }
   proposal.BuildBatch();
   if (proposal.batch.bytes().size() > shared.free_bytes / 2 && proposal.puts) {
     RefuseForSpace(proposal);
@@ -192,6 +189,12 @@ void LeaderTurns::CommitConfirmed() {
 void LeaderTurns::CommitOldest() {
   Turn& turn = turns_.front();
   if (turn.barrier == 0) service_.metrics.commit_latency.Add(context_.Now() - turn.proposed_at);
+  // After a change of leader, the waiters have moved on without their memos.
+  for (const service::PipelineRef& pipeline : turn.proposal.parked) {
+    if (turn.term != term_) break;
+    pipeline->wait.is_confirmed = true;
+    if (pipeline->is_forwarded()) receiver_.AnnounceWait(*pipeline);
+  }
   const WatchesBegun begun{turn.term, turn.number, WatchedKeysOf(turn.proposal.writes)};
   watches_.OnWatched({turn.term, turn.number}, begun.keys);
   if (!begun.keys.empty() && knows_watched_keys()) receiver_.AnnounceWatches(turn.proposal, begun);

@@ -192,6 +192,7 @@ void ReplicatedSequencer::RouteWaiting() {
       continue;
     }
     if (!watches_.Admit(pipeline)) continue;
+    if (!pipeline->wait.is_confirmed) pipeline->wait.wanted.memo.clear();
     is_local ? runnable_.Push(std::move(pipeline))
              : forwarder_.Send(std::move(pipeline), leadership_);
   }

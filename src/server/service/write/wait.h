@@ -36,6 +36,7 @@ struct Wait {
     command = next_command;
     end.store(WaitEnd::kNone, std::memory_order_relaxed);
     has_begun.store(false, std::memory_order_relaxed);
+    is_confirmed = false;
     order = 0;
     wanted.memo.clear();
   }
@@ -46,6 +47,9 @@ struct Wait {
   // Any thread may use the two atomic fields.
   std::atomic<WaitEnd> end{WaitEnd::kNone};
   std::atomic<bool> has_begun{false};
+  // In a cluster, true once the turn in which the wait began has committed. Until then the memo may
+  // stem from a leader that was already replaced. Only the sequencer uses it.
+  bool is_confirmed = false;
   std::uint64_t order = 0;  // Waiters are served in this order. It is 0 until the wait begins.
   WaitFor wanted;
 };
