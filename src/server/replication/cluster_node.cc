@@ -39,8 +39,7 @@ Status ClusterNode::Open(service::Service& service, net::Network& network, NodeO
   loop_ = std::make_unique<RaftLoop>(*context_, identity, std::move(options.security),
                                      std::move(options.peers));
   RETURN_IF_ERROR(loop_->Open(std::move(options.listeners), applied));
-  sequencer_ =
-      std::make_unique<ReplicatedSequencer>(*context_, std::move(applied), loop_->replay_end());
+  sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, std::move(applied));
   return OkStatus();
 }
 

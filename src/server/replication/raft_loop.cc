@@ -70,10 +70,6 @@ Status RaftLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
   peers_.emplace(context_, *transport_);
   context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
   if (identity_.get().cluster != 0) RETURN_IF_ERROR(OpenGroup(applied));
-  if (parts_ != nullptr) {
-    const RaftLog& log = parts_->group->log();
-    replay_end_ = {log.last_index(), *log.TermAt(log.last_index())};
-  }
   UpdateHealth();
   PublishStatus();
   return OkStatus();

@@ -42,9 +42,6 @@ class RaftLoop final : private PeerHandler {
 
   Status Open(std::vector<std::unique_ptr<net::Listener>> listeners, const AppliedState& applied);
 
-  // Returns the last entry that the log held when it was opened.
-  LogPosition replay_end() const { return replay_end_; }
-
   // Runs until the node stops or fails.
   void Run();
 
@@ -96,7 +93,6 @@ class RaftLoop final : private PeerHandler {
   NodeStatus status_{context_};
   NodeHealth health_;
 
-  LogPosition replay_end_;
   std::uint64_t now_ = 0;  // when the current iteration began to handle input
   std::uint64_t tick_at_ = 0;
   std::uint64_t periodic_at_ = 0;

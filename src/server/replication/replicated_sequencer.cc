@@ -34,11 +34,10 @@ void InvalidateCaches(service::Tracking& tracking, const Entry& entry, const For
 
 }  // namespace
 
-ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied,
-                                         LogPosition replay_end)
+ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied)
     : context_(context),
       service_(context.service),
-      replay_end_(replay_end),
+
       applier_(context, std::move(applied)) {}
 
 bool ReplicatedSequencer::Step(service::FairQueue& waiting,
@@ -172,7 +171,6 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
   InvalidateCaches(*service_.tracking, content, forwarder_);
   for (const ForwardResult& result : content.forwards)
     forwarder_.OnResult(result, Forwarder::Source::kAppliedEntry);
-  if (entry.index <= replay_end_.index && entry.term <= replay_end_.term) return;
   std::shared_ptr<service::Broadcast> broadcast;
   for (const auto& [channel, text, is_sharded] : content.messages)
     service::AddDeliveries(service_, channel, text, is_sharded, broadcast);

@@ -18,9 +18,7 @@ namespace beachdb::cluster {
 
 class ReplicatedSequencer {
  public:
-  // The pub/sub messages of the entries up to `replay_end` are from before this start of the node,
-  // and are not delivered.
-  ReplicatedSequencer(const NodeContext& context, AppliedState applied, LogPosition replay_end);
+  ReplicatedSequencer(const NodeContext& context, AppliedState applied);
 
   Status Start() { return applier_.Start(); }
 
@@ -40,7 +38,6 @@ class ReplicatedSequencer {
 
   const NodeContext& context_;
   service::Service& service_;
-  const LogPosition replay_end_;
   Applier applier_;
   StepOutput output_;
   service::FairQueue runnable_;  // on the leader, the pipelines of all nodes that wait for a turn

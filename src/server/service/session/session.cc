@@ -324,6 +324,9 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
   }
   // A follower must first catch up, or it would send invalidations for earlier writes.
   if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads_latest = true;
+  // It must also deliver the earlier messages before it takes a new subscriber.
+  if (ConfirmsSubscriptions(&spec) && !spec.name.ends_with("unsubscribe"))
+    pipeline.reads_latest = true;
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
