@@ -179,7 +179,7 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
                                            IdText(from));
 
   // The connection number only makes the queue of expensive commands fair between the nodes.
-  auto pipeline = std::make_shared<service::Pipeline>(from, context_.service.memory);
+  auto pipeline = std::make_shared<service::Pipeline>(from, context_.service.memory, origin.memory);
   if (origin.link == 0) origin.link = ++last_link_;
   pipeline->origin = {from, forward.id.process, forward.id.sequence, origin.link};
   if (forward.no_loop) pipeline->origin.writer = ++last_writer_;
@@ -273,7 +273,13 @@ void ForwardReceiver::Reply(const service::Pipeline& pipeline) {
   result.first_expiry_ms = pipeline.first_expiry_ms;
   if (pipeline.selected)
     result.selected = {pipeline.selected->command, pipeline.selected->database};
-  output_.to_loop.messages.push_back({pipeline.origin.node, EncodeMessage(result)});
+  OutgoingMessage message{pipeline.origin.node, EncodeMessage(result)};
+  if (message.bytes.size() > service::Budget::kSmall) {
+    message.charge = std::make_shared<service::Charge>(context_.service.memory,
+                                                       origins_[pipeline.origin.node].memory);
+    message.charge->Set(message.bytes.size());
+  }
+  output_.to_loop.messages.push_back(std::move(message));
 }
 
 }  // namespace beachdb::cluster

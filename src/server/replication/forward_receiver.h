@@ -56,6 +56,9 @@ class ForwardReceiver {
     std::map<std::uint64_t, std::shared_ptr<service::Watch>> watches;
     // The forwards that may block, by their sequence numbers.
     std::map<std::uint64_t, std::weak_ptr<service::Pipeline>> waits;
+    // The pipelines and the unsent replies of a node share the memory of one connection.
+    std::shared_ptr<service::ConnectionMemory> memory =
+        std::make_shared<service::ConnectionMemory>();
   };
   struct WaitingFence {
     NodeId node;

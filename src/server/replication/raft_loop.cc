@@ -33,6 +33,7 @@ Role RoleOf(const RaftGroup& group, NodeId self, std::uint64_t not_member_at) {
 
 RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
     : group(std::move(raft_group)),
+      relay(*loop.transport_),
       reads(loop.context_, *group, *loop.peers_),
       changes(loop.context_, *group, *loop.peers_),
       join(loop.context_, loop.identity_, *group, *loop.peers_, changes),
@@ -194,10 +195,10 @@ void RaftLoop::Run() {
     shared.loop_progress.Advance();
     Iterate(shared.loop_inbox.Take());
   }
-  if (shared.failed) return;
+  if (shared.failed || parts_ == nullptr) return;
   // Send the last replies to forwarded writes.
   LoopInput last = shared.loop_inbox.Take();
-  SendFromSequencer(last.messages);
+  parts_->relay.Send(last.messages, parts_->group->members());
   transport_->Flush();
 }
 
@@ -219,7 +220,7 @@ void RaftLoop::Iterate(LoopInput input) {
   PostPeerEvents();
 
   group.Propose(input.proposals);
-  SendFromSequencer(input.messages);
+  parts_->relay.Send(input.messages, group.members());
   for (AdminCall& call : input.calls) parts_->admin.Begin(std::move(call));
   if (now_ >= periodic_at_ || !input.calls.empty()) DoPeriodicWork();
   parts_->reads.Advance();
@@ -233,21 +234,6 @@ void RaftLoop::Iterate(LoopInput input) {
   if (group.leadership() == status_.leadership()) return;
   periodic_at_ = 0;  // The next iteration reports the new condition.
   PublishStatus();
-}
-
-void RaftLoop::SendFromSequencer(std::vector<OutgoingMessage>& messages) {
-  for (OutgoingMessage& message : messages) {
-    if (message.to != OutgoingMessage::kAllMembers) {
-      transport_->Send(message.to, Transport::Priority::kBulk, std::move(message.bytes));
-    } else if (parts_ != nullptr) {
-      // Shared cursors are dropped on a congested link, where they would delay the heartbeats.
-      constexpr std::size_t kQueuedBytesMax = 1u << 20;
-      for (const Member& member : parts_->group->members().members) {
-        if (transport_->Queued(member.id) < kQueuedBytesMax)
-          transport_->Send(member.id, Transport::Priority::kUrgent, message.bytes);
-      }
-    }
-  }
 }
 
 void RaftLoop::PostPeerEvents() {
@@ -277,6 +263,7 @@ void RaftLoop::DoPeriodicWork() {
     parts_->join.Advance();
     parts_->admin.Advance(RoleOf(group, context_.id, not_member_at_) == Role::kRemoved);
     parts_->changes.Advance();
+    parts_->relay.Sweep();
     parts_->snapshots.Sweep();
     parts_->retention.Sweep(parts_->snapshots.HeldIndex());
   }

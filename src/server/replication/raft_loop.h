@@ -22,6 +22,7 @@
 #include "replication/join_requests.h"
 #include "replication/log_retention.h"
 #include "replication/membership_changes.h"
+#include "replication/message_relay.h"
 #include "replication/node_status.h"
 #include "replication/peer_table.h"
 #include "replication/raft_group.h"
@@ -51,6 +52,7 @@ class RaftLoop final : private PeerHandler {
     Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group);
 
     const std::unique_ptr<RaftGroup> group;
+    MessageRelay relay;
     ReadRounds reads;
     MembershipChanges changes;
     JoinRequests join;
@@ -73,7 +75,6 @@ class RaftLoop final : private PeerHandler {
   Status OpenGroup(const AppliedState& applied);
   Status JoinCluster(ClusterId cluster);
   void Iterate(LoopInput input);
-  void SendFromSequencer(std::vector<OutgoingMessage>& messages);
   void PostPeerEvents();
   void DoPeriodicWork();
   NodeReport Report() const;

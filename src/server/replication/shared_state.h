@@ -73,6 +73,8 @@ struct OutgoingMessage {
 
   NodeId to = kAllMembers;
   std::string bytes;
+  // If set, it accounts for the bytes in client-memory until the link has sent them.
+  std::shared_ptr<service::Charge> charge = {};
 };
 
 // An operator's request, and the place for its result.

@@ -120,6 +120,7 @@ struct Service {
   Clients clients;
   Channels channels;
   RelaxedAtomic broadcasts_pending;
+  RelaxedAtomic undelivered_bytes;  // of the pub/sub messages in those broadcasts
   // Counts the times that this node has skipped log entries, and with them pub/sub messages.
   RelaxedAtomic message_gaps;
   const std::unique_ptr<Tracking> tracking;

@@ -11,7 +11,9 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "service/notify/channels.h"
@@ -25,12 +27,27 @@ struct Broadcast {
     std::shared_ptr<const Audience> audience;
   };
 
-  explicit Broadcast(Budget& budget) : charge(budget) {}
+  // `undelivered` counts the bytes of all broadcasts for as long as they exist.
+  Broadcast(Budget& budget, RelaxedAtomic& undelivered)
+      : charge(budget), undelivered_(undelivered) {}
+  ~Broadcast() { undelivered_.Add(0 - bytes_); }
+
+  void Add(const std::shared_ptr<const Message>& message, Audiences audiences) {
+    const std::size_t bytes = message->charge.bytes() + audiences.size() * sizeof(Delivery);
+    bytes_ += bytes;
+    undelivered_.Add(bytes);
+    for (auto& audience : audiences) deliveries.push_back({message, std::move(audience)});
+    charge.Set(deliveries.capacity() * sizeof(Delivery));
+  }
 
   std::vector<Delivery> deliveries;
   std::vector<PipelineRef> publishers;
   std::atomic<std::size_t> reactors_left{0};
   Charge charge;
+
+ private:
+  RelaxedAtomic& undelivered_;
+  std::uint64_t bytes_ = 0;
 };
 
 }  // namespace beachdb::service

@@ -15,12 +15,14 @@ void Channels::Add(const Subscription& subscription, std::uint64_t connection) {
 
 void Channels::Remove(const Subscription& subscription, std::uint64_t connection) {
   MutexLock lock(mu_);
-  Subscribers& subscribers = connections_[subscription];
+  const auto found = connections_.find(subscription);
+  if (found == connections_.end()) return;  // A dropped subscriber is removed twice.
+  Subscribers& subscribers = found->second;
   subscribers.all.erase(connection);
   subscribers.audience.reset();
   if (!subscribers.all.empty()) return;
   --counts_[static_cast<std::size_t>(subscription.kind)];
-  connections_.erase(subscription);
+  connections_.erase(found);
 }
 
 std::size_t Channels::CountDistinct(Subscription::Kind kind) const {

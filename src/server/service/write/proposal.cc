@@ -5,11 +5,33 @@
 #include <span>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/check.h"
+#include "base/strings.h"
 #include "service/errors.h"
 #include "service/notify/tracking.h"
 
 namespace beachdb::service {
+namespace {
+
+// Disconnects the subscribers that will miss a message.
+void DropSubscribers(Service& service, const Audiences& audiences) {
+  for (const auto& audience : audiences) {
+    service.logger.Warning(
+        fmt::format("dropping the {} subscribers of '{}', because messages arrive faster than this "
+                    "node delivers "
+                    "them, and fill a quarter of client-memory",
+                    audience->connections.size(), EscapeBytes(audience->subscription.name)));
+    for (const std::uint64_t connection : audience->connections) {
+      service.metrics.dropped_stalled.Add();
+      service.channels.Remove(audience->subscription, connection);
+      service.host.Disconnect(connection);
+    }
+  }
+}
+
+}  // namespace
 
 Error RefusalFor(const Error& cause) {
   const bool persistent = cause.code() == Code::kNoSpace || cause.code() == Code::kShutDown;
@@ -206,10 +228,14 @@ void AddDeliveries(Service& service, std::string_view channel, std::string_view 
   std::uint64_t work = 0;
   Audiences audiences = service.channels.AudiencesOf(channel, is_sharded, work, UINT64_MAX);
   if (audiences.empty()) return;
-  if (broadcast == nullptr) broadcast = std::make_shared<Broadcast>(service.memory);
-  const auto message = std::make_shared<const Message>(service.memory, channel, text);
-  for (auto& audience : audiences) broadcast->deliveries.push_back({message, std::move(audience)});
-  broadcast->charge.Set(broadcast->deliveries.capacity() * sizeof(Broadcast::Delivery));
+  // A publisher on another node does not wait for this node's subscribers, so nothing else limits
+  // the messages that wait here.
+  if (service.cluster != nullptr && service.undelivered_bytes > service.settings.client_memory / 4)
+    return DropSubscribers(service, audiences);
+  if (broadcast == nullptr)
+    broadcast = std::make_shared<Broadcast>(service.memory, service.undelivered_bytes);
+  broadcast->Add(std::make_shared<const Message>(service.memory, channel, text),
+                 std::move(audiences));
 }
 
 // Passes the pub/sub messages to the reactors for delivery. The publishers' pipelines are passed
