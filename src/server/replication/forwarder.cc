@@ -96,7 +96,7 @@ void Forwarder::AnswerLost(Sent& sent, std::size_t commands, const char* why) {
 }
 
 // The commands may have written nothing, and then no entry records them. The barrier covers that
-// case, and it makes the leader announce its commit index.
+// case.
 void Forwarder::HoldReply(std::uint64_t sequence, Sent sent) {
   context_.shared.sequencer_awaits_barrier = true;
   sent.barrier = context_.service.log.RequestBarrier();

@@ -173,8 +173,6 @@ bool LeaderTurns::OnApplied(const LogEntry& entry, const Entry& content) {
   if (!turns_.empty() && entry.term > turns_.front().term) Fail(Failure::kNotApplied);
   if (turns_.empty() || entry.term != turns_.front().term) return false;
   while (!turns_.empty() && turns_.front().number <= content.number) CommitOldest();
-  // The subscribers of the followers get the messages when those nodes apply the entry.
-  if (!content.messages.empty()) output_.to_loop.announce_commit = true;
   return true;
 }
 

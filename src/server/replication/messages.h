@@ -230,13 +230,21 @@ struct WatchesBegun {
   static void Fields(auto& self, auto& visit) { visit(self.term, self.turn, self.keys); }
 };
 
+// Works like a heartbeat with this commit index, but gets no response.
+struct CommitNotice {
+  std::uint64_t term = 0;
+  std::uint64_t index = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.term, self.index); }
+};
+
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
 // A ForwardResult with no commands means that the leader had no
 // memory for the forward.
 using PeerMessage = std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply,
                                  JoinRequest, ChangeRequest, ChangeRefusal, NotMember, SharedCursor,
                                  Forward, ForwardResult, Fence, FenceReply, EndWatches, WaitBegun,
-                                 EndWait, HealthReport, TimeRequest, WatchesBegun>;
+                                 EndWait, HealthReport, TimeRequest, WatchesBegun, CommitNotice>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

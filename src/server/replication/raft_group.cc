@@ -17,8 +17,8 @@ using MessageType = RaftMessage::Type;
 
 // The log always keeps room for this many empty entries, because a new leader must append one.
 constexpr std::size_t kSpareEntries = 8;
-// No entries are added to a link that has this many bytes queued. The core sends them again later.
-constexpr std::size_t kLinkQueueBytesMax = 16u << 20;
+// Copying an entry of this size into a message takes milliseconds.
+constexpr std::uint32_t kLargeEntryBytes = 4u << 20;
 constexpr std::uint64_t kPassBytesMax = 2u << 20;        // in one call of PassCommitted
 constexpr std::uint64_t kUnappliedBytesMax = 16u << 20;  // waiting for the sequencer
 constexpr std::uint64_t kEntryOverheadBytes = 128;
@@ -50,6 +50,7 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, T
   std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, identity, applied));
   RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster}));
   ASSIGN_OR_RETURN(opened->appended_time_, opened->LastStoredTime());
+  opened->outbox_.emplace(context, transport, *opened->log_);
   const RaftLog& log = *opened->log_;
   opened->synced_commit_ = log.commit();
   const std::vector<EntryOutline> outline = log.Outline();
@@ -144,6 +145,7 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
   // Without room in the log, the message counts as lost, and the leader sends it again.
   if (!payloads.empty() && !HasRoomFor(payloads.size(), bytes)) return;
 
+  if (message.type == MessageType::kAppendResponse && message.reject) outbox_->Forget(from);
   const Core::StepResult result = core_->Step(message);
   if (result == Core::StepResult::kInvalid)
     context_.service.logger.Warning("ignoring an invalid Raft message from node " + IdText(from));
@@ -153,6 +155,18 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
                                          message.commit, log_->last_index())));
   }
   DrainWith(message.index + 1, payloads);
+}
+
+void RaftGroup::OnCommitNotice(NodeId from, const CommitNotice& notice) {
+  steps_commit_notice_ = true;
+  Step(from, {{.type = MessageType::kHeartbeat, .term = notice.term, .commit = notice.index}});
+  steps_commit_notice_ = false;
+}
+
+void RaftGroup::OnLinkChange(NodeId node) {
+  outbox_->Forget(node);
+  core_->ReportOn(node, Core::Report::kUnreachable);
+  Drain();
 }
 
 void RaftGroup::Propose(std::vector<ProposedEntry>& proposals) {
@@ -245,24 +259,19 @@ void RaftGroup::DrainWith(std::uint64_t first_index, std::span<const Payload> pa
 
 void RaftGroup::Send(const RaftMessage& message) {
   if (message.type == MessageType::kSnapshot) return snapshot_needs_.push_back(message.to);
-  if (!transport_.IsLinked(message.to)) return;
-  if (!message.entries.empty() && transport_.Queued(message.to) > kLinkQueueBytesMax) return;
+  if (message.type == MessageType::kHeartbeatResponse && steps_commit_notice_) return;
+  outbox_->Send(message);
+  if (!message.entries.empty() && message.entries.back().size >= kLargeEntryBytes) SendKeepAlives();
+}
 
-  PeerMessage wrapped;
-  auto& frame = wrapped.emplace<RaftFrame>(RaftFrame{message});
-  std::vector<Payload> payloads;
-  for (const EntryOutline& outline : message.entries) {
-    // The core may have held this message back while the log changed.
-    if (outline.index <= log_->base().index || log_->TermAt(outline.index) != outline.term) return;
-    const Result<LogEntry> entry = log_->Read(outline.index);
-    if (!entry.ok()) return context_.Fail(entry.error());
-    frame.entries.push_back({entry->term, entry->kind, *payloads.emplace_back(entry->payload)});
+void RaftGroup::SendPending() {
+  if (context_.shared.failed) return;
+  outbox_->SendWaiting();
+  if (state().role != CoreState::Role::kLeader) return;
+  for (const Member& member : members_.members) {
+    outbox_->AnnounceCommit(member.id, state().term,
+                            std::min(state().commit, core_->Matched(member.id)));
   }
-  // The message that completes a transfer of leadership must not overtake any entries.
-  const bool is_bulk =
-      message.type == MessageType::kAppend || message.type == MessageType::kTimeoutNow;
-  transport_.Send(message.to, is_bulk ? Transport::Priority::kBulk : Transport::Priority::kUrgent,
-                  EncodeMessage(wrapped));
 }
 
 // Keeps the leadership alive between the pieces of a very large write. The messages bypass the
@@ -349,7 +358,6 @@ void RaftGroup::PassCommitted() {
        unapplied_.pop_front())
     unapplied_bytes_ -= unapplied_.front().second;
 
-  const bool led = leads();
   std::vector<LogEntry> entries;
   std::uint64_t bytes = 0;
   const auto may_pass = [&] {
@@ -370,8 +378,6 @@ void RaftGroup::PassCommitted() {
     unapplied_.emplace_back(passed_.index, bytes);
     unapplied_bytes_ += bytes;
     core_->Applied(passed_.index);
-    // The followers resend their undecided writes once they have applied the leader's first entry.
-    if (!led && leads()) core_->Ping();
     Drain();
     if (members_index_ >= entries.front().index) RecordCommit();
   }

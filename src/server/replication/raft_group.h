@@ -29,6 +29,7 @@
 #include "raft_store/raft_log.h"
 #include "raft_store/vote_file.h"
 #include "replication/messages.h"
+#include "replication/raft_outbox.h"
 #include "replication/shared_state.h"
 #include "replication/stored_identity.h"
 
@@ -77,6 +78,8 @@ class RaftGroup {
   void SetQuorumSyncNanos(std::uint64_t nanos) { quorum_sync_nanos_ = nanos; }
 
   void Step(NodeId from, const RaftFrame& frame);
+  void OnCommitNotice(NodeId from, const CommitNotice& notice);
+  void OnLinkChange(NodeId node);
   void Propose(std::vector<ProposedEntry>& proposals);  // may be empty, to retry waiting ones
   // Proposes new members, which differ from the current ones in at most one member. Does nothing if
   // another change or a transfer of leadership is in progress.
@@ -91,6 +94,8 @@ class RaftGroup {
 
   // Buffers the entries that the core wants to store, and sends its messages.
   void Drain();
+  // Sends the entries that have waited for their links, and announces new commits.
+  void SendPending();
   // Makes everything that is buffered durable, and tells the core.
   void Persist();
   // Passes newly committed entries and any change of leadership to the sequencer.
@@ -125,6 +130,7 @@ class RaftGroup {
   std::unique_ptr<RaftLog> log_;
   std::unique_ptr<VoteFile> vote_;
   std::optional<Core> core_;
+  std::optional<RaftOutbox> outbox_;
 
   Ready ready_;
   std::uint64_t unconfirmed_ = 0;  // the latest Ready::number that is not persisted yet, or 0
@@ -135,6 +141,7 @@ class RaftGroup {
   std::vector<Ready::ConfirmedRead> reads_;
   std::vector<NodeId> snapshot_needs_;
   bool wants_snapshot_ = false;
+  bool steps_commit_notice_ = false;
   std::optional<LeaderTime> appended_time_;
 
   Membership members_;

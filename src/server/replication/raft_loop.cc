@@ -101,6 +101,7 @@ void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
       context_.Fail(joined.error());
   }
   if (parts_ == nullptr) return;
+  parts_->group->OnLinkChange(peer.node);
   parts_->reads.OnLinkUp(peer.node);
   parts_->snapshots.OnLinkChange(peer.node);
   parts_->time.OnLinkUp(peer.node);
@@ -112,8 +113,7 @@ void RaftLoop::OnLinkDown(NodeId peer) {
   peer_events_.push_back({PeerEvent::What::kLinkDown, peer});
   if (parts_ == nullptr) return;
   parts_->snapshots.OnLinkChange(peer);
-  parts_->group->core().ReportOn(peer, Core::Report::kUnreachable);
-  parts_->group->Drain();
+  parts_->group->OnLinkChange(peer);
 }
 
 void RaftLoop::OnChannel(std::unique_ptr<Channel> channel) {
@@ -134,6 +134,8 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
   Parts& parts = *parts_;
   if (const auto* frame = std::get_if<RaftFrame>(&message)) {
     parts.group->Step(from, *frame);
+  } else if (const auto* notice = std::get_if<CommitNotice>(&message)) {
+    parts.group->OnCommitNotice(from, *notice);
   } else if (const auto* read = std::get_if<ReadRequest>(&message)) {
     parts.reads.OnRequest(from, *read);
     parts.time.OnReadRequest(from);
@@ -214,7 +216,6 @@ void RaftLoop::Iterate(LoopInput input) {
     tick_at_ = now_ + group.TickNanos();
     group.core().Tick();
   }
-  if (input.announce_commit) group.core().Ping();
   group.Drain();
   group.PassCommitted();
   PostPeerEvents();
@@ -225,9 +226,11 @@ void RaftLoop::Iterate(LoopInput input) {
   if (now_ >= periodic_at_ || !input.calls.empty()) DoPeriodicWork();
   parts_->reads.Advance();
   parts_->time.Advance();
+  group.SendPending();
 
   group.Persist();
   group.PassCommitted();
+  group.SendPending();
   parts_->time.Advance();
   parts_->reads.Advance();
   parts_->snapshots.Advance();

@@ -1,7 +1,5 @@
 #include "replication/read_rounds.h"
 
-#include <algorithm>
-
 namespace beachdb::cluster {
 
 void ReadRounds::NoteLeadership() {
@@ -10,7 +8,6 @@ void ReadRounds::NoteLeadership() {
   request_.reset();
   waiting_.clear();
   in_round_.clear();
-  awaited_indexes_.clear();
 }
 
 void ReadRounds::Advance() {
@@ -19,7 +16,6 @@ void ReadRounds::Advance() {
   Request();
   StartRound();
   FinishRound();  // A sole voter confirms a round at once.
-  AnnounceCommit();
 }
 
 // ---- on every node ------------------------------------------------------------------------------
@@ -62,12 +58,6 @@ void ReadRounds::OnRequest(NodeId from, const ReadRequest& request) {
 void ReadRounds::StartRound() {
   if (waiting_.empty() || !in_round_.empty() || !group_.leads()) return;
   in_round_.swap(waiting_);
-  for (const Waiter& waiter : in_round_) {
-    // A heartbeat tells a follower the commit index only up to the entries that it has
-    // acknowledged.
-    if (waiter.node != context_.id && group_.core().Matched(waiter.node) < group_.state().commit)
-      awaited_indexes_[waiter.node] = group_.state().commit;
-  }
   round_number_ = ++last_number_;
   group_.core().Read(round_number_);
   group_.Drain();
@@ -82,15 +72,6 @@ void ReadRounds::FinishRound() {
     }
     in_round_.clear();
   }
-}
-
-void ReadRounds::AnnounceCommit() {
-  const auto has_acknowledged = [this](const auto& awaited) {
-    return group_.core().Matched(awaited.first) >= awaited.second;
-  };
-  if (std::erase_if(awaited_indexes_, has_acknowledged) == 0) return;
-  group_.core().Ping();
-  group_.Drain();
 }
 
 }  // namespace beachdb::cluster

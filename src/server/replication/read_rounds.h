@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <vector>
 
@@ -42,7 +41,6 @@ class ReadRounds {
   void FinishRound();
   void Request();
   void StartRound();
-  void AnnounceCommit();
 
   const NodeContext& context_;
   RaftGroup& group_;
@@ -59,8 +57,6 @@ class ReadRounds {
   std::vector<Waiter> waiting_;
   std::vector<Waiter> in_round_;
   std::uint64_t round_number_ = 0;
-  // The followers whose reads wait for a commit index that they have not acknowledged yet.
-  std::map<NodeId, std::uint64_t> awaited_indexes_;
 };
 
 }  // namespace beachdb::cluster

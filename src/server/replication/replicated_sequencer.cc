@@ -75,15 +75,13 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
 
 void ReplicatedSequencer::PostToLoop() {
   LoopInput& own = output_.to_loop;
-  if (own.proposals.empty() && own.messages.empty() && !own.announce_commit) return;
+  if (own.proposals.empty() && own.messages.empty()) return;
   context_.shared.loop_inbox.Post([&own](LoopInput& input) {
     std::move(own.proposals.begin(), own.proposals.end(), std::back_inserter(input.proposals));
     std::move(own.messages.begin(), own.messages.end(), std::back_inserter(input.messages));
-    input.announce_commit = input.announce_commit || own.announce_commit;
   });
   own.proposals.clear();
   own.messages.clear();
-  own.announce_commit = false;
 }
 
 // ---- input from the Raft loop -------------------------------------------------------------------

@@ -87,7 +87,6 @@ struct LoopInput {
   std::vector<ProposedEntry> proposals;
   std::vector<OutgoingMessage> messages;
   std::vector<AdminCall> calls;
-  bool announce_commit = false;  // The followers should learn the commit index now.
 };
 
 struct PeerEvent {
