@@ -53,9 +53,10 @@ struct NodeHealth {
   bool ready = false;                      // A load balancer should send clients to the node.
   std::uint64_t sync_micros = 0;           // the median time of its recent syncs, or 0 if unknown
   std::vector<NodeId> silent_voters = {};  // the voters that the node does not hear
+  std::uint64_t free_bytes = UINT64_MAX;   // on its disk
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.condition, self.ready, self.sync_micros, self.silent_voters);
+    visit(self.condition, self.ready, self.sync_micros, self.silent_voters, self.free_bytes);
   }
 };
 

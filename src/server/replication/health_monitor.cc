@@ -42,7 +42,9 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
 }
 
 NodeHealth HealthMonitor::health() const {
-  NodeHealth health{.condition = ConditionFor(facts_), .sync_micros = syncs_.median_micros()};
+  NodeHealth health{.condition = ConditionFor(facts_),
+                    .sync_micros = syncs_.median_micros(),
+                    .free_bytes = context_.shared.free_bytes};
   for (const Member& member : group_.members().members) {
     if (member.voter && !peers_.IsLive(member.id)) health.silent_voters.push_back(member.id);
   }

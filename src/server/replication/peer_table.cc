@@ -111,6 +111,18 @@ std::uint64_t PeerTable::QuorumSyncNanos(const Membership& members) const {
   return nanos.size() < members.majority() ? 0 : nanos[members.majority() - 1];
 }
 
+std::uint64_t PeerTable::QuorumFreeBytes(const Membership& members) const {
+  std::vector<std::uint64_t> bytes;
+  for (const Member& member : members.members) {
+    const Peer* const peer = Find(member.id);
+    if (!member.voter || peer == nullptr || (!peer->linked && member.id != context_.id)) continue;
+    const NodeReport report = peer->report.value_or(NodeReport());
+    bytes.push_back(report.low_on_space ? 0 : report.health.value_or(NodeHealth()).free_bytes);
+  }
+  std::sort(bytes.rbegin(), bytes.rend());
+  return bytes.empty() ? UINT64_MAX : bytes[std::min(members.majority(), bytes.size()) - 1];
+}
+
 std::vector<MemberStatus> PeerTable::StatusOf(const Membership& members) const {
   std::vector<MemberStatus> all;
   for (const Member& member : members.members) {

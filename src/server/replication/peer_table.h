@@ -56,6 +56,10 @@ class PeerTable {
   // linked.
   std::uint64_t QuorumSyncNanos(const Membership& members) const;
 
+  // Returns how many bytes a majority of the voters can still store, or 0 if it needs a voter that
+  // is low on space. While fewer voters are linked, it returns the least that one of them has.
+  std::uint64_t QuorumFreeBytes(const Membership& members) const;
+
   std::vector<MemberStatus> StatusOf(const Membership& members) const;
 
  private:

@@ -261,6 +261,7 @@ void RaftLoop::DoPeriodicWork() {
     parts_->time.Sweep();
     peers_->NoteReport(context_.id, Report());
     for (const NodeId peer : peers_->Linked()) SendReport(peer);
+    shared.quorum_free_bytes = peers_->QuorumFreeBytes(group.members());
     peers_->ForgetStrangers(group.members());
 
     parts_->join.Advance();

@@ -156,7 +156,8 @@ struct SharedState {
   std::atomic<std::int64_t> clock_lead_ms{0};  // see LogView::ClockLeadMs
   std::atomic<bool> diverged{false};
   std::atomic<bool> low_on_space{false};
-  std::atomic<std::uint64_t> free_bytes{UINT64_MAX};  // on the disk
+  std::atomic<std::uint64_t> free_bytes{UINT64_MAX};         // on the disk
+  std::atomic<std::uint64_t> quorum_free_bytes{UINT64_MAX};  // see PeerTable::QuorumFreeBytes
   ProgressMark loop_progress;
   std::atomic<bool> has_data{false};  // false while joining, and if removed or diverged
 
