@@ -37,9 +37,14 @@ const ConditionTraits& TraitsOf(Condition condition) {
       {kUnavailable, false, kNo, "has data that differs from the majority's",
        "Stop it, check its disk and memory, run `beach cluster rejoin DIR` on its data directory "
        "and start it."},
+      {kStuck, false, kNo, "has a damaged file",
+       "Stop it, check its disk, run `beach cluster rejoin DIR` on its data directory and start "
+       "it."},
+      {kDegraded, true, kYes, "has a damaged file, and no other voter is intact",
+       "Restore a backup, or see docs/operations/corruption.md."},
       {kUnavailable, false, kNo, "has a problem that this older node does not know",
        "Run `beach cluster status` on that member."}};
-  static_assert(std::size(kTraits) == static_cast<std::size_t>(Condition::kDiverged) + 2);
+  static_assert(std::size(kTraits) == static_cast<std::size_t>(Condition::kDamagedLikeAll) + 2);
   return kTraits[std::min(static_cast<std::size_t>(condition), std::size(kTraits) - 1)];
 }
 

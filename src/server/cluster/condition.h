@@ -30,6 +30,8 @@ enum class Condition : std::uint8_t {
   kAwaitsPeers,
   kRemoved,
   kDiverged,
+  kDamaged,
+  kDamagedLikeAll,  // No other voter is intact, so the node serves what it can.
 };
 
 struct ConditionTraits {
@@ -54,9 +56,12 @@ struct NodeHealth {
   std::uint64_t sync_micros = 0;           // the median time of its recent syncs, or 0 if unknown
   std::vector<NodeId> silent_voters = {};  // the voters that the node does not hear
   std::uint64_t free_bytes = UINT64_MAX;   // on its disk
+  bool is_damaged =
+      false;  // A read has found corruption, even if another condition is more urgent.
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.condition, self.ready, self.sync_micros, self.silent_voters, self.free_bytes);
+    visit(self.condition, self.ready, self.sync_micros, self.silent_voters, self.free_bytes,
+          self.is_damaged);
   }
 };
 

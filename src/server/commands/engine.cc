@@ -150,6 +150,8 @@ Status VerifyFiles(Call& call) {
     types::SnapshotRecords records(*call.db());
     ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
     report.problems = std::move(collections.problems);
+  } else {
+    call.service.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
   }
   call.reply.Map(5).Bytes("files").Integer(report.files).Bytes("bytes").Integer(report.bytes);
   call.reply.Bytes("blocks").Integer(report.blocks).Bytes("entries").Integer(report.entries);

@@ -32,6 +32,8 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
             .diverged = shared.diverged,
             .awaits_peers = awaits_peers,
             .stopping = shared.handing_over,
+            .is_damaged = !context_.service.health.damage().ok(),
+            .has_intact_peer = HasIntactPeer(),
             .engine_hangs = shared.engine_hangs,
             .disk_is_full = !group_.log_space().ok() || !shared.apply_error.Get().ok(),
             .fetches_snapshot = snapshots_.progress().active,
@@ -44,7 +46,8 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
 NodeHealth HealthMonitor::health() const {
   NodeHealth health{.condition = ConditionFor(facts_),
                     .sync_micros = syncs_.median_micros(),
-                    .free_bytes = context_.shared.free_bytes};
+                    .free_bytes = context_.shared.free_bytes,
+                    .is_damaged = facts_.is_damaged};
   for (const Member& member : group_.members().members) {
     if (member.voter && !peers_.IsLive(member.id)) health.silent_voters.push_back(member.id);
   }
@@ -54,6 +57,15 @@ NodeHealth HealthMonitor::health() const {
 bool HealthMonitor::may_campaign() const {
   const bool is_overdue = context_.Now() - had_leader_at_ > context_.StallNanos();
   return MayCampaign(facts_, is_overdue || group_.members().voters() == 1);
+}
+
+bool HealthMonitor::HasIntactPeer() const {
+  const std::vector<Member>& members = group_.members().members;
+  return std::any_of(members.begin(), members.end(), [this](const Member& member) {
+    const NodeReport* const report = peers_.LatestReport(member.id);
+    const bool is_damaged = report != nullptr && report->health && report->health->is_damaged;
+    return member.voter && member.id != context_.id && !is_damaged;
+  });
 }
 
 std::uint64_t HealthMonitor::PeersSyncMicros() const {

@@ -31,6 +31,7 @@ class HealthMonitor {
   bool may_campaign() const;
 
  private:
+  bool HasIntactPeer() const;
   // Returns the median of the sync times that the other voters report, or 0.
   std::uint64_t PeersSyncMicros() const;
 

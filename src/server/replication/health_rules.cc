@@ -16,12 +16,14 @@ Condition ConditionFor(const HealthFacts& facts) {
       {facts.awaits_peers, Condition::kAwaitsPeers},
       {facts.role == Role::kJoining, Condition::kJoining},
       {facts.engine_hangs, Condition::kEngineHangs},
+      {facts.is_damaged && facts.has_intact_peer, Condition::kDamaged},
       {facts.disk_is_full, Condition::kDiskFull},
       {!facts.has_leader, Condition::kNoLeader},
       {facts.fetches_snapshot, Condition::kNeedsSnapshot},
       {facts.stopping, Condition::kStopping},
       {facts.has_backlog, Condition::kBacklog},
       {facts.is_starting, Condition::kStarting},
+      {facts.is_damaged, Condition::kDamagedLikeAll},
       {facts.is_low_on_space, Condition::kLowOnSpace},
       {facts.has_slow_syncs, Condition::kSlowSyncs}};
   for (const auto& [applies, condition] : by_urgency) {
@@ -32,7 +34,8 @@ Condition ConditionFor(const HealthFacts& facts) {
 
 bool MayCampaign(const HealthFacts& facts, bool is_overdue) {
   if (facts.diverged || facts.stopping) return false;
-  return is_overdue || !(facts.engine_hangs || facts.disk_is_full || facts.fetches_snapshot);
+  return is_overdue || !((facts.is_damaged && facts.has_intact_peer) || facts.engine_hangs ||
+                         facts.disk_is_full || facts.fetches_snapshot);
 }
 
 void BacklogMeter::Update(std::uint64_t now, std::optional<std::uint64_t> committed,

@@ -16,6 +16,8 @@ struct HealthFacts {
   bool diverged = false;
   bool awaits_peers = false;
   bool stopping = false;
+  bool is_damaged = false;
+  bool has_intact_peer = true;  // Another voter has not reported any damage.
   bool engine_hangs = false;
   bool disk_is_full = false;
   bool fetches_snapshot = false;

@@ -390,6 +390,7 @@ void RaftLoop::PublishStatus() {
     status.counters = group.counters();
     status.counters.snapshots_sent = parts_->snapshots.sent();
     status.counters.forwards = context_.shared.forwards;
+    add_problem("This node has found damage", context_.service.health.damage());
     add_problem("This node cannot append to its Raft log", group.log_space());
     add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
     add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());

@@ -101,6 +101,8 @@ void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
 }
 
 void SnapshotExchange::Sweep() {
+  context_.service.health.NoteRead(sender_.damage());
+
   // The core sends nothing more to a member until it hears how the snapshot has ended. Reporting a
   // failure makes it check again and repeat the offer, which does not disturb a running fetch.
   std::erase_if(offered_at_, [this](const auto& offer) {

@@ -80,6 +80,7 @@ Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, st
     }
     status = scan.status();
   }
+  call_.service.health.NoteRead(status);
   if (status.ok() || status.error().code() != Code::kBusy || !evaluator_.AvoidsDisk())
     return status;
   return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1, values});

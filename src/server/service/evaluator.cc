@@ -75,7 +75,10 @@ Found Evaluator::ValueOf(const Change& change) {
 }
 
 Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
-  if (!lookup.status.ok()) return lookup.status.error();
+  if (!lookup.status.ok()) {
+    service_.health.NoteRead(lookup.status);
+    return lookup.status.error();
+  }
   if (!lookup.value) return Found();
   return UnlessExpired({lookup.value->view(), lookup.expires_at_ms, lookup.marked()});
 }

@@ -149,6 +149,7 @@ class SnapshotSender::Transfer {
         continue;
       } else {
         if (request->what == What::kAccept && listing_) ++sender_.completed_;
+        if (request->what == What::kReject) VerifyDatabase();
         return OkStatus();
       }
       if (!prepared.ok()) {
@@ -159,6 +160,24 @@ class SnapshotSender::Transfer {
       }
       if (!SleepUntil(sender_.ScheduleSend(reply.size()))) return Cancelled();
       RETURN_IF_ERROR(channel.Send(reply, kTransferTimeoutNanos));
+    }
+  }
+
+  // Finds out whether the files of a rejected snapshot were already damaged on this node.
+  void VerifyDatabase() {
+    struct Stopped {};  // Db::Verify ends early only with an exception from its callback.
+    const auto after_table = [this](std::uint64_t /*done*/, std::uint64_t /*whole*/) {
+      if (stopping()) throw Stopped();
+    };
+    try {
+      const Result<VerifyReport> report = sender_.db_.Current()->Verify({.progress = after_table});
+      if (!report.ok())
+        return sender_.logger_.Warning("cannot verify the database: " + report.error().message());
+      if (report->problems.empty()) return;
+      MutexLock lock(sender_.state_mu_);
+      sender_.damage_ = Error(Code::kCorruption, report->problems.front());
+    } catch (const Stopped&) {
+      return;
     }
   }
 
@@ -309,12 +328,17 @@ std::optional<std::uint64_t> SnapshotSender::OldestIndex() const {
   return oldest;
 }
 
+Status SnapshotSender::damage() const {
+  MutexLock lock(state_mu_);
+  return damage_;
+}
+
 std::uint64_t SnapshotSender::completed() const { return completed_.load(); }
 
 std::uint64_t SnapshotSender::ScheduleSend(std::uint64_t bytes) {
   const std::uint64_t rate = bytes_per_second_();
   const std::uint64_t now = network_.clock().MonotonicNanos();
-  MutexLock lock(rate_mu_);
+  MutexLock lock(state_mu_);
   const std::uint64_t start = std::max(now, next_send_nanos_);
   next_send_nanos_ = start + (rate == 0 ? 0 : bytes * 1'000'000'000 / rate);
   return start;

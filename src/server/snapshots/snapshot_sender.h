@@ -38,6 +38,10 @@ class SnapshotSender {
   // transfer still counts for five seconds, in which the other node installs the snapshot.
   std::optional<std::uint64_t> OldestIndex() const;
 
+  // Returns the corruption that this node has found in its own database after another node had
+  // rejected a snapshot, or OK.
+  Status damage() const EXCLUDES(state_mu_);
+
   // Returns the number of snapshots that were transferred completely.
   std::uint64_t completed() const;
 
@@ -45,7 +49,7 @@ class SnapshotSender {
   class Transfer;
 
   // Returns the time at which a message of `bytes` bytes may be sent under the rate limit.
-  std::uint64_t ScheduleSend(std::uint64_t bytes) EXCLUDES(rate_mu_);
+  std::uint64_t ScheduleSend(std::uint64_t bytes) EXCLUDES(state_mu_);
 
   net::Network& network_;
   ServedDb& db_;
@@ -55,8 +59,9 @@ class SnapshotSender {
   std::atomic<std::uint64_t> checkpoints_;  // the number of the latest checkpoint
   std::atomic<std::uint64_t> completed_{0};
 
-  Mutex rate_mu_;
-  std::uint64_t next_send_nanos_ GUARDED_BY(rate_mu_) = 0;
+  mutable Mutex state_mu_;
+  Status damage_ GUARDED_BY(state_mu_);
+  std::uint64_t next_send_nanos_ GUARDED_BY(state_mu_) = 0;
 
   mutable Mutex mu_;  // is locked before the mutex of a Transfer
   std::map<NodeId, std::unique_ptr<Transfer>> transfers_ GUARDED_BY(mu_);

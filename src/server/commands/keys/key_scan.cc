@@ -60,6 +60,7 @@ Result<bool> KeyScan::Run(Call& call) {
       return false;
     }
     if (!keys.status().ok()) {
+      call.service.health.NoteRead(keys.status());
       RETURN_IF_ERROR(OnReadError(call, keys.status()));
       return true;
     }

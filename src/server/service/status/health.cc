@@ -55,6 +55,12 @@ void Health::NoteWrite(const Status& outcome) {
                : logger_.Warning(WriteFailureText(outcome.error()));
 }
 
+void Health::NoteRead(const Status& outcome) {
+  if (outcome.ok() || outcome.error().code() != Code::kCorruption) return;
+  MutexLock lock(mu_);
+  if (damage_.ok()) damage_ = outcome;
+}
+
 std::vector<std::string> Health::Messages() const {
   std::vector<std::string> messages;
   if (stopping_.load()) messages.emplace_back("the server is stopping");

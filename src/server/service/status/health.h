@@ -26,6 +26,13 @@ class Health {
   // Records how far the clock used for TTLs is ahead of the system clock (see
   // LogView::ClockLeadMs).
   void NoteClockLead(std::int64_t lead_ms) EXCLUDES(mu_);
+  // Records the outcome of a read from the database, of which only corruption matters.
+  void NoteRead(const Status& outcome) EXCLUDES(mu_);
+  // Returns the first corruption that a read has found, or OK.
+  Status damage() const EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return damage_;
+  }
   void BeginStopping() { stopping_.store(true); }
 
   // Returns whether a load balancer should send clients to this server. A full disk does not make
@@ -46,6 +53,7 @@ class Health {
   mutable Mutex mu_;
   std::int64_t clock_lead_ms_ GUARDED_BY(mu_) = 0;
   Status halted_ GUARDED_BY(mu_);
+  Status damage_ GUARDED_BY(mu_);
   Status latest_write_ GUARDED_BY(mu_);
 };
 
