@@ -12,18 +12,34 @@ std::uint64_t LogRetention::SizeAfter(std::uint64_t index) const {
   return std::max(log.BytesAfter(index), (log.last_index() - index) * 512);
 }
 
-void LogRetention::Sweep(std::uint64_t held_index) {
+std::uint64_t LogRetention::IndexNeededBy(NodeId member, std::optional<std::uint64_t> held_index) {
+  const std::uint64_t size_max = context_.service.settings.raft_log_size;
+  const std::uint64_t base = group_.log().base().index;
+  const NodeReport* const report = peers_.LatestReport(member);
+  const std::uint64_t applied = report != nullptr ? report->applied_index : base;
+  const std::uint64_t lag = applied >= base ? SizeAfter(applied) : 0;
+  std::uint64_t limit = size_max;
+  if (report != nullptr && peers_.IsLive(member)) {
+    limit = kLiveFactor * size_max;
+    CatchUpMeter& meter = meters_[member];
+    meter.Update(context_.Now(), *report, lag - std::min(lag, limit));
+    if (meter.is_closing_in()) limit = UINT64_MAX;
+    // Any node may be the leader by the time that the member has its snapshot. Only the sender
+    // knows the snapshot's index.
+    if (meter.is_fetching() && applied < base) return held_index.value_or(base);
+  }
+  return applied >= base && lag <= limit ? applied : UINT64_MAX;
+}
+
+void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {
   const std::uint64_t size_max = context_.service.settings.raft_log_size;
   const std::uint64_t durable = context_.service.db.Current()->DurableIndex();
-  std::uint64_t through = durable;
-  for (const Member& member : group_.members().members) {
-    const NodeReport* const report = peers_.LatestReport(member.id);
-    const std::uint64_t base = group_.log().base().index;
-    const std::uint64_t applied = report != nullptr ? report->applied_index : base;
-    const std::uint64_t limit = peers_.IsLive(member.id) ? kLiveFactor * size_max : size_max;
-    if (applied >= base && SizeAfter(applied) <= limit) through = std::min(through, applied);
-  }
-  group_.DropLogThrough(context_.shared.low_on_space ? durable : std::min(through, held_index));
+  const Membership& members = group_.members();
+  std::erase_if(meters_, [&](const auto& meter) { return members.Find(meter.first) == nullptr; });
+  std::uint64_t through = std::min(durable, held_index.value_or(UINT64_MAX));
+  for (const Member& member : members.members)
+    through = std::min(through, IndexNeededBy(member.id, held_index));
+  group_.DropLogThrough(context_.shared.low_on_space ? durable : through);
 
   // The engine flushes when its memtable is full, but entries such as pub/sub messages fill only
   // the log. The limit also bounds the entries that a restart must replay.

@@ -1,14 +1,17 @@
 // Bounds the Raft log, and watches the free disk space. An entry is dropped once the database has
 // it in a synced table and every member has applied it. For a member that does not answer, the log
-// grows to the option raft-log-size. For a live member it grows to kLiveFactor times that size, and
-// it is always kept for a snapshot that is being fetched, or a slow fetch would never catch up.
+// grows to the option raft-log-size. For a live member it grows to kLiveFactor times that size. It
+// grows further only for a member that gets on with a snapshot, or whose lag shrinks.
 //
 // Only the Raft loop uses this class.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
+#include <map>
+#include <optional>
 
+#include "replication/catch_up_meter.h"
 #include "replication/peer_table.h"
 #include "replication/raft_group.h"
 #include "replication/task_thread.h"
@@ -25,19 +28,22 @@ class LogRetention {
 
   // Drops the entries that are no longer needed, but none after `held_index`, and starts the slow
   // work on the other thread. The loop calls this ten times per second.
-  void Sweep(std::uint64_t held_index);
+  void Sweep(std::optional<std::uint64_t> held_index);
 
   // Returns whether the disk has too little room for the next flushes and log files.
   bool low_on_space() const { return low_on_space_; }
 
  private:
   std::uint64_t SizeAfter(std::uint64_t index) const;
+  // Returns the index after which the log is kept for a member, or UINT64_MAX.
+  std::uint64_t IndexNeededBy(NodeId member, std::optional<std::uint64_t> held_index);
   void DoSlowWork(bool flush);
 
   const NodeContext& context_;
   RaftGroup& group_;
   const PeerTable& peers_;
   TaskThread& housekeeping_;
+  std::map<NodeId, CatchUpMeter> meters_;
   std::atomic<bool> low_on_space_{false};
   Status reported_;  // the latest outcome of the slow work; only the other thread uses it
 };

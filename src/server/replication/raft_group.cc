@@ -142,6 +142,12 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
                                static_cast<std::uint32_t>(item.payload.size()), item.kind});
     bytes += item.payload.size();
   }
+  // A node that cannot apply entries stops taking them, or its log would grow without a limit.
+  const SharedState& shared = context_.shared;
+  if (!payloads.empty() && unapplied_bytes_ > 0 &&
+      (shared.engine_hangs || !shared.apply_error.Get().ok()) &&
+      log_->BytesAfter(passed_.index) > context_.service.settings.raft_log_size)
+    return;
   // Without room in the log, the message counts as lost, and the leader sends it again.
   if (!payloads.empty() && !HasRoomFor(payloads.size(), bytes)) return;
 

@@ -11,6 +11,7 @@
 namespace beachdb::cluster {
 
 constexpr std::uint64_t kOfferInterval = 500 * kMillisecond;
+constexpr std::uint64_t kRetryPause = 5 * kSecond;
 
 SnapshotExchange::SnapshotExchange(const NodeContext& context, RaftGroup& group, PeerTable& peers,
                                    TaskThread& housekeeping, PeerIdentity self,
@@ -46,6 +47,7 @@ void SnapshotExchange::OnOffer(NodeId from, const SnapshotOffer& offer) {
   // A sender that has lost its power closes no connection. The fetch would wait for a long timeout,
   // while the new leader may need this node for its majority.
   if (!peers_.IsLive(source_)) fetcher_.Disconnect();
+  if (context_.Now() < fetch_again_at_) return;
   if (!fetcher_.progress().active) source_ = from;
   fetch_index_ = offer.index_min;
   const Member* const leader = group_.members().Find(from);
@@ -68,6 +70,10 @@ void SnapshotExchange::Advance() {
   if (has_result_.exchange(false)) {
     if (std::optional<Result<FetchedSnapshot>> result = fetcher_.TakeResult()) {
       fetch_error_ = result->ok() ? OkStatus() : result->error();
+      // Each attempt makes the leader flush its database, and a lack of space or damage lasts.
+      const bool lasts = !result->ok() && (result->error().code() == Code::kNoSpace ||
+                                           result->error().code() == Code::kCorruption);
+      if (lasts) fetch_again_at_ = context_.Now() + kRetryPause;
       if (result->ok()) fetched_ = **std::move(result);
     }
   }
@@ -111,17 +117,6 @@ void SnapshotExchange::Sweep() {
     return true;
   });
   group_.Drain();
-
-  // Every node keeps its log while a member fetches or verifies a snapshot, because any of them may
-  // be the leader by the time that member has finished.
-  const std::vector<Member>& members = group_.members().members;
-  const bool is_fetching =
-      std::any_of(members.begin(), members.end(), [this](const Member& member) {
-        const NodeReport* const report = peers_.LiveReport(member.id);
-        return report != nullptr && report->snapshot_bytes > 0;
-      });
-  held_index_ =
-      sender_.OldestIndex().value_or(is_fetching ? group_.log().base().index : UINT64_MAX);
 
   if (fetch_index_ != 0 && group_.passed().index >= fetch_index_) {
     fetcher_.Abandon();

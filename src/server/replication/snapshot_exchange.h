@@ -35,8 +35,8 @@ class SnapshotExchange {
   // Repeats old offers, and removes replaced databases. The loop calls this ten times per second.
   void Sweep();
 
-  // Returns the index after which the log must be kept for a transfer, or UINT64_MAX.
-  std::uint64_t HeldIndex() const { return held_index_; }
+  // Returns the index after which the log must be kept for the snapshots that this node sends.
+  std::optional<std::uint64_t> HeldIndex() const { return sender_.OldestIndex(); }
   SnapshotFetcher::Progress progress() const { return fetcher_.progress(); }
   std::uint64_t sent() const { return sender_.completed(); }
   const Status& fetch_error() const { return fetch_error_; }  // of the latest fetch
@@ -57,10 +57,10 @@ class SnapshotExchange {
   const PeerSecurity security_;
 
   std::map<NodeId, std::uint64_t> offered_at_;
-  std::uint64_t held_index_ = UINT64_MAX;
   std::atomic<bool> has_result_{false};
   std::optional<FetchedSnapshot> fetched_;  // waits until this node knows a leader
   Status fetch_error_;
+  std::uint64_t fetch_again_at_ = 0;
   std::uint64_t fetch_index_ = 0;  // the entry that the latest fetch was meant to reach
   NodeId source_ = 0;              // the sender of the latest fetch
   std::vector<Replaced> replaced_;

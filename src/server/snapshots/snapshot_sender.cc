@@ -89,9 +89,10 @@ class SnapshotSender::Transfer {
       channel.reset();
       ReleaseChannel();
       file_.reset();
-      if (answered.ok()) RemoveCheckpoint();
-      const std::uint64_t wait_nanos = listing_ ? kResumeWaitNanos : kInstallWaitNanos;
-      if (SleepUntil(clock_.MonotonicNanos() + wait_nanos) || stopping()) RemoveCheckpoint();
+      const std::uint64_t keep_until =
+          answered.ok() ? clock_.MonotonicNanos() + kInstallWaitNanos : resume_until_;
+      if (answered.ok() || clock_.MonotonicNanos() >= keep_until) RemoveCheckpoint();
+      if (SleepUntil(keep_until) || stopping()) RemoveCheckpoint();
     }
   }
 
@@ -146,6 +147,7 @@ class SnapshotSender::Transfer {
       } else if (request->what == What::kPiece) {
         prepared = ReadPiece(*request, reply);
       } else if (request->what == What::kKeepAlive) {
+        NoteProgress();
         continue;
       } else {
         if (request->what == What::kAccept && listing_) ++sender_.completed_;
@@ -183,8 +185,10 @@ class SnapshotSender::Transfer {
 
   static Error Cancelled() { return {Code::kShutDown, "the transfer was cancelled"}; }
 
+  void NoteProgress() { resume_until_ = clock_.MonotonicNanos() + kResumeWaitNanos; }
+
   Status List(std::uint64_t index_min, std::string& reply) {
-    if (!listing_ || index() < index_min) {
+    if (!listing_ || index() < index_min || clock_.MonotonicNanos() >= resume_until_) {
       RemoveCheckpoint();
       RETURN_IF_ERROR(MakeCheckpoint(index_min));
       RETURN_IF_ERROR(ListCheckpoint());
@@ -233,6 +237,10 @@ class SnapshotSender::Transfer {
     if (!listing_ || request.file >= listing_->files.size() || request.size > kPieceBytesMax ||
         request.offset > listing_->files[request.file].size)
       return Error(Code::kInvalidArgument, "the requested piece is not part of the snapshot");
+    if (const std::pair end(request.file, request.offset + request.size); end > furthest_) {
+      furthest_ = end;
+      NoteProgress();
+    }
     const std::string path = JoinPath(path_, listing_->files[request.file].name);
     if (file_ == nullptr || file_->path() != path) {
       ASSIGN_OR_RETURN(file_, fs_.Open(path, OpenMode::kRead));
@@ -255,6 +263,8 @@ class SnapshotSender::Transfer {
   void RemoveCheckpoint() {
     file_.reset();
     listing_.reset();
+    furthest_ = {};
+    resume_until_ = 0;
     if (const Status removed = RemoveTree(fs_, path_); !removed.ok())
       sender_.logger_.Warning("removing a snapshot's checkpoint: " + removed.error().message());
   }
@@ -266,9 +276,13 @@ class SnapshotSender::Transfer {
   const std::string path_;  // of the checkpoint
   const std::unique_ptr<net::Poller> poller_;
 
-  // Only the transfer's thread uses these two fields.
+  // Only the transfer's thread uses these four fields.
   std::optional<SnapshotListing> listing_;  // set while the checkpoint is complete
   std::unique_ptr<File> file_;              // the file of the latest piece
+  std::pair<std::uint32_t, std::uint64_t>
+      furthest_;  // the file and the offset that pieces have reached
+  // A checkpoint holds disk space and the log, so it is kept only while its transfer gets further.
+  std::uint64_t resume_until_ = 0;
 
   mutable Mutex mu_;
   std::shared_ptr<Channel> channel_ GUARDED_BY(mu_);
