@@ -118,8 +118,9 @@ std::uint64_t RaftGroup::TickNanos() const {
 
 std::uint64_t RaftGroup::RecentSyncNanos() const {
   auto syncs = recent_sync_nanos_;
+  const std::uint64_t latest = syncs[counters_.log_syncs % syncs.size()];
   std::sort(syncs.begin(), syncs.end());
-  return syncs[1];
+  return std::min(syncs[1], latest);
 }
 
 // ---- input to the core --------------------------------------------------------------------------

@@ -74,6 +74,7 @@ class RaftGroup {
   // majority needs, are slow. Otherwise such a cluster would hold election after election.
   std::uint64_t TickNanos() const;
   // Returns the median time of the latest three syncs, so that a single stall does not count.
+  // A faster latest sync counts instead, so that a disk that has recovered delays no election.
   std::uint64_t RecentSyncNanos() const;
   void SetQuorumSyncNanos(std::uint64_t nanos) { quorum_sync_nanos_ = nanos; }
 
