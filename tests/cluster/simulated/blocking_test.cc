@@ -33,6 +33,22 @@ CLUSTER_TEST(ClusterBlockingTest, AFormerLeaderForwardsItsOwnWaiters) {
   EXPECT_EQ(client.Read(), R"(["z" "a" "1"])");
 }
 
+CLUSTER_TEST(ClusterBlockingTest, AReplacedLeaderDoesNotResolveTheLastIdOfAStream) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "XADD s 1-0 f old"), "\"1-0\"");
+  // The leader learns of its successor only after the call.
+  ServiceOf(0).settings.election_timeout = 5 * kSecond;
+  Isolate(0);
+  EXPECT_EQ(Ask(1, "XADD s 2-0 f earlier"), "\"2-0\"");
+  ASSERT_EQ(StatusOf(0).role, Role::kLeader);
+  RespClient reader = BlockedOn(*this, 0, "XREAD BLOCK 0 STREAMS s $");
+  Heal();
+  EXPECT_EQ(Ask(0, "XLEN s"), "2");
+  Pass(100);
+  EXPECT_EQ(Ask(1, "XADD s 3-0 f later"), "\"3-0\"");
+  EXPECT_EQ(reader.Read(), R"([["s" [["3-0" ["f" "later"]]]]])");
+}
+
 CLUSTER_TEST(ClusterBlockingTest, AWaitEndsWithItsTimeoutItsConnectionOrItsNode) {
   Form(3);
   const std::uint64_t began = NowMs();

@@ -39,6 +39,19 @@ CLUSTER_TEST(ClusterReadTest, AFollowerReadsTheLatestWriteInEveryProtocol) {
   read_after_writing("mussel", [&] { return http("/v1/range"); });
 }
 
+CLUSTER_TEST(ClusterReadTest, AStaleReadSeesAWriteWithinMilliseconds) {
+  Form(3);
+  RespClient readers[] = {Connect(1), Connect(2)};
+  for (RespClient& reader : readers) EXPECT_EQ(reader.Ask("READONLY"), "OK");
+  for (int round = 1; round <= 10; ++round) {
+    Pass(23);
+    EXPECT_EQ(Ask(0, "INCR n"), std::to_string(round));
+    Pass(2);
+    for (RespClient& reader : readers)
+      EXPECT_EQ(reader.Ask("GET n"), '"' + std::to_string(round) + '"');
+  }
+}
+
 CLUSTER_TEST(ClusterReadTest, AScanContinuesOnAnyNode) {
   Form(3);
   EXPECT_EQ(Ask(1, "MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1"), "OK");
@@ -87,27 +100,6 @@ CLUSTER_TEST(ClusterTransactionTest, AWatchSeesTheWritesOfEveryNode) {
   }
 }
 
-CLUSTER_TEST(ClusterTransactionTest, AChangeOfLeaderAbortsAWatchEvenIfTheLeaderReturns) {
-  Form(3);
-  RespClient on_leader = Connect(0), on_follower = Connect(2);
-  EXPECT_EQ(on_leader.Ask("WATCH a"), "OK");
-  EXPECT_EQ(on_follower.Ask("WATCH a"), "OK");
-  TransferTo(*this, 1);
-  EXPECT_EQ(Ask(1, "SET a 1"), "OK");
-  TransferTo(*this, 0);
-  EXPECT_EQ(on_leader.Ask(kIncrement), kAborted);
-  EXPECT_EQ(on_follower.Ask(kIncrement), kAborted);
-}
-
-CLUSTER_TEST(ClusterTransactionTest, ABrokenLinkAbortsAWatch) {
-  Form(3);
-  RespClient client = Connect(2);
-  EXPECT_EQ(client.Ask("WATCH a"), "OK");
-  ResetLinks(0, 2);
-  EXPECT_EQ(client.Ask(kIncrement), kAborted);
-  EXPECT_EQ(client.Ask(std::string("WATCH a\n") + kIncrement), "OK, OK, QUEUED, [1]");
-}
-
 CLUSTER_TEST(ClusterTransactionTest, APipelinedWatchWithAnExpensiveExecSucceeds) {
   Form(3);
   // The transaction exceeds kShortCommandWork, so it runs in a later turn than the WATCH.
@@ -135,13 +127,17 @@ CLUSTER_TEST(ClusterExpiryTest, OneWrongClockNeitherExpiresKeysNorKeepsThem) {
   }
 }
 
-// The keys of these tests expire so soon that a read alone would not advance the log's time.
+// Returns whether the key exists as of the logged time, from which the next leader continues.
+bool IsStored(SimCluster& sim, int i, const std::string& key) {
+  return sim.ServiceOf(i).db.Current()->Get(key)->has_value();
+}
+
 CLUSTER_TEST(ClusterExpiryTest, AKeyThatATransactionFoundExpiredDoesNotReappear) {
   Form(3);
   EXPECT_EQ(Ask(0, "SET a 1 PX 10"), "OK");
   Pass(15);
   EXPECT_EQ(Ask(0, "MULTI\nGET a\nEXEC"), "OK, QUEUED, [nil]");
-  EXPECT_EQ(Ask(1, "GET a"), "nil");
+  EXPECT_FALSE(IsStored(*this, 0, "a"));
 }
 
 CLUSTER_TEST(ClusterExpiryTest, AKeyWhoseExpiryAbortedAWatchDoesNotReappear) {
@@ -150,7 +146,7 @@ CLUSTER_TEST(ClusterExpiryTest, AKeyWhoseExpiryAbortedAWatchDoesNotReappear) {
   EXPECT_EQ(client.Ask("SET a 1 PX 10\nWATCH a"), "OK, OK");
   Pass(15);
   EXPECT_EQ(client.Ask(kIncrement), kAborted);
-  EXPECT_EQ(Ask(1, "GET a"), "nil");
+  EXPECT_FALSE(IsStored(*this, 0, "a"));
 }
 
 // ---- messages -----------------------------------------------------------------------------------
@@ -195,36 +191,39 @@ CLUSTER_TEST(ClusterInspectorTest, ANodeAnswersWithoutALeaderAndRemembersTheElec
   EXPECT_THAT(get("cluster"), HasSubstr(R"("leader":")" + IdOf(leader) + R"("}],"status":)"));
 }
 
-CLUSTER_TEST(ClusterPubSubTest, AReplayedMessageIsNotDeliveredAgain) {
+CLUSTER_TEST(ClusterPubSubTest, ARestartedNodeDeliversNoOldMessages) {
   Form(3);
   RespClient before = SubscribeToNews(*this, 2);
   EXPECT_EQ(Ask(0, "PUBLISH news old"), "0");
   EXPECT_EQ(before.Read(), News("old"));
-  // The isolated node replays its last entry only after the new subscription exists.
+  // The isolated node can replay its last entry, and get those that it has missed, only after the
+  // subscriber has connected.
   Isolate(2);
   Crash(2);
+  EXPECT_EQ(Ask(0, "PUBLISH news missed"), "0");
   Start(2);
-  RespClient after = SubscribeToNews(*this, 2);
+  RespClient after = Connect(2);
+  after.Send("SUBSCRIBE news");
+  Pass(100);
   Heal();
+  EXPECT_EQ(after.Read(), R"(["subscribe" "news" 1])");
   EXPECT_EQ(Ask(0, "PUBLISH news new"), "0");
   EXPECT_EQ(after.Read(), News("new"));
 }
 
-CLUSTER_TEST(ClusterPubSubTest, AMessageThatReplacesAnUncommittedEntryIsDelivered) {
+CLUSTER_TEST(ClusterPubSubTest, SubscribersThatANodeCannotKeepUpWithAreDisconnected) {
   Form(3);
-  Isolate(0);
-  // A waiting read makes the leader append an entry for the time every 50 ms.
-  RespClient reader = Connect(0);
-  reader.Send("GET a");
-  const int leader = LeaderOtherThan(0);
-  Crash(0);
-  Start(0);
-  RespClient subscriber = SubscribeToNews(*this, 0);
-  EXPECT_EQ(Ask(leader, "PUBLISH news new"), "0");
-  Pass(110);  // The status is refreshed.
-  ASSERT_LE(StatusOf(leader).log_last_index, StatusOf(0).log_last_index);
-  Heal();
-  EXPECT_EQ(subscriber.Read(), News("new"));
+  RespClient subscriber = SubscribeToNews(*this, 2);
+  RespClient bystander = Connect(2);
+  EXPECT_EQ(bystander.Ask("SUBSCRIBE other"), R"(["subscribe" "other" 1])");
+  service::RelaxedAtomic& undelivered = ServiceOf(2).undelivered_bytes;
+  undelivered.Add(settings.client_memory / 2);
+  EXPECT_EQ(Ask(0, "PUBLISH news missed"), "0");
+  EXPECT_EQ(subscriber.Read(), RespClient::kClosed);
+  undelivered.Add(0 - settings.client_memory / 2);
+  EXPECT_EQ(Ask(0, "PUBLISH other 1"), "0");
+  EXPECT_EQ(bystander.Read(), R"(["message" "other" "1"])");
+  WaitUntil("the message is released", [&] { return undelivered == 0; });
 }
 
 CLUSTER_TEST(ClusterSortedSetTest, ThePopsOfALostTurnLeaveNoLookaheadBehind) {

@@ -1,0 +1,89 @@
+// Checks the cluster version, with nodes that present themselves as release 0.3.0. `make
+// check-upgrade` runs the real programs of that release.
+#include <cstdint>
+#include <string>
+
+#include "raft_store/member_directory.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+using cluster::kFirstVersion;
+using cluster::kProtocolVersion;
+
+void FormOld(SimCluster& sim) {
+  for (int i = 0; i < 3; ++i) sim.node(sim.AddNode()).version = kFirstVersion;
+  sim.Form(3);
+}
+
+void Upgrade(SimCluster& sim, int i) {
+  sim.node(i).version = kProtocolVersion;
+  sim.Restart(i);
+  sim.AwaitVoters(3);
+}
+
+std::uint32_t DirectoryVersion(SimCluster& sim, int i) {
+  return (*cluster::ReadNodeIdentity(sim.machine(i).file_system(), "/db"))->version;
+}
+
+CLUSTER_TEST(UpgradeTest, TheVersionRisesOnlyWhenEveryMemberRunsTheNewRelease) {
+  FormOld(*this);
+  Upgrade(*this, 0);
+  Upgrade(*this, 1);
+  Stop(2);
+  Pass(3000);
+  Start(2);
+  AwaitVoters(3);
+  Pass(1000);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(StatusOf(i).version, kFirstVersion);
+    EXPECT_EQ(DirectoryVersion(*this, i), kFirstVersion);
+  }
+  Upgrade(*this, 2);
+  for (int i = 0; i < 3; ++i) {
+    WaitUntil("the version has risen", [&] { return StatusOf(i).version == kProtocolVersion; });
+    EXPECT_EQ(DirectoryVersion(*this, i), kProtocolVersion);
+  }
+  for (int i = 0; i < 3; ++i) Crash(i);
+  for (int i = 0; i < 3; ++i) Start(i);
+  ExpectEqualReplicas(*this, 3);
+  EXPECT_EQ(StatusOf(Leader()).version, kProtocolVersion);
+}
+
+CLUSTER_TEST(UpgradeTest, AMixedClusterServesUnderEitherKindOfLeader) {
+  FormOld(*this);
+  Upgrade(*this, 1);
+  Upgrade(*this, 2);
+  for (const int leader : {0, 1}) {
+    TransferTo(*this, leader);
+    RespClient client = Connect(2);
+    EXPECT_EQ(client.Ask("SET a 1 EX 100\nWATCH a\nMULTI\nINCR a\nEXEC"),
+              "OK, OK, OK, QUEUED, [2]");
+    // The leader cannot say where a watch began, so it does not survive, but it is no conflict.
+    EXPECT_EQ(client.Ask("WATCH a"), "OK");
+    TransferTo(*this, 1 - leader);
+    EXPECT_THAT(client.Ask("MULTI\nINCR a\nEXEC"), StartsWith("OK, QUEUED, -TRYAGAIN"));
+    for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "GET a"), "\"2\"");
+  }
+}
+
+CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
+  Form(3);
+  const int late = AddNode();
+  node(late).version = kFirstVersion;
+  Start(late);
+  WaitUntil("the node is told to upgrade", [&] {
+    return Ask(late, "BEACH.CLUSTER STATUS").find("upgrade it") != std::string::npos;
+  });
+  EXPECT_EQ(StatusOf(Leader()).members.size(), 3u);
+  EXPECT_EQ(DirectoryVersion(*this, late), kFirstVersion);
+  node(late).version = kProtocolVersion;
+  Restart(late);
+  AwaitVoters(4);
+  EXPECT_EQ(DirectoryVersion(*this, late), kProtocolVersion);
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
