@@ -40,6 +40,9 @@ class Stream {
   virtual Result<std::size_t> Write(std::string_view bytes) = 0;
   // Shuts down the sending side, so that the peer sees the end of the stream.
   virtual void EndWriting() = 0;
+  // Makes the stream unwritable while `bytes` or more wait in the kernel to be sent. A single Write
+  // may exceed the limit, and bytes that are on their way to the peer do not count.
+  virtual void LimitUnsent(std::size_t /*bytes*/) {}
 
   virtual int descriptor() const = 0;
   virtual std::string peer() const = 0;

@@ -147,9 +147,16 @@ class PosixStream final : public Stream {
     return Moved("receiving", got);
   }
   Result<std::size_t> Write(std::string_view bytes) override {
-    return Moved("sending", ::send(fd_.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL));
+    return Moved("sending", ::send(fd_.get(), bytes.data(), bytes.size(), send_flags_));
   }
   void EndWriting() override { ::shutdown(fd_.get(), SHUT_WR); }
+  void LimitUnsent(std::size_t bytes) override {
+    TryOption(fd_.get(), IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(bytes));
+    // The kernel checks the limit only when it starts a new segment, and MSG_EOR keeps it from
+    // filling up the last one. That matters only if the limit is not larger than a segment.
+    constexpr std::size_t kSegmentBytesMax = 64u << 10;
+    send_flags_ = bytes <= kSegmentBytesMax ? MSG_NOSIGNAL | MSG_EOR : MSG_NOSIGNAL;
+  }
   int descriptor() const override { return fd_.get(); }
   std::string peer() const override { return AddressOf(fd_.get(), ::getpeername).ToString(); }
   std::string local() const override { return AddressOf(fd_.get(), ::getsockname).ToString(); }
@@ -162,6 +169,7 @@ class PosixStream final : public Stream {
   }
 
   const OwnedDescriptor fd_;
+  int send_flags_ = MSG_NOSIGNAL;
 };
 
 class PosixListener final : public Listener {

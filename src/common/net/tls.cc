@@ -163,6 +163,7 @@ class TlsStream final : public Stream {
     SendCloseNotify();
     plain_->EndWriting();
   }
+  void LimitUnsent(std::size_t bytes) override { plain_->LimitUnsent(bytes); }
   int descriptor() const override { return plain_->descriptor(); }
   std::string peer() const override { return plain_->peer(); }
   std::string local() const override { return plain_->local(); }

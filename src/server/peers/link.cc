@@ -1,5 +1,6 @@
 #include "peers/link.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -30,7 +31,10 @@ Link::Link(std::unique_ptr<FrameStream> frames, const PeerIdentity& self, PeerId
       options_(options),
       opened_at_(now.real),
       heard_at_(now.polled),
-      wrote_at_(now.real) {}
+      wrote_at_(now.real),
+      checked_at_(now.real) {
+  ApplyWindow();
+}
 
 void Link::Close(const Status& status) {
   if (is_open()) status_ = status;
@@ -43,7 +47,7 @@ void Link::Send(Transport::Priority priority, std::string message) {
                 fmt::format("the peer does not keep up: more than {} wait to be sent to it",
                             FormatBytes(options_.queued_max))));
   } else if (queued_ == 0 && message.size() <= kPayloadMax &&
-             frames_->out().size() < FrameStream::kBatchBytes) {
+             kHeaderSize + message.size() <= OutputSpace()) {
     AppendFrame(frames_->out(), lane.end, message);
   } else {
     queued_ += kHeaderSize + message.size();
@@ -51,11 +55,22 @@ void Link::Send(Transport::Priority priority, std::string message) {
   }
 }
 
+std::size_t Link::OutputSpace() const {
+  const std::size_t batch = std::min(window_.bytes(), FrameStream::kBatchBytes);
+  return batch - std::min(batch, frames_->out().size());
+}
+
+void Link::ApplyWindow() {
+  if (std::exchange(unsent_limit_, window_.bytes()) != window_.bytes())
+    frames_->stream().LimitUnsent(unsent_limit_);
+}
+
 void Link::FillOutput() {
   for (Lane& lane : lanes_) {
-    while (!lane.waiting.empty() && frames_->out().size() < FrameStream::kBatchBytes) {
+    while (!lane.waiting.empty() && OutputSpace() > kHeaderSize) {
       const std::string_view message = lane.waiting.front();
-      const std::string_view piece = message.substr(lane.framed, kPayloadMax);
+      const std::string_view piece =
+          message.substr(lane.framed, std::min(kPayloadMax, OutputSpace() - kHeaderSize));
       lane.framed += piece.size();
       queued_ -= piece.size();
       const bool is_last = lane.framed == message.size();
@@ -77,6 +92,8 @@ void Link::Flush(net::Poller& poller) {
     if (!taken.ok()) return Close(taken.error());
     has_written_ = true;
     written += *taken;
+    window_.NoteWrite(*taken, written);
+    ApplyWindow();
     if (!frames_->out().empty()) break;
   }
   Close(frames_->Watch(poller, options_.tag, {.read = true, .write = queued() > 0}));
@@ -142,6 +159,8 @@ Status Link::OnFrame(const Frame& frame, PeerHandler& handler) {
 }
 
 void Link::CheckTimers(Instant now) {
+  window_.Adapt(now.real - std::exchange(checked_at_, now.real));
+  ApplyWindow();
   if (std::exchange(has_written_, false)) wrote_at_ = now.real;
   if (now.real - wrote_at_ >= kKeepaliveNanos && queued() == 0) {
     AppendFrame(frames_->out(), FrameType::kKeepalive, {});

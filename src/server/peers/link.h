@@ -19,6 +19,7 @@
 #include "peers/byte_buffer.h"
 #include "peers/frame_stream.h"
 #include "peers/peer_identity.h"
+#include "peers/send_window.h"
 #include "peers/transport.h"
 #include "peers/wire.h"
 
@@ -77,7 +78,10 @@ class Link {
   };
 
   void Close(const Status& status);
+  // Returns how many more bytes, including frame headers, the output buffer may take.
+  std::size_t OutputSpace() const;
   void FillOutput();
+  void ApplyWindow();
   Status OnFrame(const Frame& frame, PeerHandler& handler);
 
   const std::unique_ptr<FrameStream> frames_;
@@ -92,6 +96,9 @@ class Link {
   std::uint64_t heard_at_;         // polled time
   std::uint64_t wrote_at_;         // real time, as of the latest CheckTimers
   bool has_written_ = false;       // since the latest CheckTimers
+  std::uint64_t checked_at_;       // the real time of the latest CheckTimers
+  SendWindow window_;
+  std::size_t unsent_limit_ = 0;  // the window that the stream was last given
 };
 
 using Links = std::map<NodeId, std::unique_ptr<Link>>;

@@ -161,6 +161,77 @@ PEERS_TEST(TransportTest, AFailingListenerRecovers, 1) {
   EXPECT_THAT(b.warnings, testing::ElementsAre(HasSubstr("too many open files")));
 }
 
+// A socket that sends only what the test allows, and that buffers 4 MiB unless it is given a limit.
+struct ThrottledStream final : net::Stream {
+  Result<std::size_t> Read(std::span<char>) override { return std::size_t{0}; }
+  Result<std::size_t> Write(std::string_view bytes) override {
+    ++writes;
+    if (unsent.size() >= limit) return std::size_t{0};
+    if (!is_instant) unsent += bytes;
+    return bytes.size();
+  }
+  void EndWriting() override {}
+  void LimitUnsent(std::size_t bytes) override { limit = bytes; }
+  int descriptor() const override { return 0; }
+  std::string peer() const override { return "throttled:1"; }
+
+  bool is_instant = false;
+  std::string unsent;
+  std::size_t limit = 4u << 20;
+  int writes = 0;
+};
+
+struct IdlePoller final : net::Poller {
+  Status Watch(int, std::uint64_t, net::Interest) override { return OkStatus(); }
+  std::span<const Ready> Wait(std::uint64_t) override { return {}; }
+  void Wake() override {}
+};
+
+struct ThrottledLink {
+  // Lets `millis` pass, in each of which the socket sends `bytes`. Returns the bytes that it sent.
+  std::string Run(int millis, std::size_t bytes) {
+    std::string sent;
+    for (int i = 0; i < millis; ++i) {
+      link.Flush(poller);
+      sent.append(stream->unsent, 0, bytes);
+      stream->unsent.erase(0, bytes);
+      now += kMilli;
+      if (now % (100 * kMilli) == 0) link.CheckTimers({.real = now});
+    }
+    return sent;
+  }
+
+  const PeerIdentity self;
+  IdlePoller poller;
+  std::uint64_t now = 0;
+  ThrottledStream* const stream = new ThrottledStream();
+  Link link{std::make_unique<FrameStream>(std::unique_ptr<net::Stream>(stream)), self, {}, {}, {}};
+};
+
+TEST(LinkTest, AHeartbeatWaitsLittleBehindALargeMessageAtAnySpeed) {
+  for (const std::size_t bytes_per_milli : {500, 3'000, 15'000}) {
+    ThrottledLink slow;
+    slow.link.Send(Priority::kBulk, Pattern(2000 * bytes_per_milli));
+    for (int beat = 0; beat < 5; ++beat) {
+      EXPECT_EQ(slow.Run(70, bytes_per_milli).size(), 70 * bytes_per_milli);
+      slow.link.Send(Priority::kUrgent, "heartbeat");
+      EXPECT_NE(slow.Run(110, bytes_per_milli).find("heartbeat"), std::string::npos);
+    }
+  }
+}
+
+TEST(LinkTest, TheWindowOpensOnAFastLinkAndClosesWhenItIsIdle) {
+  ThrottledLink fast;
+  fast.stream->is_instant = true;
+  fast.link.Send(Priority::kBulk, Pattern(1u << 20));
+  fast.Run(1, 0);
+  EXPECT_EQ(fast.link.queued(), 0u);
+  EXPECT_LE(fast.stream->writes, 12);
+  EXPECT_GE(fast.stream->limit, FrameStream::kBatchBytes);
+  fast.Run(600, 0);
+  EXPECT_EQ(fast.stream->limit, SendWindow::kBytesMin);
+}
+
 PEERS_TEST(LinkTest, LimitsAndDamageCloseTheLink, 1) {
   TestNode& handler = nodes.Add({1});
   const auto listener = *network.Listen({"", 0});
