@@ -36,6 +36,11 @@ std::string Address::ToString() const {
   return fmt::format("{}:{}", host, port);
 }
 
+bool Address::IsNumeric() const {
+  in_addr number{};
+  return host.find(':') != std::string::npos || ::inet_pton(AF_INET, host.c_str(), &number) == 1;
+}
+
 bool Address::IsLocal() const {
   if (!path.empty() || host == "localhost" || host == "::1") return true;
   unsigned char number[4];

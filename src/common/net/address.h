@@ -21,6 +21,8 @@ struct Address {
   // Returns whether the address is reachable only from this machine. Host names are not resolved,
   // so "localhost" is the only name that counts as local.
   bool IsLocal() const;
+  // Returns whether the host is an IP address rather than a name.
+  bool IsNumeric() const;
 };
 
 }  // namespace beachdb::net

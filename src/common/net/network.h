@@ -15,6 +15,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/mutex.h"
 #include "beachdb/result.h"
@@ -123,6 +124,10 @@ class Network {
   // use, and kNotSupported if the address does not belong to this machine.
   virtual Result<std::unique_ptr<Listener>> Listen(const Address& address) = 0;
   virtual Result<std::unique_ptr<Stream>> Connect(const Address& address, std::uint64_t nanos) = 0;
+  // Returns the IP addresses of the host name `host`.
+  virtual Result<std::vector<std::string>> LookUp(const std::string& host) {
+    return std::vector{host};
+  }
   virtual Result<std::unique_ptr<Poller>> NewPoller() = 0;
 
   // Starts a thread that runs `body`. `name` must not be longer than 15 bytes.

@@ -93,18 +93,22 @@ Result<std::vector<SocketName>> Resolve(const Address& address) {
   return names;
 }
 
-// Returns the local or the remote address of a socket, depending on whether `ask` is getsockname or
-// getpeername.
-Address AddressOf(int fd, int (*ask)(int, sockaddr*, socklen_t*)) {
-  SocketName name;
+Address NumericAddress(SocketName& name) {
   char host[NI_MAXHOST];
   char port[NI_MAXSERV];
-  if (ask(fd, name.get(), &name.size) != 0 || name.bytes.ss_family == AF_UNIX ||
+  if (name.bytes.ss_family == AF_UNIX ||
       ::getnameinfo(name.get(), name.size, host, sizeof host, port, sizeof port,
                     NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
     return {"local"};
   }
   return {host, static_cast<std::uint16_t>(std::stoi(port))};
+}
+
+// Returns the local or the remote address of a socket, depending on whether `ask` is getsockname or
+// getpeername.
+Address AddressOf(int fd, int (*ask)(int, sockaddr*, socklen_t*)) {
+  SocketName name;
+  return ask(fd, name.get(), &name.size) == 0 ? NumericAddress(name) : Address{"local"};
 }
 
 OwnedDescriptor SocketFor(const SocketName& name) {
@@ -331,6 +335,14 @@ class RealNetwork final : public Network {
       if (error == 0) return std::unique_ptr<Stream>(new PosixStream(std::move(fd)));
     }
     return PosixError("connecting to " + address.ToString(), error);
+  }
+
+  Result<std::vector<std::string>> LookUp(const std::string& host) override {
+    ASSIGN_OR_RETURN(std::vector<SocketName> names, Resolve({host}));
+    std::vector<std::string> hosts;
+    hosts.reserve(names.size());
+    for (SocketName& name : names) hosts.push_back(NumericAddress(name).host);
+    return hosts;
   }
 
   Result<std::unique_ptr<Poller>> NewPoller() override {

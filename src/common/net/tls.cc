@@ -1,7 +1,5 @@
 #include "net/tls.h"
 
-#include <arpa/inet.h>
-
 #include <atomic>
 #include <system_error>
 
@@ -83,11 +81,6 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
     return TlsError(Code::kInvalidArgument, files.authority + " (certificates in PEM)");
   }
   return owned;
-}
-
-bool IsIpAddress(const std::string& host) {
-  in_addr number{};
-  return host.find(':') != std::string::npos || ::inet_pton(AF_INET, host.c_str(), &number) == 1;
 }
 
 // Verifies the certificate that the client sent in the completed handshake of `ssl`. Returns OK if
@@ -317,8 +310,8 @@ Result<std::unique_ptr<Stream>> TlsContext::Connect(std::unique_ptr<Stream> plai
   // addresses in SNI. SSL_ctrl is called directly because OpenSSL's macro for this call contains a
   // C-style cast.
   std::string name = host;
-  if (!IsIpAddress(host) && SSL_ctrl(stream->ssl(), SSL_CTRL_SET_TLSEXT_HOSTNAME,
-                                     TLSEXT_NAMETYPE_host_name, name.data()) != 1) {
+  if (!Address{host}.IsNumeric() && SSL_ctrl(stream->ssl(), SSL_CTRL_SET_TLSEXT_HOSTNAME,
+                                             TLSEXT_NAMETYPE_host_name, name.data()) != 1) {
     return TlsError(Code::kInvalidArgument, host + " (as the server name of TLS)");
   }
   SSL_set_connect_state(stream->ssl());

@@ -34,6 +34,7 @@ Status Admission::Listen(std::unique_ptr<net::Listener> listener) {
 
 void Admission::OnConnected(Connector::Outcome outcome, Instant now) {
   if (!outcome.stream.ok()) return targets_.OnFailed(outcome.id, outcome.stream.error().message());
+  if (*outcome.stream == nullptr) return targets_.OnLookedUp(outcome.id, outcome.ips);
   auto handshake = Handshake::Dial(std::move(*outcome.stream), outcome.address.host, Purpose::kLink,
                                    self_, security_);
   if (!handshake.ok()) return targets_.OnFailed(outcome.id, handshake.error().message());

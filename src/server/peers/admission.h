@@ -44,7 +44,7 @@ class Admission {
 
   // Takes over a listener. Listeners and handshakes use poller tags that this class assigns.
   Status Listen(std::unique_ptr<net::Listener> listener);
-  // Starts the handshake of a target's attempt, or records that the attempt has failed.
+  // Starts the handshake of a target's attempt, or records the attempt's other outcome.
   void OnConnected(Connector::Outcome outcome, Instant now);
   // Serves the listener or handshake with `tag`, if it still exists. Returns the handshake if it
   // has succeeded, and the caller must then install its link before the next call.

@@ -12,11 +12,6 @@ namespace beachdb::cluster::peers {
 // The state that the threads use, which lives until the last of them has ended.
 class Connector::Shared {
  public:
-  struct Request {
-    std::uint64_t id;
-    net::Address address;
-  };
-
   Shared(net::Network& network, std::shared_ptr<net::Poller> poller)
       : network_(network), poller_(std::move(poller)) {}
 
@@ -37,10 +32,10 @@ class Connector::Shared {
 
   void Work() EXCLUDES(mu_) {
     while (std::optional<Request> request = AwaitRequest()) {
-      auto stream = network_.Connect(request->address, kTimeoutNanos);
+      Outcome outcome = Attempt(*request);
       {
         MutexLock lock(mu_);
-        outcomes_.push_back({request->id, std::move(request->address), std::move(stream)});
+        outcomes_.push_back(std::move(outcome));
       }
       poller_->Wake();
     }
@@ -50,6 +45,17 @@ class Connector::Shared {
   // TCP repeats a lost SYN after one second and then ever more rarely. A new attempt notices the
   // end of a partition sooner.
   static constexpr std::uint64_t kTimeoutNanos = 1'000'000'000;
+
+  Outcome Attempt(const Request& request) {
+    if (request.is_lookup) {
+      Result<std::vector<std::string>> ips = network_.LookUp(request.address.host);
+      if (!ips.ok()) return {request.id, request.address, ips.error()};
+      return {request.id, request.address, std::unique_ptr<net::Stream>(), std::move(*ips)};
+    }
+    net::Address dialled = request.address;
+    if (!request.ip.empty()) dialled.host = request.ip;
+    return {request.id, request.address, network_.Connect(dialled, kTimeoutNanos)};
+  }
 
   std::optional<Request> AwaitRequest() EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -78,14 +84,22 @@ Connector::~Connector() {
   for (const auto& thread : threads_) thread->Detach();
 }
 
-Status Connector::Connect(std::uint64_t id, net::Address address) {
+Status Connector::Connect(std::uint64_t id, net::Address address, std::string ip) {
+  return Start({id, std::move(address), std::move(ip)});
+}
+
+Status Connector::LookUp(std::uint64_t id, net::Address address) {
+  return Start({.id = id, .address = std::move(address), .is_lookup = true});
+}
+
+Status Connector::Start(Request request) {
   if (attempts_ == threads_.size() && threads_.size() < kThreadsMax) {
     ASSIGN_OR_RETURN(auto thread,
                      network_.Start("peer-dial", [shared = shared_] { shared->Work(); }));
     threads_.push_back(std::move(thread));
   }
   ++attempts_;
-  shared_->Add({id, std::move(address)});
+  shared_->Add(std::move(request));
   return OkStatus();
 }
 

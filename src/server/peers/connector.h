@@ -7,6 +7,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -22,7 +23,8 @@ class Connector {
   struct Outcome {
     std::uint64_t id;
     net::Address address;
-    Result<std::unique_ptr<net::Stream>> stream;
+    Result<std::unique_ptr<net::Stream>> stream;  // null after a successful LookUp
+    std::vector<std::string> ips = {};            // the result of LookUp
   };
 
   // The connector wakes `poller` whenever an attempt ends.
@@ -30,12 +32,22 @@ class Connector {
   // Does not wait for attempts in progress, because a name lookup cannot be interrupted.
   ~Connector();
 
-  // Starts an attempt, whose outcome TakeOutcomes returns later under `id`.
-  Status Connect(std::uint64_t id, net::Address address);
+  // Both calls start an attempt, whose outcome TakeOutcomes returns later under `id`. If `ip` is
+  // not empty, Connect dials it in place of the address's host.
+  Status Connect(std::uint64_t id, net::Address address, std::string ip);
+  Status LookUp(std::uint64_t id, net::Address address);
   std::vector<Outcome> TakeOutcomes();
 
  private:
   class Shared;
+  struct Request {
+    std::uint64_t id;
+    net::Address address;
+    std::string ip = {};
+    bool is_lookup = false;
+  };
+
+  Status Start(Request request);
 
   net::Network& network_;
   const std::shared_ptr<Shared> shared_;

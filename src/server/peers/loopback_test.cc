@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/try.h"
 #include "peers/peers_test_util.h"
 
 namespace beachdb::cluster::peers {
@@ -82,7 +83,8 @@ TEST(PeerLoopbackTest, TheKernelHoldsFewBytesAheadOfAnUrgentMessage) {
   EXPECT_LT(std::find(b.messages.begin(), b.messages.end(), "heartbeat") - b.messages.begin(), 100);
 }
 
-// The real network, except that it counts calls and that Connect can be made to block.
+// The real network, except that it counts calls, that Connect can be made to block, and that every
+// name has the addresses that the test sets.
 class ObservedNetwork final : public net::Network {
  public:
   Result<std::unique_ptr<net::Listener>> Listen(const net::Address& address) override {
@@ -91,12 +93,18 @@ class ObservedNetwork final : public net::Network {
   Result<std::unique_ptr<net::Stream>> Connect(const net::Address& address,
                                                std::uint64_t nanos) override {
     if (address.host != "blocked") {
-      return std::unique_ptr<net::Stream>(new Stream(*this, *real_.Connect(address, nanos)));
+      ASSIGN_OR_RETURN(auto stream, real_.Connect(address, nanos));
+      return std::unique_ptr<net::Stream>(new Stream(*this, std::move(stream)));
     }
     ++blocked;
     released.wait(false);
     --blocked;
     return Error(Code::kIoError, "the name lookup has timed out");
+  }
+  Result<std::vector<std::string>> LookUp(const std::string&) override {
+    std::vector<std::string> ips;
+    for (int i = 1; i <= addresses; ++i) ips.push_back("127.0.0." + std::to_string(i));
+    return ips;
   }
   Result<std::unique_ptr<net::Poller>> NewPoller() override {
     return std::unique_ptr<net::Poller>(new Poller(*this, *real_.NewPoller()));
@@ -108,7 +116,8 @@ class ObservedNetwork final : public net::Network {
   void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { real_.Wait(mu, cv); }
   Clock& clock() override { return real_.clock(); }
 
-  std::string calls;  // of all pollers and of dialled streams
+  std::string calls;               // of all pollers and of dialled streams
+  std::atomic<int> addresses = 0;  // A name has this many, starting with 127.0.0.1.
   std::atomic<int> blocked = 0;
   std::atomic<bool> released = false;
 
@@ -167,6 +176,32 @@ TEST(PeerLoopbackTest, ARoundCostsOneWriteOneWaitAndOneRead) {
   // A busy kernel may deliver the replies only after the first wait.
   EXPECT_THAT(network.calls, testing::MatchesRegex("write (wait )+read "));
   EXPECT_EQ(a.messages.size(), 3u);
+}
+
+TEST(PeerLoopbackTest, EveryAddressOfANameIsTried) {
+  static auto* const kNetwork = new ObservedNetwork();  // A detached thread may outlive the test.
+  TestNodes nodes(*kNetwork);
+  TestNode& a = nodes.Add({.node = 1, .cluster = 0});
+  nodes.Add({.node = 2, .cluster = 0, .port = a.port, .host = "127.0.0.2"});
+  TestNode& member = nodes.Add({.node = 4, .port = a.port, .host = "127.0.0.4"});
+  const std::string name = fmt::format("peers:{}", a.port);
+  const auto await_error = [&](const char* text) {
+    return nodes.RunUntil([&] { return a->ErrorOf(name).find(text) != std::string::npos; },
+                          kRealTimeout);
+  };
+
+  kNetwork->addresses = 1;
+  a->SetTargets({{0, name}});
+  EXPECT_FALSE(a->HasTried(name));
+  ASSERT_TRUE(await_error("this node itself"));
+
+  kNetwork->addresses = 3;
+  ASSERT_TRUE(await_error("127.0.0.2 (the node has not joined a cluster), 127.0.0.3 (connecting"));
+  EXPECT_TRUE(a->HasTried(name));
+
+  kNetwork->addresses = 4;
+  ASSERT_TRUE(nodes.AwaitLink(a, member, kRealTimeout));
+  EXPECT_EQ(a->ErrorOf(name), "");
 }
 
 TEST(PeerLoopbackTest, ABlockedLookupDelaysNeitherOtherTargetsNorTheDestructor) {

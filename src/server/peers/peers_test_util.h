@@ -32,6 +32,7 @@ struct NodeConfig {
   ClusterId cluster = kCluster;
   std::uint16_t port = 0;  // 0 selects a free port
   PeerSecurity security = {};
+  std::string host = "127.0.0.1";
 };
 
 // A transport that records what it reports.
@@ -70,7 +71,7 @@ class TestNodes {
   TestNode& Add(const NodeConfig& config) {
     TestNode& node = nodes_.emplace_back();
     std::vector<std::unique_ptr<net::Listener>> listeners;
-    listeners.push_back(*network_.Listen({"127.0.0.1", config.port}));
+    listeners.push_back(*network_.Listen({config.host, config.port}));
     node.port = listeners[0]->address().port;
     node.self = {{config.cluster}, config.node, nodes_.size(), listeners[0]->address().ToString()};
     node.transport = *Transport::Start(network_, std::move(listeners), node.self, config.security,

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/try.h"
 #include "net/address.h"
 
 namespace beachdb::cluster::peers {
@@ -25,15 +26,52 @@ void Targets::Set(std::vector<Transport::Target> targets) {
   for (Transport::Target& target : targets) {
     const auto is_same = [&](const State& state) { return state.target == target; };
     if (std::any_of(states_.begin(), states_.end(), is_same)) continue;
-    states_.push_back({.target = std::move(target), .number = ++last_number_});
+    const Result<net::Address> address = net::Address::Parse(target.address, 0);
+    const bool is_name =
+        target.node == 0 && address.ok() && address->path.empty() && !address->IsNumeric();
+    states_.push_back({.target = std::move(target), .number = ++last_number_, .is_name = is_name});
   }
 }
 
 std::string Targets::ErrorOf(const std::string& address) const {
   for (const State& state : states_) {
-    if (state.target.address == address && !state.error.empty()) return state.error;
+    if (state.target.address != address || !state.ip.empty()) continue;
+    std::string error = state.is_name ? ErrorOfName(state) : state.error;
+    if (!error.empty()) return error;
   }
   return {};
+}
+
+std::string Targets::ErrorOfName(const State& name) const {
+  const auto count = std::count_if(states_.begin(), states_.end(),
+                                   [&](const State& state) { return IsAddressOf(state, name); });
+  if (count == 0) return name.error;
+  std::string reasons;
+  for (const State& state : states_) {
+    if (!IsAddressOf(state, name)) continue;
+    std::string reason = state.error;
+    if (state.found == self_) {
+      reason = "the address leads to this node itself";
+    } else if (const Link* const link = FindOpen(links_, state.found)) {
+      if (count == 1 || link->peer().group.cluster != 0) return {};
+      reason = "the node has not joined a cluster";
+    }
+    if (count == 1 || reason.empty()) return reason;
+    reasons += fmt::format("{}{} ({})", reasons.empty() ? "" : ", ", state.ip, reason);
+  }
+  return "no address of the name leads to a cluster: " + reasons;
+}
+
+bool Targets::HasTried(const std::string& address) const {
+  return std::all_of(states_.begin(), states_.end(), [&](const State& state) {
+    return state.target.address != address || state.was_tried || IsSatisfied(state);
+  });
+}
+
+Status Targets::StartAttempt(Connector& connector, const State& state) {
+  ASSIGN_OR_RETURN(const net::Address address, net::Address::Parse(state.target.address, 0));
+  return state.is_name ? connector.LookUp(state.number, address)
+                       : connector.Connect(state.number, address, state.ip);
 }
 
 std::uint64_t Targets::Dial(Connector& connector, std::uint64_t now) {
@@ -44,9 +82,7 @@ std::uint64_t Targets::Dial(Connector& connector, std::uint64_t now) {
       // The delay counts from the start of an attempt, so a timeout is followed by no further wait.
       state.due_at = now + state.retry_nanos - random_.Uniform(state.retry_nanos / 4);
       state.retry_nanos = std::min(2 * state.retry_nanos, kRetryNanosMax);
-      const Result<net::Address> address = net::Address::Parse(state.target.address, 0);
-      const Status started =
-          address.ok() ? connector.Connect(state.number, *address) : address.error();
+      const Status started = StartAttempt(connector, state);
       state.is_dialling = started.ok();
       if (started.ok()) continue;
       SetError(state, started.error().message());
@@ -63,10 +99,30 @@ void Targets::OnFailed(std::uint64_t number, const std::string& reason) {
   SetError(*state, reason);
 }
 
+void Targets::OnLookedUp(std::uint64_t number, const std::vector<std::string>& ips) {
+  State* const found = Find(number);
+  if (found == nullptr) return;
+  found->is_dialling = false;
+  found->was_tried = true;
+  found->error.clear();
+  const State name = *found;  // The following changes move the states.
+  std::erase_if(states_, [&](const State& state) {
+    return IsAddressOf(state, name) && std::find(ips.begin(), ips.end(), state.ip) == ips.end();
+  });
+  for (const std::string& ip : ips) {
+    const auto has_ip = [&](const State& state) {
+      return IsAddressOf(state, name) && state.ip == ip;
+    };
+    if (std::none_of(states_.begin(), states_.end(), has_ip))
+      states_.push_back({.target = name.target, .number = ++last_number_, .ip = ip});
+  }
+}
+
 void Targets::OnReached(std::uint64_t number, NodeId node) {
   State* const state = Find(number);
   if (state == nullptr) return;
   state->is_dialling = false;
+  state->was_tried = true;
   state->found = node;
   state->error.clear();
   if (state->target.node == 0 || state->target.node == node) return;
@@ -78,7 +134,8 @@ void Targets::OnReached(std::uint64_t number, NodeId node) {
 
 void Targets::OnLinkUp(const PeerIdentity& peer) {
   for (State& state : states_) {
-    if (state.target.address == peer.address) state.found = peer.node;
+    if (!state.is_name && state.ip.empty() && state.target.address == peer.address)
+      state.found = peer.node;
     if (IsSatisfied(state)) state.error.clear();
   }
 }
@@ -105,9 +162,11 @@ bool Targets::IsSatisfied(const State& state) const {
 }
 
 void Targets::SetError(State& state, const std::string& reason) {
+  state.was_tried = true;
   if (IsSatisfied(state)) return;
   state.error = reason;
-  problems_.Report(fmt::format("cannot link to the peer at {}: {}", state.target.address, reason));
+  problems_.Report(fmt::format("cannot link to the peer at {}{}: {}", state.target.address,
+                               state.ip.empty() ? "" : " (" + state.ip + ")", reason));
 }
 
 }  // namespace beachdb::cluster::peers

@@ -2,6 +2,10 @@
 // at most one attempt at a time. Attempts are identified by the target's number, and the outcome
 // for a target that has been removed is ignored.
 //
+// A host name without a node ID may stand for several nodes, and may gain addresses at any time.
+// Such a target is never satisfied. Its attempts only look up the name, and each IP address becomes
+// a target of its own.
+//
 // Thread safety: none. All times are real times in nanoseconds.
 #pragma once
 
@@ -26,11 +30,14 @@ class Targets {
   // Replaces the targets. Those that remain keep their state.
   void Set(std::vector<Transport::Target> targets);
   std::string ErrorOf(const std::string& address) const;
+  bool HasTried(const std::string& address) const;
 
   // Starts the attempts that are due. Returns when the next one is due, or UINT64_MAX.
   std::uint64_t Dial(Connector& connector, std::uint64_t now);
   // Ends an attempt that has failed.
   void OnFailed(std::uint64_t number, const std::string& reason);
+  // Ends an attempt that has looked up a name.
+  void OnLookedUp(std::uint64_t number, const std::vector<std::string>& ips);
   // Ends an attempt that has found an acceptable node, which may be this process.
   void OnReached(std::uint64_t number, NodeId node);
 
@@ -43,6 +50,9 @@ class Targets {
   struct State {
     Transport::Target target;
     std::uint64_t number = 0;
+    bool is_name = false;  // The attempts are lookups.
+    std::string ip = {};   // one address of the target's name, if a lookup has created this state
+    bool was_tried = false;
     NodeId found = 0;  // the node that was last found at the address
     bool is_dialling = false;
     std::uint64_t due_at = 0;
@@ -51,6 +61,11 @@ class Targets {
   };
 
   State* Find(std::uint64_t number);
+  static bool IsAddressOf(const State& state, const State& name) {
+    return !state.ip.empty() && state.target == name.target;
+  }
+  static Status StartAttempt(Connector& connector, const State& state);
+  std::string ErrorOfName(const State& name) const;
   bool IsSatisfied(const State& state) const;
   void SetError(State& state, const std::string& reason);
 

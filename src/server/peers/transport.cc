@@ -192,6 +192,10 @@ std::string Transport::ErrorOf(const std::string& address) const {
   return impl_->targets().ErrorOf(address);
 }
 
+bool Transport::HasTried(const std::string& address) const {
+  return impl_->targets().HasTried(address);
+}
+
 std::size_t Transport::Queued(NodeId peer) const {
   const peers::Link* const link = impl_->LinkTo(peer);
   return link != nullptr ? link->queued() : 0;

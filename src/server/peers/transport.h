@@ -47,7 +47,8 @@ class Transport {
   // A link is closed if more than this many bytes would be queued on it.
   static constexpr std::size_t kQueuedMax = kMessageMax + (std::size_t{256} << 20);
 
-  // A node to stay connected to. `node` is 0 if any node at that address will do.
+  // A node to stay connected to. `node` is 0 if any node at that address will do. A host name then
+  // stands for the nodes at all of its IP addresses.
   struct Target {
     NodeId node = 0;
     std::string address;
@@ -75,8 +76,12 @@ class Transport {
   // 0 when the peer joins one. The pointer is valid until the next Poll or call of the handler.
   const PeerIdentity* IdentityOf(NodeId peer) const;
   // Returns why the latest attempt to link to the target at `address` has failed, as text for an
-  // operator, or an empty string if it has not failed.
+  // operator, or an empty string if it has not failed. A name with several IP addresses has failed
+  // if none of them leads to another node that has a cluster.
   std::string ErrorOf(const std::string& address) const;
+  // Returns whether each IP address of the target at `address` has answered or failed at least
+  // once.
+  bool HasTried(const std::string& address) const;
   // Returns the size of the messages to `peer` that the socket has not taken yet.
   std::size_t Queued(NodeId peer) const;
 

@@ -87,7 +87,8 @@ constexpr Setting kSettings[] = {
            "cluster of cluster-peers. A directory that is already a member's accepts either value."),
     Text("cluster-peers", "ADDRESSES", &Settings::cluster_peers, kAtStart,
          "Peer addresses (host:port) of other nodes, separated by commas. A node uses them to join "
-         "a cluster, and to find the members again if their addresses have changed."),
+         "a cluster, and to find the members again if their addresses have changed. It tries every "
+         "IP address of a name."),
     Port("peer-port", &Settings::peer_port,
          "TCP port for the other nodes of a cluster. A standalone server does not open it."),
     Text("advertise-host", "HOST", &Settings::advertise_host, kAtStart,
