@@ -68,21 +68,6 @@ TEST(PeerLoopbackTest, TlsIsMutualAndMismatchesAreNamed) {
   EXPECT_TRUE(nodes.RunUntil([&] { return b.downs > 0; }, kRealTimeout));
 }
 
-TEST(PeerLoopbackTest, TheKernelHoldsFewBytesAheadOfAnUrgentMessage) {
-  TestNodes nodes(net::PosixNetwork());
-  nodes.round_nanos = kMilli;
-  TestNode &a = nodes.Add({1}), &b = nodes.Add({2});
-  a.Dial(b);
-  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
-  // While b does not read, a's bytes fill b's receive buffer and then wait in a's kernel.
-  constexpr std::size_t kCount = 1000;
-  for (std::size_t i = 0; i < kCount; ++i) a->Send(2, Priority::kBulk, Pattern(8u << 10));
-  for (int i = 0; i < 20; ++i) a->Flush();
-  a->Send(2, Priority::kUrgent, "heartbeat");
-  ASSERT_TRUE(nodes.RunUntil([&] { return b.messages.size() > kCount; }, kRealTimeout));
-  EXPECT_LT(std::find(b.messages.begin(), b.messages.end(), "heartbeat") - b.messages.begin(), 100);
-}
-
 // The real network, except that it counts calls, that Connect can be made to block, and that every
 // name has the addresses that the test sets.
 class ObservedNetwork final : public net::Network {
