@@ -55,10 +55,12 @@ class Stream {
   // Returns true if the TLS handshake has data to send but the socket is not writable yet. Once the
   // socket becomes writable, the caller must call Read to continue the handshake.
   virtual bool handshake_wants_to_write() const { return false; }
-  // Checks the client's TLS certificate against the certificate authorities (CAs) that the server
+  // Checks the peer's TLS certificate against the certificate authorities (CAs) that this side
   // currently trusts. Returns an error with the reason if the certificate is not trusted. The
   // result is cached, so only the first call after the CAs have been replaced is expensive.
   virtual Status CheckPeer() { return OkStatus(); }
+  // Returns an error if the stream uses TLS and the peer's certificate is not valid for `host`.
+  virtual Status CheckPeerHost(const std::string& /*host*/) const { return OkStatus(); }
   // Returns the common name in the peer's certificate, or an empty string if the peer has no
   // verified certificate.
   virtual std::string certified_name() const { return {}; }

@@ -8,6 +8,7 @@
 
 #include "base/mutex.h"
 #include "base/try.h"
+#include "net/certificates.h"
 
 namespace beachdb::net {
 
@@ -83,32 +84,6 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
   return owned;
 }
 
-// Verifies the certificate that the client sent in the completed handshake of `ssl`. Returns OK if
-// the certificate authorities of `context` trust the certificate. Also returns OK if the client
-// sent no certificate and `context` does not require one. Returns an error in all other cases.
-Status VerifyClient(const SSL* ssl, const SSL_CTX* context) {
-  X509* const certificate = SSL_get0_peer_certificate(ssl);
-  if (certificate == nullptr) {
-    return SSL_CTX_get_verify_mode(context) == SSL_VERIFY_NONE
-               ? OkStatus()
-               : Error(Code::kIoError, "the client has sent no certificate");
-  }
-  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                              X509_STORE_CTX_free);
-  if (check == nullptr ||
-      X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context), certificate,
-                          SSL_get_peer_cert_chain(ssl)) != 1 ||
-      X509_STORE_CTX_set_default(check.get(), "ssl_client") != 1) {
-    return TlsError(Code::kIoError, "verifying a certificate");
-  }
-  X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(check.get()),
-                                   SSL_CTX_get_security_level(context));
-  if (X509_verify_cert(check.get()) == 1) return OkStatus();
-  ERR_clear_error();
-  return Error(Code::kIoError,
-               X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get())));
-}
-
 class TlsStream final : public Stream {
  public:
   static Result<std::unique_ptr<TlsStream>> Over(
@@ -170,9 +145,13 @@ class TlsStream final : public Stream {
     const std::uint64_t generation = credentials_->generation();
     if (generation != checked_generation_ && !shaking_hands()) {
       checked_generation_ = generation;
-      peer_verdict_ = VerifyClient(ssl(), credentials_->Get().get());
+      peer_verdict_ = VerifyPeer(ssl(), credentials_->Get().get());
     }
     return peer_verdict_;
+  }
+
+  Status CheckPeerHost(const std::string& host) const override {
+    return VerifyHost(SSL_get0_peer_certificate(ssl()), host);
   }
 
   std::string certified_name() const override {
@@ -291,6 +270,18 @@ Result<TlsContext> TlsContext::ForClient(const TlsFiles& files) {
 }
 
 void TlsContext::Replace(const TlsContext& next) { credentials_->Set(next.credentials_->Get()); }
+
+Status TlsContext::CheckOwnCertificate(const std::string& host) const {
+  return VerifyOwnCertificate(credentials_->Get().get(), host);
+}
+
+std::uint64_t TlsContext::CertificateExpiry() const {
+  return CertificateExpiryOf(credentials_->Get().get());
+}
+
+std::uint64_t TlsContext::AuthorityExpiry() const {
+  return AuthorityExpiryOf(credentials_->Get().get());
+}
 
 Result<std::unique_ptr<Stream>> TlsContext::Accept(std::unique_ptr<Stream> plain,
                                                    UntrustedClient untrusted) const {

@@ -43,8 +43,17 @@ class TlsContext {
   static Result<TlsContext> ForClient(const TlsFiles& files);
 
   // Switches this context and all its copies to the certificate and the CAs of `next`. On streams
-  // that are already open, Stream::CheckPeer then verifies the client against the new CAs.
+  // that are already open, Stream::CheckPeer then verifies the peer against the new CAs.
   void Replace(const TlsContext& next);
+
+  // Checks that a peer with the same CAs would now accept this context's certificate for `host`,
+  // both from a server and from a client. The error says what is wrong and how to correct it.
+  // REQUIRES: the context has a certificate.
+  Status CheckOwnCertificate(const std::string& host) const;
+  // Return when the first certificate of TlsFiles::certificate or of TlsFiles::authority expires,
+  // in seconds since 1970, or 0 if there is none.
+  std::uint64_t CertificateExpiry() const;
+  std::uint64_t AuthorityExpiry() const;
 
   Result<std::unique_ptr<Stream>> Accept(
       std::unique_ptr<Stream> plain, UntrustedClient untrusted = UntrustedClient::kRefuse) const;
