@@ -168,6 +168,11 @@ Status Handshake::OnHello(std::string_view payload) {
   if (hello.has_secret != own_.has_secret) {
     return Refusal("only one side has a secret: set peer-secret-file on all nodes or on none");
   }
+  // An address that cannot be parsed has no host, and thus matches no certificate.
+  const Result<net::Address> advertised = net::Address::Parse(hello.sender.address, 0);
+  RETURN_IF_ERROR(frames_->stream()
+                      .CheckPeerHost(advertised.ok() ? advertised->host : "")
+                      .WithContext("a node advertises " + hello.sender.address + ", but "));
   peer_hello_ = payload;
   peer_ = std::move(hello.sender);
   peer_.version = hello.version_max;

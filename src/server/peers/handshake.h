@@ -2,7 +2,8 @@
 // leaves the decision to admit the peer to its caller.
 //
 //   1. TLS, if it is configured.
-//   2. The dialler sends its hello, and the listener answers with its own.
+//   2. The dialler sends its hello, and the listener answers with its own. With TLS, each
+//      certificate must be valid for the host that its owner's hello advertises.
 //   3. The dialler proves that it knows the secret, and then the listener does.
 //   4. The node with the higher ID accepts or refuses. If it accepts, the other node, called the
 //      arbiter, decides. One node thus chooses among all connections between the two.

@@ -168,8 +168,8 @@ void Link::CheckTimers(Instant now) {
   if (SilenceAt(now) >= kSilenceNanosMax) {
     Close(Error(Code::kIoError, "the peer has sent nothing for 3 seconds"));
   }
-  // The CAs may have been replaced since the handshake. Only a TLS server can check again.
-  if (!options_.is_dialler) Close(frames_->stream().CheckPeer());
+  // The CAs may have been replaced since the handshake.
+  Close(frames_->stream().CheckPeer());
 }
 
 void Link::AnnounceCluster() {

@@ -38,7 +38,6 @@ class Link {
   struct Options {
     std::uint64_t tag = 0;  // identifies the connection to the poller
     bool uses_tls = false;
-    bool is_dialler = false;
     std::size_t message_max = Transport::kMessageMax;
     std::size_t queued_max = Transport::kQueuedMax;
   };

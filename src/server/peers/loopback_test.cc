@@ -68,6 +68,37 @@ TEST(PeerLoopbackTest, TlsIsMutualAndMismatchesAreNamed) {
   EXPECT_TRUE(nodes.RunUntil([&] { return b.downs > 0; }, kRealTimeout));
 }
 
+TEST(PeerLoopbackTest, ACertificateMustMatchTheAdvertisedHostInBothDirections) {
+  const PeerSecurity tls = NewTlsSecurity();
+  TestNodes nodes(net::PosixNetwork());
+  for (const char* advertised : {"127.0.0.2:1", "shop.example:1", "no://host", "/a/path"}) {
+    for (const bool impostor_dials : {true, false}) {
+      TestNode& honest = nodes.Add({.node = 1, .security = tls});
+      TestNode& impostor = nodes.Add({.node = 2, .security = tls, .advertised = advertised});
+      TestNode &from = impostor_dials ? impostor : honest, &to = impostor_dials ? honest : impostor;
+      from->SetTargets({{0, fmt::format("127.0.0.1:{}", to.port)}});
+      ASSERT_TRUE(nodes.RunUntil(
+          [&] { return !to.ups.empty() || (!from.warnings.empty() && !to.warnings.empty()); },
+          kRealTimeout));
+      for (TestNode* node : {&from, &to}) {
+        EXPECT_THAT(node->warnings, testing::Contains(HasSubstr("(it has IP:127.0.0.1)")));
+        node->transport.reset();
+      }
+    }
+  }
+}
+
+TEST(PeerLoopbackTest, ADiallerClosesItsLinkWhenItNoLongerTrustsThePeer) {
+  const PeerSecurity tls = NewTlsSecurity();
+  TestNodes nodes(net::PosixNetwork());
+  TestNode &a = nodes.Add({.node = 1, .security = tls}),
+           &b = nodes.Add({.node = 2, .security = tls});
+  a.Dial(b);
+  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  net::TlsContext(*tls.tls_client).Replace(*NewTlsSecurity().tls_client);
+  EXPECT_TRUE(nodes.RunUntil([&] { return a.downs > 0; }, kRealTimeout));
+}
+
 // The real network, except that it counts calls, that Connect can be made to block, and that every
 // name has the addresses that the test sets.
 class ObservedNetwork final : public net::Network {

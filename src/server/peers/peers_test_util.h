@@ -33,6 +33,7 @@ struct NodeConfig {
   std::uint16_t port = 0;  // 0 selects a free port
   PeerSecurity security = {};
   std::string host = "127.0.0.1";
+  std::string advertised = {};  // The default is the address of the listener.
 };
 
 // A transport that records what it reports.
@@ -74,6 +75,7 @@ class TestNodes {
     listeners.push_back(*network_.Listen({config.host, config.port}));
     node.port = listeners[0]->address().port;
     node.self = {{config.cluster}, config.node, nodes_.size(), listeners[0]->address().ToString()};
+    if (!config.advertised.empty()) node.self.address = config.advertised;
     node.transport = *Transport::Start(network_, std::move(listeners), node.self, config.security,
                                        nodes_.size(), node.logger, node);
     return node;

@@ -40,7 +40,7 @@ class StreamChannel final : public Channel {
   Result<std::string> Receive(std::uint64_t timeout_nanos) override {
     std::uint64_t progress_at = clock_.MonotonicNanos();
     while (true) {
-      RETURN_IF_ERROR(CheckCancelled());
+      RETURN_IF_ERROR(CheckUsable());
       RETURN_IF_ERROR(receive_status_);
       ASSIGN_OR_RETURN(const std::optional<Frame> frame, frames_->Next(kPayloadMax));
       if (frame) {
@@ -69,8 +69,9 @@ class StreamChannel final : public Channel {
     return {code, "a message on a channel is too large: the limit is " + FormatBytes(kMessageMax)};
   }
 
-  Status CheckCancelled() const {
-    return cancelled_ ? Error(Code::kShutDown, "the channel was cancelled") : OkStatus();
+  Status CheckUsable() const {
+    if (cancelled_) return Error(Code::kShutDown, "the channel was cancelled");
+    return frames_->stream().CheckPeer();  // The CAs may have been replaced since the handshake.
   }
 
   Status AddPiece(const Frame& frame) {
@@ -98,7 +99,7 @@ class StreamChannel final : public Channel {
   Status WriteAll(std::uint64_t timeout_nanos) {
     std::uint64_t progress_at = clock_.MonotonicNanos();
     while (!frames_->out().empty()) {
-      RETURN_IF_ERROR(CheckCancelled());
+      RETURN_IF_ERROR(CheckUsable());
       ASSIGN_OR_RETURN(const std::size_t taken, frames_->Write());
       if (taken > 0) {
         progress_at = clock_.MonotonicNanos();

@@ -100,9 +100,7 @@ class Transport::Impl {
 
   void InstallLink(peers::Handshake& handshake, std::uint64_t tag) {
     const PeerIdentity& peer = handshake.peer();
-    const peers::Link::Options options{.tag = tag,
-                                       .uses_tls = security_.tls_server.has_value(),
-                                       .is_dialler = handshake.is_dialler()};
+    const peers::Link::Options options{.tag = tag, .uses_tls = security_.tls_server.has_value()};
     std::unique_ptr<peers::Link>& link = links_[peer.node];
     link = std::make_unique<peers::Link>(handshake.TakeStream(), self_, peer, options, now_);
     // This node may have joined its cluster after it sent its hello.
