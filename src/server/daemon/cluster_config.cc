@@ -123,6 +123,10 @@ Result<cluster::PeerSecurity> LoadPeerSecurity(const Settings& settings) {
     const net::TlsFiles files{settings.tls_cert, settings.tls_key, settings.peer_ca};
     ASSIGN_OR_RETURN(security.tls_server, net::TlsContext::ForServer(files));
     ASSIGN_OR_RETURN(security.tls_client, net::TlsContext::ForClient(files));
+    ASSIGN_OR_RETURN(const std::string host, AdvertisedHost(settings));
+    RETURN_IF_ERROR(security.tls_server->CheckOwnCertificate(host).WithContext(fmt::format(
+        "tls-cert {} cannot identify this node to peers that trust peer-ca {}: ", settings.tls_cert,
+        settings.peer_ca)));
   }
   const std::string exposed = ExposedHost(settings);
   if (exposed.empty() || !security.secret.empty() || security.tls_server) return security;

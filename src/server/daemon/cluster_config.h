@@ -13,7 +13,8 @@
 namespace beachdb::server {
 
 // Reads the shared secret, without its trailing whitespace, and the files for mutual TLS. Returns
-// an error if neither is configured and the peer port would listen beyond loopback.
+// an error if neither is configured and the peer port would listen beyond loopback, or if the
+// peers would refuse this node's certificate.
 Result<cluster::PeerSecurity> LoadPeerSecurity(const service::Settings& settings);
 // Returns the addresses at which other nodes and clients reach this node. Call it after the ports
 // are bound, because binding replaces a port of 0 in `settings`.

@@ -259,7 +259,9 @@ Result<Access> LoadAccess(const Settings& settings) {
     RETURN_IF_ERROR(service::CheckPasswordHash(settings.sentinel_password_hash)
                         .WithContext("sentinel-password-hash: "));
   }
-  if (settings.cluster != service::kClusterOff) RETURN_IF_ERROR(LoadPeerSecurity(settings));
+  if (settings.cluster != service::kClusterOff) {
+    ASSIGN_OR_RETURN(access.peers, LoadPeerSecurity(settings));
+  }
   if (!access.users.empty() || !settings.tls_client_ca.empty() || settings.insecure != 0)
     return access;
   for (const std::string& host : HostsOf(settings)) {

@@ -32,7 +32,7 @@ Result<Invocation> ParseInvocation(std::span<const std::string_view> words);
 Result<service::Settings> LoadSettings(const Invocation& invocation);
 // Reads the users and the TLS files that the settings name. Returns an error if the server would
 // accept unauthenticated clients on a non-local address, unless the option `insecure` is set.
-// In a cluster it also checks that LoadPeerSecurity succeeds.
+// In a cluster it also calls LoadPeerSecurity.
 Result<Access> LoadAccess(const service::Settings& settings);
 // Returns a warning for each setting that will not have its intended effect, for each unknown
 // BEACHD_ variable, and for each Redis data file in the data directory.

@@ -136,7 +136,9 @@ class Daemon {
     for (const service::Setting& setting : service::AllSettings()) {
       if (setting.Get(next) == setting.Get(loaded_)) continue;
       if (setting.changes == kAnyTime) changed.push_back(&setting);
-      if (setting.changes != kAtStart) continue;
+      const bool toggles_peer_tls = setting.text == &service::Settings::peer_ca &&
+                                    next.peer_ca.empty() != loaded_.peer_ca.empty();
+      if (setting.changes != kAtStart && !toggles_peer_tls) continue;
       logger().Warning(
           fmt::format("{} stays {} until a restart", setting.name, setting.Get(loaded_)));
       RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));

@@ -124,7 +124,10 @@ Status Server::OpenDatabase() {
       .version = context_.peer_version};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
   ASSIGN_OR_RETURN(options.addresses, AdvertisedAddresses(settings));
-  ASSIGN_OR_RETURN(options.security, LoadPeerSecurity(settings));
+  {
+    MutexLock lock(mu_);
+    options.security = peer_security_;
+  }
   ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
   return node_->Open(service_, context_.network, std::move(options));
 }
@@ -184,6 +187,13 @@ void Server::ReplaceAccess(const Access& access) {
     tls_->Replace(*access.tls);
   } else {
     tls_ = access.tls;
+  }
+  const cluster::PeerSecurity& peers = access.peers;
+  if (MutexLock lock(mu_); peer_security_.tls_server && peers.tls_server) {
+    peer_security_.tls_server->Replace(*peers.tls_server);
+    peer_security_.tls_client->Replace(*peers.tls_client);
+  } else {
+    peer_security_ = peers;
   }
   service_.users.Replace(access.users);
 }

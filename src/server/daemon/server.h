@@ -26,6 +26,7 @@
 #include "daemon/workers.h"
 #include "net/network.h"
 #include "net/tls.h"
+#include "peers/peer_identity.h"
 #include "raft_store/entry.h"
 #include "service/service.h"
 #include "service/status/relaxed_atomic.h"
@@ -59,6 +60,7 @@ struct ServerContext {
 struct Access {
   std::vector<service::User> users;
   std::optional<net::TlsContext> tls;
+  cluster::PeerSecurity peers = {};  // for the peer port of a cluster's node
 };
 
 // Returns the hosts that the option `bind` lists. "localhost" expands to 127.0.0.1 and ::1.
@@ -77,7 +79,8 @@ class Server final : private service::Host {
   // Listens, opens the database and starts all threads.
   Status Start(const Access& access);
   // Replaces the users and certificates. Open connections get the new permissions of their users. A
-  // connection whose certificate is no longer trusted is closed before its next command.
+  // connection whose certificate is no longer trusted is closed before its next command. The
+  // secret of the peer port is not replaced.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
   // for drain-time. A cluster's leader then hands over to another node. The server then refuses new
@@ -101,7 +104,7 @@ class Server final : private service::Host {
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
 
-  Status OpenDatabase();
+  Status OpenDatabase() EXCLUDES(mu_);
   Status StartWorkers();
   Status StartCommitting();
   Status StartSweeper();
@@ -117,6 +120,8 @@ class Server final : private service::Host {
   service::Service service_;
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
+  // The node's transport and channels use copies of these contexts, which share their certificates.
+  cluster::PeerSecurity peer_security_ GUARDED_BY(mu_);
   std::vector<std::unique_ptr<Reactor>> reactors_;
   // The worker threads for each kind of command, indexed by Route. Route::kSession has no entry,
   // because its commands run on the reactors.

@@ -97,9 +97,10 @@ constexpr Setting kSettings[] = {
     Text("peer-secret-file", "FILE", &Settings::peer_secret_file, kAtStart,
          "File with a secret of at least 16 bytes that all nodes of the cluster share. The nodes "
          "use it to authenticate each other. It does not encrypt their traffic."),
-    Text("peer-ca", "FILE", &Settings::peer_ca, kAtStart,
+    Text("peer-ca", "FILE", &Settings::peer_ca, kByReload,
          "PEM file with CA certificates for mutual TLS between nodes. Each node presents tls-cert, "
-         "which one of these CAs must have signed for its advertise-host."),
+         "which one of these CAs must have signed for its advertise-host, and for both server and "
+         "client authentication. Setting or removing this option needs a restart."),
     Duration("election-timeout", &Settings::election_timeout, 30 * kMillisecond,
              "Minimum time without a message from the leader after which a node starts an "
              "election. Use at least ten times the round-trip time between the nodes.",

@@ -102,8 +102,7 @@ struct Setting {
   bool is_switch() const { return std::string_view(form) == "no|yes"; }
   // Returns whether the value is a secret or the path of a file with credentials.
   bool is_confidential() const {
-    return changes == Changes::kByReload || text == &Settings::peer_secret_file ||
-           text == &Settings::peer_ca;
+    return changes == Changes::kByReload || text == &Settings::peer_secret_file;
   }
   // Parses `value` and stores it in `settings`. Returns kInvalidArgument, with a description of the
   // accepted values, if it is invalid.
