@@ -147,6 +147,18 @@ groups:
           cause: A client uses an outdated password, or is guessing passwords. Other logins queue behind its attempts.
           remedy: Find the client's address in the server's log, and then correct its password or block it.
 
+      - alert: BeachDBCertificateExpiresSoon
+        expr: beachd_certificate_expiry_seconds < 14 * 24 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: A certificate in {{ $labels.option }} of {{ $labels.instance }} has less than 14 days left.
+          cause: >-
+            The certificate was not renewed, or the server has not reloaded it. After it expires, clients and other
+            nodes cannot open new connections.
+          remedy: >-
+            Renew the certificate, or remove it from the file if it is an unused CA. Then send SIGHUP, and check that
+            the server logs `reloaded`.
+
       - alert: BeachDBRestarted
         expr: beachd_uptime_seconds < 300
         labels: {severity: info}

@@ -196,6 +196,10 @@ void Server::ReplaceAccess(const Access& access) {
     peer_security_ = peers;
   }
   service_.users.Replace(access.users);
+  service::Metrics& metrics = service_.metrics;
+  metrics.tls_cert_expiry = access.tls ? access.tls->CertificateExpiry() : 0;
+  metrics.tls_client_ca_expiry = access.tls ? access.tls->AuthorityExpiry() : 0;
+  metrics.peer_ca_expiry = peers.tls_server ? peers.tls_server->AuthorityExpiry() : 0;
 }
 
 void Server::StopThreads() {

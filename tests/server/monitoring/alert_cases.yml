@@ -231,6 +231,21 @@ tests:
           - {labels: '{alertname="BeachDBLoginsFail", severity="warning", instance="a"}', value: 1}
       - {eval_time: 31m, expr: *firing, exp_samples: []}
 
+  - name: BeachDBCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_certificate_expiry_seconds{instance="a", option="tls-cert"}', values: 1209600 1209540 7776000}
+      - {series: 'beachd_certificate_expiry_seconds{instance="a", option="peer-ca"}', values: 1209720-60x2}
+    promql_expr_test:
+      - {eval_time: 0m, expr: *firing, exp_samples: []}
+      - eval_time: 1m
+        expr: *firing
+        exp_samples:
+          - labels: '{alertname="BeachDBCertificateExpiresSoon", severity="warning", instance="a", option="tls-cert"}'
+            value: 1
+      - {eval_time: 2m, expr: *firing, exp_samples: []}
+
   - name: BeachDBRestarted
     interval: 1m
     input_series:

@@ -29,6 +29,14 @@ await_voters 1 2 3
 scrape "$(node_port 1)" "$(node_port 4)" > cluster.txt
 kill_cluster
 
+# Only a server with TLS reports the expiry of certificates.
+openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=server \
+  -addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem 2> /dev/null
+start_beachd log --dir standalone --tls-cert cert.pem --tls-key key.pem
+curl --silent --show-error --fail --cacert cert.pem "https://127.0.0.1:$http_port/metrics" |
+  grep ^beachd_certificate | tee -a standalone.txt >> cluster.txt
+stop_beachd KILL || true
+
 check_queries() { python3 "$root/tests/server/monitoring/check_queries.py" "$1" "$2" standalone.txt cluster.txt; }
 check "every query uses metrics and labels that exist" \
   "checked $(grep -c ' expr:' "$rules") alerts and $(grep -c '"expr":\|label_values' "$dashboard") dashboard queries" \

@@ -283,6 +283,7 @@ FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
   // One command succeeds, one fails and one table is written, so that every label has a sample.
   Ask("SET a x\nINCR a");
   ASSERT_TRUE(db().Flush().ok());
+  service().metrics.tls_cert_expiry = 1;
   std::map<std::string, std::string> info_fields;
   for (const service::ExportedMetric& metric :
        service::CollectMetrics(service(), Stats(), ValueStats())) {

@@ -68,6 +68,22 @@ void AddLatencies(const Metrics& metrics, Exposition& out) {
     AddHistogram(metrics.latencies[route], fmt::format("route=\"{}\"", kRouteNames[route]), out);
 }
 
+// Adds a sample for each file of certificates that the server has loaded.
+void AddCertificateExpiry(const Service& service, Exposition& out) {
+  out.Begin("certificate_expiry_seconds",
+            "Time until the first certificate expires that the server has loaded from the file of "
+            "an option, in seconds. It is negative after the expiry.");
+  const std::uint64_t now = service.clock.WallMicros() / 1'000'000;
+  const auto add = [&](const char* option, std::uint64_t expiry) {
+    if (expiry == 0) return;
+    out.Add(fmt::format("{{option=\"{}\"}}", option),
+            static_cast<double>(expiry) - static_cast<double>(now));
+  };
+  add("tls-cert", service.metrics.tls_cert_expiry);
+  add("tls-client-ca", service.metrics.tls_client_ca_expiry);
+  add("peer-ca", service.metrics.peer_ca_expiry);
+}
+
 // Adds the metrics of a cluster that have labels.
 void AddClusterFamilies(const cluster::ClusterStatus& status, const Metrics& metrics,
                         Exposition& out) {
@@ -338,6 +354,7 @@ std::string MetricsText(Service& service) {
   by_level("level_bytes", "Size of the table files in each level of the LSM tree, in bytes.",
            &LevelStats::bytes);
   AddLatencies(service.metrics, out);
+  AddCertificateExpiry(service, out);
   if (service.cluster != nullptr)
     AddClusterFamilies(*service.cluster->status(), service.metrics, out);
   return out.text();

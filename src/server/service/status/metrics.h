@@ -74,6 +74,9 @@ struct Metrics {
   RelaxedAtomic paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
   RelaxedAtomic deadlines_passed, too_large, scans_timed_out, reads_from_device;
   RelaxedAtomic keyspace_hits, keyspace_misses;
+  // When the first certificate in the file of each option expires, in seconds since 1970. The value
+  // is 0 if the option is not in use.
+  RelaxedAtomic tls_cert_expiry, tls_client_ca_expiry, peer_ca_expiry;
   Rates rates;
   StatsBaseline baseline;
   alignas(64) RelaxedAtomic turns;
