@@ -60,6 +60,12 @@ bool StartsTracking(const CommandSpec& spec, Arguments args) {
          protocol::Is(args[1], "tracking") && protocol::Is(args[2], "on");
 }
 
+// Returns whether the command is BEACH.CLUSTER STATUS. It never blocks, and an operator needs it
+// most while other requests occupy the maintenance threads.
+bool AsksForClusterStatus(const CommandSpec& spec, Arguments args) {
+  return spec.name == "beach.cluster" && protocol::Is(args[1], "status");
+}
+
 }  // namespace
 
 Session::Session(Service& service, std::uint64_t id, std::string address)
@@ -225,6 +231,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (route == Route::kSession && service_.cluster != nullptr && ConcernsEventsOption(*spec, args))
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
+  if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;
   if (!Fit(pipeline, route, spec, request)) return false;
   if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
   if (!allowed.ok() && !answered_here) {

@@ -1,0 +1,40 @@
+// Checks the answers that an operator gets from BEACH.CLUSTER.
+#include <string>
+
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+using testing::AllOf;
+
+// Sends a REPLACE of `member`, which waits for a new node on a maintenance thread of node 0.
+RespClient BeginReplace(SimCluster& sim, const std::string& member, int deadline_ms = 0) {
+  RespClient client = sim.Connect(0);
+  EXPECT_EQ(client.Ask("BEACH.DEADLINE " + std::to_string(deadline_ms)), "OK");
+  client.Send("BEACH.CLUSTER REPLACE " + member);
+  sim.Pass(50);
+  EXPECT_FALSE(client.HasReply());
+  return client;
+}
+
+// Crashes node 2, and returns its ID once node 0 has noticed that.
+std::string LoseAMember(SimCluster& sim) {
+  std::string id = sim.IdOf(2);
+  sim.Crash(2);
+  sim.WaitUntil("the member is silent", [&] {
+    return testing::Value(sim.Ask(0, "BEACH.CLUSTER STATUS"), HasSubstr("silent"));
+  });
+  return id;
+}
+
+CLUSTER_TEST(OperatorTest, TheStatusDoesNotWaitForAMaintenanceThread) {
+  Form(3);
+  const std::string lost = LoseAMember(*this);
+  const RespClient one = BeginReplace(*this, lost), two = BeginReplace(*this, lost);
+  EXPECT_THAT(Connect(0, 100 * kMillisecond).Ask("BEACH.CLUSTER STATUS"), HasSubstr("Not healthy"));
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
