@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -140,6 +141,9 @@ struct AdminRequest {
   // A member is named by its ID, a unique prefix of its ID, its peer address or its client address.
   std::string target = {};
   bool force = false;  // Carries out a removal even if it endangers the quorum.
+  // Returns whether the client no longer waits for the result, in which case the request ends. Any
+  // thread may call it until Administer returns. It may be empty.
+  std::function<bool()> is_abandoned = {};
 
   static void Fields(auto& self, auto& visit) { visit(self.what, self.target, self.force); }
 };

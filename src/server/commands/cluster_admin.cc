@@ -45,7 +45,8 @@ Status AdministerCluster(Call& call) {
     return Call::Replied(
         call.reply.Text(json ? ClusterStatusJson(*status) : ClusterStatusText(*status)));
   }
-  ASSIGN_OR_RETURN(const cluster::AdminRequest request, AdminRequestOf(call, subcommand));
+  ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));
+  request.is_abandoned = [&pipeline = call.pipeline] { return pipeline.abandoned(); };
   ASSIGN_OR_RETURN(const std::string outcome, control->Administer(request));
   return Call::Replied(call.reply.Text(outcome));
 }

@@ -62,6 +62,7 @@ void AdminCalls::Extend(Open& open) const {
 void AdminCalls::Begin(AdminCall call) {
   Open open{.call = std::move(call),
             .number = ++last_number_,
+            .began_at = context_.Now(),
             .leader = group_.state().leader,
             .last_index = group_.state().last_index};
   Extend(open);
@@ -202,6 +203,12 @@ Error AdminCalls::TimedOut(const Open& open) const {
           "status"};
 }
 
+// Every request gets a second, because a client may close its side of the connection right after
+// sending the request, and still read the reply.
+bool AdminCalls::IsAbandoned(const Open& open) const {
+  return context_.Now() > open.began_at + kSecond && open.call.request.is_abandoned();
+}
+
 void AdminCalls::Advance(bool removed) {
   open_.remove_if([&](Open& open) {
     const AdminWhat what = open.call.request.what;
@@ -211,6 +218,11 @@ void AdminCalls::Advance(bool removed) {
                       : what == AdminWhat::kTransfer ? AdvanceTransfer(open)
                                                      : AdvanceCompare(open);
     if (!outcome && context_.Now() > open.deadline) outcome = TimedOut(open);
+    if (!outcome && IsAbandoned(open)) {
+      outcome = Error(Code::kIoError,
+                      "UNKNOWN the client has stopped waiting, and the request may still take "
+                      "effect; run: beach cluster status");
+    }
     if (outcome) open.call.finish(*outcome);
     return outcome.has_value();
   });

@@ -40,6 +40,7 @@ class AdminCalls {
     NodeId node = 0;  // the member that the request names
     std::uint64_t deadline = 0;
     // The state when the request began.
+    std::uint64_t began_at = 0;
     NodeId leader = 0;
     std::uint64_t last_index = 0;
     Leadership asked;  // the leader that was asked most recently
@@ -59,6 +60,7 @@ class AdminCalls {
   Outcome AdvanceTransfer(Open& open);
   Outcome AdvanceCompare(Open& open);
   Error TimedOut(const Open& open) const;
+  bool IsAbandoned(const Open& open) const;
 
   const NodeContext& context_;
   Transport& transport_;

@@ -130,7 +130,13 @@ Result<std::string> ClusterNode::Administer(const AdminRequest& request) {
     *outcome = std::move(result);
     call_finished_.NotifyAll();
   };
-  shared_.loop_inbox.Post([&](LoopInput& input) { input.calls.push_back({request, finish}); });
+  AdminCall call{request, finish};
+  // After a cancellation, this function may have returned and `request` may be gone.
+  call.request.is_abandoned = [this, &request] {
+    MutexLock lock(mu_);
+    return !cancelled_ && request.is_abandoned && request.is_abandoned();
+  };
+  shared_.loop_inbox.Post([&](LoopInput& input) { input.calls.push_back(std::move(call)); });
   MutexLock lock(mu_);
   while (!*outcome && !cancelled_) context_->network.Wait(mu_, call_finished_);
   if (*outcome) return **outcome;

@@ -36,5 +36,13 @@ CLUSTER_TEST(OperatorTest, TheStatusDoesNotWaitForAMaintenanceThread) {
   EXPECT_THAT(Connect(0, 100 * kMillisecond).Ask("BEACH.CLUSTER STATUS"), HasSubstr("Not healthy"));
 }
 
+CLUSTER_TEST(OperatorTest, ARequestEndsWhenItsDeadlineHasPassed) {
+  Form(3);
+  const std::string lost = LoseAMember(*this);
+  RespClient one = BeginReplace(*this, lost, 200), two = BeginReplace(*this, lost, 200);
+  EXPECT_EQ(Connect(0, 2 * kSecond).Ask("BEACH.FLUSH"), "OK");
+  EXPECT_THAT(one.Read(), StartsWith("-UNKNOWN"));
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
