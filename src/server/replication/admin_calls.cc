@@ -165,12 +165,17 @@ AdminCalls::Outcome AdminCalls::AdvanceCompare(Open& open) {
       if (report->comparing) Extend(open);
       return std::nullopt;
     } else {
-      missing += fmt::format(" Node {} did not take part.", IdText(member.id));
+      missing += fmt::format(", node {} did not take part", IdText(member.id));
     }
   }
   if (different.empty()) {
-    return fmt::format("{} of {} replicas were compared at entry {}, and are equal.{}", equal,
-                       group_.members().members.size(), own.index, missing);
+    const std::string compared = fmt::format("{} of {} replicas were compared at entry {}", equal,
+                                             group_.members().members.size(), own.index);
+    if (missing.empty()) return compared + ", and are equal.";
+    return Error(Code::kConflict,
+                 fmt::format("the comparison is incomplete: only {}, without a mismatch{}; for "
+                             "the reason, see that node's log or run: beach cluster status",
+                             compared, missing));
   }
   return Error(Code::kCorruption,
                fmt::format("the replicas differ at entry {}: node {} has {} keys with hash {}{}; "

@@ -44,5 +44,15 @@ CLUSTER_TEST(OperatorTest, ARequestEndsWhenItsDeadlineHasPassed) {
   EXPECT_THAT(one.Read(), StartsWith("-UNKNOWN"));
 }
 
+CLUSTER_TEST(OperatorTest, AComparisonFailsUnlessAllMembersTakePart) {
+  Form(3);
+  const std::string lost = LoseAMember(*this);
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER COMPARE"),
+              AllOf(StartsWith("-"), HasSubstr("only 2 of 3 replicas"),
+                    HasSubstr(lost + " did not take part")));
+  Start(2);
+  ExpectEqualReplicas(*this, 3);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
