@@ -24,6 +24,12 @@ namespace {
 
 constexpr std::size_t kReplayBatchBytes = 4u << 20;
 
+// Returns whether a node with this state must have stored a vote. Only the first node of a new or
+// recovered cluster has data without one, and that data has the term 1.
+bool HasStoredItsTerm(const AppliedState& applied) {
+  return applied.position.term > 1 || applied.members.members.size() > 1;
+}
+
 // A member's directory whose lock this process holds.
 class StoppedMember {
  public:
@@ -189,11 +195,13 @@ class StoppedMember {
 
   Status ReportLog(MemberReport& report) const {
     ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog());
+    report.log_lost = HasStoredItsTerm(report.applied);
     if (log == nullptr) return OkStatus();
     ASSIGN_OR_RETURN(const std::unique_ptr<VoteFile> vote,
                      VoteFile::Open(fs_, RaftDirectory(directory_), {node_.identity.cluster}));
     report.term = std::max(report.term, vote->vote().term);
     const LogPosition applied = report.applied.position;
+    report.log_lost = report.log_lost && vote->vote().term < applied.term;
     report.log_ignored = log->TermAt(applied.index) != applied.term;
     if (report.log_ignored) return OkStatus();
     report.commit_index = std::clamp(log->commit(), applied.index, log->last_index());

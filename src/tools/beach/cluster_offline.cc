@@ -62,6 +62,12 @@ std::vector<std::string> OfflineProblems(const MemberReport& report) {
     problems.push_back("the database is unreadable: " + report.database.error().message());
   if (!report.log.ok())
     problems.push_back("the log is unreadable: " + report.log.error().message());
+  // An interrupted operation may have removed the log on purpose.
+  if (report.log_lost && report.node.unfinished == cluster::Unfinished::kNone) {
+    problems.emplace_back(
+        "the log and the vote are missing, or are older than the database: if the other members "
+        "have a quorum, run `beach cluster rejoin DIR`");
+  }
   return problems;
 }
 
@@ -115,7 +121,7 @@ Outcome InspectMember(const Common& common, const ClusterArguments& arguments, C
                           .Add("client", member.addresses.client)
                           .Text());
   }
-  if (report.log_ignored)
+  if (report.log_ignored && !report.log_lost)
     lines.emplace_back("note: the log lacks the applied entry, so it is ignored");
   std::vector<std::string> problems;
   for (const std::string& problem : OfflineProblems(report)) {

@@ -98,6 +98,18 @@ for node in "${members[@]}"; do
 done
 check_data 4
 
+step "inspect notices that the files of the log are missing"
+stop_node 4 || fail "node 4 exited with code $?"
+exits 0 'last entry' "$beach" cluster inspect "$cluster_dir/node4"
+for lost in 'raft/*.raft' 'raft/*' raft; do
+  cp -r "$cluster_dir/node4" "$work/damaged"
+  find "$work/damaged" -path "$work/damaged/$lost" -prune -exec rm -r {} +
+  exits 1 'problem: .*missing' "$beach" cluster inspect "$work/damaged"
+  rm -r "$work/damaged"
+done
+start_node 4 join
+await_voters "${members[@]}"
+
 step "back up a follower"
 follower=4
 [ "$(leader_among "${members[@]}")" != 4 ] || follower=$third
