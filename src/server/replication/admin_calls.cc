@@ -11,15 +11,24 @@
 #include "service/errors.h"
 
 namespace beachdb::cluster {
+namespace {
 
 using AdminWhat = AdminRequest::What;
+
+bool HasAddress(const Member& member, const std::string& address) {
+  return address == member.addresses.peer || address == member.addresses.client;
+}
+
+bool IsPrefixOfId(const std::string& name, NodeId node) {
+  return name.size() >= 4 && IdText(node).starts_with(name);
+}
+
+}  // namespace
 
 Result<NodeId> AdminCalls::Resolve(const std::string& name) const {
   std::vector<NodeId> found;
   for (const Member& member : group_.members().members) {
-    if (name == member.addresses.peer || name == member.addresses.client ||
-        (name.size() >= 4 && IdText(member.id).starts_with(name)))
-      found.push_back(member.id);
+    if (HasAddress(member, name) || IsPrefixOfId(name, member.id)) found.push_back(member.id);
   }
   if (found.size() == 1) return found.front();
   return service::InvalidArgument(fmt::format(
@@ -27,10 +36,49 @@ Result<NodeId> AdminCalls::Resolve(const std::string& name) const {
       EscapeBytes(name), found.empty() ? "no member" : "several members"));
 }
 
-NodeId AdminCalls::RemovedNodeNamed(const std::string& name) const {
-  if (name.size() < 4 || Resolve(name).ok()) return 0;
+Result<NodeId> AdminCalls::ResolveLostMember(const std::string& name) const {
+  const std::vector<Member>& members = group_.members().members;
+  std::vector<NodeId> silent;
+  NodeId live = 0;
+  for (const Member& member : members) {
+    if (IsPrefixOfId(name, member.id)) return Resolve(name);
+    if (!HasAddress(member, name)) continue;
+    if (peers_.IsLive(member.id)) {
+      live = member.id;
+    } else {
+      silent.push_back(member.id);
+    }
+  }
+  // A new node may share the address of the member that it replaces.
+  if (silent.size() == 1) return silent.front();
+  if (!silent.empty()) return Resolve(name);
+  if (live != 0) {
+    return service::InvalidArgument(fmt::format(
+        "there is nothing to replace at {}: the only member at that address, node {}, is alive, "
+        "and has already replaced any lost member there; see: beach cluster status",
+        EscapeBytes(name), IdText(live)));
+  }
+  if (const NodeId former = FormerMemberNamed(name); former != 0) return former;
+  return service::InvalidArgument(fmt::format(
+      "'{}' names no member, so it is either mistyped or has already been replaced or removed; "
+      "see the current members with: beach cluster status",
+      EscapeBytes(name)));
+}
+
+NodeId AdminCalls::FormerMemberNamed(const std::string& name) const {
   for (const NodeId node : group_.removed()) {
-    if (IdText(node).starts_with(name)) return node;
+    if (IsPrefixOfId(name, node)) return node;
+  }
+  // A removal before this process started is known only from the earlier members in the log.
+  for (const EntryOutline& outline : group_.log().Outline()) {
+    if (outline.kind != EntryKind::kMembers || outline.index > group_.passed().index) continue;
+    const Result<LogEntry> entry = group_.log().Read(outline.index);
+    if (!entry.ok()) continue;
+    const Result<Membership> earlier = DecodeMembers(*entry->payload);
+    if (!earlier.ok()) continue;
+    for (const Member& member : earlier->members) {
+      if (IsPrefixOfId(name, member.id)) return member.id;
+    }
   }
   return 0;
 }
@@ -44,9 +92,8 @@ Status AdminCalls::Prepare(Open& open) const {
     if (!address.path.empty())
       return service::InvalidArgument("expected a peer address, host:port");
     request.target = address.ToString();
-  } else if (const NodeId replaced = RemovedNodeNamed(request.target);
-             replaced != 0 && request.what == AdminWhat::kReplace) {
-    open.node = replaced;  // A new node at the member's address has already replaced it.
+  } else if (request.what == AdminWhat::kReplace) {
+    ASSIGN_OR_RETURN(open.node, ResolveLostMember(request.target));
   } else if (request.what != AdminWhat::kCompare &&
              (request.what != AdminWhat::kTransfer || !request.target.empty())) {
     ASSIGN_OR_RETURN(open.node, Resolve(request.target));
@@ -118,9 +165,13 @@ AdminCalls::Outcome AdminCalls::AdvanceReplace(Open& open) {
   if (members.Find(open.node) == nullptr || open.asked.leader != 0)
     return AdvanceRemove(open, false);
   if (peers_.IsLive(open.node)) {
-    return service::InvalidArgument(fmt::format(
-        "node {0} is alive; stop it first, or run: beach cluster remove {0}", IdText(open.node)));
+    return service::InvalidArgument(
+        fmt::format("node {} is alive, and only a lost member can be replaced; see: beach cluster "
+                    "status",
+                    IdText(open.node)));
   }
+  // Right after this node's start, a live member may not have been heard yet.
+  if (context_.Now() < started_at_ + context_.StallNanos()) return std::nullopt;
   const bool has_learner = std::any_of(
       members.members.begin(), members.members.end(),
       [this](const Member& member) { return !member.voter && peers_.IsLive(member.id); });

@@ -49,8 +49,12 @@ class AdminCalls {
   using Outcome = std::optional<Result<std::string>>;
 
   Result<NodeId> Resolve(const std::string& name) const;
-  // Returns the former member whose ID starts with `name`, or 0.
-  NodeId RemovedNodeNamed(const std::string& name) const;
+  // Returns the node that a request to replace `name` concerns. An address names only a silent
+  // member, and an ID may also name a former member.
+  Result<NodeId> ResolveLostMember(const std::string& name) const;
+  // Returns a node whose ID starts with `name` and that is known to have been a member, or 0.
+  // REQUIRES: no current member has such an ID.
+  NodeId FormerMemberNamed(const std::string& name) const;
   Status Prepare(Open& open) const;
   void Extend(Open& open) const;
   Outcome Ask(Open& open, ChangeRequest::What what);
@@ -68,6 +72,7 @@ class AdminCalls {
   PeerTable& peers_;
   MembershipChanges& changes_;
   std::uint64_t last_number_ = context_.process >> 16;
+  const std::uint64_t started_at_ = context_.Now();
   std::list<Open> open_;
 };
 

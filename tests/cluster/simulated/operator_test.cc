@@ -54,5 +54,39 @@ CLUSTER_TEST(OperatorTest, AComparisonFailsUnlessAllMembersTakePart) {
   ExpectEqualReplicas(*this, 3);
 }
 
+CLUSTER_TEST(OperatorTest, ReplacingAMemberThatWasReplacedAutomaticallyChangesNothing) {
+  settings.raft_log_size = 1u << 20;
+  Form(3);
+  const std::string lost = IdOf(2);
+  Wipe(2);
+  Start(2);
+  WaitUntil("the new node is a voter", [&] { return StatusOf(2).role == Role::kFollower; });
+  AwaitVoters(3);
+  const std::string successor = IdOf(2);
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REPLACE " + PeerAddress(2)),
+              AllOf(HasSubstr("nothing to replace"), testing::Not(HasSubstr("remove"))));
+
+  Restart(1);
+  // The restarted node has not heard the new node yet, and must not take it for a lost one.
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REPLACE " + PeerAddress(2)), HasSubstr("is alive"));
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REPLACE " + lost), HasSubstr(lost + " was removed"));
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER REPLACE ffffffffffffffff"),
+              AllOf(StartsWith("-ERR"), HasSubstr("names no member"), HasSubstr("already")));
+  AwaitVoters(3);
+  EXPECT_EQ(IdOf(2), successor);
+}
+
+CLUSTER_TEST(OperatorTest, AnAddressThatTwoMembersShareNamesTheSilentOneForReplacement) {
+  settings.snapshot_rate = 64u << 10;
+  Form(3);
+  WriteBeyondTheLog(*this, "key");
+  const std::string lost = IdOf(2);
+  Wipe(2);
+  Start(2);
+  WaitUntil("the new node is a learner", [&] { return StatusOf(0).members.size() == 4; });
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER REPLACE " + PeerAddress(2)), HasSubstr(lost + " was removed"));
+  AwaitVoters(3);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
