@@ -88,8 +88,7 @@ enum CommandFlag : std::uint32_t {
   kNotQueued = 128,    // Between MULTI and EXEC, the command runs at once instead of being queued.
   kKeepsSource = 256,  // The command writes, but needs only read access to its first key.
   // The command describes or changes the node that it is sent to. It needs no read barrier, so it
-  // works without a quorum. If it is also a kSession command, a cluster refuses it in a
-  // transaction.
+  // works without a quorum.
   kThisNode = 512,
   kCopiesData = 1024,      // The command copies the database, so it needs a read barrier.
   kWritesFirstKey = 2048,  // The command writes, but needs only read access to its later keys.

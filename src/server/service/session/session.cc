@@ -221,6 +221,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (pipeline.commands().empty()) {
     database_undecided_ = false;
     selected_at_ = 0;
+    changes_.reset();
   }
   if (database_undecided_ && DependsOnDatabase(spec, args)) return false;
   Status allowed = Check(spec, args);
@@ -232,7 +233,11 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;
+  const bool needs_preparation =
+      transaction_.has_local_commands() && !answered_here && spec->is(Special::kExec);
+  if (needs_preparation && !pipeline.commands().empty()) return false;
   if (!Fit(pipeline, route, spec, request)) return false;
+  if (needs_preparation) allowed = PrepareExec(*spec, args, pipeline);
   if (allowed.ok()) allowed = ReserveMemory(*spec, args, pipeline);
   if (!allowed.ok() && !answered_here) {
     // The memory budget has no space for this request. If the pipeline already has commands, return
@@ -258,7 +263,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   } else {
     Add(*spec, request, pipeline);
   }
-  if (is_shown) ShowToMonitors(*spec, args, pipeline, index);
+  if (is_shown && !needs_preparation) ShowToMonitors(*spec, args, pipeline, index);
   if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
   pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
                     pipeline.size() >= Pipeline::kBytesMax;
@@ -283,6 +288,22 @@ void Session::ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipe
                                      member.database, address_));
   }
   monitors.Show(Monitors::Describe(spec, args, kAsSent, database_, address_));
+}
+
+Status Session::PrepareExec(const CommandSpec& exec, Arguments args, Pipeline& pipeline) {
+  // Show the commands now, while they are still those that the client has sent.
+  if (Monitors& monitors = *service_.monitors; !monitors.empty()) {
+    const Pipeline& queued = transaction_.queued();
+    for (const Command& member : queued.commands()) {
+      monitors.Show(Monitors::Describe(*member.spec, queued.ArgsOf(member),
+                                       Monitors::Keys::kAsStored, member.database, address_));
+    }
+    monitors.Show(Monitors::Describe(exec, args, Monitors::Keys::kAsSent, database_, address_));
+  }
+  // With no other transaction in the pipeline, Pipeline::selected says that this one has committed.
+  pipeline.closed = true;
+  ASSIGN_OR_RETURN(changes_, transaction_.ReplaceLocalCommands(*this, pipeline.login));
+  return OkStatus();
 }
 
 void Session::SetMonitoring(bool on) {
@@ -341,6 +362,10 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
 }
 
 void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
+  if (changes_ != nullptr && pipeline.selected) {
+    changes_->ApplyLabels(service_.clients);
+    stale_reads_ = changes_->stale_reads.value_or(stale_reads_);
+  }
   if (const auto selected = std::exchange(pipeline.selected, std::nullopt);
       selected && selected->command > selected_at_)
     SetDatabase(selected->database);

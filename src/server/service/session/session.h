@@ -117,6 +117,9 @@ class Session {
   // which follow the EXEC at `index` in the pipeline.
   void ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
                       std::size_t index);
+  // Answers the commands of the transaction that concern this node, before `exec` is added to the
+  // pipeline. REQUIRES: the pipeline is empty.
+  Status PrepareExec(const CommandSpec& exec, Arguments args, Pipeline& pipeline);
   void Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply);
   void AnswerHere(const CommandSpec& spec, Arguments args, std::size_t index,
                   protocol::Reply& reply);
@@ -141,6 +144,8 @@ class Session {
 
   Authenticator authenticator_{service_, id_};
   TransactionState transaction_{service_, memory_};
+  // The changes that the transaction in the current pipeline makes if it commits, or null.
+  std::unique_ptr<ConnectionChanges> changes_;
   std::shared_ptr<OpenScans> scans_;
   std::set<Subscription> subscriptions_;
   // The total number of bytes after the first '*' in the patterns of subscriptions_.

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "base/try.h"
 #include "protocol/words.h"
 #include "service/errors.h"
 #include "service/write/watches.h"
@@ -39,12 +40,7 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
   }
   if (spec.name == "client" && args.size() > 1 && protocol::Is(args[1], "reply"))
     return InvalidArgument("Command 'client|reply' not allowed inside a transaction");
-  if (service_.cluster != nullptr && spec.has(kThisNode) && spec.route == Route::kSession) {
-    return InvalidArgument(
-        fmt::format("Command not allowed inside a transaction in a cluster: '{}' concerns this "
-                    "node, but the leader runs the transaction; send it outside MULTI",
-                    spec.name));
-  }
+  if (service_.cluster != nullptr) RETURN_IF_ERROR(CheckInCluster(spec, args));
   std::size_t bytes = queue_->commands.size();
   for (const std::string_view arg : args) bytes += arg.size();
   if (bytes <= service_.settings.max_request_size) return OkStatus();
@@ -52,6 +48,23 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
   return InvalidArgument("transaction is too large: the limit is " +
                          FormatBytes(service_.settings.max_request_size) +
                          " (max-request-size); split it, or raise that option");
+}
+
+Status TransactionState::CheckInCluster(const CommandSpec& spec, Arguments args) const {
+  // The event loop runs all local commands of a transaction at once.
+  constexpr std::size_t kLocalCommandsMax = 256;
+  const Locality locality = LocalityOf(spec, args);
+  if (locality == Locality::kChangesNode) {
+    return InvalidArgument(
+        fmt::format("Command not allowed inside a transaction in a cluster: '{}|{}' changes this "
+                    "node, but the leader runs the transaction; send it outside MULTI",
+                    spec.name, protocol::Lower(args[1])));
+  }
+  if (locality == Locality::kNone || queue_->local_commands < kLocalCommandsMax) return OkStatus();
+  return InvalidArgument(
+      fmt::format("too many commands of the transaction concern this node: the limit is {}; send "
+                  "them outside MULTI",
+                  kLocalCommandsMax));
 }
 
 Status TransactionState::Reserve(Arguments args) {
@@ -62,6 +75,17 @@ void TransactionState::Queue(const CommandSpec& spec, Arguments args, std::uint8
   // A failed transaction never runs, so its commands are not stored.
   if (!queue_->failed) queue_->commands.Add({.spec = &spec, .database = database}, args);
   queue_->commands.Account();
+  if (service_.cluster != nullptr && LocalityOf(spec, args) != Locality::kNone)
+    ++queue_->local_commands;
+}
+
+Result<std::unique_ptr<ConnectionChanges>> TransactionState::ReplaceLocalCommands(
+    Session& session, const Login& login) {
+  auto rewritten = std::make_unique<CommandQueue>(service_.memory, memory_, queue_->user);
+  rewritten->database = queue_->database;
+  auto changes = AnswerLocalCommands(service_, session, login, queued(), rewritten->commands);
+  if (changes.ok()) queue_ = std::move(rewritten);
+  return changes;
 }
 
 void TransactionState::Fail() {

@@ -16,6 +16,7 @@
 #include "beachdb/result.h"
 #include "service/pipeline.h"
 #include "service/service.h"
+#include "service/session/local_commands.h"
 
 namespace beachdb::service {
 
@@ -37,6 +38,9 @@ class TransactionState {
   std::optional<std::uint8_t> selected_database() const {
     return active() ? queue_->database : std::nullopt;
   }
+
+  // Returns whether a queued command must be answered by this node of a cluster.
+  bool has_local_commands() const { return active() && queue_->local_commands > 0; }
 
   // Starts a transaction (MULTI). Its commands are authorized with the rights of `user`.
   void Begin(UserRef user);
@@ -62,6 +66,10 @@ class TransactionState {
   void Select(std::uint8_t database) { queue_->database = database; }
   // Makes the transaction fail at EXEC, and frees its commands.
   void Fail();
+  const Pipeline& queued() const { return queue_->commands; }
+  // Replaces the queued commands that concern this node with their replies. See local_commands.h.
+  Result<std::unique_ptr<ConnectionChanges>> ReplaceLocalCommands(Session& session,
+                                                                  const Login& login);
   // Reserves the memory that AddExec needs in `pipeline`, or returns TRYAGAIN.
   Status ReserveExec(Pipeline& pipeline) const { return pipeline.ReserveFor(queue_->commands); }
   // Ends the transaction by appending `exec` to `pipeline`, followed by the queued commands. The
@@ -69,6 +77,8 @@ class TransactionState {
   void AddExec(Command exec, Arguments args, Pipeline& pipeline);
 
  private:
+  Status CheckInCluster(const CommandSpec& spec, Arguments args) const;
+
   struct CommandQueue {
     CommandQueue(Budget& budget, const std::shared_ptr<ConnectionMemory>& memory,
                  UserRef multi_user)
@@ -77,6 +87,7 @@ class TransactionState {
     UserRef user;  // the user who sent MULTI
     // The logical database that the latest queued SELECT chose.
     std::optional<std::uint8_t> database;
+    std::size_t local_commands = 0;  // counted only in a cluster
     bool failed = false;
   };
 
