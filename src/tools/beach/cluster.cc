@@ -1,5 +1,7 @@
 #include "tools/beach/cluster.h"
 
+#include <algorithm>
+#include <cctype>
 #include <memory>
 #include <string_view>
 
@@ -8,6 +10,7 @@
 
 #include "base/json_object.h"
 #include "base/try.h"
+#include "base/utf8.h"
 #include "io/clock.h"
 #include "text/numbers.h"
 #include "tools/beach/remote.h"
@@ -45,6 +48,51 @@ class NodeConnection {
   std::unique_ptr<Remote> own_;
 };
 
+// Returns `word` in a form that a shell reads as one word.
+std::string ShellWord(std::string_view word) {
+  const auto is_plain = [](unsigned char c) {
+    return std::isalnum(c) != 0 ||
+           std::string_view("_-.,:/@").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  if (std::all_of(word.begin(), word.end(), is_plain)) return std::string(word);
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+// Returns the options with which this command has reached the cluster, each with a space after it.
+std::string ConnectionOptions(const Common& common) {
+  const ClientOptions& client = common.client;
+  std::string options;
+  const auto add = [&](std::string_view name, const std::string& value) {
+    if (!value.empty()) options += fmt::format("--{} {} ", name, ShellWord(value));
+  };
+  add("connect", common.server);
+  if (client.user != ClientOptions().user) add("user", client.user);
+  if (client.tls) options += "--tls ";
+  add("tls-ca", client.tls_ca);
+  add("tls-cert", client.tls_cert);
+  add("tls-key", client.tls_key);
+  return options;
+}
+
+// Inserts `options` into the commands in a node's `text` that need a connection, so that an
+// operator can paste them. The node does not know the address and the login of its client.
+std::string CompleteRemedies(std::string text, const std::string& options) {
+  constexpr std::string_view kProgram = "beach ";
+  for (const char* subcommand : {"add", "compare", "remove", "replace", "status", "transfer"}) {
+    const std::string command = fmt::format("{}cluster {}", kProgram, subcommand);
+    for (std::size_t at = text.find(command); at != std::string::npos;
+         at = text.find(command, at + command.size())) {
+      // A remedy such as "`beach cluster status` on that member" needs another address.
+      if (text.compare(at + command.size(), 5, "` on ") == 0) continue;
+      text.insert(at + kProgram.size(), options);
+      at += options.size();
+    }
+  }
+  return text;
+}
+
 struct ClusterHealth {
   std::string json;  // the node's complete report
   bool healthy = false;
@@ -70,9 +118,13 @@ bool IsTemporary(const Error& error) {
 // Sends an operation to the node, waits for it without a timeout, and prints the reply.
 Outcome RunClusterOperation(const Common& common, std::string_view name, const Client::Words& words,
                             Console& console) {
-  ASSIGN_OR_RETURN(const std::string reply, NodeConnection(common, 0).Ask(words));
-  console.WriteLine(common.json ? JsonObject().Add("operation", name).Bytes("message", reply).Text()
-                                : reply);
+  const Result<std::string> reply = NodeConnection(common, 0).Ask(words);
+  if (!reply.ok()) {
+    return Error(reply.error().code(),
+                 CompleteRemedies(reply.error().message(), ConnectionOptions(common)));
+  }
+  console.WriteLine(
+      common.json ? JsonObject().Add("operation", name).Bytes("message", *reply).Text() : *reply);
   return kExitDone;
 }
 
@@ -106,10 +158,12 @@ Outcome PrintClusterStatus(const Common& common, const ClusterArguments& argumen
   if (!health.ok()) return health.error();
 
   if (common.json) {
-    console.WriteLine(health->json);
+    const std::string options = ConnectionOptions(common);
+    const std::string quoted = IsUtf8(options) ? JsonQuote(options) : JsonText(options);
+    console.WriteLine(CompleteRemedies(health->json, quoted.substr(1, quoted.size() - 2)));
   } else {
     ASSIGN_OR_RETURN(const std::string text, node.Ask({"BEACH.CLUSTER", "STATUS"}));
-    console.WriteLine(text);
+    console.WriteLine(CompleteRemedies(text, ConnectionOptions(common)));
   }
   if (health->voters < arguments.voters) {
     RETURN_IF_ERROR(console.Flush());

@@ -81,9 +81,13 @@ step "a removal that would lose the quorum is refused"
 exits 2 'quorum|majority' beach_at "$leader" cluster remove "$(node_field "$third" node)"
 write_through "$leader"
 
-step "replace the dead member"
+step "replace the dead member with the command that the status suggests"
+exits 1 'only 2 of 3 replicas.*beach --connect' beach_at "$leader" cluster compare
 start_node 4 join
-exits 0 . beach_at "$leader" cluster replace "$dead_id"
+remedy="beach --connect [^ ]+ cluster replace $dead_id"
+exits 1 "$remedy" beach_at "$leader" cluster status --json
+[[ $(beach_at "$leader" cluster status) =~ $remedy ]] || fail "the status names no complete remedy"
+exits 0 'was removed' env PATH="$BEACHDB_BIN_DIR:$PATH" bash -c "${BASH_REMATCH[0]}"
 members=("$leader" "$third" 4)
 await_voters "${members[@]}"
 [[ $(beach_at 4 cluster status --json) != *"$dead_id"* ]] || fail "the dead node is still a member"

@@ -48,7 +48,8 @@ TEST(ClusterDiagnosisTest, EachProblemIsExplainedWithItsRemedy) {
       {[](S s) { s.members[2].clock_offset_ms = 1000; }, "^$", true},
       {[](S s) { s.members[2].report->config_digest = 0xab; }, "00ab on 0000000000000003"},
       {[](S s) { s.members[2].report->protocol_version = 99; }, "; 99 on 0000000000000003", true},
-      {[](S s) { s = {.self = 1}; }, "^This node has not joined.*`beach cluster add[^\n]*\n$"},
+      {[](S s) { s = {.self = 1}; },
+       "^This node has not joined.*`beach --connect MEMBER cluster add[^\n]*\n$"},
       {[](S s) { s.role = cluster::Role::kRemoved; }, "^This node was removed"},
       {[](S s) { s.problems = {"The log is damaged."}; }, "^The log is damaged.\n$"},
   };

@@ -80,7 +80,8 @@ class ClusterDiagnoser {
   bool CheckOwnRole() {
     if (status_.role == cluster::Role::kJoining) {
       Add("This node has not joined a cluster yet. Check that cluster-peers names a running "
-          "member, or run `beach cluster add ADDRESS` on a member, with this node's peer address.");
+          "member, or run `beach --connect MEMBER cluster add ADDRESS` with a member's client "
+          "address and this node's peer address.");
     } else if (status_.role == cluster::Role::kRemoved) {
       Add("This node was removed from the cluster and serves no data. Stop it. To add it again as "
           "a new member, run `beach cluster rejoin DIR` on its data directory and start it.");
