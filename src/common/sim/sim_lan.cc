@@ -220,6 +220,13 @@ void SimLan::UnblockAll() {
   for (const auto& [descriptor, socket] : sockets_) socket->WakePollers();
 }
 
+void SimLan::Shape(const Host& from, const Host& to, const LinkShape& shape) {
+  LinkOf(from, to).shape = shape;
+  for (const auto& [descriptor, socket] : sockets_) {
+    if (socket->Joins(from, to)) socket->WakePollers();  // A larger buffer makes it writable.
+  }
+}
+
 void SimLan::Reset(const Host& one, const Host& other) {
   for (const auto& [descriptor, socket] : sockets_) {
     if (socket->Joins(one, other) || socket->Joins(other, one)) socket->Break();
@@ -236,7 +243,8 @@ bool SimLan::Passes(const Host& from, const Host& to) const {
 }
 
 std::uint64_t SimLan::DrawDelay(const Host& from, const Host& to) {
-  return random_.Uniform(from.delay_nanos_ + to.delay_nanos_ + 1);
+  return LinkOf(from, to).shape.delay_nanos +
+         random_.Uniform(from.delay_nanos_ + to.delay_nanos_ + 1);
 }
 
 std::size_t SimLan::SomeOf(std::size_t bytes) {

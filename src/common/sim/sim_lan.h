@@ -1,12 +1,14 @@
-// A simulated TCP network between several hosts, with delays, resets, partitions and crashes.
+// A simulated TCP network between several hosts, with delays, limited bandwidth, resets, partitions
+// and crashes.
 //
 //   SimLan lan(world);
 //   SimLan::Host& a = lan.AddHost(world.clock());  // a net::Network
 //   SimLan::Host& b = lan.AddHost(world.clock());
 //   lan.Block(a, b);  // a one-way partition
+//   lan.Shape(b, a, {.bytes_per_second = 1'250'000});  // 10 Mbit/s in the other direction
 //
 // Host names are ignored. A port identifies a listener, and belongs to the host that last listened
-// on it. Each direction of a connection buffers up to 64 KiB, and reads and writes may be short.
+// on it. Each direction of a connection has a bounded buffer, and reads and writes may be short.
 //
 // Unlike SimNetwork, this network wakes its pollers explicitly, so an idle connection does not slow
 // down the scheduler.
@@ -14,6 +16,7 @@
 // Only the threads of the world's scheduler may use the network. It must outlive SimWorld::Run.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -35,6 +38,16 @@ class SimLan {
     kUp,
     kKilled,      // The process has ended. Its connections close, and new ones are refused.
     kPoweredOff,  // The peers notice nothing until the host is up again. New connections time out.
+  };
+
+  // The properties of the link from one host to another.
+  struct LinkShape {
+    // The connections on the link share this bandwidth, and 0 means no limit. Their bytes are sent
+    // in the order of writing, except that the first packet of an idle connection does not wait.
+    std::uint64_t bytes_per_second = 0;
+    // Each connection accepts this many bytes that its receiver has not read.
+    std::size_t buffer_bytes = 64u << 10;
+    std::uint64_t delay_nanos = 0;  // adds to the random delays of the two hosts
   };
 
   // One host's view of the network.
@@ -76,6 +89,11 @@ class SimLan {
   // both directions, because a handshake needs both.
   void Block(const Host& from, const Host& to);
   void UnblockAll();
+  // Changes one direction of a link, also for its open connections. The bytes that have already
+  // been written keep their time of arrival.
+  void Shape(const Host& from, const Host& to, const LinkShape& shape);
+  // Returns the number of bytes that `from` has written to all of its connections with `to`.
+  std::uint64_t BytesSent(const Host& from, const Host& to) { return LinkOf(from, to).bytes_sent; }
   // Resets all connections between two hosts. The bytes that have not been read are lost.
   void Reset(const Host& one, const Host& other);
 
@@ -90,6 +108,13 @@ class SimLan {
     std::shared_ptr<Socket> listener;
   };
 
+  struct Link {
+    LinkShape shape;
+    std::uint64_t busy_until = 0;  // the time at which all bytes written so far have been sent
+    std::uint64_t bytes_sent = 0;
+  };
+
+  Link& LinkOf(const Host& from, const Host& to) { return links_[{from.number_, to.number_}]; }
   std::shared_ptr<Socket> NewSocket(Host& host);
   bool Passes(const Host& from, const Host& to) const;
   std::uint64_t DrawDelay(const Host& from, const Host& to);
@@ -99,6 +124,7 @@ class SimLan {
   Random random_;
   std::deque<Host> hosts_;
   std::set<std::pair<int, int>> blocked_;
+  std::map<std::pair<int, int>, Link> links_;
   std::map<std::uint16_t, Port> ports_;
   std::map<int, std::shared_ptr<Socket>> sockets_;  // by descriptor
   int last_descriptor_ = 0;

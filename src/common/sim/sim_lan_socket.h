@@ -36,7 +36,10 @@ class SimLan::Socket {
   bool Joins(const Host& one, const Host& other) const {
     return peer_ != nullptr && IsOn(one) && peer_->IsOn(other);
   }
-  void SetPeer(std::shared_ptr<Socket> peer) { peer_ = std::move(peer); }
+  void SetPeer(std::shared_ptr<Socket> peer) {
+    peer_ = std::move(peer);
+    link_ = &lan_.LinkOf(host_, peer_->host_);
+  }
   void AddWatch(std::shared_ptr<Watch> watch) { watches_.push_back(std::move(watch)); }
 
   // These methods are for a listening socket.
@@ -55,7 +58,7 @@ class SimLan::Socket {
     Deliver();
     if (reset_) return Error(Code::kIoError, "connection reset");
     if (arrived_ == 0 && ended_) return Error(Code::kShutDown, "the peer has closed");
-    const bool was_full = inbound_.size() >= kBufferBytes;
+    const bool was_full = inbound_.size() >= peer_->link_->shape.buffer_bytes;
     const std::size_t got = lan_.SomeOf(std::min(out.size(), arrived_));
     inbound_.erase(0, inbound_.copy(out.data(), got));
     arrived_ -= got;
@@ -65,11 +68,10 @@ class SimLan::Socket {
   Result<std::size_t> Write(std::string_view bytes) {
     Deliver();
     if (reset_) return Error(Code::kIoError, "broken pipe");
-    const std::size_t taken =
-        lan_.SomeOf(std::min(bytes.size(), kBufferBytes - peer_->inbound_.size()));
+    const std::size_t taken = lan_.SomeOf(std::min(bytes.size(), FreeBytes()));
     if (taken == 0) return taken;
     peer_->inbound_ += bytes.substr(0, taken);
-    Send(Packet::Kind::kData, taken);
+    SendData(taken);
     NoticeClosedPeer();
     return taken;
   }
@@ -120,9 +122,7 @@ class SimLan::Socket {
     return kNever;
   }
   bool readable() const { return arrived_ > 0 || ended_ || reset_ || !backlog_.empty(); }
-  bool writable() const {
-    return reset_ || (peer_ != nullptr && peer_->inbound_.size() < kBufferBytes);
-  }
+  bool writable() const { return reset_ || (peer_ != nullptr && FreeBytes() > 0); }
   void WakePollers(std::uint64_t at = 0) {
     for (const auto& watch : watches_) {
       if (watch->interest.read || watch->interest.write)
@@ -131,7 +131,9 @@ class SimLan::Socket {
   }
 
  private:
-  static constexpr std::size_t kBufferBytes = 64u << 10;
+  // These sizes apply to a link of limited bandwidth. Large packets make the simulation faster.
+  static constexpr std::size_t kFirstPacketBytes = 1500;
+  static constexpr std::size_t kPacketBytes = 16u << 10;
 
   struct Packet {
     enum class Kind : std::uint8_t { kData, kEnd, kReset };
@@ -141,8 +143,27 @@ class SimLan::Socket {
     std::uint64_t arrives_at;  // A packet also waits for the packets before it.
   };
 
+  std::size_t FreeBytes() const {
+    const std::size_t capacity = link_->shape.buffer_bytes;
+    return capacity - std::min(capacity, peer_->inbound_.size());
+  }
+  void SendData(std::size_t bytes) {
+    link_->bytes_sent += bytes;
+    const std::uint64_t rate = link_->shape.bytes_per_second;
+    if (rate == 0) return Send(Packet::Kind::kData, bytes);
+    for (const std::uint64_t now = lan_.scheduler_.Now(); bytes > 0;) {
+      const bool is_idle = busy_until_ <= now;
+      const std::size_t size = std::min(bytes, is_idle ? kFirstPacketBytes : kPacketBytes);
+      const std::uint64_t nanos = 1 + size * 1'000'000'000 / rate;
+      link_->busy_until = std::max(link_->busy_until, now) + nanos;
+      busy_until_ = is_idle ? now + nanos : link_->busy_until;
+      Send(Packet::Kind::kData, size);
+      bytes -= size;
+    }
+  }
   void Send(Packet::Kind kind, std::size_t bytes = 0) {
-    peer_->Receive({kind, bytes, lan_.scheduler_.Now() + lan_.DrawDelay(host_, peer_->host_)});
+    const std::uint64_t leaves_at = std::max(lan_.scheduler_.Now(), busy_until_);
+    peer_->Receive({kind, bytes, leaves_at + lan_.DrawDelay(host_, peer_->host_)});
   }
   void Receive(const Packet& packet) {
     in_flight_.push_back(packet);
@@ -153,6 +174,8 @@ class SimLan::Socket {
   Host& host_;
   const int descriptor_;
   std::shared_ptr<Socket> peer_;  // null for a listening socket, and after Release
+  Link* link_ = nullptr;          // the link to the peer
+  std::uint64_t busy_until_ = 0;  // the time at which this socket's last byte has been sent
   std::vector<std::shared_ptr<Socket>> backlog_;
   std::vector<std::shared_ptr<Watch>> watches_;
   std::deque<Packet> in_flight_;
