@@ -1,0 +1,47 @@
+#include "tests/cluster/simulated/oracle.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace beachdb::cluster_test {
+
+bool IsFailedReply(const std::string& reply) {
+  return reply.starts_with('-') || reply == RespClient::kClosed || reply == RespClient::kSilent;
+}
+
+std::string AskUntilFailure(RespClient& client, const std::string& lines) {
+  std::string reply = client.Send(lines).Read();
+  for (auto left = std::count(lines.begin(), lines.end(), '\n'); left > 0 && !IsFailedReply(reply);
+       --left)
+    reply = client.Read();
+  return reply;
+}
+
+std::string RoamingClient::Ask(const std::string& lines) {
+  if (!client_ || run_.random.OneIn(20)) {
+    node_ = (node_ + 1) % GroundTruth::kNodes;
+    if (!run_.cluster.IsRunning(node_)) node_ = (node_ + 1) % GroundTruth::kNodes;
+    client_.emplace(run_.cluster.Connect(node_, kSecond));
+  }
+  std::string reply = AskUntilFailure(*client_, lines);
+  if (IsFailedReply(reply)) client_.reset();
+  return reply;
+}
+
+void Oracle::Repeat(std::uint64_t pause_ms, std::function<void()> step) {
+  threads_.push_back(cluster.Spawn([this, pause_ms, run_step = std::move(step)] {
+    for (; !stopping_; cluster.Pass(Between(pause_ms / 2, pause_ms * 3 / 2))) run_step();
+  }));
+}
+
+void Oracle::RepeatOnEachNode(std::uint64_t pause_ms, const std::function<void(int)>& step) {
+  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    Repeat(pause_ms, [this, i, step] {
+      // The pause is short, so that the client meets a restarted node before it has caught up.
+      while (!cluster.IsRunning(i) && !stopping_) cluster.Pass(20);
+      if (!stopping_) step(i);
+    });
+  }
+}
+
+}  // namespace beachdb::cluster_test

@@ -1,0 +1,134 @@
+#include "tests/cluster/simulated/service_oracle.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "service/status/cluster_diagnosis.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+constexpr std::uint64_t kProbePauseMs = 300;
+// An outage seems longer than it is by up to the longest pause between two probes.
+constexpr std::uint64_t kProbeErrorMs = kProbePauseMs * 3 / 2;
+
+}  // namespace
+
+ServiceOracle::ServiceOracle(const RunContext& run) : Oracle(run) {
+  RepeatOnEachNode(kProbePauseMs, [this](int i) { SendProbe(i); });
+  Repeat(100, [this] { Judge(); });
+}
+
+void ServiceOracle::SendProbe(int i) {
+  Probe& probe = probes_.at(i);
+  if (!probe.client || !truth.HasRunSince(i, probe.served_from_ms))
+    probe.client.emplace(cluster.Connect(i, 200 * kMillisecond));
+  const std::uint64_t began_ms = NowMs();
+  std::vector<std::string> commands = {truth.MayRefuseValues()
+                                           ? fmt::format("DEL probe{}", i)
+                                           : fmt::format("SET probe{} {}", i, began_ms),
+                                       fmt::format("GET probe{}", i)};
+  if (!truth.damaged_key.empty()) {
+    // The leader reads the damaged value for the first command, and this node for the second.
+    commands.push_back(fmt::format("SET {} x NX GET", truth.damaged_key));
+    commands.push_back("GET " + truth.damaged_key);
+  }
+  // In a pipeline, the read would go to the leader together with the write.
+  for (const std::string& command : commands) {
+    std::string reply = probe.client->Ask(command);
+    while (reply == RespClient::kSilent && truth.HasRunSince(i, began_ms) &&
+           NowMs() < began_ms + GroundTruth::kReactionMsMax)
+      reply = probe.client->Read();
+    if (!IsFailedReply(reply)) continue;
+    probe.failure = command + ": " + reply.substr(0, 160);
+    return probe.client.reset();
+  }
+  ++counts["probes"];
+  probe.failure.clear();
+  probe.served_from_ms = began_ms;
+  probe.served_ms = NowMs();
+}
+
+bool ServiceOracle::IsReady(int i) {
+  if (!cluster.IsRunning(i)) return false;
+  ++cluster.node(i).status_readers;
+  const bool is_ready = cluster.ServiceOf(i).ready();
+  --cluster.node(i).status_readers;
+  return is_ready;
+}
+
+bool ServiceOracle::HoldsForFitMajority(const std::function<bool(int)>& serves) const {
+  bool any_pair_serves = false;
+  bool all_pairs_serve = true;
+  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    const int j = (i + 1) % GroundTruth::kNodes;
+    if (!truth.IsFit(i) || !truth.IsFit(j) || truth.broken_link == std::set{i, j}) continue;
+    const bool pair_serves = serves(i) && serves(j);
+    any_pair_serves = any_pair_serves || pair_serves;
+    all_pairs_serve = all_pairs_serve && pair_serves;
+  }
+  return all_pairs_serve || (any_pair_serves && !truth.broken_link.empty());
+}
+
+void ServiceOracle::Judge() {
+  const auto is_in_time = [this](int i) {
+    return !truth.IsOverdue(probes_.at(i).served_ms, kProbeErrorMs);
+  };
+  if (!HoldsForFitMajority(is_in_time))
+    truth.Report("availability", "a fit and connected majority does not serve" + DescribeProbes());
+  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    Probe& probe = probes_.at(i);
+    if (!IsReady(i)) probe.not_ready_ms = NowMs();
+    if (truth.IsOverdue(std::max(probe.not_ready_ms, probe.served_ms), kProbeErrorMs))
+      truth.Report("ready",
+                   fmt::format("node {} is ready but does not serve{}", i, DescribeProbes()));
+  }
+}
+
+std::optional<int> ServiceOracle::FindHealthyStatus() {
+  const auto is_voter = [](const cluster::MemberStatus& one) { return one.member.voter; };
+  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    const ClusterStatus status = cluster.StatusOf(i);
+    if (std::count_if(status.members.begin(), status.members.end(), is_voter) ==
+            GroundTruth::kNodes &&
+        service::DiagnoseCluster(status).healthy)
+      return i;
+  }
+  return std::nullopt;
+}
+
+void ServiceOracle::ExpectOthersToServe(int stopped, int witness) {
+  ++counts["stops_while_healthy"];
+  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    while (i != stopped && !HasReacted(i)) {
+      if (truth.IsOverdue(0, kProbeErrorMs)) {
+        return truth.Report(
+            "healthy",
+            fmt::format("node {} said Healthy, but node {} does not serve without node {}{}",
+                        witness, i, stopped, DescribeProbes()));
+      }
+      cluster.Pass(50);
+    }
+  }
+}
+
+void ServiceOracle::AwaitReaction() {
+  // The additional time lets Judge see the outage before the next event excuses it.
+  while (!HoldsForFitMajority([this](int i) { return HasReacted(i); }) &&
+         !truth.IsOverdue(0, kProbeErrorMs + 200))
+    cluster.Pass(50);
+}
+
+std::string ServiceOracle::DescribeProbes() const {
+  std::string text;
+  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    text += fmt::format("\n  node {} last served at {} ms {}", i, probes_.at(i).served_ms,
+                        cluster.IsRunning(i) ? probes_.at(i).failure : "and is not running");
+  }
+  return text;
+}
+
+}  // namespace beachdb::cluster_test
