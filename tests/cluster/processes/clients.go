@@ -34,6 +34,7 @@ var clientKinds = []struct {
 	{time.Second, (*client).sendRandomCommands},
 	{10 * time.Second, (*client).sendRandomCommands},
 	{time.Second, (*client).writeLargeValue},
+	{time.Second, (*client).competeForLeases},
 }
 
 // startClients starts the clients of all nodes, and returns a function that stops them.

@@ -20,9 +20,18 @@ type status struct {
 	Members []struct{ Voter, Live bool }
 }
 
+// status asks the node for its view of the cluster.
+func (n *node) status() (s status, err error) {
+	text, err := callOnce(n.address(), 10*time.Second, "BEACH.CLUSTER", "STATUS", "JSON")
+	if err == nil {
+		must(json.Unmarshal([]byte(text), &s))
+	}
+	return s, err
+}
+
 // createCluster returns three stopped nodes, or an error if the system does not allow their
 // namespaces or mounts.
-func createCluster(beachd string) (cluster, error) {
+func createCluster(beachd, library string) (cluster, error) {
 	if err := createBridge(); err != nil {
 		return nil, err
 	}
@@ -30,7 +39,7 @@ func createCluster(beachd string) (cluster, error) {
 	must(os.WriteFile(secretFile, []byte("the secret of the test cluster\n"), 0o600))
 	var c cluster
 	for number := 1; number <= 3; number++ {
-		n, err := createNode(number, beachd, secretFile)
+		n, err := createNode(number, beachd, library, secretFile)
 		if err != nil {
 			return nil, err
 		}
@@ -39,14 +48,21 @@ func createCluster(beachd string) (cluster, error) {
 	return c, nil
 }
 
-// heal ends all faults, and waits until every node commits a write.
-func (c cluster) heal() {
+// endFaults ends all faults except for limits of the bandwidth.
+func (c cluster) endFaults() {
 	for _, n := range c {
 		n.clearFilter()
 		n.freeDisk()
+		n.machine.clear()
 		n.signal(syscall.SIGCONT)
 		n.start()
 	}
+}
+
+// heal ends all faults, and waits until every node commits a write.
+func (c cluster) heal() {
+	c.clearBandwidthLimits()
+	c.endFaults()
 	for _, n := range c {
 		await(n.name+" accepts a write", func() error {
 			_, err := callOnce(n.address(), 10*time.Second, "SET", "probe", n.name)
@@ -59,12 +75,10 @@ func (c cluster) heal() {
 func (c cluster) awaitLeader() (leader *node, term int) {
 	await("a leader has three live voters", func() error {
 		for _, n := range c {
-			text, err := callOnce(n.address(), 10*time.Second, "BEACH.CLUSTER", "STATUS", "JSON")
+			s, err := n.status()
 			if err != nil {
 				return err
 			}
-			var s status
-			must(json.Unmarshal([]byte(text), &s))
 			voters := 0
 			for _, member := range s.Members {
 				if member.Voter && member.Live {

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Runs three beachd processes under faults, and checks the history of their clients (see README.md).
 # BEACHDB_SEED selects the faults, and BEACHDB_SECONDS repeats rounds for that long.
+# The arguments go to the program: -lasting 45s runs all lasting faults, and -strict the strict bound.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 seed=${BEACHDB_SEED:-1} seconds=${BEACHDB_SECONDS:-0}
@@ -21,12 +22,13 @@ fi
 
 work=$(mktemp -d -p "${TEST_TMPDIR:-${TMPDIR:-/tmp}}")
 trap 'rm -rf "$work"' EXIT
+"${CC:-cc}" -O2 -shared -fPIC -o "$work/faults.so" "$root/tests/cluster/processes/preload/faults.c" -ldl
 setpriv --pdeathsig KILL "${isolated[@]}" "$program" -beachd "${BEACHDB_BIN_DIR:-$root/bin}/beachd" \
-  -dir "$work" -seed "$seed" -seconds "$seconds" && exit
+  -library "$work/faults.so" -dir "$work" -seed "$seed" -seconds "$seconds" "$@" && exit
 
 kept=$root/build/cluster-processes-failure
 rm -rf "$kept"
 cp -r "$work" "$kept"
 tail -n 25 "$kept"/*.log
-echo "The logs are in $kept. To repeat the faults, run: BEACHDB_SEED=$seed BEACHDB_SECONDS=$seconds $0"
+echo "The logs are in $kept. To repeat the faults, run: BEACHDB_SEED=$seed BEACHDB_SECONDS=$seconds $0 ${*@Q}"
 exit 1

@@ -42,6 +42,7 @@ type history struct {
 	prefix string
 	keys   []*key
 	active [activeKeys]*key
+	leases []lease
 	counts map[string]int // by outcome, and by command for acknowledged operations
 }
 
@@ -84,6 +85,29 @@ func (h *history) record(client int, k *key, in input, calledAt int64, result ou
 		operation.Output, operation.Return = output{unknown: true}, math.MaxInt64
 		k.operations = append(k.operations, operation)
 	}
+}
+
+func (h *history) lockName(l lock) string {
+	return fmt.Sprintf("%s:lock:%v:%d", h.prefix, l.ttl, l.number)
+}
+
+func (h *history) recordLease(l lease) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	h.leases = append(h.leases, l)
+	h.counts["leases"]++
+}
+
+// leaseEvents returns the requests that obtained the lock.
+func (h *history) leaseEvents(wanted lock) (events []event) {
+	h.mutex.Lock()
+	defer h.mutex.Unlock()
+	for _, l := range h.leases {
+		if l.lock == wanted {
+			events = append(events, event{l.asked, l.granted})
+		}
+	}
+	return events
 }
 
 func (h *history) count(name string) int {

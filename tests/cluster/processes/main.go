@@ -1,5 +1,6 @@
 // This program injects faults into three real beachd processes, and checks with Porcupine that the
-// history of their clients is linearizable. README.md describes it.
+// history of their clients is linearizable. It also checks their leases, and the availability while
+// one node is sick. README.md describes it.
 //
 // The program runs as process 1 of new PID, mount and network namespaces. When it exits for any
 // reason, the kernel ends the nodes and removes their networks and disks.
@@ -11,6 +12,7 @@ import (
 	"math/rand"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"time"
@@ -23,11 +25,20 @@ var (
 	startTime = time.Now()
 	workDir   string
 	events    *os.File
+	problems  []string
 )
 
 func fail(format string, arguments ...interface{}) {
 	fmt.Printf("FAILED: "+format+"\n", arguments...)
 	os.Exit(1)
+}
+
+// report records a problem that fails the test at its end, so that one run shows all such problems.
+func report(format string, arguments ...interface{}) {
+	problem := fmt.Sprintf(format, arguments...)
+	problems = append(problems, problem)
+	logEvent("%s", problem)
+	fmt.Println("not ok:", problem)
 }
 
 func must(err error) {
@@ -69,29 +80,66 @@ func awaitAcknowledged(h *history, commands ...string) {
 	}
 }
 
-// runRound runs clients through every kind of fault, checks the result, and returns the history.
-func runRound(c cluster, round int, random *rand.Rand, counts map[string]int) *history {
-	h := newHistory(fmt.Sprint("round", round))
-	stop := startClients(c, h, random)
-	injectFaults(c, round, random, counts)
+// finishHistory stops the clients after the faults have ended, and checks their history and the replicas.
+func finishHistory(c cluster, h *history, stopClients func()) {
 	awaitAcknowledged(h, "GET", "SET", "APPEND", "CAS")
-	stop()
+	stopClients()
 	readAllKeys(c, h)
 	checkHistory(h)
+	checkLeases(h)
 	c.compare()
+}
+
+func addCounts(counts map[string]int, h *history) {
 	for name, count := range h.counts {
 		counts[name] += count
 	}
-	return h
 }
 
-func printTotals(counts map[string]int, rounds, terms int) {
-	fmt.Printf("PROOF cluster-faults rounds=%d terms=%d snapshots=%d", rounds, terms, counts["snapshots"])
+// runRounds runs clients through every kind of short fault, and repeats that for the duration.
+func runRounds(c cluster, duration time.Duration, random *rand.Rand, counts map[string]int) {
+	for round := 1; round == 1 || time.Since(startTime) < duration; round++ {
+		h := newHistory(fmt.Sprint("round", round))
+		stopClients := startClients(c, h, random)
+		injectFaults(c, round, random, counts)
+		finishHistory(c, h, stopClients)
+		addCounts(counts, h)
+		counts["rounds"]++
+		if round == 1 {
+			checkCorruptionsAreFound(h)
+		}
+	}
+	checkStaleReadsAreFound(c, random)
+}
+
+// runScenarios runs the scenarios with lasting faults whose names match the pattern.
+func runScenarios(c cluster, pattern *regexp.Regexp, duration, bound time.Duration, random *rand.Rand, counts map[string]int) {
+	cannotLimit := c.limitLinks(nil, limitedRate, limitedRate)
+	c.clearBandwidthLimits()
+	for _, plan := range allScenarios() {
+		if !pattern.MatchString(plan.String()) {
+			continue
+		}
+		if plan.limited && cannotLimit != nil {
+			fmt.Printf("%v is left out, because this system cannot limit the bandwidth: %v\n", plan, cannotLimit)
+			continue
+		}
+		addCounts(counts, runScenario(c, plan, duration, bound, random))
+		counts["lasting"]++
+	}
+	if counts["lasting"] == 0 {
+		fail("no scenario that can run here matches %q: README.md lists the names", pattern)
+	}
+}
+
+func printTotals(counts map[string]int, terms int) {
+	fmt.Printf("PROOF cluster-faults rounds=%d terms=%d snapshots=%d lasting=%d", counts["rounds"], terms,
+		counts["snapshots"], counts["lasting"])
 	for _, f := range faults {
 		fmt.Printf(" %s=%d", f.name, counts[f.name])
 	}
 	fmt.Print("\nPROOF cluster-operations")
-	for _, name := range strings.Fields("acknowledged refused conflict unknown GET SET APPEND CAS") {
+	for _, name := range strings.Fields("acknowledged refused conflict unknown GET SET APPEND CAS leases") {
 		fmt.Printf(" %s=%d", name, counts[name])
 	}
 	fmt.Println()
@@ -99,12 +147,28 @@ func printTotals(counts map[string]int, rounds, terms int) {
 
 func main() {
 	beachd := flag.String("beachd", "", "the server program")
+	library := flag.String("library", "", "the shared library that was built from preload/faults.c")
 	seed := flag.Int64("seed", 1, "the seed of the faults and the commands")
 	seconds := flag.Int("seconds", 0, "the time after which no further round starts")
+	lasting := flag.Duration("lasting", 0, "run only the lasting faults, each for this long before and after a restart")
+	only := flag.String("only", "", "a regular expression that selects the scenarios with lasting faults")
+	strict := flag.Bool("strict", false, "judge the availability with the promised five seconds")
 	flag.StringVar(&workDir, "dir", "", "an empty directory for the logs and the mount points")
 	flag.Parse()
+	duration, bound := *lasting, generousBound
+	if *lasting == 0 {
+		duration = suiteDuration
+		if *only == "" {
+			*only = suiteScenarios
+		}
+	}
+	if *strict {
+		bound = strictBound
+	}
+	pattern, err := regexp.Compile(*only)
+	must(err)
 
-	c, err := createCluster(*beachd)
+	c, err := createCluster(*beachd, *library)
 	if err != nil {
 		fmt.Printf("skipped: this system does not allow the test's network or mounts: %v\n", err)
 		return
@@ -116,18 +180,21 @@ func main() {
 	counts := map[string]int{}
 	c.heal()
 	c.awaitLeader()
-	checkCorruptionsAreFound(runRound(c, 1, random, counts))
-	rounds := 1
-	for time.Since(startTime) < time.Duration(*seconds)*time.Second {
-		rounds++
-		runRound(c, rounds, random, counts)
+	if *lasting == 0 {
+		runRounds(c, time.Duration(*seconds)*time.Second, random, counts)
 	}
-	fmt.Println("ok: every history is linearizable, and the replicas are equal after every round")
-	checkStaleReadsAreFound(c, random)
+	checkEarlyLeasesAreFound(c)
+	checkUnavailabilityIsFound(c)
+	runScenarios(c, pattern, duration, bound, random, counts)
 	_, terms := c.awaitLeader()
 	for _, n := range c {
 		n.stop(syscall.SIGTERM)
 		counts["snapshots"] += n.snapshotsInstalled()
 	}
-	printTotals(counts, rounds, terms)
+	fmt.Println("ok: every history is linearizable, and the replicas are equal after each")
+	if len(problems) > 0 {
+		fail("these checks of the leases and the availability did not pass:\n  %s", strings.Join(problems, "\n  "))
+	}
+	fmt.Printf("ok: every lease was exclusive, and the availability stayed within the bound of %v\n", bound)
+	printTotals(counts, terms)
 }

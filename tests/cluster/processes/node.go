@@ -15,7 +15,7 @@ import (
 const exitCodeDiskFull = 4
 
 // A node is one beachd with its own network namespace and its own tmpfs. Only the main goroutine
-// may call its methods, except for address.
+// may call its methods, except for address. Its name and host never change.
 type node struct {
 	namespace
 	name     string
@@ -23,6 +23,8 @@ type node struct {
 	command  []string
 	process  *process // nil while the node is stopped
 	diskFull bool
+	limited  bool // whether the bandwidth of its links is limited
+	machine  *machineFaults
 }
 
 type process struct {
@@ -32,7 +34,7 @@ type process struct {
 }
 
 // createNode creates the namespace and the disk of a node, but does not start it.
-func createNode(number int, beachd, secretFile string) (*node, error) {
+func createNode(number int, beachd, library, secretFile string) (*node, error) {
 	network, err := createNamespace(number)
 	if err != nil {
 		return nil, err
@@ -44,9 +46,12 @@ func createNode(number int, beachd, secretFile string) (*node, error) {
 	if number == 1 {
 		mode = "init"
 	}
+	faultsFile := n.disk + ".faults"
+	n.machine = createMachineFaults(faultsFile)
 	// The small buffer and log cause flushes, log truncations and snapshots within seconds.
-	n.command = n.enter(beachd, "--dir", filepath.Join(n.disk, "db"), "--bind", n.host, "--insecure",
-		"--http-port", "off", "--cluster", mode, "--cluster-peers", "192.0.2.1,192.0.2.2,192.0.2.3",
+	n.command = append(n.enter(preloadCommand(library, faultsFile)...),
+		beachd, "--dir", filepath.Join(n.disk, "db"), "--bind", n.host, "--insecure",
+		"--http-port", "8379", "--cluster", mode, "--cluster-peers", "192.0.2.1,192.0.2.2,192.0.2.3",
 		"--peer-secret-file", secretFile, "--write-buffer", "1mb", "--raft-log-size", "256kb")
 	return n, os.NewSyscallError("mount", syscall.Mount("tmpfs", n.disk, "tmpfs", 0, "size=128m"))
 }
@@ -113,16 +118,16 @@ func (n *node) snapshotsInstalled() int {
 	return bytes.Count(log, []byte("installed a snapshot"))
 }
 
-// fillDisk allocates all free space of the node's disk to one file.
+// fillDisk allocates all free space of the node's disk to one file. A further call also takes the
+// space that the node has freed since.
 func (n *node) fillDisk() {
-	if n.diskFull {
-		return
-	}
 	n.diskFull = true
-	file, err := os.Create(filepath.Join(n.disk, "filler"))
+	file, err := os.OpenFile(filepath.Join(n.disk, "filler"), os.O_WRONLY|os.O_CREATE, 0o600)
 	must(err)
 	defer file.Close()
-	for size, step := int64(0), int64(4<<20); step >= 4096; {
+	info, err := file.Stat()
+	must(err)
+	for size, step := info.Size(), int64(4<<20); step >= 4096; {
 		switch err := syscall.Fallocate(int(file.Fd()), 0, size, step); err {
 		case nil:
 			size += step
