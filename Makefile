@@ -260,12 +260,14 @@ cluster-clients: client-libraries ## five client libraries through a failover, i
 	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster/clients/cluster_clients_test.sh --all
 
 .PHONY: job-queue-libraries
-job-queue-libraries: ## install BullMQ and Celery, which job-queues tests
+job-queue-libraries: ## install BullMQ, Celery and arq, which job-queues tests
 	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
 	@$(if $(CELERY_PYTHON),,scripts/setup/install-conda-packages celery celery redis-py)
+	@$(if $(ARQ_PYTHON),,python3 -c 'import ensurepip' 2> /dev/null || scripts/setup/install-packages --only python3-venv)
+	@$(if $(ARQ_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements.txt build/arq)
 
 .PHONY: job-queues
-job-queues: job-queue-libraries ## three job queues through ten failovers, beside Valkey: 5 minutes; ARGS=options
+job-queues: job-queue-libraries ## four job queues through ten failovers, beside Valkey: 5 minutes; ARGS=options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)

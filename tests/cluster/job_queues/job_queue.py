@@ -1,5 +1,6 @@
 """Starts the producer and the workers of one queue, and counts the jobs that they record."""
 
+import math
 import time
 from collections import Counter
 from collections.abc import Sequence
@@ -8,6 +9,13 @@ from pathlib import Path
 from processes import Node
 
 WORKERS = 2
+# An arq worker claims one job at a time, with several round trips, and all workers try the same jobs.
+ARQ_DIVISOR = 10
+
+
+def scaled(name: str, number: int) -> int:
+    """Converts a number of jobs or a rate of the whole test into that of the named queue."""
+    return math.ceil(number / ARQ_DIVISOR) if name.startswith("arq") else number
 
 
 class JobQueue:
@@ -15,12 +23,13 @@ class JobQueue:
         self.name = name
         self.clients: list[Node] = []
         self.acknowledged: set[int] = set()
+        self.dropped: set[int] = set()  # acknowledged jobs that the library mistook for duplicates
         self.processed: Counter[int] = Counter()
         self.last_progress = time.monotonic()  # the time at which a job was last processed for the first time
         self._directory = directory
         self._program = [*program, name]
         self._sentinels = ",".join(map(str, sentinels))
-        self._rate = rate
+        self._rate = scaled(name, rate)
         self._limit_file = directory / f"{name}.limit"
         self._offsets: dict[Path, int] = {}
 
@@ -38,9 +47,9 @@ class JobQueue:
         self._start_client("work")
 
     def allow(self, jobs: int) -> None:
-        """Lets the producer continue until it has added `jobs` jobs in total."""
+        """Lets the producer continue until it has added `jobs` jobs in total, scaled for this queue."""
         temporary = self._limit_file.with_suffix(".new")
-        temporary.write_text(str(jobs))
+        temporary.write_text(str(scaled(self.name, jobs)))
         temporary.replace(self._limit_file)
 
     def update(self) -> None:
@@ -53,15 +62,21 @@ class JobQueue:
             text = text[: text.rfind(b"\n") + 1]
             self._offsets[path] += len(text)
             if path.suffix == ".produce":
-                self.acknowledged.update(map(int, text.split()))
+                for number, *remark in map(bytes.split, text.splitlines()):
+                    self.acknowledged.add(int(number))
+                    if remark:
+                        self.dropped.add(int(number))
             else:
                 self.processed.update(map(int, text.split()))
         if len(self.processed) > known:
             self.last_progress = time.monotonic()
 
     def missing(self) -> set[int]:
-        """Returns the acknowledged jobs that no worker has processed."""
-        return self.acknowledged - self.processed.keys()
+        """Returns the acknowledged jobs that no worker has processed, except for the dropped ones."""
+        return self.acknowledged - self.dropped - self.processed.keys()
+
+    def lost(self) -> set[int]:
+        return self.missing() | self.dropped
 
     def _start_client(self, role: str) -> None:
         directory = self._directory / f"{self.name}-{role}-{len(self.clients)}"
