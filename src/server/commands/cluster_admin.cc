@@ -46,7 +46,9 @@ Status AdministerCluster(Call& call) {
         call.reply.Text(json ? ClusterStatusJson(*status) : ClusterStatusText(*status)));
   }
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));
-  request.is_abandoned = [&pipeline = call.pipeline] { return pipeline.abandoned(); };
+  request.is_abandoned = [&pipeline = call.pipeline] {
+    return pipeline.abandoned() || pipeline.wait.end != WaitEnd::kNone;
+  };
   ASSIGN_OR_RETURN(const std::string outcome, control->Administer(request));
   return Call::Replied(call.reply.Text(outcome));
 }

@@ -48,6 +48,9 @@ void Connection::Submit() {
   }
   submitted.awaits_time = pipeline.awaited_time_ms != 0;
   if (submitted.awaits_time) return pipeline_.reset();
+  if (pipeline.route == Route::kMaintenance)
+    pipeline.wait.end =
+        input_ended_ || peer_lost_ ? service::WaitEnd::kTimeout : service::WaitEnd::kNone;
   pipeline.Send();
   loop_.outgoing.push_back(std::move(pipeline_));
 }
@@ -74,7 +77,12 @@ void Connection::EndWait(InFlight& submitted, service::WaitEnd why) {
 }
 
 void Connection::EndWaits(service::WaitEnd why) {
-  for (InFlight& submitted : in_flight_) EndWait(submitted, why);
+  for (InFlight& submitted : in_flight_) {
+    EndWait(submitted, why);
+    // BEACH.CLUSTER waits on a maintenance thread, and stops when its client has gone.
+    if (submitted.pipeline->route == Route::kMaintenance && (input_ended_ || peer_lost_))
+      submitted.pipeline->wait.end = why;
+  }
 }
 
 void Connection::OnComplete(const service::PipelineRef& pipeline) {

@@ -44,6 +44,14 @@ CLUSTER_TEST(OperatorTest, ARequestEndsWhenItsDeadlineHasPassed) {
   EXPECT_THAT(one.Read(), StartsWith("-UNKNOWN"));
 }
 
+CLUSTER_TEST(OperatorTest, ARequestEndsWhenItsClientHasGone) {
+  Form(3);
+  const std::string lost = LoseAMember(*this);
+  BeginReplace(*this, lost);
+  BeginReplace(*this, lost);
+  EXPECT_EQ(Connect(0, 2 * kSecond).Ask("BEACH.FLUSH"), "OK");
+}
+
 CLUSTER_TEST(OperatorTest, AComparisonFailsUnlessAllMembersTakePart) {
   Form(3);
   const std::string lost = LoseAMember(*this);
