@@ -12,17 +12,15 @@
 namespace beachdb::cluster {
 namespace {
 
-// Notes which peers answer, and whether any of them is a member of a cluster.
+// Notes whether any peer is a member of a cluster.
 struct Probe final : PeerHandler {
   void OnLinkUp(const PeerIdentity& peer) override {
-    ++answers;
     if (peer.group.cluster != 0) member = peer.address;
   }
   void OnLinkDown(NodeId /*peer*/) override {}
   void OnMessage(NodeId /*from*/, std::string_view /*message*/) override {}
   void OnChannel(std::unique_ptr<Channel> /*channel*/) override {}
 
-  std::size_t answers = 0;
   std::string member;
 };
 
@@ -43,10 +41,8 @@ Result<std::string> FindMember(service::Service& service, net::Network& network,
                                     service.logger, probe));
   transport->SetTargets(targets);
   const auto all_have_answered = [&] {
-    const auto failed = std::count_if(targets.begin(), targets.end(), [&](const auto& target) {
-      return !transport->ErrorOf(target.address).empty();
-    });
-    return probe.answers + static_cast<std::size_t>(failed) >= targets.size();
+    return std::all_of(targets.begin(), targets.end(),
+                       [&](const auto& target) { return transport->HasTried(target.address); });
   };
   const std::uint64_t deadline = service.clock.MonotonicNanos() + 2 * kSecond;
   while (probe.member.empty() && !all_have_answered() && service.clock.MonotonicNanos() < deadline)
