@@ -135,12 +135,13 @@ struct AdminRequest {
     kReplace,   // Waits until a new node has become a voter, then removes the dead member `target`.
     kTransfer,  // Makes `target` the leader, or the best other voter if `target` is empty.
     kCompare,   // Compares the data of all replicas.
+    kStepTime,  // Steps the cluster's time forward to the voters' system clocks.
   };
 
   What what = What::kCompare;
   // A member is named by its ID, a unique prefix of its ID, its peer address or its client address.
   std::string target = {};
-  bool force = false;  // Carries out a removal even if it endangers the quorum.
+  bool force = false;  // Carries out a removal that endangers the quorum, or a step of the time.
   // Returns whether the client no longer waits for the result, in which case the request ends. Any
   // thread may call it until Administer returns. It may be empty.
   std::function<bool()> is_abandoned = {};

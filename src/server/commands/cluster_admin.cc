@@ -20,6 +20,12 @@ Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view 
   if (subcommand == "remove") request.what = kRemove;
   if (subcommand == "replace") request.what = kReplace;
   if (subcommand == "transfer") request.what = kTransfer;
+  if (subcommand == "step-time") {
+    request.what = kStepTime;
+    request.force = call.Is(2, "force");
+    if (call.args.size() > (request.force ? 3 : 2)) return SyntaxError();
+    return request;
+  }
   request.force = request.what == kRemove && call.Is(3, "force");
   if (call.args.size() > (request.force ? 4 : 3)) return SyntaxError();
   if (call.args.size() == 2) return request;

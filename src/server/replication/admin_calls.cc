@@ -94,7 +94,7 @@ Status AdminCalls::Prepare(Open& open) const {
     request.target = address.ToString();
   } else if (request.what == AdminWhat::kReplace) {
     ASSIGN_OR_RETURN(open.node, ResolveLostMember(request.target));
-  } else if (request.what != AdminWhat::kCompare &&
+  } else if (request.what != AdminWhat::kCompare && request.what != AdminWhat::kStepTime &&
              (request.what != AdminWhat::kTransfer || !request.target.empty())) {
     ASSIGN_OR_RETURN(open.node, Resolve(request.target));
   }
@@ -192,6 +192,24 @@ AdminCalls::Outcome AdminCalls::AdvanceTransfer(Open& open) {
   return fmt::format("Node {} is the leader.", IdText(leader));
 }
 
+AdminCalls::Outcome AdminCalls::AdvanceStepTime(Open& open) {
+  if (group_.state().leader == 0) return std::nullopt;
+  const std::int64_t lead_ms = context_.shared.clock_lead_ms;
+  if (lead_ms == 0) return std::string("The cluster's time matches the system clocks.");
+  if (lead_ms > 0) {
+    return service::InvalidArgument(
+        "the cluster's time is ahead of the system clocks, and cannot step back, because expired "
+        "keys would return; it runs 1% slower until the clocks have caught up");
+  }
+  if (!open.call.request.force) {
+    return service::InvalidArgument(fmt::format(
+        "the step would shorten every TTL by {:.1f} s, so that leases and locks end early; to "
+        "accept that, run: beach cluster step-time --force",
+        static_cast<double>(-lead_ms) / 1000));
+  }
+  return Ask(open, ChangeRequest::What::kStepTime);
+}
+
 AdminCalls::Outcome AdminCalls::AdvanceCompare(Open& open) {
   const Checksum own = context_.shared.checksum.Get();
   if (context_.shared.comparing_index > own.index) {
@@ -272,6 +290,7 @@ void AdminCalls::Advance(bool removed) {
                       : what == AdminWhat::kRemove   ? AdvanceRemove(open, removed)
                       : what == AdminWhat::kReplace  ? AdvanceReplace(open)
                       : what == AdminWhat::kTransfer ? AdvanceTransfer(open)
+                      : what == AdminWhat::kStepTime ? AdvanceStepTime(open)
                                                      : AdvanceCompare(open);
     if (!outcome && context_.Now() > open.deadline) outcome = TimedOut(open);
     if (!outcome && IsAbandoned(open)) {

@@ -62,6 +62,7 @@ class AdminCalls {
   Outcome AdvanceRemove(Open& open, bool removed);
   Outcome AdvanceReplace(Open& open);
   Outcome AdvanceTransfer(Open& open);
+  Outcome AdvanceStepTime(Open& open);
   Outcome AdvanceCompare(Open& open);
   Error TimedOut(const Open& open) const;
   bool IsAbandoned(const Open& open) const;

@@ -115,6 +115,10 @@ Status MembershipChanges::OnRequest(const ChangeRequest& request) {
     return OkStatus();
   }
   if (!group_.leads()) return OkStatus();
+  if (request.what == ChangeRequest::What::kStepTime) {
+    context_.shared.sequencer_inbox.Post([](SequencerInput& input) { input.step_time = true; });
+    return OkStatus();
+  }
   if (request.what == ChangeRequest::What::kRemove) return Remove(request.node, request.force);
   if (request.what == ChangeRequest::What::kTransfer) return OnTransferRequest(request.node);
   return service::InvalidArgument("the leader does not know this request; upgrade it");

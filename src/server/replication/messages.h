@@ -75,7 +75,7 @@ struct JoinRequest {
 // Asks the leader for one step of an operator's request. The sender repeats it until it sees the
 // effect, so the leader answers only if it refuses.
 struct ChangeRequest {
-  enum class What : std::uint8_t { kRemove, kTransfer, kCompare };
+  enum class What : std::uint8_t { kRemove, kTransfer, kCompare, kStepTime };
 
   std::uint64_t number = 0;
   What what = What::kCompare;

@@ -21,6 +21,7 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"beach.cluster", "replace", 3, kDocAdmin, "member", "Waits until a new node has become a voter, and then removes a dead member."},
     {"beach.cluster", "transfer", -2, kDocAdmin, "[member]", "Transfers leadership to a member, or to the best other voter."},
     {"beach.cluster", "compare", 2, kDocAdmin, "", "Compares the data of all members."},
+    {"beach.cluster", "step-time", -2, kDocAdmin, "[FORCE]", "Steps the cluster's time forward to the system clocks. It needs FORCE, because TTLs end early."},
     {"beach.cluster", "help", 2, kDocAdmin, "", kHelpSummary},
     {"client", "id", 2, 0, "", "Returns the ID of this connection."},
     {"client", "info", 2, 0, "", "Describes this connection."},

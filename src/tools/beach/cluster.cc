@@ -80,7 +80,8 @@ std::string ConnectionOptions(const Common& common) {
 // operator can paste them. The node does not know the address and the login of its client.
 std::string CompleteRemedies(std::string text, const std::string& options) {
   constexpr std::string_view kProgram = "beach ";
-  for (const char* subcommand : {"add", "compare", "remove", "replace", "status", "transfer"}) {
+  for (const char* subcommand :
+       {"add", "compare", "remove", "replace", "status", "step-time", "transfer"}) {
     const std::string command = fmt::format("{}cluster {}", kProgram, subcommand);
     for (std::size_t at = text.find(command); at != std::string::npos;
          at = text.find(command, at + command.size())) {
@@ -192,6 +193,12 @@ Outcome TransferLeadership(const Common& common, const ClusterArguments& argumen
   Client::Words words = {"BEACH.CLUSTER", "TRANSFER"};
   if (!arguments.target.empty()) words.emplace_back(arguments.target);
   return ChangeCluster(common, "transfer", words, console);
+}
+
+Outcome StepClusterTime(const Common& common, const ClusterArguments& arguments, Console& console) {
+  Client::Words words = {"BEACH.CLUSTER", "STEP-TIME"};
+  if (arguments.force) words.emplace_back("FORCE");
+  return ChangeCluster(common, "step-time", words, console);
 }
 
 Outcome CompareReplicas(const Common& common, const ClusterArguments& /*arguments*/,

@@ -13,7 +13,7 @@ namespace beachdb::tools {
 struct ClusterArguments {
   // The peer address for `add`, or the member for `remove`, `replace` and `transfer`.
   std::string target;
-  bool force = false;        // remove a member even if that endangers the quorum
+  bool force = false;        // remove a member that the quorum needs, or step the time
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
   // The data directory for `inspect`, `recover`, `leave` and `rejoin`.
   std::string directory;
@@ -31,6 +31,7 @@ Outcome RemoveMember(const Common& common, const ClusterArguments& arguments, Co
 Outcome ReplaceMember(const Common& common, const ClusterArguments& arguments, Console& console);
 Outcome TransferLeadership(const Common& common, const ClusterArguments& arguments,
                            Console& console);
+Outcome StepClusterTime(const Common& common, const ClusterArguments& arguments, Console& console);
 Outcome CompareReplicas(const Common& common, const ClusterArguments& arguments, Console& console);
 
 // The following commands work on the directory of a stopped member. InspectMember returns the exit

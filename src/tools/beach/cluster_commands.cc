@@ -77,6 +77,14 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
                     "  beach --connect db1:6379 cluster compare\n\n"
                     "Each member hashes its data at the same log index, and keeps serving clients.",
                     CompareReplicas);
+
+  AddClusterCommand(
+      cluster, line, "step-time", "step the cluster's time forward to the system clocks",
+      "  beach --connect db1:6379 cluster step-time --force\n\n"
+      "Every TTL becomes shorter by the size of the step, so leases and locks end early.\n"
+      "Without --force, the command only says how large the step would be.",
+      StepClusterTime)
+      ->add_flag("--force", arguments.force, "step the time although TTLs end early");
 }
 
 void AddOfflineCommands(CLI::App& cluster, CommandLine& line) {

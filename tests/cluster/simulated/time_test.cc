@@ -142,7 +142,15 @@ CLUSTER_TEST(ClusterTimeTest, AFirstNodeWithASlowClockIsOverruledUnlessATtlWasSe
   TransferTo(*this, 1);
   SetAllClocks(*this, kDayMs);
   Pass(2000);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STEP-TIME"), AllOf(StartsWith("-ERR"), HasSubstr("end early")));
   EXPECT_EQ(Ask(0, "EXISTS lease"), "1");
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STEP-TIME FORCE"), HasSubstr("matches the system clocks"));
+  EXPECT_EQ(Ask(0, "EXISTS lease"), "0");
+  EXPECT_THAT(HoldLock(*this, 2), IsOnTime());
+
+  SetAllClocks(*this, 0);
+  Pass(500);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STEP-TIME FORCE"), HasSubstr("cannot step back"));
 }
 
 CLUSTER_TEST(ClusterTimeTest, EveryKindOfReadFindsAKeyExpiredAtOnceAndItNeverReturns) {
