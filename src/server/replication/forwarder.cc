@@ -69,11 +69,15 @@ void Forwarder::OnWaitBegun(const WaitBegun& begun) {
 
 void Forwarder::OnInterrupted(const service::Pipeline& pipeline) {
   const auto found = sent_.find(pipeline.forward_sequence);
-  if (found == sent_.end() || pipeline.wait.command != pipeline.next) return;
-  const service::WaitEnd why =
-      pipeline.abandoned() ? service::WaitEnd::kTimeout : pipeline.wait.end.load();
+  if (found == sent_.end()) return;
+  EndWaitOnLeader(found->first, found->second,
+                  pipeline.abandoned() ? service::WaitEnd::kTimeout : pipeline.wait.end.load());
+}
+
+void Forwarder::EndWaitOnLeader(std::uint64_t sequence, const Sent& sent, service::WaitEnd why) {
+  if (sent.pipeline->wait.command != sent.pipeline->next) return;
   output_.to_loop.messages.push_back(
-      {found->second.to.leader, EncodeMessage(EndWait{{context_.process, found->first}, why})});
+      {sent.to.leader, EncodeMessage(EndWait{{context_.process, sequence}, why})});
 }
 
 void Forwarder::Answer(Sent& sent) const {
@@ -217,6 +221,8 @@ void Forwarder::OnSnapshot(LogPosition position) {
       ++entry;
       continue;
     }
+    // The leader may still hold the command as a waiter, and would give it the next element.
+    EndWaitOnLeader(entry->first, sent, service::WaitEnd::kTimeout);
     AnswerLost(sent, sent.pipeline->commands().size() - sent.pipeline->next,
                "this node has fallen behind the leader, and has installed a snapshot");
     entry = sent_.erase(entry);

@@ -95,6 +95,7 @@ class Forwarder {
     std::uint64_t barrier = 0;  // A held reply is released when this read barrier has passed.
   };
 
+  void EndWaitOnLeader(std::uint64_t sequence, const Sent& sent, service::WaitEnd why);
   void Answer(Sent& sent) const;
   void HoldReply(std::uint64_t sequence, Sent sent);
   void ReleaseReplies();
