@@ -280,6 +280,8 @@ bool Connection::Dispatch() {
     }
     barrier_.reset();
   }
+  if (pipeline.route == Route::kSession && session_.subscriptions().empty())
+    message_gaps_ = service_.message_gaps;
   reads_tracked_keys_ = session_.tracking != nullptr && session_.tracking->BeforeRun(pipeline);
   pipeline.timing = {.sent = loop_.now, .slowest = pipeline.next};
   if ((pipeline.route == Route::kRead && pipeline.work_class == service::WorkClass::kShort) ||

@@ -152,7 +152,7 @@ class Connection {
   // Returns true if the connection must be served. REQUIRES: tracking is on.
   bool SweepTracking();
   // Returns whether the connection has subscriptions, and its node may have missed a message.
-  bool MissesMessages();
+  bool MissesMessages() const;
   void SendMonitorLines();
 
   // connection_rdb.cc defines the next three functions.
@@ -200,7 +200,7 @@ class Connection {
   std::vector<InFlight> in_flight_;
   std::uint64_t paused_until_ = 0;  // while CLIENT PAUSE holds pipeline_ back, the pause's end
 
-  std::uint64_t message_gaps_ = service_.message_gaps;  // its value at the latest sweep
+  std::uint64_t message_gaps_ = 0;  // Service::message_gaps when the subscriptions began
 
   // True if invalidations must wait for the replies of the pipeline that is in flight.
   bool reads_tracked_keys_ = false;

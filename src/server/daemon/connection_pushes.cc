@@ -34,6 +34,8 @@ void Connection::DropSlowSubscriber() {
 void Connection::DeliverMessage(const service::Subscription& subscription,
                                 const std::shared_ptr<const service::Message>& message) {
   using enum service::Subscription::Kind;
+  // A message after a gap would tell the client that it has missed nothing.
+  if (message_gaps_ != service_.message_gaps && !session_.subscriptions().empty()) return Drop();
   if (!session_.Wants(subscription, *message) || !AcceptsPush()) return;
   protocol::Reply reply(out_.tail(), session_.dialect);
   subscription.kind == kPattern
@@ -112,10 +114,9 @@ bool Connection::SweepTracking() {
   return invalidations_due_ <= loop_.now;
 }
 
-bool Connection::MissesMessages() {
-  const std::uint64_t gaps = service_.message_gaps;
-  const bool has_new_gap = std::exchange(message_gaps_, gaps) != gaps;
-  return !session_.subscriptions().empty() && (has_new_gap || !service_.log.Available().ok());
+bool Connection::MissesMessages() const {
+  return !session_.subscriptions().empty() &&
+         (message_gaps_ != service_.message_gaps || !service_.log.Available().ok());
 }
 
 void Connection::SendMonitorLines() {
