@@ -10,17 +10,24 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
   const SharedState& shared = context_.shared;
   const CoreState& state = group_.state();
   const std::uint64_t now = context_.Now();
-  const bool has_leader = state.leader != 0 && peers_.IsLive(state.leader);
+  const NodeReport* const leader =
+      state.leader != context_.id ? peers_.LiveReport(state.leader) : nullptr;
+  const bool is_unheard = leader != nullptr && leader->health &&
+                          std::ranges::count(leader->health->silent_voters, context_.id) > 0;
+  const bool has_leader = state.leader != 0 && peers_.IsLive(state.leader) && !is_unheard;
   if (has_leader) had_leader_at_ = now;
 
   // A follower's own commit index covers only the entries that have reached it.
   std::optional<std::uint64_t> committed;
   if (state.leader == context_.id) {
     committed = state.commit;
-  } else if (const NodeReport* const leader = peers_.LiveReport(state.leader)) {
+  } else if (leader != nullptr) {
     committed = std::max(state.commit, leader->applied_index);
   }
   backlog_.Update(now, committed, shared.applied_index);
+  // A leader's entries wait to be applied while it runs a script, which is no reason to avoid it.
+  if (state.leader == context_.id) delay_.Update(now, state.last_index, state.commit);
+  if (leader != nullptr) delay_.Update(now, leader->last_index, shared.applied_index);
   syncs_.Update(now, group_.counters(), PeersSyncMicros());
   const bool has_applied_term = has_leader && shared.applied_term == state.term;
   has_caught_up_ = has_caught_up_ || (has_applied_term && backlog_.has_caught_up());

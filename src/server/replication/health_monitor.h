@@ -26,8 +26,9 @@ class HealthMonitor {
 
   // Returns this node's health. NodeStatus decides NodeHealth::ready.
   NodeHealth health() const;
-  // Returns whether the node has, since its start, applied all that a leader had committed.
-  bool has_caught_up() const { return has_caught_up_; }
+  // Returns whether the node has caught up since its start, and the leader's entries reach its
+  // database within the time limit. Otherwise requests would wait for that long.
+  bool keeps_up() const { return has_caught_up_ && !delay_.has_backlog(); }
   bool may_campaign() const;
 
  private:
@@ -40,6 +41,7 @@ class HealthMonitor {
   const PeerTable& peers_;
   const SnapshotExchange& snapshots_;
   BacklogMeter backlog_;
+  BacklogMeter delay_{context_.StallNanos()};  // from the append on the leader
   SyncMeter syncs_;
   HealthFacts facts_{.has_leader = false};
   std::uint64_t had_leader_at_;

@@ -41,8 +41,8 @@ bool MayCampaign(const HealthFacts& facts, bool is_overdue) {
 void BacklogMeter::Update(std::uint64_t now, std::optional<std::uint64_t> committed,
                           std::uint64_t applied) {
   // Samples that are overdue need not be told apart, so the newest one stands for the others.
-  const auto is_overdue = [now](const Sample& sample) {
-    return now - sample.at > service::kSecond;
+  const auto is_overdue = [this, now](const Sample& sample) {
+    return now - sample.at > limit_nanos_;
   };
   if (committed) unapplied_.push_back({now, *committed});
   if (!first_committed_) first_committed_ = committed;

@@ -12,7 +12,7 @@ namespace beachdb::cluster {
 
 struct HealthFacts {
   Role role = Role::kFollower;
-  bool has_leader = true;  // The node knows a leader, and hears it.
+  bool has_leader = true;  // The node knows a leader, and they hear each other.
   bool diverged = false;
   bool awaits_peers = false;
   bool stopping = false;
@@ -40,10 +40,12 @@ bool MayCampaign(const HealthFacts& facts, bool is_overdue);
 // their size or rate.
 class BacklogMeter {
  public:
+  explicit BacklogMeter(std::uint64_t limit_nanos = 1'000'000'000) : limit_nanos_(limit_nanos) {}
+
   // `committed` is the highest index that is known to be committed, if a leader is known.
   void Update(std::uint64_t now, std::optional<std::uint64_t> committed, std::uint64_t applied);
 
-  // Returns whether an entry that was committed more than a second ago is not applied.
+  // Returns whether an entry that was committed longer ago than the limit is not applied.
   bool has_backlog() const { return has_backlog_; }
   // Returns whether the node has applied all that was committed when it first heard a leader.
   bool has_caught_up() const { return has_caught_up_; }
@@ -54,6 +56,7 @@ class BacklogMeter {
     std::uint64_t committed;
   };
 
+  const std::uint64_t limit_nanos_;
   std::deque<Sample> unapplied_;
   std::optional<std::uint64_t> first_committed_;
   bool has_backlog_ = false;

@@ -10,7 +10,7 @@
 
 namespace beachdb::cluster {
 
-void NodeStatus::SetCondition(Condition condition, bool has_caught_up) {
+void NodeStatus::SetCondition(Condition condition, bool keeps_up) {
   using Serves = ConditionTraits::Serves;
   SharedState& shared = context_.shared;
   const ConditionTraits& traits = TraitsOf(condition);
@@ -25,7 +25,7 @@ void NodeStatus::SetCondition(Condition condition, bool has_caught_up) {
     shared.availability.Set(
         service::TryAgain(why + "; try another node, or see: beach cluster status"));
   }
-  shared.ready = has_caught_up && !refuses;
+  shared.ready = keeps_up && !refuses;
   if (shared.unavailable.exchange(refuses) == refuses) return;
   refuses ? context_.service.logger.Warning("refusing reads and writes: " + why)
           : context_.service.logger.Info("this node serves clients again");

@@ -20,9 +20,9 @@ class NodeStatus {
   // Returns the leadership of the latest published status.
   Leadership leadership() const { return leadership_; }
 
-  // Lets requests wait or refuses them, as the condition demands. A node is not ready after its
-  // start until it has caught up.
-  void SetCondition(Condition condition, bool has_caught_up) EXCLUDES(mu_);
+  // Lets requests wait or refuses them, as the condition demands. A node is ready only if it also
+  // keeps up (see HealthMonitor::keeps_up).
+  void SetCondition(Condition condition, bool keeps_up) EXCLUDES(mu_);
   void Publish(ClusterStatus status);
   // Speaks for the Raft loop while it hangs. The loop's next calls undo the effects.
   void PublishHangingLog() EXCLUDES(mu_);

@@ -288,7 +288,7 @@ void RaftLoop::UpdateHealth() {
       parts_->retention.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
   monitor.Update(RoleOf(group, context_.id, not_member_at_), identity_.get().awaits_peers);
   const Condition previous = std::exchange(health_, monitor.health()).condition;
-  status_.SetCondition(health_.condition, monitor.has_caught_up());
+  status_.SetCondition(health_.condition, monitor.keeps_up());
   health_.ready = shared.ready;
   group.core().SetCampaign(monitor.may_campaign() ? Core::Campaign::kAllowed
                                                   : Core::Campaign::kForbidden);
