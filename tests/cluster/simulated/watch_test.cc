@@ -154,7 +154,7 @@ CLUSTER_TEST(ClusterWatchTest, ANodeThatHasMissedEntriesSaysThatItCannotTell) {
   ResetLinks(0, 2);
   Heal();
   AwaitVoters(3);
-  ASSERT_EQ(StatusOf(2).counters.snapshots_installed, 1u);
+  ASSERT_EQ(StatusOf(2).counters.snapshots_installed, 2u) << "the first one is from joining";
   EXPECT_THAT(client.Ask(kTransaction), StartsWith(kRefused));
   EXPECT_EQ(client.Ask(std::string("EXISTS done\nWATCH k\n") + kTransaction),
             std::string("0, OK, ") + kRan);

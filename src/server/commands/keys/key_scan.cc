@@ -43,10 +43,12 @@ Result<bool> KeyScan::Run(Call& call) {
       const Iterator& at = keys.at();
       const types::Record record{keys.key(), at.value(), at.expires_at_ms(), at.marked()};
       Step step = !first && call.ShouldYield() ? Step::kYield : Step::kNext;
-      // A cluster's database hides keys only up to the logged time. An open scan cannot be repeated
-      // at a later time, so it goes by that time alone.
-      const bool has_expired = shared_snapshot_ == nullptr && call.HasExpired(record.expires_at_ms);
-      if (call.must_await_time()) return true;
+      // A cluster's database hides keys only up to the logged time.
+      const bool has_expired = call.HasExpired(record.expires_at_ms);
+      if (call.must_await_time()) {
+        OnPostponed();
+        return true;
+      }
       if (step == Step::kNext && !has_expired) {
         ASSIGN_OR_RETURN(step, Visit(call, record));
       }

@@ -55,6 +55,8 @@ class KeyScan : public Task {
   // reached the end.
   virtual Status Finish(Call& call, std::optional<std::string_view> next) = 0;
   virtual Status OnReadError(Call& /*call*/, const Status& error) { return error; }
+  // Tells the scan that it ends without an effect, and that its command will run again.
+  virtual void OnPostponed() {}
 
   const Db& db() const { return *db_; }
 

@@ -133,6 +133,7 @@ class ReadPage final : public KeyScan {
   Status OnReadError(Call& call, const Status& error) override {
     return last_.empty() ? error : EndPage(call);
   }
+  void OnPostponed() override { scans_->PutBack(number_, std::move(scan_)); }
   Status EndPage(Call& call) {
     KeyRange& rest = scan_->rest;
     RETURN_IF_ERROR(call.user().Check(Right::kRead, rest));
