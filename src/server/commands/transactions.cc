@@ -8,7 +8,6 @@
 #include "commands/table.h"
 #include "protocol/batch_steps.h"
 #include "service/call.h"
-#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {
@@ -36,12 +35,7 @@ Status WatchKeys(Call& call) {
 // commands together exceed a limit.
 Status Exec(Call& call) {
   const Watch* const watch = call.command.watch.get();
-  if (watch != nullptr && watch->lost) {
-    return TryAgain(
-        "the transaction was not run, because this node has lost contact with the leader and "
-        "cannot "
-        "tell whether a watched key has changed; repeat it from WATCH");
-  }
+  if (watch != nullptr && watch->lost) return LostWatchError();
   if (watch != nullptr &&
       (watch->touches > 0 || watch->broken || call.HasExpired(watch->first_expiry_ms))) {
     return Call::Replied(call.reply.NullArray());

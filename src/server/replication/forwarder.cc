@@ -26,6 +26,17 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   pipeline->timing.taken = pipeline->timing.run = context_.Now();
   service::Login& login = pipeline->login;
   if (login.Refresh(context_.service.users)) pipeline->rights_changed = true;
+  // The leader has no way to hear that a watch is lost, so this node refuses its EXEC.
+  const auto is_lost_exec = [](const service::Command& command) {
+    return command.watch != nullptr && command.watch->lost &&
+           command.spec->is(service::Special::kExec);
+  };
+  if (is_lost_exec(pipeline->commands()[pipeline->next])) {
+    pipeline->Refuse(pipeline->next, service::LostWatchError(), pipeline->replies);
+    pipeline->next = pipeline->After(pipeline->next);
+    Sent refused{std::move(pipeline), to};
+    return Answer(refused);
+  }
 
   PeerMessage message;
   auto& forward =
@@ -36,15 +47,14 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
                                        login.by_password});
   for (std::size_t i = pipeline->next; i < pipeline->commands().size(); ++i) {
     const service::Command& command = pipeline->commands()[i];
+    if (is_lost_exec(command)) break;
     const service::Arguments args = pipeline->ArgsOf(command);
     Forward::Item& item = forward.commands.emplace_back(
         Forward::Item{command.spec == nullptr, command.id, command.database, command.members});
     item.args.assign(args.begin(), args.end());
     if (command.watch == nullptr) continue;
-    // The leader answers the EXEC of a watch that it does not know with TRYAGAIN.
-    const bool is_lost = command.watch->lost;
-    item.watch = is_lost ? UINT64_MAX : command.watch->number;
-    item.watch_is_new = !is_lost && !std::exchange(command.watch->is_known_to_leader, true);
+    item.watch = command.watch->number;
+    item.watch_is_new = !std::exchange(command.watch->is_known_to_leader, true);
     item.watch_is_broken = command.watch->broken;
   }
   if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)

@@ -19,6 +19,10 @@ constexpr std::size_t KindOf() {
   }
 }
 
+std::size_t KindIn(std::string_view bytes) {
+  return bytes.empty() ? 0 : static_cast<std::uint8_t>(bytes.front());
+}
+
 template <std::size_t kKind = 0>
 void DecodeFields(std::size_t kind, Decoder& decoder, PeerMessage& message) {
   if constexpr (kKind < kMessageKinds) {
@@ -46,8 +50,12 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
   return message;
 }
 
+std::uint32_t VersionOfMessage(std::string_view bytes) {
+  return KindIn(bytes) < KindOf<HealthReport>() ? kFirstVersion : 2;
+}
+
 bool IsForSequencer(std::string_view bytes) {
-  const std::size_t kind = bytes.empty() ? 0 : static_cast<std::uint8_t>(bytes.front());
+  const std::size_t kind = KindIn(bytes);
   return (kind >= KindOf<Forward>() && kind <= KindOf<EndWait>()) || kind == KindOf<WatchesBegun>();
 }
 

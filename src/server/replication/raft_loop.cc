@@ -123,6 +123,10 @@ void RaftLoop::OnChannel(std::unique_ptr<Channel> channel) {
 void RaftLoop::OnMessage(NodeId from, std::string_view bytes) {
   peers_->NoteHeard(from, context_.Now());
   if (parts_ == nullptr || context_.shared.failed) return;
+  if (VersionOfMessage(bytes) > peers_->VersionOf(from)) {
+    return context_.service.logger.Warning(
+        "ignoring a message that its link's version lacks, from node " + IdText(from));
+  }
   if (IsForSequencer(bytes))
     return peer_events_.push_back({PeerEvent::What::kMessage, from, std::string(bytes)});
   if (const std::optional<PeerMessage> message = DecodeMessage(bytes))

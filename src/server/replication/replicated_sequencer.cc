@@ -188,6 +188,8 @@ void ReplicatedSequencer::RouteWaiting() {
       continue;
     }
     if (!watches_.Admit(pipeline)) continue;
+    if (!is_local && applier_.state().members.version == kFirstVersion)
+      watches_.NoteUnreported(*pipeline);
     if (!pipeline->wait.is_confirmed) pipeline->wait.wanted.memo.clear();
     is_local ? runnable_.Push(std::move(pipeline))
              : forwarder_.Send(std::move(pipeline), leadership_);

@@ -50,6 +50,13 @@ bool WatchKeeper::Admit(const service::PipelineRef& pipeline) {
   return true;
 }
 
+void WatchKeeper::NoteUnreported(const service::Pipeline& pipeline) {
+  for (const service::Command& command : std::span(pipeline.commands()).subspan(pipeline.next)) {
+    if (command.watch != nullptr && command.spec->is(service::Special::kWatch))
+      Settle(kept_.at(command.watch->number), KeyVerdict::kUnknown);
+  }
+}
+
 void WatchKeeper::AddKey(Kept& kept, std::string_view key) {
   constexpr std::size_t kKeyOverheadBytes = 224;
   if (kept.verdict != KeyVerdict::kUnchanged || kept.keys.contains(key)) return;
@@ -126,7 +133,7 @@ void WatchKeeper::Renew(Kept& kept, const std::shared_ptr<service::Watch>& watch
   bool is_complete = true;
   for (const auto& [key, history] : kept.keys) {
     if (history.watched) args.push_back(key);
-    // The key's WATCH has failed, or a leader of the first version has run it.
+    // The key's WATCH has failed, or is still under way in another pipeline.
     is_complete = is_complete && (history.watched || upcoming.contains(key));
   }
   if (!is_complete) Settle(kept, KeyVerdict::kUnknown);

@@ -38,6 +38,8 @@ class WatchKeeper {
   // Returns whether a pipeline of this node may go to the leader now. Otherwise it keeps the
   // pipeline, and returns it to StepOutput::waiting after the renewal.
   bool Admit(const service::PipelineRef& pipeline);
+  // Notes that an admitted pipeline goes to a leader that will not report where its watches begin.
+  void NoteUnreported(const service::Pipeline& pipeline);
   void NoteLeaderHasForgotten() { ++epoch_; }
 
   // `keys` may include those of other nodes.

@@ -196,6 +196,7 @@ void SimCluster::OnLog(int i, std::string_view line) {
   Note(fmt::format("  [{}] {}", i, line));
   if (node(i).on_log) node(i).on_log(line);
 
+  EXPECT_THAT(std::string(line), testing::Not(HasSubstr("that its link's version lacks")));
   constexpr std::string_view kElected = "this node is the leader in term ";
   const std::size_t at = line.find(kElected);
   if (at == std::string_view::npos) return;
@@ -219,6 +220,10 @@ void SimCluster::OnApplied(int i, const cluster::LogEntry& entry) {
   EXPECT_TRUE(first.outline() == entry.outline() && *first.payload == *entry.payload)
       << "node " << i << " has applied an entry of term " << entry.term << " at index "
       << entry.index << ", but a different entry of term " << first.term << " was applied there";
+  if (!entry.payload->empty()) {
+    EXPECT_LE(static_cast<std::uint32_t>(entry.payload->front()), node(i).version)
+        << "entry " << entry.index;
+  }
   trace_ += static_cast<std::uint64_t>(i);
   AddToTrace(*entry.payload);
 }

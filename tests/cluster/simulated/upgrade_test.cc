@@ -19,8 +19,9 @@ void FormOld(SimCluster& sim) {
 }
 
 void Upgrade(SimCluster& sim, int i) {
+  sim.Stop(i);
   sim.node(i).version = kProtocolVersion;
-  sim.Restart(i);
+  sim.Start(i);
   sim.AwaitVoters(3);
 }
 
@@ -64,7 +65,8 @@ CLUSTER_TEST(UpgradeTest, AMixedClusterServesUnderEitherKindOfLeader) {
     // The leader cannot say where a watch began, so it does not survive, but it is no conflict.
     EXPECT_EQ(client.Ask("WATCH a"), "OK");
     TransferTo(*this, 1 - leader);
-    EXPECT_THAT(client.Ask("MULTI\nINCR a\nEXEC"), StartsWith("OK, QUEUED, -TRYAGAIN"));
+    EXPECT_THAT(client.Ask("WATCH a\nMULTI\nINCR a\nEXEC"),
+                StartsWith("OK, OK, QUEUED, -TRYAGAIN"));
     for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "GET a"), "\"2\"");
   }
 }
@@ -79,8 +81,9 @@ CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   });
   EXPECT_EQ(StatusOf(Leader()).members.size(), 3u);
   EXPECT_EQ(DirectoryVersion(*this, late), kFirstVersion);
+  Stop(late);
   node(late).version = kProtocolVersion;
-  Restart(late);
+  Start(late);
   AwaitVoters(4);
   EXPECT_EQ(DirectoryVersion(*this, late), kProtocolVersion);
 }

@@ -121,6 +121,34 @@ CLUSTER_TEST(ClusterWatchTest, ARenewedWatchKeepsWorkingAndCanBeRenewedAgain) {
   }
 }
 
+CLUSTER_TEST(ClusterWatchTest, WritesWhoseOrderTheLogHidesNeverLetExecRun) {
+  Form(3);
+  for (const char* pipeline :
+       {"WATCH k\nSET k 1\nDEL k", "WATCH k\nSET k 1", "WATCH k\nFLUSHALL"}) {
+    RespClient client = Connect(2);
+    client.Ask(pipeline);
+    TransferTo(*this, 1 - Leader());
+    EXPECT_THAT(client.Ask(kTransaction), testing::AnyOf(kConflict, StartsWith(kRefused)))
+        << pipeline;
+  }
+}
+
+CLUSTER_TEST(ClusterWatchTest, AnotherNodesWatchWithTheSameNumberIsNotMistakenForOwn) {
+  Form(3);
+  // Both watches are the first of their nodes. The second one begins only after the write.
+  RespClient early = Connect(1), late = Connect(2);
+  Block(2, 0);
+  late.Send("WATCH k");
+  EXPECT_EQ(early.Ask("SET other 1\nWATCH k"), "OK, OK");
+  EXPECT_EQ(Ask(0, "SET k 1"), "OK");
+  Pass(50);
+  Heal();
+  EXPECT_EQ(late.Read(), "OK");
+  TransferTo(*this, 1);
+  EXPECT_EQ(early.Ask(kTransaction), kConflict);
+  EXPECT_EQ(late.Ask(kTransaction), kRan);
+}
+
 CLUSTER_TEST(ClusterWatchTest, AWatchThatIsAnsweredFromTheLogSurvivesItsLeader) {
   Form(3);
   RespClient client = Connect(1);

@@ -4,6 +4,12 @@
 
 namespace beachdb::service {
 
+Error LostWatchError() {
+  return TryAgain(
+      "the transaction was not run, because this node has lost contact with the leader and cannot "
+      "tell whether a watched key has changed; repeat it from WATCH");
+}
+
 std::shared_ptr<Watch> Watches::Begin(Budget& budget,
                                       const std::shared_ptr<ConnectionMemory>& owner) {
   // The Watch object must be able to outlive the watch, because the sequencer may still need it to

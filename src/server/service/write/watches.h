@@ -48,6 +48,9 @@ struct Watch : std::enable_shared_from_this<Watch> {
   bool ended = false;
 };
 
+// Returns the error for the EXEC of a watch that is lost.
+Error LostWatchError();
+
 class Watches {
  public:
   enum class KeyState : std::uint8_t { kAbsent, kPresent };
