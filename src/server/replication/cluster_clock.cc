@@ -16,9 +16,8 @@ std::int64_t AgreedDifferenceMs(std::vector<ClockInterval> clocks, std::size_t m
 }
 
 ClusterClock::ClusterClock(LeaderTime logged, std::uint64_t by_system_clock_ms)
-    : term_(logged.term),
-      proven_(Line::Through(logged.received_at, logged.time_ms, logged.time_ms)),
-      by_system_clock_(Line::Through(logged.received_at, by_system_clock_ms, logged.time_ms)),
+    : proven_(Line::Through(logged, logged.time_ms)),
+      by_system_clock_(Line::Through(logged, by_system_clock_ms)),
       steered_at_(logged.received_at) {}
 
 const ClusterClock::Line& ClusterClock::EstimatedLine() const {
@@ -29,15 +28,14 @@ const ClusterClock::Line& ClusterClock::EstimatedLine() const {
 }
 
 TimeEstimate ClusterClock::Estimate(std::uint64_t now) const {
-  return {EstimatedLine().base_ms, EstimatedLine().MsAt(now)};
+  return {EstimatedLine().term, EstimatedLine().base_ms, EstimatedLine().MsAt(now)};
 }
 
 // The latest time counts, even if an earlier one gave a higher estimate. The leader may have slowed
 // its clock down since then.
 void ClusterClock::Follow(const LeaderTime& time) {
-  if (time.term == term_ && time.time_ms < proven_.base_ms) return;
-  term_ = time.term;
-  proven_ = Line::Through(time.received_at, time.time_ms, time.time_ms);
+  if (time.term == proven_.term && time.time_ms < proven_.base_ms) return;
+  proven_ = Line::Through(time, time.time_ms);
 }
 
 void ClusterClock::Resume(std::uint64_t now, const std::vector<TimeEstimate>& voters,
@@ -46,19 +44,22 @@ void ClusterClock::Resume(std::uint64_t now, const std::vector<TimeEstimate>& vo
   for (const TimeEstimate& voter : voters) {
     // While the voter missed entries, the cluster's time may have run 1% slower than its estimate.
     const std::uint64_t missed_ms = proven_.base_ms - std::min(proven_.base_ms, voter.base_ms);
-    times_ms.push_back(voter.now_ms - std::min(voter.now_ms, missed_ms / 99));
+    // A change of leader that it has missed may have cost any amount of time.
+    const bool is_outdated = voter.term < proven_.term;
+    times_ms.push_back(is_outdated ? 0 : voter.now_ms - std::min(voter.now_ms, missed_ms / 99));
   }
   std::ranges::sort(times_ms, std::greater());
   if (times_ms[majority - 1] > NowMs(now))
-    proven_ = Line::Through(now, times_ms[majority - 1], proven_.base_ms);
+    proven_ = Line::Through({proven_.term, proven_.base_ms, now}, times_ms[majority - 1]);
   MarkInStep();
 }
 
-void ClusterClock::NoteOwnEntry(const LeaderTime& time) {
-  term_ = time.term;
+bool ClusterClock::NoteOwnEntry(const LeaderTime& time) {
+  const bool steps = time.time_ms > NowMs(time.received_at);
+  if (steps) proven_ = Line::Through(time, time.time_ms);
+  proven_.term = time.term;
   proven_.base_ms = time.time_ms;
-  if (time.time_ms > NowMs(time.received_at))
-    proven_ = Line::Through(time.received_at, time.time_ms, time.time_ms);
+  return steps;
 }
 
 void ClusterClock::Steer(std::uint64_t now, std::int64_t difference_ms) {

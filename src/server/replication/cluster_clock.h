@@ -28,10 +28,12 @@ struct LeaderTime {
 
 // One node's estimate of the cluster's time.
 struct TimeEstimate {
-  std::uint64_t base_ms = 0;  // the latest time that the node has received from a leader
+  // The latest time that the node has received from a leader, and the term of that leader.
+  std::uint64_t term = 0;
+  std::uint64_t base_ms = 0;
   std::uint64_t now_ms = 0;
 
-  static void Fields(auto& self, auto& visit) { visit(self.base_ms, self.now_ms); }
+  static void Fields(auto& self, auto& visit) { visit(self.term, self.base_ms, self.now_ms); }
 };
 
 // Bounds how far one system clock is ahead of the cluster's time. The delay of a report is known
@@ -68,25 +70,27 @@ class ClusterClock {
   // `voters` has the estimates of at least `majority` voters, which may include this node.
   void Resume(std::uint64_t now, const std::vector<TimeEstimate>& voters, std::size_t majority);
   // Notes the time of this leader's own entry, and steps forward if that is later than the clock.
-  void NoteOwnEntry(const LeaderTime& time);
+  // Returns whether it has stepped.
+  bool NoteOwnEntry(const LeaderTime& time);
   // Moves the clock towards the system clocks by at most 1% of the time since the previous call.
   void Steer(std::uint64_t now, std::int64_t difference_ms);
 
  private:
   // A time that advances with the monotonic clock. The offset wraps around like a signed number.
   struct Line {
-    static Line Through(std::uint64_t now, std::uint64_t time_ms, std::uint64_t base_ms) {
-      return {base_ms, time_ms * 1000 - now / 1000};
+    // Returns the line that is based on `base`, and has `time_ms` when that was received.
+    static Line Through(const LeaderTime& base, std::uint64_t time_ms) {
+      return {base.term, base.time_ms, time_ms * 1000 - base.received_at / 1000};
     }
     std::uint64_t MsAt(std::uint64_t now) const { return (now / 1000 + offset_micros) / 1000; }
 
+    std::uint64_t term = 0;
     std::uint64_t base_ms = 0;
     std::uint64_t offset_micros = 0;
   };
 
   const Line& EstimatedLine() const;
 
-  std::uint64_t term_;
   Line proven_;
   std::optional<Line> by_system_clock_;
   std::uint64_t steered_at_;

@@ -71,11 +71,14 @@ TEST(ClusterClockTest, ARestartAddsOnlyTheDowntimeThatAMajorityAttests) {
     std::uint64_t want_ms;
   };
   const Case cases[] = {
-      {"both agree", {kLoggedMs, kLoggedMs + kHourMs}, kHourMs},
-      {"the other clock is ahead", {kLoggedMs, kLoggedMs + 9 * kHourMs}, kHourMs},
-      {"this clock is ahead", {kLoggedMs, kLoggedMs + 2000}, 2000},
-      {"the other clock is far behind", {kLoggedMs, 5}, 0},
-      {"the other node has missed 99 s", {kLoggedMs - 99'000, kLoggedMs + kHourMs}, kHourMs - 1000},
+      {"both agree", {3, kLoggedMs, kLoggedMs + kHourMs}, kHourMs},
+      {"the other clock is ahead", {3, kLoggedMs, kLoggedMs + 9 * kHourMs}, kHourMs},
+      {"this clock is ahead", {3, kLoggedMs, kLoggedMs + 2000}, 2000},
+      {"the other node has missed a leader", {2, kLoggedMs, kLoggedMs + kHourMs}, 0},
+      {"the other clock is far behind", {3, kLoggedMs, 5}, 0},
+      {"the other node has missed 99 s",
+       {3, kLoggedMs - 99'000, kLoggedMs + kHourMs},
+       kHourMs - 1000},
   };
   for (const Case& one : cases) {
     ClusterClock clock = RestartedAfter(kHourMs);

@@ -108,7 +108,8 @@ bool LeaderTurns::HasNoTtl() {
 
 bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const SharedState& shared = context_.shared;
-  if (!leads() || turns_.size() >= kPendingTurnsMax) return false;
+  if (!leads() || turns_.size() >= kPendingTurnsMax || (!empty() && turns_.back().steps))
+    return false;
   const std::uint64_t now = context_.Now();
   std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
   // The Raft loop's clock follows a step when it appends the entry.
@@ -130,7 +131,10 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   turn.number = ++last_number_;
   turn.term = term_;
   turn.proposal.writes.below = below;
-  const bool saw_new_expiry = RunCommands(turn.proposal, runnable, now_ms);
+  // Commands wait for the step, because they would convert absolute times as before it.
+  turn.steps = steps;
+  service::FairQueue nothing;
+  const bool saw_new_expiry = RunCommands(turn.proposal, steps ? nothing : runnable, now_ms);
   const std::vector<Change>& changes = turn.proposal.writes.changes();
   if (needs_entry || saw_new_expiry || !turn.proposal.batch.empty() ||
       std::any_of(changes.begin(), changes.end(), Publishes)) {

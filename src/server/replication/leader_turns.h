@@ -71,6 +71,7 @@ class LeaderTurns {
     std::uint64_t term = 0;
     std::uint64_t barrier = 0;  // 0 if the turn has a log entry
     std::uint64_t proposed_at = 0;
+    bool steps = false;  // The turn steps the time forward.
   };
 
   bool leads() const;

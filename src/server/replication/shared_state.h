@@ -126,8 +126,8 @@ struct SharedState {
   std::uint64_t ClusterMs(std::uint64_t now) const {
     return (now / 1000 + time_offset_micros) / 1000;
   }
-  // Returns the time of the voters' system clocks if the cluster's time is far behind them and this
-  // node leads. Otherwise it returns 0.
+  // Returns the time of the voters' system clocks if the cluster's time is far behind them, and
+  // otherwise 0.
   std::uint64_t SystemMs(std::uint64_t now) const {
     const std::uint64_t offset = system_time_offset_micros;
     return offset == 0 ? 0 : (now / 1000 + offset) / 1000;

@@ -67,7 +67,8 @@ void TimeKeeper::OnReport(NodeId from, const NodeReport& report, const ClockRepo
   const std::uint64_t now_ms = MonotonicMs();
   if (clock == nullptr) {
     // In a cluster with such nodes, the time has always been the median of the system clocks.
-    reports_[from] = {now_ms, now_ms, 0, report.wall_ms, {report.wall_ms, report.wall_ms}};
+    reports_[from] = {
+        now_ms, now_ms, 0, report.wall_ms, {UINT64_MAX, report.wall_ms, report.wall_ms}};
     return;
   }
   reports_[from] = {now_ms, std::min(clock->echo_ms, now_ms), clock->sent_at_ms, report.wall_ms,
@@ -86,7 +87,11 @@ void TimeKeeper::Advance() {
   SharedState& shared = context_.shared;
   if (const std::optional<LeaderTime> time = group_.TakeAppendedTime()) {
     const bool is_current = time->term == group_.state().term;
-    is_current&& shared.time_term == time->term ? clock_.NoteOwnEntry(*time) : clock_.Follow(*time);
+    if (!is_current || shared.time_term != time->term) {
+      clock_.Follow(*time);
+    } else if (clock_.NoteOwnEntry(*time)) {
+      CompareClocks();
+    }
     if (is_current) clock_.MarkInStep();
   }
   if (group_.leads() && !keeps_time()) TakeOver();
@@ -100,12 +105,12 @@ void TimeKeeper::TakeOver() {
     std::vector<TimeEstimate> voters = {clock_.Estimate(context_.Now())};
     for (const auto& [node, peer] : reports_) {
       if (!members.IsVoter(node)) continue;
-      voters.push_back(
-          {peer.estimate.base_ms, peer.estimate.now_ms + (MonotonicMs() - peer.received_at)});
+      voters.emplace_back(peer.estimate).now_ms += MonotonicMs() - peer.received_at;
     }
     if (voters.size() < members.majority()) return;
     clock_.Resume(context_.Now(), voters, members.majority());
   }
+  CompareClocks();  // The first turn may already convert absolute times.
   SharedState& shared = context_.shared;
   shared.time_offset_micros = clock_.offset_micros();
   shared.time_term = group_.state().term;
@@ -165,27 +170,34 @@ std::optional<ClockInterval> TimeKeeper::IntervalOf(NodeId node) const {
                        peer.sent_after != 0 ? ahead_if_sent_at(peer.sent_after) + 1 : kUnboundedMs};
 }
 
-void TimeKeeper::Sweep() {
-  SharedState& shared = context_.shared;
+bool TimeKeeper::CompareClocks() {
   const Membership& members = group_.members();
-  std::erase_if(reports_,
-                [&](const auto& report) { return members.Find(report.first) == nullptr; });
-  if (!clock_.is_in_step()) return;
-
   std::vector<ClockInterval> clocks;
   for (const Member& member : members.members) {
     const std::optional<ClockInterval> interval = IntervalOf(member.id);
     if (member.voter && interval && peers_.IsLive(member.id)) clocks.push_back(*interval);
   }
-  if (clocks.size() >= members.majority())
-    difference_ms_ = AgreedDifferenceMs(clocks, members.majority());
-  const bool is_agreed = keeps_time() && clocks.size() >= members.majority();
-  const std::uint64_t now = context_.Now();
-  clock_.Steer(now, is_agreed ? difference_ms_ : 0);
-  const bool is_behind = is_agreed && difference_ms_ >= kClockDifferenceMsMin;
+  SharedState& shared = context_.shared;
+  if (clocks.size() < members.majority()) {
+    shared.system_time_offset_micros = 0;
+    return false;
+  }
+  difference_ms_ = AgreedDifferenceMs(clocks, members.majority());
   shared.system_time_offset_micros =
-      is_behind ? clock_.offset_micros() + static_cast<std::uint64_t>(difference_ms_) * 1000 : 0;
+      difference_ms_ >= kClockDifferenceMsMin
+          ? clock_.offset_micros() + static_cast<std::uint64_t>(difference_ms_) * 1000
+          : 0;
   shared.clock_lead_ms = std::abs(difference_ms_) >= kClockDifferenceMsMin ? -difference_ms_ : 0;
+  return true;
+}
+
+void TimeKeeper::Sweep() {
+  const Membership& members = group_.members();
+  std::erase_if(reports_,
+                [&](const auto& report) { return members.Find(report.first) == nullptr; });
+  if (!clock_.is_in_step()) return;
+  const bool steers = CompareClocks() && keeps_time();
+  clock_.Steer(context_.Now(), steers ? difference_ms_ : 0);
   StoreSystemClock();
 }
 

@@ -59,6 +59,8 @@ class TimeKeeper {
   void TakeOver();
   void RequestEntry();
   std::optional<ClockInterval> IntervalOf(NodeId node) const;
+  // Publishes how the system clocks differ from the time. Returns false if too few are known.
+  bool CompareClocks();
   void StoreSystemClock();
 
   const NodeContext& context_;

@@ -153,6 +153,45 @@ CLUSTER_TEST(ClusterTimeTest, AFirstNodeWithASlowClockIsOverruledUnlessATtlWasSe
   EXPECT_THAT(Ask(0, "BEACH.CLUSTER STEP-TIME FORCE"), HasSubstr("cannot step back"));
 }
 
+CLUSTER_TEST(ClusterTimeTest, AbsoluteTimesAreRightImmediatelyAfterAStepOrARestart) {
+  Form(3);
+  const auto expect_conversion = [&](std::int64_t error_ms) {
+    const std::int64_t at_ms = static_cast<std::int64_t>(TrueMs(*this)) + error_ms + 50'000;
+    EXPECT_THAT(Ask(0, "SET a 1 PXAT " + std::to_string(at_ms) + "\nTTL a"),
+                testing::AnyOf("OK, 50", "OK, 49"));
+  };
+  SetAllClocks(*this, kDayMs);
+  WaitUntil("the time has stepped",
+            [&] { return ServiceOf(0).log.NowMs() > TrueMs(*this) + 1000; });
+  expect_conversion(kDayMs);
+  SetAllClocks(*this, 0);
+  Pass(1500);
+  for (int i = 0; i < 3; ++i) Crash(i);
+  for (int i = 0; i < 3; ++i) Start(i);
+  expect_conversion(0);
+}
+
+CLUSTER_TEST(ClusterTimeTest, ALeaderThatReturnsKnowsThatATtlWasSetMeanwhile) {
+  Form(3);
+  TransferTo(*this, 1);
+  EXPECT_EQ(Ask(1, "SET lease 1 EX 1000"), "OK");
+  TransferTo(*this, 0);
+  SetAllClocks(*this, kDayMs);
+  Pass(2000);
+  EXPECT_EQ(Ask(0, "EXISTS lease"), "1");
+}
+
+CLUSTER_TEST(ClusterTimeTest, AReadWaitsOnlyOnceWhileKeysKeepExpiring) {
+  Form(3);
+  std::string sets;
+  for (int n = 0; n < 1000; ++n)
+    sets += "SET key" + std::to_string(n) + " 1 PX " + std::to_string(100 + n) + "\n";
+  Ask(0, sets + "PING");
+  for (int i = 0; i < 3; ++i) machine(i).network().SetDelay(5 * kMillisecond);
+  Pass(150);
+  EXPECT_GT(std::stoi(Ask(0, "DBSIZE")), 800);
+}
+
 CLUSTER_TEST(ClusterTimeTest, EveryKindOfReadFindsAKeyExpiredAtOnceAndItNeverReturns) {
   using server_model::Wire;
   Form(3);
