@@ -142,7 +142,6 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
     parts.group->OnCommitNotice(from, *notice);
   } else if (const auto* read = std::get_if<ReadRequest>(&message)) {
     parts.reads.OnRequest(from, *read);
-    parts.time.OnReadRequest(from);
   } else if (const auto* time = std::get_if<TimeRequest>(&message)) {
     parts.time.OnRequest(*time);
   } else if (const auto* reply = std::get_if<ReadReply>(&message)) {

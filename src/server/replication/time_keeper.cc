@@ -146,12 +146,6 @@ void TimeKeeper::OnRequest(const TimeRequest& request) const {
   });
 }
 
-void TimeKeeper::OnReadRequest(NodeId from) const {
-  constexpr std::uint64_t kLagMsMax = 50;
-  if (peers_.VersionOf(from) == kFirstVersion)
-    OnRequest({clock_.NowMs(context_.Now()) - kLagMsMax});
-}
-
 // ---- the system clocks --------------------------------------------------------------------------
 
 std::optional<ClockInterval> TimeKeeper::IntervalOf(NodeId node) const {

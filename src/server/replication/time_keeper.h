@@ -31,8 +31,6 @@ class TimeKeeper {
   // Forgets the peer's monotonic clock, because its machine may have restarted.
   void OnLinkUp(NodeId peer);
   void OnRequest(const TimeRequest& request) const;
-  // Keeps the logged time recent for the reads of a node that cannot send a TimeRequest.
-  void OnReadRequest(NodeId from) const;
 
   // Follows the log, and passes on the requests of reads. The loop calls this in each iteration.
   void Advance();

@@ -203,6 +203,7 @@ CLUSTER_TEST(ClusterTimeTest, EveryKindOfReadFindsAKeyExpiredAtOnceAndItNeverRet
       [&](int i) { return Ask(i, "GET other\nMGET other shell"); },
       [&](int i) { return Ask(i, "KEYS *"); },
       [&](int i) { return Ask(i, "SCAN 0"); },
+      [&](int i) { return Ask(i, "RANDOMKEY"); },
       [&](int i) { return Ask(i, "BEACH.RANGE a z"); },
       [&](int i) { return Ask(i, "DBSIZE") == "0" ? "" : "shell"; },
       [&](int i) {

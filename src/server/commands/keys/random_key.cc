@@ -49,6 +49,13 @@ class TurnKeyIterator {
   Status status_;
 };
 
+// A cluster's database hides keys only up to the logged time. A turn's scan hides the others
+// itself.
+bool IsAtExpiredKey(Call& call, const KeyIterator& keys) {
+  return call.HasExpired(keys.at().expires_at_ms());
+}
+bool IsAtExpiredKey(Call& /*call*/, const TurnKeyIterator& /*keys*/) { return false; }
+
 // Picks a random key without reading all keys. It treats the keys as a trie, descends into a random
 // branch until few keys remain, and picks one of them. If large values use up the work limit first,
 // it returns one of the keys that it has seen so far. open(range, order) returns an iterator.
@@ -63,7 +70,7 @@ Status ReplyRandomKey(Call& call, Open open) {
     auto few = open(range, ScanOrder::kForward);
     for (std::uint64_t seen = 0;
          few.Valid() && (seen == 0 || (seen < kCandidates && call.work() < work_end)); few.Next()) {
-      if (random.OneIn(++seen)) chosen = few.key();
+      if (random.OneIn(++seen) && !IsAtExpiredKey(call, few)) chosen = few.key();
     }
     RETURN_IF_ERROR(few.status());
     if (!few.Valid() || call.work() >= work_end) break;
