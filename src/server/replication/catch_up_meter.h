@@ -16,10 +16,13 @@ class CatchUpMeter {
   // `excess` is the size of the entries that the member has not applied, beyond the size that is
   // kept for any live member. It is 0 while the member needs a snapshot.
   void Update(std::uint64_t now, const NodeReport& report, std::uint64_t excess) {
-    const bool has_fetched =
-        std::exchange(bytes_done_, report.snapshot_bytes_done) < report.snapshot_bytes_done;
-    const bool is_verifying = report.snapshot_bytes > 0 && bytes_done_ == report.snapshot_bytes;
-    if (has_fetched || is_verifying) fetches_until_ = now + kStandstillNanos;
+    if (report.snapshot_bytes == 0 || fetch_began_at_ == 0) fetch_began_at_ = now;
+    if (std::exchange(bytes_done_, report.snapshot_bytes_done) < report.snapshot_bytes_done) {
+      // The reports do not change while the member verifies the files, which reads each byte once.
+      const bool verifies = bytes_done_ == report.snapshot_bytes;
+      fetches_until_ =
+          now + (verifies ? kWindowNanos + 2 * (now - fetch_began_at_) : kStandstillNanos);
+    }
     if (std::exchange(applied_, report.applied_index) != report.applied_index)
       applies_until_ = now + kStandstillNanos;
 
@@ -30,7 +33,7 @@ class CatchUpMeter {
       is_falling_behind_ = window_ && excess >= window_->excess;
       window_ = {now + kWindowNanos, excess};
     }
-    is_fetching_ = now < fetches_until_;
+    is_fetching_ = report.snapshot_bytes > 0 && now < fetches_until_;
     is_closing_in_ = now < applies_until_ && !is_falling_behind_;
   }
 
@@ -50,6 +53,7 @@ class CatchUpMeter {
 
   std::uint64_t bytes_done_ = 0;
   std::uint64_t applied_ = 0;
+  std::uint64_t fetch_began_at_ = 0;
   std::uint64_t fetches_until_ = 0;
   std::uint64_t applies_until_ = 0;
   std::optional<Window> window_;

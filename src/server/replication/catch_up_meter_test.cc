@@ -44,7 +44,8 @@ TEST(CatchUpMeterTest, AFetchCountsWhileBytesArriveOrAreVerified) {
   EXPECT_TRUE(is_fetching_at(11, 10));
   EXPECT_FALSE(is_fetching_at(12, 10));
   EXPECT_TRUE(is_fetching_at(13, 100));
-  EXPECT_TRUE(is_fetching_at(500, 100));
+  EXPECT_TRUE(is_fetching_at(90, 100));
+  EXPECT_FALSE(is_fetching_at(100, 100)) << "the verification hangs";
 }
 
 }  // namespace
