@@ -58,10 +58,11 @@ struct NodeHealth {
   std::uint64_t free_bytes = UINT64_MAX;   // on its disk
   bool is_damaged =
       false;  // A read has found corruption, even if another condition is more urgent.
+  bool has_live_readers = false;  // see CommitPacing
 
   static void Fields(auto& self, auto& visit) {
     visit(self.condition, self.ready, self.sync_micros, self.silent_voters, self.free_bytes,
-          self.is_damaged);
+          self.is_damaged, self.has_live_readers);
   }
 };
 

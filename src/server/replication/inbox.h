@@ -31,6 +31,14 @@ class Inbox {
     if (wake_) wake_();
   }
 
+  // Works like Post, but leaves a sleeping owner asleep until the next Post or Notify.
+  template <typename Add>
+  void PostQuietly(Add add) EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    add(input_);
+    has_input_ = true;
+  }
+
   // Makes the owner look at the shared state again.
   void Notify() {
     Post([](Input& /*input*/) {});

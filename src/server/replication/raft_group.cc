@@ -271,14 +271,13 @@ void RaftGroup::Send(const RaftMessage& message) {
   if (!message.entries.empty() && message.entries.back().size >= kLargeEntryBytes) SendKeepAlives();
 }
 
-void RaftGroup::SendPending() {
+void RaftGroup::SendWaiting() {
+  if (!context_.shared.failed) outbox_->SendWaiting();
+}
+
+void RaftGroup::AnnounceCommit(NodeId to) {
   if (context_.shared.failed) return;
-  outbox_->SendWaiting();
-  if (state().role != CoreState::Role::kLeader) return;
-  for (const Member& member : members_.members) {
-    outbox_->AnnounceCommit(member.id, state().term,
-                            std::min(state().commit, core_->Matched(member.id)));
-  }
+  outbox_->AnnounceCommit(to, state().term, std::min(state().commit, core_->Matched(to)));
 }
 
 // Keeps the leadership alive between the pieces of a very large write. The messages bypass the
@@ -365,6 +364,7 @@ void RaftGroup::PassCommitted() {
        unapplied_.pop_front())
     unapplied_bytes_ -= unapplied_.front().second;
 
+  const bool led = leads();
   std::vector<LogEntry> entries;
   std::uint64_t bytes = 0;
   const auto may_pass = [&] {
@@ -385,17 +385,21 @@ void RaftGroup::PassCommitted() {
     unapplied_.emplace_back(passed_.index, bytes);
     unapplied_bytes_ += bytes;
     core_->Applied(passed_.index);
+    // The followers resend their undecided writes once they have applied the leader's first entry.
+    if (!led && leads()) core_->Ping();
     Drain();
     if (members_index_ >= entries.front().index) RecordCommit();
   }
   has_backlog_ = may_pass();
 
   if (entries.empty() && leadership() == passed_leadership_) return;
-  passed_leadership_ = leadership();
-  context_.shared.sequencer_inbox.Post([&](SequencerInput& input) {
+  const bool has_new_leader = std::exchange(passed_leadership_, leadership()) != leadership();
+  context_.shared.sequencer_inbox.PostQuietly([&](SequencerInput& input) {
     input.leadership = passed_leadership_;
     std::move(entries.begin(), entries.end(), std::back_inserter(input.committed));
   });
+  if (has_new_leader || state().role == CoreState::Role::kLeader)
+    context_.shared.sequencer_inbox.Notify();
 }
 
 }  // namespace beachdb::cluster

@@ -66,6 +66,8 @@ class RaftGroup {
   }
   // Returns whether there is work that does not wait for any event.
   bool has_work() const { return unconfirmed_ != 0 || has_backlog_; }
+  // Returns the size of the entries that were passed, but are not applied yet.
+  std::uint64_t unapplied_bytes() const { return unapplied_bytes_; }
   // Returns why the log has no room for new entries, if that is so.
   const Status& log_space() const { return log_space_; }
   const ClusterCounters& counters() const { return counters_; }
@@ -95,11 +97,14 @@ class RaftGroup {
 
   // Buffers the entries that the core wants to store, and sends its messages.
   void Drain();
-  // Sends the entries that have waited for their links, and announces new commits.
-  void SendPending();
+  // Sends the entries that have waited for their links.
+  void SendWaiting();
+  // Tells a follower the commit index, unless it knows it. REQUIRES: this node is the leader.
+  void AnnounceCommit(NodeId to);
   // Makes everything that is buffered durable, and tells the core.
   void Persist();
-  // Passes newly committed entries and any change of leadership to the sequencer.
+  // Passes newly committed entries and any change of leadership to the sequencer. A follower's
+  // sequencer is not woken for the entries (see CommitPacing).
   void PassCommitted();
 
   std::vector<Ready::ConfirmedRead> TakeConfirmedReads() { return std::exchange(reads_, {}); }

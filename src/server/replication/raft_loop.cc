@@ -34,6 +34,7 @@ Role RoleOf(const RaftGroup& group, NodeId self, std::uint64_t not_member_at) {
 RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
     : group(std::move(raft_group)),
       relay(*loop.transport_),
+      pacing(loop.context_, *group, *loop.peers_),
       reads(loop.context_, *group, *loop.peers_),
       changes(loop.context_, *group, *loop.peers_),
       join(loop.context_, loop.identity_, *group, *loop.peers_, changes),
@@ -142,8 +143,10 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
     parts.group->OnCommitNotice(from, *notice);
   } else if (const auto* read = std::get_if<ReadRequest>(&message)) {
     parts.reads.OnRequest(from, *read);
+    parts.pacing.NoteRead(from);
   } else if (const auto* time = std::get_if<TimeRequest>(&message)) {
     parts.time.OnRequest(*time);
+    parts.pacing.NoteRead(from);
   } else if (const auto* reply = std::get_if<ReadReply>(&message)) {
     parts.reads.OnReply(*reply);
   } else if (const auto* report = std::get_if<NodeReport>(&message)) {
@@ -218,6 +221,8 @@ void RaftLoop::Iterate(LoopInput input) {
   if (now_ >= tick_at_) {
     tick_at_ = now_ + group.TickNanos();
     group.core().Tick();
+    parts_->pacing.OnTick();
+    if (parts_->pacing.HasLiveReaders() != health_.has_live_readers) periodic_at_ = 0;
   }
   group.Drain();
   group.PassCommitted();
@@ -229,11 +234,13 @@ void RaftLoop::Iterate(LoopInput input) {
   if (now_ >= periodic_at_ || !input.calls.empty()) DoPeriodicWork();
   parts_->reads.Advance();
   parts_->time.Advance();
-  group.SendPending();
+  group.SendWaiting();
+  parts_->pacing.Advance();
 
   group.Persist();
   group.PassCommitted();
-  group.SendPending();
+  group.SendWaiting();
+  parts_->pacing.Advance();
   parts_->time.Advance();
   parts_->reads.Advance();
   parts_->snapshots.Advance();
@@ -293,6 +300,7 @@ void RaftLoop::UpdateHealth() {
   const Condition previous = std::exchange(health_, monitor.health()).condition;
   status_.SetCondition(health_.condition, monitor.keeps_up());
   health_.ready = shared.ready;
+  health_.has_live_readers = parts_->pacing.HasLiveReaders();
   group.core().SetCampaign(monitor.may_campaign() ? Core::Campaign::kAllowed
                                                   : Core::Campaign::kForbidden);
   if (previous != Condition::kEngineHangs || health_.condition == previous) return;

@@ -18,6 +18,7 @@
 
 #include "peers/transport.h"
 #include "replication/admin_calls.h"
+#include "replication/commit_pacing.h"
 #include "replication/health_monitor.h"
 #include "replication/join_requests.h"
 #include "replication/log_retention.h"
@@ -53,6 +54,7 @@ class RaftLoop final : private PeerHandler {
 
     const std::unique_ptr<RaftGroup> group;
     MessageRelay relay;
+    CommitPacing pacing;
     ReadRounds reads;
     MembershipChanges changes;
     JoinRequests join;

@@ -121,6 +121,7 @@ struct Service {
   Channels channels;
   RelaxedAtomic broadcasts_pending;
   RelaxedAtomic undelivered_bytes;  // of the pub/sub messages in those broadcasts
+  RelaxedAtomic stale_readers;      // the number of connections that have sent READONLY
   // Counts the times that this node has skipped log entries, and with them pub/sub messages.
   RelaxedAtomic message_gaps;
   const std::unique_ptr<Tracking> tracking;

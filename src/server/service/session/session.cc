@@ -98,7 +98,8 @@ void Session::Reset() {
   authenticator_.LogOut();
   scans_.reset();
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
-  buffered = stale_reads_ = false;
+  buffered = false;
+  SetStaleReads(false);
   deadline = database_ = 0;
   service_.clients.Update(id_, [](ClientInfo& info) { info.Reset(); });
   CurrentUser();
@@ -165,6 +166,11 @@ bool Session::IsAnsweredHere(const CommandSpec& spec) const {
 void Session::SetDatabase(std::uint8_t database) {
   if (std::exchange(database_, database) != database)
     service_.clients.Update(id_, [database](ClientInfo& info) { info.database = database; });
+}
+
+void Session::SetStaleReads(bool on) {
+  if (std::exchange(stale_reads_, on) == on) return;
+  on ? static_cast<void>(service_.stale_readers.Add()) : service_.stale_readers.Subtract();
 }
 
 bool Session::DependsOnDatabase(const CommandSpec* spec, Arguments args) const {
@@ -343,7 +349,7 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
 void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pipeline& pipeline) {
   Command command{&spec, request.id, database_, buffered || request.buffered};
   if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
-    stale_reads_ = spec.is(Special::kReadOnly);
+    SetStaleReads(spec.is(Special::kReadOnly));
   if (spec.NeedsBarrier()) {
     pipeline.reads_data = true;
     pipeline.reads_bodies = pipeline.reads_bodies || spec.has(kReadsBodies);
@@ -364,7 +370,7 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
 void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
   if (changes_ != nullptr && pipeline.selected) {
     changes_->ApplyLabels(service_.clients);
-    stale_reads_ = changes_->stale_reads.value_or(stale_reads_);
+    SetStaleReads(changes_->stale_reads.value_or(stale_reads_));
   }
   if (const auto selected = std::exchange(pipeline.selected, std::nullopt);
       selected && selected->command > selected_at_)

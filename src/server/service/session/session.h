@@ -101,6 +101,7 @@ class Session {
   // Returns the database that the next command uses, which a queued SELECT may have changed.
   std::uint8_t NextDatabase() const { return transaction_.selected_database().value_or(database_); }
   void SetDatabase(std::uint8_t database);
+  void SetStaleReads(bool on);
   // Returns whether the command needs to know which logical database is selected. Such a command
   // must wait until an earlier transaction that contains a SELECT has finished (see
   // database_undecided_).
