@@ -176,6 +176,13 @@ void RaftGroup::OnLinkChange(NodeId node) {
   Drain();
 }
 
+void RaftGroup::StartRead(std::uint64_t number, std::span<const NodeId> voters) {
+  read_voters_ = voters;
+  core_->Read(number);
+  Drain();
+  read_voters_ = {};
+}
+
 void RaftGroup::Propose(std::vector<ProposedEntry>& proposals) {
   std::move(proposals.begin(), proposals.end(), std::back_inserter(waiting_));
   while (!waiting_.empty() && (waiting_.front().term != state().term || !leads()))
@@ -267,6 +274,9 @@ void RaftGroup::DrainWith(std::uint64_t first_index, std::span<const Payload> pa
 void RaftGroup::Send(const RaftMessage& message) {
   if (message.type == MessageType::kSnapshot) return snapshot_needs_.push_back(message.to);
   if (message.type == MessageType::kHeartbeatResponse && steps_commit_notice_) return;
+  if (message.type == MessageType::kHeartbeat && !read_voters_.empty() &&
+      std::ranges::count(read_voters_, message.to) == 0)
+    return;
   outbox_->Send(message);
   if (!message.entries.empty() && message.entries.back().size >= kLargeEntryBytes) SendKeepAlives();
 }

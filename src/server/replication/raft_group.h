@@ -83,6 +83,8 @@ class RaftGroup {
   void Step(NodeId from, const RaftFrame& frame);
   void OnCommitNotice(NodeId from, const CommitNotice& notice);
   void OnLinkChange(NodeId node);
+  // Starts a read round (see Core::Read) that asks only `voters`, or all members if that is empty.
+  void StartRead(std::uint64_t number, std::span<const NodeId> voters);
   void Propose(std::vector<ProposedEntry>& proposals);  // may be empty, to retry waiting ones
   // Proposes new members, which differ from the current ones in at most one member. Does nothing if
   // another change or a transfer of leadership is in progress.
@@ -148,6 +150,7 @@ class RaftGroup {
   std::vector<NodeId> snapshot_needs_;
   bool wants_snapshot_ = false;
   bool steps_commit_notice_ = false;
+  std::span<const NodeId> read_voters_;  // is set during StartRead
   std::optional<LeaderTime> appended_time_;
 
   Membership members_;

@@ -138,6 +138,7 @@ void RaftLoop::OnMessage(NodeId from, std::string_view bytes) {
 void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
   Parts& parts = *parts_;
   if (const auto* frame = std::get_if<RaftFrame>(&message)) {
+    parts.reads.OnRaftMessage(from, frame->header);
     parts.group->Step(from, *frame);
   } else if (const auto* notice = std::get_if<CommitNotice>(&message)) {
     parts.group->OnCommitNotice(from, *notice);
@@ -222,6 +223,7 @@ void RaftLoop::Iterate(LoopInput input) {
     tick_at_ = now_ + group.TickNanos();
     group.core().Tick();
     parts_->pacing.OnTick();
+    parts_->reads.OnTick();
     if (parts_->pacing.HasLiveReaders() != health_.has_live_readers) periodic_at_ = 0;
   }
   group.Drain();

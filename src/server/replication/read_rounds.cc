@@ -1,5 +1,8 @@
 #include "replication/read_rounds.h"
 
+#include <algorithm>
+#include <utility>
+
 namespace beachdb::cluster {
 
 void ReadRounds::NoteLeadership() {
@@ -8,6 +11,7 @@ void ReadRounds::NoteLeadership() {
   request_.reset();
   waiting_.clear();
   in_round_.clear();
+  quickest_.clear();
 }
 
 void ReadRounds::Advance() {
@@ -74,8 +78,27 @@ void ReadRounds::StartRound() {
   });
   if (in_round_.empty()) return;
   round_number_ = ++last_number_;
-  group_.core().Read(round_number_);
-  group_.Drain();
+  // A follower that is writing entries would answer only after its sync.
+  const auto is_idle = [this](NodeId node) {
+    return group_.core().Matched(node) == group_.state().last_index;
+  };
+  round_asks_all_ = quickest_.size() + 1 < group_.members().majority() ||
+                    !std::ranges::all_of(quickest_, is_idle);
+  if (round_asks_all_) quickest_.clear();
+  group_.StartRead(round_number_, quickest_);
+}
+
+void ReadRounds::OnRaftMessage(NodeId from, const RaftMessage& message) {
+  const Membership& members = group_.members();
+  if (message.type == RaftMessage::Type::kHeartbeatResponse && message.context == round_number_ &&
+      !in_round_.empty() && quickest_.size() + 1 < members.majority() && members.IsVoter(from) &&
+      std::ranges::count(quickest_, from) == 0)
+    quickest_.push_back(from);
+}
+
+void ReadRounds::OnTick() {
+  quickest_.clear();
+  if (!std::exchange(round_asks_all_, true) && !in_round_.empty()) group_.core().Ping();
 }
 
 void ReadRounds::FinishRound() {

@@ -2,6 +2,9 @@
 // has at most one request at the leader, which covers all barriers that were requested before it.
 // The leader confirms all waiting requests with one round of heartbeats.
 //
+// A round needs only a majority. The first round after a tick asks all voters, and the later ones
+// ask only those that have answered it first. A round that is still open at a tick goes to all.
+//
 // Only the Raft loop uses this class.
 #pragma once
 
@@ -22,6 +25,8 @@ class ReadRounds {
   void OnRequest(NodeId from, const ReadRequest& request);
   void OnReply(const ReadReply& reply);
   void OnLinkUp(NodeId node);
+  void OnRaftMessage(NodeId from, const RaftMessage& message);
+  void OnTick();
 
   // Answers the confirmed requests, and starts the next request and the next round.
   void Advance();
@@ -58,6 +63,8 @@ class ReadRounds {
   std::vector<Waiter> waiting_;
   std::vector<Waiter> in_round_;
   std::uint64_t round_number_ = 0;
+  bool round_asks_all_ = true;
+  std::vector<NodeId> quickest_;
 };
 
 }  // namespace beachdb::cluster

@@ -52,6 +52,27 @@ CLUSTER_TEST(ClusterReadTest, AStaleReadSeesAWriteWithinMilliseconds) {
   }
 }
 
+CLUSTER_TEST(ClusterReadTest, ReadsAskOneFollowerAndWaitAtMostATickIfThatOneFails) {
+  Form(3);
+  RespClient client = Connect(0);
+  const auto sent = [&] {
+    return lan.BytesSent(machine(0).network(), machine(1).network()) +
+           lan.BytesSent(machine(0).network(), machine(2).network());
+  };
+  const std::uint64_t before = sent();
+  for (int round = 0; round < 1000; ++round) ASSERT_EQ(client.Ask("GET a"), "nil");
+  EXPECT_LT(sent() - before, 1000 * 45u) << "one heartbeat has about 30 bytes";
+  for (const int silent : {1, 2, 1, 2}) {
+    Block(silent, 0);
+    for (int round = 0; round < 100; ++round) {
+      const std::uint64_t began = NowMs();
+      ASSERT_EQ(client.Ask("GET a"), "nil");
+      ASSERT_LE(NowMs() - began, 12u);
+    }
+    Heal();
+  }
+}
+
 CLUSTER_TEST(ClusterReadTest, AScanContinuesOnAnyNode) {
   Form(3);
   EXPECT_EQ(Ask(1, "MSET a 1 b 1 c 1 d 1 e 1 f 1 g 1"), "OK");
