@@ -1,13 +1,12 @@
 // The arithmetic of the cluster's time, which decides when keys expire. It uses no clock and no
-// I/O. Every `now` is a reading of this node's monotonic clock, in nanoseconds. Thread safety:
-// none.
+// I/O. Every `now` is a reading of this node's monotonic clock, in nanoseconds.
+// Thread safety: none.
 //
 // The rules keep one promise: a TTL never ends more than 1% early, whatever the message delays are,
 // while at most a minority of the voters' system clocks is wrong.
 //   1. The time advances with the leader's monotonic clock.
-//   2. Every other node counts on from the latest time that it has received (Follow). It is
-//   therefore
-//      never ahead of the leader, and continues from there if it becomes the leader.
+//   2. Every other node counts on from the latest time that it has received (Follow), and
+//      continues from there if it becomes the leader.
 //   3. System clocks correct the time by at most 1%, and only if a majority agrees (Steer).
 //   4. A node that leads right after its start adds the downtime that a majority attests (Resume).
 #pragma once

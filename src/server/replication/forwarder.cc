@@ -109,8 +109,7 @@ void Forwarder::AnswerLost(Sent& sent, std::size_t commands, const char* why) {
   Answer(sent);
 }
 
-// The commands may have written nothing, and then no entry records them. The barrier covers that
-// case.
+// The commands may have written nothing, and then no entry records them. A barrier covers that too.
 void Forwarder::HoldReply(std::uint64_t sequence, Sent sent) {
   context_.shared.sequencer_awaits_barrier = true;
   sent.barrier = context_.service.log.RequestBarrier();

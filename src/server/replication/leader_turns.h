@@ -7,9 +7,7 @@
 //   3. A turn has succeeded when its entry is applied. It has failed when an entry of a later term
 //      is applied first. A truncation of the log decides nothing, because the entry can return.
 //   4. A turn that has written nothing, and has seen no key expire, needs no entry. It waits for
-//   the
-//      earlier turns, and for a barrier or a later entry that shows that this node was still
-//      leading.
+//      the earlier turns, and for a barrier or a later entry that shows that this node still led.
 //   5. The commands of a failed turn run again, under whichever leader follows.
 //
 // Only the sequencer's thread uses this class.

@@ -2,9 +2,8 @@
 // the core does not know. This class uses that to send each entry to a follower once:
 //
 //   - While a link has enough queued, further appends wait here. They hold only the outlines of
-//   their
-//     entries, so a slow follower costs little memory. Dropping one would make the follower reject
-//     all later ones, which the core would then send again.
+//     their entries, so a slow follower costs little memory. Dropping one would make the follower
+//     reject all later ones, which the core would then send again.
 //   - The core repeats an unanswered append after each heartbeat. The entries that the link has
 //     already got are left out of it, until the follower rejects an append.
 //

@@ -175,8 +175,7 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
   if (broadcast != nullptr) service_.host.Deliver(broadcast);
 }
 
-// ---- routing
-// ----------------------------------------------------------------------------------------
+// ---- routing ------------------------------------------------------------------------------------
 
 void ReplicatedSequencer::RouteWaiting() {
   const bool is_local = leadership_.leader == context_.id;

@@ -19,9 +19,8 @@ namespace {
 void DropSubscribers(Service& service, const Audiences& audiences) {
   for (const auto& audience : audiences) {
     service.logger.Warning(
-        fmt::format("dropping the {} subscribers of '{}', because messages arrive faster than this "
-                    "node delivers "
-                    "them, and fill a quarter of client-memory",
+        fmt::format("dropping the {} subscribers of '{}', because messages arrive faster than "
+                    "this node delivers them, and fill a quarter of client-memory",
                     audience->connections.size(), EscapeBytes(audience->subscription.name)));
     for (const std::uint64_t connection : audience->connections) {
       service.metrics.dropped_stalled.Add();
