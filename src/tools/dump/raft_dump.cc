@@ -160,6 +160,13 @@ class RaftDumper {
       out_(DumpLine::PartOf(message.is_sharded ? "spublish" : "publish")
                .Bytes("channel", message.channel)
                .Bytes("text", message.text));
+    for (const cluster::WatchedKey& watched : entry.watched) {
+      out_(DumpLine::PartOf("watch")
+               .Number("number", watched.watch)
+               .Bytes("key", watched.key)
+               .Number("present", watched.is_present ? 1 : 0)
+               .Number("first_expiry_ms", watched.first_expiry_ms));
+    }
     if (const auto& range = entry.compare)
       out_(DumpLine::PartOf("compare").Bytes("from", range->from).Bytes("to", range->to));
     return entry.batch.empty() ? OkStatus() : DumpBatch(entry.batch);
