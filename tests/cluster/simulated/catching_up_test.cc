@@ -47,6 +47,7 @@ CLUSTER_TEST(CatchingUpTest, ANewNodeNeedsOneSnapshotHoweverMuchIsWrittenMeanwhi
 
 CLUSTER_TEST(CatchingUpTest, AFetchThatAlwaysFailsHoldsNeitherTheLogNorOldData) {
   Form(3);
+  Pass(5000);  // The snapshots with which the followers have joined hold the log for this long.
   for (const char* prefix : {"a", "b", "c", "d", "e", "f", "g", "h"})
     WriteBeyondTheLog(*this, prefix);
   const int small = AddNode();

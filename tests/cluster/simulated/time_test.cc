@@ -240,7 +240,8 @@ CLUSTER_TEST(ClusterTimeTest, ReadsOfLiveKeysNeedNoEntryAndShowTheCurrentTtl) {
 
 CLUSTER_TEST(ClusterTimeTest, StaleReadsHideExpiredKeysWithoutALeaderButDeleteNothing) {
   Form(3);
-  EXPECT_EQ(Ask(2, "SET a 1 PX 1500\nSET b 1\nGET a"), "OK, OK, \"1\"");
+  EXPECT_EQ(Ask(2, "SET a 1 PX 1500\nSET b 1"), "OK, OK");
+  EXPECT_EQ(Ask(2, "GET a"), "\"1\"");
   Isolate(2);
   EXPECT_EQ(Ask(0, "PERSIST a"), "1");
   Pass(1600);
