@@ -40,9 +40,18 @@ TEST(RaftEntryTest, AMalformedPayloadIsCorruptionAndANewerOneIsNotSupported) {
     EXPECT_EQ(DecodeEntry(good.substr(0, size)).error().code(), Code::kCorruption) << size;
   EXPECT_EQ(DecodeEntry(good + "x").error().code(), Code::kCorruption);
   EXPECT_EQ(DecodeEntry('\0' + good.substr(1)).error().code(), Code::kCorruption);
-  EXPECT_EQ(DecodeEntry('\2' + good.substr(1)).error().code(), Code::kNotSupported);
+  EXPECT_EQ(DecodeEntry('\3' + good.substr(1)).error().code(), Code::kNotSupported);
   EXPECT_EQ(DecodeMembers("").error().code(), Code::kCorruption);
-  EXPECT_EQ(DecodeMembers("\2").error().code(), Code::kNotSupported);
+  EXPECT_EQ(DecodeMembers("\3").error().code(), Code::kNotSupported);
+}
+
+TEST(RaftEntryTest, AnEntryHasVersion2OnlyIfItHasWatchedKeys) {
+  EXPECT_EQ(EncodeEntry({.time_ms = 5})->front(), 1);
+  const Payload payload = EncodeEntry({.time_ms = 5, .watched = {{3, 4, "k", true, 6}}});
+  EXPECT_EQ(*payload, std::string("\2\5\0\0\0\0\0\1\3\4\1k\1\6", 14));
+  const Result<Entry> entry = DecodeEntry(*payload);
+  ASSERT_TRUE(entry.ok());
+  EXPECT_EQ(*EncodeEntry(*entry), *payload);
 }
 
 TEST(RaftEntryTest, OnlyADataEntryWithAPayloadHasATime) {

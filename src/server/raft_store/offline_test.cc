@@ -173,7 +173,7 @@ TEST(MemberDirectoryTest, ACheckpointOfAMemberIsStandaloneAndCanStartANewCluster
   EXPECT_EQ(state.cluster, fresh.cluster);
   EXPECT_EQ(state.position, (LogPosition{2, 1}));
   EXPECT_EQ(state.time_ms, m.State().time_ms);
-  EXPECT_EQ(state.members, (Membership{{{fresh.node, true, {"c:1", "c:2"}}}}));
+  EXPECT_EQ(state.members, (Membership{{{fresh.node, true, {"c:1", "c:2"}}}, kProtocolVersion}));
 }
 
 TEST(MemberDirectoryTest, AJoiningNodeDoesNotKeepThePositionOfAnEmptyDatabase) {
@@ -245,7 +245,8 @@ TEST(OfflineTest, RecoverAppliesTheWholeLogAndSurvivesPowerCuts) {
         EXPECT_EQ(m.KeysIn(), (Keys{"new", "old", "state"}));
         const AppliedState state = m.State();
         EXPECT_EQ(state.cluster, IdentityOn(m).cluster);
-        EXPECT_EQ(state.members, (Membership{{{old.node, true, {"d:1", "d:2"}}}}));
+        EXPECT_EQ(state.members,
+                  (Membership{{{old.node, true, {"d:1", "d:2"}}}, kProtocolVersion}));
         EXPECT_LT(state.time_ms, Machine::kFutureMs);
         EXPECT_FALSE(*m.disk.Exists("/d/raft"));
       });

@@ -200,6 +200,7 @@ Family ServerFamily() {
       {"BEACH.CLUSTER REPLACE node", Need::kAdmin},
       {"BEACH.CLUSTER TRANSFER", Need::kAdmin},
       {"BEACH.CLUSTER COMPARE", Need::kAdmin},
+      {"BEACH.CLUSTER STEP-TIME", Need::kAdmin},
       {"BEACH.CLUSTER HELP", Need::kAdmin},
       {"CLUSTER SLOTS"},
       {"CLUSTER SHARDS"},

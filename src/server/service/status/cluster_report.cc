@@ -145,7 +145,6 @@ std::string ClusterStatusJson(const ClusterStatus& status) {
   for (const MemberStatus& member : status.members) members.push_back(MemberJson(status, member));
   return JsonObject()
       .Raw("cluster", IdOrNull(status.cluster))
-      .Add("cluster_version", status.version)
       .Add("node", IdText(status.self))
       .Add("role", RoleName(status.role))
       .Add("term", status.term)
@@ -158,6 +157,7 @@ std::string ClusterStatusJson(const ClusterStatus& status) {
       .Add("log_last_index", status.log_last_index)
       .Add("log_bytes", status.log_bytes)
       .Add("durable_replicas", status.durable_replicas)
+      .Add("cluster_version", status.version)
       .Add("clock_lead_ms", status.clock_lead_ms)
       .Raw("counters", ClusterCountersJson(status.counters))
       .Raw("members", JsonArray(members))
