@@ -121,7 +121,8 @@ Status Server::OpenDatabase() {
   }
   cluster::NodeOptions options{
       .engine = service::EngineOptions(settings, context_.environment, context_.sink),
-      .version = context_.peer_version};
+      .version = context_.peer_version,
+      .ttl_clock = context_.ttl_clock};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
   ASSIGN_OR_RETURN(options.addresses, AdvertisedAddresses(settings));
   {

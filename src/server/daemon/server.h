@@ -54,6 +54,7 @@ struct ServerContext {
   std::uint64_t processors = 1;  // the number of processors that the process may use
   // Lets tests run a node that presents itself to its peers as an older release.
   std::uint32_t peer_version = cluster::kProtocolVersion;
+  Clock* ttl_clock = nullptr;  // Lets tests control the cluster's time apart from all timeouts.
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.

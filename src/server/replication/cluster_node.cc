@@ -31,8 +31,9 @@ Status ClusterNode::Open(service::Service& service, net::Network& network, NodeO
         fmt::format("{} belongs to the cluster {}, but its database to the cluster {}",
                     service.settings.dir, IdText(identity.cluster), IdText(applied.cluster)));
   }
-  context_.emplace(NodeContext{service, network, shared_, identity.node, service.environment.Seed(),
-                               options.addresses, options.version});
+  context_.emplace(NodeContext{
+      service, network, options.ttl_clock != nullptr ? *options.ttl_clock : clock_, shared_,
+      identity.node, service.environment.Seed(), options.addresses, options.version});
   service.logger.Info(fmt::format("this is node {}, with the peer address {}",
                                   IdText(identity.node), options.addresses.peer));
   RETURN_IF_ERROR(DecideToAwaitPeers(*context_, applied, options.peers, identity));
@@ -102,7 +103,7 @@ std::uint64_t ClusterNode::RequestBarrier() {
 std::uint64_t ClusterNode::EstimatedMs() {
   // A node that has not joined a cluster knows no time.
   const std::uint64_t logged_ms = NowMs();
-  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.ClusterMs(clock_.MonotonicNanos()));
+  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.ClusterMs(context_->TtlNow()));
 }
 
 void ClusterNode::RequestTime(std::uint64_t time_ms) {

@@ -29,6 +29,8 @@ struct NodeOptions {
   PeerSecurity security = {};
   std::vector<std::string> peers = {};
   std::uint32_t version = kProtocolVersion;  // the newest version that the node claims to know
+  Clock* ttl_clock =
+      nullptr;  // the source of the cluster's time; the service's clock if it is null
 };
 
 class ClusterNode final : public LogView, public ClusterControl {

@@ -110,7 +110,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const SharedState& shared = context_.shared;
   if (!leads() || turns_.size() >= kPendingTurnsMax || (!empty() && turns_.back().steps))
     return false;
-  const std::uint64_t now = context_.Now();
+  const std::uint64_t now = context_.TtlNow();
   std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.SystemMs(now);

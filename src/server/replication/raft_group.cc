@@ -97,9 +97,9 @@ Status RaftGroup::OpenFiles(GroupId group) {
 Result<LeaderTime> RaftGroup::LastStoredTime() {
   for (std::uint64_t index = log_->last_index(); index > passed_.index; --index) {
     ASSIGN_OR_RETURN(const LogEntry entry, log_->Read(index));
-    if (TimeOf(entry) != 0) return LeaderTime{entry.term, TimeOf(entry), context_.Now()};
+    if (TimeOf(entry) != 0) return LeaderTime{entry.term, TimeOf(entry), context_.TtlNow()};
   }
-  return LeaderTime{passed_.term, passed_time_ms_, context_.Now()};
+  return LeaderTime{passed_.term, passed_time_ms_, context_.TtlNow()};
 }
 
 bool RaftGroup::Check(const Status& status) const {
@@ -225,7 +225,7 @@ bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status
   members_index_ = synced_commit_ = snapshot.position.index;
   passed_ = snapshot.position;
   passed_time_ms_ = snapshot.time_ms;
-  appended_time_ = {passed_.term, passed_time_ms_, context_.Now()};
+  appended_time_ = {passed_.term, passed_time_ms_, context_.TtlNow()};
   ++counters_.snapshots_installed;
   Persist();
   core_->Applied(passed_.index);
@@ -262,7 +262,7 @@ void RaftGroup::DrainWith(std::uint64_t first_index, std::span<const Payload> pa
       LogEntry appended{entry.index, entry.term, entry.kind,
                         entry.size == 0 ? empty_payload_ : payloads[entry.index - first_index]};
       if (const std::uint64_t time_ms = TimeOf(appended); time_ms != 0)
-        appended_time_ = {entry.term, time_ms, context_.Now()};
+        appended_time_ = {entry.term, time_ms, context_.TtlNow()};
       log_->Append(std::move(appended), state().commit);
       has_unsynced_entries_ = true;
     }

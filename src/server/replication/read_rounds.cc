@@ -62,7 +62,7 @@ void ReadRounds::OnRequest(NodeId from, const ReadRequest& request) {
     return;
   // A node of the first version reads at the logged time, which the leader must keep recent for it.
   constexpr std::uint64_t kLagMsMax = 100;
-  const std::uint64_t now_ms = context_.shared.ClusterMs(context_.Now());
+  const std::uint64_t now_ms = context_.shared.ClusterMs(context_.TtlNow());
   waiting_.back().time_ms_min = now_ms - kLagMsMax;
   if (group_.passed_time_ms() >= now_ms - kLagMsMax / 2) return;
   context_.shared.sequencer_inbox.Post(

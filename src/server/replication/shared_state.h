@@ -122,7 +122,7 @@ struct SequencerInput {
 };
 
 struct SharedState {
-  // Returns this node's estimate of the cluster's time at the monotonic time `now`.
+  // Returns this node's estimate of the cluster's time at `now` (see NodeContext::TtlNow).
   std::uint64_t ClusterMs(std::uint64_t now) const {
     return (now / 1000 + time_offset_micros) / 1000;
   }
@@ -184,6 +184,8 @@ struct NodeCallbacks {
 // threads have started.
 struct NodeContext {
   std::uint64_t Now() const { return service.clock.MonotonicNanos(); }
+  // Reads the monotonic clock from which the cluster's time is derived.
+  std::uint64_t TtlNow() const { return ttl_clock.MonotonicNanos(); }
   // Returns for how long a thread may stand still, or a leader may be missing, before that counts.
   std::uint64_t StallNanos() const {
     return std::max(3 * kSecond, 10 * service.settings.election_timeout);
@@ -199,6 +201,7 @@ struct NodeContext {
 
   service::Service& service;
   net::Network& network;
+  Clock& ttl_clock;
   SharedState& shared;
   NodeId id = 0;
   std::uint64_t process = 0;  // a random number that differs between the node's starts

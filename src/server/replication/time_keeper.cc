@@ -52,7 +52,7 @@ bool TimeKeeper::keeps_time() const {
 
 ClockReport TimeKeeper::ReportFor(NodeId peer) const {
   ClockReport report{.sent_at_ms = MonotonicMs(),
-                     .estimate = clock_.Estimate(context_.Now()),
+                     .estimate = clock_.Estimate(context_.TtlNow()),
                      .keeps_time = keeps_time()};
   if (const auto found = reports_.find(peer); found != reports_.end() && found->second.sent_at != 0)
     report.echo_ms = found->second.sent_at + (report.sent_at_ms - found->second.received_at);
@@ -76,7 +76,7 @@ void TimeKeeper::OnReport(NodeId from, const NodeReport& report, const ClockRepo
   // Until this node has an entry of the term, its log may end with a later time of an older leader.
   if (clock->keeps_time && group_.leadership() == Leadership{report.term, from} &&
       group_.passed().term == report.term) {
-    clock_.Follow({report.term, clock->estimate.now_ms, context_.Now()});
+    clock_.Follow({report.term, clock->estimate.now_ms, context_.TtlNow()});
     clock_.MarkInStep();
   }
 }
@@ -102,13 +102,13 @@ void TimeKeeper::Advance() {
 void TimeKeeper::TakeOver() {
   const Membership& members = group_.members();
   if (!clock_.is_in_step()) {
-    std::vector<TimeEstimate> voters = {clock_.Estimate(context_.Now())};
+    std::vector<TimeEstimate> voters = {clock_.Estimate(context_.TtlNow())};
     for (const auto& [node, peer] : reports_) {
       if (!members.IsVoter(node)) continue;
       voters.emplace_back(peer.estimate).now_ms += MonotonicMs() - peer.received_at;
     }
     if (voters.size() < members.majority()) return;
-    clock_.Resume(context_.Now(), voters, members.majority());
+    clock_.Resume(context_.TtlNow(), voters, members.majority());
   }
   CompareClocks();  // The first turn may already convert absolute times.
   SharedState& shared = context_.shared;
@@ -124,7 +124,7 @@ void TimeKeeper::RequestEntry() {
   if (wanted_ms <= group_.passed_time_ms() || leader == 0) return;
   // The request may stem from an estimate that the leader has corrected since.
   const std::uint64_t now = context_.Now();
-  const std::uint64_t now_ms = clock_.Estimate(now).now_ms;
+  const std::uint64_t now_ms = clock_.Estimate(context_.TtlNow()).now_ms;
   if (wanted_ms > now_ms) shared.wanted_time_ms.compare_exchange_strong(wanted_ms, now_ms);
   if (requested_at_index_ == group_.passed().index && now < request_again_at_) return;
   requested_at_index_ = group_.passed().index;
@@ -149,7 +149,7 @@ void TimeKeeper::OnRequest(const TimeRequest& request) const {
 // ---- the system clocks --------------------------------------------------------------------------
 
 std::optional<ClockInterval> TimeKeeper::IntervalOf(NodeId node) const {
-  const std::uint64_t time_ms = clock_.Estimate(context_.Now()).now_ms;
+  const std::uint64_t time_ms = clock_.Estimate(context_.TtlNow()).now_ms;
   if (node == context_.id) {
     const std::int64_t ahead_ms = MsBetween(time_ms, WallMs());
     return ClockInterval{ahead_ms - 1, ahead_ms + 1};
@@ -191,13 +191,13 @@ void TimeKeeper::Sweep() {
                 [&](const auto& report) { return members.Find(report.first) == nullptr; });
   if (!clock_.is_in_step()) return;
   const bool steers = CompareClocks() && keeps_time();
-  clock_.Steer(context_.Now(), steers ? difference_ms_ : 0);
+  clock_.Steer(context_.TtlNow(), steers ? difference_ms_ : 0);
   StoreSystemClock();
 }
 
 void TimeKeeper::StoreSystemClock() {
   const std::uint64_t now = context_.Now();
-  const std::int64_t ahead_ms = MsBetween(clock_.NowMs(now), WallMs());
+  const std::int64_t ahead_ms = MsBetween(clock_.NowMs(context_.TtlNow()), WallMs());
   if (std::abs(ahead_ms - stored_ahead_ms_) <= kStoredErrorMsMax || now < store_again_at_ ||
       !housekeeping_.idle())
     return;

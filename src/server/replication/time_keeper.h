@@ -49,8 +49,8 @@ class TimeKeeper {
     TimeEstimate estimate;
   };
 
-  std::uint64_t WallMs() const { return context_.service.clock.WallMicros() / 1000; }
-  std::uint64_t MonotonicMs() const { return context_.Now() / kMillisecond; }
+  std::uint64_t WallMs() const { return context_.ttl_clock.WallMicros() / 1000; }
+  std::uint64_t MonotonicMs() const { return context_.TtlNow() / kMillisecond; }
   // Returns whether this node leads, and has determined the time in its term.
   bool keeps_time() const;
   std::uint64_t ReadSystemClockAtStart();

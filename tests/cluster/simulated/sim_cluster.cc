@@ -76,14 +76,14 @@ void SimCluster::RunProcess(int i) {
   SimNode& self = node(i);
   service::Settings own_settings = self.settings;
   LocalCommitLog standalone_log(self.machine.clock());
-  self.server.emplace(
-      own_settings,
-      server::ServerContext{
-          self.machine, self.machine.network(), standalone_log,
-          [this, i](LogLevel, std::string_view line) { OnLog(i, line); },
-          [&self] { self.must_end = true; }, [] { return service::ProcessUsage(); },
-          [this, i](const Error& error) { OnFatal(i, error); },
-          [this, i](const cluster::LogEntry& entry) { OnApplied(i, entry); }, 1, self.version});
+  self.server.emplace(own_settings,
+                      server::ServerContext{
+                          self.machine, self.machine.network(), standalone_log,
+                          [this, i](LogLevel, std::string_view line) { OnLog(i, line); },
+                          [&self] { self.must_end = true; }, [] { return service::ProcessUsage(); },
+                          [this, i](const Error& error) { OnFatal(i, error); },
+                          [this, i](const cluster::LogEntry& entry) { OnApplied(i, entry); }, 1,
+                          self.version, ttl_clock});
   if (const Status started = self.server->Start(self.access); !started.ok()) {
     OnFatal(i, started.error());
   } else {

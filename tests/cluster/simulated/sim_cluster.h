@@ -150,6 +150,7 @@ class SimCluster {
   SimLan lan{world};
   SimLan::Host& clients = lan.AddHost(world.clock());
   service::Settings settings;  // the initial settings of the nodes that are added from now on
+  Clock* ttl_clock = nullptr;  // see ServerContext
 
  private:
   struct TimedOut {};

@@ -22,6 +22,17 @@ const std::vector<Row> kClusterRows = {
     {"BEACH.CLUSTER STATUS|COMPARE", Row::Oracle::kPattern, "\".+\""},
 };
 
+// The source of the cluster's time, which stands still between two calls of AdvanceTime.
+struct HeldClock final : Clock {
+  std::uint64_t MonotonicNanos() override { return wall_ms * 1'000'000; }
+  std::uint64_t WallMicros() override { return wall_ms * 1000; }
+  void SleepNanos(std::uint64_t /*nanos*/) override {
+    ADD_FAILURE() << "no thread may sleep on it";
+  }
+
+  std::uint64_t wall_ms = 0;
+};
+
 class FollowerRun final : public ModelRun {
  public:
   FollowerRun(std::uint64_t seed, const Peer& peer, std::set<std::string>& succeeded)
@@ -30,9 +41,9 @@ class FollowerRun final : public ModelRun {
   void Run(int steps) {
     sim_.settings.reactors = 1 + random_.Uniform(2);
     sim_.settings.raft_log_size = 1u << 20;
+    clock_.wall_ms = now_ms_;
+    sim_.ttl_clock = &clock_;
     sim_.Run([&] {
-      while (sim_.size() < 3) sim_.AddNode();
-      const auto clocks = sim_.Spawn([this] { HoldClocks(); });
       sim_.Spawn([&] {
             sim_.Form(3);
             AdvanceTime(1000);
@@ -41,7 +52,6 @@ class FollowerRun final : public ModelRun {
                              (seed_ + 3) % kCollectionTypes});
           })
           .reset();
-      has_ended_ = true;
       clients_.clear();
       subscribers_.clear();
     });
@@ -84,31 +94,14 @@ class FollowerRun final : public ModelRun {
     for (int i = 0; i < 3; ++i) Expect(sim_.Ask(i, "CONFIG SET " + options), "OK");
   }
 
-  // Holds the wall clocks of all nodes at wall_ms_ until the run has ended.
-  void HoldClocks() {
-    do {
-      const std::uint64_t error_ms = wall_ms_ - sim_.world.clock().WallMicros() / 1000;
-      for (int i = 0; i < 3; ++i)
-        sim_.machine(i).SetClockError(static_cast<std::int64_t>(error_ms));
-      sim_.Pass(20);
-    } while (!has_ended_);
-  }
-
-  // The time of the log never goes back, so it stands still while the clocks are behind it. They
-  // stay less than a second behind, because the server would otherwise shift absolute expiry times.
   void AdvanceTime(std::uint64_t ms) override {
-    constexpr std::uint64_t kBehindMs = 700;
-    const std::uint64_t target_ms = now_ms_ + ms;
-    for (const std::uint64_t wall_ms : {target_ms, target_ms - kBehindMs}) {
-      wall_ms_ = wall_ms;
-      sim_.Pass(130);  // Each node reports its clock.
-      Expect(sim_.Ask(kFollower, "EXISTS none"), "0");
-    }
-    now_ms_ = sim_.ServiceOf(kFollower).log.NowMs();
+    clock_.wall_ms += ms;
+    sim_.Pass(350);  // The nodes exchange their clocks, and the leader corrects the time.
+    now_ms_ = sim_.ServiceOf(kFollower).log.EstimatedMs();
   }
 
-  // Changes the leader while a pipeline is under way. The pipeline has no WATCH, which the change
-  // would abort. No leader is killed after a commit, because a large reply would then be UNKNOWN.
+  // Changes the leader while a pipeline is under way. No leader is killed after a commit, because a
+  // large reply would then be UNKNOWN.
   void DisturbCommits() override {
     std::vector<Drawn> commands = Transaction();
     for (int i = 0; i < 12; ++i) commands.push_back(AnyCommand(true));
@@ -153,9 +146,8 @@ class FollowerRun final : public ModelRun {
     sim_.AwaitVoters(3);
   }
 
+  HeldClock clock_;
   cluster_test::SimCluster sim_;
-  std::uint64_t wall_ms_ = now_ms_;
-  bool has_ended_ = false;
 };
 
 TEST(FollowerModelTest, RepliesAndKeysEqualThoseOfRedisAcrossFailovers) {
