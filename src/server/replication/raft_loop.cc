@@ -111,6 +111,7 @@ void RaftLoop::OnLinkUp(const PeerIdentity& peer) {
 
 void RaftLoop::OnLinkDown(NodeId peer) {
   peers_->NoteLinkDown(peer);
+  periodic_at_ = 0;  // The status must not call the cluster healthy for another moment.
   peer_events_.push_back({PeerEvent::What::kLinkDown, peer});
   if (parts_ == nullptr) return;
   parts_->snapshots.OnLinkChange(peer);

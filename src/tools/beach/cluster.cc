@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::uint32_t kClusterStatusTimeoutMs = 5000;
 constexpr std::uint64_t kClusterPollNanos = 50'000'000;
+// A status rests on earlier reports, so it may still show a node that has just stopped.
+constexpr std::uint64_t kStableHealthNanos = 300'000'000;
 
 // Sends requests to a node. It connects at the first request, unless a repl session already has a
 // connection, so that `status --wait` can start before the node does.
@@ -146,10 +148,13 @@ Outcome PrintClusterStatus(const Common& common, const ClusterArguments& argumen
   NodeConnection node(common, kClusterStatusTimeoutMs);
   Clock& clock = SystemClock();
   const std::uint64_t start = clock.MonotonicNanos();
+  std::uint64_t unhealthy_at = start;
   const auto is_final = [&](const Result<ClusterHealth>& health) {
-    if ((clock.MonotonicNanos() - start) / 1'000'000'000 >= common.wait) return true;
-    if (!health.ok()) return !IsTemporary(health.error());
-    return health->healthy && health->voters >= arguments.voters;
+    const std::uint64_t now = clock.MonotonicNanos();
+    if ((now - start) / 1'000'000'000 >= common.wait) return true;
+    if (!health.ok() && !IsTemporary(health.error())) return true;
+    if (!health.ok() || !health->healthy || health->voters < arguments.voters) unhealthy_at = now;
+    return now - unhealthy_at >= kStableHealthNanos;
   };
   Result<ClusterHealth> health = AskHealth(node);
   while (!is_final(health)) {
@@ -165,6 +170,7 @@ Outcome PrintClusterStatus(const Common& common, const ClusterArguments& argumen
   } else {
     ASSIGN_OR_RETURN(const std::string text, node.Ask({"BEACH.CLUSTER", "STATUS"}));
     console.WriteLine(CompleteRemedies(text, ConnectionOptions(common)));
+    health->healthy = health->healthy && text.starts_with("Healthy");
   }
   if (health->voters < arguments.voters) {
     RETURN_IF_ERROR(console.Flush());

@@ -83,6 +83,19 @@ void WriteLargeValues(SimCluster& sim, int i, int count) {
     ASSERT_EQ(client.Ask("DEL large\nSETRANGE large 500000 x").substr(3), "500001");
 }
 
+CLUSTER_TEST(StoppedNodeTest, TheStatusIsNotHealthyOnceANodeHasClosedItsLinks) {
+  Form(3);
+  for (std::uint64_t phase_ms = 0; phase_ms < 100; phase_ms += 25) {
+    WaitUntil("the cluster is healthy", [&] { return SaysHealthy(*this, 0); });
+    Pass(phase_ms);
+    machine(2).Kill();
+    Pass(2);
+    EXPECT_FALSE(SaysHealthy(*this, 0));
+    Crash(2);
+    Start(2);
+  }
+}
+
 // ---- every fault, on a leader and on a follower -------------------------------------------------
 
 enum class Sickness : std::uint8_t { kHangingDisk, kHangingEngine, kFullDisk, kPartition };
