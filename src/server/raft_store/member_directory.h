@@ -28,6 +28,7 @@ struct NodeIdentity {
   bool awaits_peers = false;
   // The oldest build that may open the directory. It is at least the cluster version of the data.
   std::uint32_t version = kFirstVersion;
+  bool damaged = false;  // The node has found corruption, and verifies its database when it starts.
 };
 
 inline std::string RaftDirectory(const std::string& directory) { return directory + "/raft"; }

@@ -36,6 +36,7 @@ Status ClusterNode::Open(service::Service& service, net::Network& network, NodeO
       identity.node, service.environment.Seed(), options.addresses, options.version});
   service.logger.Info(fmt::format("this is node {}, with the peer address {}",
                                   IdText(identity.node), options.addresses.peer));
+  RETURN_IF_ERROR(RecheckDamage(service, identity));
   RETURN_IF_ERROR(DecideToAwaitPeers(*context_, applied, options.peers, identity));
   loop_ = std::make_unique<RaftLoop>(*context_, identity, std::move(options.security),
                                      std::move(options.peers));

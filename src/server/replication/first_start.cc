@@ -76,6 +76,18 @@ Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applie
   return WriteNodeIdentity(context.service.db.fs(), context.service.settings.dir, identity);
 }
 
+Status RecheckDamage(service::Service& service, NodeIdentity& identity) {
+  if (!identity.damaged) return OkStatus();
+  service.logger.Warning("verifying the database, because it was damaged before the restart");
+  ASSIGN_OR_RETURN(const VerifyReport report, service.db.Current()->Verify());
+  if (!report.problems.empty()) {
+    service.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
+    return OkStatus();
+  }
+  identity.damaged = false;
+  return WriteNodeIdentity(service.db.fs(), service.settings.dir, identity);
+}
+
 Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
                                        const NodeOptions& options) {
   const std::string& directory = service.settings.dir;

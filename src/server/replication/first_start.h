@@ -23,4 +23,8 @@ Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& 
 Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
                           const std::vector<std::string>& peers, NodeIdentity& identity);
 
+// Verifies the open database if an earlier process has found it damaged. It records the damage in
+// the service's health again, or removes the mark from `identity` and from the file NODE.
+Status RecheckDamage(service::Service& service, NodeIdentity& identity);
+
 }  // namespace beachdb::cluster

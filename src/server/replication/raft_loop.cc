@@ -301,6 +301,9 @@ void RaftLoop::UpdateHealth() {
       parts_->retention.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
   monitor.Update(RoleOf(group, context_.id, not_member_at_), identity_.get().awaits_peers);
   const Condition previous = std::exchange(health_, monitor.health()).condition;
+  // A cluster of the first version may still return to a release that cannot read the mark.
+  if (health_.condition == Condition::kDamaged && group.members().version > kFirstVersion)
+    identity_.Set(&NodeIdentity::damaged, true);
   status_.SetCondition(health_.condition, monitor.keeps_up());
   health_.ready = shared.ready;
   health_.has_live_readers = parts_->pacing.HasLiveReaders();

@@ -2,7 +2,6 @@
 // not make the logs grow.
 #include <cstdint>
 #include <string>
-#include <vector>
 
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
@@ -70,15 +69,7 @@ CLUSTER_TEST(CatchingUpTest, ALeaderWhoseSnapshotIsRejectedFindsItsDamageAndHand
   Form(3);
   WriteBeyondTheLog(*this, "key");
   EXPECT_EQ(Ask(0, "BEACH.FLUSH\nBEACH.COMPACT"), "OK, OK");
-  FileSystem& fs = machine(0).file_system();
-  const std::string folder = ServiceOf(0).db.path();
-  const std::vector<std::string> names = *fs.List(folder);
-  for (const std::string& name : names) {
-    if (!name.ends_with(".sst")) continue;
-    ASSERT_TRUE((*fs.Open(folder + "/" + name, OpenMode::kReadWrite))
-                    ->WriteAt(*fs.FileSize(folder + "/" + name) / 2, "damage")
-                    .ok());
-  }
+  DamageTables(*this, 0);
   const int late = AddNode();
   Start(late);
   WaitUntil("the new node is a voter", [&] { return StatusOf(late).role == Role::kFollower; });

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "base/random.h"
 #include "tests/cluster/simulated/sim_cluster.h"
@@ -47,6 +48,22 @@ inline int LeaveAFollowerBehind(SimCluster& sim) {
            sim.StatusOf(sim.Follower()).log_first_index > last_index + 8;
   });
   return behind;
+}
+
+// Flips a bit in the middle of each table file of a running node. A second call repairs them.
+inline void DamageTables(SimCluster& sim, int i) {
+  FileSystem& fs = sim.machine(i).file_system();
+  const std::string folder = sim.ServiceOf(i).db.path() + "/";
+  const std::vector<std::string> names = *fs.List(sim.ServiceOf(i).db.path());
+  for (const std::string& name : names) {
+    if (!name.ends_with(".sst") || *fs.FileSize(folder + name) < 10'000) continue;
+    const auto file = *fs.Open(folder + name, OpenMode::kReadWrite);
+    const std::uint64_t middle = *fs.FileSize(folder + name) / 2;
+    std::string byte(1, '\0');
+    ASSERT_TRUE(file->ReadAt(middle, byte).ok());
+    byte[0] ^= 1;
+    ASSERT_TRUE(file->WriteAt(middle, byte).ok());
+  }
 }
 
 // Returns whether the leader has heard that node `i` is fetching a snapshot.

@@ -145,5 +145,37 @@ CLUSTER_TEST(StoredStateTest, AMemberThatMovesToASilentMembersAddressReplacesNob
   EXPECT_EQ(StatusOf(0).members.size(), 3u);
 }
 
+CLUSTER_TEST(DamageTest, ANodeStaysOutOfServiceAcrossRestartsUntilItsFilesAreIntact) {
+  Form(3);
+  WriteBeyondTheLog(*this, "key");
+  EXPECT_EQ(Ask(2, "EXISTS key0\nBEACH.FLUSH\nBEACH.COMPACT"), "1, OK, OK");
+  DamageTables(*this, 2);
+  EXPECT_THAT(Ask(2, "BEACH.VERIFY"), HasSubstr(".sst"));
+  WaitUntil("the node is not ready", [&] { return !ServiceOf(2).ready(); });
+  Restart(2);
+  Pass(1000);
+  EXPECT_THAT(Ask(2, "GET a"), StartsWith("-TRYAGAIN this node has a damaged file"));
+  DamageTables(*this, 2);
+  Restart(2);
+  ExpectEqualReplicas(*this, 3);
+}
+
+CLUSTER_TEST(DamageTest, AComparisonNamesDamagedNodesAndTheyServeIfNoneIsIntact) {
+  Form(3);
+  WriteBeyondTheLog(*this, "key");
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(Ask(i, "DBSIZE\nBEACH.FLUSH\nBEACH.COMPACT"), "16, OK, OK");
+    Restart(i);  // The blocks are no longer in the cache.
+    AwaitVoters(3);
+    DamageTables(*this, i);
+  }
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER COMPARE"), StartsWith("-"));
+  WaitUntil("the status names the damage", [&] {
+    return Ask(0, "BEACH.CLUSTER STATUS").find("no other voter is intact") != std::string::npos;
+  });
+  for (int i = 0; i < 3; ++i)
+    WaitUntil("the node serves", [&] { return Ask(i, "SET a 1") == "OK"; });
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

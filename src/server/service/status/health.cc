@@ -57,8 +57,12 @@ void Health::NoteWrite(const Status& outcome) {
 
 void Health::NoteRead(const Status& outcome) {
   if (outcome.ok() || outcome.error().code() != Code::kCorruption) return;
-  MutexLock lock(mu_);
-  if (damage_.ok()) damage_ = outcome;
+  {
+    MutexLock lock(mu_);
+    if (!damage_.ok()) return;
+    damage_ = outcome;
+  }
+  logger_.Log(LogLevel::kError, "the database is damaged: " + outcome.error().message());
 }
 
 std::vector<std::string> Health::Messages() const {
