@@ -42,9 +42,11 @@ const ConditionTraits& TraitsOf(Condition condition) {
        "it."},
       {kDegraded, true, kYes, "has a damaged file, and no other voter is intact",
        "Restore a backup, or see docs/operations/corruption.md."},
+      {kDegraded, true, kYes, "has an expired certificate, so it cannot open new links",
+       "Renew its tls-cert and peer-ca, and send it SIGHUP."},
       {kUnavailable, false, kNo, "has a problem that this older node does not know",
        "Run `beach cluster status` on that member."}};
-  static_assert(std::size(kTraits) == static_cast<std::size_t>(Condition::kDamagedLikeAll) + 2);
+  static_assert(std::size(kTraits) == static_cast<std::size_t>(Condition::kCertificateExpired) + 2);
   return kTraits[std::min(static_cast<std::size_t>(condition), std::size(kTraits) - 1)];
 }
 

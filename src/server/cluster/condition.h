@@ -32,6 +32,7 @@ enum class Condition : std::uint8_t {
   kDiverged,
   kDamaged,
   kDamagedLikeAll,  // No other voter is intact, so the node serves what it can.
+  kCertificateExpired,
 };
 
 struct ConditionTraits {

@@ -5,6 +5,16 @@
 #include <vector>
 
 namespace beachdb::cluster {
+namespace {
+
+bool HasExpiredCertificate(const service::Service& service) {
+  const service::Metrics& metrics = service.metrics;
+  const std::uint64_t expiry =
+      std::min<std::uint64_t>(metrics.peer_ca_expiry, metrics.tls_cert_expiry);
+  return expiry != 0 && expiry < service.clock.WallMicros() / 1'000'000;
+}
+
+}  // namespace
 
 void HealthMonitor::Update(Role role, bool awaits_peers) {
   const SharedState& shared = context_.shared;
@@ -46,6 +56,7 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
             .fetches_snapshot = snapshots_.progress().active,
             .has_backlog = backlog_.has_backlog() && !runs_commands,
             .is_starting = !has_caught_up_ || !group_.has_stored_members(),
+            .has_expired_certificate = HasExpiredCertificate(context_.service),
             .is_low_on_space = shared.low_on_space,
             .has_slow_syncs = syncs_.is_slow()};
 }

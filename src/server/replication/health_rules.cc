@@ -24,6 +24,7 @@ Condition ConditionFor(const HealthFacts& facts) {
       {facts.has_backlog, Condition::kBacklog},
       {facts.is_starting, Condition::kStarting},
       {facts.is_damaged, Condition::kDamagedLikeAll},
+      {facts.has_expired_certificate, Condition::kCertificateExpired},
       {facts.is_low_on_space, Condition::kLowOnSpace},
       {facts.has_slow_syncs, Condition::kSlowSyncs}};
   for (const auto& [applies, condition] : by_urgency) {

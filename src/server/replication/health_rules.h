@@ -23,6 +23,7 @@ struct HealthFacts {
   bool fetches_snapshot = false;
   bool has_backlog = false;
   bool is_starting = false;
+  bool has_expired_certificate = false;
   bool is_low_on_space = false;
   bool has_slow_syncs = false;
 };

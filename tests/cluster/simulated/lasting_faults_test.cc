@@ -96,6 +96,18 @@ CLUSTER_TEST(StoppedNodeTest, TheStatusIsNotHealthyOnceANodeHasClosedItsLinks) {
   }
 }
 
+CLUSTER_TEST(ExpiredCertificateTest, TheOtherNodesNameItBeforeALinkBreaks) {
+  Form(3);
+  service::Metrics& metrics = ServiceOf(2).metrics;
+  const std::uint64_t now = world.clock().WallMicros() / 1'000'000;
+  metrics.peer_ca_expiry = now + 1000;
+  metrics.tls_cert_expiry = now + 2;
+  WaitUntil("the cluster is healthy", [&] { return SaysHealthy(*this, 0); });
+  WaitUntil("the certificate has expired", [&] { return !SaysHealthy(*this, 0); });
+  EXPECT_THAT(ProblemsSeenBy(*this, 0), HasSubstr("has an expired certificate"));
+  EXPECT_EQ(Ask(2, "SET a 1"), "OK");
+}
+
 // ---- every fault, on a leader and on a follower -------------------------------------------------
 
 enum class Sickness : std::uint8_t { kHangingDisk, kHangingEngine, kFullDisk, kPartition };
