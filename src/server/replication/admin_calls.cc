@@ -145,6 +145,16 @@ AdminCalls::Outcome AdminCalls::Ask(Open& open, ChangeRequest::What what) {
 }
 
 AdminCalls::Outcome AdminCalls::AdvanceAdd(const Open& open) const {
+  for (const NodeId node : peers_.Linked()) {
+    const PeerIdentity* const peer = transport_.IdentityOf(node);
+    if (peer == nullptr || peer->address != open.call.request.target ||
+        peer->version >= group_.members().version)
+      continue;
+    return service::InvalidArgument(
+        fmt::format("the node at {} runs an older release, which cannot join a cluster of version "
+                    "{}; upgrade it",
+                    peer->address, group_.members().version));
+  }
   for (const Member& member : group_.members().members) {
     if (member.addresses.peer != open.call.request.target || !peers_.IsLive(member.id)) continue;
     return fmt::format("Node {} at {} is a member.{}", IdText(member.id), member.addresses.peer,
@@ -195,7 +205,11 @@ AdminCalls::Outcome AdminCalls::AdvanceTransfer(Open& open) {
 AdminCalls::Outcome AdminCalls::AdvanceStepTime(Open& open) {
   if (group_.state().leader == 0) return std::nullopt;
   const std::int64_t lead_ms = context_.shared.clock_lead_ms;
-  if (lead_ms == 0) return std::string("The cluster's time matches the system clocks.");
+  if (lead_ms == 0)
+    return std::string(
+        open.asked.leader != 0
+            ? "The cluster's time has stepped forward, and now matches the system clocks."
+            : "The cluster's time already matches the system clocks.");
   if (lead_ms > 0) {
     return service::InvalidArgument(
         "the cluster's time is ahead of the system clocks, and cannot step back, because expired "

@@ -4,6 +4,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "raft_store/clock_file.h"
 
 namespace beachdb::cluster {
@@ -108,7 +110,12 @@ void TimeKeeper::TakeOver() {
       voters.emplace_back(peer.estimate).now_ms += MonotonicMs() - peer.received_at;
     }
     if (voters.size() < members.majority()) return;
-    clock_.Resume(context_.TtlNow(), voters, members.majority());
+    const std::uint64_t now = context_.TtlNow();
+    const std::uint64_t before_ms = clock_.NowMs(now);
+    clock_.Resume(now, voters, members.majority());
+    if (const std::uint64_t seconds = (clock_.NowMs(now) - before_ms) / 1000; seconds > 0)
+      context_.service.logger.Info(
+          fmt::format("the cluster's time advances by a downtime of {} s", seconds));
   }
   CompareClocks();  // The first turn may already convert absolute times.
   SharedState& shared = context_.shared;

@@ -79,6 +79,7 @@ CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   WaitUntil("the node is told to upgrade", [&] {
     return Ask(late, "BEACH.CLUSTER STATUS").find("upgrade it") != std::string::npos;
   });
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER ADD " + PeerAddress(late)), HasSubstr("runs an older release"));
   EXPECT_EQ(StatusOf(Leader()).members.size(), 3u);
   EXPECT_EQ(DirectoryVersion(*this, late), kFirstVersion);
   Stop(late);

@@ -210,7 +210,8 @@ class ClusterDiagnoser {
         ClockDifferenceText(status_.clock_lead_ms), status_.clock_lead_ms > 0 ? "slower" : "faster",
         status_.clock_lead_ms > 0
             ? "Check that the clocks are right now."
-            : "If the clocks are right, `beach cluster step-time` corrects it at once.");
+            : "If the clocks are right, `beach cluster step-time --force` corrects it at once, but "
+              "shortens every TTL by as much.");
   }
 
   // Different versions leave the cluster healthy, because a rolling upgrade waits for health.
