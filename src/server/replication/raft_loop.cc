@@ -332,7 +332,7 @@ NodeReport RaftLoop::Report() const {
   const Checksum checksum = shared.checksum.Get();
   return {.protocol_version = context_.version,
           .addresses = context_.addresses,
-          .wall_ms = service.clock.WallMicros() / 1000,
+          .wall_ms = context_.ttl_clock.WallMicros() / 1000,
           .term = group.state().term,
           .leader = group.state().leader,
           .last_index = group.log().last_index(),
