@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
-#include "service/errors.h"
 #include "service/evaluator.h"
 
 namespace beachdb::cluster {
@@ -36,29 +35,6 @@ std::vector<WatchedKey> WatchedKeysOf(const service::WriteSet& writes) {
                     watch.first_expiry_ms != service::kForever ? watch.first_expiry_ms : 0});
   }
   return keys;
-}
-
-// Returns why the turn's entry must not be proposed, if it is too large. Once it is in the log, it
-// would block all later entries. Deletions are always allowed, because they free space.
-Status CheckEntrySize(const service::Proposal& proposal, const SharedState& shared) {
-  // A peer message holds a little more than this.
-  constexpr std::uint64_t kEntryBytesMax = std::uint64_t{1100} << 20;
-  std::uint64_t bytes = proposal.batch.bytes().size();
-  bool adds_data = proposal.puts;
-  for (const Change& change : proposal.writes.changes()) {
-    if (!Publishes(change)) continue;
-    bytes += change.key.size() + change.value.size();
-    adds_data = true;
-  }
-  if (bytes > kEntryBytesMax)
-    return service::TryAgain("the writes that were to be committed together exceed 1100 MiB");
-  if (!adds_data) return OkStatus();
-  if (bytes > shared.free_bytes / 2)
-    return Error(Code::kNoSpace, "the disk of the cluster's leader has no room for this write");
-  // Small messages still fit into the reserve of a voter that is low on space.
-  if (bytes > std::max<std::uint64_t>(shared.quorum_free_bytes / 2, service::Pipeline::kBytesMax))
-    return Error(Code::kNoSpace, "the disks of too many voters have no room for this write");
-  return OkStatus();
 }
 
 void RefuseTurn(service::Proposal& proposal, const Error& why) {
@@ -149,18 +125,14 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
 bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& runnable,
                               std::uint64_t now_ms) {
   SharedState& shared = context_.shared;
-  if (shared.low_on_space || shared.quorum_free_bytes == 0) {
-    proposal.failure = Error(Code::kNoSpace, shared.low_on_space
-                                                 ? "the disk of the cluster's leader is almost full"
-                                                 : "the disks of too many voters are almost full");
-    proposal.may_write = service::Proposal::MayWrite::kDeletions;
-  }
+  proposal.failure = space_.CheckReserve();
+  if (!proposal.failure.ok()) proposal.may_write = service::Proposal::MayWrite::kDeletions;
   service::Evaluator evaluator(service_, {.writes = &proposal.writes}, now_ms, logged_ms());
   shared.sequencer_progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);
   shared.sequencer_progress.Advance();
   proposal.BuildBatch();
-  if (const Status fits = CheckEntrySize(proposal, shared); !fits.ok()) {
+  if (const Status fits = space_.Admit(proposal); !fits.ok()) {
     RefuseTurn(proposal, fits.error());
     service_.waiters.NoteAllChanged();
   }

@@ -22,6 +22,7 @@
 #include "replication/forward_receiver.h"
 #include "replication/forwarder.h"
 #include "replication/shared_state.h"
+#include "replication/space_guard.h"
 #include "replication/watch_keeper.h"
 #include "service/write/proposal.h"
 
@@ -89,6 +90,7 @@ class LeaderTurns {
   const Applier& applier_;
   ForwardReceiver& receiver_;
   WatchKeeper& watches_;
+  SpaceGuard space_{context_};
 
   std::uint64_t term_ = 0;
   std::list<Turn> turns_;  // the pending turns, oldest first

@@ -57,6 +57,7 @@ void LogRetention::DoSlowWork(bool flush) {
   const Result<std::uint64_t> free_bytes = service.db.fs().FreeSpace(settings.dir);
   if (free_bytes.ok()) {
     context_.shared.free_bytes = *free_bytes;
+    context_.shared.reserve_bytes = needed;
     low_on_space_ = *free_bytes < needed;
   }
 

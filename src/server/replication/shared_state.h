@@ -158,6 +158,7 @@ struct SharedState {
   std::atomic<bool> low_on_space{false};
   std::atomic<std::uint64_t> free_bytes{UINT64_MAX};         // on the disk
   std::atomic<std::uint64_t> quorum_free_bytes{UINT64_MAX};  // see PeerTable::QuorumFreeBytes
+  std::atomic<std::uint64_t> reserve_bytes{0};  // A node with less free space is low on space.
   ProgressMark loop_progress;
   std::atomic<bool> has_data{false};  // false while joining, and if removed or diverged
 
