@@ -213,7 +213,7 @@ AdminCalls::Outcome AdminCalls::AdvanceStepTime(Open& open) {
   if (lead_ms > 0) {
     return service::InvalidArgument(
         "the cluster's time is ahead of the system clocks, and cannot step back, because expired "
-        "keys would return; it runs 1% slower until the clocks have caught up");
+        "keys would return; it runs 0.5% slower until the clocks have caught up");
   }
   if (!open.call.request.force) {
     return service::InvalidArgument(fmt::format(

@@ -42,7 +42,8 @@ void ClusterClock::Resume(std::uint64_t now, const std::vector<TimeEstimate>& vo
                           std::size_t majority) {
   std::vector<std::uint64_t> times_ms;
   for (const TimeEstimate& voter : voters) {
-    // While the voter missed entries, the cluster's time may have run 1% slower than its estimate.
+    // While the voter missed entries, the cluster's time may have run up to 1% slower than its
+    // estimate.
     const std::uint64_t missed_ms = proven_.base_ms - std::min(proven_.base_ms, voter.base_ms);
     // A change of leader that it has missed may have cost any amount of time.
     const bool is_outdated = voter.term < proven_.term;
@@ -66,7 +67,7 @@ void ClusterClock::Steer(std::uint64_t now, std::int64_t difference_ms) {
   // A late call does not make up for lost time, so one correction never exceeds a millisecond.
   const std::uint64_t elapsed = std::min(now - steered_at_, 100 * service::kMillisecond);
   steered_at_ = now;
-  const std::uint64_t micros = elapsed / 1000 / 100;
+  const std::uint64_t micros = elapsed / 1000 / 200;
   if (difference_ms > 0) proven_.offset_micros += micros;
   if (difference_ms < 0) proven_.offset_micros -= micros;
 }

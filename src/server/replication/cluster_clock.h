@@ -7,7 +7,8 @@
 //   1. The time advances with the leader's monotonic clock.
 //   2. Every other node counts on from the latest time that it has received (Follow), and
 //      continues from there if it becomes the leader.
-//   3. System clocks correct the time by at most 1%, and only if a majority agrees (Steer).
+//   3. System clocks correct the time by 0.5%, and only if a majority agrees (Steer). The rest of
+//      the 1% covers the rounding to milliseconds.
 //   4. A node that leads right after its start adds the downtime that a majority attests (Resume).
 #pragma once
 
@@ -71,7 +72,7 @@ class ClusterClock {
   // Notes the time of this leader's own entry, and steps forward if that is later than the clock.
   // Returns whether it has stepped.
   bool NoteOwnEntry(const LeaderTime& time);
-  // Moves the clock towards the system clocks by at most 1% of the time since the previous call.
+  // Moves the clock towards the system clocks by at most 0.5% of the time since the previous call.
   void Steer(std::uint64_t now, std::int64_t difference_ms);
 
  private:

@@ -51,7 +51,7 @@ TEST(ClusterClockTest, AFollowerCountsOnFromTheLatestTimeEvenIfThatSetsItBack) {
   EXPECT_EQ(clock.NowMs(kStart + 101 * kSecond), kLoggedMs + 98'000);
 }
 
-TEST(ClusterClockTest, SteeringChangesTheRateByOnePercentHoweverOftenItIsCalled) {
+TEST(ClusterClockTest, SteeringChangesTheRateByHalfAPercentHoweverOftenItIsCalled) {
   for (const std::uint64_t period_ms : {1u, 100u, 5000u}) {
     for (const std::int64_t difference_ms : {-86'400'000, 86'400'000}) {
       ClusterClock clock = RestartedAfter(0);
@@ -59,8 +59,22 @@ TEST(ClusterClockTest, SteeringChangesTheRateByOnePercentHoweverOftenItIsCalled)
         clock.Steer(kStart + ms * kMillisecond, difference_ms);
       const auto gained =
           static_cast<std::int64_t>(clock.NowMs(kStart + 10 * kSecond) - kLoggedMs - 10'000);
-      EXPECT_EQ(gained, (period_ms <= 100 ? 100 : 2) * (difference_ms > 0 ? 1 : -1)) << period_ms;
+      EXPECT_EQ(gained, (period_ms <= 100 ? 50 : 1) * (difference_ms > 0 ? 1 : -1)) << period_ms;
     }
+  }
+}
+
+TEST(ClusterClockTest, ALeaseKeeps99PercentDespiteTheCorrectionAndTheRoundingToMilliseconds) {
+  constexpr std::uint64_t kStep = kMillisecond / 10;
+  for (std::uint64_t set_at = kStart; set_at < kStart + 100 * kMillisecond; set_at += kStep) {
+    ClusterClock clock = RestartedAfter(0);
+    const std::uint64_t expiry_ms = clock.NowMs(set_at) + 500;
+    std::uint64_t now = set_at;
+    while (clock.NowMs(now) < expiry_ms) {
+      now += kStep;
+      if (now % (100 * kMillisecond) == 0) clock.Steer(now, 1000);
+    }
+    ASSERT_GE(now - set_at, 495 * kMillisecond);
   }
 }
 

@@ -15,7 +15,7 @@ const (
 	newLockInterval = 500 * time.Millisecond
 )
 
-// The cluster's time may run 1% fast while it approaches the wall clocks.
+// A TTL may end 1% early while the cluster's time approaches the wall clocks.
 const leaseFractionMin = 0.99
 
 type lock struct {

@@ -99,7 +99,7 @@ CLUSTER_TEST(ClusterTimeTest, TtlsKeepRunningWhenAllClocksJumpAndTheStatusSaysSo
 CLUSTER_TEST(ClusterTimeTest, ASmallDifferenceIsCorrectedGradually) {
   Form(3);
   EXPECT_EQ(Ask(0, "SET a 1 EX 1000"), "OK");
-  for (const std::int64_t error_ms : {100, -100}) {
+  for (const std::int64_t error_ms : {50, -50}) {
     SetAllClocks(*this, error_ms);
     EXPECT_THAT(HoldLock(*this, 0), IsOnTime());
     WaitUntil("the time matches the clocks", [&] {

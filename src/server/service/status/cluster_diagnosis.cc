@@ -205,7 +205,7 @@ class ClusterDiagnoser {
   // The difference leaves the cluster healthy, because TTLs work and any node may still stop.
   void AdviseOnTime() {
     if (std::abs(status_.clock_lead_ms) < cluster::kClockDifferenceMsMin) return;
-    Add("The cluster's time is {} the system clocks, and runs 1% {} until it matches them. TTLs "
+    Add("The cluster's time is {} the system clocks, and runs 0.5% {} until it matches them. TTLs "
         "keep running, and absolute expiry times are converted. {}",
         ClockDifferenceText(status_.clock_lead_ms), status_.clock_lead_ms > 0 ? "slower" : "faster",
         status_.clock_lead_ms > 0
