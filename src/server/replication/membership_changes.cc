@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -72,6 +73,32 @@ bool MembershipChanges::HandOverIfUnfit() {
       VerdictOf(ConditionOf(successor)) >= VerdictOf(own))
     return false;
   TransferTo(successor);
+  return true;
+}
+
+NodeId MembershipChanges::BetterLinkedVoter() const {
+  const auto is_silent_here = [this](NodeId node) { return !peers_.IsLive(node); };
+  const std::vector<Member>& members = group_.members().members;
+  const auto silent = std::ranges::count_if(
+      members, [&](const Member& member) { return member.voter && is_silent_here(member.id); });
+  for (const Member& member : members) {
+    const NodeReport* const report = peers_.LiveReport(member.id);
+    if (member.id == context_.id || !member.voter || report == nullptr || !report->health) continue;
+    const ConditionTraits& traits = TraitsOf(report->condition());
+    const std::vector<NodeId>& silent_there = report->health->silent_voters;
+    if (traits.may_take_over && traits.verdict <= VerdictOf(ConditionOf(context_.id)) &&
+        std::ssize(silent_there) < silent && std::ranges::all_of(silent_there, is_silent_here))
+      return member.id;
+  }
+  return 0;
+}
+
+// The nodes notice a dead voter at slightly different times, so a short difference means nothing.
+bool MembershipChanges::HandOverIfPartlyCutOff() {
+  const NodeId voter = group_.leads() ? BetterLinkedVoter() : 0;
+  if (voter == 0) best_linked_at_ = context_.Now();
+  if (context_.Now() - best_linked_at_ < context_.StallNanos() / 3 * 2 || voter == 0) return false;
+  TransferTo(voter);
   return true;
 }
 
@@ -161,6 +188,7 @@ std::uint32_t MembershipChanges::CommonVersion() const {
 
 void MembershipChanges::Advance() {
   const std::uint64_t caught_up = std::exchange(earlier_commit_, group_.state().commit);
+  if (HandOverIfPartlyCutOff()) return;
   // A leader whose engine hangs may never get as far as leads(), and must still hand over.
   if (group_.state().leader != context_.id || HandOverIfUnfit() || !group_.leads()) return;
 

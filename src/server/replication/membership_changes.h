@@ -25,8 +25,8 @@ class MembershipChanges {
   Status OnRequest(const ChangeRequest& request);
 
   // Promotes a learner that has caught up, records a changed address, raises the cluster version,
-  // or hands the leadership to a voter with a better verdict. The loop calls this ten times per
-  // second.
+  // or hands the leadership to a voter with a better verdict or better links. The loop calls this
+  // ten times per second.
   void Advance();
 
  private:
@@ -41,6 +41,10 @@ class MembershipChanges {
   Status OnTransferRequest(NodeId to);  // `to` is 0 for the best successor.
   // Starts a transfer, and returns true, if another voter has a better verdict than this node.
   bool HandOverIfUnfit();
+  // Returns a voter that is as fit as this node and hears more of the voters, or 0.
+  NodeId BetterLinkedVoter() const;
+  // Starts a transfer, and returns true, if there has been such a voter for about two seconds.
+  bool HandOverIfPartlyCutOff();
   void TransferTo(NodeId to);
 
   const NodeContext& context_;
@@ -48,6 +52,7 @@ class MembershipChanges {
   PeerTable& peers_;
   std::uint64_t earlier_commit_ = UINT64_MAX;  // the commit index at the previous Advance
   std::uint64_t next_transfer_at_ = 0;
+  std::uint64_t best_linked_at_ = 0;  // the latest time at which no voter had better links
 };
 
 }  // namespace beachdb::cluster

@@ -258,6 +258,21 @@ TEST(ClusterHealthTest, AFastNodeWaitsForASlowOneThatItsMajorityNeeds) {
   }
 }
 
+CLUSTER_TEST(ClusterHealthTest, ALeaderThatCannotReachAVoterHandsOverToOneThatCan) {
+  Form(3);
+  Block(0, 1);
+  Block(1, 0);
+  ExpectToServeSoon(*this, 1);
+  EXPECT_EQ(Leader(), 2);
+  const std::uint64_t term = StatusOf(2).term;
+  Pass(10'000);
+  for (int i = 0; i < 3; ++i) ExpectToServeSoon(*this, i);
+  // A voter that no node reaches is no reason to move the leadership.
+  Isolate(1);
+  Pass(10'000);
+  EXPECT_EQ(StatusOf(2).term, term);
+}
+
 CLUSTER_TEST(ClusterHealthTest, TheLeaderReportsFollowersThatCannotReachEachOther) {
   Form(3);
   WaitUntil("the status is healthy", [&] { return SaysHealthy(*this, 0); });
