@@ -54,7 +54,7 @@ void LeaderTurns::SetTerm(std::uint64_t term) {
   term_ = term;
   proposed_time_ms_ = wanted_time_ms_ = 0;
   wants_comparison_ = wants_step_ = false;
-  has_no_ttl_.reset();
+  ttls_.reset();
 }
 
 void LeaderTurns::NoteRequests(const SequencerInput& input) {
@@ -71,15 +71,12 @@ bool LeaderTurns::leads() const {
 
 // ---- starting a turn ----------------------------------------------------------------------------
 
-// Returns whether no key has ever had a TTL. After an error, it assumes that one has.
-bool LeaderTurns::HasNoTtl() {
-  if (!has_no_ttl_) {
-    const auto marker = applier_.db().Get(kNoTtlKey);
-    if (!marker.ok())
-      service_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
-    has_no_ttl_ = marker.ok() && marker->has_value();
-  }
-  return *has_no_ttl_;
+LeaderTurns::Ttls LeaderTurns::ReadTtls() {
+  if (ttls_) return *ttls_;
+  const auto marker = applier_.db().Get(kNoTtlKey);
+  if (marker.ok()) return ttls_.emplace(marker->has_value() ? Ttls::kNever : Ttls::kUsed);
+  service_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
+  return ttls_.emplace(Ttls::kUnknown);
 }
 
 bool LeaderTurns::Begin(service::FairQueue& runnable) {
@@ -90,7 +87,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.SystemMs(now);
-  const bool steps = (std::exchange(wants_step_, false) || HasNoTtl()) &&
+  const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
                      system_ms >= now_ms + kClockDifferenceMsMin / 2;
   if (steps) {
     service_.logger.Warning(fmt::format(
@@ -137,8 +134,8 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
     service_.waiters.NoteAllChanged();
   }
   const std::vector<Change>& changes = proposal.writes.changes();
-  if (HasNoTtl() && std::any_of(changes.begin(), changes.end(), SetsTtl)) {
-    has_no_ttl_ = false;
+  if (ReadTtls() != Ttls::kUsed && std::any_of(changes.begin(), changes.end(), SetsTtl)) {
+    ttls_ = Ttls::kUsed;
     const Status deleted = proposal.batch.Delete(kNoTtlKey);
     CHECK(deleted.ok());
   }

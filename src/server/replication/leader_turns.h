@@ -73,8 +73,11 @@ class LeaderTurns {
     bool steps = false;  // The turn steps the time forward.
   };
 
+  // Says whether any key has ever had a TTL.
+  enum class Ttls : std::uint8_t { kNever, kUnknown, kUsed };
+
   bool leads() const;
-  bool HasNoTtl();
+  Ttls ReadTtls();
   // Returns whether all members understand Entry::watched and WatchesBegun.
   bool knows_watched_keys() const { return applier_.state().members.version >= 2; }
   // Runs the turn's commands, and builds its batch. Returns whether they have seen a key expire.
@@ -99,7 +102,7 @@ class LeaderTurns {
   std::uint64_t wanted_time_ms_ = 0;
   bool wants_comparison_ = false;
   bool wants_step_ = false;
-  std::optional<bool> has_no_ttl_;  // is read once in each term
+  std::optional<Ttls> ttls_;  // is read once in each term
 };
 
 }  // namespace beachdb::cluster

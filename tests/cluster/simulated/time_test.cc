@@ -181,6 +181,20 @@ CLUSTER_TEST(ClusterTimeTest, ALeaderThatReturnsKnowsThatATtlWasSetMeanwhile) {
   EXPECT_EQ(Ask(0, "EXISTS lease"), "1");
 }
 
+CLUSTER_TEST(ClusterTimeTest, ALeaderThatCannotReadItsStateStillRecordsTheFirstTtl) {
+  Form(3);
+  EXPECT_EQ(Ask(1, "EXISTS none\nBEACH.FLUSH\nBEACH.COMPACT"), "0, OK, OK");
+  machine(1).faults().Inject({.ops = {FileOp::kRead}, .name = ".sst"});
+  TransferTo(*this, 1);
+  EXPECT_EQ(Ask(1, "SET lease 1 EX 1000"), "OK");
+  ASSERT_THAT(node(1).logged, HasSubstr("cannot read the cluster's state"));
+  machine(1).faults().Heal();
+  TransferTo(*this, 2);
+  SetAllClocks(*this, kDayMs);
+  Pass(2000);
+  EXPECT_EQ(Ask(2, "EXISTS lease"), "1");
+}
+
 CLUSTER_TEST(ClusterTimeTest, AReadWaitsOnlyOnceWhileKeysKeepExpiring) {
   Form(3);
   std::string sets;
