@@ -106,6 +106,19 @@ CLUSTER_TEST(AvailabilityTest, DeletionsAndReadsWorkOnAFullDisk) {
   WaitUntil("values are accepted", [&] { return Ask(0, "SET a 1") == "OK"; });
 }
 
+CLUSTER_TEST(AvailabilityTest, AFastWriterIsRefusedBeforeItFillsTheDisksOfTheMajority) {
+  Form(3);
+  for (const int i : {1, 2}) machine(i).faults().LimitSpace(3u << 20);
+  Pass(300);  // The nodes measure and report their free space.
+  RespClient client = Connect(0, 2 * kSecond);
+  std::string reply = "OK";
+  for (std::uint64_t n = 0; reply == "OK"; ++n)
+    reply = client.AskWords({"SET", "key" + std::to_string(n), RandomLetters(100'000, n)});
+  EXPECT_THAT(reply, HasSubstr("the disks of too many voters"));
+  EXPECT_EQ(Ask(1, "DEL key0"), "1");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "EXISTS key0 key1"), "1");
+}
+
 CLUSTER_TEST(AvailabilityTest, AWriteThatIsLargerThanTheFreeSpaceBlocksNoOtherWrite) {
   Form(1);
   machine(0).faults().LimitSpace(700'000);
