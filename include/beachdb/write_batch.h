@@ -75,7 +75,9 @@ class WriteBatch {
   // strings.
   //
   // `expires_at_ms` and the size limit are the same as for PutExpiringMs. Once a marked put has
-  // been written, releases that do not know marked puts refuse to open the database.
+  // been written, releases that do not know marked puts refuse to open the database. beachd begins
+  // the records that release 0.3.0 cannot read with a byte of 0x80 or more, so such a marked value
+  // makes that release refuse the database too.
   Status PutMarked(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
   // Adds the precondition that `key` does not exist.
@@ -108,19 +110,20 @@ class WriteBatch {
   Status Require(std::string_view key, std::string_view guard);
   bool has_millisecond_ttl() const { return (notes_ & kMillisecondTtl) != 0; }
   bool has_marked_put() const { return (notes_ & kMarkedPut) != 0; }
+  bool has_extended_put() const { return (notes_ & kExtendedPut) != 0; }
   bool needs_features() const { return (notes_ & kFeatures) != 0; }
   std::size_t guards_end() const { return notes_ & ~kFeatures; }
 
   static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
   static constexpr std::size_t kMarkedPut = kMillisecondTtl >> 1;
-  static constexpr std::size_t kFeatures = kMillisecondTtl | kMarkedPut;
+  static constexpr std::size_t kExtendedPut = kMarkedPut >> 1;
+  static constexpr std::size_t kFeatures = kMillisecondTtl | kMarkedPut | kExtendedPut;
 
   std::string rep_;
-  // Packs three values into one word, because adding a field would change the size of this class
-  // and break the ABI. The top bit (kMillisecondTtl) is set if the batch has a put with a TTL in
-  // milliseconds, and the next bit (kMarkedPut) if it has a marked put. The other bits hold the
-  // offset in rep_ at which the preconditions end. Preconditions are stored before all other
-  // operations.
+  // Packs several values into one word, because adding a field would change the size of this class
+  // and break the ABI. The top three bits say which of the kFeatures the batch needs. The other
+  // bits hold the offset in rep_ at which the preconditions end. Preconditions are stored before
+  // all other operations.
   std::size_t notes_;
 };
 

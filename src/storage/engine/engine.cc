@@ -282,7 +282,8 @@ inline void Engine::Fill(Writer& writer, std::string_view batch, std::uint32_t c
 
 void Engine::ExpectFeaturesOf(const WriteBatch& batch) {
   write_path_->ExpectFeatures((batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
-                              (batch.has_marked_put() ? kFeatureMarkedPut : 0));
+                              (batch.has_marked_put() ? kFeatureMarkedPut : 0) |
+                              (batch.has_extended_put() ? kFeatureExtendedPut : 0));
 }
 
 Status Engine::Write(std::string_view batch, std::uint32_t count, const WriteOptions& options) {

@@ -23,6 +23,8 @@ using Magics = std::set<std::string>;
 // Returns a batch that sets "tide" to "low", and needs only the feature bit `feature`.
 WriteBatch BatchThatNeeds(std::uint32_t feature) {
   if (feature == kFeatureMarkedPut) return BatchBuilder().PutMarked("tide", "low", 0).batch();
+  if (feature == (kFeatureMarkedPut | kFeatureExtendedPut))
+    return BatchBuilder().PutMarked("tide", "low", 0).PutMarked("wave", "\x80", 0).batch();
   return BatchBuilder().PutExpiringMs("tide", "low", kFarFutureMs).batch();
 }
 
@@ -113,8 +115,8 @@ TEST_P(FeaturesTest, TheWriteFailsUntilTheManifestHasTheBit) {
 }
 
 TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
-  constexpr std::uint32_t kBoth = kFeatureMillisecondTtl | kFeatureMarkedPut;
-  const WriteBatch other = BatchThatNeeds(kBoth & ~GetParam());
+  const std::uint32_t both = kFeatureMillisecondTtl | kFeatureMarkedPut | GetParam();
+  const WriteBatch other = BatchThatNeeds(both & ~GetParam());
   for (const bool in_one_batch : {false, true}) {
     std::filesystem::remove_all(directory_);
     Db db = Open();
@@ -122,12 +124,13 @@ TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
     BatchBuilder second;
     if (in_one_batch) second.Append(batch_);
     ASSERT_TRUE(second.Append(other).WriteTo(db).ok());
-    EXPECT_EQ(Flagged(directory_, kBoth), Magics({"BEACHMAN", "BEACHWAL"}));
+    EXPECT_EQ(Flagged(directory_, both), Magics({"BEACHMAN", "BEACHWAL"}));
   }
 }
 
 INSTANTIATE_TEST_SUITE_P(Bits, FeaturesTest,
-                         testing::Values(kFeatureMillisecondTtl, kFeatureMarkedPut));
+                         testing::Values(kFeatureMillisecondTtl, kFeatureMarkedPut,
+                                         kFeatureMarkedPut | kFeatureExtendedPut));
 
 }  // namespace
 }  // namespace beachdb::features_test

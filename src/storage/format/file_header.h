@@ -61,12 +61,15 @@ inline constexpr std::uint32_t kFormatVersion = 1;
 inline constexpr std::uint32_t kFeatureMillisecondTtl = 1;
 // This flag works like kFeatureMillisecondTtl, but announces marked puts (Kind::kPutMarked).
 inline constexpr std::uint32_t kFeatureMarkedPut = 2;
+// This flag announces marked puts whose value begins with a byte of 0x80 or more. The engine treats
+// them like other marked puts. The flag only keeps out builds whose server cannot read them.
+inline constexpr std::uint32_t kFeatureExtendedPut = 4;
 // This flag announces value tables and references to their values (kv/reference.h).
 inline constexpr std::uint32_t kFeatureValueTables = 8;
 // The feature bits that this build understands in the header's "incompatible features" field. A
 // file that has any other bit set in that field is rejected.
 inline constexpr std::uint32_t kKnownIncompatible =
-    kFeatureMillisecondTtl | kFeatureMarkedPut | kFeatureValueTables;
+    kFeatureMillisecondTtl | kFeatureMarkedPut | kFeatureExtendedPut | kFeatureValueTables;
 inline constexpr std::string_view kWalMagic = "BEACHWAL";
 inline constexpr std::string_view kManifestMagic = "BEACHMAN";
 inline constexpr std::string_view kTableMagic = "BEACHSST";

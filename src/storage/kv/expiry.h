@@ -70,6 +70,11 @@ inline std::string_view ValueBehindExpiry(std::string_view stored) {
   return stored.substr(kExpirySize);
 }
 
+// Returns whether the value of a marked put, without its expiry time, needs kFeatureExtendedPut.
+inline bool IsExtendedValue(std::string_view value) {
+  return !value.empty() && static_cast<unsigned char>(value.front()) >= 0x80;
+}
+
 inline std::string WithExpiry(std::uint64_t expires_at, std::string_view value) {
   std::string stored;
   stored.reserve(kExpirySize + value.size());

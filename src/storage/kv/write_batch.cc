@@ -40,7 +40,8 @@ Result<WriteBatch> WriteBatch::FromBytes(std::string bytes) {
   BatchReader reader(batch.rep_);
   for (BatchOp op; reader.Next(op);) {
     if (op.kind == Kind::kPutExpiringMs) batch.notes_ |= kMillisecondTtl;
-    if (op.kind == Kind::kPutMarked) batch.notes_ |= kMarkedPut;
+    if (op.kind != Kind::kPutMarked) continue;
+    batch.notes_ |= kMarkedPut | (IsExtendedValue(ValueBehindExpiry(op.value)) ? kExtendedPut : 0);
   }
   return batch;
 }
@@ -72,7 +73,7 @@ Status WriteBatch::PutExpiringMs(std::string_view key, std::string_view value,
 Status WriteBatch::PutMarked(std::string_view key, std::string_view value,
                              std::uint64_t expires_at_ms) {
   RETURN_IF_ERROR(AppendExpiring(rep_, {Kind::kPutMarked, key, value}, expires_at_ms));
-  notes_ |= kMarkedPut;
+  notes_ |= kMarkedPut | (IsExtendedValue(value) ? kExtendedPut : 0);
   return OkStatus();
 }
 

@@ -169,6 +169,8 @@ void TableBuilder::CountRareKind(const EntryView& entry) {
   if (HasTtl(kind, entry.value)) ends_.push_back(EndSecond(entry.trailer, entry.value));
   if (kind == Kind::kPutExpiringMs) features_ |= kFeatureMillisecondTtl;
   if (kind == Kind::kPutMarked) features_ |= kFeatureMarkedPut;
+  if (kind == Kind::kPutMarked && IsExtendedValue(ValueBehindExpiry(entry.value)))
+    features_ |= kFeatureExtendedPut;
   if (IsReference(kind) || kind == kSeparatedValue) features_ |= kFeatureValueTables;
   if (IsReference(kind)) references_ += ValueCount::Of(ReferenceIn(kind, entry.value));
 }
