@@ -46,6 +46,10 @@ class Iterator {
   // values, which are stored apart from their keys.
   void SkipValues();
 
+  // Returns how many deleted, expired and overwritten entries the iterator has stepped over. They
+  // cost time although they are not returned, until a compaction removes them.
+  std::uint64_t skipped_entries() const;
+
   // Returns true if the iterator is positioned on a key.
   bool Valid() const;
 

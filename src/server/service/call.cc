@@ -136,16 +136,7 @@ void Call::Fail(const Error& error) {
 Status Call::RunEnclosed(Call& enclosed, std::uint64_t arg_bytes) {
   enclosed.write_set_bytes_at_start_ = write_set_bytes_at_start_;
   enclosed.is_enclosed_ = true;
-  const std::uint64_t work_before = work();
-  const std::uint64_t loaded_before = evaluator_.bytes_loaded_;
-  const std::uint64_t began = service.clock.MonotonicNanos();
-  Status done = enclosed.RunHandler(arg_bytes);
-  // A command may use CPU time that it does not report as work units, so count at least one unit
-  // for every two nanoseconds that it ran. Skip this if the command read from disk, because the
-  // elapsed time then includes waiting.
-  if (evaluator_.bytes_loaded_ == loaded_before)
-    work() = std::max(work(), work_before + (service.clock.MonotonicNanos() - began) / 2);
-  return done;
+  return enclosed.RunHandler(arg_bytes);
 }
 
 Status Call::RunMember(std::size_t i) {

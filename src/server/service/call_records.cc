@@ -13,23 +13,17 @@
 namespace beachdb::service {
 namespace {
 
-// Makes a scan cost at least one unit of work for every two nanoseconds, because the engine does
-// not report the deleted records that it passes. A scan that may wait for the disk is not timed.
-class ElapsedWork {
+// Counts the deleted records that a scan has passed, when the scan ends.
+class SkippedWork {
  public:
-  ElapsedWork(Call& call, bool is_timed)
-      : call_(call), is_timed_(is_timed), work_before_(call.work()), began_(Now()) {}
-  ElapsedWork(const ElapsedWork&) = delete;
-  ElapsedWork& operator=(const ElapsedWork&) = delete;
-  ~ElapsedWork() { call_.work() = std::max(call_.work(), work_before_ + (Now() - began_) / 2); }
+  SkippedWork(Call& call, const Iterator& stored) : call_(call), stored_(stored) {}
+  SkippedWork(const SkippedWork&) = delete;
+  SkippedWork& operator=(const SkippedWork&) = delete;
+  ~SkippedWork() { call_.work() += stored_.skipped_entries() * kSkipWork; }
 
  private:
-  std::uint64_t Now() const { return is_timed_ ? call_.service.clock.MonotonicNanos() : 0; }
-
   Call& call_;
-  const bool is_timed_;
-  const std::uint64_t work_before_;
-  const std::uint64_t began_;
+  const Iterator& stored_;
 };
 
 // Returns whether the option max-value-size concerns this record of a body. It does not concern the
@@ -58,7 +52,6 @@ Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, st
                              ScanOrder order, const types::RecordVisitor& visit) {
   if (from >= to) return OkStatus();
   RETURN_IF_ERROR(Spend(kSeekWork));
-  const ElapsedWork elapsed(call_, evaluator_.AvoidsDisk());
   const ScanOptions options{.snapshot = evaluator_.snapshot(), .lower = from, .upper = to};
   Iterator stored = evaluator_.AvoidsDisk() ? call_.db()->NewMemoryOnlyIterator(options)
                                             : call_.db()->NewIterator(options);
@@ -67,10 +60,12 @@ Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, st
   Status status;
   if (!call_.in_turn() && from.starts_with(types::kBodyPrefix) &&
       to.starts_with(types::kBodyPrefix)) {
+    const SkippedWork skipped(call_, stored);
     RETURN_IF_ERROR(ScanStored(stored, order, visit, steps));
     status = stored.status();
   } else {
     MergedScan scan(std::move(stored), evaluator_.place_.writes, from, to, order);
+    const SkippedWork skipped(call_, scan.stored());
     for (; scan.Next(); ++steps) {
       const types::Record& record = scan.record();
       RETURN_IF_ERROR(Spend(kEntryWork + record.key.size() + record.value.size()));

@@ -341,6 +341,10 @@ void Iterator::Next() {
 void Iterator::Prev() {
   if (MayMove(impl_)) impl_->Prev();
 }
+std::uint64_t Iterator::skipped_entries() const {
+  return impl_ != nullptr ? impl_->skipped_entries() : 0;
+}
+
 void Iterator::SkipValues() {
   if (impl_ != nullptr) impl_->SkipValues();
 }

@@ -82,6 +82,7 @@ class DbIterator {
   Moment expires_at() const;
   bool marked() const;
   Status status() const { return status_; }
+  std::uint64_t skipped_entries() const { return dead_.Droppable(); }
 
   // Returns statistics on the work that the iterator has done so far. The caller must fill in the
   // `records` and `nanos` fields of the result.

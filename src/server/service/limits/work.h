@@ -3,7 +3,8 @@
 //
 // One unit corresponds to one byte that is read, copied or written, and takes roughly a nanosecond.
 // The Evaluator adds up the units and enforces the limits. Most command handlers need no code for
-// this, because Call, KeyIterator and the reply count the work for them.
+// this, because Call, KeyIterator and the reply count the work for them. Elapsed time never
+// counts as work, so that a busy or throttled machine does not make a command fail.
 #pragma once
 
 #include <algorithm>
@@ -17,6 +18,8 @@ namespace beachdb::service {
 // The fixed cost, in work units, of one command, lookup, write or scanned entry. Each of its bytes
 // costs one more unit.
 inline constexpr std::uint64_t kEntryWork = 128;
+// The cost of a deleted or overwritten entry that a scan steps over.
+inline constexpr std::uint64_t kSkipWork = kEntryWork / 4;
 inline constexpr std::uint64_t kSeekWork = 16 * kEntryWork;
 inline constexpr std::uint64_t kRangeDeleteWork = 64 * kEntryWork;
 inline constexpr std::uint64_t kGlobStepWork = 4;

@@ -26,6 +26,7 @@ class MergedScan {
   bool Next();
   bool exists() const { return exists_; }
   const types::Record& record() const { return record_; }
+  const Iterator& stored() const { return stored_; }
   Status status() const { return stored_.status(); }
 
  private:
