@@ -18,6 +18,7 @@ void Applier::PublishState() {
   SharedState& shared = context_.shared;
   shared.applied_term = state_.position.term;
   shared.applied_time_ms = state_.time_ms;
+  shared.applied_version = state_.members.version;
   shared.applied_index = state_.position.index;
 }
 

@@ -63,6 +63,7 @@ class ClusterNode final : public LogView, public ClusterControl {
   std::int64_t ClockLeadMs() override { return shared_.clock_lead_ms; }
   Status Available() const override;
   Status AvailableForStaleReads() const override;
+  bool allows_extensions() const override { return shared_.applied_version > kFirstVersion; }
   bool ready() const override { return shared_.ready && !shared_.failed; }
 
   std::shared_ptr<const ClusterStatus> status() const override { return shared_.status.Get(); }

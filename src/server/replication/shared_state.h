@@ -142,6 +142,7 @@ struct SharedState {
   std::atomic<std::uint64_t> applied_index{0};
   std::atomic<std::uint64_t> applied_term{0};
   std::atomic<std::uint64_t> applied_time_ms{0};
+  std::atomic<std::uint32_t> applied_version{0};  // the cluster version
   std::atomic<std::uint64_t> forwards{0};
   ProgressMark sequencer_progress;
   std::atomic<bool> sequencer_awaits_barrier{false};

@@ -352,9 +352,16 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
                          " (max-value-size)");
 }
 
+Status Call::RequireExtensions() const {
+  if (service.log.allows_extensions()) return OkStatus();
+  return LimitExceeded(
+      "this write needs cluster version 2: upgrade all members of the cluster to release 0.4.0");
+}
+
 Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
   if (!value.is_metadata) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
+  if (value.is_metadata && types::HasExtensions(value.bytes)) RETURN_IF_ERROR(RequireExtensions());
   return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms, value.is_metadata});
 }
 

@@ -160,6 +160,9 @@ class Call {
   Status DeleteRange(int database, const KeyRange& range);
   Status Write(Change change);
   Status CheckValueSize(std::uint64_t bytes) const;
+  // Returns an error while a member of the cluster cannot read the records that release 0.3.0 does
+  // not know. Put checks this for metadata.
+  Status RequireExtensions() const;
 
   // These functions write a reply and return OK, so that a handler can end with `return
   // call.ReplyOk();`.

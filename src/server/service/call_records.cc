@@ -135,6 +135,8 @@ types::BodyCache* CallRecords::body_cache() {
   return call_.in_turn() ? &call_.writes().body_cache() : nullptr;
 }
 
+bool CallRecords::may_extend() const { return call_.service.log.allows_extensions(); }
+
 Random& CallRecords::random() { return evaluator_.random(); }
 
 types::InlineLimits CallRecords::inline_limits() const {

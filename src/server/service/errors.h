@@ -13,6 +13,9 @@ namespace beachdb::service {
 inline Error InvalidArgument(std::string message) {
   return {Code::kInvalidArgument, std::move(message)};
 }
+// Returns the error for a request that Redis would accept, but that exceeds a limit of this server.
+// It also undoes the enclosing transaction or script, whose author cannot have expected it.
+inline Error LimitExceeded(const std::string& why) { return {Code::kNotSupported, "ERR " + why}; }
 // Returns a TRYAGAIN error. It promises that the request was not applied, so it is safe to retry.
 inline Error TryAgain(const std::string& why) { return {Code::kBusy, "TRYAGAIN " + why}; }
 // Returns an UNKNOWN error, for a write that may or may not have been applied.

@@ -3,9 +3,20 @@
 #include "base/coding.h"
 
 namespace beachdb::types {
+namespace {
+
+// This bit of the type byte says that the extensions follow. It also makes the engine set a feature
+// bit (see WriteBatch::PutMarked).
+constexpr unsigned kExtendedBit = 0x80;
+
+Error UnknownLayout() {
+  return {Code::kNotSupported, "the key holds a collection of an unknown type; upgrade BeachDB"};
+}
+
+}  // namespace
 
 std::string_view NameOf(Type type) {
-  constexpr std::string_view kNames[] = {"hash", "list", "set", "zset", "stream"};
+  constexpr std::string_view kNames[] = {"hash", "list", "set", "zset", "stream", "string"};
   return kNames[static_cast<std::size_t>(type) - 1];
 }
 
@@ -14,6 +25,10 @@ std::string EncodeMetadata(const Metadata& metadata) {
   std::string bytes;
   bytes.reserve(kFixedPartMax + metadata.payload.size());
   bytes += static_cast<char>(metadata.type);
+  if (metadata.extensions != 0) {
+    bytes[0] = static_cast<char>(static_cast<unsigned>(metadata.type) | kExtendedBit);
+    PutVarint64(bytes, metadata.extensions);
+  }
   PutVarint64(bytes, metadata.count);
   PutVarint64(bytes, metadata.id);
   if (metadata.id != 0) {
@@ -24,19 +39,30 @@ std::string EncodeMetadata(const Metadata& metadata) {
   return bytes;
 }
 
+bool HasExtensions(std::string_view bytes) {
+  return !bytes.empty() && (static_cast<unsigned char>(bytes.front()) & kExtendedBit) != 0;
+}
+
 std::optional<Type> TypeOfMetadata(std::string_view bytes) {
-  const auto type = static_cast<Type>(bytes.empty() ? 0 : bytes.front());
-  return type >= Type::kHash && type <= Type::kStream ? std::optional(type) : std::nullopt;
+  if (bytes.empty()) return std::nullopt;
+  const auto type = static_cast<Type>(static_cast<unsigned char>(bytes.front()) & ~kExtendedBit);
+  const Type last = HasExtensions(bytes) ? Type::kString : Type::kStream;
+  return type >= Type::kHash && type <= last ? std::optional(type) : std::nullopt;
 }
 
 Result<Metadata> DecodeMetadata(std::string_view bytes) {
   const std::optional<Type> type = TypeOfMetadata(bytes);
-  if (!type) {
-    return Error(Code::kNotSupported,
-                 "the key holds a collection of an unknown type; upgrade BeachDB");
-  }
+  if (!type) return UnknownLayout();
   Metadata metadata{*type};
+  const bool is_extended = HasExtensions(bytes);
   bytes.remove_prefix(1);
+  if (is_extended) {
+    std::uint64_t extensions = 0;
+    if (!GetVarint64(bytes, extensions) || extensions == 0)
+      return Error(Code::kCorruption, "the extensions of a collection are malformed");
+    if ((extensions & ~std::uint64_t{kKnownExtensions}) != 0) return UnknownLayout();
+    metadata.extensions = static_cast<std::uint8_t>(extensions);
+  }
   if (!GetVarint64(bytes, metadata.count) || !GetVarint64(bytes, metadata.id) ||
       (metadata.id != 0 &&
        !(GetFixed64(bytes, metadata.seed) && GetVarint64(bytes, metadata.records_written))))

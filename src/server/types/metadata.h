@@ -12,7 +12,17 @@
 namespace beachdb::types {
 
 // The numbers are stored.
-enum class Type : std::uint8_t { kHash = 1, kList, kSet, kSortedSet, kStream };
+enum class Type : std::uint8_t { kHash = 1, kList, kSet, kSortedSet, kStream, kString };
+
+// The layouts that release 0.3.0 does not know. The numbers are stored, as bits.
+enum Extension : std::uint8_t {
+  kLongNames = 1,        // A field or member is too long to be part of a key.
+  kFieldTtls = 2,        // Fields of the hash have TTLs.
+  kStringChunks = 4,     // The body holds the chunks of a string. Every Type::kString has this bit.
+  kDeferredRemoval = 8,  // The body still holds records of elements that were removed.
+};
+inline constexpr std::uint8_t kKnownExtensions =
+    kLongNames | kFieldTtls | kStringChunks | kDeferredRemoval;
 
 // Returns the name that the TYPE command reports, such as "zset".
 std::string_view NameOf(Type type);
@@ -24,15 +34,24 @@ struct Metadata {
   std::uint64_t seed = 0;   // for the hashes in the keys of the body
   // The number of records that were ever put into the body, up to Collection::kFewRecords.
   std::uint64_t records_written = 0;
-  std::string payload = {};  // Each type defines its own.
+  std::string payload = {};     // Each type defines its own.
+  std::uint8_t extensions = 0;  // the Extension bits
+
+  bool has(Extension extension) const { return (extensions & extension) != 0; }
+  void Set(Extension extension, bool is_used) {
+    extensions =
+        static_cast<std::uint8_t>(is_used ? extensions | extension : extensions & ~extension);
+  }
 };
 
 std::string EncodeMetadata(const Metadata& metadata);
-// Returns kCorruption for malformed bytes, and kNotSupported for a type of a later version.
+// Returns kCorruption for malformed bytes, and kNotSupported for a layout of a later version.
 Result<Metadata> DecodeMetadata(std::string_view bytes);
 // Returns the type of encoded metadata without decoding the rest, or nullopt if it is
 // unknown.
 std::optional<Type> TypeOfMetadata(std::string_view bytes);
+// Returns whether encoded metadata has any extension, without decoding the rest.
+bool HasExtensions(std::string_view bytes);
 // Returns false if the encoded metadata certainly does not have the body `id`. Metadata that cannot
 // be decoded may have any body.
 bool MayHaveBody(std::string_view bytes, std::uint64_t id);
