@@ -135,7 +135,7 @@ static constexpr CommandDoc kDocs[] = {
     {"beach.files", "beach", 0, "Lists or reads the files of the database.", {}, {}, "O(f) for f files, or O(size)"},
     {"beach.flush", "beach", 0, "Flushes the memtable to a table file.", {}, {}, "O(b) for b bytes in the memtable"},
     {"beach.compact", "beach", 0, "Compacts a range of keys, or all of them.", {}, {}, "O(b) for b bytes in the range"},
-    {"beach.sweep", "beach", kDocWrites, "Deletes unreachable collection bodies and indexed keys that have expired. The server runs it by itself.", {}, {}, "O(1), for at most 256 bodies or 512 keys"},
+    {"beach.sweep", "beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, and indexed keys that have expired. The server runs it by itself.", {}, {}, "O(1), for at most 256 bodies or 512 keys"},
     {"beach.checkpoint", "beach", 0, "Makes a consistent copy of the database in a directory.", {}, {}, "O(f) for f files that it can link, and O(b) for b bytes that it must copy"},
     {"beach.backup", "beach", 0, "Adds a backup to a repository.", {}, {}, "O(b) for b bytes that the repository lacks"},
     {"beach.verify", "beach", 0, "Checks the files of the database for corruption.", {}, {}, "O(b) for b bytes in the database"},

@@ -20,7 +20,7 @@ constexpr std::size_t kSweepsPerRound = 16;
 }  // namespace
 
 std::uint64_t Sweeper::Tick(std::uint64_t now) {
-  const bool is_busy = has_more_ || service_.has_expiry_index != 0 ||
+  const bool is_busy = has_more_ || has_cleanups_ || service_.has_expiry_index != 0 ||
                        service::WantsExpiryEvents(service_.settings.keyspace_events);
   const std::uint64_t interval = is_busy ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
@@ -44,11 +44,15 @@ void Sweeper::RunRound() {
 
   const std::shared_ptr<Db> db = service_.db.Current();
   Commands commands;
-  // The three searches are independent, so an error in one does not stop the others.
-  for (const auto find :
-       {&Sweeper::FindBodies, &Sweeper::FindExpiredKeys, &Sweeper::FindUnindexedKeys}) {
+  // The searches are independent, so an error in one does not stop the others.
+  const auto search = [&](Status (Sweeper::*find)(const Db&, Commands&)) {
     if (const Status found = (this->*find)(*db, commands); !found.ok()) Warn(found.error());
-    if (!wants_events) break;
+  };
+  search(&Sweeper::FindBodies);
+  search(&Sweeper::FindCleanups);
+  if (wants_events) {
+    search(&Sweeper::FindExpiredKeys);
+    search(&Sweeper::FindUnindexedKeys);
   }
   if (!wants_events && service_.has_expiry_index != 0) commands.push_back({"unindex"});
   Send(commands);
@@ -88,6 +92,24 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
   }
   if (has_more_) commands.push_back({"bodies", std::to_string(first)});
   return owner.status();
+}
+
+Status Sweeper::FindCleanups(const Db& db, Commands& commands) {
+  constexpr std::size_t kCleanupsPerRound = 512;
+  const std::string from = types::CleanupKey(0, 0);
+  const std::string to = types::CleanupKey(service_.log.EstimatedMs() + 1, 0);
+  Iterator request = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  std::size_t seen = 0;
+  for (request.SeekToFirst(); request.Valid() && seen < kCleanupsPerRound; request.Next(), ++seen) {
+    if (request.key().size() != from.size())
+      return Error(Code::kCorruption, "the key of a cleanup request is malformed");
+    const std::string_view numbers = request.key().substr(types::kCleanupPrefix.size());
+    commands.push_back(
+        {"cleanup", std::to_string(types::ReadBigEndian(numbers)),
+         std::to_string(types::ReadBigEndian(numbers.substr(sizeof(std::uint64_t))))});
+  }
+  has_cleanups_ = seen > 0;
+  return request.status();
 }
 
 // The scan starts shortly before the first key that was due in the previous round, so that it

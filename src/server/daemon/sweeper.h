@@ -1,5 +1,6 @@
 // Finds the work that no client's command does, and sends it to the sequencer as BEACH.SWEEP:
 //   - It deletes the bodies of collections whose metadata records have expired or were overwritten.
+//   - It runs the cleanups that collections have scheduled (commands/keys/cleanup.h).
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //
 // The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does
@@ -42,6 +43,7 @@ class Sweeper {
   // Logs a read error, at most once in ten minutes, because each round meets it again.
   void Warn(const Error& error);
   Status FindBodies(const Db& db, Commands& commands);
+  Status FindCleanups(const Db& db, Commands& commands);
   Status FindExpiredKeys(const Db& db, Commands& commands);
   Status FindUnindexedKeys(const Db& db, Commands& commands);
   void Send(const Commands& commands);
@@ -49,7 +51,8 @@ class Sweeper {
   service::Service& service_;
   const Submit submit_;
   std::uint64_t last_round_at_ = service_.clock.MonotonicNanos();
-  std::atomic<bool> has_more_{false};  // true if the latest round has found unreachable bodies
+  std::atomic<bool> has_more_{false};      // true if the latest round has found unreachable bodies
+  std::atomic<bool> has_cleanups_{false};  // true if the latest round has found a due cleanup
 
   // Only the sweeper's thread uses the following fields.
   std::vector<std::weak_ptr<service::Pipeline>> sent_;

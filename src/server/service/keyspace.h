@@ -7,7 +7,7 @@
 //   \xff\xff d <n> key    A key of database n, from 1 to 15. The empty key of database 0 is also
 //                         stored in this form.
 //   \xff\xff c ...        Reserved for the cluster.
-//   \xff\xff e, i, o ...  The bodies of large collections (see types/body_keys.h).
+//   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
 //   \xff\xff s ...        The stored scripts.
 //   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h).
 //

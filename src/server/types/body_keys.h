@@ -16,6 +16,7 @@ inline constexpr std::string_view kBodyPrefix =
     "\xff\xff"
     "e";
 inline constexpr std::string_view kOwnerPrefix = "\xff\xffo";
+inline constexpr std::string_view kCleanupPrefix = "\xff\xffw";
 // The record that holds the latest body ID that was assigned.
 inline constexpr std::string_view kLastIdKey = "\xff\xffi";
 
@@ -51,6 +52,12 @@ inline std::string KeyWithId(std::string_view prefix, std::uint64_t id) {
 inline std::string BodyKey(std::uint64_t id) { return KeyWithId(kBodyPrefix, id); }
 // Returns the key of the record that names the metadata of the body.
 inline std::string OwnerKey(std::uint64_t id) { return KeyWithId(kOwnerPrefix, id); }
+// Returns the key of the record that asks for a cleanup of the body `id` at `due_ms`.
+inline std::string CleanupKey(std::uint64_t due_ms, std::uint64_t id) {
+  std::string key = KeyWithId(kCleanupPrefix, due_ms);
+  AppendBigEndian(key, id);
+  return key;
+}
 // Returns the ID in the key of an owner record or of a body's record.
 inline std::optional<std::uint64_t> IdOf(std::string_view key) {
   if (key.size() < kOwnerPrefix.size() + sizeof(std::uint64_t)) return std::nullopt;

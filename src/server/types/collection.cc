@@ -100,7 +100,16 @@ Status Collection::CopyTo(std::string_view name) const {
                                    RETURN_IF_ERROR(copy.Put(key, record.value));
                                    return true;
                                  }));
+  if (metadata.extensions != 0) RETURN_IF_ERROR(copy.ScheduleCleanup(0));
   return copy.Save();
+}
+
+Status Collection::ScheduleCleanup(std::uint64_t due_ms) const {
+  return records_->Put({CleanupKey(due_ms, metadata.id), {}});
+}
+
+Status Collection::CancelCleanup(std::uint64_t due_ms) const {
+  return records_->Delete(CleanupKey(due_ms, metadata.id));
 }
 
 Error Collection::Damaged(std::string_view what) const {

@@ -25,6 +25,7 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
     add_key(types::kLastIdKey);
     add_prefix(types::kBodyPrefix);
     add_prefix(types::kOwnerPrefix);
+    add_prefix(types::kCleanupPrefix);
   }
   ASSIGN_OR_RETURN(const bool is_followed, records.Get(types::kFollowKey, value));
   if (is_followed) add_key(types::kFollowKey);

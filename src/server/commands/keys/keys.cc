@@ -122,7 +122,8 @@ Status Move(Call& call) {
 Status DeleteAllBodies(Call& call) {
   ASSIGN_OR_RETURN(const Found counter, call.Find(types::kLastIdKey));
   if (!counter) return OkStatus();
-  for (const std::string_view prefix : {types::kBodyPrefix, types::kOwnerPrefix}) {
+  for (const std::string_view prefix :
+       {types::kBodyPrefix, types::kOwnerPrefix, types::kCleanupPrefix}) {
     const KeyRange range = KeyRange::OfPrefix(prefix);
     RETURN_IF_ERROR(call.records().DeleteRange(range.from, range.to));
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/keys/cleanup.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -74,6 +75,11 @@ Status Sweep(Call& call) {
     }
     return OkStatus();
   }
+  if (call.IsSubcommand("cleanup", 2, 2)) {
+    ASSIGN_OR_RETURN(const std::int64_t due_ms, call.Integer(2));
+    ASSIGN_OR_RETURN(const std::int64_t id, call.Integer(3));
+    return RunCleanup(call, static_cast<std::uint64_t>(due_ms), static_cast<std::uint64_t>(id));
+  }
   if (!call.IsSubcommand("bodies", 1, 1) && !call.IsSubcommand("expired", 1, 1))
     return call.NoSubcommand();
   ASSIGN_OR_RETURN(const std::int64_t from, call.Integer(2));
@@ -88,7 +94,7 @@ Status Sweep(Call& call) {
 std::span<const CommandSpec> SweepCommands() {
   static constexpr CommandSpec kCommands[] = {
       {"beach.sweep", -2, Route::kWrite, kNoKey, Sweep,
-       "BODIES first-id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX",
+       "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX",
        kAdmin | kNotInScripts},
   };
   return kCommands;
