@@ -30,7 +30,7 @@ constexpr std::int64_t kFilePieceMax = 1 << 20;  // the most bytes that one BEAC
 // but some commands have their key at a position that varies.
 Result<std::string> KeyAt(const Call& call, std::size_t i) {
   if (i + 1 != call.args.size()) return SyntaxError();
-  RETURN_IF_ERROR(CheckKey(call.command.database, call.args[i]));
+  RETURN_IF_ERROR(call.AsLimit(CheckKey(call.command.database, call.args[i])));
   return StoredKey(call.command.database, call.args[i]);
 }
 

@@ -40,7 +40,7 @@ Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
         "subscriptions are only available over RESP, not over the native protocol");
   std::vector<Subscription> named;
   for (const std::string_view name : call.args.subspan(1)) {
-    RETURN_IF_ERROR(CheckChannel(name));
+    RETURN_IF_ERROR(call.AsLimit(CheckChannel(name)));
     named.push_back({SubscriptionKindOf(call), std::string(name)});
   }
   return named;
@@ -92,7 +92,7 @@ Status Unsubscribe(Call& call) {
 }
 
 Status Publish(Call& call) {
-  RETURN_IF_ERROR(CheckChannel(call.args[1]));
+  RETURN_IF_ERROR(call.AsLimit(CheckChannel(call.args[1])));
   RETURN_IF_ERROR(call.user().Check(Right::kWrite, call.args[1]));
   // Refuse to publish if many messages still await delivery and the memory budget is exhausted.
   // This is rare, because a publisher normally waits until its message is delivered. A backlog
@@ -160,7 +160,7 @@ Status Pubsub(Call& call) {
   if (subcommand.ends_with("channels")) {
     if (call.args.size() > 3) return call.NoSubcommand();
     const std::string_view pattern = call.args.size() > 2 ? call.args[2] : "*";
-    RETURN_IF_ERROR(CheckChannel(pattern));
+    RETURN_IF_ERROR(call.AsLimit(CheckChannel(pattern)));
     return call.RunInSlices(std::make_unique<ListChannels>(call, kind, pattern));
   }
   call.reply.Array(2 * (call.args.size() - 2));

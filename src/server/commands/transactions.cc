@@ -51,7 +51,7 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   const int database = call.command.database;
   if (step.what == kDeleteRange)
     return call.DeleteRange(database, {std::string(step.key), std::string(step.value)});
-  RETURN_IF_ERROR(CheckKey(database, step.key));
+  RETURN_IF_ERROR(call.AsLimit(CheckKey(database, step.key)));
   RETURN_IF_ERROR(call.user().Check(step.what >= kPut ? Right::kWrite : Right::kRead, step.key));
   const std::string key = StoredKey(database, step.key);
   if (step.what == kPut) return call.Put(key, {step.value, step.expires_at_ms});

@@ -46,6 +46,10 @@ std::uint64_t BytesOfAdjacent(Arguments args) {
   return static_cast<std::uint64_t>(args.back().end() - args.front().begin());
 }
 
+Error EnclosedLimit(const Error& limit) {
+  return LimitExceeded(limit.message() + "; the whole transaction or script was undone");
+}
+
 // Tells client-side caching when a key that the command has read expires.
 void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   Pipeline& pipeline = call.pipeline;
@@ -136,7 +140,9 @@ void Call::Fail(const Error& error) {
 Status Call::RunEnclosed(Call& enclosed, std::uint64_t arg_bytes) {
   enclosed.write_set_bytes_at_start_ = write_set_bytes_at_start_;
   enclosed.is_enclosed_ = true;
-  return enclosed.RunHandler(arg_bytes);
+  Status done = enclosed.RunHandler(arg_bytes);
+  if (!done.ok() && enclosed.met_limit_) return EnclosedLimit(done.error());
+  return done;
 }
 
 Status Call::RunMember(std::size_t i) {
@@ -155,7 +161,8 @@ Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint
   std::forward_list<std::string> stored_keys;
   const KeyIndexes keys = spec.KeysOf(nested_args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
-    RETURN_IF_ERROR(CheckKey(database, nested_args[i]));
+    if (const Status fits = CheckKey(database, nested_args[i]); !fits.ok())
+      return EnclosedLimit(fits.error());
     RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, nested_args[i]));
     if (pipeline.tracker != nullptr && IsCacheable(spec)) {
       RETURN_IF_ERROR(Spend(4 * kEntryWork));
@@ -348,8 +355,8 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
   const std::uint64_t max = service.settings.max_value_size;
   if (bytes <= max) return OkStatus();
   service.metrics.too_large.Add();
-  return InvalidArgument("string exceeds maximum allowed size of " + FormatBytes(max) +
-                         " (max-value-size)");
+  return AsLimit(InvalidArgument("string exceeds maximum allowed size of " + FormatBytes(max) +
+                                 " (max-value-size)"));
 }
 
 Status Call::RequireExtensions() const {
@@ -369,7 +376,7 @@ Status Call::DeleteRange(int database, const KeyRange& range) {
   RETURN_IF_ERROR(user().Check(Right::kWrite, range));
   for (const KeyRange& stored : StoredRanges(database, range)) {
     if (stored.from.size() > kMaxKeySize || stored.to.size() > kMaxKeySize)
-      return InvalidArgument("a range bound is longer than the maximum key size");
+      return AsLimit(InvalidArgument("a range bound is longer than the maximum key size"));
     RETURN_IF_ERROR(Write({Change::What::kDeleteRange, stored.from, stored.to}));
   }
   return OkStatus();

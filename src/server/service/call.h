@@ -159,6 +159,13 @@ class Call {
   Status Delete(std::string_view key) { return Write({Change::What::kDelete, key}); }
   Status DeleteRange(int database, const KeyRange& range);
   Status Write(Change change);
+  // Returns `status`. If it is an error, it comes from a limit that Redis lacks, and so it also
+  // undoes the enclosing transaction or script. Unlike LimitExceeded, this keeps the error's code
+  // for a command that runs alone.
+  Status AsLimit(Status status) const {
+    met_limit_ = met_limit_ || !status.ok();
+    return status;
+  }
   Status CheckValueSize(std::uint64_t bytes) const;
   // Returns an error while a member of the cluster cannot read the records that release 0.3.0 does
   // not know. Put checks this for metadata.
@@ -222,7 +229,8 @@ class Call {
   std::unique_ptr<Buffer> buffer_;
   // The value of WriteSet::bytes() when this command, or its transaction, started.
   std::size_t write_set_bytes_at_start_ = 0;
-  bool is_enclosed_ = false;  // true in a transaction or a script
+  bool is_enclosed_ = false;        // true in a transaction or a script
+  mutable bool met_limit_ = false;  // see AsLimit
   std::optional<CallRecords> records_;
 };
 

@@ -96,9 +96,9 @@ Status CallRecords::ScanStored(Iterator& at, ScanOrder order, const types::Recor
 
 Status CallRecords::Put(const types::Record& record) {
   if (record.key.size() > kMaxKeySize) {
-    return InvalidArgument(
+    return call_.AsLimit(InvalidArgument(
         fmt::format("a field, member or name is too long: shorten it by at least {} bytes",
-                    record.key.size() - kMaxKeySize));
+                    record.key.size() - kMaxKeySize)));
   }
   if (!record.is_metadata && !IsLimitedElement(record))
     return call_.Write({Change::What::kPut, record.key, record.value});
@@ -112,7 +112,7 @@ Status CallRecords::Delete(std::string_view key) {
 Status CallRecords::DeleteRange(std::string_view from, std::string_view to) {
   if (from >= to) return OkStatus();
   if (from.size() > kMaxKeySize || to.size() > kMaxKeySize)
-    return InvalidArgument("a range bound is longer than the maximum key size");
+    return call_.AsLimit(InvalidArgument("a range bound is longer than the maximum key size"));
   return call_.Write({Change::What::kDeleteRange, from, to});
 }
 

@@ -27,10 +27,10 @@ inline Error WrongType() {
   return InvalidArgument("WRONGTYPE Operation against a key holding the wrong kind of value");
 }
 // Returns whether the error of one command also ends the transaction or script that contains it.
-// That is so for an exceeded limit (kNotSupported), and for a lack of memory or a read that must
-// first be fetched from the disk (kBusy).
+// That is so for every error that Redis cannot return: an exceeded limit (kNotSupported), a lack of
+// memory or a read that must first be fetched from the disk (kBusy), and a failure of the storage.
 inline bool EndsEnclosingCommand(const Error& error) {
-  return error.code() == Code::kNotSupported || error.code() == Code::kBusy;
+  return error.code() != Code::kInvalidArgument && error.code() != Code::kConflict;
 }
 inline Error WrongArity(std::string_view command_name) {
   return InvalidArgument("wrong number of arguments for '" + std::string(command_name) +

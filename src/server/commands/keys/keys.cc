@@ -81,7 +81,7 @@ Status Rename(Call& call) {
 
 // Returns the stored form of the key that COPY or MOVE writes.
 Result<std::string> TargetOf(const Call& call, int database, std::string_view key) {
-  RETURN_IF_ERROR(CheckKey(database, key));
+  RETURN_IF_ERROR(call.AsLimit(CheckKey(database, key)));
   std::string target = StoredKey(database, key);
   if (target == call.args[1]) return InvalidArgument("source and destination objects are the same");
   return target;

@@ -31,8 +31,9 @@ Status DumpCollection(Call& call, const Value& metadata) {
   RETURN_IF_ERROR(rdb_keys::WritePayload(collection, [&](std::string_view piece) -> Status {
     if (payload.size() + piece.size() > bytes_max) {
       call.service.metrics.too_large.Add();
-      return InvalidArgument("the payload would have more than " + FormatBytes(bytes_max) +
-                             " (max-request-size): use `beach export`, or raise that option");
+      return call.AsLimit(
+          InvalidArgument("the payload would have more than " + FormatBytes(bytes_max) +
+                          " (max-request-size): use `beach export`, or raise that option"));
     }
     RETURN_IF_ERROR(call.Spend(piece.size()));
     // The buffer doubles when it grows.
@@ -61,7 +62,7 @@ Status RestoreString(Call& call, std::uint64_t expiry_ms) {
   Result<std::string*> buffer = call.NewBuffer(std::min(payload.size(), bytes_max));
   RETURN_IF_ERROR(buffer);
   const auto make_space = [&](std::size_t bytes) -> Status {
-    if (bytes > bytes_max) return invalid();
+    if (bytes > bytes_max) return call.AsLimit(invalid());
     buffer = call.NewBuffer(bytes - std::min(bytes, payload.size()));
     return buffer.ok() ? OkStatus() : buffer.error();
   };

@@ -60,7 +60,8 @@ class MatchKeys final : public KeyScan {
                                            const std::string& from,
                                            std::optional<std::int64_t> count) {
     if (filter.pattern.size() > kPatternMax)
-      return InvalidArgument("the pattern is too long: the limit is 4096 bytes");
+      return call.AsLimit(InvalidArgument("the pattern is too long: the limit is 4096 bytes"))
+          .error();
     KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(filter.pattern));
     range.NarrowTo({from});
     return std::unique_ptr<Task>(std::make_unique<MatchKeys>(call, range, filter, count));

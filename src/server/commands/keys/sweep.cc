@@ -19,7 +19,10 @@ namespace {
 Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
   const Result<Found> read = call.Find(name);
   // A metadata record that cannot be read may still have its body. The sweeper logs that error.
-  if (!read.ok()) return EndsEnclosingCommand(read.error()) ? Result<bool>(read.error()) : true;
+  if (!read.ok()) {
+    const Code code = read.error().code();
+    return code == Code::kNotSupported || code == Code::kBusy ? Result<bool>(read.error()) : true;
+  }
   const Found& value = *read;
   // Expired metadata goes with its body. Otherwise a clock that is set back could revive
   // it alone.

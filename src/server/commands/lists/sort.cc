@@ -33,7 +33,7 @@ struct SortItem {
 
 // Checks a key that the command table does not describe, and adds the prefix of its database.
 Result<std::string> AdmitKey(const Call& call, std::string_view key, Right right) {
-  RETURN_IF_ERROR(CheckKey(call.command.database, key));
+  RETURN_IF_ERROR(call.AsLimit(CheckKey(call.command.database, key)));
   RETURN_IF_ERROR(call.user().Check(right, key));
   return StoredKey(call.command.database, key);
 }
