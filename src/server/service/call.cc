@@ -142,6 +142,7 @@ Status Call::RunEnclosed(Call& enclosed, std::uint64_t arg_bytes) {
   enclosed.is_enclosed_ = true;
   Status done = enclosed.RunHandler(arg_bytes);
   if (!done.ok() && enclosed.met_limit_) return EnclosedLimit(done.error());
+  if (done.ok() && in_turn()) writes().DropOverwritten(write_set_mark_, enclosed.write_set_mark_);
   return done;
 }
 
@@ -401,11 +402,15 @@ Status Call::Write(Change change) {
   // A blocked pipeline can move to another node before its turn ends, so its writes must not point
   // into it.
   const bool may_share = command.spec->timeout == Timeout::kNone;
+  // A transaction may rewrite one packed collection thousands of times. Only the last version
+  // stays.
+  const bool is_droppable =
+      is_enclosed_ && change.is_metadata && change.value.size() > WriteSet::kSmallBytesMax;
   for (std::string_view* bytes : {&change.value, &change.key}) {
     if (bytes->empty() || (may_share && pipeline.Holds(*bytes)) || writes().IsNewestBuffer(*bytes))
       continue;
     RETURN_IF_ERROR(writes().Reserve(bytes->size()));
-    *bytes = writes().Keep(*bytes);
+    if (!is_droppable || bytes != &change.value) *bytes = writes().Keep(*bytes);
   }
   if ((service.settings.keyspace_events | service.has_expiry_index) != 0) [[unlikely]] {
     const std::size_t handlers = std::exchange(evaluator_.latest_record_, 2);
@@ -414,7 +419,7 @@ Status Call::Write(Change change) {
     RETURN_IF_ERROR(noted);
   }
   change.writer = pipeline.is_forwarded() ? pipeline.origin.writer : pipeline.connection;
-  writes().Add(change);
+  is_droppable ? writes().AddWithCopy(change) : writes().Add(change);
   return OkStatus();
 }
 

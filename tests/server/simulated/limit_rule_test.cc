@@ -85,5 +85,17 @@ SIM_TEST(LimitRuleTest, AReadErrorUndoesItsTransactionOrScript) {
   EXPECT_EQ(Ask("GET zebra"), R"("1")");
 }
 
+SIM_TEST(LimitRuleTest, OnlyTheLastVersionOfAPackedCollectionCountsAsWritten) {
+  settings.max_request_size = 200'000;
+  RespClient client = Connect();
+  client.AskWords({"HSET", "h", "padding", std::string(3000, 'x')});
+  std::string lines = "MULTI\n";
+  for (int i = 0; i < 500; ++i) lines += "HINCRBY h n 1\n";
+  lines += "EVAL \"redis.call('hincrby', 'h', 'n', 1) redis.call('hincrby', 'h', 'n', 1)\" 0\n";
+  client.Ask(lines + "HINCRBY h padding 1\nEXEC");
+  CutPower();
+  EXPECT_EQ(Ask("HGET h n\nHSTRLEN h padding"), R"("502", 3000)");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::limit_rule_test

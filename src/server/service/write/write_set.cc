@@ -14,7 +14,8 @@ bool IsPointChange(const Change& change) { return change.what <= Change::What::k
 
 Status WriteSet::Reserve(std::size_t bytes) {
   const std::size_t needed = reserved_ + bytes;
-  if (needed > kFreeBytes) RETURN_IF_ERROR(charge_.Grow(needed - kFreeBytes - charge_.bytes()));
+  if (needed > kFreeBytes + charge_.bytes())
+    RETURN_IF_ERROR(charge_.Grow(needed - kFreeBytes - charge_.bytes()));
   reserved_ = needed;
   return OkStatus();
 }
@@ -35,8 +36,25 @@ void WriteSet::Add(const Change& change) {
   body_cache_.NoteRangeDelete(change.key, change.value);
 }
 
+void WriteSet::AddWithCopy(Change change) {
+  change.value = copies_.insert_or_assign(changes_.size(), std::string(change.value)).first->second;
+  Add(change);
+}
+
+void WriteSet::DropOverwritten(Mark outer, Mark inner) {
+  if (copies_.empty()) return;
+  Index();
+  for (std::size_t i = inner.changes; i < changes_.size(); ++i) {
+    const std::uint32_t replaced = latest_.ReplacedBy(i);
+    if (replaced == KeyIndex::kNone || replaced < outer.changes || copies_.erase(replaced) == 0)
+      continue;
+    const std::size_t freed = std::exchange(changes_[replaced].value, {}).size();
+    bytes_ -= freed;
+    reserved_ -= freed;
+  }
+}
+
 std::string_view WriteSet::Keep(std::string_view bytes) {
-  constexpr std::size_t kSmallBytesMax = 1024;
   if (bytes.size() > kSmallBytesMax) return kept_.emplace_front(bytes);
   char* const copy = static_cast<char*>(small_objects_.allocate(bytes.size(), 1));
   return {copy, bytes.copy(copy, bytes.size())};
@@ -82,6 +100,7 @@ void WriteSet::Rewind(Mark mark) {
   ordered_changes_ = std::min(ordered_changes_, mark.changes);
   while (latest_.size() > mark.changes) latest_.RemoveLast();
   changes_.resize(mark.changes);
+  copies_.erase(copies_.lower_bound(mark.changes), copies_.end());
   ranges_.RemoveFrom(mark.changes);
   for (; watch_log_.size() > mark.watch_steps; watch_log_.pop_back())
     watches_.Undo(watch_log_.back());

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <forward_list>
 #include <functional>
+#include <map>
 #include <memory_resource>
 #include <set>
 #include <string>
@@ -63,6 +64,9 @@ class WriteSet {
     std::function<void()> on_rollback = {};
   };
 
+  // Smaller keys and values share their allocations.
+  static constexpr std::size_t kSmallBytesMax = 1024;
+
   WriteSet(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
 
   // Counts `bytes` that the caller is about to allocate against the memory budget, or returns
@@ -81,6 +85,11 @@ class WriteSet {
   }
   // Appends a change. If clients watch (WATCH) a key that it writes, their transactions will abort.
   void Add(const Change& change);
+  // Works like Add, but copies the value so that DropOverwritten can free it.
+  void AddWithCopy(Change change);
+  // Frees the copied values of the changes since `outer` that the changes since `inner` have
+  // overwritten. REQUIRES: no later Rewind returns to a mark between `outer` and the present state.
+  void DropOverwritten(Mark outer, Mark inner);
   // Returns a copy of `bytes` that lives as long as the WriteSet.
   std::string_view Keep(std::string_view bytes);
   // Returns the latest put, delete or range delete that affects `key`. It searches this write set
@@ -103,7 +112,8 @@ class WriteSet {
 
   const std::vector<Change>& changes() const { return changes_; }
   const Watches::Log& watch_log() const { return watch_log_; }
-  // Returns the total size of all changes that were added, including those undone by Rewind.
+  // Returns the total size of all changes that were added, including those undone by Rewind, but
+  // without the values that DropOverwritten has freed.
   std::size_t bytes() const { return bytes_; }
   // Appends the puts, deletes and range deletes to `batch`.
   Status WriteTo(WriteBatch& batch) const;
@@ -123,6 +133,7 @@ class WriteSet {
   std::vector<Change> changes_;
   std::size_t bytes_ = 0;
   std::forward_list<std::string> kept_;
+  std::map<std::size_t, std::string> copies_;          // the values of AddWithCopy, by their change
   std::pmr::monotonic_buffer_resource small_objects_;  // short keys and values, and ordered_keys_
   // The indexes for Find are built lazily, and cover only the first latest_.size() changes.
   KeyIndex latest_;
