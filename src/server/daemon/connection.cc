@@ -345,9 +345,14 @@ bool Connection::Flush(net::Poller& poller) {
   // Keep reading more input than usual while replies are waiting to be sent. Many clients send all
   // their pipelined requests before they read any reply. If the server stopped reading, it and such
   // a client would wait for each other forever.
+  // A blocked client needs the same, because its close can be seen only after all of its requests.
+  const bool is_blocked = session_.activity().waits != 0;
   const bool wants_input =
       needs_input_ ||
-      unparsed() < (unsent() > 0 ? Window() : std::min(Window(), Pipeline::kBytesMax));
+      unparsed() <
+          (unsent() > 0 || is_blocked ? Window() : std::min(Window(), Pipeline::kBytesMax));
+  // The client may be gone without the server noticing, so it must not take an element.
+  if (is_blocked && !wants_input) EndWaits(service::WaitEnd::kTimeout);
   const net::Interest interest{.read = !input_ended_ && wants_input,
                                .write = unsent() > 0 || stream_->handshake_wants_to_write()};
   if (interest != std::exchange(interest_, interest) &&

@@ -55,6 +55,19 @@ SIM_TEST(BlockingTest, AClosedOrKilledConnectionTakesNothing) {
   EXPECT_EQ(Ask("RPUSH q x\nLLEN q"), "1, 1");
 }
 
+SIM_TEST(BlockingTest, AClientThatClosesBehindManyRequestsTakesNothing) {
+  for (const std::size_t window : {32u << 20, 100'000u}) {
+    service().settings.connection_window = window;
+    {
+      RespClient client = BlockedIn(*this, "BLPOP q 0");
+      for (int i = 0; i < 100; ++i)
+        client.SendBytes(RespRequest({"SET", "cache", std::string(10'000, 'x')}));
+    }
+    Pass();
+    EXPECT_EQ(Ask("RPUSH q x\nLPOP q"), R"(1, "x")");
+  }
+}
+
 SIM_TEST(BlockingTest, AWaiterKeepsItsPlaceIfTheTurnThatServedItIsRefused) {
   Ask("RPUSH other 1\nBEACH.FLUSH");
   RespClient first = BlockedIn(*this, "BLMOVE q done LEFT LEFT 0"),
