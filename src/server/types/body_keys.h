@@ -25,6 +25,7 @@ enum class Part : char {
   kGroups = 'g',
   kListElements = 'l',
   kMembers = 'm',
+  kNames = 'n',
   kScores = 's',
   kTreeNodes = 't',
   kStreamEntries = 'x',

@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/try.h"
+#include "types/long_names.h"
 
 namespace beachdb::types {
 namespace {
@@ -40,6 +41,7 @@ struct Generations {
   std::uint32_t removed = 0;  // the number of deletions since the latest move started
 };
 
+// Receives the parts of a member's key, in which `name` may be a digest, and its value.
 using HashedVisitor =
     std::function<Result<bool>(std::uint64_t hash, std::string_view name, std::string_view value)>;
 
@@ -47,10 +49,41 @@ std::uint64_t HashOfMember(const Collection& collection, std::string_view name) 
   return XXH3_64bits_withSeed(name.data(), name.size(), collection.metadata.seed);
 }
 
+// The bits are inverted, so that the key differs from that of a short name that equals the digest.
+std::uint64_t HashOfDigest(const Collection& collection, std::string_view digest) {
+  return ~HashOfMember(collection, digest);
+}
+
+// Returns whether `name`, which follows `hash` in a member's key, is the digest of a long name.
+bool IsNameDigest(const Collection& collection, std::uint64_t hash, std::string_view name) {
+  return collection.metadata.has(kLongNames) && name.size() == kNameDigestSize &&
+         hash == HashOfDigest(collection, name);
+}
+
+struct MemberKeyParts {
+  std::uint64_t hash = 0;
+  std::string_view name;  // or its digest
+};
+
+Result<MemberKeyParts> SplitMemberKey(const Collection& collection, std::string_view key) {
+  std::string_view rest = key.substr(std::min(key.size(), kPartPrefixSize));
+  std::uint32_t generation = 0;
+  if ((collection.metadata.type == Type::kSet && !GetVarint32(rest, generation)) ||
+      rest.size() < sizeof(std::uint64_t))
+    return collection.Damaged("a member's key is short");
+  return MemberKeyParts{ReadBigEndian(rest), rest.substr(sizeof(std::uint64_t))};
+}
+
 std::string KeyOfHash(const Collection& collection, std::uint32_t generation, std::uint64_t hash) {
   std::string key = collection.KeyOf(Part::kMembers);
   if (collection.metadata.type == Type::kSet) PutVarint32(key, generation);
   AppendBigEndian(key, hash);
+  return key;
+}
+
+std::string JoinMemberKey(const Collection& collection, std::uint64_t hash, std::string_view name) {
+  std::string key = KeyOfHash(collection, Generations::Of(collection.metadata).OfHash(hash), hash);
+  key += name;
   return key;
 }
 
@@ -92,10 +125,44 @@ Status VisitHashes(const Collection& collection, std::uint64_t first, std::uint6
   }
 }
 
-HashedVisitor IgnoringHash(const MemberVisitor& visit) {
-  return [&visit](std::uint64_t, std::string_view name, std::string_view value) {
-    return visit(name, value);
+// Visits a random range of hashes that holds `expected` members on average.
+Status VisitRandomHashes(const Collection& collection, std::uint64_t expected,
+                         const HashedVisitor& visit) {
+  const std::uint64_t first = collection.records().random().Next();
+  const std::uint64_t width = UINT64_MAX / collection.metadata.count * expected;
+  return VisitHashes(collection, first, first + width, visit);
+}
+
+// Passes a member to `visit`, after reading its name if the key holds only a digest.
+Result<bool> VisitWithName(const Collection& collection, MemberKeyParts key, std::string_view value,
+                           const MemberVisitor& visit) {
+  if (!IsNameDigest(collection, key.hash, key.name)) return visit(key.name, value);
+  return VisitLongName(collection, key.name,
+                       [&](std::string_view name) { return visit(name, value); });
+}
+
+HashedVisitor ReadingNames(const Collection& collection, const MemberVisitor& visit) {
+  return [&collection, &visit](std::uint64_t hash, std::string_view name, std::string_view value) {
+    return VisitWithName(collection, {hash, name}, value, visit);
   };
+}
+
+Result<bool> IsStoredName(const Collection& collection, std::string_view digest,
+                          std::string_view name) {
+  return VisitLongName(collection, digest, [&](std::string_view stored) { return stored == name; });
+}
+
+// Checks that the long names belong to the `count` members whose keys hold a digest.
+Status CheckNamesOfMembers(const Collection& collection, std::uint64_t count) {
+  std::string value;
+  RETURN_IF_ERROR(CheckLongNames(collection, [&](std::string_view digest) -> Status {
+    ASSIGN_OR_RETURN(const bool exists,
+                     collection.records().Get(MemberKeyOfDigest(collection, digest), value));
+    if (!exists || count == 0) return collection.Damaged("a long name belongs to no member");
+    --count;
+    return OkStatus();
+  }));
+  return count == 0 ? OkStatus() : collection.Damaged("the record of a long name is missing");
 }
 
 // Moves about `count` members to the next generation, and updates `generations`.
@@ -130,14 +197,58 @@ Status MoveMembers(Collection& collection, Generations& generations, std::uint64
 }  // namespace
 
 std::string MemberKey(const Collection& collection, std::string_view name) {
-  const std::uint64_t hash = HashOfMember(collection, name);
-  std::string key = KeyOfHash(collection, Generations::Of(collection.metadata).OfHash(hash), hash);
-  key += name;
-  return key;
+  if (IsLongName(collection, name))
+    return MemberKeyOfDigest(collection, DigestOfName(collection, name));
+  return JoinMemberKey(collection, HashOfMember(collection, name), name);
+}
+
+std::string MemberKeyOfDigest(const Collection& collection, std::string_view digest) {
+  return JoinMemberKey(collection, HashOfDigest(collection, digest), digest);
+}
+
+Result<bool> GetMember(const Collection& collection, std::string_view name, std::string& value) {
+  Records& records = collection.records();
+  if (!IsLongName(collection, name)) return records.Get(MemberKey(collection, name), value);
+  if (!collection.metadata.has(kLongNames)) return false;
+  ASSIGN_OR_RETURN(const std::string digest, SpendOnDigest(collection, name));
+  std::string found;
+  ASSIGN_OR_RETURN(const bool exists, records.Get(MemberKeyOfDigest(collection, digest), found));
+  if (!exists) return false;
+  ASSIGN_OR_RETURN(const bool is_same, IsStoredName(collection, digest, name));
+  if (is_same) value = std::move(found);
+  return is_same;
+}
+
+Status PutMember(Collection& collection, std::string_view name, std::string_view value) {
+  if (!IsLongName(collection, name)) return collection.Put(MemberKey(collection, name), value);
+  ASSIGN_OR_RETURN(const std::string digest, SpendOnDigest(collection, name));
+  const std::string key = MemberKeyOfDigest(collection, digest);
+  std::string old;
+  ASSIGN_OR_RETURN(const bool exists, collection.records().Get(key, old));
+  if (exists) {
+    ASSIGN_OR_RETURN(const bool is_same, IsStoredName(collection, digest, name));
+    if (!is_same) {
+      return Error(Code::kNotSupported,
+                   "ERR a long field or member has the same digest as another one in this key: "
+                   "change it, or store it in another key");
+    }
+  } else {
+    RETURN_IF_ERROR(PutLongName(collection, digest, name));
+  }
+  return collection.Put(key, value);
+}
+
+Status DeleteMemberAt(const Collection& collection, std::string_view key) {
+  if (collection.metadata.has(kLongNames)) {
+    ASSIGN_OR_RETURN(const MemberKeyParts parts, SplitMemberKey(collection, key));
+    if (IsNameDigest(collection, parts.hash, parts.name))
+      RETURN_IF_ERROR(DeleteLongName(collection, parts.name));
+  }
+  return collection.records().Delete(key);
 }
 
 Status VisitMembers(const Collection& collection, const MemberVisitor& visit) {
-  return VisitHashes(collection, 0, UINT64_MAX, IgnoringHash(visit));
+  return VisitHashes(collection, 0, UINT64_MAX, ReadingNames(collection, visit));
 }
 
 Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cursor,
@@ -156,22 +267,15 @@ Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cu
         }
         cursor = member_cursor;
         ++visited;
-        RETURN_IF_ERROR(visit(name, value));
+        RETURN_IF_ERROR(VisitWithName(collection, {hash, name}, value, visit));
         return true;
       }));
   return next;
 }
 
-Status VisitMembersFromRandom(const Collection& collection, const MemberVisitor& visit) {
-  const std::uint64_t first = collection.records().random().Next();
-  return VisitHashes(collection, first, first - 1, IgnoringHash(visit));
-}
-
 Status VisitRandomMembers(const Collection& collection, std::uint64_t expected,
                           const MemberVisitor& visit) {
-  const std::uint64_t first = collection.records().random().Next();
-  const std::uint64_t width = UINT64_MAX / collection.metadata.count * expected;
-  return VisitHashes(collection, first, first + width, IgnoringHash(visit));
+  return VisitRandomHashes(collection, expected, ReadingNames(collection, visit));
 }
 
 // The first member after a random hash would be chosen in proportion to the gap before it, and
@@ -188,18 +292,23 @@ Result<Member> RandomMember(const Collection& collection) {
   Random& random = collection.records().random();
   std::uint64_t skips = 0;
   std::optional<Member> chosen;
-  const MemberVisitor choose = [&](std::string_view name, std::string_view value) -> Result<bool> {
-    if (skips-- == 0) chosen = {std::string(name), std::string(value)};
-    return !chosen;
+  const MemberVisitor keep = [&](std::string_view name, std::string_view value) {
+    chosen = {std::string(name), std::string(value)};
+    return false;
+  };
+  const HashedVisitor choose = [&](std::uint64_t hash, std::string_view name,
+                                   std::string_view value) -> Result<bool> {
+    if (skips-- > 0) return true;
+    return VisitWithName(collection, {hash, name}, value, keep);
   };
   for (int i = 0; count > kFewMembers && !chosen && i < kAttempts; ++i) {
     skips = random.Uniform(kPositions);
-    RETURN_IF_ERROR(VisitRandomMembers(collection, kMembersPerRange, choose));
+    RETURN_IF_ERROR(VisitRandomHashes(collection, kMembersPerRange, choose));
   }
   if (!chosen) {
     skips = random.Uniform(std::min(count, kFewMembers));
-    RETURN_IF_ERROR(count <= kFewMembers ? VisitMembers(collection, choose)
-                                         : VisitMembersFromRandom(collection, choose));
+    const std::uint64_t first = count <= kFewMembers ? 0 : random.Next();
+    RETURN_IF_ERROR(VisitHashes(collection, first, first - 1, choose));
   }
   if (!chosen) return collection.Damaged("it has fewer members than its metadata counts");
   return *std::move(chosen);
@@ -238,19 +347,20 @@ Status CheckMemberState(const Collection& collection) {
 Status CheckMembers(const Collection& collection) {
   RETURN_IF_ERROR(CheckMemberState(collection));
   std::uint64_t count = 0;
+  std::uint64_t digests = 0;
   RETURN_IF_ERROR(collection.records().Scan(
       collection.KeyOf(Part::kMembers), collection.EndOf(Part::kMembers), ScanOrder::kForward,
       [&](const Record& record) -> Result<bool> {
         ++count;
-        std::string_view rest = record.key.substr(kPartPrefixSize);
-        std::uint32_t generation = 0;
-        std::uint64_t hash = 0;
-        if ((collection.metadata.type == Type::kSet && !GetVarint32(rest, generation)) ||
-            !GetFixed64(rest, hash))
-          return collection.Damaged("a member's key is short");
-        if (record.key == MemberKey(collection, rest)) return true;
+        ASSIGN_OR_RETURN(const MemberKeyParts parts, SplitMemberKey(collection, record.key));
+        const bool is_digest = IsNameDigest(collection, parts.hash, parts.name);
+        digests += is_digest ? 1 : 0;
+        if (record.key == (is_digest ? MemberKeyOfDigest(collection, parts.name)
+                                     : MemberKey(collection, parts.name)))
+          return true;
         return collection.Damaged("a member is stored under a wrong hash or generation");
       }));
+  RETURN_IF_ERROR(CheckNamesOfMembers(collection, digests));
   if (count == collection.metadata.count) return OkStatus();
   return collection.Damaged("its metadata counts " + std::to_string(collection.metadata.count) +
                             " members, but its body has " + std::to_string(count));

@@ -6,6 +6,8 @@
 // at a time, to the next generation, so that seeks no longer pass those tombstones. The payload of
 // its metadata tracks the progress. See docs/reference/formats/collections-set.md.
 //
+// The key of a member with a long name holds the digest of that name (see long_names.h).
+//
 // REQUIRES for all functions: the collection has a body.
 #pragma once
 
@@ -21,7 +23,19 @@ namespace beachdb::types {
 // Receives a name and its value, which are valid during the call. Returns whether to continue.
 using MemberVisitor = std::function<Result<bool>(std::string_view name, std::string_view value)>;
 
+// Returns the engine key of the member's record. No two stored members have the same key. A long
+// name that is absent may share the key of another, so use GetMember to test for a member.
 std::string MemberKey(const Collection& collection, std::string_view name);
+// Returns the key of the member whose long name has this digest.
+std::string MemberKeyOfDigest(const Collection& collection, std::string_view digest);
+
+// Returns whether the member exists, and copies its value into `value` if it does.
+Result<bool> GetMember(const Collection& collection, std::string_view name, std::string& value);
+// Stores a member, or replaces its value. The caller maintains the count in the metadata. Returns
+// kNotSupported if another long name has the same digest.
+Status PutMember(Collection& collection, std::string_view name, std::string_view value);
+// Deletes the member with this MemberKey, and its long name. REQUIRES: the member exists.
+Status DeleteMemberAt(const Collection& collection, std::string_view key);
 
 // Visits all members.
 Status VisitMembers(const Collection& collection, const MemberVisitor& visit);
@@ -32,9 +46,6 @@ Status VisitMembers(const Collection& collection, const MemberVisitor& visit);
 // error.
 Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cursor,
                                   std::uint64_t count, const MemberVisitor& visit);
-
-// Visits all members once, starting at a random one and wrapping around at the end.
-Status VisitMembersFromRandom(const Collection& collection, const MemberVisitor& visit);
 
 // Visits the members in a random range of hashes that holds `expected` members on average. Every
 // member is equally likely to be in the range. REQUIRES: 0 < expected < the number of members.
@@ -54,8 +65,8 @@ Status LimitTombstones(Collection& collection, std::uint64_t removed);
 
 // Checks the payload of a hash or set, on which MemberKey depends. It takes constant time.
 Status CheckMemberState(const Collection& collection);
-// Checks that each member is stored under its hash, and that their number equals the count in the
-// metadata.
+// Checks that each member is stored under its hash, that their number equals the count in the
+// metadata, and that the long names match them.
 Status CheckMembers(const Collection& collection);
 
 }  // namespace beachdb::types

@@ -12,6 +12,7 @@ namespace {
 
 // One random choice costs about as much as passing this many members.
 constexpr std::uint64_t kMembersPerSeek = 16;
+constexpr std::uint64_t kLongNamesPerSeek = 2;
 // A pass over more members would use much of the work limit of a command.
 constexpr std::uint64_t kSamplePassMax = 50'000;
 // A sample of more members takes several neighbors with each seek.
@@ -20,7 +21,9 @@ constexpr std::uint64_t kSampledMemberWork = 64;
 
 bool PassIsCheaper(const MemberTable& table, std::uint64_t count) {
   if (!table.collection().has_body()) return true;
-  return count > 1 && table.size() <= kSamplePassMax && count >= table.size() / kMembersPerSeek;
+  const std::uint64_t per_seek =
+      table.collection().metadata.has(kLongNames) ? kLongNamesPerSeek : kMembersPerSeek;
+  return count > 1 && table.size() <= kSamplePassMax && count >= table.size() / per_seek;
 }
 
 Status AddToSample(Records& records, std::vector<Member>& sample, std::string_view name,
@@ -80,6 +83,7 @@ Result<std::vector<Member>> MemberTable::Sample(std::uint64_t count) const {
   if (count == 0) return sample;
   if (count == 1 && collection_.has_body()) {
     ASSIGN_OR_RETURN(sample.emplace_back(), RandomMember(collection_));
+    RETURN_IF_ERROR(collection_.records().Hold(sample[0].name.size() + sample[0].value.size()));
     return sample;
   }
   ASSIGN_OR_RETURN(sample, count > size() / 2 || PassIsCheaper(*this, count)

@@ -5,7 +5,7 @@
 
 #include "base/coding.h"
 #include "base/try.h"
-#include "beachdb/options.h"
+#include "types/long_names.h"
 
 namespace beachdb::types {
 namespace {
@@ -62,7 +62,7 @@ Result<std::optional<MemberTable::Packed>> MemberTable::FindPacked(std::string_v
 Result<bool> MemberTable::Get(std::string_view name, std::string& value) const {
   if (collection_.has_body()) {
     RETURN_IF_ERROR(CheckMemberState(collection_));
-    return collection_.records().Get(MemberKey(collection_, name), value);
+    return GetMember(collection_, name, value);
   }
   ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
   if (entry) value = entry->value;
@@ -127,7 +127,7 @@ Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_vi
                                                    payload.size() - (end - begin) + bytes)) {
     payload.erase(begin, end - begin);
     RETURN_IF_ERROR(MoveToBody());
-    return collection_.Put(MemberKey(collection_, name), value);
+    return PutMember(collection_, name, value);
   }
   payload.replace(begin, end - begin, bytes, '\0');
   char* out = std::ranges::copy(name, StoreVarint64(&payload[begin], name.size())).out;
@@ -142,17 +142,20 @@ Status MemberTable::MoveToBody() {
   RETURN_IF_ERROR(collection_.AddBody());
   return MemberTable(std::move(packed))
       .VisitPairs([&](std::string_view name, std::string_view value) -> Result<bool> {
-        RETURN_IF_ERROR(collection_.Put(MemberKey(collection_, name), value));
+        RETURN_IF_ERROR(PutMember(collection_, name, value));
         return true;
       });
 }
 
 Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
-  // The key must also fit when a set's generation has its longest encoding.
-  constexpr std::size_t kNameBytesMax = kMaxKeySize - 32;
-  if (name.size() > kNameBytesMax) {
-    return Error(Code::kInvalidArgument, "a field or member is too long: the limit is " +
-                                             std::to_string(kNameBytesMax) + " bytes");
+  if (collection_.has_body() && IsLongName(collection_, name)) {
+    ASSIGN_OR_RETURN(const bool exists, Contains(name));
+    if (!exists) {
+      RETURN_IF_ERROR(PutNew(name, value));
+    } else if (!is_set()) {
+      RETURN_IF_ERROR(collection_.Put(MemberKey(collection_, name), value));
+    }
+    return !exists;
   }
   if (collection_.has_body()) {
     RETURN_IF_ERROR(CheckMemberState(collection_));
@@ -174,7 +177,7 @@ Result<bool> MemberTable::Put(std::string_view name, std::string_view value) {
 
 Status MemberTable::PutNew(std::string_view name, std::string_view value) {
   ++collection_.metadata.count;
-  if (collection_.has_body()) return collection_.Put(MemberKey(collection_, name), value);
+  if (collection_.has_body()) return PutMember(collection_, name, value);
   const std::size_t position = PositionFor(name);
   return PutPacked(position, position, name, value);
 }
@@ -188,7 +191,7 @@ Result<bool> MemberTable::Remove(std::string_view name) {
 Status MemberTable::RemoveExisting(std::string_view name) {
   if (size() == 0) return collection_.Damaged("it has more members than its metadata counts");
   if (collection_.has_body()) {
-    RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, name)));
+    RETURN_IF_ERROR(DeleteMemberAt(collection_, MemberKey(collection_, name)));
     ++removed_records_;
   } else {
     ASSIGN_OR_RETURN(const std::optional<Packed> entry, FindPacked(name));
@@ -229,9 +232,11 @@ Status MemberTable::Check() const {
   if (!collection_.has_body()) return CheckPacked();
   RETURN_IF_ERROR(CheckMembers(collection_));
   const std::string members = collection_.KeyOf(Part::kMembers);
+  const std::string names = collection_.KeyOf(Part::kNames);
   return collection_.records().Scan(
       BodyKey(collection_.metadata.id), BodyKey(collection_.metadata.id + 1), ScanOrder::kForward,
       [&](const Record& record) -> Result<bool> {
+        if (record.key.starts_with(names)) return true;
         if (record.key.starts_with(members) && (!is_set() || record.value.empty())) return true;
         return collection_.Damaged("its body has a record that is not a member");
       });
