@@ -131,4 +131,20 @@ printf '\xff\xffe12345678\tmine\n' | beach --db embedded load - --format tsv > /
 check "an embedder keeps the reserved prefix" "*mine" beach --db embedded export --format tsv
 check "and is sound" "all is well*" beach --db embedded verify
 
+# These names are too long for the keys of the engine.
+long=$(printf '%070000d' 0)
+cli -n 2 > /dev/null << EOF
+HSET hash ${long}a 1 short 2
+SADD set ${long}a ${long}b
+ZADD zset 0 ${long}b 0 ${long}a 0 short
+ZADD one-member 1 $long
+EOF
+long_names() { printf 'HGET hash %sa\nSORT set ALPHA\nZRANGE zset 0 -1\nZRANGE one-member 0 -1\n' "$long" | cli -n "$1"; }
+check "long names are exported" "*4 records*" remote --select 2 export long.jsonl
+check "and loaded into a directory" "loaded 4 records*" beach --db long load long.jsonl
+check "which is sound" "all is well*" beach --db long verify
+beach --db long export long.batches --format batches > /dev/null
+check "and loaded into a server" "loaded 4 records*" remote --select 3 load long.batches
+check_same "without a change" long_names 2 == long_names 3
+
 [ "$failures" = 0 ]

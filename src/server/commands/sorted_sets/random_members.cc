@@ -41,9 +41,9 @@ enum class Repeats : std::uint8_t { kAllowed, kExcluded };
 Status ReplyRandomMembers(Call& call, types::SortedSet& set, std::uint64_t count, Repeats repeats,
                           Listing listing) {
   // Finding one rank costs about as much as reading this many members in a row.
-  constexpr std::uint64_t kMembersPerSeek = 32;
+  const std::uint64_t members_per_seek = set.collection().metadata.has(types::kLongNames) ? 2 : 32;
   std::vector<ScoredMember> all;
-  if (count > 1 && count >= set.size() / kMembersPerSeek) {
+  if (count > 1 && count >= set.size() / members_per_seek) {
     RETURN_IF_ERROR(set.Visit([&](std::string_view member, double score) -> Result<bool> {
       RETURN_IF_ERROR(HoldMember(call, member));
       all.push_back({std::string(member), score});

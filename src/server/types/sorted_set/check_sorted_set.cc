@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "types/member_records.h"
 #include "types/sorted_set/packed_scores.h"
+#include "types/sorted_set/placed_keys.h"
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::types {
@@ -31,11 +32,11 @@ Status CheckPackedScores(const Collection& collection) {
   return collection.Damaged("a member occurs twice");
 }
 
-// The parts of a sorted set have the letters m, s and t, so other records are in three ranges.
+// The parts of a sorted set have the letters m, n, s and t, so other records are in three ranges.
 Status CheckPartsOfSortedSet(const Collection& collection) {
   const std::pair<std::string, std::string> gaps[] = {
       {BodyKey(collection.metadata.id), collection.KeyOf(Part::kMembers)},
-      {collection.EndOf(Part::kMembers), collection.KeyOf(Part::kScores)},
+      {collection.EndOf(Part::kNames), collection.KeyOf(Part::kScores)},
       {collection.EndOf(Part::kTreeNodes), BodyKey(collection.metadata.id + 1)}};
   for (const auto& [from, to] : gaps) {
     RETURN_IF_ERROR(collection.records().Scan(
@@ -43,6 +44,23 @@ Status CheckPartsOfSortedSet(const Collection& collection) {
           return collection.Damaged("its body has a record that belongs to no sorted set");
         }));
   }
+  return OkStatus();
+}
+
+// Checks invariants 1 and 2 of placed_keys.h for the next key of the index. `previous` is the sort
+// key of the member before it, and is updated.
+Status CheckPlacement(const Collection& collection, PlacedKeys& keys, std::string_view key,
+                      std::string& previous) {
+  RETURN_IF_ERROR(keys.VisitName(key, [&](std::string_view name) -> Result<bool> {
+    if (kScoreSize + name.size() > previous.capacity())
+      RETURN_IF_ERROR(collection.records().Hold(2 * (kScoreSize + name.size())));
+    const std::string_view code = key.substr(0, kScoreSize);
+    if ((previous.starts_with(code) && MemberOfSortKey(previous) >= name) ||
+        MemberOfSortKey(key.substr(0, kStemSize)) != name.substr(0, kStemSize - kScoreSize))
+      return collection.Damaged("a placed key is in a wrong place");
+    previous.assign(code).append(name);
+    return true;
+  }));
   return OkStatus();
 }
 
@@ -56,11 +74,15 @@ Status CheckSortedSet(const Collection& collection) {
   Collection copy = collection;
   ScoreIndex index(copy);
   RETURN_IF_ERROR(index.Open());
+  PlacedKeys keys(copy, index);
+  std::string previous;
   std::string value;
   return index.Check([&](std::string_view key) -> Result<bool> {
     RETURN_IF_ERROR(CheckScoreCode(collection, key));
-    ASSIGN_OR_RETURN(const bool exists,
-                     collection.records().Get(MemberKey(collection, MemberOfSortKey(key)), value));
+    if (collection.metadata.has(kLongNames))
+      RETURN_IF_ERROR(CheckPlacement(collection, keys, key, previous));
+    ASSIGN_OR_RETURN(const std::string member_key, keys.MemberKeyOf(key));
+    ASSIGN_OR_RETURN(const bool exists, collection.records().Get(member_key, value));
     if (exists && value == key.substr(0, kScoreSize)) return true;
     return collection.Damaged("a sort key has no member with that score");
   });

@@ -137,6 +137,11 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   return collection_.Damaged("it has fewer sort keys than its metadata counts");
 }
 
+Status ScoreIndex::ReadValue(std::string_view key, std::string& value) const {
+  ASSIGN_OR_RETURN(const bool exists, collection_.records().Get(RecordKey(key), value));
+  return exists ? OkStatus() : collection_.Damaged("a sort key is missing");
+}
+
 Status ScoreIndex::Check(const SortKeyVisitor& visit) {
   RETURN_IF_ERROR(OpenTree());
   RETURN_IF_ERROR(tree().Check());
@@ -145,7 +150,8 @@ Status ScoreIndex::Check(const SortKeyVisitor& visit) {
       collection_.KeyOf(Part::kScores), collection_.EndOf(Part::kScores), ScanOrder::kForward,
       [&](const Record& record) -> Result<bool> {
         const std::string_view key = record.key.substr(kPartPrefixSize);
-        if (key.size() < kScoreSize || !record.value.empty())
+        const bool may_have_value = collection_.metadata.has(kLongNames) && MayBePlacedKey(key);
+        if (key.size() < kScoreSize || !(record.value.empty() || may_have_value))
           return collection_.Damaged("the record of a sort key is malformed");
         RETURN_IF_ERROR(tree().SeekRank(rank));
         if (key < tree().label() || key >= tree().NextLabel().value_or(kEndOfSortKeys))

@@ -53,9 +53,12 @@ class ScoreIndex {
   // REQUIRES: `ranks` is not empty, and is within the index.
   Status VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit);
 
+  // Copies the value that Insert has stored with a placed key. REQUIRES: `key` is present.
+  Status ReadValue(std::string_view key, std::string& value) const;
+
   // The changes also update the count in the metadata. A removal must leave at least one key.
-  // REQUIRES: `key` is absent.
-  Status Insert(std::string_view key);
+  // REQUIRES: `key` is absent. Only a placed key has a value (see placed_keys.h).
+  Status Insert(std::string_view key, std::string_view value = {});
   // REQUIRES: `key` is present.
   Status Erase(std::string_view key);
   // Passes each key to `visit` before it is removed. The visitor cannot stop the removal.

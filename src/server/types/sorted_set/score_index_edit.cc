@@ -22,10 +22,10 @@ std::string_view SeparatorOf(std::string_view lower, std::string_view upper) {
 
 }  // namespace
 
-Status ScoreIndex::Insert(std::string_view key) {
+Status ScoreIndex::Insert(std::string_view key, std::string_view value) {
   RETURN_IF_ERROR(OpenTree());
   lookahead().NoteChange(key);
-  RETURN_IF_ERROR(collection_.Put(RecordKey(key), {}));
+  RETURN_IF_ERROR(collection_.Put(RecordKey(key), value));
   RETURN_IF_ERROR(AddToBucket(key));
   if (collection_.metadata.count++ == 0 || key < lowest_) lowest_ = EdgeOf(key);
   if (key > highest_) highest_ = EdgeOf(key);

@@ -42,6 +42,16 @@ inline double ScoreOfSortKey(std::string_view key) {
 }
 inline std::string_view MemberOfSortKey(std::string_view key) { return key.substr(kScoreSize); }
 
+// A placed key is a stem, one or more words of a label, and a zero byte (see placed_keys.h).
+inline constexpr std::size_t kStemSize = kScoreSize + 256;
+inline constexpr std::size_t kLabelWordSize = sizeof(std::uint64_t);
+
+// Returns whether `key` has the form of a placed key. A sort key can have that form too.
+inline bool MayBePlacedKey(std::string_view key) {
+  return key.size() > kStemSize + kLabelWordSize &&
+         (key.size() - kStemSize) % kLabelWordSize == 1 && key.back() == '\0';
+}
+
 // Receives a sort key, which is valid during the call. Returns whether to continue.
 using SortKeyVisitor = std::function<Result<bool>(std::string_view key)>;
 

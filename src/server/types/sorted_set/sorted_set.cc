@@ -7,14 +7,10 @@
 #include "base/try.h"
 #include "types/member_records.h"
 #include "types/sorted_set/packed_scores.h"
+#include "types/sorted_set/placed_keys.h"
 
 namespace beachdb::types {
 namespace {
-
-SortKeyVisitor DecodingSortKeys(const ScoreVisitor& visit) {
-  return
-      [&visit](std::string_view key) { return visit(MemberOfSortKey(key), ScoreOfSortKey(key)); };
-}
 
 std::uint64_t CountPackedBelow(const std::vector<std::string_view>& keys, std::string_view key) {
   return static_cast<std::uint64_t>(std::lower_bound(keys.begin(), keys.end(), key) - keys.begin());
@@ -43,14 +39,24 @@ Result<ScoreIndex*> SortedSet::Index() {
   return &*index_;
 }
 
+SortKeyVisitor SortedSet::DecodingKeys(const ScoreVisitor& visit) {
+  if (!collection_.metadata.has(kLongNames)) {
+    return
+        [&visit](std::string_view key) { return visit(MemberOfSortKey(key), ScoreOfSortKey(key)); };
+  }
+  return [&visit, keys = PlacedKeys(collection_, *index_)](std::string_view key) mutable {
+    return keys.VisitName(key,
+                          [&](std::string_view name) { return visit(name, ScoreOfSortKey(key)); });
+  };
+}
+
 Result<std::optional<double>> SortedSet::Score(std::string_view member) const {
   if (!collection_.has_body()) {
     ASSIGN_OR_RETURN(const auto key, FindPackedMember(collection_, member));
     return key ? std::optional(ScoreOfSortKey(*key)) : std::nullopt;
   }
   std::string value;
-  ASSIGN_OR_RETURN(const bool exists,
-                   collection_.records().Get(MemberKey(collection_, member), value));
+  ASSIGN_OR_RETURN(const bool exists, GetMember(collection_, member, value));
   if (!exists) return std::optional<double>();
   ASSIGN_OR_RETURN(const double score, ScoreOfMemberRecord(collection_, value));
   return std::optional(score);
@@ -59,7 +65,7 @@ Result<std::optional<double>> SortedSet::Score(std::string_view member) const {
 Result<std::uint64_t> SortedSet::CountBelow(std::string_view key) {
   if (collection_.has_body()) {
     ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
-    return index->CountBelow(key);
+    return PlacedKeys(collection_, *index).CountBelow(key);
   }
   ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
   return CountPackedBelow(keys, key);
@@ -90,18 +96,19 @@ Result<std::uint64_t> SortedSet::RankOfName(const NameBound& bound, std::uint64_
     return begin;
   }
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
-  if (const auto code = index->CommonScoreCode()) return index->CountBelow(SortKey(*code, *bound));
+  if (const auto code = index->CommonScoreCode()) return CountBelow(SortKey(*code, *bound));
   for (std::uint64_t end = size(); begin < end;) {
     const std::uint64_t middle = begin + (end - begin) / 2;
-    RETURN_IF_ERROR(index->VisitRanks({middle, middle + 1}, ScanOrder::kForward,
-                                      [&](std::string_view key) -> Result<bool> {
-                                        if (MemberOfSortKey(key) < *bound) {
-                                          begin = middle + 1;
-                                        } else {
-                                          end = middle;
-                                        }
-                                        return false;
-                                      }));
+    const ScoreVisitor narrow = [&](std::string_view member, double /*score*/) {
+      if (member < *bound) {
+        begin = middle + 1;
+      } else {
+        end = middle;
+      }
+      return false;
+    };
+    RETURN_IF_ERROR(
+        index->VisitRanks({middle, middle + 1}, ScanOrder::kForward, DecodingKeys(narrow)));
   }
   return begin;
 }
@@ -109,11 +116,12 @@ Result<std::uint64_t> SortedSet::RankOfName(const NameBound& bound, std::uint64_
 Status SortedSet::VisitRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit) {
   if (ranks.size() == 0) return OkStatus();
   // A single member has no order. The metadata has the keys at both ends, and forward scans are
-  // faster.
-  if (ranks.size() == 1) order = ranks.end == size() ? ScanOrder::kReverse : ScanOrder::kForward;
+  // faster. Visit must only scan forwards, because the tools can do no more on a server.
+  if (ranks.size() == 1)
+    order = ranks.begin > 0 && ranks.end == size() ? ScanOrder::kReverse : ScanOrder::kForward;
   if (collection_.has_body()) {
     ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
-    return index->VisitRanks(ranks, order, DecodingSortKeys(visit));
+    return index->VisitRanks(ranks, order, DecodingKeys(visit));
   }
   ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
   return VisitPackedRanks(keys, ranks, order, visit);
@@ -122,8 +130,11 @@ Status SortedSet::VisitRanks(RankRange ranks, ScanOrder order, const ScoreVisito
 Status SortedSet::VisitRange(const SortKeyRange& range, ScanOrder order,
                              const ScoreVisitor& visit) {
   if (collection_.has_body()) {
-    ASSIGN_OR_RETURN(const ScoreIndex* const index, Index());
-    return index->VisitKeys(range.from, range.to, order, DecodingSortKeys(visit));
+    ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+    PlacedKeys keys(collection_, *index);
+    ASSIGN_OR_RETURN(const std::string from, keys.BoundOf(range.from));
+    ASSIGN_OR_RETURN(const std::string to, keys.BoundOf(range.to));
+    return index->VisitKeys(from, to, order, DecodingKeys(visit));
   }
   ASSIGN_OR_RETURN(const auto keys, UnpackSortKeys(collection_));
   return VisitPackedRanks(
@@ -144,11 +155,11 @@ Result<std::uint64_t> SortedSet::Scan(std::uint64_t cursor, std::uint64_t count,
                      });
 }
 
-Status SortedSet::AddToBody(std::string_view key) {
+Status SortedSet::AddToBody(std::uint64_t code, std::string_view member) {
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
   // The index changes first, because any earlier write would drop its state from the BodyCache.
-  RETURN_IF_ERROR(index->Insert(key));
-  return collection_.Put(MemberKey(collection_, MemberOfSortKey(key)), key.substr(0, kScoreSize));
+  RETURN_IF_ERROR(PlacedKeys(collection_, *index).Insert(code, member));
+  return PutMember(collection_, member, SortKey(code));
 }
 
 Status SortedSet::MoveToBody() {
@@ -157,20 +168,22 @@ Status SortedSet::MoveToBody() {
   collection_.metadata.payload.clear();
   collection_.metadata.count = 0;
   RETURN_IF_ERROR(collection_.AddBody());
-  for (const std::string_view key : keys) RETURN_IF_ERROR(AddToBody(key));
+  for (const std::string_view key : keys)
+    RETURN_IF_ERROR(AddToBody(ReadBigEndian(key), MemberOfSortKey(key)));
   return OkStatus();
 }
 
 Status SortedSet::Add(std::string_view member, double score) {
-  const std::string key = SortKey(CodeOfScore(score), member);
+  const std::uint64_t code = CodeOfScore(score);
   if (!collection_.has_body()) {
-    const std::uint64_t bytes = collection_.metadata.payload.size() + key.size() +
-                                static_cast<std::size_t>(VarintLength(key.size()));
+    const std::size_t key_size = kScoreSize + member.size();
+    const std::uint64_t bytes = collection_.metadata.payload.size() + key_size +
+                                static_cast<std::size_t>(VarintLength(key_size));
     if (collection_.records().inline_limits().Allow(size() + 1, bytes))
-      return InsertPackedKey(collection_, key);
+      return InsertPackedKey(collection_, SortKey(code, member));
     RETURN_IF_ERROR(MoveToBody());
   }
-  return AddToBody(key);
+  return AddToBody(code, member);
 }
 
 Status SortedSet::Rescore(std::string_view member, double old_score, double score) {
@@ -179,8 +192,8 @@ Status SortedSet::Rescore(std::string_view member, double old_score, double scor
     return Add(member, score);
   }
   // The new key is added first, so that the index is never empty.
-  RETURN_IF_ERROR(AddToBody(SortKey(CodeOfScore(score), member)));
-  return index_->Erase(SortKey(CodeOfScore(old_score), member));
+  RETURN_IF_ERROR(AddToBody(CodeOfScore(score), member));
+  return PlacedKeys(collection_, *index_).Erase(CodeOfScore(old_score), member);
 }
 
 Status SortedSet::Clear() {
@@ -201,8 +214,9 @@ Result<bool> SortedSet::Remove(std::string_view member) {
     return true;
   }
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
-  RETURN_IF_ERROR(index->Erase(SortKey(CodeOfScore(*score), member)));  // first, as in AddToBody
-  RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, member)));
+  // The index changes first, as in AddToBody.
+  RETURN_IF_ERROR(PlacedKeys(collection_, *index).Erase(CodeOfScore(*score), member));
+  RETURN_IF_ERROR(DeleteMemberAt(collection_, MemberKey(collection_, member)));
   return true;
 }
 
@@ -223,9 +237,13 @@ Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisit
     return OkStatus();
   }
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  PlacedKeys keys(collection_, *index);
+  const SortKeyVisitor report_key = DecodingKeys(report);
   return index->EraseRanks(ranks, order, [&](std::string_view key) -> Result<bool> {
-    RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, MemberOfSortKey(key))));
-    return report(MemberOfSortKey(key), ScoreOfSortKey(key));
+    if (visit) RETURN_IF_ERROR(report_key(key));
+    ASSIGN_OR_RETURN(const std::string member_key, keys.MemberKeyOf(key));
+    RETURN_IF_ERROR(DeleteMemberAt(collection_, member_key));
+    return true;
   });
 }
 

@@ -72,7 +72,10 @@ class SortedSet {
   // Returns the index of a set that has a body.
   Result<ScoreIndex*> Index();
   Status MoveToBody();
-  Status AddToBody(std::string_view key);
+  Status AddToBody(std::uint64_t code, std::string_view member);
+  // Returns a visitor that passes the members of the index's keys to `visit`, which must outlive
+  // it. REQUIRES: the index is open.
+  SortKeyVisitor DecodingKeys(const ScoreVisitor& visit);
   // Returns the first rank from `begin` on whose member is not before `bound`.
   Result<std::uint64_t> RankOfName(const NameBound& bound, std::uint64_t begin);
   Status Clear();
