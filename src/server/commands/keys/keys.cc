@@ -10,6 +10,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "types/member_records.h"
 
 namespace beachdb::service {
 namespace {
@@ -157,11 +158,24 @@ Result<std::string_view> EncodingOf(const Value& value) {
                                                         : "hashtable");
 }
 
+// Estimates the size of a body with long names, which are not in the records of their members.
+Result<std::uint64_t> EstimateFromNames(const types::Collection& collection) {
+  constexpr std::uint64_t kSampledNames = 16, kSampledBytes = 1u << 20;
+  std::uint64_t samples = 0, bytes = 0;
+  RETURN_IF_ERROR(
+      types::VisitMembers(collection, [&](std::string_view name, std::string_view value) {
+        bytes += name.size() + value.size();
+        return ++samples < kSampledNames && bytes < kSampledBytes;
+      }));
+  return bytes / std::max<std::uint64_t>(samples, 1) * collection.metadata.count;
+}
+
 // Estimates the size of a collection's body from its first records and its number of elements.
 Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
   constexpr std::uint64_t kSamples = 16;
   ASSIGN_OR_RETURN(const types::Collection collection, OpenAny(call, call.args[2], value));
   if (!collection.has_body()) return std::uint64_t{0};
+  if (collection.metadata.has(types::kLongNames)) return EstimateFromNames(collection);
   const types::Type type = collection.metadata.type;
   const types::Part part = type == types::Type::kList     ? types::Part::kListElements
                            : type == types::Type::kStream ? types::Part::kStreamEntries

@@ -52,6 +52,9 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
   if (!field.empty()) suffix = suffix.substr(0, arrow);
 
   const std::string name = std::string(pattern.substr(0, star)).append(element).append(suffix);
+  // A long element can give a name that no key has.
+  if (PrefixOf(call.command.database, name).size() + name.size() > kMaxKeySize)
+    return OptionalText();
   ASSIGN_OR_RETURN(const std::string key, AdmitKey(call, name, Right::kRead));
   ASSIGN_OR_RETURN(const Found found, call.Find(key));
   call.CountRead(found);
