@@ -16,6 +16,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/write/follow_guard.h"
 #include "types/transfer/chunk.h"
 #include "types/transfer/follow_state.h"
 
@@ -128,6 +129,7 @@ Status Follow(Call& call) {
   if (call.IsSubcommand("claim", 1, 1)) {
     const std::string position = stored ? stored->position : "";
     call.reply.Bytes(position);
+    BeginMigration(call);
     return WriteFollowRecord(call, call.args[2], position);
   }
   if (call.IsSubcommand("apply", 4, 4)) return ApplyFollowedCommands(call, stored);
@@ -139,6 +141,7 @@ Status Follow(Call& call) {
   call.reply.Ok();
   if (!stored) return OkStatus();
   RETURN_IF_ERROR(CheckFollowToken(call, stored));
+  EndMigration(call);
   return call.Delete(types::kFollowKey);
 }
 

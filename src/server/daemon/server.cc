@@ -13,6 +13,7 @@
 #include "replication/cluster_node.h"
 #include "service/notify/key_events.h"
 #include "service/status/relaxed_atomic.h"
+#include "service/write/follow_guard.h"
 #include "service/write/sequencer.h"
 
 namespace beachdb::server {
@@ -111,6 +112,7 @@ Status Server::OpenDatabase() {
                      cluster::ReadNodeIdentity(service_.db.fs(), settings.dir));
     if (!identity) {
       RETURN_IF_ERROR(service_.db.Open());
+      RETURN_IF_ERROR(service::LoadFollowState(service_));
       return service::LoadKeyEventState(service_);
     }
     return service::InvalidArgument(

@@ -10,6 +10,8 @@
 #include "protocol/batch_steps.h"
 #include "service/notify/key_events.h"
 #include "service/notify/tracking.h"
+#include "service/write/follow_guard.h"
+#include "types/transfer/follow_state.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -54,8 +56,10 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
 
   const bool applied = applier_.ApplySome(
       [this](const LogEntry& entry, const Entry& content) { OnApplied(entry, content); });
-  if (std::exchange(reloads_event_state_, false)) {
+  if (std::exchange(reloads_state_, false)) {
     if (const Status loaded = service::LoadKeyEventState(service_); !loaded.ok())
+      context_.Fail(loaded.error());
+    if (const Status loaded = service::LoadFollowState(service_); !loaded.ok())
       context_.Fail(loaded.error());
   }
   forwarder_.OnApplied(applier_.state().position);
@@ -95,7 +99,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
     service_.message_gaps.Add();
     turns_.Fail(LeaderTurns::Failure::kUnknown);
     watches_.OnSnapshot();
-    reloads_event_state_ = true;
+    reloads_state_ = true;
     forwarder_.OnSnapshot(applier_.state().position);
   }
   applier_.Add(input.committed);
@@ -164,8 +168,9 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
 void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content) {
   watches_.OnApplied(entry, content);
   if (turns_.OnApplied(entry, content)) return;
-  if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos)
-    reloads_event_state_ = true;
+  if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos ||
+      content.batch.find(types::kFollowKey) != std::string_view::npos)
+    reloads_state_ = true;
   InvalidateCaches(*service_.tracking, content, forwarder_);
   for (const ForwardResult& result : content.forwards)
     forwarder_.OnResult(result, Forwarder::Source::kAppliedEntry);

@@ -47,8 +47,9 @@ class ReplicatedSequencer {
   LeaderTurns turns_{context_, output_, applier_, receiver_, watches_};
 
   Leadership leadership_;
-  // True if entries of other leaders may have changed the state of keyspace notifications.
-  bool reloads_event_state_ = true;
+  // True if entries of other leaders may have changed the state of keyspace notifications, or that
+  // of a migration.
+  bool reloads_state_ = true;
   bool was_low_on_space_ = false;
 };
 

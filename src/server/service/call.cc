@@ -11,6 +11,7 @@
 #include "service/errors.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
+#include "service/write/follow_guard.h"
 
 namespace beachdb::service {
 namespace {
@@ -118,6 +119,9 @@ Status Call::Run() {
 
 Status Call::RunHandler(std::uint64_t arg_bytes) {
   RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
+  if (in_turn() && service.is_following != 0) [[unlikely]] {
+    RETURN_IF_ERROR(CheckDuringMigration(*this));
+  }
   Status done = command.spec->run(*this);
   work() += reply.mark() - reply_mark_;
   return done;

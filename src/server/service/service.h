@@ -132,6 +132,8 @@ struct Service {
   // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer
   // changes it.
   RelaxedAtomic has_expiry_index;
+  // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
+  RelaxedAtomic is_following;
   KeyCounts key_counts;
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;

@@ -12,6 +12,7 @@
 #include "service/status/cluster_metrics.h"
 #include "service/status/cluster_report.h"
 #include "service/time_units.h"
+#include "service/write/follow_guard.h"
 
 namespace beachdb::service {
 namespace {
@@ -284,6 +285,7 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
+  if (service.is_following != 0) messages.emplace_back(kUnfinishedMigration);
   if (service.memory.left() == 0)
     messages.emplace_back(
         "client-memory is used up, so large requests are rejected; raise it, or find the clients "
