@@ -24,6 +24,23 @@ using service::Settings;
 
 constexpr std::uint64_t kTomlBytesMax = 16u << 20;
 
+// Returns whether a line of the text has the form of redis.conf, such as "port 6379".
+bool HasRedisDirective(std::string_view text) {
+  constexpr std::string_view kDirectives[] = {
+      "appendonly", "bind", "daemonize", "databases",      "dbfilename",  "dir",  "include",
+      "logfile",    "port", "maxmemory", "protected-mode", "requirepass", "save", "user"};
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    const std::size_t space = line.find_first_of(" \t");
+    const std::size_t value = line.find_first_not_of(" \t\r", space);
+    if (value != std::string_view::npos && line[value] != '=' &&
+        std::ranges::count(kDirectives, line.substr(0, space)) > 0)
+      return true;
+  }
+  return false;
+}
+
 Result<toml::table> ReadToml(const std::string& path) {
   const Result<std::string> text = SystemEnvironment().file_system().ReadFile(path, kTomlBytesMax);
   if (!text.ok()) return InvalidArgument(text.error().message());
@@ -32,8 +49,12 @@ Result<toml::table> ReadToml(const std::string& path) {
   try {
     return toml::parse(*text);
   } catch (const toml::parse_error& error) {
-    return InvalidArgument(fmt::format("{}:{}: {} (TOML has lines like memory = \"1gb\")", path,
-                                       error.source().begin.line, error.description()));
+    const char* const hint = HasRedisDirective(*text)
+                                 ? "; beachd does not read the files of Redis: see \"Translate "
+                                   "redis.conf\" in docs/guides/move-from-redis.md"
+                                 : "";
+    return InvalidArgument(fmt::format("{}:{}: {} (TOML has lines like memory = \"1gb\"){}", path,
+                                       error.source().begin.line, error.description(), hint));
   }
 }
 

@@ -10,6 +10,8 @@ beachd --check-config > all.toml
 check_same "it reads what it prints" cat all.toml == beachd --config all.toml --check-config
 echo 'deadline = 5' >> a.toml
 check "a mistake has its line" "*a.toml:4: deadline: expected*ms*<exit 2>" beachd --config a.toml --check-config
+printf '# Redis\nport 7000\nappendonly yes\n' > redis.conf
+check "a file of Redis" "*redis.conf:2: *move-from-redis.md*<exit 2>" beachd --config redis.conf --check-config
 check "one port for two doors" "*port and http-port are the same*<exit 2>" beachd --port 7 --http-port 7 --check-config
 check "an unknown flag" "*no such option: prot*<exit 2>" beachd --prot 1 --check-config
 check "not beyond loopback unasked" "*--insecure <exit 2>" beachd --bind 0.0.0.0 --check-config
