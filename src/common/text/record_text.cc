@@ -1,6 +1,7 @@
 #include "text/record_text.h"
 
 #include <algorithm>
+#include <cmath>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -95,6 +96,25 @@ Result<std::string> TakeField(std::string_view line, const nlohmann::json& objec
   std::optional<std::string> bytes = Base64Decode(text);
   if (!bytes) return Expected(fmt::format("base64 in \"{}_base64\"", name), EscapeBytes(text));
   return std::move(*bytes);
+}
+
+// Returns the expiry time in the field `name`, or nullopt if the field is missing or null. Programs
+// such as pandas write whole numbers with a decimal point if their column also has nulls.
+Result<std::optional<std::uint64_t>> TakeExpiry(const nlohmann::json& object, const char* name,
+                                                const char* unit) {
+  constexpr double kExactMax = 0x1p53;
+  const auto field = object.find(name);
+  if (field == object.end() || field->is_null()) return std::optional<std::uint64_t>();
+  if (field->is_number_unsigned()) return std::optional(field->get<std::uint64_t>());
+  const double number = field->is_number_float() ? field->get<double>() : -1;
+  if (number >= 0 && number <= kExactMax && std::trunc(number) == number)
+    return std::optional(static_cast<std::uint64_t>(number));
+  return Expected(fmt::format("{}, a whole number, in \"{}\"", unit, name), field->dump());
+}
+
+bool HasNull(const nlohmann::json& object, const std::string& name) {
+  const auto field = object.find(name);
+  return field != object.end() && field->is_null();
 }
 
 // The result of parsing one line of JSON. If the line is not valid JSON, object.is_discarded() is
@@ -230,25 +250,14 @@ Result<TextRecord> ParseJsonLine(std::string_view line) {
   if (!object.is_object()) return Expected(kWanted, fmt::format("a JSON {}", object.type_name()));
   ASSIGN_OR_RETURN(std::string key, TakeField(line, object, "key"));
   ASSIGN_OR_RETURN(std::string value, TakeField(line, object, "value"));
-  const auto end = object.find("expires_at");
-  const auto end_ms = object.find("expires_at_ms");
   if (object.size() != 2 + object.count("expires_at") + object.count("expires_at_ms")) {
     return Expected("only the fields of key and value, and perhaps \"expires_at\"",
                     fmt::format("{} fields", object.size()));
   }
   TextRecord record{std::move(key), std::move(value), std::nullopt};
-  if (end != object.end()) {
-    if (!end->is_number_unsigned()) {
-      return Expected("seconds, a whole number, in \"expires_at\"", end->dump());
-    }
-    record.expires_at = end->get<std::uint64_t>();
-  }
-  if (end_ms != object.end()) {
-    if (!end_ms->is_number_unsigned()) {
-      return Expected("milliseconds, a whole number, in \"expires_at_ms\"", end_ms->dump());
-    }
-    record.expires_at_ms = end_ms->get<std::uint64_t>();
-  }
+  ASSIGN_OR_RETURN(record.expires_at, TakeExpiry(object, "expires_at", "seconds"));
+  ASSIGN_OR_RETURN(record.expires_at_ms, TakeExpiry(object, "expires_at_ms", "milliseconds"));
+  record.value_is_null = HasNull(object, "value");
   return record;
 }
 
@@ -272,7 +281,8 @@ Result<TextRecord> ParseJsonObject(std::string_view line, const JsonFields& fiel
   ASSIGN_OR_RETURN(std::string key, take(fields.key, false));
   if (fields.value.empty()) return TextRecord{std::move(key), std::string(line), std::nullopt};
   ASSIGN_OR_RETURN(std::string value, take(fields.value, true));
-  return TextRecord{std::move(key), std::move(value), std::nullopt};
+  return TextRecord{std::move(key), std::move(value), std::nullopt, std::nullopt,
+                    HasNull(object, fields.value)};
 }
 
 }  // namespace beachdb

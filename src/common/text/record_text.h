@@ -34,6 +34,7 @@ struct TextRecord {
   // The expiry time in milliseconds. If it is set, it is used instead of expires_at, which is in
   // seconds.
   std::optional<std::uint64_t> expires_at_ms = {};
+  bool value_is_null = false;  // true if `value` is the text of a JSON null
 };
 
 std::string TsvEscape(std::string_view bytes);

@@ -69,8 +69,12 @@ class AckLog {
 class Loader {
  public:
   // If `position` is not null, the loader saves its progress in that file, for use by --resume.
-  Loader(DatabaseUse& db, Remote* server, LoadInput& input, LoadPositionFile* position)
-      : db_(db), server_(server), input_(input), position_(position) {}
+  Loader(DatabaseUse& db, const Common& common, LoadInput& input, LoadPositionFile* position)
+      : db_(db),
+        server_(common.remote),
+        selected_(common.client.database),
+        input_(input),
+        position_(position) {}
 
   Status OpenAckLog(const std::string& path) { return ack_log_.Open(path); }
 
@@ -164,7 +168,7 @@ class Loader {
       RETURN_IF_ERROR(WriteToDirectory(db_.local(), batch_));
     } else {
       RETURN_IF_ERROR(is_rdb ? WriteToAllDatabases(*server_, batch_)
-                             : WriteToServer(*server_, batch_));
+                             : WriteToServer(*server_, selected_, batch_));
     }
     const Moment now{static_cast<std::uint64_t>(std::time(nullptr))};
     BatchReader reader(batch_.bytes());
@@ -186,7 +190,8 @@ class Loader {
   }
 
   DatabaseUse& db_;
-  Remote* server_;  // nullptr if the database is local
+  Remote* server_;      // nullptr if the database is local
+  const int selected_;  // the database of --select
   LoadInput& input_;
   LoadPositionFile* position_;
   AckLog ack_log_;
@@ -295,7 +300,7 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
   LoadPositionFile position = PositionFileOf(common);
   LoadPosition resumed_at;
-  Loader loader(db, common.remote, input, arguments.resume ? &position : nullptr);
+  Loader loader(db, common, input, arguments.resume ? &position : nullptr);
   if (!arguments.ack_log.empty()) RETURN_IF_ERROR(loader.OpenAckLog(arguments.ack_log));
   Status loaded;
   {

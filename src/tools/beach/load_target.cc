@@ -132,7 +132,7 @@ Status WriteToDatabase(Client& client, int database, const std::vector<BatchOp>&
       continue;
     }
     const std::string_view bytes = ValueBehindExpiry(op.value);
-    const std::string_view time = times.emplace_back(std::to_string(ExpiresAt(op.value)));
+    const std::string_view time = times.emplace_back(std::to_string(EndOf(op.kind, op.value).Ms()));
     if (op.kind != Kind::kPutMarked) {
       commands.push_back({"SET", key, bytes, "PXAT", time});
       continue;
@@ -150,6 +150,12 @@ Status WriteToDatabase(Client& client, int database, const std::vector<BatchOp>&
                                       number + ": ");
   }
   return OkStatus();
+}
+
+// Returns whether the operation stores a key of one of the databases 1 to 15, as a directory does.
+bool PutsIntoOtherDatabase(const BatchOp& op) {
+  return (op.kind == Kind::kPut || IsExpiring(op.kind)) && service::IsClientKey(op.key) &&
+         service::DatabaseOf(op.key) != 0;
 }
 
 }  // namespace
@@ -178,17 +184,32 @@ Status WriteToDirectory(Db& db, const WriteBatch& batch) {
   return db.Write(records.batch());
 }
 
-Status WriteToServer(Remote& server, const WriteBatch& batch) {
-  const auto needs_command = [](const BatchOp& op) {
-    return op.kind == Kind::kPutMarked || op.key == kStoredEmptyKey || IsScriptRecord(op.key);
+Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
+  // Only database 0 reserves the prefixes of the databases. Elsewhere they are part of the key.
+  const auto is_elsewhere = [selected](const BatchOp& op) {
+    return selected == 0 && PutsIntoOtherDatabase(op);
+  };
+  const auto needs_command = [&](const BatchOp& op) {
+    return op.kind == Kind::kPutMarked || op.key == kStoredEmptyKey || IsScriptRecord(op.key) ||
+           is_elsewhere(op);
   };
   const auto is_guard = [](const BatchOp& op) { return op.kind == Kind::kGuard; };
   if (!HasOperation(batch, needs_command) || HasOperation(batch, is_guard))
     return server.client().Write(batch);
   ServerWriter writer(server);
+  std::map<int, std::vector<BatchOp>> elsewhere;
   BatchReader reader(batch.bytes());
-  for (BatchOp op; reader.Next(op);) RETURN_IF_ERROR(writer.Add(op));
-  return writer.Flush();
+  for (BatchOp op; reader.Next(op);) {
+    if (is_elsewhere(op)) {
+      elsewhere[service::DatabaseOf(op.key)].push_back(op);
+    } else {
+      RETURN_IF_ERROR(writer.Add(op));
+    }
+  }
+  RETURN_IF_ERROR(writer.Flush());
+  for (const auto& [database, puts] : elsewhere)
+    RETURN_IF_ERROR(WriteToDatabase(server.client(), database, puts));
+  return OkStatus();
 }
 
 }  // namespace beachdb::tools

@@ -13,9 +13,10 @@ namespace beachdb::tools {
 
 // Writes the batch atomically.
 Status WriteToDirectory(Db& db, const WriteBatch& batch);
-// Writes the batch in order. It takes several requests if the batch has collections, scripts or the
-// empty key.
-Status WriteToServer(Remote& server, const WriteBatch& batch);
+// Writes the batch in order, on a connection that uses the database `selected`. If that is 0, a key
+// with the prefix of another database goes to that database. It takes several requests if the batch
+// has such keys, collections, scripts or the empty key.
+Status WriteToServer(Remote& server, int selected, const WriteBatch& batch);
 // Writes a batch of puts whose keys have the prefixes of their databases (see service/keyspace.h).
 // REQUIRES: the connection uses database 0.
 Status WriteToAllDatabases(Remote& server, const WriteBatch& batch);

@@ -113,6 +113,8 @@ void AddColumns(CLI::App& command, LoadSource& source) {
           "--separator", source.separator,
           "the character between the columns of csv; default: a comma, semicolon, tab or bar")
       ->option_text("CHAR");
+  AddNumber(command, "--skip-lines", 0, "skip this many lines at the top, such as a title",
+            source.skip_lines);
   command.add_flag("--skip-empty-keys", source.skip_empty_keys, "skip rows whose key is empty");
 }
 
@@ -171,7 +173,7 @@ void AddLoad(CLI::App& app, CommandLine& line) {
       LoadSource& input = line.load.source;
       input.into_server = line.common.remote != nullptr;
       if (guess && !input.hex) {
-        ASSIGN_OR_RETURN(input.format, GuessFormat(input.path));
+        ASSIGN_OR_RETURN(input.format, GuessFormat(input.path, input.skip_lines));
       }
       return Load(line.common, line.load, c);
     };

@@ -118,6 +118,7 @@ Result<TextRecord> ParseChunkLine(std::string_view line) {
   std::string rows;
   for (auto field = object.begin(); field != object.end(); ++field) {
     const std::string& name = field.key();
+    if (name == "expires_at_ms" && field->is_null()) continue;
     const bool is_count = field->is_number_unsigned() && field->get<std::uint64_t>() <= INT64_MAX;
     if (name == "key" || name == "key_base64") {
       ASSIGN_OR_RETURN(record.key, name == "key" ? BytesOfJson(*field) : Base64OfJson(*field));

@@ -11,7 +11,9 @@
 #include "base/utf8.h"
 #include "io/clock.h"
 #include "kv/batch_format.h"
+#include "kv/expiry.h"
 #include "service/keyspace.h"
+#include "service/settings.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "text/record_text.h"
@@ -23,6 +25,11 @@ namespace {
 
 constexpr std::string_view kNoFinalNewline =
     "the last line has no newline; if the file was truncated, its last value is incomplete";
+
+std::uint64_t DefaultValueBytesMax() {
+  static const std::uint64_t kBytes = service::Settings().max_value_size;
+  return kBytes;
+}
 
 Status CheckTogether(const LoadSource& source) {
   const bool is_csv = source.format == LoadFormat::kCsv;
@@ -37,6 +44,9 @@ Status CheckTogether(const LoadSource& source) {
   if (source.separator.size() > 1) return refuse("--separator must be one ASCII character");
   if (source.skip_unsupported && source.format != LoadFormat::kRdb)
     return refuse("--skip-unsupported is for --format rdb");
+  if (source.skip_lines > 0 &&
+      (source.format == LoadFormat::kRdb || source.format == LoadFormat::kBatches))
+    return refuse("--skip-lines is for the text formats");
   const bool has_names = is_csv || source.format == LoadFormat::kJsonl;
   if (!has_names && !(source.key.empty() && source.value.empty())) {
     return refuse("--key and --value are for --format csv and jsonl");
@@ -98,7 +108,7 @@ Result<std::string> KeyAndValueOf(std::string_view line, const CsvColumns& colum
 
 }  // namespace
 
-Result<LoadFormat> GuessFormat(const std::string& path) {
+Result<LoadFormat> GuessFormat(const std::string& path, std::uint64_t skip_lines) {
   const auto unknown = [](std::string_view why) {
     return Error(
         Code::kInvalidArgument,
@@ -120,7 +130,7 @@ Result<LoadFormat> GuessFormat(const std::string& path) {
     if (!line) return LoadFormat::kTsv;
     const std::string_view text = WithoutReturn(line->text);
     const std::size_t first = text.find_first_not_of(" \t");
-    if (first == std::string_view::npos) continue;
+    if (first == std::string_view::npos || lines.line_number() <= skip_lines) continue;
     if (text[first] == '{' || text[first] == '[') return LoadFormat::kJsonl;
     if (std::count(text.begin(), text.end(), '\t') != 1) {
       const bool is_table = text.find_first_of(kCsvSeparators) != std::string_view::npos;
@@ -208,7 +218,8 @@ Result<bool> LoadInput::NextLine() {
   // Treat a line that holds only spaces or only tabs as blank. Spreadsheets save an empty row as a
   // line of tabs.
   const std::string_view text = WithoutReturn(line_.text);
-  blank_ = text.find_first_not_of(' ') == std::string_view::npos ||
+  blank_ = first_line_ <= source_.skip_lines ||
+           text.find_first_not_of(' ') == std::string_view::npos ||
            text.find_first_not_of('\t') == std::string_view::npos;
   if (!blank_ && std::exchange(may_be_header_, false)) FindTsvColumns(text);
   return true;
@@ -247,6 +258,8 @@ Result<bool> LoadInput::NextRow() {
     if (row_text_.empty()) first_line_ = lines_->line_number();
     row_text_ += line->text;
     if (line->ended) row_text_ += '\n';
+    blank_ = first_line_ <= source_.skip_lines;
+    if (blank_) break;
     if (!columns_) {
       line_ = *line;
       RETURN_IF_ERROR(FindColumns());
@@ -283,13 +296,35 @@ Status LoadInput::FindColumns() {
   };
   const auto found = find();
   has_export_header_ = first == kCsvHeader;
-  if (!found.ok()) return found.error().WithContext(Where());
+  if (!found.ok()) {
+    return Error(found.error().code(), Where() + found.error().message() +
+                                           "; --skip-lines N skips a title above the table");
+  }
   columns_ = *found;
   row_ = CsvRecord(found->separator);
   return OkStatus();
 }
 
 Status LoadInput::AddTo(WriteBatch& batch) {
+  RETURN_IF_ERROR(AddUnitTo(batch));
+  if (!source_.into_server && batch.bytes().size() > DefaultValueBytesMax())
+    NoteLargeStrings(batch);
+  return OkStatus();
+}
+
+void LoadInput::NoteLargeStrings(const WriteBatch& batch) {
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kPutMarked) continue;
+    const std::uint64_t bytes =
+        (IsExpiring(op.kind) ? ValueBehindExpiry(op.value) : op.value).size();
+    if (bytes <= std::max(DefaultValueBytesMax(), largest_bytes_)) continue;
+    largest_bytes_ = bytes;
+    largest_key_ = rdb_ ? service::ClientKey(op.key) : op.key;
+  }
+}
+
+Status LoadInput::AddUnitTo(WriteBatch& batch) {
   if (rdb_) return batch.Append(rdb_piece_);
   if (batches_) {
     ASSIGN_OR_RETURN(const WriteBatch whole, WriteBatch::FromBytes(std::string(batches_->batch())));
@@ -352,7 +387,9 @@ void LoadInput::NoteTsvLine(std::string_view line) {
     Note("this line looks like a header and was stored as a record; --format csv reads headers");
   }
   if (first_line_ == first_record_line_ && line.ends_with('\t')) {
-    Note("the first line has no value and may be a title; it was stored as a record");
+    Note(
+        "the first line has no value and may be a title; it was stored as a record, which "
+        "--skip-lines avoids");
   }
   for (const std::string_view path : {":\\n", ":\\t", ":\\r"}) {
     if (line.find(path) == std::string_view::npos) continue;
@@ -370,9 +407,14 @@ void LoadInput::Note(std::string_view text) {
 }
 
 std::vector<std::string> LoadInput::Notes() const {
-  if (rdb_) return rdb_->Notes();
-  std::vector<std::string> notes;
-  notes.reserve(notes_.size());
+  std::vector<std::string> notes = rdb_ ? rdb_->Notes() : std::vector<std::string>();
+  if (largest_bytes_ > 0) {
+    notes.push_back(fmt::format(
+        "note: the largest string, '{}', has {}, but beachd refuses to change, rename or expire a "
+        "string above {} by default; to serve it, raise max-value-size and max-request-size",
+        EscapeBytes(largest_key_), FormatBytes(largest_bytes_),
+        FormatBytes(DefaultValueBytesMax())));
+  }
   for (const auto& [text, seen] : notes_) {
     notes.push_back(fmt::format("note: {}:{}: {} ({})", name(), seen.first_line, text,
                                 Counted(seen.count, "row")));
@@ -480,6 +522,7 @@ Status LoadInput::AddLineTo(WriteBatch& batch) {
   if (!source_.value.empty() && line.find("\"expires_at") != std::string_view::npos) {
     Note("the expiry time was ignored, because --key and --value take only two fields");
   }
+  if (record->value_is_null) Note("a value of null was stored as the text null");
   return AddRecordTo(batch, *record);
 }
 

@@ -35,9 +35,9 @@ inline constexpr std::string_view kStoredEmptyKey(
     "d\0",
     4);
 
-// Returns the format of a regular file, guessed from its first line. Fails with kInvalidArgument if
-// the format is ambiguous, or if the input is a pipe or another stream.
-Result<LoadFormat> GuessFormat(const std::string& path);
+// Returns the format of a regular file, guessed from its first line after `skip_lines`. Fails with
+// kInvalidArgument if the format is ambiguous, or if the input is a pipe or another stream.
+Result<LoadFormat> GuessFormat(const std::string& path, std::uint64_t skip_lines);
 
 struct LoadSource {
   std::string path;  // "-" is standard input
@@ -47,8 +47,9 @@ struct LoadSource {
   // are empty, the names "key" and "value" are used.
   std::string key;
   std::string value;
-  bool no_header = false;  // if true, the first CSV or TSV line is a record, not a header
-  std::string separator;   // the CSV separator; if empty, it is detected from the first line
+  bool no_header = false;        // if true, the first CSV or TSV line is a record, not a header
+  std::string separator;         // the CSV separator; if empty, it is detected from the first line
+  std::uint64_t skip_lines = 0;  // the number of lines above the header or the first record
   bool skip_empty_keys = false;
   bool skip_unsupported = false;  // applies only to RDB files
   bool into_server = false;
@@ -103,6 +104,9 @@ class LoadInput {
   // Treats the first line of a TSV file as a header if the line contains the column names "key" and
   // "value".
   void FindTsvColumns(std::string_view line);
+  Status AddUnitTo(WriteBatch& batch);
+  // Remembers the largest string in `batch` that a server would not have accepted.
+  void NoteLargeStrings(const WriteBatch& batch);
   Status AddLineTo(WriteBatch& batch);
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
@@ -127,6 +131,8 @@ class LoadInput {
   };
   std::map<std::string_view, Occurrences> notes_;
   std::uint64_t first_record_line_ = 0;
+  std::string largest_key_;  // empty unless NoteLargeStrings has found a string
+  std::uint64_t largest_bytes_ = 0;
 
   LoadSource source_;
   std::optional<LineReader> lines_;  // set for the text formats

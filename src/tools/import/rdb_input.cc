@@ -17,6 +17,10 @@
 namespace beachdb::tools {
 namespace {
 
+constexpr std::string_view kAofBaseLacksWrites =
+    "the file is only the base of an append-only file, and lacks the later writes in the .incr.aof "
+    "files beside it";
+
 // Returns the reason why a server cannot have this key, or an empty string if it can.
 std::string FaultOfRdbKey(const rdb::Key& key) {
   if (key.database >= service::kDatabases) return "a database number above 15";
@@ -35,6 +39,8 @@ RdbInput::RdbInput(std::string name, Read read, IfUnsupported if_unsupported, st
       if_unsupported_(if_unsupported),
       now_ms_(now_ms),
       buffer_(64u << 10, '\0') {
+  // A replica may use the snapshot of its primary as the base, and only the name then shows that.
+  is_aof_base_ = name_.find(".base.rdb") != std::string::npos;
   Restart();
 }
 
@@ -46,6 +52,7 @@ void RdbInput::Restart() {
   options.on_unsupported = [this](const rdb::Unsupported& data) { return Skip(data); };
   options.on_aux_field = [this](std::string_view name, std::string_view value) {
     if (name == "lua") ++scripts_;
+    if (name == "aof-base" && value == "1") is_aof_base_ = true;
     if (name != "repl-stream-db") return;
     stream_database_ = static_cast<std::uint64_t>(
         std::max<std::int64_t>(protocol::ParseInteger(value).value_or(0), 0));
@@ -87,6 +94,12 @@ Result<bool> RdbInput::ReadPiece() {
   }
   for (;;) {
     ASSIGN_OR_RETURN(const rdb::Key* const key, reader_->NextKey());
+    if (is_aof_base_ && if_unsupported_ == IfUnsupported::kRefuse) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("{}; fetch a snapshot from a running Redis with `redis-cli --rdb`, "
+                               "or load the file as it is with --skip-unsupported",
+                               kAofBaseLacksWrites));
+    }
     if (key == nullptr) break;
     ASSIGN_OR_RETURN(const bool is_stored, StartKey(*key));
     if (is_stored) return true;
@@ -157,6 +170,7 @@ std::vector<std::string> RdbInput::Notes() const {
   std::vector<std::string> notes;
   if (skipped_ > 0)
     notes.push_back("note: skipped " + Counted(skipped_, "unsupported item") + ", listed above");
+  if (is_aof_base_) notes.push_back(fmt::format("note: {}", kAofBaseLacksWrites));
   if (scripts_ > 0) {
     notes.push_back(fmt::format(
         "note: the script cache ({}) was not copied; clients send a script again after NOSCRIPT",

@@ -50,6 +50,7 @@ class RdbInput {
 
   // Returns warnings about the parts of the input that were not delivered.
   std::vector<std::string> Notes() const;
+  std::uint64_t skipped() const { return skipped_; }
   // Returns the database that a replication stream continues with after this snapshot.
   std::uint64_t stream_database() const { return stream_database_; }
 
@@ -75,6 +76,7 @@ class RdbInput {
   std::uint64_t printed_ = 0;
   std::uint64_t scripts_ = 0;
   std::uint64_t stream_database_ = 0;
+  bool is_aof_base_ = false;
 };
 
 }  // namespace beachdb::tools

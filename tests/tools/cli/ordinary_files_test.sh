@@ -44,6 +44,17 @@ check "an ignored TTL" "*expiry time was ignored*" load a.jsonl '{"k":"a","v":"1
 check "a Windows path in TSV" "*read as an escape*" load a.tsv 'a\tC:\\new\n'
 check "JSON values" 'a=12345678901234567890123.50 b={"x": \["}",null]} c=text' load a.ndjson \
   '{"value": 12345678901234567890123.50 ,"key":"a"}\n{"key":"b","value":{"x": ["}",null]}}\n{"key":"c","value":"text"}\n'
+for time in null 4000000000.0 4e9; do
+  check "the expiry time $time" "*a=1" load a.jsonl "{\"key\":\"a\",\"value\":\"1\",\"expires_at\":$time}\n"
+done
+check "a null value" "*a.jsonl:1: a value of null*1 row? a=null b=null" load a.jsonl \
+  '{"key":"a","value":null}\n{"key":"b","value":"null"}\n'
+check "a title above a header" "*--skip-lines*<exit 2>" load a.csv 'Report\n\nkey,value\na,1\n'
+for content in 'a\t1\n' 'Key\tValue\na\t1\n' 'key;value\na;1\n' '{"key":"a","value":1}\n'; do
+  check "a skipped title above $content" "*a=1" load a.txt "\"Report\t1\n\n{as of, May\n$content" --skip-lines 3
+done
+{ printf 'large\t'; head -c $((64 * 1024 * 1024 + 1)) /dev/zero | tr '\0' x; echo; } > large.tsv
+check "a string that a server would refuse" "*'large'*max-value-size*" beach --db large load large.tsv
 check "milliseconds as seconds" "*looks like milliseconds*" load a.jsonl '{"key":"a","value":"1","expires_at":1900000000000}\n'
 check "an expired record" "*1 record had already expired*" load a.jsonl '{"key":"a","value":"1","expires_at":5}\n'
 for content in 'a\t1\n' 'key;value\na;1\n' '{"key":"a","value":1}\n'; do
