@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
+#include "protocol/hash_slot.h"
 #include "service/call.h"
 #include "service/command_docs.h"
 #include "service/errors.h"
@@ -18,27 +19,11 @@
 namespace beachdb::service {
 namespace {
 
-constexpr int kHashSlots = 16384;
+using protocol::HashSlotOf;
+using protocol::kHashSlots;
 
 Error ClusterSupportDisabled() {
   return InvalidArgument("This instance has cluster support disabled");
-}
-
-// Returns the slot that Redis Cluster assigns to a key, which is derived from the CRC-16 (XMODEM)
-// of the key. If the key has text between its first '{' and the next '}', only that text is hashed.
-int HashSlotOf(std::string_view key) {
-  if (const std::size_t open = key.find('{'); open != std::string_view::npos) {
-    const std::size_t close = key.find('}', open);
-    if (close != std::string_view::npos && close > open + 1)
-      key = key.substr(open + 1, close - open - 1);
-  }
-  unsigned crc = 0;
-  for (const char c : key) {
-    unsigned mixed = (crc >> 8) ^ static_cast<unsigned char>(c);
-    mixed ^= mixed >> 4;
-    crc = ((crc << 8) ^ (mixed << 12) ^ (mixed << 5) ^ mixed) & 0xffff;
-  }
-  return static_cast<int>(crc % kHashSlots);
 }
 
 Status ReplyKeySlot(Call& call) {
