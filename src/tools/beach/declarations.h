@@ -29,6 +29,7 @@ struct CommandLine {
   LoadArguments load;
   ExportArguments export_;
   FollowArguments follow;
+  CopyArguments copy;
   RedisSource compare;
   ExplainGetArguments explain_get;
   ScanArguments explain_scan;
@@ -64,7 +65,7 @@ void AddRange(CLI::App& command, ScanArguments& scan);
 void AddRecordCommands(CLI::App& app, CommandLine& line);
 // Adds the commands export and load.
 void AddTransferCommands(CLI::App& app, CommandLine& line);
-// Adds the commands follow and compare.
+// Adds the commands follow, copy and compare.
 void AddMigrationCommands(CLI::App& app, CommandLine& line);
 // Adds the commands explain, history, stats, tree, events, why, inspect and dump.
 void AddInsideCommands(CLI::App& app, CommandLine& line);

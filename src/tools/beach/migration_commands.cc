@@ -1,4 +1,4 @@
-// Declares the commands follow and compare.
+// Declares the commands follow, copy and compare.
 #include <CLI/CLI.hpp>
 
 #include "tools/beach/declarations.h"
@@ -30,10 +30,11 @@ void AddFollow(CLI::App& app, CommandLine& line) {
       "  beach --connect localhost:6380 follow localhost:6379 --finish\n\n"
       "beach acts as a replica of Redis. It copies a snapshot of all databases, and then applies\n"
       "each write. It reconnects to both servers by itself, and a new run continues where the\n"
-      "last one stopped. Nothing else may write to beachd in the meantime.\n\n"
+      "last one stopped. beachd refuses all other writers until the migration ends.\n\n"
       "Keys in BeachDB do not expire until the migration ends. To end it, stop the applications\n"
       "that write to Redis, and run the command with --finish. It takes over from a running\n"
-      "follower, applies the last writes, starts the TTLs, and prints \"safe to switch\".");
+      "follower, applies the last writes, starts the TTLs, and prints \"safe to switch\".\n\n"
+      "A snapshot that replaces keys of beachd is first saved in $TMPDIR, or in /var/tmp.");
   FollowArguments& follow = line.follow;
   const CLI::Option* source = AddRedisSource(*command, follow.source);
   CLI::Option* finish = command->add_flag(
@@ -51,13 +52,31 @@ void AddFollow(CLI::App& app, CommandLine& line) {
   });
 }
 
+void AddCopy(CLI::App& app, CommandLine& line) {
+  CLI::App* command = AddCommand(
+      app, "copy", "copy a Redis or Redis Cluster whose writers are stopped to a beachd",
+      "  beach --connect localhost:6380 copy localhost:6379\n\n"
+      "It reads all databases with SCAN and DUMP, so it works with services that allow no\n"
+      "replicas. For a Redis Cluster, name any node. Stop the applications that write to Redis\n"
+      "first. The exit code is 1 if Redis was written during the copy.");
+  AddRedisSource(*command, line.copy.source)->required();
+  command->add_flag("--replace", line.copy.replace,
+                    "allow deleting all keys that beachd already has");
+  command->add_flag("--skip-unsupported", line.copy.skip_unsupported,
+                    "list and omit data that BeachDB cannot store, instead of stopping");
+  command->callback(
+      [&line] { line.run = [&line](Console& c) { return CopyRedis(line.common, line.copy, c); }; });
+}
+
 void AddCompare(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
       app, "compare", "list the keys in which a running Redis and a beachd differ",
       "  beach --connect localhost:6380 compare localhost:6379\n\n"
       "It compares the types, values and TTLs of all keys in all databases, and the groups and\n"
       "pending entries of streams. The exit code is 1 if a key differs. A key that is written\n"
-      "during the comparison may be reported, so stop the applications first.");
+      "during the comparison may be reported, so stop the applications first. For a Redis "
+      "Cluster,\n"
+      "name any node.");
   AddRedisSource(*command, line.compare)->required();
   command->callback([&line] {
     line.run = [&line](Console& c) { return Compare(line.common, line.compare, c); };
@@ -68,6 +87,7 @@ void AddCompare(CLI::App& app, CommandLine& line) {
 
 void AddMigrationCommands(CLI::App& app, CommandLine& line) {
   AddFollow(app, line);
+  AddCopy(app, line);
   AddCompare(app, line);
 }
 

@@ -58,12 +58,16 @@ Status CommandBatch::Add(protocol::Arguments command, std::uint64_t offset) {
                    "cannot apply " + what + "; --skip-unsupported continues without it");
     }
     Say("beach", "skipped " + what);
+    ++skipped_in_step_;
   }
-  if (!in_transaction_) steps_.push_back({commands_.size(), offset, database_, added_commands_});
+  if (!in_transaction_) {
+    steps_.push_back(
+        {commands_.size(), offset, database_, added_commands_, std::exchange(skipped_in_step_, 0)});
+  }
   return OkStatus();
 }
 
-Status CommandBatch::SkipStep(std::string_view commands, const FollowPosition& next,
+Status CommandBatch::SkipStep(std::string_view commands, FollowPosition& next,
                               const Error& refusal) {
   const std::string write = fmt::format("the write that ends at offset {}", next.offset);
   // Other errors, such as a full disk, are not caused by the step.
@@ -77,7 +81,8 @@ Status CommandBatch::SkipStep(std::string_view commands, const FollowPosition& n
   }
   // The report comes first, so that no step is skipped silently if the process is killed.
   Say("beach", RefusedWrite(refusal, write, "").message());
-  RETURN_IF_ERROR(types::Chunk{.rows = commands}.VisitRows([](types::Row row) -> Result<bool> {
+  RETURN_IF_ERROR(types::Chunk{.rows = commands}.VisitRows([&](types::Row row) -> Result<bool> {
+    ++next.skipped;
     Say("beach",
         fmt::format("skipped {} {} in database {}; its keys may now differ from Redis",
                     EscapeBytes(row[1]), row.size() > 2 ? EscapeBytes(row[2]) : "", row[0]));
@@ -92,6 +97,7 @@ Status CommandBatch::ApplySteps(std::size_t first, std::size_t end) {
   FollowPosition next = position_;
   next.offset = last.offset;
   next.database = last.database;
+  for (std::size_t i = first; i < end; ++i) next.skipped += steps_[i].skipped;
   const std::string_view commands = std::string_view(commands_).substr(begin, last.end - begin);
   Status applied = target_.Apply(commands, next);
   if (!applied.ok() && applied.error().code() != Code::kBusy && end - first == 1)

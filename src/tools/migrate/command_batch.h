@@ -44,15 +44,16 @@ class CommandBatch {
     std::uint64_t offset;
     std::uint64_t database;
     std::uint64_t added_commands;
+    std::uint64_t skipped;  // the commands of this step that were left out
   };
 
   // Returns kNotSupported with the reason if BeachDB cannot run the command.
   Status AddWrite(protocol::Arguments command);
   // Applies the steps in [first, end).
   Status ApplySteps(std::size_t first, std::size_t end);
-  // Stores `next` without the commands of a refused step, or returns an error if they may not be
-  // skipped.
-  Status SkipStep(std::string_view commands, const FollowPosition& next, const Error& refusal);
+  // Stores `next` without the commands of a refused step, and counts them in it. Returns an error
+  // if they may not be skipped.
+  Status SkipStep(std::string_view commands, FollowPosition& next, const Error& refusal);
 
   FollowTarget& target_;
   FollowPosition& position_;
@@ -63,6 +64,7 @@ class CommandBatch {
   std::string commands_;
   std::vector<Step> steps_;
   std::uint64_t added_commands_ = 0;
+  std::uint64_t skipped_in_step_ = 0;
   std::uint64_t applied_commands_ = 0;
 };
 

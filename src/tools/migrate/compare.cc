@@ -1,6 +1,7 @@
 // Implements `beach compare`. It scans the keys of Redis and compares each with beachd, and then
 // scans the keys of beachd for those that Redis lacks. It uses ordinary commands and not the RDB
 // reader, so that it can detect an error of `beach load` or `beach follow`.
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 #include <map>
@@ -16,7 +17,6 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "io/clock.h"
-#include "protocol/words.h"
 #include "service/keyspace.h"
 #include "text/numbers.h"
 #include "tools/beach/remote.h"
@@ -24,26 +24,36 @@
 #include "tools/migrate/key_probe.h"
 #include "tools/migrate/migrate.h"
 #include "tools/migrate/redis_connection.h"
+#include "tools/migrate/redis_nodes.h"
 
 namespace beachdb::tools {
 namespace {
 
 class Comparison {
  public:
-  Comparison(const Common& common, RedisConnection& redis, Client& beachd, KeyProber::Ttls ttls,
+  Comparison(const Common& common, RedisNodes& nodes, Client& beachd, KeyProber::Ttls ttls,
              Console& console)
       : common_(common),
-        redis_(redis),
+        nodes_(nodes),
         beachd_(beachd),
         prober_(ttls),
         console_(console),
         progress_(console, "comparing", "keys") {}
 
-  Status CompareDatabase(std::int64_t database) {
+  // A database that Redis has not listed may not exist there.
+  Status CompareDatabase(std::int64_t database, const std::set<std::int64_t>& listed) {
     database_ = std::to_string(database);
     has_database_ = database < service::kDatabases;
-    RETURN_IF_ERROR(redis_.Ask({"SELECT", database_}));
-    RETURN_IF_ERROR(Scan(Side::kRedis));
+    for (RedisNode& node : nodes_.all) {
+      redis_ = &node.connection;
+      const Status selected = redis_->Select(database);
+      redis_has_database_ = selected.ok();
+      if (selected.ok()) {
+        RETURN_IF_ERROR(Scan(Side::kRedis));
+      } else if (listed.contains(database) || selected.error().code() != Code::kInvalidArgument) {
+        return selected;
+      }
+    }
     return has_database_ ? Scan(Side::kBeachd) : OkStatus();
   }
 
@@ -65,7 +75,7 @@ class Comparison {
     if (side == Side::kBeachd) words.push_back({"SELECT", database_});
     for (const KeyProber::Request& request : requests)
       words.emplace_back(request.begin(), request.end());
-    if (side == Side::kRedis) return redis_.Pipeline(words);
+    if (side == Side::kRedis) return redis_->Pipeline(words);
     std::vector<Answer> answers = beachd_.Pipeline(words);
     RETURN_IF_ERROR(answers.front().status);
     answers.erase(answers.begin());
@@ -76,20 +86,28 @@ class Comparison {
     std::string cursor = "0";
     do {
       ASSIGN_OR_RETURN(std::vector<Answer> answers, Ask(side, {{"SCAN", cursor, "COUNT", "256"}}));
-      RETURN_IF_ERROR(answers[0].status);
-      if (answers[0].items.size() != 2)
-        return Error(Code::kIoError, "the reply to SCAN is not a cursor and a list of keys");
-      cursor = answers[0].items[0].bytes.value_or("0");
-      std::vector<std::string> keys;
-      for (Answer& key : answers[0].items[1].items) keys.push_back(key.bytes.value_or(""));
-      if (side == Side::kRedis) {
-        keys_ += keys.size();
-      } else {
-        ASSIGN_OR_RETURN(keys, AbsentFromRedis(std::move(keys)));
-      }
-      RETURN_IF_ERROR(CompareKeys(keys));
+      ASSIGN_OR_RETURN(const ScanPage page, ScanPage::Of(std::move(answers[0])));
+      cursor = page.cursor;
+      if (side == Side::kRedis) keys_ += page.keys.size();
+      RETURN_IF_ERROR(side == Side::kRedis ? CompareKeys(page.keys) : FindExtraKeys(page.keys));
       progress_.Show(keys_, 0, 0);
     } while (cursor != "0" && !console_.closed());
+    return OkStatus();
+  }
+
+  // Reports the keys of beachd that Redis lacks.
+  Status FindExtraKeys(const std::vector<std::string>& keys) {
+    if (!redis_has_database_) {
+      for (const std::string& key : keys) Report(key, "it exists only in BeachDB");
+      return OkStatus();
+    }
+    std::map<std::size_t, std::vector<std::string>> by_node;
+    for (const std::string& key : keys) by_node[nodes_.IndexOf(key)].push_back(key);
+    for (auto& [node, keys_of_node] : by_node) {
+      redis_ = &nodes_.all[node].connection;
+      ASSIGN_OR_RETURN(const auto absent, AbsentFromRedis(std::move(keys_of_node)));
+      RETURN_IF_ERROR(CompareKeys(absent));
+    }
     return OkStatus();
   }
 
@@ -113,17 +131,19 @@ class Comparison {
     suspects.reserve(first.differences.size());
     for (const auto& [key, difference] : first.differences) suspects.push_back(key);
     ASSIGN_OR_RETURN(const Findings second, Probe(suspects));
-    for (const auto& [key, difference] : second.differences) {
-      ++differences_;
-      console_.WriteLine(common_.json ? JsonObject()
-                                            .Raw("database", database_)
-                                            .Bytes("key", key)
-                                            .Add("difference", difference)
-                                            .Text()
-                                      : fmt::format("database {}, key '{}': {}", database_,
-                                                    EscapeBytes(key), difference));
-    }
+    for (const auto& [key, difference] : second.differences) Report(key, difference);
     return OkStatus();
+  }
+
+  void Report(const std::string& key, const std::string& difference) {
+    ++differences_;
+    console_.WriteLine(common_.json ? JsonObject()
+                                          .Raw("database", database_)
+                                          .Bytes("key", key)
+                                          .Add("difference", difference)
+                                          .Text()
+                                    : fmt::format("database {}, key '{}': {}", database_,
+                                                  EscapeBytes(key), difference));
   }
 
   Result<Findings> Probe(const std::vector<std::string>& keys) {
@@ -144,15 +164,35 @@ class Comparison {
     return findings;
   }
 
+  // Returns one answer for each probe. It joins the answers for the parts of a page.
+  Result<std::vector<Answer>> AskBeachd(const std::vector<KeyProbe>& probes,
+                                        const std::vector<Answer>& redis) {
+    Requests requests;
+    std::vector<std::size_t> owners;
+    for (std::size_t i = 0; i < probes.size(); ++i) {
+      std::ranges::move(prober_.ForBeachd(probes[i], redis[i]), std::back_inserter(requests));
+      owners.resize(requests.size(), i);
+    }
+    ASSIGN_OR_RETURN(std::vector<Answer> parts, Ask(Side::kBeachd, requests));
+    std::vector<Answer> answers(probes.size());
+    for (std::size_t i = 0; i < parts.size(); ++i) {
+      Answer& answer = answers[owners[i]];
+      if (i == 0 || owners[i] != owners[i - 1] || !parts[i].status.ok()) {
+        answer = std::move(parts[i]);
+      } else {
+        std::ranges::move(parts[i].items, std::back_inserter(answer.items));
+      }
+    }
+    return answers;
+  }
+
   // Runs the probes in one pipeline for each server, and returns the probes that follow from them.
   Result<std::vector<KeyProbe>> RunProbes(const std::vector<KeyProbe>& probes, Findings& findings) {
     Requests requests;
     for (const KeyProbe& probe : probes) requests.push_back(prober_.ForRedis(probe));
     ASSIGN_OR_RETURN(const std::vector<Answer> redis, Ask(Side::kRedis, requests));
     const auto now_ms = static_cast<std::int64_t>(SystemClock().WallMicros() / 1000);
-    for (std::size_t i = 0; i < probes.size(); ++i)
-      requests[i] = prober_.ForBeachd(probes[i], redis[i]);
-    ASSIGN_OR_RETURN(const std::vector<Answer> beachd, Ask(Side::kBeachd, requests));
+    ASSIGN_OR_RETURN(const std::vector<Answer> beachd, AskBeachd(probes, redis));
     std::vector<KeyProbe> next;
     for (std::size_t i = 0; i < probes.size(); ++i) {
       const std::string& key = probes[i].key;
@@ -171,28 +211,25 @@ class Comparison {
   }
 
   const Common& common_;
-  RedisConnection& redis_;
+  RedisNodes& nodes_;
+  RedisConnection* redis_ = nullptr;  // the node whose keys are being compared
   Client& beachd_;
   const KeyProber prober_;
   Console& console_;
   Progress progress_;
   std::string database_;
   bool has_database_ = true;  // false if beachd cannot have the database
+  bool redis_has_database_ = true;
   std::uint64_t keys_ = 0;
   std::uint64_t differences_ = 0;
   std::uint64_t differences_in_detail_ = 0;
 };
 
-// Returns the databases that hold keys on either side.
-Result<std::set<std::int64_t>> DatabasesToCompare(RedisConnection& redis, Remote& beachd) {
-  ASSIGN_OR_RETURN(const std::vector<int> ours, DatabasesWithKeys(beachd));
-  std::set<std::int64_t> databases(ours.begin(), ours.end());
-  ASSIGN_OR_RETURN(const std::string info, redis.Info());
-  // The section Keyspace has lines such as "db3:keys=1,expires=0,avg_ttl=0".
-  for (std::size_t at = info.find("\ndb"); at != std::string::npos; at = info.find("\ndb", at)) {
-    at += 3;
-    if (const auto number = protocol::ParseInteger(info.substr(at, info.find(':', at) - at)))
-      databases.insert(*number);
+Result<std::set<std::int64_t>> DatabasesOfAllNodes(RedisNodes& nodes) {
+  std::set<std::int64_t> databases;
+  for (RedisNode& node : nodes.all) {
+    ASSIGN_OR_RETURN(std::set<std::int64_t> listed, ListDatabases(node.connection));
+    databases.merge(listed);
   }
   return databases;
 }
@@ -203,16 +240,24 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
   RETURN_IF_ERROR(CheckWholeServer(common, "compare"));
   // A connection of its own leaves the selected database of a repl session unchanged.
   ASSIGN_OR_RETURN(const std::unique_ptr<Remote> beachd, Remote::Connect(common));
-  ASSIGN_OR_RETURN(RedisConnection redis, RedisConnection::Connect(source));
-  ASSIGN_OR_RETURN(const auto databases, DatabasesToCompare(redis, *beachd));
-  const bool has_absolute_ttls = redis.Ask({"PEXPIRETIME", ""}).ok();
+  ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(source));
+  ASSIGN_OR_RETURN(const std::set<std::int64_t> listed, DatabasesOfAllNodes(nodes));
+  ASSIGN_OR_RETURN(const std::vector<int> ours, DatabasesWithKeys(*beachd));
+  std::set<std::int64_t> databases = listed;
+  databases.insert(ours.begin(), ours.end());
+  const bool has_absolute_ttls = std::ranges::all_of(nodes.all, [](RedisNode& node) {
+    return Accepts(node.connection, {"PEXPIRETIME", ""});
+  });
+  ASSIGN_OR_RETURN(const std::string info, nodes.all.front().connection.Info());
+  if (const Status is_primary = CheckIsPrimary(info); !is_primary.ok())
+    Say("beach", "note: " + is_primary.error().message() + "; compare the primary before a switch");
   std::uint64_t keys = 0, differences = 0, in_detail = 0;
   {
     Comparison comparison(
-        common, redis, beachd->client(),
+        common, nodes, beachd->client(),
         has_absolute_ttls ? KeyProber::Ttls::kAbsolute : KeyProber::Ttls::kRelative, console);
     for (const std::int64_t database : databases)
-      RETURN_IF_ERROR(comparison.CompareDatabase(database));
+      RETURN_IF_ERROR(comparison.CompareDatabase(database, listed));
     keys = comparison.keys();
     differences = comparison.differences();
     in_detail = comparison.differences_in_detail();

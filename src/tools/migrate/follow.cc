@@ -1,12 +1,13 @@
 // Implements `beach follow`. The stored position moves through these phases:
 //
-//   from             to         function      the same write also
-//   any but the last kCopying   CopySnapshot  deletes all keys
-//   kCopying         kFollowing CopySnapshot  stores the last keys of the snapshot
-//   kFollowing       kFollowing ApplyStream   applies the commands up to the new offset
-//   any              kFinishing Finish        (next, Finish releases the TTLs)
+//   from             to         function         the same write also
+//   any but the last kCopying   SnapshotCopy     deletes all keys
+//   kCopying         kFollowing SnapshotCopy     stores the last keys of the snapshot
+//   kFollowing       kFollowing ApplyStream      applies the commands up to the new offset
+//   any              kFinishing ending.h         (next, the TTLs are released)
+//   kFinishing       kCopying   FinishMigration  (if Redis has been written in the meantime)
 //
-// The process keeps no other state, so it may be killed at any moment.
+// The process keeps no other state than a SnapshotFile, so it may be killed at any moment.
 #include <unistd.h>
 
 #include <algorithm>
@@ -17,24 +18,22 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
-#include "base/strings.h"
 #include "base/try.h"
 #include "io/clock.h"
+#include "protocol/words.h"
 #include "service/time_units.h"
-#include "text/numbers.h"
-#include "tools/cli/progress.h"
 #include "tools/import/rdb_input.h"
 #include "tools/migrate/command_batch.h"
+#include "tools/migrate/ending.h"
 #include "tools/migrate/follow_report.h"
 #include "tools/migrate/follow_target.h"
 #include "tools/migrate/migrate.h"
 #include "tools/migrate/replica_link.h"
+#include "tools/migrate/snapshot_copy.h"
 #include "tools/migrate/source_watch.h"
-#include "types/transfer/follow_state.h"
 
 namespace beachdb::tools {
 namespace {
@@ -59,8 +58,9 @@ class InterruptWarning {
  private:
   static void Warn(int signal) {
     constexpr std::string_view kWarning =
-        "\nbeach: interrupted; run the command again to resume. Keys in BeachDB do not expire "
-        "until `beach follow --finish` has succeeded, so do not switch to it before that.\n";
+        "\nbeach: interrupted; run the command again to resume. BeachDB refuses writes, and its "
+        "keys do not expire, "
+        "until `beach follow --finish` has succeeded.\n";
     // There is nowhere to report a failure of this write.
     [[maybe_unused]] const ssize_t written =
         ::write(STDERR_FILENO, kWarning.data(), kWarning.size());
@@ -71,44 +71,48 @@ class InterruptWarning {
   struct sigaction terminate_ {};
 };
 
-void AppendSnapshotPiece(std::string& commands, const RdbPiece& piece) {
-  const std::string expiry = std::to_string(types::HoldExpiry(piece.expires_at_ms));
-  Client::Words words = {"SET", piece.key, piece.bytes};
-  if (piece.is_chunk) {
-    words = {"BEACH.IMPORT", piece.key, expiry, piece.bytes};
-  } else if (piece.expires_at_ms != 0) {
-    words.insert(words.end(), {"PXAT", expiry});
-  }
-  AppendFollowedCommand(commands, static_cast<std::uint64_t>(piece.database), words);
+// Returns whether the snapshot that Redis offers includes the writes of the copy. It does not if
+// Redis has lost data in a restart, or has failed over to a replica that was behind.
+bool ContinuesHistory(const FollowPosition& copy, const ReplicaLink& link, std::string_view info) {
+  if (link.id() == copy.id) return link.offset() >= copy.offset;
+  // A server keeps its previous ID, with the offset of the first byte that does not belong to it.
+  const std::int64_t end =
+      protocol::ParseInteger(InfoField(info, "second_repl_offset")).value_or(0);
+  return InfoField(info, "master_replid2") == copy.id && std::cmp_greater(end, copy.offset);
 }
 
 class Follower {
  public:
-  Follower(const FollowArguments& arguments, FollowTarget target, FollowReport& report,
-           const Console& console)
-      : arguments_(arguments), target_(std::move(target)), report_(report), console_(console) {}
+  Follower(const FollowArguments& arguments, FollowTarget target, FollowReport& report)
+      : arguments_(arguments), target_(std::move(target)), report_(report) {}
 
-  Status Run() {
+  Outcome Run() {
     ASSIGN_OR_RETURN(position_, target_.ReadPosition());
-    if (arguments_.detach || position_.phase == Phase::kFinishing) return Detach();
-    if (position_.phase == Phase::kNone) RETURN_IF_ERROR(CheckMayDelete());
-    for (std::string reported;;) {
-      const Status followed = FollowOneConnection();
-      if (followed.ok()) break;
-      report_.Erase();
-      // An address that has never worked is more likely to be wrong than to be down.
-      if (followed.error().code() != Code::kIoError || !has_answered_) return followed;
-      if (std::exchange(has_connected_, false) || reported != followed.error().message())
-        Say("beach", followed.error().message() + "; trying again");
-      reported = followed.error().message();
-      SystemClock().SleepNanos(kRetryNanos << std::min(failures_++, kRetryDoublingsMax));
+    if (arguments_.detach || position_.phase == Phase::kFinishing) {
+      RETURN_IF_ERROR(Detach());
+      return kExitDone;
     }
-    RETURN_IF_ERROR(Finish());
-    return report_.Event(
-        "finished",
-        fmt::format("safe to switch: BeachDB has all writes of Redis up to offset {}, and Redis "
-                    "has received no further write for a second",
-                    position_.offset));
+    if (position_.phase == Phase::kNone) RETURN_IF_ERROR(CheckMayDelete());
+    RETURN_IF_ERROR(ResumeSnapshot());
+    Result<WriteMark> mark = FollowUntilQuiet();
+    if (!mark.ok()) {
+      // A run that has changed nothing must not leave the server read-only.
+      if (has_claimed_ && position_.phase == Phase::kNone && mark.error().code() != Code::kBusy)
+        RETURN_IF_ERROR(target_.End());
+      return mark.error();
+    }
+    const MarkedSource source{arguments_.source, *std::move(mark)};
+    const std::string success = fmt::format(
+        "BeachDB has all writes of Redis up to offset {}, and Redis has received no further write "
+        "for a second",
+        position_.offset);
+    return FinishMigration(target_, position_,
+                           {.sources = {&source, 1},
+                            .evidence = WriteEvidence::kChangesFirst,
+                            .if_unsupported = if_unsupported(),
+                            .success = success,
+                            .retry = "run this command again"},
+                           report_);
   }
 
  private:
@@ -120,22 +124,71 @@ class Follower {
   IfUnsupported if_unsupported() const {
     return arguments_.skip_unsupported ? IfUnsupported::kSkip : IfUnsupported::kRefuse;
   }
+  SnapshotCopy NewSnapshotCopy() { return {target_, position_, if_unsupported(), report_}; }
+
+  // Loads the rest of a saved snapshot first, because Redis may be gone.
+  Status ResumeSnapshot() {
+    if (position_.phase != Phase::kCopying || position_.source != arguments_.source.address ||
+        arguments_.replace)
+      return OkStatus();
+    ASSIGN_OR_RETURN(const bool is_saved, SnapshotFile(position_).Open());
+    if (!is_saved) return OkStatus();
+    ASSIGN_OR_RETURN(position_, target_.Claim());
+    has_claimed_ = true;
+    return NewSnapshotCopy().Resume();
+  }
+
+  Result<WriteMark> FollowUntilQuiet() {
+    for (std::string reported;;) {
+      Result<WriteMark> mark = FollowOneConnection();
+      if (mark.ok()) return mark;
+      report_.Erase();
+      // An address that has never worked is more likely to be wrong than to be down.
+      if (mark.error().code() != Code::kIoError || !has_answered_) return mark;
+      const std::string& message = mark.error().message();
+      if (std::exchange(has_connected_, false)) {
+        Say("beach",
+            message +
+                "; trying again (if this repeats, raise the limits for replicas in Redis's "
+                "client-output-buffer-limit)");
+      } else if (reported != message) {
+        Say("beach", message + "; trying again");
+      }
+      reported = message;
+      SystemClock().SleepNanos(kRetryNanos << std::min(failures_++, kRetryDoublingsMax));
+    }
+  }
 
   // Checks that a snapshot would replace only an earlier copy of the same source.
   Status CheckMayDelete() {
-    if (arguments_.replace || position_.source == arguments_.source.address) return OkStatus();
+    if (may_replace_ || position_.source == arguments_.source.address) return OkStatus();
     // A copy of another source counts even if it is empty, because its follower may add keys at any
     // moment, and would then have been stopped by a command that is refused after all.
     if (position_.phase == Phase::kNone) {
-      ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(target_.server()));
-      if (databases.empty()) return OkStatus();
+      ASSIGN_OR_RETURN(const bool has_keys, target_.HasKeys());
+      if (!has_keys) return OkStatus();
     }
-    const std::string held =
-        position_.phase == Phase::kNone ? "keys" : "what it has copied from " + position_.source;
+    return RefusedDeletion(position_, arguments_.source);
+  }
+
+  // Checks that the snapshot which follows on the link is not older than the copy.
+  Status CheckHistory(const ReplicaLink& link, std::string_view info) {
+    if (may_replace_ || position_.phase == Phase::kNone || ContinuesHistory(position_, link, info))
+      return OkStatus();
+    ASSIGN_OR_RETURN(const bool has_keys, target_.HasKeys());
+    if (!has_keys) return OkStatus();
     return Error(Code::kInvalidArgument,
-                 fmt::format("beachd holds {}, which a copy of {} would delete: use an empty "
-                             "beachd, or allow the deletion with --replace",
-                             held, arguments_.source.address));
+                 "Redis no longer has the history that was copied, as after a restart or a "
+                 "failover, so BeachDB may hold data that Redis has lost: keep the copy with "
+                 "--detach, or replace it with a new snapshot with --replace");
+  }
+
+  Status CheckMayFinish(std::string_view info) const {
+    const Status is_primary = arguments_.finish ? CheckIsPrimary(info) : OkStatus();
+    if (is_primary.ok()) return is_primary;
+    return Error(Code::kInvalidArgument,
+                 is_primary.error().message() +
+                     ": run --finish with the address of the primary, where the copy continues");
   }
 
   // Connects to Redis, sends PSYNC for position_, and returns the result of ReplicaLink::Start.
@@ -144,9 +197,10 @@ class Follower {
     ASSIGN_OR_RETURN(const std::string info, connection.Info());
     if (InfoField(info, "cluster_enabled") == "1") {
       return Error(Code::kInvalidArgument,
-                   "the source is a node of a Redis Cluster, and has only a part of the keys: load "
-                   "the RDB file of each primary with `beach load` instead");
+                   "the source is a node of a Redis Cluster, and has only a part of the keys: stop "
+                   "its writers and use `beach copy`, which reads all primaries");
     }
+    RETURN_IF_ERROR(CheckMayFinish(info));
     has_answered_ = true;
     if (!has_claimed_) {
       ASSIGN_OR_RETURN(position_, target_.ReadPosition());
@@ -157,12 +211,16 @@ class Follower {
     const bool has_data = position_.phase == Phase::kFollowing;
     ASSIGN_OR_RETURN(const bool resumes,
                      link->Start(has_data ? position_.id : "", position_.offset));
-    if (!resumes) RETURN_IF_ERROR(CheckMayDelete());
-    return resumes;
+    if (first_id_.empty()) first_id_ = link->id();
+    may_replace_ = may_replace_ && link->id() == first_id_;
+    if (resumes) return true;
+    RETURN_IF_ERROR(CheckMayDelete());
+    RETURN_IF_ERROR(CheckHistory(*link, info));
+    return false;
   }
 
-  // Returns OK when it is time to finish, and kIoError if the connection is lost.
-  Status FollowOneConnection() {
+  // Returns a mark when it is time to finish, and kIoError if the connection is lost.
+  Result<WriteMark> FollowOneConnection() {
     std::optional<ReplicaLink> link;
     ASSIGN_OR_RETURN(bool resumes, StartLink(link));
     // The claim stops a running follower, so it comes after all checks that may refuse this one.
@@ -173,89 +231,47 @@ class Follower {
         // The other follower has advanced since this one has read the position.
         ASSIGN_OR_RETURN(resumes, StartLink(link));
       }
+      // Other clients could write until the claim.
+      if (position_.phase == Phase::kNone) RETURN_IF_ERROR(CheckMayDelete());
     }
-    const bool has_data = position_.phase == Phase::kFollowing;
     has_connected_ = true;
-    if (resumes) {
-      FollowPosition resumed = position_;
-      resumed.id = link->id();
-      resumed.source = arguments_.source.address;
-      RETURN_IF_ERROR(Store("", resumed));
-      RETURN_IF_ERROR(
-          report_.Event("resumed", fmt::format("resumed at offset {}", link->offset())));
-    } else {
-      RETURN_IF_ERROR(report_.Event(
-          "copying", has_data ? "Redis no longer has the missing writes, so a new snapshot "
-                                "replaces the copy; a larger repl-backlog-size avoids this"
-                              : "copying a snapshot of Redis"));
-      RETURN_IF_ERROR(CopySnapshot(*link));
-    }
+    RETURN_IF_ERROR(resumes ? Continue(*link) : CopySnapshot(*link));
     return ApplyStream(*link);
   }
 
-  Status Store(std::string_view commands, const FollowPosition& position) {
-    RETURN_IF_ERROR(target_.Apply(commands, position));
-    position_ = position;
-    return OkStatus();
-  }
-
-  // Stores the commands in `commands` that lie between consecutive `bounds`. They may exceed a
-  // limit of the server only together, so a refused batch is halved. Only the last part stores
-  // `position`.
-  Status StoreSnapshotBatch(std::string_view commands, std::span<const std::size_t> bounds,
-                            const FollowPosition& position) {
-    const Status stored =
-        Store(commands.substr(bounds.front(), bounds.back() - bounds.front()), position);
-    if (stored.ok() || stored.error().code() == Code::kBusy) return stored;
-    if (bounds.size() <= 2) return RefusedWrite(stored.error(), "a key of the snapshot", "");
-    const std::size_t middle = bounds.size() / 2;
-    RETURN_IF_ERROR(StoreSnapshotBatch(commands, bounds.first(middle + 1),
-                                       {.phase = Phase::kCopying, .source = position.source}));
-    return StoreSnapshotBatch(commands, bounds.subspan(middle), position);
+  Status Continue(const ReplicaLink& link) {
+    may_replace_ = false;
+    FollowPosition resumed = position_;
+    resumed.id = link.id();
+    resumed.source = arguments_.source.address;
+    RETURN_IF_ERROR(target_.Apply("", resumed));
+    position_ = std::move(resumed);
+    return report_.Event("resumed", fmt::format("resumed at offset {}", link.offset()));
   }
 
   Status CopySnapshot(ReplicaLink& link) {
-    // A full chunk has hundreds of rows, so it counts as many pieces. This keeps refusals rare.
-    constexpr std::size_t kPiecesMax = 2048;
-    constexpr std::size_t kPiecesOfFullChunk = 64;
-    const std::size_t bytes_max = std::min<std::uint64_t>(1u << 20, target_.bytes_max() / 8);
-    ASSIGN_OR_RETURN(const std::uint64_t size, link.AwaitSnapshot());
-    std::uint64_t received = 0, keys = 0;
-    const auto read = [&](std::span<char> out) {
-      Result<std::size_t> got = link.ReadSnapshot(out);
-      if (got.ok()) received += *got;
-      return got;
+    RETURN_IF_ERROR(report_.Event(
+        "copying", position_.phase == Phase::kFollowing
+                       ? "Redis no longer has the missing writes, so a new snapshot replaces the "
+                         "copy; a larger repl-backlog-size avoids this"
+                       : "copying a snapshot of Redis"));
+    SnapshotSource source{.read = [&link](std::span<char> out) { return link.ReadSnapshot(out); },
+                          .may_be_empty = may_replace_};
+    ASSIGN_OR_RETURN(source.size, link.AwaitSnapshot());
+    // Redis drops a silent replica once it has sent the snapshot. The load needs no connection, so
+    // a failure is reported only after it.
+    Status connected;
+    std::uint64_t due_nanos = 0;
+    source.keep_alive = [&] {
+      const std::uint64_t now = SystemClock().MonotonicNanos();
+      if (!connected.ok() || now < due_nanos) return;
+      due_nanos = now + service::kSecond / 4;
+      connected = link.Acknowledge(0);
     };
-    // No hash field counts as expired, because Redis may still extend its TTL.
-    RdbInput input("the snapshot of Redis", read, if_unsupported(), /*now_ms=*/0);
-    FollowPosition position{.phase = Phase::kCopying, .source = arguments_.source.address};
-    std::string commands;
-    AppendFollowedCommand(commands, 0, Client::Words{"FLUSHALL"});
-    std::vector<std::size_t> bounds = {0, commands.size()};
-    {
-      Progress progress(console_, "copying", "keys");
-      for (std::size_t pieces = 0;;) {
-        ASSIGN_OR_RETURN(const bool more, input.Next());
-        if (!more) break;
-        if (pieces >= kPiecesMax || commands.size() + input.piece().bytes.size() > bytes_max) {
-          RETURN_IF_ERROR(StoreSnapshotBatch(commands, bounds, position));
-          commands.clear();
-          bounds = {0};
-          progress.Show(keys, received, size);
-          pieces = 0;
-        }
-        AppendSnapshotPiece(commands, input.piece());
-        bounds.push_back(commands.size());
-        pieces += input.piece().more ? kPiecesOfFullChunk : 1;
-        keys += input.piece().more ? 0 : 1;
-      }
-    }
-    position = {Phase::kFollowing, link.id(), link.offset(), input.stream_database(),
-                position.source};
-    RETURN_IF_ERROR(StoreSnapshotBatch(commands, bounds, position));
-    for (const std::string& note : input.Notes()) Say("beach", note);
-    return report_.Event(
-        "copied", fmt::format("copied {} ({})", Counted(keys, "key"), FormatBytes(received)));
+    RETURN_IF_ERROR(NewSnapshotCopy().Copy(
+        source, {Phase::kFollowing, link.id(), link.offset(), 0, arguments_.source.address}));
+    may_replace_ = false;
+    return connected;
   }
 
   // Adds commands to the batch until it is full or none has arrived. Waits briefly for the first.
@@ -273,10 +289,10 @@ class Follower {
     return OkStatus();
   }
 
-  Status ApplyStream(ReplicaLink& link) {
+  Result<WriteMark> ApplyStream(ReplicaLink& link) {
     ASSIGN_OR_RETURN(RedisConnection second, RedisConnection::Connect(arguments_.source));
     failures_ = 0;
-    SourceWatch watch(std::move(second));
+    SourceWatch watch(std::move(second), link.id());
     CommandBatch batch(target_, position_, if_unsupported());
     RETURN_IF_ERROR(link.Acknowledge(position_.offset));
     for (bool has_caught_up = false;;) {
@@ -286,9 +302,13 @@ class Follower {
       RETURN_IF_ERROR(gathered);
       RETURN_IF_ERROR(link.Acknowledge(position_.offset));
       ASSIGN_OR_RETURN(const bool has_sampled, watch.Sample());
+      RETURN_IF_ERROR(CheckMayFinish(watch.info()));
       FollowLag lag = watch.LagOf(position_.offset);
       lag.commands = batch.applied_commands();
-      if (arguments_.finish && lag.is_source_quiet && lag.bytes == 0) return OkStatus();
+      if (arguments_.finish && lag.is_source_quiet && lag.bytes == 0) {
+        ASSIGN_OR_RETURN(std::optional<WriteMark> mark, watch.MarkIfUnchanged());
+        if (mark) return *std::move(mark);
+      }
       if (lag.bytes == 0 && !std::exchange(has_caught_up, true)) {
         RETURN_IF_ERROR(report_.Event(
             "caught_up", arguments_.finish
@@ -303,30 +323,22 @@ class Follower {
     }
   }
 
-  Status Finish() {
-    RETURN_IF_ERROR(report_.Event("finishing", "starting the TTLs"));
-    Progress progress(console_, "starting the TTLs", "steps");
-    std::uint64_t steps = 0;
-    return target_.Finish([&] { progress.Show(++steps, 0, 0); });
-  }
-
   Status Detach() {
     ASSIGN_OR_RETURN(const bool has_record, target_.HasRecord());
     if (!has_record)
       return Error(Code::kInvalidArgument, "this beachd is not following a Redis server");
     ASSIGN_OR_RETURN(position_, target_.Claim());
-    if (position_.phase == Phase::kCopying)
-      Say("beach", "note: the snapshot was incomplete, so BeachDB has only some keys of Redis");
-    RETURN_IF_ERROR(Finish());
-    return report_.Event("detached",
-                         "BeachDB no longer follows Redis, and may lack its latest writes; `beach "
-                         "compare` checks that");
+    RETURN_IF_ERROR(NewSnapshotCopy().Resume());
+    return DetachMigration(target_, position_, report_);
   }
 
   const FollowArguments& arguments_;
   FollowTarget target_;
   FollowReport& report_;
-  const Console& console_;
+  // --replace permits one snapshot, of the history that the run has met first. Redis may lose its
+  // data days later.
+  bool may_replace_ = arguments_.replace;
+  std::string first_id_;
   FollowPosition position_;     // the position that the server has stored
   std::uint64_t failures_ = 0;  // the attempts since the latest one that reached the commands
   bool has_answered_ = false;   // true once Redis has answered INFO
@@ -337,17 +349,12 @@ class Follower {
 }  // namespace
 
 Outcome Follow(const Common& common, const FollowArguments& arguments, Console& console) {
-  RETURN_IF_ERROR(CheckWholeServer(common, "follow"));
-  if (common.read_only) {
-    return Error(Code::kInvalidArgument,
-                 "this command changes the database: remove --read-only to run it");
-  }
+  RETURN_IF_ERROR(CheckWritableServer(common, "follow"));
   ASSIGN_OR_RETURN(FollowTarget target, FollowTarget::Connect(common));
   const InterruptWarning warning;
   FollowReport report(console,
                       common.json ? FollowReport::Format::kJson : FollowReport::Format::kText);
-  RETURN_IF_ERROR(Follower(arguments, std::move(target), report, console).Run());
-  return kExitDone;
+  return Follower(arguments, std::move(target), report).Run();
 }
 
 }  // namespace beachdb::tools

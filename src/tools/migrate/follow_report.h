@@ -1,6 +1,6 @@
-// Prints the progress of `beach follow`. Each change of the state is one line on standard output.
-// The lag is redrawn on stderr if that is a terminal, and is otherwise printed every ten seconds.
-// With --json, each line is an object, and the lag is printed every second.
+// Prints the progress of `beach follow` and `beach copy`. Each change of the state is one line on
+// standard output. The lag is redrawn on stderr if that is a terminal, and is otherwise printed
+// every ten seconds. With --json, each line is an object, and the lag is printed every second.
 #pragma once
 
 #include <cstdint>
@@ -34,6 +34,7 @@ class FollowReport {
   Status Lag(const FollowLag& lag);
   // Removes the lag from the terminal, so that a message can be printed.
   void Erase();
+  const Console& console() const { return console_; }
 
  private:
   Status Flush();

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <random>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -20,9 +21,15 @@ namespace {
 
 constexpr std::string_view kFollowPhaseNames[] = {"none", "copying", "following", "finishing"};
 
+constexpr std::string_view kSkippedLabel = "skipped=";
+
+// The count comes first, so that an older beach refuses the position instead of ignoring the count.
 std::string EncodeFollowPosition(const FollowPosition& position) {
-  return fmt::format("{} {} {} {} {}", kFollowPhaseNames[static_cast<int>(position.phase)],
-                     position.id, position.offset, position.database, position.source);
+  return fmt::format(
+      "{}{} {} {} {} {}",
+      position.skipped == 0 ? "" : fmt::format("{}{} ", kSkippedLabel, position.skipped),
+      kFollowPhaseNames[static_cast<int>(position.phase)], position.id, position.offset,
+      position.database, position.source);
 }
 
 Result<FollowPosition> DecodeFollowPosition(const Answer& answer) {
@@ -33,19 +40,26 @@ Result<FollowPosition> DecodeFollowPosition(const Answer& answer) {
     rest.remove_prefix(std::min(word.size() + 1, rest.size()));
     return word;
   };
+  const std::int64_t skipped =
+      rest.starts_with(kSkippedLabel)
+          ? protocol::ParseInteger(take().substr(kSkippedLabel.size())).value_or(-1)
+          : 0;
   const auto* const phase = std::ranges::find(kFollowPhaseNames, take());
   const std::string_view id = take();
   const std::int64_t offset = protocol::ParseInteger(take()).value_or(-1);
   const std::int64_t database = protocol::ParseInteger(take()).value_or(-1);
-  if (phase == std::end(kFollowPhaseNames) || offset < 0 || database < 0) {
+  if (phase == std::end(kFollowPhaseNames) || offset < 0 || database < 0 || skipped < 0) {
     return Error(
         Code::kNotSupported,
         fmt::format("the stored position '{}' is of another version of beach; use that one",
                     EscapeBytes(*answer.bytes)));
   }
   return FollowPosition{static_cast<FollowPosition::Phase>(phase - kFollowPhaseNames),
-                        std::string(id), static_cast<std::uint64_t>(offset),
-                        static_cast<std::uint64_t>(database), std::string(rest)};
+                        std::string(id),
+                        static_cast<std::uint64_t>(offset),
+                        static_cast<std::uint64_t>(database),
+                        std::string(rest),
+                        static_cast<std::uint64_t>(skipped)};
 }
 
 }  // namespace
@@ -118,15 +132,37 @@ Status FollowTarget::Apply(std::string_view commands, const FollowPosition& posi
   return OkStatus();
 }
 
-Status FollowTarget::Finish(const std::function<void()>& on_step) {
-  RETURN_IF_ERROR(Apply("", {.phase = FollowPosition::Phase::kFinishing}));
+Status FollowTarget::ReleaseTtls(const std::function<void()>& on_step) {
   for (std::optional<std::string> from = ""; from;) {
     ASSIGN_OR_RETURN(Answer answer, Ask({"BEACH.FOLLOW", "RELEASE", token_, *from}));
     from = std::move(answer.bytes);
     on_step();
   }
+  return OkStatus();
+}
+
+Status FollowTarget::End() {
   RETURN_IF_ERROR(Ask({"BEACH.FOLLOW", "END", token_}));
   return OkStatus();
+}
+
+Result<bool> FollowTarget::HasKeys() {
+  Result<std::vector<int>> databases = DatabasesWithKeys(*remote_);
+  const auto may_pass = [](Code code) { return code == Code::kBusy || code == Code::kIoError; };
+  if (!databases.ok() && may_pass(databases.error().code())) {
+    RETURN_IF_ERROR(ReadPosition());  // This waits until the server answers again.
+    databases = DatabasesWithKeys(*remote_);
+  }
+  RETURN_IF_ERROR(databases);
+  return !databases->empty();
+}
+
+Result<bool> FollowTarget::IsWriteCommand(std::string_view name) {
+  constexpr std::size_t kFlagsIndex = 2;
+  ASSIGN_OR_RETURN(const Answer info, Ask({"COMMAND", "INFO", name}));
+  if (info.items.empty() || info.items[0].items.size() <= kFlagsIndex) return false;
+  return std::ranges::any_of(info.items[0].items[kFlagsIndex].items,
+                             [](const Answer& flag) { return flag.bytes == "write"; });
 }
 
 Result<bool> FollowTarget::HasCommand(std::string_view name) {
@@ -140,6 +176,15 @@ Error RefusedWrite(const Error& refusal, std::string_view write, std::string_vie
   // An exceeded limit has the code kNotSupported, whose exit code would be misleading.
   return {refusal.code() == Code::kNotSupported ? Code::kInvalidArgument : refusal.code(),
           fmt::format("beachd refused {}: {}{}", write, refusal.message(), advice)};
+}
+
+Error RefusedDeletion(const FollowPosition& position, const RedisSource& source) {
+  const std::string held =
+      position.source.empty() ? "keys" : "what it has copied from " + position.source;
+  return {Code::kInvalidArgument,
+          fmt::format("beachd holds {}, which a copy of {} would delete: use an empty beachd, or "
+                      "allow the deletion with --replace",
+                      held, source.address)};
 }
 
 void AppendFollowedCommand(std::string& commands, std::uint64_t database,

@@ -1,7 +1,8 @@
 // The beachd that `beach follow` writes to, through the command BEACH.FOLLOW.
 //
 // Each request is safe to repeat, so the functions retry until the server answers. They return
-// kBusy if another follower has taken over, and never kIoError. This class is not thread-safe.
+// kBusy if another follower has taken over. Only HasKeys can return kIoError. This class is not
+// thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@
 #include "beachdb/result.h"
 #include "protocol/request.h"
 #include "tools/beach/remote.h"
+#include "tools/migrate/redis_source.h"
 
 namespace beachdb::tools {
 
@@ -23,7 +25,7 @@ namespace beachdb::tools {
 struct FollowPosition {
   enum class Phase : std::uint8_t {
     kNone,       // No migration has started.
-    kCopying,    // The server holds a part of a snapshot.
+    kCopying,    // The copy is incomplete, and needs a snapshot. `offset` is that of the latest.
     kFollowing,  // The server holds the state of Redis at `offset`.
     kFinishing,  // Some expiry times may be released, so no further command may be applied.
   };
@@ -32,6 +34,7 @@ struct FollowPosition {
   std::uint64_t offset = 0;
   std::uint64_t database = 0;  // the database that the replication stream has selected
   std::string source = {};     // the address of Redis
+  std::uint64_t skipped = 0;   // the items of the snapshot and the writes that the copy lacks
 
   bool operator==(const FollowPosition&) const = default;
 };
@@ -43,17 +46,22 @@ class FollowTarget {
   Result<FollowPosition> ReadPosition();
   // Returns true also if a follower has stopped between its Claim and its first Apply.
   Result<bool> HasRecord();
-  // Makes this process the only follower that can write, and returns the stored position.
+  // Makes this process the only client that can write, and returns the stored position.
   Result<FollowPosition> Claim();
   // Runs the commands that AppendFollowedCommand has encoded, and stores the position, atomically
   // and durably. An error means that nothing was changed. REQUIRES: Claim has succeeded.
   Status Apply(std::string_view commands, const FollowPosition& position);
-  // Gives all keys their real expiry times, and removes the position. Calls `on_step` regularly.
+  // Gives all keys their real expiry times. Calls `on_step` regularly.
+  // REQUIRES: the stored phase is kFinishing.
+  Status ReleaseTtls(const std::function<void()>& on_step);
+  // Removes the position, so that the server accepts other writers again.
   // REQUIRES: Claim has succeeded.
-  Status Finish(const std::function<void()>& on_step);
+  Status End();
 
+  Result<bool> HasKeys();
   Result<bool> HasCommand(std::string_view name);
-  Remote& server() { return *remote_; }
+  // REQUIRES: HasCommand(name).
+  Result<bool> IsWriteCommand(std::string_view name);
   // Returns the largest size of the commands of one Apply.
   std::uint64_t bytes_max() const { return bytes_max_; }
 
@@ -73,6 +81,9 @@ class FollowTarget {
 
 // Returns the error for a write that Apply has refused. `advice` is appended to the message.
 Error RefusedWrite(const Error& refusal, std::string_view write, std::string_view advice);
+
+// Returns the error for a copy of `source` that would delete data without the user's permission.
+Error RefusedDeletion(const FollowPosition& position, const RedisSource& source);
 
 // Appends a command and its database to the argument of FollowTarget::Apply.
 void AppendFollowedCommand(std::string& commands, std::uint64_t database,

@@ -87,6 +87,29 @@ KeyProber::Request ContentsRequest(const KeyProbe& probe) {
   return {is_string ? "GETRANGE" : "LRANGE", probe.key, probe.cursor, last};
 }
 
+std::size_t BytesOfAnswer(const Answer& answer) {
+  std::size_t bytes = answer.bytes ? answer.bytes->size() : 0;
+  for (const Answer& item : answer.items) bytes += BytesOfAnswer(item);
+  return bytes;
+}
+
+// Returns the request for `count` elements of a page of Redis, from the element `first` on. Each
+// element has `step` items.
+KeyProber::Request PartRequest(const KeyProbe& probe, const std::vector<Answer>& page,
+                               std::size_t step, std::size_t first, std::size_t count) {
+  if (probe.type == "stream") {
+    return {"XRANGE", probe.key, TextOf(ItemOf(page[first], 0)),
+            "+",      "COUNT",   std::to_string(count)};
+  }
+  const std::string from = std::to_string(IndexOf(probe) + first);
+  const std::string last = std::to_string(IndexOf(probe) + first + count - 1);
+  if (probe.type == "list") return {"LRANGE", probe.key, from, last};
+  if (probe.type == "zset") return {"ZRANGE", probe.key, from, last, "WITHSCORES"};
+  KeyProber::Request request = {probe.type == "hash" ? "HMGET" : "SMISMEMBER", probe.key};
+  for (std::size_t i = first; i < first + count; ++i) request.push_back(TextOf(page[i * step]));
+  return request;
+}
+
 const char* LengthCommand(std::string_view type) {
   if (type == "string") return "STRLEN";
   if (type == "hash") return "HLEN";
@@ -264,16 +287,31 @@ KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
   return {"XPENDING", probe.key, probe.group, probe.cursor, "+", std::to_string(kProbeElements)};
 }
 
-KeyProber::Request KeyProber::ForBeachd(const KeyProbe& probe, const Answer& redis) const {
+std::vector<KeyProber::Request> KeyProber::ForBeachd(const KeyProbe& probe,
+                                                     const Answer& redis) const {
   using enum KeyProbe::Subject;
-  if (probe.subject == kExpiry || probe.subject == kAbsence) return {"PEXPIRETIME", probe.key};
-  const bool is_hash = probe.type == "hash";
-  if (probe.subject != kContents || (!is_hash && probe.type != "set")) return ForRedis(probe);
-  const std::vector<Answer>& page = ItemOf(redis, 1).items;
-  if (page.empty()) return {"PING"};
-  Request request = {is_hash ? "HMGET" : "SMISMEMBER", probe.key};
-  for (std::size_t i = 0; i < page.size(); i += is_hash ? 2 : 1) request.push_back(TextOf(page[i]));
-  return request;
+  if (probe.subject == kExpiry || probe.subject == kAbsence)
+    return {Request{"PEXPIRETIME", probe.key}};
+  if (probe.subject != kContents || probe.type == "string") return {ForRedis(probe)};
+  const bool is_scanned = probe.type == "hash" || probe.type == "set";
+  const std::vector<Answer>& page = is_scanned ? ItemOf(redis, 1).items : redis.items;
+  const std::size_t step = probe.type == "hash" || probe.type == "zset" ? 2 : 1;
+  const std::size_t elements = page.size() / step;
+  // The lengths are compared too, so beachd can have no elements that are not asked for.
+  if (elements == 0) return {Request{"PING"}};
+  std::vector<Request> requests;
+  for (std::size_t i = 0, first = 0, bytes = 0; i < elements; ++i) {
+    const auto size_of = [&](std::size_t element) {
+      return BytesOfAnswer(page[element * step]) +
+             (step == 2 ? BytesOfAnswer(page[element * step + 1]) : 0);
+    };
+    bytes += size_of(i);
+    if (i + 1 < elements && bytes + size_of(i + 1) <= kProbeBytes) continue;
+    requests.push_back(PartRequest(probe, page, step, first, i + 1 - first));
+    first = i + 1;
+    bytes = 0;
+  }
+  return requests;
 }
 
 std::string KeyProber::JudgeExpiry(const Answer& redis, const Answer& beachd,

@@ -49,7 +49,9 @@ class KeyProber {
   explicit KeyProber(Ttls ttls) : ttls_(ttls) {}
 
   Request ForRedis(const KeyProbe& probe) const;
-  Request ForBeachd(const KeyProbe& probe, const Answer& redis) const;
+  // Returns at least one request. A page of large elements takes several, so that neither a request
+  // nor a reply exceeds a limit of beachd. The items of their replies make up the answer.
+  std::vector<Request> ForBeachd(const KeyProbe& probe, const Answer& redis) const;
   // `now_ms` is the Unix time at which Redis answered.
   ProbeResult Judge(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
                     std::int64_t now_ms) const;

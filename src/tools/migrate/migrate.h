@@ -1,8 +1,9 @@
-// Declares the arguments and the functions of `beach follow` and `beach compare`.
+// Declares the arguments and the functions of `beach follow`, `beach copy` and `beach compare`.
 #pragma once
 
 #include <string>
 
+#include "base/try.h"
 #include "tools/beach/commands.h"
 #include "tools/migrate/redis_source.h"
 
@@ -16,8 +17,17 @@ struct FollowArguments {
   bool detach = false;  // ends the migration at once, without contacting Redis
 };
 
+struct CopyArguments {
+  RedisSource source;
+  bool replace = false;  // allows deleting the keys of the server
+  bool skip_unsupported = false;
+};
+
 // Copies Redis to the server as its replica. Without `finish` or `detach`, it returns only errors.
 Outcome Follow(const Common& common, const FollowArguments& arguments, Console& console);
+// Copies a Redis or a Redis Cluster with SCAN and DUMP. Returns kExitNotFound if it was written in
+// the meantime.
+Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console& console);
 // Prints the keys in which Redis and the server differ. Returns kExitNotFound if there are any.
 Outcome Compare(const Common& common, const RedisSource& source, Console& console);
 
@@ -29,6 +39,14 @@ inline Status CheckWholeServer(const Common& common, const std::string& command)
   }
   if (common.client.database == 0) return OkStatus();
   return Error(Code::kInvalidArgument, command + " covers all databases: remove --select");
+}
+
+// Works like CheckWholeServer, and also refuses --read-only.
+inline Status CheckWritableServer(const Common& common, const std::string& command) {
+  RETURN_IF_ERROR(CheckWholeServer(common, command));
+  if (!common.read_only) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               "this command changes the database: remove --read-only to run it");
 }
 
 }  // namespace beachdb::tools

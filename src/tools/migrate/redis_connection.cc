@@ -186,6 +186,23 @@ Result<std::string> RedisConnection::Info() {
   return std::move(answer.bytes).value_or("");
 }
 
+Status RedisConnection::Select(std::int64_t database) {
+  if (database == database_) return OkStatus();
+  RETURN_IF_ERROR(Ask({"SELECT", std::to_string(database)}));
+  database_ = database;
+  return OkStatus();
+}
+
+Status CheckIsPrimary(std::string_view info) {
+  const std::string_view role = InfoField(info, "role");
+  if (role.empty() || role == "master") return OkStatus();
+  return Error(
+      Code::kInvalidArgument,
+      fmt::format("Redis is a replica, and may lack the latest writes of its primary {}:{}",
+                  EscapeBytes(InfoField(info, "master_host"), 255),
+                  EscapeBytes(InfoField(info, "master_port"))));
+}
+
 std::string_view InfoField(std::string_view info, std::string_view name) {
   const std::size_t at = info.find(fmt::format("\n{}:", name));
   if (at == std::string_view::npos) return {};

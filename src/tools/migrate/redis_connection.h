@@ -33,6 +33,10 @@ class RedisConnection {
   Result<Answer> Ask(const Client::Words& words);
   // Returns the text of the default sections of INFO.
   Result<std::string> Info();
+  // Selects a database. It sends nothing if that is selected, because some services lack SELECT.
+  Status Select(std::int64_t database);
+  // Returns the product and the address, for messages.
+  const std::string& name() const { return name_; }
 
   // The following functions serve the replication protocol, in which requests have no replies.
   Status Send(std::span<const Client::Words> requests);
@@ -63,10 +67,13 @@ class RedisConnection {
   net::BlockingStream stream_;
   std::string received_;
   std::size_t consumed_ = 0;
+  std::int64_t database_ = 0;
   std::uint64_t heard_nanos_ = 0;  // the time of the latest request or received byte
 };
 
 // Returns the value of a field in the text of INFO, or an empty string if there is no such field.
 std::string_view InfoField(std::string_view info, std::string_view name);
+// Returns kInvalidArgument if the INFO is that of a replica, which may lack the latest writes.
+Status CheckIsPrimary(std::string_view info);
 
 }  // namespace beachdb::tools

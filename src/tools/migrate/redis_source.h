@@ -1,4 +1,4 @@
-// Describes how to reach the Redis or Valkey server that `beach follow` and `beach compare` read,
+// Describes how to reach the Redis or Valkey server that a migration reads,
 // or the beachd whose snapshot `beach export` fetches.
 #pragma once
 

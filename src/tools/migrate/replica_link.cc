@@ -30,8 +30,8 @@ Result<bool> ReplicaLink::Start(const std::string& id, std::uint64_t offset) {
     Error refusal = connection_.Refusal("PSYNC", line.substr(1));
     if (refusal.code() == Code::kIoError) return refusal;
     return Error(refusal.code(), refusal.message() +
-                                     "; the user needs +psync +replconf +info +ping, and a server "
-                                     "that allows no replicas must be copied with `beach load`");
+                                     "; the user needs +psync +replconf +info +ping; if the server "
+                                     "allows no replicas, stop its writers and use `beach copy`");
   }
   const std::size_t space = std::min(line.find(' '), line.size() - 1);
   const std::string_view rest = std::string_view(line).substr(space + 1);

@@ -11,7 +11,9 @@ namespace beachdb::tools {
 
 Result<bool> SourceWatch::Sample() {
   if (SystemClock().MonotonicNanos() < due_nanos_) return false;
-  ASSIGN_OR_RETURN(const std::string info, connection_.Info());
+  ASSIGN_OR_RETURN(std::string info, connection_.Info());
+  if (const std::string_view id = InfoField(info, "master_replid"); !id.empty() && id != id_)
+    return Error(Code::kIoError, "the replication ID of Redis has changed");
   const std::uint64_t now = SystemClock().MonotonicNanos();
   due_nanos_ = now + service::kSecond;
   const std::int64_t offset =
@@ -20,14 +22,19 @@ Result<bool> SourceWatch::Sample() {
   if (offset < 0 || writes.empty()) {
     return Error(Code::kInvalidArgument,
                  "the INFO of Redis lacks master_repl_offset or rdb_changes_since_last_save, so "
-                 "the lag cannot be measured; copy this server with `beach load`");
+                 "the lag cannot be measured; copy this server with `beach copy`");
   }
   ahead_.push_back({static_cast<std::uint64_t>(offset), now});
-  // A save resets the number of changes. A replica without its primary does not see the writes.
-  std::string changes = fmt::format("{} {}", writes, InfoField(info, "rdb_last_save_time"));
-  is_quiet_ = changes == changes_ && InfoField(info, "master_link_status") != "down";
-  changes_ = std::move(changes);
+  // A replica without its primary does not see the writes.
+  is_quiet_ = HaveSameChanges(info_, info) && InfoField(info, "master_link_status") != "down";
+  info_ = std::move(info);
   return true;
+}
+
+Result<std::optional<WriteMark>> SourceWatch::MarkIfUnchanged() {
+  ASSIGN_OR_RETURN(WriteMark mark, WriteMark::Take(connection_));
+  is_quiet_ = is_quiet_ && HaveSameChanges(info_, mark.info);
+  return is_quiet_ ? std::optional(std::move(mark)) : std::nullopt;
 }
 
 FollowLag SourceWatch::LagOf(std::uint64_t offset) {

@@ -1,8 +1,10 @@
 """Starts Redis, beachd and `beach follow` in a temporary directory, and ends them after the test."""
 
+import contextlib
 import json
 import os
 import random
+import socket as sockets
 import subprocess
 import tempfile
 import time
@@ -23,6 +25,11 @@ def wait_until(what: str, condition: Callable[[], object]) -> None:
         if time.monotonic() > deadline:
             raise TimeoutError(f"timed out while waiting until {what}")
         time.sleep(0.01)
+
+
+def free_ports(count: int) -> list[int]:
+    with contextlib.ExitStack() as stack:
+        return [stack.enter_context(sockets.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
 
 
 class Server:
@@ -70,8 +77,9 @@ class Follower:
     def __init__(self, log: Path, source: Server, target: Server, options: tuple[str, ...]) -> None:
         self._log, self._source, self._target = log, source, target
         command = [BIN / "beach", "--json", "--connect", target.socket, "follow", source.socket, *options]
+        environment = {**os.environ, "TMPDIR": str(log.parent)}
         with log.open("wb") as file:
-            self.process = subprocess.Popen(command, stdout=file, stderr=file)
+            self.process = subprocess.Popen(command, stdout=file, stderr=file, env=environment)
 
     def kill(self) -> None:
         self.process.kill()
@@ -90,6 +98,8 @@ class Follower:
         def has_caught_up() -> bool:
             assert self.process.poll() is None, self.output()
             position = (self._target("BEACH.FOLLOW", "POSITION") or b"none").split()
+            if position[0].startswith(b"skipped="):
+                del position[0]
             if not {"copied", "resumed"} & set(self.states()) or position[0] != b"following":
                 return False
             return int(position[2]) >= wanted
@@ -120,6 +130,36 @@ class MigrationTest(unittest.TestCase):
         self.addCleanup(server.kill)
         return server
 
+    def beachd_cluster(self) -> list[Server]:
+        peer_ports, ports = (free := free_ports(6))[:3], free[3:]
+        secret = self.work / "peer-secret"
+        secret.write_text(os.urandom(32).hex())
+        peers = ",".join(f"127.0.0.1:{port}" for port in peer_ports)
+        nodes = []
+        for i in range(3):
+            name = f"node{i}"
+            command = [BIN / "beachd", "--dir", self.work / name, "--unix-socket", self.work / f"{name}.sock"]
+            command += ["--bind", "127.0.0.1", "--port", ports[i], "--http-port", "off", "--peer-port", peer_ports[i]]
+            command += ["--cluster", "join" if i else "init", "--cluster-peers", peers, "--peer-secret-file", secret]
+            nodes.append(Server(self.work / f"{name}.sock", command))
+            self.addCleanup(nodes[-1].kill)
+        self.beach("--connect", nodes[0].socket, "cluster", "status", "--wait", 100, "--voters", 3)
+        return nodes
+
+    def redis_cluster(self) -> list[Server]:
+        """Starts three primaries, each of which has a third of the slots."""
+        ports, bus_ports = (free := free_ports(6))[:3], free[3:]
+        nodes = []
+        for i in range(3):
+            options = f"--bind 127.0.0.1 --port {ports[i]} --cluster-port {bus_ports[i]} --cluster-enabled yes"
+            nodes.append(self.redis(f"shard{i}", *options.split(), "--cluster-config-file", f"shard{i}.conf"))
+            nodes[i]("CLUSTER", "ADDSLOTS", *range(16384 * i // 3, 16384 * (i + 1) // 3))
+            nodes[i]("CLUSTER", "SET-CONFIG-EPOCH", i + 1)
+        for i in (1, 2):
+            nodes[0]("CLUSTER", "MEET", "127.0.0.1", ports[i], bus_ports[i])
+        wait_until("the cluster has formed", lambda: all(b"state:ok" in node("CLUSTER", "INFO") for node in nodes))
+        return nodes
+
     def follow(self, source: Server, target: Server, *options: str) -> Follower:
         self._followers += 1
         follower = Follower(self.work / f"follower-{self._followers}.log", source, target, options)
@@ -134,7 +174,7 @@ class MigrationTest(unittest.TestCase):
             input=stdin,
             capture_output=True,
             timeout=120,
-            env={**os.environ, "BEACH_SOURCE_PASSWORD": password},
+            env={**os.environ, "BEACH_SOURCE_PASSWORD": password, "TMPDIR": str(self.work)},
             check=False,
         )
         text = (done.stdout + done.stderr).decode()

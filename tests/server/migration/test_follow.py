@@ -157,6 +157,7 @@ class FollowTest(MigrationTest):
         self.follow(source, target).catch_up()
         self.assertEqual(target("ZRANGE", "z", 0, -1), source("ZRANGE", "z", 0, -1))
         source("SAVE")
+        self.beach("--connect", target.socket, "follow", "--detach")
         self.beach("--connect", target.socket, "load", "redis.rdb")
 
     def test_detach_removes_a_record_without_a_position(self) -> None:

@@ -180,6 +180,42 @@ class SnapshotTest(MigrationTest):
         self.assertEqual([said.count(text) for text in ("'far' in database 16", "reserved' in database 0")], [1, 1])
         self.assertEqual(self.beach("--db", "db", "scan", "--format", "tsv"), "kept\t1\n")
 
+    def test_the_base_of_an_append_only_file_is_refused(self) -> None:
+        source = self.redis("redis", "--appendonly", "yes")
+        source("SET", "late", 1)
+        (self.work / "renamed.rdb").write_bytes(next(self.work.glob("appendonlydir/*.base.rdb")).read_bytes())
+        self.assertRegex(self.beach("--db", "db", "load", "renamed.rdb", code=2), "incr.aof.*nothing was stored")
+        self.assertIn("lacks the later writes", self.beach("--db", "db", "load", "renamed.rdb", "--skip-unsupported"))
+        increment = next(self.work.glob("appendonlydir/*.incr.aof"))
+        self.assertIn("append-only file", self.beach("--db", "db", "load", increment, code=2))
+
+    def test_the_export_of_a_directory_reaches_all_databases_of_a_server(self) -> None:
+        source = self.redis()
+        fill(source, self.random)
+        source("SET", "", "the empty key", "EX", 100_000, database=15)
+        source("SAVE")
+        self.beach("--db", "db", "load", "redis.rdb")
+        for name in ("batches", "jsonl"):
+            target = self.beachd(name)
+            self.beach("--db", "db", "export", f"all.{name}")
+            self.beach("--connect", target.socket, "load", f"all.{name}")
+            self.assertEqual(contents(target), contents(source), name)
+
+    def test_compare_divides_pages_of_large_elements(self) -> None:
+        source, target = self.redis(), self.beachd("beachd", "--max-request-size", "1mb")
+        for i in range(140):
+            element = b"%03d" % i + bytes(10_000)
+            for server in (source, target):
+                pipeline = server.client().pipeline(transaction=False)
+                pipeline.rpush("list", element).sadd("set", element).hset("hash", i, element)
+                pipeline.zadd("zset", {element: i}).xadd("stream", {"a": element}, f"{i + 1}-0").execute()
+        compare = ("--connect", target.socket, "compare", source.socket)
+        self.assertIn("no differences", self.beach(*compare))
+        target("LSET", "list", 100, "changed")
+        target("HSET", "hash", 100, "changed")
+        target("ZADD", "zset", 100.5, b"100" + bytes(10_000))
+        self.assertRegex(self.beach(*compare, code=1), "(?s)'100' has another.*index 100.*index 100.*: 3 differences")
+
     def test_compare_names_each_difference(self) -> None:
         source, target = self.redis(), self.beachd()
         fill(source, self.random)

@@ -1,0 +1,179 @@
+#include "tools/migrate/snapshot_copy.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "text/numbers.h"
+#include "tools/cli/progress.h"
+#include "types/transfer/follow_state.h"
+
+namespace beachdb::tools {
+namespace {
+
+constexpr const char* kSnapshotName = "the snapshot of Redis";
+// No hash field counts as expired, because Redis may still extend its TTL.
+constexpr std::uint64_t kBeforeAllExpiriesMs = 0;
+
+void AppendSnapshotPiece(std::string& commands, const RdbPiece& piece) {
+  const std::string expiry = std::to_string(types::HoldExpiry(piece.expires_at_ms));
+  Client::Words words = {"SET", piece.key, piece.bytes};
+  if (piece.is_chunk) {
+    words = {"BEACH.IMPORT", piece.key, expiry, piece.bytes};
+  } else if (piece.expires_at_ms != 0) {
+    words.insert(words.end(), {"PXAT", expiry});
+  }
+  AppendFollowedCommand(commands, static_cast<std::uint64_t>(piece.database), words);
+}
+
+FollowPosition WithPhase(FollowPosition position, FollowPosition::Phase phase) {
+  position.phase = phase;
+  return position;
+}
+
+}  // namespace
+
+Status SnapshotCopy::Copy(const SnapshotSource& source, const FollowPosition& complete) {
+  ASSIGN_OR_RETURN(const bool has_keys, target_.HasKeys());
+  if (!has_keys) {
+    const auto read = [&](std::span<char> out) {
+      Result<std::size_t> got = source.read(out);
+      if (got.ok()) received_ += *got;
+      return got;
+    };
+    RdbInput input(kSnapshotName, read, if_unsupported_, kBeforeAllExpiriesMs);
+    return Load(input, source.size, complete);
+  }
+  const bool was_copying = position_.phase == FollowPosition::Phase::kCopying;
+  const SnapshotFile previous(position_);
+  SnapshotFile file(complete);
+  RETURN_IF_ERROR(file.Create());
+  Status copied = Download(source, file);
+  if (copied.ok()) copied = CheckAndLoad(source, file, complete);
+  if (!has_written_) file.Remove();
+  if (has_written_ && was_copying && previous.path() != file.path()) previous.Remove();
+  return copied;
+}
+
+Status SnapshotCopy::Resume() {
+  if (position_.phase != FollowPosition::Phase::kCopying) return OkStatus();
+  SnapshotFile file(position_);
+  ASSIGN_OR_RETURN(const bool exists, file.Open());
+  if (!exists) return OkStatus();
+  // The run that saved the file was allowed to skip these items.
+  if (position_.skipped > 0) if_unsupported_ = IfUnsupported::kSkip;
+  RETURN_IF_ERROR(report_.Event("copying", "loading the saved snapshot " + file.path()));
+  Status loaded = CheckAndLoad({}, file, WithPhase(position_, FollowPosition::Phase::kFollowing));
+  if (loaded.ok() || has_written_ || loaded.error().code() == Code::kBusy) return loaded;
+  return Error(loaded.error().code(),
+               fmt::format("{}; to continue without this snapshot, delete {}",
+                           loaded.error().message(), file.path()));
+}
+
+Status SnapshotCopy::Download(const SnapshotSource& source, SnapshotFile& file) {
+  RETURN_IF_ERROR(report_.Event(
+      "saving", fmt::format("saving it in {}, so that beachd keeps its keys until it is complete",
+                            file.path())));
+  Progress progress(report_.console(), "saving ", Progress::kBytes);
+  std::string buffer(1u << 20, '\0');
+  for (std::uint64_t saved = 0;;) {
+    ASSIGN_OR_RETURN(const std::size_t got, source.read(buffer));
+    if (got == 0) return file.Sync();
+    RETURN_IF_ERROR(file.Append(std::string_view(buffer).substr(0, got)));
+    saved += got;
+    progress.Show(saved, saved, source.size);
+  }
+}
+
+Status SnapshotCopy::CheckAndLoad(const SnapshotSource& source, SnapshotFile& file,
+                                  FollowPosition complete) {
+  const auto read = [&](std::span<char> out) {
+    source.keep_alive();
+    Result<std::size_t> got = file.Read(out);
+    if (got.ok()) received_ += *got;
+    return got;
+  };
+  ASSIGN_OR_RETURN(const std::uint64_t size, file.Rewind());
+  RdbInput input(kSnapshotName, read, if_unsupported_, kBeforeAllExpiriesMs);
+  std::uint64_t pieces = 0;
+  for (Progress progress(report_.console(), "checking", Progress::kBytes);; ++pieces) {
+    ASSIGN_OR_RETURN(const bool more, input.Next());
+    if (!more) break;
+    progress.Show(received_, received_, size);
+  }
+  if (pieces == 0 && !source.may_be_empty) {
+    return Error(Code::kInvalidArgument,
+                 "the new snapshot of Redis is empty, and would delete all keys of the copy: keep "
+                 "the copy with --detach, or allow the deletion with --replace");
+  }
+  complete.skipped = input.skipped();
+  RETURN_IF_ERROR(file.Rewind());
+  input.Restart();
+  received_ = 0;
+  Status loaded = Load(input, size, std::move(complete));
+  if (loaded.ok()) file.Remove();
+  if (loaded.ok() || !has_written_ || loaded.error().code() == Code::kBusy) return loaded;
+  return Error(loaded.error().code(),
+               fmt::format("{}; the snapshot stays in {}, and the next `beach follow` loads it "
+                           "unless you delete it",
+                           loaded.error().message(), file.path()));
+}
+
+Status SnapshotCopy::Load(RdbInput& input, std::uint64_t size, FollowPosition complete) {
+  // A full chunk has hundreds of rows, so it counts as many pieces. This keeps refusals rare.
+  constexpr std::size_t kPiecesMax = 2048;
+  constexpr std::size_t kPiecesOfFullChunk = 64;
+  const std::size_t bytes_max = std::min<std::uint64_t>(1u << 20, target_.bytes_max() / 8);
+  const FollowPosition partial = WithPhase(complete, FollowPosition::Phase::kCopying);
+  std::uint64_t keys = 0;
+  std::string commands;
+  AppendFollowedCommand(commands, 0, Client::Words{"FLUSHALL"});
+  std::vector<std::size_t> bounds = {0, commands.size()};
+  {
+    Progress progress(report_.console(), "copying", "keys");
+    for (std::size_t pieces = 0;;) {
+      ASSIGN_OR_RETURN(const bool more, input.Next());
+      if (!more) break;
+      if (pieces >= kPiecesMax || commands.size() + input.piece().bytes.size() > bytes_max) {
+        RETURN_IF_ERROR(StoreBatch(commands, bounds, partial));
+        commands.clear();
+        bounds = {0};
+        progress.Show(keys, received_, size);
+        pieces = 0;
+      }
+      AppendSnapshotPiece(commands, input.piece());
+      bounds.push_back(commands.size());
+      pieces += input.piece().more ? kPiecesOfFullChunk : 1;
+      keys += input.piece().more ? 0 : 1;
+    }
+  }
+  complete.database = input.stream_database();
+  complete.skipped = input.skipped();
+  RETURN_IF_ERROR(StoreBatch(commands, bounds, complete));
+  for (const std::string& note : input.Notes()) Say("beach", note);
+  return report_.Event("copied",
+                       fmt::format("copied {} ({})", Counted(keys, "key"), FormatBytes(received_)));
+}
+
+Status SnapshotCopy::StoreBatch(std::string_view commands, std::span<const std::size_t> bounds,
+                                const FollowPosition& position) {
+  const Status stored =
+      target_.Apply(commands.substr(bounds.front(), bounds.back() - bounds.front()), position);
+  if (stored.ok()) {
+    position_ = position;
+    has_written_ = true;
+  }
+  if (stored.ok() || stored.error().code() == Code::kBusy) return stored;
+  if (bounds.size() <= 2) return RefusedWrite(stored.error(), "a key of the snapshot", "");
+  const std::size_t middle = bounds.size() / 2;
+  RETURN_IF_ERROR(StoreBatch(commands, bounds.first(middle + 1),
+                             WithPhase(position, FollowPosition::Phase::kCopying)));
+  return StoreBatch(commands, bounds.subspan(middle), position);
+}
+
+}  // namespace beachdb::tools

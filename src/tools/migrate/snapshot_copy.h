@@ -1,0 +1,64 @@
+// Replaces the keys of beachd with a snapshot of Redis.
+//
+// If beachd has keys, they may be the only copy that is left. The snapshot then first goes to a
+// SnapshotFile, and is checked there. The keys are deleted only after that, and the file stays
+// until beachd has stored all of it. At every moment, beachd or the file thus holds a complete
+// copy.
+//
+// This class is not thread-safe. An object copies one snapshot.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <span>
+#include <string_view>
+
+#include "beachdb/result.h"
+#include "tools/import/rdb_input.h"
+#include "tools/migrate/follow_report.h"
+#include "tools/migrate/follow_target.h"
+#include "tools/migrate/snapshot_file.h"
+
+namespace beachdb::tools {
+
+struct SnapshotSource {
+  RdbInput::Read read;
+  std::uint64_t size = 0;    // 0 if it is not known
+  bool may_be_empty = true;  // whether a snapshot without keys may replace the keys of beachd
+  // Is called regularly while the file is read instead of the source.
+  std::function<void()> keep_alive = [] {};
+};
+
+class SnapshotCopy {
+ public:
+  // `position` is the stored position, and is kept up to date. REQUIRES: the target is claimed.
+  SnapshotCopy(FollowTarget& target, FollowPosition& position, IfUnsupported if_unsupported,
+               FollowReport& report)
+      : target_(target), position_(position), if_unsupported_(if_unsupported), report_(report) {}
+
+  // Copies the snapshot. The last write stores `complete`, with the snapshot's selected database
+  // and number of skipped items. The earlier writes store it with the phase kCopying.
+  Status Copy(const SnapshotSource& source, const FollowPosition& complete);
+  // Completes an interrupted Copy if its file is on this machine, and sets the phase kFollowing.
+  Status Resume();
+
+ private:
+  Status Download(const SnapshotSource& source, SnapshotFile& file);
+  Status CheckAndLoad(const SnapshotSource& source, SnapshotFile& file, FollowPosition complete);
+  Status Load(RdbInput& input, std::uint64_t size, FollowPosition complete);
+  // Stores the commands in `commands` that lie between consecutive `bounds`. They may exceed a
+  // limit of the server only together, so a refused batch is halved. Only the last part stores
+  // `position` with its own phase.
+  Status StoreBatch(std::string_view commands, std::span<const std::size_t> bounds,
+                    const FollowPosition& position);
+
+  FollowTarget& target_;
+  FollowPosition& position_;
+  IfUnsupported if_unsupported_;
+  FollowReport& report_;
+  std::uint64_t received_ = 0;  // the bytes that the current pass has read
+  bool has_written_ = false;    // true once the old keys are deleted
+};
+
+}  // namespace beachdb::tools
