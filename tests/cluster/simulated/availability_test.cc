@@ -70,6 +70,7 @@ CLUSTER_TEST(AvailabilityTest, ALeaderWhoseDiskStallsIsReplaced) {
 }
 
 CLUSTER_TEST(AvailabilityTest, ALeaderWhoseEngineHangsIsReplacedAndIsNotReady) {
+  settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
   Form(3);
   // The Raft log still works, but a flush never ends, so the engine soon stalls its writes.
   const auto hang = [this](const FileCall&) {
@@ -120,6 +121,7 @@ CLUSTER_TEST(AvailabilityTest, AFastWriterIsRefusedBeforeItFillsTheDisksOfTheMaj
 }
 
 CLUSTER_TEST(AvailabilityTest, AWriteThatIsLargerThanTheFreeSpaceBlocksNoOtherWrite) {
+  settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
   Form(1);
   machine(0).faults().LimitSpace(700'000);
   Pass(250);  // The node measures its free space.

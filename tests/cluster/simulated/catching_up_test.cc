@@ -12,7 +12,8 @@ namespace {
 // Overwrites one key `count` times with 100 kB.
 void Overwrite(SimCluster& sim, int i, int count) {
   RespClient client = sim.Connect(i);
-  for (int n = 0; n < count; ++n) ASSERT_EQ(client.Ask("SETRANGE busy 99999 x"), "100000");
+  for (int n = 0; n < count; ++n)
+    ASSERT_EQ(client.AskWords({"SET", "busy", std::string(100'000, 'x')}), "OK");
 }
 
 CLUSTER_TEST(CatchingUpTest, AFollowerOnASlowLinkReceivesEachEntryOnce) {

@@ -122,6 +122,7 @@ CLUSTER_TEST(ClusterTransactionTest, AWatchSeesTheWritesOfEveryNode) {
 }
 
 CLUSTER_TEST(ClusterTransactionTest, APipelinedWatchWithAnExpensiveExecSucceeds) {
+  settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
   Form(3);
   // The transaction exceeds kShortCommandWork, so it runs in a later turn than the WATCH.
   EXPECT_EQ(Ask(1, "WATCH a\nMULTI\nSETRANGE a 1200000 x\nDEL a\nEXEC"),

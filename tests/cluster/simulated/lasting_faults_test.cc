@@ -77,6 +77,7 @@ void HangEngine(SimCluster& sim, int i, const std::shared_ptr<bool>& healed) {
 }
 
 // Writes `count` values of 500 KB through node `i`. Each fills a memtable.
+// REQUIRES: inline-size is larger than these values.
 void WriteLargeValues(SimCluster& sim, int i, int count) {
   RespClient client = sim.Connect(i);
   for (int n = 0; n < count; ++n)
@@ -118,6 +119,7 @@ class SickNodeRun : public SimCluster {
       : sickness_(sickness), sick_(hits_leader ? 0 : 1), first_(hits_leader ? 1 : 0) {}
 
   void Body() {
+    settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
     Form(3);
     const std::string sick_id = IdOf(sick_);
     RespClient worker = Connect(sick_, 3 * kSecond);
@@ -328,6 +330,7 @@ CLUSTER_TEST(ClusterHealthTest, ASubscriberIsDisconnectedIfItsNodeInstallsASnaps
 }
 
 CLUSTER_TEST(ClusterHealthTest, AWaitThatOutlastsAHangOfItsNodeIsServedAfterwards) {
+  settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
   Form(3);
   RespClient worker = Connect(1, 10 * kSecond);
   worker.Send("BLPOP jobs 0");

@@ -160,6 +160,7 @@ CLUSTER_TEST(RaftRulesTest, Rule10EntriesThatALinkLosesAreSentAgain) {
 }
 
 CLUSTER_TEST(RaftRulesTest, Rule10AValueOfSeveralMebibytesCausesNoElection) {
+  settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
   Form(3);
   const std::uint64_t term = StatusOf(0).term;
   // A link then carries 64 KiB in about 20 ms, so the entry takes several election timeouts.

@@ -85,7 +85,7 @@ class ProcessTest : public testing::Test {
     }
     RespClient filler = Connect();  // These writes fill WAL files and cause flushes.
     for (std::uint64_t i = 1 + random.Uniform(12); i > 0; --i)
-      filler.Ask("SETRANGE filler 20000 x");
+      filler.Ask("SET filler " + std::string(20'000, 'x'));
     return End(signal);
   }
   std::string Judge() {
@@ -178,8 +178,8 @@ TEST_F(ProcessTest, MemoryReturnsToTheSystemAfterLargeValues) {
   RespClient client = Connect();
   for (int i = 0; i < 24; ++i) {
     const std::string key = "large" + std::to_string(i);
-    ASSERT_EQ(client.Ask("SETRANGE " + key + " 8000000 x\nBEACH.FLUSH\nSTRLEN " + key),
-              "8000001, OK, 8000001");
+    ASSERT_EQ(client.AskWords({"SET", key, std::string(8'000'000, 'x')}), "OK");
+    ASSERT_EQ(client.Ask("BEACH.FLUSH\nSTRLEN " + key), "OK, 8000000");
   }
   ASSERT_EQ(client.Ask("FLUSHALL\nBEACH.COMPACT"), "OK, OK");
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);

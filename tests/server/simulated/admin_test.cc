@@ -77,6 +77,7 @@ SIM_TEST(AdminTest, AScanCursorFromBeforeARestartIsAnError) {
 }
 
 SIM_TEST(AdminTest, ClientKillInATransactionClosesNothingIfTheTransactionFails) {
+  KeepStringsWhole();
   settings.max_request_size = 20'000;
   RespClient other = Connect();
   const std::string kill = "MULTI\nCLIENT KILL ID " + other.Ask("CLIENT ID") + "\n";

@@ -146,6 +146,7 @@ SIM_TEST(CommandsTest, AColdReadGoesToThePoolAndTheSlowLogExplainsIt) {
 }
 
 SIM_TEST(CommandsTest, ReadsThatWaitForTheDeviceTogetherGetEachItsOwn) {
+  KeepStringsWhole();
   std::vector<RespClient> clients;
   for (int i = 0; i < 24; ++i)
     clients.emplace_back(Connect()).Ask(fmt::format("SETRANGE k{} {} x", i, 4999 + i));

@@ -46,6 +46,7 @@ SIM_TEST(ConnectionStateTest, AfterResetWritesAreDurableAndHaveTheDefaultTimeout
 }
 
 SIM_TEST(ConnectionStateTest, EveryEndOfATransactionEndsItsWatchesAndNothingElseDoes) {
+  KeepStringsWhole();
   settings.max_request_size = 20'000;
   const std::pair<std::string, bool> lines_and_ends[] = {
       {"MULTI\nEXEC", true},
@@ -76,6 +77,7 @@ SIM_TEST(ConnectionStateTest, EveryEndOfATransactionEndsItsWatchesAndNothingElse
 }
 
 SIM_TEST(ConnectionStateTest, AWriteThatIsUndoneNeitherTriggersNorDisarmsAWatch) {
+  KeepStringsWhole();
   settings.max_request_size = 20'000;
   for (const std::string write : {"SET w 2", "DEL w", "BEACH.DELRANGE w x", "FLUSHDB"}) {
     SCOPED_TRACE(write);
@@ -90,6 +92,7 @@ SIM_TEST(ConnectionStateTest, AWriteThatIsUndoneNeitherTriggersNorDisarmsAWatch)
 }
 
 SIM_TEST(ConnectionStateTest, ATransactionThatFailsAsAWholeHasNoEffectOfAnyKind) {
+  KeepStringsWhole();
   settings.max_request_size = 20'000;
   Ask("SET here 0");
   RespClient listener = ConnectAfter(*this, "SUBSCRIBE c");

@@ -42,6 +42,7 @@ Counts ChangesBy(SimHttp& http, const std::function<void()>& event) {
 }
 
 SIM_TEST(CountersTest, AKeyCountsOnceEvenIfItsCommandHasToRunAgain) {
+  KeepStringsWhole();
   Ask("SET cold 1\nBEACH.FLUSH");
   Restart(*this);
   SimHttp http(*this);
@@ -49,7 +50,7 @@ SIM_TEST(CountersTest, AKeyCountsOnceEvenIfItsCommandHasToRunAgain) {
   const std::pair<std::string, Counts> rows[] = {
       {"MGET warm none cold", {{"keys_found", 2}, {"keys_missed", 1}}},
       {"EXISTS none warm large large large", {{"keys_found", 4}, {"keys_missed", 1}}},
-      {"MULTI\nGET none\nSTRLEN large\nSTRLEN large\nSTRLEN large\nEXEC",
+      {"MULTI\nGET none\nBITCOUNT large\nBITCOUNT large\nTYPE large\nEXEC",
        {{"keys_found", 3}, {"keys_missed", 1}}},
       {"GETSET warm 2\nSET warm 3 GET\nGETDEL none\nCOPY warm b",
        {{"keys_found", 3}, {"keys_missed", 1}}},

@@ -130,6 +130,7 @@ SIM_TEST(BadClientTest, BeyondTheBudgetLargeRequestsAreRefusedAndSmallOnesServed
 }
 
 SIM_TEST(BadClientTest, WhatGrowsBeyondALimitHasWrittenNothing) {
+  KeepStringsWhole();
   settings.max_request_size = 100'000;
   EXPECT_THAT(Ask("MULTI\nSETRANGE a 60000 x\nSETRANGE b 60000 x\nEXEC"),
               HasSubstr("QUEUED, -ERR a transaction may write"));

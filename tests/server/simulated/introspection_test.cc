@@ -125,6 +125,7 @@ SIM_TEST(IntrospectionTest, ALongClientListIsWholeOrRefused) {
 }
 
 SIM_TEST(IntrospectionTest, HitsAndMissesCountEachReadOnceAndNoWrite) {
+  KeepStringsWhole();
   RespClient client = Connect();
   const auto counts = [&] {
     auto info = ReportedFields(client.Ask("INFO"), ':');

@@ -87,6 +87,7 @@ SIM_TEST(LimitsTest, ARequestInEitherRespFormIsLimitedAndMoreSoBeforeTheLogin) {
 }
 
 SIM_TEST(LimitsTest, TheSizeLimitsOfATransactionApplyToTheSumOfItsCommands) {
+  KeepStringsWhole();
   settings.max_request_size = 20'000;
   RespClient client = ConnectAfter(*this, "SETRANGE source 6999 x");
   const std::string literal = "SET k{} " + std::string(7000, 'x');

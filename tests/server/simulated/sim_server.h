@@ -50,6 +50,9 @@ class ScriptedLog final : public LocalCommitLog {
     return first;
   }
   bool HasPassed(std::uint64_t /*barrier*/) const override { return barriers_pass_; }
+  bool allows_extensions() const override { return extensions_allowed; }
+
+  bool extensions_allowed = true;
 
  private:
   std::size_t held_depth_ = 0;
@@ -85,6 +88,10 @@ struct SimServer {
     disk.CutPower({}, 1);
     Start();
   }
+
+  // Makes SETRANGE store whole values instead of chunks. A test can then cause a large write or
+  // store a large record with a small request.
+  void KeepStringsWhole() { settings.inline_size = UINT32_MAX; }
 
   RespClient Connect() { return {network, settings.port}; }
   std::string Ask(const std::string& lines) { return Connect().Ask(lines); }

@@ -189,6 +189,7 @@ SIM_TEST(TurnTest, TheDatabaseIsReplacedUnderAScan) {
 }
 
 SIM_TEST(TurnTest, ATurnEndsWhenItHasReadEnough) {
+  KeepStringsWhole();
   Ask("SETRANGE large 900000 x");
   const auto syncs_beside = [&](const std::string& read) {
     const std::uint64_t before = db().GetStats().wal_syncs;
