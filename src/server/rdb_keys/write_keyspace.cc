@@ -1,6 +1,7 @@
 #include "rdb_keys/write_keyspace.h"
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -8,6 +9,7 @@
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
 #include "types/collection.h"
+#include "types/string/string.h"
 
 namespace beachdb::rdb_keys {
 namespace {
@@ -17,9 +19,11 @@ Status WriteKey(types::Records& records, const types::Record& stored, std::strin
                 rdb::Writer& writer) {
   std::optional<std::uint64_t> expires_at_ms;
   if (stored.expires_at_ms != 0) expires_at_ms = stored.expires_at_ms;
-  if (!stored.is_metadata) {
+  if (types::IsString(stored)) {
+    std::string buffer;
+    ASSIGN_OR_RETURN(const std::string_view bytes, types::ReadString(records, stored, buffer));
     writer.StartKey(name, rdb::ValueType::kString, expires_at_ms);
-    writer.String(stored.value);
+    writer.String(bytes);
     return writer.FlushIfFull();
   }
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));

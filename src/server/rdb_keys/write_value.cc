@@ -140,6 +140,8 @@ rdb::ValueType ValueTypeOf(types::Type type) {
       return rdb::ValueType::kSet;
     case types::Type::kSortedSet:
       return rdb::ValueType::kSortedSet;
+    case types::Type::kString:
+      return rdb::ValueType::kString;
     case types::Type::kStream:
       break;
   }

@@ -12,6 +12,7 @@
 #include "types/set/set.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
+#include "types/string/string.h"
 
 namespace beachdb::types {
 namespace {
@@ -104,6 +105,7 @@ class DatabaseCheck {
 
 Status CheckCollection(const Collection& collection) {
   if (collection.metadata.type == Type::kStream) return CheckStream(collection);
+  if (collection.metadata.type == Type::kString) return CheckString(collection);
   if (collection.metadata.count == 0) return collection.Damaged("it is stored without elements");
   if (collection.metadata.type == Type::kHash) return CheckHash(collection);
   if (collection.metadata.type == Type::kList) return CheckList(collection);

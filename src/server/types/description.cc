@@ -26,8 +26,9 @@ std::string CollectionLine(const Metadata& metadata) {
           ? "packed into this value"
           : fmt::format("stored in body {}, the keys from {} to {}", metadata.id,
                         EscapeBytes(BodyKey(metadata.id)), EscapeBytes(BodyKey(metadata.id + 1)));
-  return fmt::format("The value is the metadata of a {} with {} element{}, {}.\n",
-                     NameOf(metadata.type), metadata.count, metadata.count == 1 ? "" : "s", layout);
+  const std::string_view unit = metadata.type == Type::kString ? "byte" : "element";
+  return fmt::format("The value is the metadata of a {} with {} {}{}, {}.\n", NameOf(metadata.type),
+                     metadata.count, unit, metadata.count == 1 ? "" : "s", layout);
 }
 
 }  // namespace beachdb::types

@@ -8,7 +8,7 @@ namespace beachdb::types {
 
 KeyLookup SnapshotRecords::LookUp(std::string_view key) const {
   KeyLookup lookup{key};
-  db_.LookupMany({&lookup, 1}, {.snapshot = &snapshot_});
+  db_.LookupMany({&lookup, 1}, {.snapshot = &snapshot()});
   return lookup;
 }
 
@@ -32,7 +32,7 @@ Status SnapshotRecords::ScanWith(ScanValues values, std::string_view from, std::
                                  ScanOrder order, const RecordVisitor& visit) const {
   if (from >= to) return OkStatus();
   const bool forward = order == ScanOrder::kForward;
-  Iterator at = db_.NewIterator(ScanOptions{&snapshot_, /*fill_cache=*/false, from, to});
+  Iterator at = db_.NewIterator(ScanOptions{&snapshot(), /*fill_cache=*/false, from, to});
   if (values == ScanValues::kSkip) at.SkipValues();
   for (forward ? at.SeekToFirst() : at.SeekToLast(); at.Valid(); forward ? at.Next() : at.Prev()) {
     ASSIGN_OR_RETURN(const bool wants_more,

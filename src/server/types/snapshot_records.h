@@ -15,11 +15,13 @@ namespace beachdb::types {
 
 class SnapshotRecords final : public Records {
  public:
-  explicit SnapshotRecords(const Db& db) : db_(db), snapshot_(db.GetSnapshot()) {}
+  explicit SnapshotRecords(const Db& db) : db_(db), own_snapshot_(db.GetSnapshot()) {}
+  // Reads from a snapshot of `db` that outlives this object.
+  SnapshotRecords(const Db& db, const Snapshot& shared) : db_(db), shared_snapshot_(&shared) {}
 
-  const Snapshot& snapshot() const { return snapshot_; }
-  // Returns the collection under `name`, or nullopt if the key is absent or holds a string. `name`
-  // must outlive the result.
+  const Snapshot& snapshot() const { return own_snapshot_ ? *own_snapshot_ : *shared_snapshot_; }
+  // Returns the collection under `name`, or nullopt if the key is absent or holds a plain string.
+  // `name` must outlive the result.
   Result<std::optional<Collection>> Open(std::string_view name);
 
   Result<bool> Get(std::string_view key, std::string& value) override;
@@ -48,7 +50,8 @@ class SnapshotRecords final : public Records {
                   const RecordVisitor& visit) const;
 
   const Db& db_;
-  const Snapshot snapshot_;
+  const std::optional<Snapshot> own_snapshot_;
+  const Snapshot* const shared_snapshot_ = nullptr;
   Random random_{0};
 };
 

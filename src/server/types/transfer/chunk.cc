@@ -35,6 +35,7 @@ const char* FaultOfRow(Type type, Row row) {
       return row.size() == 1 ? nullptr : "one string";
     case Type::kSortedSet:
       return row.size() == 2 && ParseRowScore(row[1]) ? nullptr : "a member and a numeric score";
+    case Type::kString:  // Decode refuses it, because a string is exported as its bytes.
     case Type::kStream:
       break;
   }
@@ -64,7 +65,7 @@ std::string Chunk::Encode() const {
 
 Result<Chunk> Chunk::Decode(std::string_view bytes) {
   const std::optional<Type> chunk_type = TypeOfMetadata(bytes);
-  if (!chunk_type)
+  if (!chunk_type || HasExtensions(bytes))
     return Error(Code::kInvalidArgument, "a collection has an unknown type; upgrade BeachDB");
   Chunk chunk{*chunk_type};
   bytes.remove_prefix(1);

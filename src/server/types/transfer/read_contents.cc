@@ -89,6 +89,8 @@ Status VisitContents(const Collection& collection, const RowVisitor& visit) {
         return out.Send({member, fmt::format("{}", score)});
       });
     }
+    case Type::kString:
+      return Error(Code::kInvalidArgument, "a string has no rows");
     case Type::kStream:
       break;
   }
