@@ -20,6 +20,8 @@
 #include "service/session/session.h"
 #include "service/status/metric_export.h"
 #include "service/time_units.h"
+#include "types/snapshot_records.h"
+#include "types/string/string.h"
 
 namespace beachdb::server {
 namespace {
@@ -73,15 +75,21 @@ class HttpReader {
     const std::shared_ptr<Db> db = service_.db.Current();
     KeyLookup lookup;
     lookup.key = pipeline.Lookup(0);
-    db->LookupMany(std::span(&lookup, 1));
+    types::SnapshotRecords records(*db);
+    db->LookupMany(std::span(&lookup, 1), {.snapshot = &records.snapshot()});
     RETURN_IF_ERROR(lookup.status);
     if (!lookup.value) return HttpError(404, "no such key");
     JsonBody json;
     const types::Record record{key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
-    if (record.is_metadata) {
-      json.Collection(key, service::TypeNameOf(record), record.expires_at_ms);
+    std::string buffer;
+    service::Charge charge(service_.memory);
+    if (types::IsString(record)) {
+      ASSIGN_OR_RETURN(const types::String string, types::String::Open(records, record));
+      if (string.is_chunked()) RETURN_IF_ERROR(charge.Grow(string.size()));
+      ASSIGN_OR_RETURN(const std::string_view value, string.Read(0, string.size(), buffer));
+      json.Record(key, value, record.expires_at_ms);
     } else {
-      json.Record(key, record.value, record.expires_at_ms);
+      json.Collection(key, service::TypeNameOf(record), record.expires_at_ms);
     }
     json.Raw("\n");
     return json.Finish(service_, deadline_);

@@ -14,6 +14,8 @@
 #include "service/keyspace.h"
 #include "service/time_units.h"
 #include "types/metadata.h"
+#include "types/snapshot_records.h"
+#include "types/string/string.h"
 
 namespace beachdb::inspector {
 namespace {
@@ -24,19 +26,27 @@ constexpr std::size_t kPreviewBytes = 64;
 // A page ends after this time, so that a slow disk or large values do not delay other requests.
 constexpr std::uint64_t kListNanosMax = 500 * service::kMillisecond;
 
-std::string KeyItemJson(std::string_view key, std::string_view value, const Iterator& at) {
+Result<std::string> KeyItemJson(types::Records& records, std::string_view key,
+                                std::string_view value, const Iterator& at) {
   JsonObject json;
   json.Add("key", key);
   // A program that embeds the library may mark any value, so one that does not decode is a string.
   const Result<types::Metadata> metadata = types::DecodeMetadata(at.marked() ? value : "");
-  if (metadata.ok()) {
+  const types::Record stored{.key = key, .value = value, .is_metadata = metadata.ok()};
+  if (!types::IsString(stored)) {
     json.Add("type", types::NameOf(metadata->type))
         .Add("size", metadata->count)
         .Raw("preview", "null");
   } else {
+    ASSIGN_OR_RETURN(const types::String string, types::String::Open(records, stored));
+    std::string buffer;
+    // CutBytes looks at the byte after the preview.
+    ASSIGN_OR_RETURN(
+        const std::string_view start,
+        string.Read(0, std::min<std::uint64_t>(kPreviewBytes + 1, string.size()), buffer));
     json.Add("type", "string")
-        .Add("size", value.size())
-        .Add("preview", CutBytes(value, kPreviewBytes));
+        .Add("size", string.size())
+        .Add("preview", CutBytes(start, kPreviewBytes));
   }
   return json.Raw("expires_at_ms", ExpiryJson(at.expires_at_ms())).Text();
 }
@@ -89,7 +99,10 @@ class KeyLister {
     if (at.value().empty())
       db_.LookupMany({&lookup, 1}, {.snapshot = &snapshot_, .fill_cache = false});
     RETURN_IF_ERROR(lookup.status);
-    page_.Add(KeyItemJson(key, lookup.value ? lookup.value->view() : at.value(), at));
+    const std::string_view value = lookup.value ? lookup.value->view() : at.value();
+    types::SnapshotRecords records(db_, snapshot_);
+    ASSIGN_OR_RETURN(const std::string item, KeyItemJson(records, key, value, at));
+    page_.Add(item);
     return OkStatus();
   }
 

@@ -19,6 +19,7 @@
 #include "types/snapshot_records.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
+#include "types/string/string.h"
 #include "types/transfer/row_numbers.h"
 
 namespace beachdb::inspector {
@@ -134,15 +135,20 @@ Status AddCollection(const Call& call, types::Collection& collection, JsonObject
   return OkStatus();
 }
 
-Status AddString(const Call& call, std::string_view value, JsonObject& json) {
+Status AddString(const Call& call, const types::String& string, JsonObject& json) {
   ASSIGN_OR_RETURN(const std::uint64_t cursor, call.Number("cursor", 0));
-  const std::size_t first = std::min<std::uint64_t>(cursor, value.size());
-  const std::string_view piece = CutBytes(value.substr(first), kStringPieceBytes);
-  const std::size_t end = first + piece.size();
+  const std::uint64_t first = std::min(cursor, string.size());
+  std::string buffer;
+  // CutBytes looks at the byte after the piece.
+  ASSIGN_OR_RETURN(
+      const std::string_view bytes,
+      string.Read(first, std::min(first + kStringPieceBytes + 1, string.size()), buffer));
+  const std::string_view piece = CutBytes(bytes, kStringPieceBytes);
+  const std::uint64_t end = first + piece.size();
   json.Add("type", "string")
-      .Add("size", value.size())
+      .Add("size", string.size())
       .Add("value", piece)
-      .Raw("next", end < value.size() ? JsonQuote(std::to_string(end)) : "null");
+      .Raw("next", end < string.size() ? JsonQuote(std::to_string(end)) : "null");
   return OkStatus();
 }
 
@@ -158,12 +164,14 @@ Reply ValueView(const Call& call) {
   const std::string_view value = lookup.value->view();
   JsonObject json;
   json.Add("key", key.name).Raw("expires_at_ms", ExpiryJson(lookup.expires_at_ms));
-  if (lookup.marked() && types::DecodeMetadata(value).ok()) {
-    ASSIGN_OR_RETURN(types::Collection collection,
-                     types::Collection::Open(records, {key.stored, value, lookup.expires_at_ms}));
+  const types::Record stored{key.stored, value, lookup.expires_at_ms,
+                             lookup.marked() && types::DecodeMetadata(value).ok()};
+  if (!types::IsString(stored)) {
+    ASSIGN_OR_RETURN(types::Collection collection, types::Collection::Open(records, stored));
     RETURN_IF_ERROR(AddCollection(call, collection, json));
   } else {
-    RETURN_IF_ERROR(AddString(call, value, json));
+    ASSIGN_OR_RETURN(const types::String string, types::String::Open(records, stored));
+    RETURN_IF_ERROR(AddString(call, string, json));
   }
   return JsonReply(json.Text());
 }

@@ -27,7 +27,12 @@ KeyVersion VersionOf(const nlohmann::json& json) {
 }  // namespace
 
 Result<std::optional<std::string>> DatabaseUse::Get(std::string_view key) {
-  return remote_ != nullptr ? remote_->client().Get(key) : local().Get(key);
+  if (remote_ != nullptr) return remote_->client().Get(key);
+  ASSIGN_OR_RETURN(std::optional<std::string> value, local().Get(key));
+  if (!value || types::TypeOfMetadata(*value) != types::Type::kString) return value;
+  const Records at = WalkKey(key);
+  RETURN_IF_ERROR(at.status());
+  return at.Valid() ? std::optional<std::string>(at.value()) : std::nullopt;
 }
 
 Status DatabaseUse::Write(const WriteBatch& batch) {
@@ -56,6 +61,12 @@ Records DatabaseUse::WalkKey(std::string_view key) {
 }
 
 Result<std::optional<types::Metadata>> DatabaseUse::MetadataOf(std::string_view key) {
+  if (remote_ == nullptr) {
+    types::SnapshotRecords records(local());
+    const Result<std::optional<types::Collection>> stored = records.Open(key);
+    if (!stored.ok()) return AboutCollection(key, stored.error());
+    return *stored ? std::optional((*stored)->metadata) : std::nullopt;
+  }
   const Records at = WalkKey(key);
   RETURN_IF_ERROR(at.status());
   if (!at.Valid() || !at.is_collection()) return std::optional<types::Metadata>();

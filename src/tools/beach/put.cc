@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <optional>
 
 #include <fmt/format.h>
 
@@ -14,6 +15,8 @@
 #include "base/try.h"
 #include "tools/beach/database.h"
 #include "tools/import/input_file.h"
+#include "types/snapshot_records.h"
+#include "types/string/string.h"
 
 namespace beachdb::tools {
 namespace {
@@ -63,21 +66,51 @@ Result<std::string> ValueOf(const Common& common, const PutArguments& arguments)
   return ArgumentBytes(common, *arguments.value);
 }
 
+// Returns the metadata of `key` if it holds the string `expected` in chunks, and nullopt otherwise.
+Result<std::optional<std::string>> MetadataIfChunksEqual(const Db& db, std::string_view key,
+                                                         std::string_view expected) {
+  types::SnapshotRecords records(db);
+  KeyLookup lookup{key};
+  db.LookupMany({&lookup, 1}, {.snapshot = &records.snapshot()});
+  RETURN_IF_ERROR(lookup.status);
+  if (!lookup.value) return std::optional<std::string>();
+  const types::Record stored{key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
+  if (!types::IsChunkedString(stored)) return std::optional<std::string>();
+  std::string buffer;
+  ASSIGN_OR_RETURN(const std::string_view bytes, types::ReadString(records, stored, buffer));
+  return bytes == expected ? std::optional<std::string>(stored.value) : std::nullopt;
+}
+
+Result<WriteBatch> BatchOfPut(const PutArguments& arguments, std::string_view key,
+                              std::string_view value, const std::optional<std::string>& expected) {
+  WriteBatch batch;
+  if (arguments.if_absent) RETURN_IF_ERROR(batch.RequireAbsent(key));
+  if (expected) RETURN_IF_ERROR(batch.RequireEqual(key, *expected));
+  RETURN_IF_ERROR(arguments.expires_in
+                      ? batch.PutExpiring(key, value, SecondsFromNow(*arguments.expires_in))
+                      : batch.Put(key, value));
+  return batch;
+}
+
 }  // namespace
 
 Outcome Put(const Common& common, const PutArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(const std::string key, ArgumentBytes(common, arguments.key));
   ASSIGN_OR_RETURN(const std::string value, ValueOf(common, arguments));
-  WriteBatch batch;
-  if (arguments.if_absent) RETURN_IF_ERROR(batch.RequireAbsent(key));
+  std::optional<std::string> expected;
   if (arguments.if_equals) {
-    ASSIGN_OR_RETURN(const std::string expected, ArgumentBytes(common, *arguments.if_equals));
-    RETURN_IF_ERROR(batch.RequireEqual(key, expected));
+    ASSIGN_OR_RETURN(expected, ArgumentBytes(common, *arguments.if_equals));
   }
-  RETURN_IF_ERROR(arguments.expires_in
-                      ? batch.PutExpiring(key, value, SecondsFromNow(*arguments.expires_in))
-                      : batch.Put(key, value));
+  ASSIGN_OR_RETURN(WriteBatch batch, BatchOfPut(arguments, key, value, expected));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
+  // A server compares the bytes of a string in chunks. The engine can compare only its metadata.
+  if (expected && common.remote == nullptr) {
+    ASSIGN_OR_RETURN(const std::optional<std::string> metadata,
+                     MetadataIfChunksEqual(db.local(), key, *expected));
+    if (metadata) {
+      ASSIGN_OR_RETURN(batch, BatchOfPut(arguments, key, value, metadata));
+    }
+  }
   RETURN_IF_ERROR(db.Write(batch));
   RETURN_IF_ERROR(db.Close());
   if (common.json) console.WriteLine(JsonObject().Add("put", 1).Text());

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/strings.h"
+#include "types/string/string.h"
 
 namespace beachdb::tools {
 
@@ -12,12 +13,23 @@ Records::Records(const Db& db, IteratorOptions options, ScanOrder order, ServerR
   local_.emplace(db.NewIterator(options));
   order == ScanOrder::kForward ? local_->SeekToFirst() : local_->SeekToLast();
   SkipServerRecords();
+  JoinChunks();
 }
 
 void Records::Next() {
   if (!local_) return remote_->Next();
   Step();
   SkipServerRecords();
+  JoinChunks();
+}
+
+void Records::JoinChunks() {
+  joined_.reset();
+  if (!Valid() || !local_->marked()) return;
+  const types::Record stored{.key = local_->key(), .value = local_->value(), .is_metadata = true};
+  if (!types::IsChunkedString(stored)) return;
+  const Result<std::string_view> bytes = types::ReadString(*snapshot_, stored, joined_.emplace());
+  if (!bytes.ok()) status_ = bytes.error();
 }
 
 void Records::SkipServerRecords() {

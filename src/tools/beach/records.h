@@ -1,9 +1,11 @@
-// Iterates over a range of a local or remote database in one direction, at one snapshot.
+// Iterates over a range of a local or remote database in one direction, at one snapshot. A string
+// in chunks appears as a plain string.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -28,14 +30,19 @@ class Records {
   void Next();
   std::string_view key() const { return local_ ? local_->key() : remote_->item().key; }
   // Returns the value of a string, or the encoded metadata of a collection.
-  std::string_view value() const { return local_ ? local_->value() : remote_->item().value; }
+  std::string_view value() const {
+    if (!local_) return remote_->item().value;
+    return joined_ ? std::string_view(*joined_) : local_->value();
+  }
   std::uint64_t expires_at_ms() const {
     return local_ ? local_->expires_at_ms() : remote_->item().expires_at_ms;
   }
   std::uint64_t expires_at() const {
     return local_ ? local_->expires_at() : (expires_at_ms() + 999) / 1000;
   }
-  bool is_collection() const { return local_ ? local_->marked() : remote_->item().is_metadata; }
+  bool is_collection() const {
+    return local_ ? local_->marked() && !joined_ : remote_->item().is_metadata;
+  }
   // Returns the current collection, which is valid until Next. REQUIRES: is_collection().
   Result<types::Collection> OpenCollection() const;
   Status status() const;
@@ -43,6 +50,8 @@ class Records {
  private:
   void Step() { order_ == ScanOrder::kForward ? local_->Next() : local_->Prev(); }
   void SkipServerRecords();
+  // Sets `joined_` for the current record.
+  void JoinChunks();
 
   std::unique_ptr<types::SnapshotRecords> snapshot_;
   std::optional<Iterator> local_;
@@ -50,6 +59,7 @@ class Records {
   ScanOrder order_ = ScanOrder::kForward;
   ServerRecords included_ = ServerRecords::kAll;
   std::optional<std::vector<ServerRange>> hidden_;  // found at the first reserved key
+  std::optional<std::string> joined_;  // the bytes of the current string, if it is in chunks
   Status status_;
 };
 
