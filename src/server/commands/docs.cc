@@ -7,9 +7,12 @@ namespace beachdb::service {
 std::span<const CommandDoc> BasicDocs() {
   constexpr const char* kConstant = "O(1)";
   constexpr const char* kOneValue = "O(b) for a value of b bytes";
+  constexpr const char* kPartOfValue =
+      "O(c) for c new bytes; the first change of a whole value of b bytes is O(b)";
   constexpr const char* kAllValues = "O(b) for b bytes in all keys and values";
   constexpr const char* kPerKey = "O(k) for k keys";
-  constexpr const char* kRewrite = "O(b) for a string of b bytes, and O(1) for a collection";
+  constexpr const char* kRewrite =
+      "O(b) for a string of b bytes, and O(1) for a collection or a string in chunks";
   constexpr const char* kRangeDelete = "O(1); the space is reclaimed in the background";
   constexpr const char* kOneSync = "One sync of the log";
   // clang-format off
@@ -33,11 +36,11 @@ static constexpr CommandDoc kDocs[] = {
     {"incrby", "string", kFastWrite, "Adds a number to an integer.", kExchangesValue, {}, kConstant},
     {"decrby", "string", kFastWrite, "Subtracts a number from an integer.", kExchangesValue, {}, kConstant},
     {"incrbyfloat", "string", kFastWrite, "Adds a number to a floating-point value.", kExchangesValue, {}, kConstant},
-    {"strlen", "string", kFastRead, "Returns the size of a value in bytes.", kInspectsKey, {}, kOneValue},
-    {"append", "string", kFastWrite, "Adds bytes to the end of a value.", "RW insert", {}, kOneValue},
-    {"getrange", "string", kDocReads, "Returns a range of the bytes of a value.", kReadsValue, {}, kOneValue},
-    {"substr", "string", kDocReads, "Is an alias of GETRANGE.", kReadsValue, {}, kOneValue},
-    {"setrange", "string", kDocWrites, "Overwrites the bytes of a value, starting at an offset.", kEditsValue, {}, kOneValue},
+    {"strlen", "string", kFastRead, "Returns the size of a value in bytes.", kInspectsKey, {}, kConstant},
+    {"append", "string", kFastWrite, "Adds bytes to the end of a value.", "RW insert", {}, kPartOfValue},
+    {"getrange", "string", kDocReads, "Returns a range of the bytes of a value.", kReadsValue, {}, "O(r) for a range of r bytes"},
+    {"substr", "string", kDocReads, "Is an alias of GETRANGE.", kReadsValue, {}, "O(r) for a range of r bytes"},
+    {"setrange", "string", kDocWrites, "Overwrites the bytes of a value, starting at an offset.", kEditsValue, {}, kPartOfValue},
 
     {"del", "generic", kDocWrites, "Deletes keys and returns how many existed.", kRemovesKey, {}, "O(k) for k keys, whatever the size of a collection"},
     {"unlink", "generic", kFastWrite, "Is an alias of DEL.", kRemovesKey, {}, "O(k) for k keys, whatever the size of a collection"},

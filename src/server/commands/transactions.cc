@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "protocol/batch_steps.h"
 #include "service/call.h"
@@ -56,7 +57,10 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   const std::string key = StoredKey(database, step.key);
   if (step.what == kPut) return call.Put(key, {step.value, step.expires_at_ms});
   if (step.what == kDelete) return call.Delete(key);
-  ASSIGN_OR_RETURN(const Found value, call.Find(key));
+  ASSIGN_OR_RETURN(const Found stored, call.Find(key));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value,
+                   step.what == kRequireAbsent ? stored : reader.Resolve(key, stored));
   if (step.what == kRequireAbsent ? !value
                                   : value && !value->is_metadata && value->bytes == step.value)
     return OkStatus();

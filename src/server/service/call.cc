@@ -12,6 +12,7 @@
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
 #include "service/write/follow_guard.h"
+#include "types/string/string.h"
 
 namespace beachdb::service {
 namespace {
@@ -49,6 +50,10 @@ std::uint64_t BytesOfAdjacent(Arguments args) {
 
 Error EnclosedLimit(const Error& limit) {
   return LimitExceeded(limit.message() + "; the whole transaction or script was undone");
+}
+
+bool HasChunks(const Value& value) {
+  return types::IsChunkedString({.value = value.bytes, .is_metadata = value.is_metadata});
 }
 
 // Tells client-side caching when a key that the command has read expires.
@@ -297,8 +302,8 @@ Result<Found> Call::SpendOn(Result<Found> value) {
 Result<Found> Call::GetAny(std::size_t i) { return SpendOn(LookUp(i)); }
 
 Result<Found> Call::Get(std::size_t i) {
-  Result<Found> value = GetAny(i);
-  if (value.ok() && *value && (*value)->is_metadata) value = WrongType();
+  Result<Found> value = LookUp(i);
+  if (value.ok() && *value && (*value)->is_metadata && !HasChunks(**value)) value = WrongType();
   return value;
 }
 
@@ -346,6 +351,13 @@ Result<Found> Call::LookUp(std::size_t i) {
                             ? evaluator_.Read(args[i], planned_ + command.first_lookup + position)
                             : evaluator_.ReadRecord(args[i]);
   if (value.ok() && command.spec->route == Route::kRead) {
+    // The commands for strings lack kReadsBodies, because a plain string needs no snapshot.
+    // Evaluator::Run starts a command again if it has taken one.
+    if (*value && HasChunks(**value) && !in_turn() && !evaluator_.snapshot_) {
+      evaluator_.snapshot_ = db()->GetSnapshot();
+      evaluator_.held_from_ = Evaluator::kUnplanned;
+      return TryAgain("the command must read from a snapshot");
+    }
     CountRead(*value);
     if (value.ok() && *value && (*value)->expires_at_ms != 0)
       NoteExpiryOfRead(*this, args[i], (*value)->expires_at_ms);

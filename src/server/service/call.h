@@ -111,16 +111,17 @@ class Call {
   // subcommand in argument 1.
   Status CheckAdmin() const;
 
-  // Returns the string under the key in argument i, or nullopt if the key does not exist. Returns
-  // WRONGTYPE if the key holds a collection.
+  // Returns the record of the string under the key in argument i, or nullopt if the key does not
+  // exist. Returns WRONGTYPE if the key holds another type. The record may be the metadata of a
+  // string in chunks, and its size is not counted as work; see commands/strings/string_reader.h.
   Result<Found> Get(std::size_t i);
-  // Works like Get, but also returns the metadata of a collection.
+  // Works like Get, but accepts every type, and counts the size of the record as work.
   Result<Found> GetAny(std::size_t i);
   // Works like GetAny, for a key that is not one of the command's arguments. The key must include
   // its database prefix.
   Result<Found> Find(std::string_view key);
-  // Returns whether the key in argument i exists. Unlike Get, it does not count the size of the
-  // value against the command's work limit.
+  // Returns whether the key in argument i exists. Unlike GetAny, it does not count the size of
+  // the value against the command's work limit.
   Result<bool> Exists(std::size_t i);
   // Returns the collection under the key in argument i, or a new empty one if the key does not
   // exist. Returns WRONGTYPE if the key holds anything but `type`.

@@ -189,8 +189,14 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   Call call(*this, pipeline, pipeline.next, planned, reply, mark);
   const KeyReads reads_before = key_reads_;
   Status done = pipeline.rights_changed ? CheckRights(pipeline) : OkStatus();
+  const bool had_snapshot = snapshot_.has_value();
   if (done.ok())
     done = resumed != nullptr ? call.RunInSlices(std::move(resumed->task)) : call.Run();
+  if (snapshot_ && !had_snapshot) {  // The command has found a string in chunks (see Call::LookUp).
+    key_reads_ = reads_before;
+    call.Undo();
+    done = call.Run();
+  }
 
   if (MustAwaitTime()) {
     pipeline.awaited_time_ms = now_ms_;
@@ -260,6 +266,9 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     return command.looks_up && command.arg_count > 2;
   };
   const bool is_long = pipeline.work_class != WorkClass::kShort;
+  // A command that starts again for a snapshot would publish its "keymiss" events twice.
+  const bool reports_misses =
+      pipeline.reads_data && (service_.settings.keyspace_events & kMissEvent) != 0;
   if (estimated_ms_ != 0) {
     now_ms_ = pipeline.has_awaited_time ? logged_ms_ : estimated_ms_;
     saw_new_expiry_ = false;
@@ -276,7 +285,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     // in more than one batch. Otherwise the command's reads could see different states of the
     // database.
     snapshot_ = db_->GetSnapshot();
-  } else if (pipeline.reads_bodies && !snapshot_) {
+  } else if ((pipeline.reads_bodies || reports_misses) && !snapshot_) {
     // Metadata and body must come from one state, so drop the keys that were looked up earlier.
     snapshot_ = db_->GetSnapshot();
     held_from_ = kUnplanned;

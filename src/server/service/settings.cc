@@ -158,7 +158,8 @@ constexpr Setting kSettings[] = {
           "Maximum number of elements of a hash, list, set or sorted set that is stored as one "
           "record. A larger collection gets a record for each element."),
     Size("inline-size", &Settings::inline_size, 0, 32 * kKiB, kAnyTime,
-         "Maximum size of a hash, list, set or sorted set that is stored as one record."),
+         "Maximum size of a hash, list, set or sorted set that is stored as one record. A larger "
+         "string is stored in chunks once a command changes a part of it."),
     {"notify-keyspace-events", "CLASSES", Type::kEvents, kAnyTime, nullptr,
      &Settings::keyspace_events, 0, kForever,
      "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "

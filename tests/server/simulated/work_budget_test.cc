@@ -28,12 +28,12 @@ const std::map<Cost, std::string> kRows = {
      "GETDEL big|GETEX big|MSET a <big>|MSETNX big v|MSETEX 1 big v NX|DELEX big IFEQ v|"
      "BEACH.IMPORT a 0 <big>|BEACH.FOLLOW APPLY a b c <big>|DELIFEQ big v|"
      "INCR big|DECR big|INCRBY big 1|DECRBY big 1|INCRBYFLOAT big 1|STRLEN big|APPEND big v|"
-     "GETRANGE big 0 0|SUBSTR big 0 0|SETRANGE a 3000000 v|GETBIT big 0|SETBIT a 24000000 1|"
+     "GETRANGE big 0 -1|SUBSTR big 0 -1|SETRANGE big 0 v|GETBIT big 0|SETBIT big 0 1|"
      "BITCOUNT big|DEL big|UNLINK big|EXISTS big|TOUCH big|TYPE big|RENAME big a|RENAMENX big a|"
      "COPY big a|MOVE big 1|DUMP big|RESTORE big 0 x|OBJECT ENCODING big|MEMORY USAGE big|"
      "EXPIRE big 1|PEXPIRE big 1|EXPIREAT big 1|PEXPIREAT big 1|TTL big|PTTL big|EXPIRETIME big|"
-     "PEXPIRETIME big|PERSIST big|WATCH big|MULTI;STRLEN big;EXEC|BEACH.WRITE <big>|"
-     "BITOP NOT a big|BITPOS big 1|BITFIELD a SET u8 24000000 1|BITFIELD_RO big GET u8 0|"
+     "PEXPIRETIME big|PERSIST big|WATCH big|MULTI;GET big;EXEC|BEACH.WRITE <big>|"
+     "BITOP NOT a big|BITPOS big 1|BITFIELD big SET u8 0 1|BITFIELD_RO big GET u8 0|"
      "LCS big k1|PFADD a <big>|PFCOUNT big|PFMERGE a big|SPUBLISH c <big>|MULTI;KEYS k*x;EXEC|"
      "MULTI;SCAN 0 MATCH k*x COUNT 99999;EXEC|MULTI;DBSIZE;EXEC|"
      "PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l"},
@@ -146,11 +146,12 @@ SIM_TEST(WorkBudgetTest, EveryCommandGivesWayAsItsRowSays) {
   for (const auto& [cost, rows] : kRows) {
     for (const std::string& row : Split(rows, '|')) {
       SCOPED_TRACE(row);
-      // Finding a key in a cached block is free, so DEL and EXISTS are only expensive with a cold
+      // Finding a key in a cached block is free, so these commands are only expensive with a cold
       // cache.
-      if (row.starts_with("DEL big") || row.starts_with("UNLINK") || row.starts_with("EXISTS") ||
-          row.starts_with("TOUCH"))
-        CutPower();
+      for (const char* start :
+           {"DEL big", "UNLINK", "EXISTS", "TOUCH", "STRLEN", "GETBIT", "BITPOS", "BITFIELD_RO"}) {
+        if (row.starts_with(start)) CutPower();
+      }
       if (row.starts_with("PUBSUB")) {
         subscriber.emplace(Connect());
         for (int i = 0; i < 4; ++i)
@@ -187,6 +188,7 @@ SIM_TEST(WorkBudgetTest, SlicedCommandsGiveWholeAnswers) {
 }
 
 SIM_TEST(WorkBudgetTest, AShortWritePassesLongOnesThatCameBeforeIt) {
+  KeepStringsWhole();
   RespClient first = Connect(), late = Connect();
   log.HoldTurns();
   first.Send("DEL nothing");
@@ -203,10 +205,11 @@ SIM_TEST(WorkBudgetTest, AShortWritePassesLongOnesThatCameBeforeIt) {
 }
 
 SIM_TEST(WorkBudgetTest, ATransactionBeyondTheLimitFailsAsAWhole) {
+  KeepStringsWhole();
   settings.max_request_size = 4u << 20;
   Ask("SETRANGE big 3000000 x");
   std::string reads;
-  for (int i = 0; i < 30; ++i) reads += "STRLEN big\n";
+  for (int i = 0; i < 30; ++i) reads += "BITCOUNT big\n";
   RespClient client = Connect();
   EXPECT_THAT(client.Ask("MULTI\nINCR n\nSELECT 1\nSETRANGE big 3000000 x\nCLIENT SETNAME "
                          "gone\nCLIENT SETNAME too\nCONFIG SET idle-timeout 5m\n"

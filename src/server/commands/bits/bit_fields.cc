@@ -9,7 +9,7 @@
 #include "commands/bits/bit_access.h"
 #include "commands/bits/handlers.h"
 #include "commands/option_parser.h"
-#include "commands/strings/substrings.h"
+#include "commands/strings/string_editor.h"
 #include "service/errors.h"
 
 namespace beachdb::service::bits {
@@ -30,14 +30,16 @@ struct Field {
     return is_signed ? static_cast<std::int64_t>(bits << unused) >> unused
                      : static_cast<std::int64_t>(bits << unused >> unused);
   }
+  // Returns the number of bytes that hold a bit of the field. Read and Write get just those bytes.
+  std::size_t byte_count() const { return (offset % 8 + width + 7) / 8; }
   std::int64_t Read(std::string_view bytes) const {
     std::uint64_t bits = 0;
-    for (unsigned i = 0; i < width; ++i) bits = bits << 1 | BitAt(bytes, offset + i);
+    for (unsigned i = 0; i < width; ++i) bits = bits << 1 | BitAt(bytes, offset % 8 + i);
     return Wrap(bits);
   }
   void Write(std::string& bytes, std::int64_t number) const {
     for (unsigned i = 0; i < width; ++i)
-      SetBitAt(bytes, offset + i, static_cast<std::uint64_t>(number) >> (width - 1 - i) & 1);
+      SetBitAt(bytes, offset % 8 + i, static_cast<std::uint64_t>(number) >> (width - 1 - i) & 1);
   }
 };
 
@@ -114,18 +116,19 @@ Result<std::vector<FieldOperation>> ParseFieldOperations(Call& call) {
   return operations;
 }
 
-// Applies the operation to `bytes`, and writes its reply. Returns whether it changed the field.
-bool ApplyToField(const FieldOperation& operation, std::string& bytes, protocol::Reply& reply) {
+// Applies the operation to the string, and writes its reply.
+Status ApplyToField(const FieldOperation& operation, StringEditor& string, protocol::Reply& reply) {
   using enum FieldOperation::Kind;
-  const std::int64_t old = operation.field.Read(bytes);
+  const Field& field = operation.field;
+  std::string bytes(field.byte_count(), '\0');
+  RETURN_IF_ERROR(string.Read(field.offset / 8, bytes));
+  const std::int64_t old = field.Read(bytes);
   const std::optional<std::int64_t> value = operation.kind == kGet ? old : operation.NewValue(old);
-  if (!value) {
-    reply.Null();
-    return false;
-  }
+  if (!value) return Call::Replied(reply.Null());
   reply.Integer(operation.kind == kIncrement ? *value : old);
-  if (*value != old) operation.field.Write(bytes, *value);
-  return *value != old;
+  if (*value == old) return OkStatus();
+  field.Write(bytes, *value);
+  return string.Write(field.offset / 8, bytes);
 }
 
 }  // namespace
@@ -139,18 +142,13 @@ Status BitField(Call& call) {
   }
   if (written_size != 0 && !call.command.spec->writes())
     return InvalidArgument("BITFIELD_RO only supports the GET subcommand");
-  ASSIGN_OR_RETURN(const Value old, StringOrEmpty(call, 1));
+  ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
+  RETURN_IF_ERROR(string.Extend(written_size));
   call.reply.Array(operations.size());
-  if (written_size == 0) {
-    for (const FieldOperation& get : operations) call.reply.Integer(get.field.Read(old.bytes));
-    return OkStatus();
-  }
-  ASSIGN_OR_RETURN(std::string* const bytes, PaddedCopy(call, old, written_size));
-  bool changed = bytes->size() > old.bytes.size();
   for (const FieldOperation& operation : operations)
-    changed = ApplyToField(operation, *bytes, call.reply) || changed;
-  if (!changed) return OkStatus();
-  RETURN_IF_ERROR(call.Put(call.args[1], {*bytes, old.expires_at_ms}));
+    RETURN_IF_ERROR(ApplyToField(operation, string, call.reply));
+  if (!string.is_changed()) return OkStatus();
+  RETURN_IF_ERROR(string.Save());
   return call.Notify(kStringEvent, "setbit", call.args[1]);
 }
 

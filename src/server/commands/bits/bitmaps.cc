@@ -10,6 +10,8 @@
 #include "base/try.h"
 #include "commands/bits/bit_access.h"
 #include "commands/bits/handlers.h"
+#include "commands/strings/string_editor.h"
+#include "commands/strings/string_reader.h"
 #include "commands/strings/substrings.h"
 #include "service/errors.h"
 
@@ -28,10 +30,23 @@ Result<std::int64_t> IntegerOr(const Call& call, std::size_t i, std::int64_t oth
 }
 
 // Returns the bits that the inclusive indexes select. The indexes count units of `unit` bits.
-IndexSpan SelectBits(std::string_view bytes, std::int64_t first, std::int64_t last,
+IndexSpan SelectBits(const types::String& string, std::int64_t first, std::int64_t last,
                      std::size_t unit) {
-  const IndexSpan units = ClampIndexes(first, last, bytes.size() * 8 / unit);
+  const IndexSpan units = ClampIndexes(first, last, string.size() * 8 / unit);
   return {units.begin * unit, units.end * unit};
+}
+
+// Visits the pieces of the string that hold the bits in `span`. `visit` receives the position of a
+// piece's first bit, the piece, and the part of `span` within it, and returns whether to continue.
+template <typename Visitor>
+Status VisitBits(const types::String& string, IndexSpan span, Visitor visit) {
+  return string.Visit(span.begin / 8, (span.end + 7) / 8,
+                      [&](std::uint64_t offset, std::string_view bytes) {
+                        const std::size_t first = offset * 8;
+                        return visit(first, bytes,
+                                     IndexSpan{std::max(span.begin, first) - first,
+                                               std::min(span.end - first, bytes.size() * 8)});
+                      });
 }
 
 std::int64_t CountOnes(std::string_view bytes, IndexSpan span) {
@@ -53,10 +68,9 @@ std::optional<std::size_t> FindBit(std::string_view bytes, IndexSpan span, unsig
   return std::nullopt;
 }
 
-// Combines each byte of `source` with the same byte of `target`, which is at least as long.
+// Combines each byte of `source` with the same byte of `out`, which is at least as long.
 template <typename Operation>
-void CombineBytes(std::string& target, std::string_view source, Operation operation) {
-  char* const out = target.data();
+void CombineBytes(char* out, std::string_view source, Operation operation) {
   std::size_t at = 0;
   for (; at + 8 <= source.size(); at += 8) {
     std::uint64_t word = 0;
@@ -74,23 +88,29 @@ void CombineBytes(std::string& target, std::string_view source, Operation operat
 Result<std::string> CombineSources(Call& call) {
   constexpr std::size_t kFirstSource = 3;
   const bool intersects = call.Is(1, "and");
+  const bool unites = call.Is(1, "or");
   std::string result;
+  const auto combine = [&](std::uint64_t offset, std::string_view bytes) {
+    if (intersects) {
+      CombineBytes(&result[offset], bytes, std::bit_and());
+    } else if (unites) {
+      CombineBytes(&result[offset], bytes, std::bit_or());
+    } else {
+      CombineBytes(&result[offset], bytes, std::bit_xor());
+    }
+    return true;
+  };
   std::size_t shortest = SIZE_MAX;
   for (std::size_t i = kFirstSource; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const Value source, StringOrEmpty(call, i));
-    shortest = std::min(shortest, source.bytes.size());
-    if (source.bytes.size() > result.size()) {
-      RETURN_IF_ERROR(call.records().Hold(source.bytes.size() - result.size()));
+    ASSIGN_OR_RETURN(const types::String source, OpenString(call, i));
+    shortest = std::min<std::size_t>(shortest, source.size());
+    if (source.size() > result.size()) {
+      RETURN_IF_ERROR(call.Spend(source.size() - result.size()));
+      RETURN_IF_ERROR(call.records().Hold(source.size() - result.size()));
       // NOT is computed as XOR with ones.
-      result.resize(source.bytes.size(), intersects || call.Is(1, "not") ? '\xff' : '\0');
+      result.resize(source.size(), intersects || call.Is(1, "not") ? '\xff' : '\0');
     }
-    if (intersects) {
-      CombineBytes(result, source.bytes, std::bit_and());
-    } else if (call.Is(1, "or")) {
-      CombineBytes(result, source.bytes, std::bit_or());
-    } else {
-      CombineBytes(result, source.bytes, std::bit_xor());
-    }
+    RETURN_IF_ERROR(source.Visit(0, source.size(), combine));
   }
   if (intersects) std::fill_n(result.data() + shortest, result.size() - shortest, '\0');
   return result;
@@ -100,8 +120,10 @@ Result<std::string> CombineSources(Call& call) {
 
 Status GetBit(Call& call) {
   ASSIGN_OR_RETURN(const std::size_t offset, ParseBitOffset(call.args[2]));
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
-  return call.ReplyInteger(BitAt(value.bytes, offset));
+  ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
+  std::string byte(1, '\0');
+  RETURN_IF_ERROR(string.Read(offset / 8, byte));
+  return call.ReplyInteger(BitAt(byte, offset % 8));
 }
 
 Status SetBit(Call& call) {
@@ -109,14 +131,18 @@ Status SetBit(Call& call) {
   if (call.args[3] != "0" && call.args[3] != "1")
     return InvalidArgument("bit is not an integer or out of range");
   const unsigned bit = call.args[3] == "1" ? 1 : 0;
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
-  call.reply.Integer(BitAt(value.bytes, offset));
+  ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
+  std::string byte(1, '\0');
+  RETURN_IF_ERROR(string.Read(offset / 8, byte));
+  const unsigned old = BitAt(byte, offset % 8);
+  call.reply.Integer(old);
   // If the bit already has the requested value, skip the write. An unnecessary write would abort
   // other clients' transactions that WATCH the key.
-  if (offset / 8 < value.bytes.size() && BitAt(value.bytes, offset) == bit) return OkStatus();
-  ASSIGN_OR_RETURN(std::string* const changed, PaddedCopy(call, value, offset / 8 + 1));
-  SetBitAt(*changed, offset, bit);
-  RETURN_IF_ERROR(call.Put(call.args[1], {*changed, value.expires_at_ms}));
+  if (offset / 8 < string.size() && old == bit) return OkStatus();
+  SetBitAt(byte, offset % 8, bit);
+  RETURN_IF_ERROR(string.Extend(offset / 8 + 1));
+  RETURN_IF_ERROR(string.Write(offset / 8, byte));
+  RETURN_IF_ERROR(string.Save());
   return call.Notify(kStringEvent, "setbit", call.args[1]);
 }
 
@@ -125,9 +151,15 @@ Status BitCount(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t first, IntegerOr(call, 2, 0));
   ASSIGN_OR_RETURN(const std::int64_t last, IntegerOr(call, 3, -1));
   ASSIGN_OR_RETURN(const std::size_t unit, ParseUnit(call, 4));
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
+  ASSIGN_OR_RETURN(const types::String string, OpenString(call, 1));
   if (AreCrossed(first, last)) return call.ReplyInteger(0);
-  return call.ReplyInteger(CountOnes(value.bytes, SelectBits(value.bytes, first, last, unit)));
+  std::int64_t count = 0;
+  RETURN_IF_ERROR(VisitBits(string, SelectBits(string, first, last, unit),
+                            [&](std::size_t /*start*/, std::string_view bytes, IndexSpan part) {
+                              count += CountOnes(bytes, part);
+                              return true;
+                            }));
+  return call.ReplyInteger(count);
 }
 
 Status BitPos(Call& call) {
@@ -139,8 +171,15 @@ Status BitPos(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t last, IntegerOr(call, 4, -1));
   ASSIGN_OR_RETURN(const Found value, call.Get(1));
   if (!value) return call.ReplyInteger(bit == 0 ? 0 : -1);
-  const IndexSpan span = SelectBits(value->bytes, first, last, unit);
-  std::optional<std::size_t> found = FindBit(value->bytes, span, static_cast<unsigned>(bit));
+  ASSIGN_OR_RETURN(const types::String string, OpenString(call, call.args[1], value));
+  const IndexSpan span = SelectBits(string, first, last, unit);
+  std::optional<std::size_t> found;
+  RETURN_IF_ERROR(
+      VisitBits(string, span, [&](std::size_t start, std::string_view bytes, IndexSpan part) {
+        found = FindBit(bytes, part, static_cast<unsigned>(bit));
+        if (found) *found += start;
+        return !found;
+      }));
   // Without an explicit end, the string counts as followed by zeros.
   if (!found && bit == 0 && call.args.size() < 5 && span.begin < span.end) found = span.end;
   return call.ReplyInteger(found ? static_cast<std::int64_t>(*found) : -1);

@@ -5,7 +5,8 @@
 #include "base/try.h"
 #include "commands/bits/handlers.h"
 #include "commands/bits/hyperloglog.h"
-#include "commands/strings/substrings.h"
+#include "commands/strings/string_editor.h"
+#include "commands/strings/string_reader.h"
 
 namespace beachdb::service::bits {
 namespace {
@@ -43,7 +44,8 @@ Status AddElementsToDense(Call& call, const Value& old) {
 }  // namespace
 
 Status PfAdd(Call& call) {
-  ASSIGN_OR_RETURN(const Found old, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found old, reader.Get(1));
   if (old) {
     RETURN_IF_ERROR(HyperLogLog::CheckHeader(old->bytes));
     if (HyperLogLog::IsDense(old->bytes)) return AddElementsToDense(call, *old);
@@ -60,9 +62,10 @@ Status PfAdd(Call& call) {
 
 // PFCOUNT is a read, so it uses a count that Redis has cached in the value, but never stores one.
 Status PfCount(Call& call) {
+  StringReader reader(call);
   HyperLogLog sketch;
   for (std::size_t i = 1; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const Found stored, call.Get(i));
+    ASSIGN_OR_RETURN(const Found stored, reader.Get(i));
     if (stored && call.args.size() == 2) {
       RETURN_IF_ERROR(HyperLogLog::CheckHeader(stored->bytes));
       if (const auto count = HyperLogLog::CachedCount(stored->bytes))
@@ -75,10 +78,11 @@ Status PfCount(Call& call) {
 }
 
 Status PfMerge(Call& call) {
+  StringReader reader(call);
   HyperLogLog sketch;
   std::uint64_t expires_at_ms = 0;
   for (std::size_t i = 1; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const Found stored, call.Get(i));
+    ASSIGN_OR_RETURN(const Found stored, reader.Get(i));
     if (i == 1 && stored) expires_at_ms = stored->expires_at_ms;
     RETURN_IF_ERROR(MergeInto(call, sketch, stored));
   }

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "commands/bits/handlers.h"
 #include "commands/option_parser.h"
+#include "commands/strings/string_reader.h"
 #include "service/errors.h"
 
 namespace beachdb::service::bits {
@@ -134,16 +135,24 @@ Status ReplyMatches(Call& call, const LcsTable& table, std::string_view a, std::
   return call.ReplyInteger(static_cast<std::int64_t>(table.Length(a.size())));
 }
 
+// Returns a copy of the string under the key in argument i, because reading the chunks of one
+// operand would invalidate a view of the other.
+Result<std::string> CopyLcsOperand(Call& call, std::size_t i) {
+  ASSIGN_OR_RETURN(const Found stored, call.GetAny(i));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value, reader.Resolve(call.args[i], stored));
+  if (!value) return std::string();
+  if (value->is_metadata) return InvalidArgument("The specified keys must contain string values");
+  RETURN_IF_ERROR(call.records().Hold(value->bytes.size()));
+  return std::string(value->bytes);
+}
+
 }  // namespace
 
 Status Lcs(Call& call) {
-  ASSIGN_OR_RETURN(const Found first, call.GetAny(1));
-  ASSIGN_OR_RETURN(const Found second, call.GetAny(2));
-  if ((first && first->is_metadata) || (second && second->is_metadata))
-    return InvalidArgument("The specified keys must contain string values");
+  ASSIGN_OR_RETURN(const std::string a, CopyLcsOperand(call, 1));
+  ASSIGN_OR_RETURN(const std::string b, CopyLcsOperand(call, 2));
   ASSIGN_OR_RETURN(const LcsOptions options, ParseLcsOptions(call));
-  const std::string_view a = first.value_or(Value()).bytes;
-  const std::string_view b = second.value_or(Value()).bytes;
   ASSIGN_OR_RETURN(const LcsTable table,
                    LcsTable::Compute(call, a, b, options.length_only ? 1 : a.size() + 1));
   if (options.indexes) return ReplyMatches(call, table, a, b, options);

@@ -29,16 +29,16 @@ std::span<const CommandSpec> BitCommands() {
 }
 
 std::span<const CommandDoc> BitDocs() {
-  constexpr const char* kWholeValue = "O(b) for a value of b bytes";
+  constexpr const char* kRange = "O(r) for a range of r bytes";
   // clang-format off
 static constexpr CommandDoc kDocs[] = {
-    {"getbit", "bitmap", kFastRead, "Returns one bit of a value.", kReadsValue, {}, kWholeValue},
-    {"setbit", "bitmap", kDocWrites, "Changes one bit of a value and returns the old bit.", kExchangesValue, {}, kWholeValue},
-    {"bitcount", "bitmap", kDocReads, "Returns how many bits of a value are 1.", kReadsValue, {}, kWholeValue},
-    {"bitpos", "bitmap", kDocReads, "Returns the position of the first bit that is 0 or 1.", kReadsValue, {}, kWholeValue},
+    {"getbit", "bitmap", kFastRead, "Returns one bit of a value.", kReadsValue, {}, "O(1)"},
+    {"setbit", "bitmap", kDocWrites, "Changes one bit of a value and returns the old bit.", kExchangesValue, {}, "O(1); the first change of a whole value of b bytes is O(b)"},
+    {"bitcount", "bitmap", kDocReads, "Returns how many bits of a value are 1.", kReadsValue, {}, kRange},
+    {"bitpos", "bitmap", kDocReads, "Returns the position of the first bit that is 0 or 1.", kReadsValue, {}, kRange},
     {"bitop", "bitmap", kDocWrites, "Combines values bit by bit and stores the result.", kReplacesValue, kReadsValue, "O(b) for b bytes in all values"},
-    {"bitfield", "bitmap", kDocWrites, "Reads and changes integers at any bit offsets of a value.", kExchangesValue, {}, "O(b + m) for a value of b bytes and m operations"},
-    {"bitfield_ro", "bitmap", kFastRead, "Reads integers at any bit offsets of a value.", kReadsValue, {}, "O(b + m) for a value of b bytes and m operations"},
+    {"bitfield", "bitmap", kDocWrites, "Reads and changes integers at any bit offsets of a value.", kExchangesValue, {}, "O(m) for m operations; the first change of a whole value of b bytes is O(b)"},
+    {"bitfield_ro", "bitmap", kFastRead, "Reads integers at any bit offsets of a value.", kReadsValue, {}, "O(m) for m operations"},
     {"lcs", "string", kDocReads, "Finds the longest common subsequence of two values.", kReadsValue, {}, "O(a * b / 64) for values of a and b bytes"},
     {"pfadd", "hyperloglog", kFastWrite, "Adds elements to a HyperLogLog.", "RW insert", {}, "O(m) for m elements; a change rewrites up to 12 KiB"},
     {"pfcount", "hyperloglog", kDocReads, "Estimates the number of distinct elements in the union of HyperLogLogs.", kReadsValue, {}, "O(k) for k keys of up to 12 KiB"},

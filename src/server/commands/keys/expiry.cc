@@ -1,5 +1,5 @@
 // Implements EXPIRE, TTL, PERSIST and their variants. The expiry time is stored together with the
-// value, so changing a TTL rewrites the whole value.
+// value, so changing a TTL rewrites a plain string.
 #include "commands/keys/expiry.h"
 
 #include <algorithm>
@@ -9,6 +9,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/strings/string_editor.h"
 #include "commands/table.h"
 #include "service/errors.h"
 #include "service/time_units.h"
@@ -108,7 +109,7 @@ Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms)
     call.service.metrics.keys_expired_by_commands.Add();
     return call.Notify(kGenericEvent, "del", key);
   }
-  RETURN_IF_ERROR(call.Put(key, {value.bytes, expires_at_ms, value.is_metadata}));
+  RETURN_IF_ERROR(PutStoredValue(call, key, {value.bytes, expires_at_ms, value.is_metadata}));
   return call.Notify(kGenericEvent, expires_at_ms != 0 ? "expire" : "persist", key);
 }
 

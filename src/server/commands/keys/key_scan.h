@@ -59,11 +59,11 @@ class KeyScan : public Task {
   virtual void OnPostponed() {}
 
   const Db& db() const { return *db_; }
-
- private:
   const Snapshot& snapshot() const {
     return shared_snapshot_ != nullptr ? *shared_snapshot_ : *own_snapshot_;
   }
+
+ private:
   Result<bool> RunInTurn(Call& call);
   Result<bool> End(Call& call, std::optional<std::string_view> next);
 

@@ -6,6 +6,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/option_parser.h"
+#include "commands/strings/string_editor.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -62,7 +63,7 @@ Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source
                                             : collection.MoveTo(target));
     return true;
   }
-  RETURN_IF_ERROR(call.Put(target, *value));
+  RETURN_IF_ERROR(PutStoredValue(call, target, *value));
   if (source == Source::kRemove) RETURN_IF_ERROR(call.Delete(call.args[1]));
   return true;
 }
@@ -151,6 +152,7 @@ Result<std::string_view> EncodingOf(const Value& value) {
     return std::string_view(protocol::ParseInteger(value.bytes) ? "int" : "embstr");
   }
   ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value.bytes));
+  if (metadata.type == kString) return std::string_view("raw");
   return std::string_view(metadata.type == kStream      ? "stream"
                           : metadata.id == 0            ? "listpack"
                           : metadata.type == kList      ? "quicklist"
@@ -177,6 +179,7 @@ Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
   if (!collection.has_body()) return std::uint64_t{0};
   if (collection.metadata.has(types::kLongNames)) return EstimateFromNames(collection);
   const types::Type type = collection.metadata.type;
+  if (type == types::Type::kString) return collection.metadata.count;
   const types::Part part = type == types::Type::kList     ? types::Part::kListElements
                            : type == types::Type::kStream ? types::Part::kStreamEntries
                                                           : types::Part::kMembers;

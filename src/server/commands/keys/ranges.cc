@@ -9,9 +9,11 @@
 #include "base/try.h"
 #include "commands/keys/key_scan.h"
 #include "commands/option_parser.h"
+#include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "commands/transfer.h"
 #include "service/errors.h"
+#include "types/snapshot_records.h"
 
 namespace beachdb::service {
 namespace {
@@ -26,6 +28,21 @@ void WriteRecord(protocol::Reply& reply, const types::Record& record,
   record.is_metadata ? reply.Null() : reply.Bytes(record.value);
   if (expires_at_ms) reply.Integer(*expires_at_ms);
   if (record.is_metadata) reply.Bytes(TypeNameOf(record));
+}
+
+// Works like WriteRecord for a record of the scan's snapshot, which may be a string in chunks.
+Status WriteScanned(Call& call, const Db& db, const Snapshot& snapshot, const types::Record& record,
+                    std::optional<std::int64_t> expires_at_ms) {
+  if (!types::IsChunkedString(record)) {
+    WriteRecord(call.reply, record, expires_at_ms);
+    return OkStatus();
+  }
+  types::SnapshotRecords records(db, snapshot);
+  ASSIGN_OR_RETURN(const types::String string, types::String::Open(records, record));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const std::string_view bytes, reader.Read(string, 0, string.size()));
+  WriteRecord(call.reply, {record.key, bytes}, expires_at_ms);
+  return call.Spend(bytes.size());
 }
 
 // Implements BEACH.RANGE, which replies with the records of a range, and BEACH.COUNT, which replies
@@ -43,7 +60,8 @@ class ReadRange final : public KeyScan {
 
  private:
   Result<Step> Visit(Call& call, const types::Record& at) override {
-    if (answer_ == Answer::kRecords) WriteRecord(call.reply, at, std::nullopt);
+    if (answer_ == Answer::kRecords)
+      RETURN_IF_ERROR(WriteScanned(call, db(), snapshot(), at, std::nullopt));
     return ++count_ < limit_ ? Step::kNext : Step::kStop;
   }
   Status Finish(Call& call, std::optional<std::string_view> /*next*/) override {
@@ -118,7 +136,8 @@ class ReadPage final : public KeyScan {
  private:
   Result<Step> Visit(Call& call, const types::Record& at) override {
     if (count_ == limit_ || call.reply.mark() >= enough_) return Step::kStop;
-    WriteRecord(call.reply, at, std::min<std::uint64_t>(at.expires_at_ms, INT64_MAX));
+    RETURN_IF_ERROR(WriteScanned(call, db(), snapshot(), at,
+                                 std::min<std::uint64_t>(at.expires_at_ms, INT64_MAX)));
     last_ = at.key;
     ++count_;
     return Step::kNext;

@@ -11,6 +11,7 @@
 #include "base/try.h"
 #include "commands/keys/expiry.h"
 #include "commands/option_parser.h"
+#include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "rdb/payload.h"
 #include "rdb_keys/read_value.h"
@@ -45,7 +46,9 @@ Status DumpCollection(Call& call, const Value& metadata) {
 }
 
 Status Dump(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  ASSIGN_OR_RETURN(const Found stored, call.GetAny(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value, reader.Resolve(call.args[1], stored));
   if (!value) return call.ReplyValue({});
   if (value->is_metadata) return DumpCollection(call, *value);
   ASSIGN_OR_RETURN(std::string* const payload, call.NewBuffer(value->bytes.size()));

@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "commands/lists/list_commands.h"
 #include "commands/lists/sort_options.h"
+#include "commands/strings/string_reader.h"
 #include "service/errors.h"
 #include "types/hash/hash.h"
 #include "types/set/set.h"
@@ -56,7 +57,9 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
   if (PrefixOf(call.command.database, name).size() + name.size() > kMaxKeySize)
     return OptionalText();
   ASSIGN_OR_RETURN(const std::string key, AdmitKey(call, name, Right::kRead));
-  ASSIGN_OR_RETURN(const Found found, call.Find(key));
+  ASSIGN_OR_RETURN(const Found stored, call.Find(key));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found found, field.empty() ? reader.Resolve(key, stored) : stored);
   call.CountRead(found);
   if (!found) return OptionalText();
   if (!found->is_metadata) return field.empty() ? OptionalText(found->bytes) : OptionalText();

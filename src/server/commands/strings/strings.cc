@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "commands/keys/expiry.h"
 #include "commands/option_parser.h"
+#include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -66,7 +67,8 @@ Result<SetOptions> ParseSetOptions(const Call& call, std::size_t first) {
 }
 
 Status Get(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value, reader.Get(1));
   return call.ReplyValue(value);
 }
 
@@ -74,7 +76,9 @@ Status MGet(Call& call) {
   call.reply.Array(call.args.size() - 1);
   return call.ForEachKey(
       [](Call& mget, std::size_t i) -> Result<bool> {
-        ASSIGN_OR_RETURN(const Found value, mget.GetAny(i));
+        ASSIGN_OR_RETURN(const Found stored, mget.GetAny(i));
+        StringReader reader(mget);
+        ASSIGN_OR_RETURN(const Found value, reader.Resolve(mget.args[i], stored));
         RETURN_IF_ERROR(mget.ReplyValue(value && !value->is_metadata ? value : Found()));
         return true;
       },
@@ -89,12 +93,13 @@ Status Store(Call& call, std::size_t i, Value value, const SetOptions& options) 
 }
 
 Status DeleteString(Call& call) {
-  RETURN_IF_ERROR(call.Delete(call.args[1]));
+  RETURN_IF_ERROR(call.Remove(1));
   return call.Notify(kGenericEvent, "del", call.args[1]);
 }
 
 Status SetWith(Call& call, std::string_view value, const SetOptions& options) {
-  ASSIGN_OR_RETURN(const Found old, options.get || options.compares() ? call.Get(1)
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found old, options.get || options.compares() ? reader.Get(1)
                                     : options.needs_old_value()       ? call.GetAny(1)
                                                                       : Found());
   if (options.get) call.CountRead(old);
@@ -118,10 +123,11 @@ Status SetEx(Call& call) {
 Status GetSet(Call& call) { return SetWith(call, call.args[2], {.get = true}); }
 
 Status GetDel(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value, reader.Get(1));
   call.CountRead(value);
-  if (value) RETURN_IF_ERROR(DeleteString(call));
-  return call.ReplyValue(value);
+  RETURN_IF_ERROR(call.ReplyValue(value));
+  return value ? DeleteString(call) : OkStatus();
 }
 
 // Runs GETEX. If an option is repeated, its last value applies. Different options are mutually
@@ -133,13 +139,17 @@ Status GetEx(Call& call) {
     expiry = TakeExpiryOption(options, ttl);
     if (!expiry && !options.TakeFlag("persist", &ttl)) return SyntaxError();
   }
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value, reader.Get(1));
   call.CountRead(value);
   if (!value || ttl.taken.empty()) return call.ReplyValue(value);
   ASSIGN_OR_RETURN(const std::uint64_t expiry_ms,
                    expiry ? ParseExpiry(call, expiry->index, expiry->form) : 0);
-  if (value->expires_at_ms != expiry_ms) RETURN_IF_ERROR(ChangeExpiry(call, *value, expiry_ms));
-  return call.ReplyValue(value);
+  RETURN_IF_ERROR(call.ReplyValue(value));
+  if (value->expires_at_ms == expiry_ms) return OkStatus();
+  // A string in chunks keeps its layout, so the TTL goes to the record as it is stored.
+  ASSIGN_OR_RETURN(const Found stored, call.Get(1));
+  return stored ? ChangeExpiry(call, *stored, expiry_ms) : OkStatus();
 }
 
 // Stores all key-value pairs of the command and returns true. If the condition in `options` fails
@@ -188,7 +198,8 @@ Status MSetEx(Call& call) {
 }
 
 Status DeleteIf(Call& call, const SetOptions& options) {
-  ASSIGN_OR_RETURN(const Found value, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found value, reader.Get(1));
   if (!value || !options.HoldsFor(value)) return call.ReplyInteger(0);
   call.reply.Integer(1);
   return DeleteString(call);
@@ -214,7 +225,8 @@ Status Increment(Call& call) {
   ASSIGN_OR_RETURN(std::int64_t step, call.args.size() > 2 ? call.Integer(2) : 1);
   if (__builtin_mul_overflow(step, kSign, &step))
     return InvalidArgument("decrement would overflow");
-  ASSIGN_OR_RETURN(const Found found, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found found, reader.Get(1));
   const Value old = found.value_or(Value{"0"});
   std::optional<std::int64_t> number = protocol::ParseInteger(old.bytes);
   if (!number) return InvalidArgument("value is not an integer or out of range");
@@ -226,7 +238,8 @@ Status Increment(Call& call) {
 }
 
 Status IncrByFloat(Call& call) {
-  ASSIGN_OR_RETURN(const Found found, call.Get(1));
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const Found found, reader.Get(1));
   const Value old = found.value_or(Value{"0"});
   const std::optional<long double> number = protocol::ParseFloat(old.bytes);
   const std::optional<long double> step = protocol::ParseFloat(call.args[2]);

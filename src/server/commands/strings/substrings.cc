@@ -1,61 +1,59 @@
-// Implements the commands that access bytes within a value. Changing any part of a value rewrites
-// the whole value.
+// Implements the commands that access bytes within a value.
 #include "commands/strings/substrings.h"
 
 #include <algorithm>
 #include <string>
 
 #include "base/try.h"
+#include "commands/strings/string_editor.h"
+#include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
 namespace {
 
-// Stores a copy of `old` in which `bytes` replace the data at `offset`, and replies with its size.
-// If `old` is shorter than `offset`, the gap is filled with zeros.
-Status Overwrite(Call& call, const Value& old, std::uint64_t offset, std::string_view bytes) {
-  ASSIGN_OR_RETURN(std::string* const changed, PaddedCopy(call, old, offset + bytes.size()));
-  bytes.copy(changed->data() + offset, bytes.size());
-  call.reply.Integer(std::ssize(*changed));
-  return call.Put(call.args[1], {*changed, old.expires_at_ms});
+// Stores `bytes` at `offset`, and replies with the new size. If the string is shorter than
+// `offset`, the gap is filled with zeros.
+Status Overwrite(Call& call, StringEditor& string, std::uint64_t offset, std::string_view bytes) {
+  RETURN_IF_ERROR(string.Extend(offset + bytes.size()));
+  RETURN_IF_ERROR(string.Write(offset, bytes));
+  call.reply.Integer(static_cast<std::int64_t>(string.size()));
+  return string.Save();
 }
 
 Status StrLen(Call& call) {
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
-  return call.ReplyInteger(std::ssize(value.bytes));
+  ASSIGN_OR_RETURN(const types::String string, OpenString(call, 1));
+  return call.ReplyInteger(static_cast<std::int64_t>(string.size()));
 }
 
 Status Append(Call& call) {
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
-  RETURN_IF_ERROR(Overwrite(call, value, value.bytes.size(), call.args[2]));
+  ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
+  RETURN_IF_ERROR(Overwrite(call, string, string.size(), call.args[2]));
   return call.Notify(kStringEvent, "append", call.args[1]);
 }
 
 Status GetRange(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t first, call.Integer(2));
   ASSIGN_OR_RETURN(const std::int64_t last, call.Integer(3));
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
+  ASSIGN_OR_RETURN(const types::String string, OpenString(call, 1));
   const IndexSpan span =
-      AreCrossed(first, last) ? IndexSpan() : ClampIndexes(first, last, value.bytes.size());
-  return call.ReplyValue(Value{value.bytes.substr(span.begin, span.end - span.begin)});
+      AreCrossed(first, last) ? IndexSpan() : ClampIndexes(first, last, string.size());
+  StringReader reader(call);
+  ASSIGN_OR_RETURN(const std::string_view bytes, reader.Read(string, span.begin, span.end));
+  return call.ReplyValue(Value{bytes});
 }
 
 Status SetRange(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t offset, call.Integer(2));
   if (offset < 0) return InvalidArgument("offset is out of range");
-  ASSIGN_OR_RETURN(const Value value, StringOrEmpty(call, 1));
-  if (call.args[3].empty()) return call.ReplyInteger(std::ssize(value.bytes));
-  RETURN_IF_ERROR(Overwrite(call, value, offset, call.args[3]));
+  ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
+  if (call.args[3].empty()) return call.ReplyInteger(static_cast<std::int64_t>(string.size()));
+  RETURN_IF_ERROR(Overwrite(call, string, offset, call.args[3]));
   return call.Notify(kStringEvent, "setrange", call.args[1]);
 }
 
 }  // namespace
-
-Result<Value> StringOrEmpty(Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const Found found, call.Get(i));
-  return found.value_or(Value());
-}
 
 IndexSpan ClampIndexes(std::int64_t first, std::int64_t last, std::size_t size) {
   const auto length = static_cast<std::int64_t>(size);
@@ -64,15 +62,6 @@ IndexSpan ClampIndexes(std::int64_t first, std::int64_t last, std::size_t size) 
   last = std::min(last, length - 1);
   if (first > last) return {};
   return {static_cast<std::size_t>(first), static_cast<std::size_t>(last) + 1};
-}
-
-Result<std::string*> PaddedCopy(Call& call, const Value& old, std::uint64_t size) {
-  RETURN_IF_ERROR(call.CheckValueSize(size));
-  size = std::max<std::uint64_t>(size, old.bytes.size());
-  ASSIGN_OR_RETURN(std::string* const copy, call.NewBuffer(size));
-  copy->resize(size);
-  old.bytes.copy(copy->data(), old.bytes.size());
-  return copy;
 }
 
 std::span<const CommandSpec> SubstringCommands() {

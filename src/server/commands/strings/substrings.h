@@ -3,14 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
-
-#include "service/call.h"
 
 namespace beachdb::service {
-
-// Returns the string under the key in argument i, or an empty one if the key does not exist.
-Result<Value> StringOrEmpty(Call& call, std::size_t i);
 
 // The indexes in [begin, end).
 struct IndexSpan {
@@ -23,9 +17,5 @@ IndexSpan ClampIndexes(std::int64_t first, std::int64_t last, std::size_t size);
 // Returns whether both indexes are negative and in the wrong order. GETRANGE and BITCOUNT then
 // select nothing, even if ClampIndexes would move both indexes to the first element.
 inline bool AreCrossed(std::int64_t first, std::int64_t last) { return first < 0 && last < first; }
-
-// Returns a copy of `old` that is padded with zeros to at least `size` bytes. Call::Put stores the
-// result without copying it again.
-Result<std::string*> PaddedCopy(Call& call, const Value& old, std::uint64_t size);
 
 }  // namespace beachdb::service
