@@ -404,8 +404,7 @@ Status Call::Write(Change change) {
   if (writes().bytes() - write_set_bytes_at_start_ + change.value.size() > max) {
     service.metrics.too_large.Add();
     return Error(Code::kNotSupported, "ERR a transaction may write " + FormatBytes(max) +
-                                          " (max-request-size), and a change to a part of a value "
-                                          "writes all of it: split it, or raise that option");
+                                          " (max-request-size): split it, or raise that option");
   }
   const std::size_t size = change.key.size() + change.value.size();
   RETURN_IF_ERROR(

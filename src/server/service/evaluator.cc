@@ -32,10 +32,10 @@ Status Evaluator::ExceedBudget() {
   over_budget_ = true;
   if (place_.session == nullptr || pipeline_->route != Route::kSession)
     needs_ = std::max(needs_, WorkClass::kLong);
-  return Error(Code::kNotSupported, "ERR a command or transaction may process " +
-                                        FormatBytes(LongCommandWork(service_.settings)) +
-                                        " (four times max-request-size), and each access to a key "
-                                        "counts its whole value: split it, or raise that option");
+  return Error(Code::kNotSupported,
+               "ERR a command or transaction may process " +
+                   FormatBytes(LongCommandWork(service_.settings)) +
+                   " (four times max-request-size): split it, or raise that option");
 }
 
 bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {

@@ -8,10 +8,9 @@ fi
 # shellcheck source=tests/support/checks.sh
 . "$(dirname "$0")/../../support/checks.sh"
 start_beachd log --dir served
-cli() { redis-cli -p "$port" "$@"; }
 
 text=$(seq -s , 2000)
-cli > filled << EOF
+redis-cli -p "$port" > filled << EOF
 APPEND dense $text
 SETRANGE sparse 20000 end
 PEXPIREAT sparse 4000000000123
@@ -30,7 +29,7 @@ views() {  # --db DIRECTORY | --connect ADDRESS
   beach "$@" export --format rdb - | tail -c +10
 }
 views --connect "127.0.0.1:$port" > remote-chunks
-cli > replaced << EOF
+redis-cli -p "$port" > replaced << EOF
 BITOP OR dense dense
 BITOP OR sparse sparse
 PEXPIREAT sparse 4000000000123
