@@ -84,10 +84,15 @@ class FollowerRun final : public ModelRun {
     sim_.Pass(1);
   }
 
-  // The client must keep waiting if the leader ends.
+  // The client must keep waiting if the leader ends. The keys cannot be compared meanwhile, because
+  // a blocked XREADGROUP has created its consumer, and Redis gets that command only later.
   void LetClientWait() override {
     sim_.Pass(20);
-    if (random_.OneIn(2)) Restart();
+    if (!random_.OneIn(2)) return;
+    const int leader = EndLeader();
+    sim_.LeaderOtherThan(leader);
+    sim_.Start(leader);
+    Settle();
   }
 
   void Configure(const std::string& options) override {
@@ -123,11 +128,16 @@ class FollowerRun final : public ModelRun {
     Settle();
   }
 
-  // Ends the leader between two commands, in one of three ways.
-  void Restart() override {
+  // Ends the leader between two commands, in one of three ways, and returns its number.
+  int EndLeader() {
     const int leader = sim_.Leader();
     const std::uint64_t how = random_.Uniform(3);
     how == 0 ? sim_.Stop(leader) : how == 1 ? sim_.Crash(leader) : sim_.CutPower(leader);
+    return leader;
+  }
+
+  void Restart() override {
+    const int leader = EndLeader();
     CompareState(Depth::kEverything);
     sim_.Start(leader);
     Settle();
