@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "service/call.h"
+#include "types/stream/stream_group.h"
 
 namespace beachdb::service {
 namespace {
@@ -18,8 +19,10 @@ Status CleanUp([[maybe_unused]] Call& call, types::Collection& collection) {
     case types::Type::kSortedSet:
       return OkStatus();
 
-    case types::Type::kStream:
-      return OkStatus();
+    case types::Type::kStream: {
+      ASSIGN_OR_RETURN(types::Stream stream, types::Stream::Open(collection));
+      return types::StreamGroup::CleanUp(stream);
+    }
 
     default:
       return OkStatus();

@@ -21,15 +21,22 @@ Status ScanIds(const Collection& collection, const IdRecords& set, StreamRange r
   }
   const StreamId final_id = order == ScanOrder::kForward ? to : from;
   std::uint64_t left = set.count;
-  return collection.records().Scan(
-      from_key, WithStreamId(set.prefix, to) + '\0', order,
-      [&](const Record& record) -> Result<bool> {
-        if (record.key.size() != from_key.size())
-          return collection.Damaged("the key of a record does not end with an ID");
-        const StreamId id = ReadStreamId(record.key.substr(set.prefix.size()));
-        ASSIGN_OR_RETURN(const bool wants_more, visit(id, record.value));
-        return wants_more && --left > 0 && id != final_id;
-      });
+  const RecordVisitor visit_record = [&](const Record& record) -> Result<bool> {
+    if (record.key.size() != from_key.size())
+      return collection.Damaged("the key of a record does not end with an ID");
+    const StreamId id = ReadStreamId(record.key.substr(set.prefix.size()));
+    ASSIGN_OR_RETURN(const bool wants_more, visit(id, record.value));
+    return wants_more && --left > 0 && id != final_id;
+  };
+  const std::string to_key = WithStreamId(set.prefix, to) + '\0';
+  return set.values == ScanValues::kRead
+             ? collection.records().Scan(from_key, to_key, order, visit_record)
+             : collection.records().ScanKeys(from_key, to_key, order, visit_record);
+}
+
+Status DeleteIds(const Collection& collection, const std::string& prefix, StreamRange range) {
+  return collection.records().DeleteRange(WithStreamId(prefix, range.from),
+                                          WithStreamId(prefix, range.to) + '\0');
 }
 
 }  // namespace beachdb::types

@@ -17,12 +17,14 @@ struct StreamRange {
   StreamId from = kMinStreamId;
   StreamId to = kMaxStreamId;
 };
+inline constexpr StreamRange kNoStreamIds{kMaxStreamId, kMinStreamId};
 
 // Describes a set of records whose keys consist of a prefix and an ID.
 struct IdRecords {
   std::string prefix;
   std::uint64_t count = 0;
   StreamRange bounds;  // No record is outside these bounds.
+  ScanValues values = ScanValues::kRead;
 };
 
 using IdVisitor = std::function<Result<bool>(StreamId id, std::string_view value)>;
@@ -31,5 +33,7 @@ using IdVisitor = std::function<Result<bool>(StreamId id, std::string_view value
 // the first record and after the last one, and it needs no iterator for a range of one ID.
 Status ScanIds(const Collection& collection, const IdRecords& set, StreamRange range,
                ScanOrder order, const IdVisitor& visit);
+// Deletes the records with this prefix in `range`, as one range.
+Status DeleteIds(const Collection& collection, const std::string& prefix, StreamRange range);
 
 }  // namespace beachdb::types

@@ -9,8 +9,8 @@
 
 namespace beachdb::types {
 
-Result<Stream> Stream::Open(Collection collection) {
-  Stream stream(std::move(collection));
+Result<Stream> Stream::Open(Collection collection, const StreamLimits& limits) {
+  Stream stream(std::move(collection), limits);
   const Collection& opened = stream.collection_;
   if (!opened.is_stored()) return stream;
   StreamCounters& counters = stream.counters_;
@@ -19,15 +19,42 @@ Result<Stream> Stream::Open(Collection collection) {
       !GetStreamId(in, counters.max_deleted_id) || !GetVarint64(in, counters.entries_added) ||
       !GetStreamId(in, stream.first_id_) || !GetStreamId(in, stream.trim_hint_) ||
       !GetVarint64(in, stream.group_count_) || !GetVarint64(in, stream.last_group_number_) ||
-      !in.empty())
+      (opened.metadata.has(kDeferredRemoval) && !stream.DecodeExtension(in)) || !in.empty())
     return opened.Damaged("its metadata is malformed");
   if (counters.entries_added < stream.size() || stream.first_id_ > counters.last_id)
     return opened.Damaged("the counters in its metadata contradict each other");
   return stream;
 }
 
+bool Stream::DecodeExtension(std::string_view& in) {
+  if (!GetVarint64(in, groups_to_clean_) || groups_to_clean_ > group_count_) return false;
+  if (in.empty()) return groups_to_clean_ > 0;
+  return index_.emplace().Decode(in, size()) && index_->tail_after() <= last_id();
+}
+
+std::string StreamSignature(std::string_view metadata) {
+  const Result<Metadata> decoded = DecodeMetadata(metadata);
+  if (!decoded.ok() || decoded->type != Type::kStream) return {};
+  // The payload starts with these varints. Removals change only those that are false here.
+  constexpr bool kIsIncluded[] = {true,  true,                 // the last ID
+                                  false, false,                // the greatest deleted ID
+                                  true,                        // the entries added
+                                  false, false, false, false,  // the first ID and the trim hint
+                                  true,  true};                // the groups and their last number
+  std::string signature;
+  PutVarint64(signature, decoded->id);
+  std::string_view in = decoded->payload;
+  for (const bool is_included : kIsIncluded) {
+    std::uint64_t number = 0;
+    if (!GetVarint64(in, number)) return {};
+    if (is_included) PutVarint64(signature, number);
+  }
+  return signature;
+}
+
 Status Stream::Save() {
   RETURN_IF_ERROR(EnsureBody());
+  if (index_ && size() < limits_.indexed_entries_min / 4) RETURN_IF_ERROR(DropIndex());
   std::string& out = collection_.metadata.payload;
   out.clear();
   PutStreamId(out, counters_.last_id);
@@ -37,13 +64,35 @@ Status Stream::Save() {
   PutStreamId(out, trim_hint_);
   PutVarint64(out, group_count_);
   PutVarint64(out, last_group_number_);
+  const bool is_extended = index_ || groups_to_clean_ > 0;
+  collection_.metadata.Set(kDeferredRemoval, is_extended);
+  if (is_extended) PutVarint64(out, groups_to_clean_);
+  if (index_) index_->Encode(out);
   return collection_.Save();
 }
 
-Status Stream::ScanEntries(StreamRange range, ScanOrder order, const IdVisitor& visit) const {
+Status Stream::DropIndex() {
+  if (index_) RETURN_IF_ERROR(index_->DeleteRecords(collection_));
+  index_.reset();
+  return OkStatus();
+}
+
+IdRecords Stream::EntryRecords(ScanValues values) const {
   const StreamRange bounds{first_id_, size() == 1 ? first_id_ : last_id()};
-  return ScanIds(collection_, {collection_.KeyOf(Part::kStreamEntries), size(), bounds}, range,
-                 order, visit);
+  return {collection_.KeyOf(Part::kStreamEntries), size(), bounds, values};
+}
+
+Status Stream::ScanEntries(StreamRange range, ScanOrder order, const IdVisitor& visit) const {
+  return ScanIds(collection_, EntryRecords(ScanValues::kRead), range, order, visit);
+}
+
+Status Stream::VisitIds(StreamRange range, ScanOrder order,
+                        const std::function<bool(StreamId)>& visit) const {
+  return ScanIds(collection_, EntryRecords(ScanValues::kSkip), range, order,
+                 [&](StreamId id, std::string_view) -> Result<bool> {
+                   NoteScanStep();
+                   return visit(id);
+                 });
 }
 
 Status Stream::Visit(StreamRange range, ScanOrder order, const StreamEntryVisitor& visit) const {
@@ -75,15 +124,30 @@ Result<bool> Stream::Contains(StreamId id) const {
   return found;
 }
 
+Result<StreamSegment> Stream::FindSegment(
+    const std::function<bool(const StreamSegment&)>& is_wanted) const {
+  StreamSegment found{{}, 0, size()};
+  if (!index_) return found;
+  RETURN_IF_ERROR(index_->Visit(collection_, [&](const StreamSegment& segment) -> Result<bool> {
+    found = segment;
+    return !is_wanted(segment);
+  }));
+  return found;
+}
+
 Result<StreamId> Stream::IdAt(std::uint64_t rank) const {
-  const bool from_oldest = rank < size() / 2;
-  std::uint64_t to_skip = from_oldest ? rank : size() - 1 - rank;
+  ASSIGN_OR_RETURN(const StreamSegment segment, FindSegment([rank](const StreamSegment& next) {
+                     return rank < next.rank + next.count;
+                   }));
+  const std::uint64_t older = rank - segment.rank;
+  const bool from_oldest = older < segment.count / 2;
+  std::uint64_t to_skip = from_oldest ? older : segment.count - 1 - older;
   std::optional<StreamId> found;
-  RETURN_IF_ERROR(ScanEntries({}, from_oldest ? ScanOrder::kForward : ScanOrder::kReverse,
-                              [&](StreamId id, std::string_view) -> Result<bool> {
-                                if (to_skip-- == 0) found = id;
-                                return !found;
-                              }));
+  RETURN_IF_ERROR(VisitIds(segment.ids, from_oldest ? ScanOrder::kForward : ScanOrder::kReverse,
+                           [&](StreamId id) {
+                             if (to_skip-- == 0) found = id;
+                             return !found;
+                           }));
   if (!found) return collection_.Damaged("it has fewer entries than its metadata counts");
   return *found;
 }
@@ -114,6 +178,9 @@ Status Stream::Append(const StreamEntry& entry) {
   if (collection_.metadata.count++ == 0) first_id_ = entry.id;
   counters_.last_id = entry.id;
   ++counters_.entries_added;
+  if (index_) return index_->NoteAppended(collection_, entry.id, limits_.segment_entries);
+  if (size() >= limits_.indexed_entries_min && collection_.records().may_extend())
+    index_.emplace(entry.id);
   return OkStatus();
 }
 
@@ -121,13 +188,7 @@ Result<bool> Stream::Erase(StreamId id) {
   ASSIGN_OR_RETURN(const bool exists, Contains(id));
   if (!exists) return false;
   counters_.max_deleted_id = std::max(counters_.max_deleted_id, id);
-  if (id == first_id_) {
-    RETURN_IF_ERROR(RemoveOldest(1));
-    return true;
-  }
-  RETURN_IF_ERROR(
-      collection_.records().Delete(WithStreamId(collection_.KeyOf(Part::kStreamEntries), id)));
-  --collection_.metadata.count;
+  RETURN_IF_ERROR(RemoveAdjacent({&id, 1}));
   return true;
 }
 
@@ -139,6 +200,7 @@ Status Stream::SetCounters(const StreamCounters& counters) {
     if (counters.last_id < newest)
       return Error(Code::kInvalidArgument, "a stream cannot have an entry above its last ID");
     trim_hint_ = kMinStreamId;
+    if (index_ && counters.last_id < index_->tail_after()) RETURN_IF_ERROR(DropIndex());
   }
   counters_ = counters;
   return OkStatus();

@@ -48,6 +48,25 @@ Status CheckStreamEntries(const Stream& stream, StreamId trim_hint) {
   return OkStatus();
 }
 
+// Returns the number of records of the index.
+Result<std::uint64_t> CheckStreamIndex(const Stream& stream, const StreamIndex& index) {
+  std::uint64_t records = 0;
+  RETURN_IF_ERROR(
+      index.Visit(stream.collection(), [&](const StreamSegment& segment) -> Result<bool> {
+        std::uint64_t count = 0;
+        RETURN_IF_ERROR(stream.Visit(segment.ids, ScanOrder::kForward,
+                                     [&count](const StreamEntry&) -> Result<bool> {
+                                       ++count;
+                                       return true;
+                                     }));
+        if (count != segment.count)
+          return stream.collection().Damaged("its index contradicts its entries");
+        if (segment.ids.from != kMinStreamId && segment.ids.to <= index.tail_after()) ++records;
+        return true;
+      }));
+  return records;
+}
+
 }  // namespace
 
 Result<std::uint64_t> StreamGroup::Check() const {
@@ -75,7 +94,11 @@ Result<std::uint64_t> StreamGroup::Check() const {
   if (numbers.size() != consumer_count_)
     return collection().Damaged("a group's count of its consumers is wrong");
   if (owned != pending_.count) return collection().Damaged("a pending entry has no consumer");
-  return 1 + consumer_count_ + 2 * pending_.count;
+  std::uint64_t abandoned = 0;
+  RETURN_IF_ERROR(ScanAbandonedRange(UINT64_MAX, [&abandoned](StreamId, bool is_abandoned) {
+    if (is_abandoned) ++abandoned;
+  }));
+  return 1 + consumer_count_ + 2 * pending_.count + abandoned;
 }
 
 Status CheckStream(const Collection& collection) {
@@ -83,6 +106,11 @@ Status CheckStream(const Collection& collection) {
   if (!collection.is_stored()) return OkStatus();
   RETURN_IF_ERROR(CheckStreamEntries(stream, stream.trim_hint_));
   std::uint64_t expected = stream.size();
+  if (stream.index_) {
+    ASSIGN_OR_RETURN(const std::uint64_t segments, CheckStreamIndex(stream, *stream.index_));
+    expected += segments;
+  }
+  std::uint64_t groups_to_clean = 0;
   std::set<std::uint64_t> numbers;
   RETURN_IF_ERROR(StreamGroup::VisitAll(stream, [&](const StreamGroup& group) -> Result<bool> {
     RETURN_IF_ERROR(collection.records().Hold(kBytesPerNumberSeen));
@@ -90,9 +118,10 @@ Status CheckStream(const Collection& collection) {
       return collection.Damaged("the number of a group is not unique");
     ASSIGN_OR_RETURN(const std::uint64_t group_records, group.Check());
     expected += group_records;
+    if (group.abandoned_) ++groups_to_clean;
     return true;
   }));
-  if (numbers.size() != stream.group_count())
+  if (numbers.size() != stream.group_count() || groups_to_clean != stream.groups_to_clean_)
     return collection.Damaged("its count of groups is wrong");
   std::uint64_t found = 0;
   const std::uint64_t body = collection.metadata.id;

@@ -1,6 +1,7 @@
 // Implements the records of groups and consumers. stream_pending.cc has the pending entries.
 #include "types/stream/stream_group.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/coding.h"
@@ -75,6 +76,13 @@ Result<StreamConsumer> DecodeConsumer(const Collection& collection, std::string_
   return consumer;
 }
 
+// Returns whether the summary has counted so many removals that it is worth a seek to move its
+// lower bound past their tombstones.
+bool HasStaleLowerBound(const PendingSummary& summary) {
+  constexpr std::uint64_t kRemovalsPerSeek = 32;
+  return !summary.lowest_is_pending && summary.removals >= kRemovalsPerSeek;
+}
+
 // Returns whether an entry at or after `id` may have been deleted from the middle of the stream.
 bool MayHaveGapFrom(const Stream& stream, StreamId id) {
   const StreamId deleted = stream.counters().max_deleted_id;
@@ -99,15 +107,24 @@ std::string StreamGroup::Encode() const {
   PutVarint64(out, consumer_count_);
   PutVarint64(out, last_consumer_number_);
   PutPendingSummary(out, pending_);
+  if (!abandoned_) return out;
+  PutStreamId(out, abandoned_->ids.from);
+  PutStreamId(out, abandoned_->ids.to);
+  PutVarint64(out, abandoned_->last_old_consumer);
   return out;
 }
 
 Status StreamGroup::Decode(std::string_view value) {
   stored_ = value;
+  const auto get_abandoned = [&](Abandoned& abandoned) {
+    return GetStreamId(value, abandoned.ids.from) && GetStreamId(value, abandoned.ids.to) &&
+           GetVarint64(value, abandoned.last_old_consumer) && stream_->groups_to_clean_ > 0;
+  };
   if (!GetVarint64(value, number_) || !GetStreamId(value, last_delivered) ||
       !GetOptionalNumber(value, entries_read) || !GetVarint64(value, consumer_count_) ||
       !GetVarint64(value, last_consumer_number_) || !GetPendingSummary(value, pending_) ||
-      !value.empty() || number_ > stream_->last_group_number_)
+      (!value.empty() && !get_abandoned(abandoned_.emplace(Abandoned()))) || !value.empty() ||
+      number_ > stream_->last_group_number_)
     return collection().Damaged("the record of a group is malformed");
   return OkStatus();
 }
@@ -161,28 +178,36 @@ std::optional<std::int64_t> StreamGroup::Lag() const {
   const std::optional<std::uint64_t> read =
       is_counted ? entries_read : EntriesAddedUpTo(*stream_, last_delivered);
   if (!read) return std::nullopt;
-  return static_cast<std::int64_t>(added - *read);
+  return static_cast<std::int64_t>(added - std::min(added, *read));
 }
 
 void StreamGroup::Advance(StreamId id) {
   const bool is_counted = entries_read && last_delivered >= stream_->first_id() &&
                           !MayHaveGapFrom(*stream_, last_delivered);
-  entries_read = is_counted ? *entries_read + 1 : EntriesAddedUpTo(*stream_, id);
+  entries_read = is_counted ? std::min(*entries_read + 1, stream_->counters().entries_added)
+                            : EntriesAddedUpTo(*stream_, id);
   last_delivered = id;
+}
+
+Result<std::optional<StreamGroup::OpenConsumer>> StreamGroup::ReadConsumer(
+    std::string_view name) const {
+  std::optional<OpenConsumer> found;
+  Records& records = collection().records();
+  std::string value;
+  ASSIGN_OR_RETURN(const bool exists, records.Get(KeyOf(Section::kConsumers).append(name), value));
+  if (!exists) return found;
+  RETURN_IF_ERROR(records.Hold(sizeof(OpenConsumer) + 2 * name.size() + value.size()));
+  ASSIGN_OR_RETURN(StreamConsumer consumer, DecodeConsumer(collection(), name, value));
+  found = OpenConsumer{std::move(consumer), std::move(value)};
+  return found;
 }
 
 Result<StreamConsumer*> StreamGroup::FindConsumer(std::string_view name) {
   const auto open = open_consumers_.find(name);
   if (open != open_consumers_.end()) return &open->second.consumer;
-  Records& records = collection().records();
-  std::string value;
-  ASSIGN_OR_RETURN(const bool exists, records.Get(KeyOf(Section::kConsumers).append(name), value));
-  if (!exists) return static_cast<StreamConsumer*>(nullptr);
-  RETURN_IF_ERROR(records.Hold(sizeof(OpenConsumer) + 2 * name.size() + value.size()));
-  ASSIGN_OR_RETURN(StreamConsumer consumer, DecodeConsumer(collection(), name, value));
-  OpenConsumer& opened = open_consumers_[std::string(name)];
-  opened = {std::move(consumer), std::move(value)};
-  return &opened.consumer;
+  ASSIGN_OR_RETURN(std::optional<OpenConsumer> stored, ReadConsumer(name));
+  if (!stored) return static_cast<StreamConsumer*>(nullptr);
+  return &open_consumers_.emplace(name, *std::move(stored)).first->second.consumer;
 }
 
 Result<StreamConsumer*> StreamGroup::FindOrAddConsumer(std::string_view name,
@@ -196,11 +221,9 @@ Result<StreamConsumer*> StreamGroup::FindOrAddConsumer(std::string_view name,
 }
 
 Status StreamGroup::RemoveConsumer(StreamConsumer& consumer) {
-  RETURN_IF_ERROR(ScanIds(collection(), PendingRecordsOf(consumer), {}, ScanOrder::kForward,
-                          [this](StreamId id, std::string_view) { return Acknowledge(id); }));
-  if (consumer.pending.count != 0)
-    return collection().Damaged("a consumer has fewer pending entries than it counts");
+  RETURN_IF_ERROR(RemovePendingOf(consumer));
   RETURN_IF_ERROR(collection().records().Delete(KeyOf(Section::kConsumers) + consumer.name));
+  consumer_numbers_.erase(consumer.name);
   open_consumers_.erase(open_consumers_.find(consumer.name));
   --consumer_count_;
   has_written_ = true;
@@ -228,11 +251,11 @@ Status StreamGroup::PutIfChanged(const std::string& key, std::string value, std:
 
 Status StreamGroup::Save() {
   for (auto& [name, open] : open_consumers_) {
-    RETURN_IF_ERROR(RaiseLowerBound(open.consumer.pending, PendingRecordsOf(open.consumer)));
+    if (HasStaleLowerBound(open.consumer.pending)) RETURN_IF_ERROR(RaiseLowerBound(open.consumer));
     RETURN_IF_ERROR(PutIfChanged(KeyOf(Section::kConsumers) + name, EncodeConsumer(open.consumer),
                                  open.stored));
   }
-  RETURN_IF_ERROR(RaiseLowerBound(pending_, PendingRecords()));
+  if (HasStaleLowerBound(pending_)) RETURN_IF_ERROR(RaiseLowerBound());
   RETURN_IF_ERROR(PutIfChanged(GroupKey(collection(), name_), Encode(), stored_));
   return std::exchange(has_written_, false) ? stream_->Save() : OkStatus();
 }
@@ -240,8 +263,9 @@ Status StreamGroup::Save() {
 Status StreamGroup::Destroy() {
   Records& records = collection().records();
   RETURN_IF_ERROR(records.Delete(GroupKey(collection(), name_)));
-  if (consumer_count_ > 0)
+  if (consumer_count_ > 0 || abandoned_)
     RETURN_IF_ERROR(records.DeleteRange(DataKey(number_), DataKey(number_ + 1)));
+  SetAbandoned(kNoStreamIds);
   --stream_->group_count_;
   return stream_->Save();
 }

@@ -6,6 +6,9 @@
 //   1. A pending entry has two records: one under its ID, and one under its consumer and its ID.
 //   2. The group and each consumer count their pending entries and have bounds for their IDs.
 //   3. The number of a group or consumer is never used twice, so a new one has no tombstones.
+//   4. A record under an ID that no consumer has a record for is abandoned. The removal of a
+//      consumer with many pending entries leaves such records, all reads skip them, and CleanUp
+//      deletes them. They exist only in the range that the group's record names.
 //
 // To load a group, call Create, set its public fields, call FindOrAddConsumer and Assign for its
 // consumers and pending entries, and call Save.
@@ -59,6 +62,8 @@ class StreamGroup {
   static Result<StreamGroup> Create(Stream& stream, std::string_view name);
   // Visits the groups in the order of their names.
   static Status VisitAll(Stream& stream, const Visitor& visit);
+  // Deletes a bounded number of abandoned records, saves the stream, and schedules the next step.
+  static Status CleanUp(Stream& stream);
 
   const std::string& name() const { return name_; }
   std::uint64_t consumer_count() const { return consumer_count_; }
@@ -92,6 +97,9 @@ class StreamGroup {
   Status Assign(const PendingEntry& entry);
   // Removes a pending entry, and returns whether it existed.
   Result<bool> Acknowledge(StreamId id);
+  // Removes the pending entries in `range` that the stream contains. If the range has more than
+  // StreamLimits::pending_removals_max pending entries, it removes all of them.
+  Status DropPendingOfEntries(StreamRange range);
 
   // Writes the records that have changed, and the metadata of the stream. Writes nothing if nothing
   // has changed.
@@ -114,21 +122,46 @@ class StreamGroup {
     StreamConsumer consumer;
     std::string stored;  // the value of its record; empty if it has none yet
   };
+  struct Abandoned {
+    StreamRange ids;
+    // The consumers up to this number are older than the abandoned records, so none has the name
+    // of such a record.
+    std::uint64_t last_old_consumer = 0;
+  };
 
   StreamGroup(Stream& stream, std::string_view name) : stream_(&stream), name_(name) {}
 
   Collection& collection() const { return stream_->collection_; }
+  const StreamLimits& limits() const { return stream_->limits_; }
   std::string Encode() const;
   Status Decode(std::string_view value);
   std::string DataKey(std::uint64_t group_number) const;
   std::string KeyOf(Section section) const;
-  IdRecords PendingRecords() const;
+  std::string ConsumerPrefix(std::uint64_t consumer_number) const;
+  Result<std::optional<OpenConsumer>> ReadConsumer(std::string_view name) const;
   IdRecords PendingRecordsOf(const StreamConsumer& consumer) const;
   Result<PendingEntry> DecodePending(StreamId id, std::string_view value) const;
   Status TakeFromConsumer(const PendingEntry& entry);
   Status NoteRemoved(PendingSummary& summary, StreamId id) const;
-  Status RaiseLowerBound(PendingSummary& summary, const IdRecords& set) const;
+  Status RaiseLowerBound(StreamConsumer& consumer) const;
+  Status RaiseLowerBound();
   Status PutIfChanged(const std::string& key, std::string value, std::string& stored);
+
+  // stream_pending_removal.cc has the following functions.
+  Status RemovePendingOf(StreamConsumer& consumer);
+  Result<StreamRange> DeleteAbandonedOutsideBounds(StreamRange ids);
+  void SetAbandoned(StreamRange ids);
+  Status VisitCurrentConsumers(const std::function<Status(const StreamConsumer&)>& visit) const;
+  Status SummarizeConsumers();
+  Status DropRangeOf(StreamConsumer& consumer, StreamRange range);
+  Result<std::uint64_t> ConsumerNumber(const std::string& name) const;
+  Result<bool> IsAbandoned(const PendingEntry& entry) const;
+  Result<std::optional<StreamId>> FirstOwnedId(StreamRange range, ScanOrder order) const;
+  Status VisitPendingAmongAbandoned(StreamRange range, ScanOrder order,
+                                    const PendingVisitor& visit) const;
+  Status ScanAbandonedRange(std::uint64_t records,
+                            const std::function<void(StreamId, bool)>& visit) const;
+  Status DeleteSomeAbandoned();
 
   Stream* stream_;
   std::string name_;
@@ -136,8 +169,11 @@ class StreamGroup {
   std::uint64_t consumer_count_ = 0;
   std::uint64_t last_consumer_number_ = 0;
   PendingSummary pending_;
+  std::optional<Abandoned> abandoned_;
   std::string stored_;  // the value of the group's record; empty if it has none yet
   std::map<std::string, OpenConsumer, std::less<>> open_consumers_;
+  // The results of ConsumerNumber for the consumers that are not open.
+  mutable std::map<std::string, std::uint64_t, std::less<>> consumer_numbers_;
   bool has_written_ = false;  // since the metadata was last saved
 };
 

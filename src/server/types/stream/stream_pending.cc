@@ -28,26 +28,32 @@ Status StreamGroup::NoteRemoved(PendingSummary& summary, StreamId id) const {
   return OkStatus();
 }
 
-// Moves the lower bound past the tombstones of acknowledged entries. That needs a seek, so it waits
-// until several entries have been removed.
-Status StreamGroup::RaiseLowerBound(PendingSummary& summary, const IdRecords& set) const {
-  constexpr std::uint64_t kRemovalsPerSeek = 32;
-  if (summary.lowest_is_pending || summary.removals < kRemovalsPerSeek) return OkStatus();
-  return ScanIds(collection(), set, {}, ScanOrder::kForward,
+// Moves the consumer's lower bound to its lowest pending entry.
+Status StreamGroup::RaiseLowerBound(StreamConsumer& consumer) const {
+  PendingSummary& summary = consumer.pending;
+  return ScanIds(collection(), PendingRecordsOf(consumer), {}, ScanOrder::kForward,
                  [&summary](StreamId id, std::string_view) -> Result<bool> {
                    summary = {summary.count, {id, summary.bounds.to}, true, 0};
                    return false;
                  });
 }
 
-IdRecords StreamGroup::PendingRecords() const {
-  return {KeyOf(Section::kPending), pending_.count, pending_.bounds};
+// Moves the group's lower bound to its lowest pending entry.
+Status StreamGroup::RaiseLowerBound() {
+  return VisitPending({}, ScanOrder::kForward, [this](const PendingEntry& entry) -> Result<bool> {
+    pending_ = {pending_.count, {entry.id, pending_.bounds.to}, true, 0};
+    return false;
+  });
+}
+
+std::string StreamGroup::ConsumerPrefix(std::uint64_t consumer_number) const {
+  std::string prefix = KeyOf(Section::kByConsumer);
+  AppendBigEndian(prefix, consumer_number);
+  return prefix;
 }
 
 IdRecords StreamGroup::PendingRecordsOf(const StreamConsumer& consumer) const {
-  IdRecords set{KeyOf(Section::kByConsumer), consumer.pending.count, consumer.pending.bounds};
-  AppendBigEndian(set.prefix, consumer.number);
-  return set;
+  return {ConsumerPrefix(consumer.number), consumer.pending.count, consumer.pending.bounds};
 }
 
 Result<PendingEntry> StreamGroup::DecodePending(StreamId id, std::string_view value) const {
@@ -60,8 +66,9 @@ Result<PendingEntry> StreamGroup::DecodePending(StreamId id, std::string_view va
 
 Status StreamGroup::VisitPending(StreamRange range, ScanOrder order,
                                  const PendingVisitor& visit) const {
-  return ScanIds(collection(), PendingRecords(), range, order,
-                 [&](StreamId id, std::string_view value) -> Result<bool> {
+  if (abandoned_) return VisitPendingAmongAbandoned(range, order, visit);
+  return ScanIds(collection(), {KeyOf(Section::kPending), pending_.count, pending_.bounds}, range,
+                 order, [&](StreamId id, std::string_view value) -> Result<bool> {
                    ASSIGN_OR_RETURN(const PendingEntry entry, DecodePending(id, value));
                    return visit(entry);
                  });
@@ -75,6 +82,8 @@ Result<std::optional<PendingEntry>> StreamGroup::FindPending(StreamId id) const 
                    collection().records().Get(WithStreamId(KeyOf(Section::kPending), id), value));
   if (!exists) return found;
   ASSIGN_OR_RETURN(found, DecodePending(id, value));
+  ASSIGN_OR_RETURN(const bool is_abandoned, IsAbandoned(*found));
+  if (is_abandoned) found.reset();
   return found;
 }
 

@@ -18,7 +18,7 @@ namespace beachdb::types {
 namespace {
 
 // Holds one stream, and measures the tombstones at the start of forward scans in an engine that
-// never compacts.
+// never compacts. It allows no extensions; stream_removal_test.cc covers those.
 class StreamRecords final : public Records {
  public:
   Collection OpenCollection() {
@@ -63,6 +63,7 @@ class StreamRecords final : public Records {
   Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
   Random& random() override { return memory.random(); }
   InlineLimits inline_limits() const override { return {}; }
+  bool may_extend() const override { return false; }
 
   MemoryRecords memory{1};
   std::uint64_t scans = 0;
@@ -285,6 +286,22 @@ TEST(StreamTest, AQueueDoesNotScanTheTombstonesOfItsPast) {
   StreamGroup group = FindOrCreateGroup(stream, "g");
   ASSERT_TRUE(group.FindOrAddConsumer("c", 2).ok() && group.Save().ok());
   EXPECT_EQ(records.writes, writes) << "saving an unchanged group must write nothing";
+}
+
+TEST(StreamTest, LargeRemovalsWorkWithoutExtensions) {
+  StreamRecords records;
+  const StreamLimits limits{.indexed_entries_min = 4, .pending_removals_max = 2};
+  Stream stream = Stream::Open(records.OpenCollection(), limits).value();
+  StreamGroup group = FindOrCreateGroup(stream, "g");
+  for (std::uint64_t i = 1; i <= 20; ++i) {
+    AppendEntry(stream, {i, 0});
+    AssignEntry(group, {{i, 0}, i % 2 == 0 ? "a" : "b"});
+  }
+  for (const char* consumer : {"a", "b"}) {
+    ASSERT_TRUE(group.RemoveConsumer(*group.FindConsumer(consumer).value()).ok());
+    ASSERT_TRUE(group.Save().ok() && CheckStream(records.OpenCollection()).ok());
+    EXPECT_EQ(records.OpenCollection().metadata.extensions, 0);
+  }
 }
 
 TEST(StreamTest, CheckFindsEachMissingMalformedOrStrayRecord) {
