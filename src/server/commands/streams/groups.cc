@@ -1,4 +1,5 @@
 // XGROUP, which creates, changes and removes groups and consumers.
+#include <algorithm>
 #include <optional>
 
 #include "base/try.h"
@@ -34,6 +35,12 @@ Result<GroupOptions> ParseGroupOptions(const Call& call) {
   return parsed;
 }
 
+// A group cannot have read more entries than were ever added.
+std::optional<std::uint64_t> EntriesRead(const types::Stream& stream, const GroupOptions& options) {
+  if (!options.entries_read) return std::nullopt;
+  return std::min(*options.entries_read, stream.counters().entries_added);
+}
+
 Status CreateGroup(Call& call, types::Stream& stream, const GroupOptions& options) {
   if (call.args.size() > 8) return WrongSubcommandOptions(call, "XGROUP");
   types::StreamId id = stream.last_id();
@@ -44,7 +51,7 @@ Status CreateGroup(Call& call, types::Stream& stream, const GroupOptions& option
   if (existing) return InvalidArgument("BUSYGROUP Consumer Group name already exists");
   ASSIGN_OR_RETURN(types::StreamGroup group, types::StreamGroup::Create(stream, call.args[3]));
   group.last_delivered = id;
-  group.entries_read = options.entries_read;
+  group.entries_read = EntriesRead(stream, options);
   RETURN_IF_ERROR(group.Save());
   RETURN_IF_ERROR(call.Notify(kStreamEvent, "xgroup-create", call.args[2]));
   return call.ReplyOk();
@@ -57,7 +64,8 @@ Status SetGroupId(Call& call, types::Stream& stream, const GroupOptions& options
   if (call.args[4] != "$") {
     ASSIGN_OR_RETURN(group.last_delivered, ParseStreamBound(call.args[4]));
   }
-  group.entries_read = options.entries_read;
+  group.entries_read = EntriesRead(stream, options);
+  call.service.waiters.NoteGroupMoved(call.args[2]);
   RETURN_IF_ERROR(group.Save());
   RETURN_IF_ERROR(call.Notify(kStreamEvent, "xgroup-setid", call.args[2]));
   return call.ReplyOk();

@@ -1,5 +1,7 @@
 #include "service/write/waiters.h"
 
+#include "types/stream/stream.h"
+
 namespace beachdb::service {
 namespace {
 
@@ -49,6 +51,7 @@ bool Waiters::Remove(const Pipeline& pipeline) {
   if (parked_.erase(&pipeline) == 0) return false;
   ForEachAwaitedKey(pipeline, [&](std::string_view key) {
     queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order});
+    if (!signatures_.empty() && !AwaitsStream(key)) ForgetSignature(key);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
   if (!pipeline.is_forwarded()) blocked_clients.Subtract();
@@ -74,14 +77,35 @@ void Waiters::MarkReady(std::string_view from, std::optional<std::string_view> t
     const auto [key, type, order] = next->first;
     if (to ? !to->empty() && key >= *to : key != from) return;
     ++changes_;
+    ForgetSignature(key);
     if (untouched_.emplace(key, type).second) ready_.push_back({std::string(key), type});
     next = queues_.upper_bound({key, type, UINT64_MAX});
   }
 }
 
+bool Waiters::AwaitsStream(std::string_view key) const {
+  const auto first = queues_.lower_bound({key, types::Type::kStream, 0});
+  if (first == queues_.end()) return false;
+  const auto& [awaited, type, order] = first->first;
+  return type == types::Type::kStream && awaited == key;
+}
+
+void Waiters::ForgetSignature(std::string_view key) {
+  if (const auto found = signatures_.find(key); found != signatures_.end())
+    signatures_.erase(found);
+}
+
 void Waiters::NoteWrite(const Change& change) {
   if (change.what == Change::What::kDeleteRange) return MarkReady(change.key, change.value);
-  if (change.what <= Change::What::kDelete) MarkReady(change.key, std::nullopt);
+  if (change.what > Change::What::kDelete) return;
+  const bool may_be_stream =
+      change.is_metadata && types::TypeOfMetadata(change.value) == types::Type::kStream;
+  if (!may_be_stream || !AwaitsStream(change.key)) return MarkReady(change.key, std::nullopt);
+  std::string signature = types::StreamSignature(change.value);
+  const auto seen = signatures_.find(change.key);
+  if (seen != signatures_.end() && seen->second == signature) return;
+  MarkReady(change.key, std::nullopt);
+  if (!signature.empty()) signatures_.emplace(change.key, std::move(signature));
 }
 
 void Waiters::NoteAllChanged() { MarkReady("", ""); }

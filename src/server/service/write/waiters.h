@@ -55,8 +55,12 @@ class Waiters {
   // Removes and returns the pipelines that `selects` chooses, in the order in which they began.
   std::vector<PipelineRef> RemoveIf(const std::function<bool(const Pipeline&)>& selects);
 
-  // Marks the queues that a write may concern as ready.
+  // Marks the queues that a write may concern as ready. A write that leaves the signature of a
+  // stream unchanged, such as an acknowledgement, concerns no waiter.
   void NoteWrite(const Change& change);
+  // Makes the next write of the stream `key` concern its waiters, because one of its groups may
+  // have entries to deliver again.
+  void NoteGroupMoved(std::string_view key) { ForgetSignature(key); }
   // Marks all queues as ready. The sequencer calls it when writes that waiters have seen are
   // undone.
   void NoteAllChanged();
@@ -75,6 +79,8 @@ class Waiters {
   };
 
   void MarkReady(std::string_view from, std::optional<std::string_view> to);
+  bool AwaitsStream(std::string_view key) const;
+  void ForgetSignature(std::string_view key);
 
   std::map<Place, PipelineRef> queues_;  // The keys point into the pipelines.
   // For each waiter, the value of changes_ when it last ran. A waiter with many keys thus runs once
@@ -84,6 +90,9 @@ class Waiters {
   std::deque<Ready> ready_;
   // The queues in ready_ of which no waiter has been returned yet.
   std::set<std::pair<std::string, types::Type>> untouched_;
+  // For some awaited streams, the signature (see types/stream/stream.h) that all their waiters have
+  // seen or are about to see.
+  std::map<std::string, std::string, std::less<>> signatures_;
   std::uint64_t last_order_ = 0;
   Charge charge_;
 
