@@ -97,7 +97,7 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"xgroup", "setid", -5, kDocWrites, "key group id|$ [ENTRIESREAD count]", "Sets the ID after which a group delivers entries.", kEditsValue, "O(1)"},
     {"xgroup", "destroy", 4, kDocWrites, "key group", "Removes a group with its consumers and pending entries.", "RW delete", "O(1)"},
     {"xgroup", "createconsumer", 5, kDocWrites, "key group consumer", "Adds a consumer to a group.", "RW insert", "O(1)"},
-    {"xgroup", "delconsumer", 5, kDocWrites, "key group consumer", "Removes a consumer with its pending entries.", "RW delete", "O(m) for m pending entries of the consumer"},
+    {"xgroup", "delconsumer", 5, kDocWrites, "key group consumer", "Removes a consumer with its pending entries.", "RW delete", "O(m) for m pending entries of the consumer; above 4,096, O(c) for c consumers"},
     {"xgroup", "help", 2, 0, "", kHelpSummary},
     {"xinfo", "stream", -3, kDocReads, "key [FULL [COUNT count]]", "Describes a stream. FULL adds its entries, groups and consumers.", kReadsValue, "O(1); with FULL, O(m) for m returned items"},
     {"xinfo", "groups", 3, kDocReads, "key", "Describes the groups of a stream.", kReadsValue, "O(g) for g groups"},

@@ -17,6 +17,9 @@ Family StreamFamily() {
   // The clocks of the servers differ, so an entry is either idle for much less than 1,000 seconds,
   // or XCLAIM has made it idle for much longer.
   const std::string idle = " 0|0|1000000";
+  constexpr int kRedis82 = 802;
+  const std::string policy = " KEEPREF|DELREF|ACKED|ACKED?";
+  const std::string ids = " IDS 1,<id>|3,<id>,<id>,<id>|2,<id>";
   Family family;
   family.rows = {
       {"XADD <stream> <new-id> <member> <value>"},
@@ -30,6 +33,14 @@ Family StreamFamily() {
       {"XDEL <stream> <id> <id>? <id>?"},
       {"XTRIM <stream> MAXLEN,<count>|MAXLEN,=,20|MINID,<id>|MAXLEN,5,LIMIT,1"},
       {"XTRIM <stream> MAXLEN,~,0|MAXLEN,~,10|MINID,~,<last-id> LIMIT,300?", kChoice, kTrimSome},
+      // With ACKED and another MAXLEN, the result in Redis depends on the bounds of its nodes.
+      Since(kRedis82, {"XTRIM <stream> MINID,<id>|MINID,<id>|MAXLEN,0" + policy}),
+      Since(kRedis82, {"XTRIM <stream> MAXLEN <count> KEEPREF|DELREF"}),
+      Since(kRedis82, {"XADD <stream>" + policy + " MINID <id> <new-id> a 1"}),
+      Since(kRedis82, {"XDELEX <stream>" + policy + ids}),
+      Since(kRedis82, {"XACKDEL <stream> <group>" + policy + ids}),
+      {"XDELEX no-stream IDS 1 1", kPattern, R"(\[:-1\])"},
+      {"XACKDEL no-stream g IDS 1 1", kPattern, R"(\[:-1\])"},
       {"XSETID <stream> <last-id> ENTRIESADDED,1000|ENTRIESADDED,1? MAXDELETEDID,<id>?"},
       {"XREAD COUNT,<count>? BLOCK,1? STREAMS <stream> 0|$|<id>"},
       {"XREAD COUNT,2? STREAMS <stream> <stream> 0|$|<id> 0|>|<id>"},
@@ -60,6 +71,8 @@ Family StreamFamily() {
       {"XRANGE <r> - +"},
       {"XREVRANGE <r> + -"},
       {"XDEL <w> 1"},
+      {"XDELEX <w> IDS 1 1"},
+      {"XACKDEL <w> g IDS 1 1"},
       {"XTRIM <w> MAXLEN 0"},
       {"XSETID <w> 1"},
       {"XREAD COUNT 1 STREAMS <r> <r> 0 0"},

@@ -59,6 +59,7 @@ inline constexpr const char* kConstantCollectionRows =
     // Streams.
     "XADD x * f v|XLEN x|XRANGE x 1100 + COUNT 1|XDEL x 600-0|XTRIM x MAXLEN 1190|XSETID x 9999|"
     "XACK x g 600-0|XCLAIM x g other 0 600-0|XGROUP CREATE x other 0|XINFO STREAM x|XPENDING x g|"
+    "XDELEX x DELREF IDS 1 600-0|XACKDEL x g ACKED IDS 1 600-0|"
     // Any type.
     "DEL h l s z x|RENAME z a|MOVE l 1|EXPIRE s 100|SET h v|MEMORY USAGE z|BEACH.SWEEP BODIES 0|"
     "EVALSHA 0000000000000000000000000000000000000000 0|"

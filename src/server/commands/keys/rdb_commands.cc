@@ -13,6 +13,7 @@
 #include "commands/option_parser.h"
 #include "commands/strings/string_reader.h"
 #include "commands/table.h"
+#include "commands/work_discount.h"
 #include "rdb/payload.h"
 #include "rdb_keys/read_value.h"
 #include "rdb_keys/write_value.h"
@@ -29,7 +30,10 @@ Status DumpCollection(Call& call, const Value& metadata) {
                    types::Collection::Open(call.records(), {call.args[1], metadata.bytes}));
   const std::uint64_t bytes_max = call.service.settings.max_request_size;
   std::string payload;
+  // The format of a stream needs each entry and each pending entry twice.
+  WorkDiscount discount(call, collection.metadata.type == types::Type::kStream ? 8 : 1);
   RETURN_IF_ERROR(rdb_keys::WritePayload(collection, [&](std::string_view piece) -> Status {
+    discount.Apply();
     if (payload.size() + piece.size() > bytes_max) {
       call.service.metrics.too_large.Add();
       return call.AsLimit(

@@ -172,9 +172,11 @@ Status XAutoClaim(Call& call) {
   std::int64_t attempts = count * kAttemptsPerEntry;
   std::vector<types::StreamId> dropped;
   types::StreamId cursor;
+  DeliveryBudget budget(call);
   RETURN_IF_ERROR(group.VisitPending(
       range, ScanOrder::kForward, [&](const types::PendingEntry& entry) -> Result<bool> {
-        if (attempts-- == 0 || std::cmp_equal(claimer.claimed() + dropped.size(), count)) {
+        if (attempts-- == 0 || std::cmp_equal(claimer.claimed() + dropped.size(), count) ||
+            budget.is_spent()) {
           cursor = entry.id;
           return false;
         }
@@ -186,6 +188,7 @@ Status XAutoClaim(Call& call) {
         } else if (claimer.IsIdleEnough(entry)) {
           RETURN_IF_ERROR(claimer.Claim(entry));
         }
+        budget.NoteEntry(call.args[3]);
         return true;
       }));
   RETURN_IF_ERROR(claimer.Finish());

@@ -6,6 +6,7 @@
 #include "commands/option_parser.h"
 #include "commands/streams/stream_commands.h"
 #include "commands/streams/stream_steps.h"
+#include "commands/work_discount.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -22,6 +23,7 @@ class TrimOptions {
  public:
   // Consumes one option, and returns false if the next argument does not start one.
   Result<bool> Take(const Call& call, OptionParser& options) {
+    if (TakeReferencePolicy(options, policy_)) return true;
     if (options.TakeValue("limit")) {
       ASSIGN_OR_RETURN(limit_, call.Integer(options.index()));
       if (*limit_ < 0) return InvalidArgument("The LIMIT argument must be >= 0.");
@@ -61,13 +63,21 @@ class TrimOptions {
       return InvalidArgument("syntax error, LIMIT cannot be used without the special ~ option");
     if (trim_ && limit_ != 0)
       trim_->limit = static_cast<std::uint64_t>(limit_.value_or(kDefaultLimit));
+    if (trim_ && policy_) trim_->references = *policy_;
     return trim_;
   }
 
  private:
   std::optional<types::StreamTrim> trim_;
   std::optional<std::int64_t> limit_;
+  std::optional<types::ReferencePolicy> policy_;
 };
+
+// A trim that failed would fail again as the backlog grows, so its scans count little.
+Result<std::uint64_t> TrimStream(Call& call, types::Stream& stream, const types::StreamTrim& trim) {
+  WorkDiscount discount(call, /*divisor=*/64);
+  return stream.Trim(trim, [&discount] { discount.Apply(); });
+}
 
 Result<WantedId> ParseWantedId(std::string_view text) {
   if (text == "*") return WantedId();
@@ -138,7 +148,7 @@ Status XAdd(Call& call) {
   RETURN_IF_ERROR(stream.Append({id, fields}));
   std::uint64_t trimmed = 0;
   if (trim) {
-    ASSIGN_OR_RETURN(trimmed, stream.Trim(*trim));
+    ASSIGN_OR_RETURN(trimmed, TrimStream(call, stream, *trim));
   }
   RETURN_IF_ERROR(stream.Save());
   RETURN_IF_ERROR(call.Notify(kStreamEvent, "xadd", call.args[1]));
@@ -154,7 +164,7 @@ Status XTrim(Call& call) {
   }
   ASSIGN_OR_RETURN(const std::optional<types::StreamTrim> trim, trim_options.Finish(call));
   ASSIGN_OR_RETURN(types::Stream stream, OpenStream(call, 1));
-  ASSIGN_OR_RETURN(const std::uint64_t trimmed, stream.Trim(*trim));
+  ASSIGN_OR_RETURN(const std::uint64_t trimmed, TrimStream(call, stream, *trim));
   if (trimmed > 0) {
     RETURN_IF_ERROR(stream.Save());
     RETURN_IF_ERROR(call.Notify(kStreamEvent, "xtrim", call.args[1]));

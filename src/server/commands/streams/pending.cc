@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "commands/streams/stream_commands.h"
 #include "commands/streams/stream_steps.h"
+#include "commands/work_discount.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -71,7 +72,10 @@ Status XPending(Call& call) {
 
   const std::size_t mark = call.reply.mark();
   std::int64_t written = 0;
+  // With IDLE, a short reply can need all pending entries.
+  WorkDiscount discount(call, /*divisor=*/4);
   const auto write = [&](const types::PendingEntry& entry) -> Result<bool> {
+    discount.Apply();
     const auto idle_ms = static_cast<std::int64_t>(MsSince(call, entry.delivered_at_ms));
     if (idle_ms < idle_ms_min) return true;
     WriteStreamId(call.reply.Array(4), entry.id).Bytes(entry.consumer).Integer(idle_ms);

@@ -131,7 +131,8 @@ Result<bool> HasEntryAfter(const types::Stream& stream, types::StreamId id) {
 
 // Writes the entries that the group has not delivered yet, and returns their number.
 Result<std::uint64_t> DeliverNewEntries(Call& call, const StreamReadOptions& options,
-                                        const types::Stream& stream, types::StreamGroup& group) {
+                                        const types::Stream& stream, types::StreamGroup& group,
+                                        DeliveryBudget& budget) {
   std::uint64_t delivered = 0;
   types::PendingEntry pending{{}, std::string(options.consumer), NowMs(call)};
   RETURN_IF_ERROR(stream.Visit(IdsAfter(group.last_delivered), ScanOrder::kForward,
@@ -140,7 +141,8 @@ Result<std::uint64_t> DeliverNewEntries(Call& call, const StreamReadOptions& opt
                                  group.Advance(entry.id);
                                  pending.id = entry.id;
                                  if (options.needs_ack) RETURN_IF_ERROR(group.Assign(pending));
-                                 return ++delivered < options.count && !call.reply.overflowed();
+                                 budget.NoteEntry(options.consumer);
+                                 return ++delivered < options.count && !budget.is_spent();
                                }));
   return delivered;
 }
@@ -148,7 +150,8 @@ Result<std::uint64_t> DeliverNewEntries(Call& call, const StreamReadOptions& opt
 // Writes the consumer's pending entries above `after`, and returns their number.
 Result<std::uint64_t> DeliverAgain(Call& call, const StreamReadOptions& options,
                                    const types::Stream& stream, types::StreamGroup& group,
-                                   const types::StreamConsumer& consumer, types::StreamId after) {
+                                   const types::StreamConsumer& consumer, types::StreamId after,
+                                   DeliveryBudget& budget) {
   std::uint64_t delivered = 0;
   RETURN_IF_ERROR(group.VisitPendingOf(
       consumer, IdsAfter(after), [&](const types::PendingEntry& pending) -> Result<bool> {
@@ -160,7 +163,8 @@ Result<std::uint64_t> DeliverAgain(Call& call, const StreamReadOptions& options,
           RETURN_IF_ERROR(
               group.Assign({id, pending.consumer, NowMs(call), pending.deliveries + 1}));
         }
-        return ++delivered < options.count && !call.reply.overflowed();
+        budget.NoteEntry(options.consumer);
+        return ++delivered < options.count && !budget.is_spent();
       }));
   return delivered;
 }
@@ -180,14 +184,14 @@ Result<std::optional<types::StreamId>> ParseGroupReadId(std::string_view text) {
   return after;
 }
 
-// Runs XREADGROUP for the key in argument i.
+// Runs XREADGROUP for the key in argument i. It delivers one entry even if the budget is spent.
 Status ReadForGroup(Call& call, const StreamReadOptions& options, std::size_t i,
-                    StreamsReply& reply) {
+                    StreamsReply& reply, DeliveryBudget& budget) {
   ASSIGN_OR_RETURN(types::Stream stream, OpenStream(call, i));
   ASSIGN_OR_RETURN(types::StreamGroup group,
                    OpenGroup(stream, *options.group, " in XREADGROUP with GROUP option"));
   ASSIGN_OR_RETURN(const auto after, ParseGroupReadId(call.args[i + options.keys]));
-  // A waiter that finds nothing must not write, because each write makes all waiters run again.
+  // A waiter that finds nothing must not write, because each write needs a sync.
   if (!call.wait_memo().empty()) {
     ASSIGN_OR_RETURN(const bool has_new, HasEntryAfter(stream, group.last_delivered));
     if (!has_new) return OkStatus();
@@ -195,8 +199,8 @@ Status ReadForGroup(Call& call, const StreamReadOptions& options, std::size_t i,
   ASSIGN_OR_RETURN(types::StreamConsumer* const consumer,
                    OpenConsumer(call, call.args[i], group, options.consumer));
   ASSIGN_OR_RETURN(const std::uint64_t delivered,
-                   after ? DeliverAgain(call, options, stream, group, *consumer, *after)
-                         : DeliverNewEntries(call, options, stream, group));
+                   after ? DeliverAgain(call, options, stream, group, *consumer, *after, budget)
+                         : DeliverNewEntries(call, options, stream, group, budget));
   if (after || delivered > 0) reply.EndStream(call.args[i], delivered);
   if (delivered == 0) {
     NoteEmptyPoll(call, *consumer);
@@ -245,8 +249,9 @@ Status XRead(Call& call) {
 Status XReadGroup(Call& call) {
   ASSIGN_OR_RETURN(const StreamReadOptions options, ParseStreamReadOptions(call));
   StreamsReply reply(call.reply);
+  DeliveryBudget budget(call);
   for (std::size_t k = 0; k < options.keys; ++k)
-    RETURN_IF_ERROR(ReadForGroup(call, options, options.first_key + k, reply));
+    RETURN_IF_ERROR(ReadForGroup(call, options, options.first_key + k, reply, budget));
   if (!reply.empty() || !options.blocks) return reply.Finish();
   return call.Block({.type = types::Type::kStream, .or_removal = true, .memo = "waited"});
 }

@@ -13,6 +13,9 @@ Status XRange(Call& call);
 Status XRevRange(Call& call);
 Status XSetId(Call& call);
 Status XTrim(Call& call);
+// deletions.cc
+Status XAckDel(Call& call);
+Status XDelEx(Call& call);
 // reads.cc
 Status XRead(Call& call);
 Status XReadGroup(Call& call);

@@ -1,5 +1,6 @@
 #include "commands/streams/stream_steps.h"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <string>
@@ -76,6 +77,19 @@ Result<std::int64_t> ParseIntegerOr(std::string_view text, std::string_view erro
   return InvalidArgument(std::string(error));
 }
 
+bool TakeReferencePolicy(OptionParser& options, std::optional<types::ReferencePolicy>& policy) {
+  using enum types::ReferencePolicy;
+  if (policy) return false;
+  if (options.TakeFlag("keepref")) {
+    policy = kKeep;
+  } else if (options.TakeFlag("delref")) {
+    policy = kDelete;
+  } else if (options.TakeFlag("acked")) {
+    policy = kSpare;
+  }
+  return policy.has_value();
+}
+
 Error WrongSubcommandOptions(const Call& call, std::string_view command_in_capitals) {
   return InvalidArgument(
       fmt::format("unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
@@ -120,6 +134,16 @@ void NoteEmptyPoll(const Call& call, types::StreamConsumer& consumer) {
   const bool is_first = consumer.active_at_ms == consumer.seen_at_ms;
   if (MsSince(call, consumer.seen_at_ms) >= (is_first ? kFirstIntervalMs : kIntervalMs))
     consumer.seen_at_ms = NowMs(call);
+}
+
+DeliveryBudget::DeliveryBudget(const Call& call)
+    : reply_(call.reply),
+      end_(reply_.mark() + std::min<std::uint64_t>(call.service.settings.max_request_size / 4,
+                                                   call.service.settings.client_memory / 16)) {}
+
+void DeliveryBudget::NoteEntry(std::string_view consumer) {
+  constexpr std::uint64_t kBytesPerEntry = 1024;  // the work and memory for its records
+  counted_ += kBytesPerEntry + consumer.size();
 }
 
 protocol::Reply& WriteStreamId(protocol::Reply& reply, types::StreamId id) {

@@ -4,8 +4,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
+#include "commands/option_parser.h"
 #include "service/call.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_group.h"
@@ -22,6 +24,8 @@ Result<types::StreamRange> ParseStreamRange(std::string_view start, std::string_
 types::StreamRange IdsAfter(types::StreamId id);
 // Parses an integer, and returns `error` as the message if it is malformed.
 Result<std::int64_t> ParseIntegerOr(std::string_view text, std::string_view error);
+// Consumes KEEPREF, DELREF or ACKED, unless `policy` is already set. Returns whether it did.
+bool TakeReferencePolicy(OptionParser& options, std::optional<types::ReferencePolicy>& policy);
 // Returns the start of an argument for an error message, which must not grow with the request.
 std::string_view NameInError(std::string_view name);
 // Returns the error for a subcommand of XGROUP or XINFO that has wrong options.
@@ -41,6 +45,22 @@ Result<types::StreamConsumer*> OpenConsumer(Call& call, std::string_view key,
 // Records an attempt to read or claim entries that has found none. To spare most such polls a
 // write, it leaves a recent seen-time unchanged.
 void NoteEmptyPoll(const Call& call, types::StreamConsumer& consumer);
+
+// Ends a delivery or claim of very many entries early. The command then stays well within its
+// limits, and holds the other writers only briefly.
+class DeliveryBudget {
+ public:
+  explicit DeliveryBudget(const Call& call);
+
+  // Counts an entry, whose reply has been written, for the consumer of this name.
+  void NoteEntry(std::string_view consumer);
+  bool is_spent() const { return reply_.overflowed() || reply_.mark() + counted_ >= end_; }
+
+ private:
+  const protocol::Reply& reply_;
+  const std::uint64_t end_;
+  std::uint64_t counted_ = 0;
+};
 
 inline std::uint64_t NowMs(const Call& call) { return static_cast<std::uint64_t>(call.now_ms()); }
 // Returns the milliseconds since `then_ms`, or 0 if the clock has gone back.
