@@ -104,7 +104,7 @@ void CommandRewriter::RewriteStreamTrim(protocol::Arguments command) {
       ++i;
     } else if (option == "limit" && has_value) {
       i += 2;
-    } else if (option == "nomkstream") {
+    } else if (option == "nomkstream" || option == "delref" || option == "acked") {
       words_.push_back(command[i++]);
     } else if ((option == "maxlen" || option == "minid") && has_value) {
       words_.push_back(command[i++]);

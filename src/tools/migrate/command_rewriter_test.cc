@@ -49,6 +49,8 @@ TEST(CommandRewriterTest, TheFormsOfAllVersionsBecomeCommandsOfBeachd) {
       {"HSETEX k FIELDS 2 f v", "the number of fields is invalid"},
       {"XADD k KEEPREF MAXLEN = 5 LIMIT 9 1-0 limit 3", "XADD k MAXLEN 5 1-0 limit 3"},
       {"XTRIM k MINID = 1-0 LIMIT 9", "XTRIM k MINID 1-0"},
+      {"XADD k ACKED MAXLEN = 5 LIMIT 9 1-0 f v", "XADD k ACKED MAXLEN 5 1-0 f v"},
+      {"XTRIM k DELREF MINID = 1-0 LIMIT 9", "XTRIM k DELREF MINID 1-0"},
       {"SCRIPT LOAD text", ""},
       {"FUNCTION LOAD text", "BeachDB has no Redis functions"},
   };
