@@ -19,7 +19,7 @@ enum Extension : std::uint8_t {
   kLongNames = 1,        // A field or member is too long to be part of a key.
   kFieldTtls = 2,        // Fields of the hash have TTLs.
   kStringChunks = 4,     // The body holds the chunks of a string. Every Type::kString has this bit.
-  kDeferredRemoval = 8,  // The body still holds records of elements that were removed.
+  kDeferredRemoval = 8,  // The body holds records of removed elements, or the index of a stream.
 };
 inline constexpr std::uint8_t kKnownExtensions =
     kLongNames | kFieldTtls | kStringChunks | kDeferredRemoval;
