@@ -5,6 +5,7 @@
 #   Compiler.cmake   compiler settings: warnings, sanitizers and invariant checks
 #   Packages.cmake   third-party libraries, each as one beachdb_pkg_* target
 #   RaftShim.cmake   the Rust crate around raft-rs, which only the server links
+#   Lua.cmake        Lua 5.1.5 with our patches, which only the server links
 #   Layers.cmake     one static library per layer, linked only to its allowed dependencies
 #   WebPage.cmake    the page of the inspector, which is built from web/ and embedded
 #   Programs.cmake   beachd and the programs in src/tools/*/*_main.cc
@@ -46,6 +47,7 @@ include(Packages)
 include(Layers)
 if(NOT BEACHDB_LIBRARY_ALONE)
   include(RaftShim)
+  include(Lua)
   include(WebPage)
 endif()
 if(BEACHDB_PROGRAMS)

@@ -155,17 +155,18 @@ check-instructions: ## bench-instructions, after a test of its script
 .PHONY: lint-tools
 lint-tools: ## install what make lint needs
 	@scripts/setup/install-packages check
+	@scripts/setup/install-rust
 	@scripts/setup/install-npm-packages bindings/node build/node-package
 	@scripts/setup/install-python-tools
 
 .PHONY: lint
 lint: lint-tools ## clang-tidy and the thread-safety analysis on what has changed; each public header alone
-	@scripts/build --configure clang all_verify_interface_header_sets
+	@scripts/build --configure clang all_verify_interface_header_sets beachdb_lua_sources
 	@scripts/check/check-cpp
 
 .PHONY: lint-alone
 lint-alone: lint-tools ## parse every source file and header alone, with the compiler of the fuzzers
-	@scripts/build --configure clang all_verify_interface_header_sets
+	@scripts/build --configure clang all_verify_interface_header_sets beachdb_lua_sources
 	@scripts/check/check-cpp --alone
 
 .PHONY: bench-program
@@ -334,6 +335,7 @@ scale: ## load 10 million records, verify and scan them; checks memory and stall
 .PHONY: fuzz
 fuzz: ## run one fuzz target, T=table SECONDS=60; without T each of them
 	@scripts/setup/install-packages check
+	@scripts/setup/install-rust
 	@scripts/build fuzz $(if $(T),$(T:_fuzz=)_fuzz,fuzzers)
 	@scripts/fuzz $(or $(SECONDS),60) $(T)
 

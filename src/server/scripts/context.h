@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "base/random.h"
 #include "beachdb/result.h"

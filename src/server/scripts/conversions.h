@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 #include "protocol/reply.h"
 

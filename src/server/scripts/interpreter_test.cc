@@ -146,6 +146,15 @@ TEST_F(InterpreterTest, GarbageDoesNotCountAgainstTheMemoryLimit) {
             ":1");
 }
 
+// The order depends on the hash of each string. It is that of Redis, which hashes every byte.
+TEST_F(InterpreterTest, PairsVisitsLongKeysInTheOrderOfRedis) {
+  EXPECT_EQ(
+      Eval("local t = {a = 1, bb = 1, [('x'):rep(40) .. 1] = 1, [('y'):rep(50)] = 1, "
+           "[('z'):rep(33)] = 1, [('abc'):rep(30)] = 1, [('de'):rep(40)] = 1} "
+           "local sizes = {} for key in pairs(t) do sizes[#sizes + 1] = #key end return sizes"),
+      "*7 :1 :2 :80 :41 :90 :33 :50");
+}
+
 TEST_F(InterpreterTest, AnErrorOfTheHostCannotBeCaught) {
   for (const std::string call :
        {"redis.pcall('cold')", "pcall(redis.call, 'cold')",
@@ -206,7 +215,10 @@ TEST_F(InterpreterTest, PatternsMatchAsInLuasOwnLibrary) {
   Random random(seed);
   const std::unique_ptr<lua_State, void (*)(lua_State*)> reference(luaL_newstate(), lua_close);
   lua_State* const lua = reference.get();
-  luaL_openlibs(lua);
+  for (const lua_CFunction open : {luaopen_base, luaopen_string, luaopen_table}) {
+    lua_pushcclosure(lua, open, 0);
+    lua_call(lua, 0, 0);
+  }
   ASSERT_EQ(luaL_loadstring(lua, script.c_str()), 0);
   for (int round = 0; round < 500; ++round) {
     std::string subject, pattern;

@@ -1,12 +1,14 @@
 // Opens the library cjson. It allocates outside Lua and cannot be interrupted, so its input is
 // measured before each call. Its options are reset before each script.
 #include <algorithm>
+#include <climits>
 #include <cstddef>
 #include <cstdint>
 #include <initializer_list>
 #include <string_view>
 
 #include "scripts/context.h"
+#include "scripts/interpreter.h"
 #include "scripts/libraries.h"
 
 extern "C" {
@@ -15,6 +17,9 @@ extern "C" {
 
 namespace beachdb::scripts {
 namespace {
+
+// cjson computes its sizes in an int, and reserves six bytes for each byte of a string.
+static_assert(6 * kMemoryLimitMax < INT_MAX);
 
 constexpr const char* kJsonRegistryKey = "cjson";
 

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 namespace beachdb::scripts {
 

@@ -5,7 +5,7 @@
 // check for proxies.
 #pragma once
 
-#include <lua5.1/lua.hpp>
+#include <lua.hpp>
 
 namespace beachdb::scripts {
 
