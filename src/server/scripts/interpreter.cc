@@ -103,6 +103,7 @@ Interpreter::Interpreter(std::string_view redis_version)
     OpenStandardLibraries(lua_);
     OpenJson(lua_);
     OpenMessagePack(lua_);
+    OpenStruct(lua_);
     OpenServerLibrary(lua_, redis_version);
     ProtectGlobals(lua_);
     globals_ = luaL_ref(lua_, LUA_REGISTRYINDEX);

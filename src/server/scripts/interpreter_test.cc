@@ -191,6 +191,52 @@ TEST_F(InterpreterTest, MessagePackUsesTheShortestFormat) {
   }
 }
 
+TEST_F(InterpreterTest, StructPacksAndUnpacksAsInRedis) {
+  const char* const kCases[][3] = {
+      {"bBhH", "-1, 255, -2, 65535", "fffffeffffff"},
+      {">i2 <I3", "-2, 70000", "fffe701101"},
+      {">i3", "-2", "fffffe"},
+      {"lLT", "-2^63, 2^63, 1", "000000000000008000000000000000800100000000000000"},
+      {">i10", "258", "00000000000000000102"},
+      {">fd", "1.5, -1.5", "3fc00000bff8000000000000"},
+      {"!bi", "1, 2", "0100000002000000"},
+      {"!2bxbc3i", "1, 2, 'abc', 3", "01000261626303000000"},
+      {"sc2s", "'ab', 'cd', ''", "616200636400"},
+  };
+  for (const auto& [format, values, hex] : kCases) {
+    EXPECT_EQ(Eval("local values = {" + std::string(values) +
+                       "} local s = struct.pack(ARGV[1], unpack(values)) "
+                       "local again = {struct.unpack(ARGV[1], s)} "
+                       "assert(table.remove(again) == #s + 1 and #again == #values) "
+                       "for i = 1, #values do assert(again[i] == values[i]) end "
+                       "assert(ARGV[1]:find('s') or struct.size(ARGV[1]) == #s) "
+                       "assert(not pcall(struct.unpack, ARGV[1], s:sub(1, -2))) "
+                       "return {ok = s:gsub('.', function(c) "
+                       "return ('%02x'):format(c:byte()) end)}",
+                   {format}),
+              "+" + std::string(hex))
+        << format;
+  }
+  EXPECT_EQ(Eval("return {struct.unpack('Bc0', struct.pack('xBc0', 2, 'abc'), 2)}"), "*2 $2 ab :5");
+  const char* const kErrors[][2] = {
+      {"pack('c3', 'a')", "string too short"},
+      {"pack('i')", "number expected"},
+      {"pack('=')", "invalid format option '='"},
+      {"size('i33')", "larger than limit of 32"},
+      {"size('c99999999999')", "integral size overflow"},
+      {"size('!3')", "not a power of 2"},
+      {"size('c0')", "'c0' has no fixed size"},
+      {"unpack('c0', '1')", "needs a previous size"},
+      {"unpack('bc0', '\\255a')", "data string too short"},
+      {"unpack('dc0', struct.pack('d', 0/0))", "data string too short"},
+      {"unpack('b', 'a', 0)", "offset must be 1 or greater"},
+      {"unpack('!h', 'abcd', -1)", "data string too short"},
+      {"unpack(('b'):rep(9000), ('a'):rep(9000))", "too many results"},
+  };
+  for (const auto& [call, error] : kErrors)
+    EXPECT_THAT(Eval("return struct." + std::string(call)), HasSubstr(error)) << call;
+}
+
 TEST_F(InterpreterTest, PatternsMatchAsInLuasOwnLibrary) {
   const std::string script = R"(
     local s, p, start = ...

@@ -17,6 +17,7 @@ void OpenJson(lua_State* lua);
 // Restores the default options of cjson if a script has changed them.
 void ResetJson(lua_State* lua);
 void OpenMessagePack(lua_State* lua);
+void OpenStruct(lua_State* lua);
 // Opens the library that has the two names `redis` and `server`.
 void OpenServerLibrary(lua_State* lua, std::string_view redis_version);
 

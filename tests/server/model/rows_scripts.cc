@@ -27,6 +27,8 @@ const Words& SampleScripts() {
       "return {cjson.encode({tonumber(ARGV[2]), {a = 'b'}}), cjson.decode('[1,\"x\"]')}",
       "local packed = cmsgpack.pack({ARGV[1], tonumber(ARGV[2]), 0.5}) "
       "return {packed, cmsgpack.unpack(packed), bit.bxor(ARGV[2], 255), redis.sha1hex(ARGV[1])}",
+      "local packed = struct.pack('>dLc0!4bi', 0.5, #ARGV[1], ARGV[1], -1, ARGV[2]) "
+      "return {packed, struct.unpack('>dLc0!4bi', packed)}",
       "undeclared = 1",
   };
   return kScripts;
