@@ -30,10 +30,12 @@ void* Context::Allocate(void* context, void* block, std::size_t old_size, std::s
 
 bool Context::Admits(std::size_t more) {
   if (host == nullptr) return true;
-  if (more > bytes_left()) {
+  if (more > memory_max_ || bytes_ + more > refuse_at_) {
     StopForMemory();
     return must_allocate;
   }
+  if (bytes_ + more > collect_at_ && collected_state != nullptr)
+    lua_requestgc(collected_state, CollectIfNeeded);
   // Counting allocations bounds every library function whose time is proportional to its result.
   constexpr std::uint64_t kAllocationWork = 32;
   Count(kAllocationWork + more);
@@ -49,13 +51,15 @@ void Context::Begin(Host& run_host, std::size_t memory_max) {
   unreported_ = 0;
   memory_max_ = memory_max;
   bytes_max_ = bytes_ + memory_max;
+  refuse_at_ = bytes_max_ + memory_max;
   NoteCollection();
 }
 
 Status Context::End() {
   Report();
   host = nullptr;
-  bytes_max_ = collect_at_ = SIZE_MAX;
+  collected_state = nullptr;
+  bytes_max_ = refuse_at_ = collect_at_ = SIZE_MAX;
   constexpr std::size_t kKeptBytes = 32u << 10;
   if (buffer.capacity() > kKeptBytes) std::string().swap(buffer);
   if (numbers.capacity() > kKeptBytes) std::string().swap(numbers);
@@ -69,7 +73,7 @@ void Context::Stop(const Error& error) {
   // A library function cannot see that the run has stopped, so let its allocations fail soon. The
   // margin lets most functions finish, which keeps the state usable.
   constexpr std::size_t kMargin = 4u << 20;
-  bytes_max_ = std::min(bytes_max_, bytes_ + kMargin);
+  refuse_at_ = std::min(refuse_at_, bytes_ + kMargin);
 }
 
 void Context::StopForMemory() {
@@ -87,6 +91,7 @@ bool Context::Report() {
 }
 
 void Context::NoteCollection() {
+  if (bytes_ > bytes_max_) StopForMemory();
   collect_at_ = bytes_ + std::max(bytes_left() / 2, memory_max_ / 16);
 }
 
@@ -113,15 +118,21 @@ void RaiseIfStopped(lua_State* lua) {
 void RequireMemory(lua_State* lua, std::uint64_t bytes) {
   Context& context = ContextOf(lua);
   if (bytes <= context.bytes_left()) return;
-  context.StopForMemory();
+  CollectGarbage(lua);
+  if (bytes > context.bytes_left()) context.StopForMemory();
   RaiseIfStopped(lua);
 }
 
 void CollectGarbage(lua_State* lua) {
   Context& context = ContextOf(lua);
-  Spend(lua, context.bytes() / 2);
+  context.Count(context.bytes() / 2);
   lua_gc(lua, LUA_GCCOLLECT, 0);
   context.NoteCollection();
+}
+
+void CollectIfNeeded(lua_State* lua) {
+  const Context& context = ContextOf(lua);
+  if (context.NeedsCollection() && !context.stopped()) CollectGarbage(lua);
 }
 
 bool PushField(lua_State* lua, std::string_view name, int type) {

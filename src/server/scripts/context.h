@@ -32,7 +32,8 @@ class Context {
   // The allocator of the Lua state. `context` points to its Context.
   static void* Allocate(void* context, void* block, std::size_t old_size, std::size_t new_size);
 
-  // Starts a run that may allocate `memory_max` more bytes.
+  // Starts a run that may keep `memory_max` more bytes. Lua 5.1 cannot collect garbage during an
+  // allocation, so the limit applies after a collection, and allocations fail only at twice that.
   void Begin(Host& run_host, std::size_t memory_max);
   // Ends the run, and returns the error that stopped it, if any.
   Status End();
@@ -50,10 +51,11 @@ class Context {
   bool Report();
 
   std::size_t bytes() const { return bytes_; }
+  std::size_t memory_max() const { return memory_max_; }
   std::size_t bytes_left() const { return bytes_ < bytes_max_ ? bytes_max_ - bytes_ : 0; }
   // Returns whether the run is close enough to its memory limit to need a full garbage collection.
-  // Lua 5.1 does not collect by itself when an allocation fails.
   bool NeedsCollection() const { return bytes_ > collect_at_; }
+  // Stops the run if it still exceeds its memory limit.
   void NoteCollection();
   // Returns whether an allocation has ever failed. The state is then not used for another run.
   bool has_refused() const { return has_refused_; }
@@ -61,6 +63,7 @@ class Context {
   BlockPool blocks;
   Host* host = nullptr;  // null between runs
   // The fields below are reset for each run.
+  lua_State* collected_state = nullptr;  // null while allocations must not request a collection
   protocol::Dialect dialect = protocol::Dialect::kResp2;  // see redis.setresp
   std::optional<Random> random;
   int error_line = 0;
@@ -89,6 +92,7 @@ class Context {
   std::uint64_t unreported_ = 0;
   std::size_t bytes_ = 0;
   std::size_t bytes_max_ = SIZE_MAX;
+  std::size_t refuse_at_ = SIZE_MAX;
   std::size_t collect_at_ = SIZE_MAX;
   std::size_t memory_max_ = 0;
   bool has_refused_ = false;
@@ -110,9 +114,12 @@ void RaiseIfStopped(lua_State* lua);
 inline void Spend(lua_State* lua, std::uint64_t units) {
   if (!ContextOf(lua).Count(units)) RaiseIfStopped(lua);
 }
-// Stops the run and raises an error unless `bytes` more bytes fit into the memory limit.
+// Stops the run and raises an error unless `bytes` more bytes fit into the memory limit. It may
+// collect garbage.
 void RequireMemory(lua_State* lua, std::uint64_t bytes);
+// These two functions may stop the run, but raise no error.
 void CollectGarbage(lua_State* lua);
+void CollectIfNeeded(lua_State* lua);
 
 inline void PushString(lua_State* lua, std::string_view bytes) {
   lua_pushlstring(lua, bytes.empty() ? "" : bytes.data(), bytes.size());

@@ -35,8 +35,8 @@ bool RunProtected(lua_State* lua, Body body) {
 void CountInstructions(lua_State* lua, lua_Debug* /*event*/) {
   Context& context = ContextOf(lua);
   context.Count(kHookInstructions * kInstructionWork);
+  CollectIfNeeded(lua);  // A loop that only grows a table reaches no step of Lua's collector.
   if (!context.Report()) RaiseIfStopped(lua);
-  if (context.NeedsCollection()) CollectGarbage(lua);
 }
 
 // Gives the compiler its input in pieces, so that a limit can end a slow compilation.
@@ -149,6 +149,7 @@ Result<Outcome> Interpreter::Run(const Script& script, const Invocation& invocat
                                  protocol::Reply& reply) {
   CHECK(invocation.memory_max <= kMemoryLimitMax);
   context_->Begin(invocation.host, invocation.memory_max);
+  context_->collected_state = lua_;
   lua_sethook(lua_, CountInstructions, LUA_MASKCOUNT, kHookInstructions);
   Outcome outcome = Outcome::kErrorReply;
   const bool replied = RunProtected(lua_, [&] {

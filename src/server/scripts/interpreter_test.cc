@@ -144,6 +144,26 @@ TEST_F(InterpreterTest, GarbageDoesNotCountAgainstTheMemoryLimit) {
   EXPECT_EQ(Eval("local kept = {} for i = 1, 700 do kept[i] = string.rep('k', 1000) .. i end "
                  "for i = 1, 3000 do local s = kept[1] .. i end return 1"),
             ":1");
+  // Each of these steps allocates a large part of the limit in a few instructions.
+  const std::string large(300'000, 'x');
+  for (const std::string step :
+       {"ARGV[1] .. i", "string.rep('y', 3e5 + i)", "redis.call(ARGV[1] .. i)", "ARGV[1]:sub(i)",
+        "cjson.encode({ARGV[1], i})", "cmsgpack.pack(ARGV[1], i)",
+        "struct.pack('si', ARGV[1], i)"}) {
+    interpreter_.reset();
+    EXPECT_EQ(Eval("for i = 1, 20 do local size = #(" + step + ") end return 1", {large}), ":1")
+        << step;
+  }
+}
+
+TEST_F(InterpreterTest, MemoryThatIsKeptCountsAgainstTheLimit) {
+  work_max_ = UINT64_MAX;
+  for (const char* script : {"local t = {} for i = 1, 1e5 do t[i] = i end",
+                             "local t = {} for i = 1, 2e4 do t[i] = {} end",
+                             "local s = ('x'):rep(4e5) local a, b, c = s .. 1, s .. 2, s .. 3"}) {
+    interpreter_.reset();
+    EXPECT_THAT(Eval(script), HasSubstr("(script-memory)")) << script;
+  }
 }
 
 // The order depends on the hash of each string. It is that of Redis, which hashes every byte.

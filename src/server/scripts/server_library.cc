@@ -50,7 +50,7 @@ const char* CollectArguments(lua_State* lua, Context& context) {
 // Runs the command in Context::args, and leaves its reply in Context::buffer.
 void RunCollectedCommand(Context& context) {
   context.buffer.clear();
-  protocol::Reply reply(context.buffer, context.dialect, context.bytes_left());
+  protocol::Reply reply(context.buffer, context.dialect, context.memory_max());
   const Status done = context.host->RunCommand(context.args, reply);
   if (!done.ok()) context.Stop(done.error());
   if (reply.overflowed()) context.StopForMemory();

@@ -75,6 +75,7 @@ int ControlCollector(lua_State* lua) {
                                              "restart", "setpause", "setstepmul", nullptr};
   const std::string_view option = kOptions[luaL_checkoption(lua, 1, "collect", kOptions)];
   if (option == "collect" || option == "step") CollectGarbage(lua);
+  RaiseIfStopped(lua);
   if (option == "step") {
     lua_pushboolean(lua, 1);
   } else {
