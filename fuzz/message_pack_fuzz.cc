@@ -47,6 +47,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   std::string out;
   protocol::Reply reply(out, protocol::Dialect::kResp2);
   const auto outcome = interpreter.Run(**script, invocation, reply);
-  CHECK(outcome.ok() && *outcome == scripts::Outcome::kValue);
+  CHECK(outcome.ok() ? *outcome == scripts::Outcome::kValue
+                     : outcome.error().message().find("nested tables") != std::string::npos);
   return 0;
 }

@@ -76,6 +76,11 @@ void Context::Stop(const Error& error) {
   refuse_at_ = std::min(refuse_at_, bytes_ + kMargin);
 }
 
+void Context::StopAtLimit(std::string_view what) {
+  Stop(Error(Code::kNotSupported,
+             "ERR the script " + std::string(what) + ", and its writes were undone"));
+}
+
 void Context::StopForMemory() {
   if (stop_) return;
   Stop(Error(Code::kNotSupported,
@@ -111,6 +116,12 @@ void RaiseIfStopped(lua_State* lua) {
   Context& context = ContextOf(lua);
   context.must_allocate = false;
   if (!context.stopped()) return;
+  lua_pushnil(lua);
+  Raise(lua);
+}
+
+void RaiseLimit(lua_State* lua, std::string_view what) {
+  ContextOf(lua).StopAtLimit(what);
   lua_pushnil(lua);
   Raise(lua);
 }

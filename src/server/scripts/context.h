@@ -40,6 +40,7 @@ class Context {
 
   // Stops the run. The script cannot catch this error. Only the first error is kept.
   void Stop(const Error& error);
+  void StopAtLimit(std::string_view what);
   void StopForMemory();
   bool stopped() const { return stop_.has_value(); }
   // Counts work, and reports it to the host in batches. Returns false if the run has stopped.
@@ -76,6 +77,7 @@ class Context {
     bool changed = true;
     double sparse_ratio = 0;
     double sparse_safe = 0;
+    double depth_max = 0;
   } json;
 
   // Temporary storage for C functions. Their contents are invalid once Lua code has run.
@@ -110,6 +112,8 @@ inline Context& ContextOf(lua_State* lua) {
 [[noreturn]] void Raise(lua_State* lua, const char* message);
 // Raises an error if the run has stopped. Every function that catches errors must call it.
 void RaiseIfStopped(lua_State* lua);
+// Stops the run at a limit that Redis does not have. `what` says what the script has done.
+[[noreturn]] void RaiseLimit(lua_State* lua, std::string_view what);
 // Counts work, and raises an error if the run has stopped.
 inline void Spend(lua_State* lua, std::uint64_t units) {
   if (!ContextOf(lua).Count(units)) RaiseIfStopped(lua);

@@ -134,9 +134,23 @@ TEST_F(InterpreterTest, NoScriptOutlastsItsLimits) {
     EXPECT_EQ(Eval("return 1"), ":1");
   }
   EXPECT_THAT(Eval("local t = {} t[1] = t cjson.encode(t)"), HasSubstr("excessive nesting"));
-  EXPECT_THAT(Eval("cmsgpack.unpack(string.rep('\\145', 2000))"), HasSubstr("nested"));
-  EXPECT_THAT(Eval("string.find(string.rep('a', 999), string.rep('a?', 999))"),
-              HasSubstr("pattern too complex"));
+}
+
+// A script that is written for Redis does not expect these errors, so it must not continue.
+TEST_F(InterpreterTest, OnlyTheLimitsThatRedisAlsoHasCanBeCaught) {
+  const std::string deep = "local t = {} for i = 1, 1500 do t = {t} end ";
+  const auto guarded = [this](const std::string& code) {
+    return Eval("return (pcall(function() " + code + " end))");
+  };
+  for (const std::string& code :
+       std::vector<std::string>{"cmsgpack.unpack(string.rep('\\145', 2000))",
+                                "string.find(string.rep('a', 999), string.rep('a?', 999))",
+                                deep + "cjson.encode_max_depth(2000) cjson.encode(t)"})
+    EXPECT_THAT(guarded(code), testing::MatchesRegex("stopped: .* were undone")) << code;
+  for (const std::string& code :
+       std::vector<std::string>{deep + "cjson.encode(t)", "unpack({}, 1, 9000)",
+                                "local function f() string.gsub('a', 'a', f) end f()"})
+    EXPECT_EQ(guarded(code), "_") << code;
 }
 
 TEST_F(InterpreterTest, GarbageDoesNotCountAgainstTheMemoryLimit) {

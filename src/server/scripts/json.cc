@@ -45,7 +45,10 @@ void MeasureValue(lua_State* lua, int depth, std::uint64_t& bytes) {
     const auto needs_escape = [](unsigned char c) { return c < ' ' || c == 127; };
     size += text.size() + 5 * std::count_if(text.begin(), text.end(), needs_escape);
   } else if (type == LUA_TTABLE) {
-    if (depth > kNestingMax) luaL_error(lua, "Cannot serialise, excessive nesting (%d)", depth);
+    const Context::JsonOptions& options = ContextOf(lua).json;
+    if (depth > options.depth_max)
+      luaL_error(lua, "Cannot serialise, excessive nesting (%d)", depth);
+    if (depth > kNestingMax) RaiseLimit(lua, "encoded more than 1000 nested tables");
     luaL_checkstack(lua, 4, "Cannot serialise, excessive nesting");
     double count = 0, last_index = 0;
     for (lua_pushnil(lua); lua_next(lua, -2) != 0; ++count) {
@@ -56,7 +59,6 @@ void MeasureValue(lua_State* lua, int depth, std::uint64_t& bytes) {
         last_index = std::max(last_index, lua_tonumber(lua, -1));
     }
     // An array has a null for each gap, unless the options reject it as too sparse.
-    const Context::JsonOptions& options = ContextOf(lua).json;
     if (options.sparse_ratio == 0 ||
         last_index <= std::max(options.sparse_safe, count * options.sparse_ratio))
       size += 5 * static_cast<std::uint64_t>(std::clamp(last_index - count, 0.0, 0x1p40));
@@ -118,6 +120,12 @@ int SetSparseArrayOption(lua_State* lua) {
   return results;
 }
 
+int SetDepthOption(lua_State* lua) {
+  const int results = SetJsonOption(lua);
+  ContextOf(lua).json.depth_max = lua_tonumber(lua, -1);
+  return results;
+}
+
 void WrapJsonFunction(lua_State* lua, const char* name, lua_CFunction wrapper) {
   lua_getfield(lua, -1, name);
   lua_getupvalue(lua, -1, 1);
@@ -133,9 +141,10 @@ void OpenJson(lua_State* lua) {
   lua_call(lua, 0, 1);
   WrapJsonFunction(lua, "encode", EncodeJson);
   WrapJsonFunction(lua, "decode", DecodeJson);
+  WrapJsonFunction(lua, "encode_max_depth", SetDepthOption);
   WrapJsonFunction(lua, "encode_sparse_array", SetSparseArrayOption);
   for (const char* name : {"decode_invalid_numbers", "decode_max_depth", "encode_invalid_numbers",
-                           "encode_keep_buffer", "encode_max_depth", "encode_number_precision"})
+                           "encode_keep_buffer", "encode_number_precision"})
     WrapJsonFunction(lua, name, SetJsonOption);
   // cjson.new would return functions without these wrappers.
   lua_pushnil(lua);

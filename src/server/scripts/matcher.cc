@@ -101,7 +101,8 @@ bool Matcher::MatchRepetition() {
     while (now_.subject < longest && Accepts(item, now_.subject)) ++now_.subject;
     if (now_.subject <= shortest) return now_.subject == shortest;
   }
-  if (choice_count_ == kChoicesMax) Raise(lua_, "pattern too complex");
+  if (choice_count_ == kChoicesMax)
+    RaiseLimit(lua_, "used a pattern with more than 200 repetitions");
   choices_[choice_count_++] = {now_, item_offset, shortest};
   return true;
 }

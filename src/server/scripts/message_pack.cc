@@ -141,7 +141,7 @@ class Unpacker {
 
   // Decodes one value and pushes it.
   void PushValue(int depth) {
-    if (depth > kNestingMax) Raise(lua_, "Too many nested values in input.");
+    if (depth > kNestingMax) RaiseLimit(lua_, "unpacked more than 1000 nested tables");
     luaL_checkstack(lua_, 3, "too many values to unpack; use unpack_one or unpack_limit");
     Spend(lua_, 2 * kValueWork);
     const auto marker = static_cast<int>(TakeNumber(1));

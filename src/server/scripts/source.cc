@@ -73,8 +73,9 @@ std::optional<Digest> Digest::Parse(std::string_view text) {
 
 Result<Source> ParseSource(std::string_view text) {
   if (text.size() > kSourceBytesMax) {
-    return InvalidSource("a script may have at most " + FormatBytes(kSourceBytesMax) +
-                         ": pass its data as arguments");
+    return Error(Code::kNotSupported, "ERR a script may have at most " +
+                                          FormatBytes(kSourceBytesMax) +
+                                          ": pass its data as arguments");
   }
   // Lua does not verify bytecode, which starts with this byte.
   if (text.starts_with('\x1b'))

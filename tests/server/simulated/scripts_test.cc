@@ -78,7 +78,10 @@ SIM_TEST(ScriptsTest, AnErrorKeepsEarlierWritesButALimitUndoesThem) {
   EXPECT_THAT(Ask(Eval(write + "pcall(function() while true do end end)")),
               HasSubstr("(script-time)"));
   EXPECT_THAT(Ask(Eval(write + "pcall(string.rep, 'x', 2e6)")), HasSubstr("(script-memory)"));
+  EXPECT_THAT(Ask(Eval(write + "pcall(string.find, ('a'):rep(300), ('a?'):rep(300))")),
+              HasSubstr("200 repetitions"));
   Ask("CONFIG SET max-request-size 16kb");
+  EXPECT_THAT(Ask(Eval(write + "return string.rep('x', 2e4)")), HasSubstr("(max-request-size)"));
   EXPECT_THAT(Ask(Eval(write + "redis.pcall('SET', 'b', string.rep('x', 2e4))")),
               HasSubstr("(max-request-size)"));
   EXPECT_EQ(Ask("GET a"), R"("x")");
