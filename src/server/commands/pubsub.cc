@@ -129,7 +129,7 @@ class ListChannels final : public Task {
     const Channels& channels = call.service.channels;
     for (auto at = channels.From(next_); at && at->kind == next_.kind && !call.reply_unwanted();
          at = channels.From(next_)) {
-      call.work() += kEntryWork + at->name.size();
+      RETURN_IF_ERROR(call.Spend(kEntryWork + at->name.size()));
       const std::optional<bool> matches = glob_.Matches(call, at->name);
       if (!matches) return false;
       if (*matches && call.user().May(Right::kRead, at->name)) {

@@ -21,7 +21,7 @@ Status RunSlowLogCommand(Call& call) {
   std::deque<SlowRequest> latest = call.service.slow_log.Latest();
   if (subcommand == "len") return call.ReplyInteger(std::ssize(latest));
   if (subcommand == "reset") {
-    call.service.slow_log.Reset();
+    call.AfterCommit([&slow_log = call.service.slow_log] { slow_log.Reset(); });
     return call.ReplyOk();
   }
   if (call.args.size() > 3) return WrongArity("slowlog|get");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -9,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "protocol/double_text.h"
 #include "scripts/context.h"
 
 namespace beachdb::scripts {
@@ -69,7 +71,9 @@ void WriteError(Reply& reply, std::string_view text) {
   reply.Failure(Code::kInvalidArgument, std::string(text));
 }
 void WriteStatus(Reply& reply, std::string_view text) { reply.Word(OnOneLine(text)); }
-void WriteDouble(Reply& reply, double number) { reply.Double(fmt::format("{}", number)); }
+void WriteDouble(Reply& reply, double number) {
+  reply.Double(std::isnan(number) ? "nan" : protocol::DoubleText(number).view());
+}
 void WriteBigNumber(Reply& reply, std::string_view digits) {
   reply.dialect() == Dialect::kResp3 ? reply.Raw("(").Raw(OnOneLine(digits)).Raw("\r\n")
                                      : reply.Bytes(OnOneLine(digits));

@@ -83,7 +83,13 @@ void WriteScriptError(protocol::Reply& reply, std::string_view prefix, std::stri
 void WriteRaisedError(lua_State* lua, const Script& script, protocol::Reply& reply) {
   std::string_view prefix = "ERR ", text = "unknown error";
   if (lua_istable(lua, -1) && PushField(lua, "err", LUA_TSTRING)) prefix = "";
-  if (lua_isstring(lua, -1) != 0) text = StringAt(lua, -1);
+  if (lua_isstring(lua, -1) != 0) {
+    text = StringAt(lua, -1);
+  } else if (lua_isboolean(lua, -1)) {
+    text = lua_toboolean(lua, -1) != 0 ? "true" : "false";
+  } else if (!lua_istable(lua, -1)) {
+    text = luaL_typename(lua, -1);
+  }
   WriteScriptError(reply, prefix, text, script, ContextOf(lua).error_line);
 }
 

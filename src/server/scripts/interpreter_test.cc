@@ -69,6 +69,8 @@ TEST_F(InterpreterTest, ValuesBecomeReplies) {
       {"return {verbatim_string = {format = 'txt', string = 'a'}}", "=5 txt:a"},
       {"return redis.error_reply('oops')", "-ERR oops"},
       {"return redis.call(2^53 - 1, 0.1, -1/0)", "*3 $16 9007199254740991 $3 0.1 $4 -inf"},
+      {"return {redis.call(1e-5, 1e-7, 1e21), {double = 1e-5}}",
+       "*2 *3 $7 0.00001 $4 1e-7 $5 1e+21 ,0.00001"},
       {"return redis.call(1700000000.5)", "*1 $12 1700000000.5"},
       {"local t = {} for i = 1, 7999 do t[i] = '' end return #redis.call('x', unpack(t))", ":8000"},
       {"return redis.REDIS_VERSION_NUM == 0x070204 and server.REDIS_VERSION", "$5 7.2.4"},
@@ -78,6 +80,8 @@ TEST_F(InterpreterTest, ValuesBecomeReplies) {
       {"return {xpcall(function() error('a', 0) end, string.upper)}", "*2 _ $1 A"},
   };
   for (const auto& [script, reply] : kCases) EXPECT_EQ(Eval(script), reply) << script;
+  EXPECT_THAT(Eval("error(nil)"), StartsWith("-ERR nil script: "));
+  EXPECT_THAT(Eval("error(true)"), StartsWith("-ERR true script: "));
   EXPECT_THAT(Eval("#!lua\n\nerror('a')"),
               testing::MatchesRegex("-ERR user_script:3: a script: .{40}, on @user_script:3."));
 }

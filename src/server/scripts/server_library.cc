@@ -1,4 +1,5 @@
 // Implements the library that scripts know as `redis` or `server`.
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
@@ -6,8 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include <fmt/format.h>
-
+#include "protocol/double_text.h"
 #include "scripts/context.h"
 #include "scripts/conversions.h"
 #include "scripts/libraries.h"
@@ -40,7 +40,7 @@ const char* CollectArguments(lua_State* lua, Context& context) {
     const double number = lua_tonumber(lua, i);
     const std::optional<std::int64_t> integer = ExactInteger(number);
     char* const end = integer ? std::to_chars(unused, unused + kNumberSize, *integer).ptr
-                              : fmt::format_to(unused, "{}", number);
+                              : std::ranges::copy(protocol::DoubleText(number).view(), unused).out;
     context.args.emplace_back(unused, end);
     unused = end;
   }

@@ -19,6 +19,8 @@ namespace {
 bool IsAllowedInScripts(const CommandSpec& spec) {
   if (spec.has(kScripting) || spec.has(kNotInScripts)) return false;
   if (spec.is(Special::kSelect) || spec.is(Special::kPing) || spec.is(Special::kSet)) return true;
+  // These run outside the sequencer only so that they do not wait for it.
+  if (spec.name == "pubsub" || spec.name == "slowlog") return true;
   // The other special commands control transactions or the state of the connection.
   return spec.is(Special::kNone) &&
          (IsBatchable(spec.route) || (spec.route == Route::kScan && spec.has(kInMulti)));
@@ -78,6 +80,14 @@ Status ScriptHost::Select(Arguments args, protocol::Reply& reply) {
   return Call::Replied(reply.Ok());
 }
 
+void ScriptHost::FreezeTime(protocol::Reply& reply, std::size_t mark) {
+  if (!time_micros_) time_micros_ = call_.service.clock.WallMicros();
+  reply.Rewind(mark);
+  reply.Array(2)
+      .Bytes(std::to_string(*time_micros_ / 1'000'000))
+      .Bytes(std::to_string(*time_micros_ % 1'000'000));
+}
+
 Status ScriptHost::RunCommand(Arguments args, protocol::Reply& reply) {
   const CommandSpec* const spec = call_.service.commands.Find(args[0]);
   if (spec == nullptr)
@@ -87,10 +97,12 @@ Status ScriptHost::RunCommand(Arguments args, protocol::Reply& reply) {
     metrics.rejected.Add();
     return Call::Replied(reply.Failure(callable.error()));
   }
+  const std::size_t mark = reply.mark();
   Status done = spec->is(Special::kSelect) ? Select(args, reply)
                                            : call_.RunNested(*spec, args, database_, reply);
   if (!done.ok() && EndsEnclosingCommand(done.error())) return done;
   metrics.calls.Add();
+  if (done.ok() && spec->name == "time") FreezeTime(reply, mark);
   if (done.ok()) return done;
   metrics.failed.Add();
   return Call::Replied(reply.Failure(done.error()));

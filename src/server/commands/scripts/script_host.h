@@ -2,7 +2,9 @@
 // may call, runs them, and enforces the limits on work and time.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "scripts/host.h"
@@ -26,11 +28,14 @@ class ScriptHost final : public scripts::Host {
  private:
   Status CheckCallable(const CommandSpec& spec, Arguments args) const;
   Status Select(Arguments args, protocol::Reply& reply);
+  // Replaces the reply of TIME, which starts at `mark`, so that it does not change within a script.
+  void FreezeTime(protocol::Reply& reply, std::size_t mark);
 
   Call& call_;
   const std::uint64_t began_nanos_;
   const std::uint64_t began_work_;
   std::uint8_t database_;  // SELECT changes it for this script only.
+  std::optional<std::uint64_t> time_micros_;
   bool may_write_ = true;
 };
 

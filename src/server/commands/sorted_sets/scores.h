@@ -1,12 +1,11 @@
 // Converts scores and ranges between their text in commands and their values.
 #pragma once
 
-#include <array>
-#include <cstddef>
 #include <optional>
 #include <string_view>
 
 #include "beachdb/result.h"
+#include "protocol/double_text.h"
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::service::sorted_sets {
@@ -23,15 +22,6 @@ struct NameRange {
 // Parses the bounds of ZRANGEBYLEX, such as "[a", "(b", "-" or "+".
 Result<NameRange> ParseNameRange(std::string_view min, std::string_view max);
 
-// The shortest digits that convert back to a score, in the notation that Redis 7.2 uses.
-class ScoreText {
- public:
-  explicit ScoreText(double score);
-  std::string_view view() const { return {text_.data(), size_}; }
-
- private:
-  std::array<char, 40> text_ = {};
-  std::size_t size_ = 0;
-};
+using ScoreText = protocol::DoubleText;
 
 }  // namespace beachdb::service::sorted_sets
