@@ -193,6 +193,22 @@ SIM_TEST(RightsTest, EachUserMayDoExactlyWhatTheRowsSay) {
   }
 }
 
+SIM_TEST(RightsTest, AScriptPredictsWhatTheRowsSay) {
+  AddUsers(*this);
+  const Kind& shop = kKinds[2];
+  for (const RightsRow& row : AllRightsRows()) {
+    for (Attempt attempt : AttemptsOf(row, shop)) {
+      if (attempt.words[0].starts_with("EVAL")) continue;  // The script decides what it needs.
+      attempt.words.insert(
+          attempt.words.begin(),
+          {"EVAL", "return redis.acl_check_cmd(unpack(ARGV)) and 'may' or 'no'", "0"});
+      EXPECT_THAT(Try(*this, shop, attempt.words, Way::kAlone),
+                  HasSubstr(attempt.allowed ? "\"may\"" : "\"no\""))
+          << testing::PrintToString(attempt.words);
+    }
+  }
+}
+
 // SORT computes the names of these keys from its patterns, so they are not among its arguments.
 SIM_TEST(RightsTest, ThePatternsOfSortRevealNoForbiddenKey) {
   RespClient admin = AddUsers(*this);

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "commands/scripts/request_rights.h"
 #include "protocol/words.h"
-#include "service/auth/login.h"
 #include "service/errors.h"
 #include "service/limits/work.h"
 
@@ -112,12 +112,7 @@ Result<bool> ScriptHost::MayRun(Arguments args) {
   const CommandSpec* const spec = call_.service.commands.Find(args[0]);
   if (spec == nullptr) return InvalidArgument("Invalid command passed to server.acl_check_cmd()");
   if (!FitsArity(spec->arity, args)) return WrongArityInScript();
-  if (!CheckCommandRight(&call_.user(), *spec).ok()) return false;
-  const KeyIndexes keys = spec->KeysOf(args);
-  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
-    if (!CheckKeyRight(call_.user(), *spec, i, args[i]).ok()) return false;
-  }
-  return true;
+  return MayRunRequest(call_.user(), *spec, args);
 }
 
 void ScriptHost::Log(scripts::Severity severity, std::string_view line) {
