@@ -70,6 +70,18 @@ SIM_TEST(ScriptsTest, EvalEvictsOnlyTheOldestScriptThatWasNotLoaded) {
   EXPECT_THAT(Ask("EVALSHA " + second + " 0"), StartsWith("-NOSCRIPT"));
 }
 
+SIM_TEST(ScriptsTest, EvalEvictsTheLeastRecentlyUsedScript) {
+  std::string lines = "EVAL 'return 1' 0";
+  for (int i = 2; i <= 500; ++i) lines += "\nEVAL 'return " + std::to_string(i) + "' 0";
+  Ask(lines);
+  const std::string exists =
+      "SCRIPT EXISTS " + std::string(kReturnOne) + " 7f923f79fe76194c868d7e1d0820de36700eb649";
+  const std::uint64_t changes = fs.ChangeCount();
+  EXPECT_EQ(Ask(std::string("EVALSHA ") + kReturnOne + " 0"), "1");
+  EXPECT_EQ(fs.ChangeCount(), changes) << "a use must not be written";
+  EXPECT_EQ(Ask("EVAL 'return 0' 0\n" + exists), "0, [1 0]");
+}
+
 SIM_TEST(ScriptsTest, AnErrorKeepsEarlierWritesButALimitUndoesThem) {
   EXPECT_THAT(Ask(Eval("redis.call('SET', 'a', 'x') redis.call('INCR', 'a')")),
               StartsWith("-ERR value is not an integer or out of range script: "));

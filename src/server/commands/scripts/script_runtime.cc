@@ -35,6 +35,7 @@ void ScriptRuntime::Release() {
 
 void ScriptRuntime::Clear() {
   entries_.clear();
+  recent_ = {};
   charge_.Set(0);
 }
 

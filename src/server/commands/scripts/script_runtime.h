@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "commands/scripts/recent_scripts.h"
 #include "scripts/interpreter.h"
 #include "service/limits/budget.h"
 #include "service/service.h"
@@ -31,6 +32,7 @@ class ScriptRuntime {
   // Ends the use of the interpreter that Acquire returned, and enforces the limits.
   void Release();
   void Clear();
+  RecentScripts& recent() { return recent_; }
 
  private:
   struct Entry {
@@ -41,6 +43,7 @@ class ScriptRuntime {
 
   const Settings& settings_;
   Charge charge_;
+  RecentScripts recent_;
   std::list<Entry> entries_;  // the most recently used one first
 };
 

@@ -1,9 +1,11 @@
 #include "commands/scripts/script_store.h"
 
 #include <array>
+#include <cstdint>
 #include <string>
 
 #include "base/try.h"
+#include "commands/scripts/script_runtime.h"
 #include "protocol/words.h"
 
 namespace beachdb::service {
@@ -35,28 +37,45 @@ Result<std::optional<StoredBy>> FindStoredBy(Call& call, const Digest& digest) {
   return std::optional(kind->bytes == "E" ? StoredBy::kEval : StoredBy::kLoad);
 }
 
-// Gives the next slot of the ring to `digest`, and evicts the script that had it.
+RecentScripts& RecentScriptsOf(Call& call) { return ScriptRuntime::Of(call.service).recent(); }
+
+// Evicts the script of a slot and returns true, unless that script was recently used.
+Result<bool> FreeSlot(Call& call, std::string_view slot_key) {
+  ASSIGN_OR_RETURN(const Found held, call.Find(slot_key));
+  const std::optional<Digest> digest = held ? Digest::Parse(held->bytes) : std::nullopt;
+  if (!digest) return true;
+  ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, *digest));
+  if (by != StoredBy::kEval) return true;
+  if (RecentScriptsOf(call).Contains(*digest)) return false;
+  RETURN_IF_ERROR(call.Delete(ScriptKey(kKindRecord, *digest).view()));
+  RETURN_IF_ERROR(call.Delete(ScriptKey(kTextRecord, *digest).view()));
+  return true;
+}
+
+// Gives the next slot of the ring that can be freed to `digest`.
 Status TakeSlot(Call& call, const Digest& digest) {
   ASSIGN_OR_RETURN(const Found next, call.Find(kNextSlotKey));
-  const std::int64_t slot =
-      next ? protocol::ParseInteger(next->bytes).value_or(0) % kEvalScriptsMax : 0;
-  const std::string slot_key = std::string(kSlotPrefix) + std::to_string(slot);
-  ASSIGN_OR_RETURN(const Found held, call.Find(slot_key));
-  if (const std::optional<Digest> oldest = held ? Digest::Parse(held->bytes) : std::nullopt) {
-    ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, *oldest));
-    if (by == StoredBy::kEval) {
-      RETURN_IF_ERROR(call.Delete(ScriptKey(kKindRecord, *oldest).view()));
-      RETURN_IF_ERROR(call.Delete(ScriptKey(kTextRecord, *oldest).view()));
-    }
+  std::int64_t slot = next ? protocol::ParseInteger(next->bytes).value_or(0) % kEvalScriptsMax : 0;
+  for (;;) {
+    const std::string slot_key = std::string(kSlotPrefix) + std::to_string(slot);
+    slot = (slot + 1) % kEvalScriptsMax;
+    ASSIGN_OR_RETURN(const bool is_free, FreeSlot(call, slot_key));
+    if (!is_free) continue;
+    RETURN_IF_ERROR(call.Put(slot_key, {digest.view()}));
+    return call.Put(kNextSlotKey, {std::to_string(slot)});
   }
-  RETURN_IF_ERROR(call.Put(slot_key, {digest.view()}));
-  return call.Put(kNextSlotKey, {std::to_string((slot + 1) % kEvalScriptsMax)});
 }
 
 }  // namespace
 
 Result<bool> IsScriptStored(Call& call, const Digest& digest) {
   ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, digest));
+  return by.has_value();
+}
+
+Result<bool> UseScript(Call& call, const Digest& digest) {
+  ASSIGN_OR_RETURN(const std::optional<StoredBy> by, FindStoredBy(call, digest));
+  if (by == StoredBy::kEval) RecentScriptsOf(call).NoteUse(digest);
   return by.has_value();
 }
 
@@ -68,8 +87,12 @@ Result<std::optional<std::string_view>> ReadScript(Call& call, const Digest& dig
 
 Status StoreScript(Call& call, const Digest& digest, std::string_view text, StoredBy by) {
   ASSIGN_OR_RETURN(const std::optional<StoredBy> before, FindStoredBy(call, digest));
-  if (before == by || before == StoredBy::kLoad) return OkStatus();
-  if (by == StoredBy::kEval) RETURN_IF_ERROR(TakeSlot(call, digest));
+  if (before == StoredBy::kLoad) return OkStatus();
+  if (by == StoredBy::kEval) {
+    if (!before) RETURN_IF_ERROR(TakeSlot(call, digest));
+    RecentScriptsOf(call).NoteUse(digest);
+    if (before) return OkStatus();
+  }
   // Write does not apply max-value-size, which is a limit for the values of clients.
   if (!before)
     RETURN_IF_ERROR(call.Write({Change::What::kPut, ScriptKey(kTextRecord, digest).view(), text}));

@@ -8,12 +8,12 @@
 //
 // A digest is 40 hexadecimal digits. The text has a record of its own, so that EVALSHA of a
 // compiled script does not read it. The slots form a ring: when EVAL reuses one, it deletes the
-// slot's script unless SCRIPT LOAD has stored that too.
+// slot's script unless SCRIPT LOAD has stored that too. It passes over the slots of recently used
+// scripts (see recent_scripts.h).
 //
 // All functions require a command that runs on the sequencer.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -23,11 +23,11 @@
 
 namespace beachdb::service {
 
-inline constexpr std::int64_t kEvalScriptsMax = 500;
-
 enum class StoredBy : char { kEval = 'E', kLoad = 'L' };
 
 Result<bool> IsScriptStored(Call& call, const scripts::Digest& digest);
+// Works like IsScriptStored, and also protects the script from the next evictions.
+Result<bool> UseScript(Call& call, const scripts::Digest& digest);
 // Returns the text of a script, or nullopt if it is not stored. See Call for the text's lifetime.
 Result<std::optional<std::string_view>> ReadScript(Call& call, const scripts::Digest& digest);
 // Stores a script. It writes nothing if the script is already stored for at least as long.

@@ -53,11 +53,9 @@ class ScriptCall {
   Result<const Script*> Find(std::string_view name) {
     const std::optional<Digest> digest = Digest::Parse(name);
     if (!digest) return NoScript();
-    if (const Script* script = interpreter_.Find(*digest)) {
-      ASSIGN_OR_RETURN(const bool is_stored, IsScriptStored(call_, *digest));
-      if (is_stored) return script;
-      return NoScript();
-    }
+    ASSIGN_OR_RETURN(const bool is_stored, UseScript(call_, *digest));
+    if (!is_stored) return NoScript();
+    if (const Script* script = interpreter_.Find(*digest)) return script;
     ASSIGN_OR_RETURN(const std::optional<std::string_view> text, ReadScript(call_, *digest));
     if (!text) return NoScript();
     return Compile(*digest, *text);
