@@ -83,20 +83,6 @@ Status SkipModuleData(Input& input) {
   return SkipModuleFields(input);
 }
 
-// The source code of a library starts with a line such as "#!lua name=mylib".
-Status SkipFunction(Input& input) {
-  constexpr std::string_view kLabel = "name=";
-  std::string code;
-  RETURN_IF_ERROR(input.AppendString(code));
-  std::string_view name = std::string_view(code).substr(0, code.find('\n'));
-  if (const std::size_t at = name.find(kLabel); at != std::string_view::npos) {
-    name.remove_prefix(at + kLabel.size());
-    name = name.substr(0, name.find_first_of(" \t\r"));
-  }
-  return input.Report(Unsupported::Kind::kFunction,
-                      fmt::format("the function library '{}'", EscapeBytes(name)));
-}
-
 // slot import = string (the name of the job), count, (first slot, last slot)*
 Status SkipSlotImport(Input& input) {
   RETURN_IF_ERROR(input.Report(Unsupported::Kind::kServerData, "an unfinished import of slots"));

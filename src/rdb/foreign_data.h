@@ -11,7 +11,6 @@ namespace beachdb::rdb {
 // Returns kNotSupported if the format does not tell where the value ends.
 Status SkipForeignValue(Input& input, Encoding encoding);
 Status SkipModuleData(Input& input);
-Status SkipFunction(Input& input);
 Status SkipSlotImport(Input& input);
 // Does not report the metadata. The caller does so when it has read the key, which follows.
 Status SkipKeyMetadata(Input& input);

@@ -22,7 +22,6 @@ struct Unsupported {
   enum class Kind : std::uint8_t {
     kValue,       // A key has a type such as that of a module. Continuing omits the key.
     kDetail,      // A key has a detail such as TTLs of hash fields. Continuing omits the detail.
-    kFunction,    // The input has a library of functions. Continuing omits it.
     kServerData,  // The input has other data that belongs to no key. Continuing omits it.
   };
   Kind kind = Kind::kValue;
@@ -48,6 +47,8 @@ struct ReadOptions {
   std::function<Status(const Unsupported&)> on_unsupported = nullptr;
   // Receives the auxiliary fields, such as "redis-ver", "repl-id" and "repl-stream-db".
   std::function<void(std::string_view name, std::string_view value)> on_aux_field = nullptr;
+  // Receives the text of each library of functions. If it is not set, libraries are omitted.
+  std::function<Status(std::string_view text)> on_library = nullptr;
   // Is called with the size of a string before it is decompressed, and can refuse it.
   std::function<Status(std::size_t bytes)> before_decompression = nullptr;
   // Is called after every few hundred decoded elements, with their number. These include elements

@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "rdb/foreign_data.h"
+#include "rdb/libraries.h"
 #include "rdb/template_hash.h"
 
 namespace beachdb::rdb {
@@ -110,7 +111,7 @@ Status Reader::ReadOpcode(Opcode opcode) {
     case Opcode::kModuleData:
       return SkipModuleData(input_);
     case Opcode::kFunction:
-      return SkipFunction(input_);
+      return ReadLibrary(input_);
     case Opcode::kHashTemplate:
       if (input_.is_valkey()) break;
       return ReadHashTemplate(input_);

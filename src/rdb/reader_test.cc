@@ -12,6 +12,7 @@
 
 #include "base/coding.h"
 #include "base/try.h"
+#include "rdb/libraries.h"
 #include "rdb/payload.h"
 #include "rdb/writer.h"
 #include "tests/support/paths.h"
@@ -128,7 +129,6 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
        "(k: a value of the module type ReJSON-RL)"},
       {"REDIS0009", "f7 81 45e25238df912c00 02 02 00",
        "(: global data of the module type ReJSON-RL)"},
-      {"REDIS0010", "f5 13'#!lua name=shells\nx'", "(: the function library 'shells')"},
       {"REDIS0013", "f3 01 'kmet' 02 05 00 00 01'k' 01'v'", "(k: metadata of a module)k:[v]"},
       {"VALKEY080", "f3 01'j' 01 00 05", "(: an unfinished import of slots)"},
       // The TTL of the field a has expired.
@@ -159,8 +159,36 @@ TEST(RdbReaderTest, TheUnsupportedDataOfRealServersIsNamed) {
                     HasSubstr("(large-ttls: TTLs of hash fields)"),
                     HasSubstr("(released: the message IDs of idempotent producers)"),
                     HasSubstr("XNACK has released)[consumer g  0 ][pending g 1-1  0 1]")));
-  EXPECT_THAT(Read(CorpusFile("valkey_9_1")), AllOf(HasSubstr("(ttls: TTLs of hash fields)"),
-                                                    HasSubstr("the function library 'shells'")));
+  EXPECT_THAT(Read(CorpusFile("valkey_9_1")), HasSubstr("(ttls: TTLs of hash fields)"));
+}
+
+TEST(RdbReaderTest, LibrariesAreReadFromFilesAndPayloads) {
+  std::string texts;
+  ReadOptions options;
+  options.on_library = [&texts](std::string_view text) {
+    texts.append(text).append(";");
+    return OkStatus();
+  };
+  const std::string file = File("f5 01'a' f5 02'bc' 00 01'k' 01'v'");
+  EXPECT_EQ(Read(file, options), "k:[v]");
+  EXPECT_EQ(texts, "a;bc;");
+  EXPECT_EQ(Read(file, {}, false), "k:[v]");
+  Read(CorpusFile("valkey_9_1"), options);
+  EXPECT_THAT(texts, HasSubstr("#!lua name=shells\n"));
+
+  const auto read_payload = [&](std::string_view items) {
+    std::string payload = Bytes(items) + Bytes("0a00");
+    PutFixed64(payload, ExtendChecksum(0, payload));
+    texts.clear();
+    const Status read = ReadLibraryPayload(payload, options);
+    return read.ok() ? texts : read.error().message();
+  };
+  EXPECT_EQ(read_payload(""), "");
+  EXPECT_EQ(read_payload("f5 01'a' f5 00"), "a;;");
+  EXPECT_EQ(read_payload("00 01'a'"), "given type is not a function");
+  EXPECT_THAT(read_payload("f5 02'a'"), StartsWith("at offset "));
+  for (const std::string& damaged : {""s, std::string(10, 'x')})
+    EXPECT_FALSE(ReadLibraryPayload(damaged, options).ok());
 }
 
 TEST(RdbReaderTest, EachServerVersionYieldsTheSameRows) {

@@ -28,6 +28,11 @@ void Writer::AuxField(std::string_view name, std::string_view value) {
   String(value);
 }
 
+void Writer::Library(std::string_view text) {
+  buffer_ += static_cast<char>(Opcode::kFunction);
+  String(text);
+}
+
 void Writer::SelectDatabase(std::uint64_t database) {
   buffer_ += static_cast<char>(Opcode::kSelectDatabase);
   Length(database);

@@ -36,6 +36,9 @@ class Writer {
 
   void StartFile();
   void AuxField(std::string_view name, std::string_view value);
+  // Writes a library of functions. Libraries followed by FinishPayload are the payload of FUNCTION
+  // DUMP.
+  void Library(std::string_view text);
   void SelectDatabase(std::uint64_t database);
   void StartKey(std::string_view name, ValueType type, std::optional<std::uint64_t> expires_at_ms);
   // Writes the end marker and the checksum, and passes the rest of the file to the sink.

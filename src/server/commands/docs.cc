@@ -116,7 +116,6 @@ static constexpr CommandDoc kDocs[] = {
     {"bgsave", "server", 0, "Makes all buffered writes durable, as SAVE does.", {}, {}, kOneSync},
     {"lastsave", "server", kDocFast, "Returns the Unix time of the latest SAVE, or of the start.", {}, {}, kConstant},
     {"role", "server", kDocFast, "Reports that the server is a master without replicas.", {}, {}, kConstant},
-    {"function", "server", 0, "Reports that the server has no functions.", {}, {}, kConstant},
     {"cluster", "server", 0, "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode.", {}, {}, "O(n) for n members"},
     {"shutdown", "server", 0, "Makes all writes durable and stops the server.", {}, {}, kOneSync},
 

@@ -188,21 +188,6 @@ Status Role(Call& call) {
 // Replies to READONLY and READWRITE. The session switches its mode when it admits the command.
 Status AllowStaleReads(Call& call) { return call.ReplyOk(); }
 
-Status Function(Call& call) {
-  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  if (subcommand == "help") return ReplyHelp(call);
-  if (subcommand == "stats")
-    return Call::Replied(call.reply.Map(2).Bytes("running_script").Null().Bytes("engines").Map(0));
-  if (subcommand == "flush") {
-    const bool has_mode = call.Is(2, "sync") || call.Is(2, "async");
-    return call.args.size() > (has_mode ? 3 : 2) ? SyntaxError() : call.ReplyOk();
-  }
-  for (OptionParser options(call.args, 2); !options.done();) {
-    if (!options.TakeFlag("withcode") && !options.TakeValue("libraryname")) return SyntaxError();
-  }
-  return Call::Replied(call.reply.Array(0));
-}
-
 // Runs SHUTDOWN. RESP clients get no reply, because they treat the closed connection as success.
 Status Shutdown(Call& call) {
   OptionParser::Group saving;
@@ -233,7 +218,6 @@ std::span<const CommandSpec> ServerCommands() {
       {"role", 1, kRead, kNoKey, Role, ""},
       {"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly},
       {"readwrite", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadWrite},
-      {"function", -2, kRead, kNoKey, Function, "subcommand [argument ...]"},
       {"shutdown", -1, kSession, kNoKey, Shutdown, "[NOSAVE|SAVE]", kAdmin},
   };
   return kCommands;

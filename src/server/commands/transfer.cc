@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "rdb_keys/stored_libraries.h"
 #include "service/errors.h"
 #include "service/session/cursors.h"
 #include "types/body_keys.h"
@@ -55,13 +56,17 @@ Status ReplyStoredRecords(Call& call, const OpenScans::Scan& scan) {
 }
 
 Status ReplyWhetherScriptsAreStored(Call& call) {
-  const KeyRange texts = KeyRange::OfPrefix("\xff\xffst");
-  Iterator at =
-      call.db()->NewIterator({.fill_cache = false, .lower = texts.from, .upper = texts.to});
-  at.SkipValues();
-  at.SeekToFirst();
-  RETURN_IF_ERROR(at.status());
-  return call.ReplyInteger(at.Valid() ? 1 : 0);
+  for (const std::string_view prefix :
+       {std::string_view("\xff\xffst"), rdb_keys::kLibraryTextPrefix}) {
+    const KeyRange texts = KeyRange::OfPrefix(prefix);
+    Iterator at =
+        call.db()->NewIterator({.fill_cache = false, .lower = texts.from, .upper = texts.to});
+    at.SkipValues();
+    at.SeekToFirst();
+    RETURN_IF_ERROR(at.status());
+    if (at.Valid()) return call.ReplyInteger(1);
+  }
+  return call.ReplyInteger(0);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "rdb_keys/stored_libraries.h"
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
 #include "types/collection.h"
@@ -38,6 +39,7 @@ Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::ByteSink sink,
                                     const std::function<Status(const types::Record&)>& on_key) {
   rdb::Writer writer(std::move(sink));
   writer.StartFile();
+  RETURN_IF_ERROR(WriteLibraries(records, writer));
   std::uint64_t keys = 0;
   for (int database = 0; database < service::kDatabases; ++database) {
     const std::uint64_t keys_before = keys;

@@ -27,6 +27,8 @@ inline constexpr std::uint64_t kValueWork = 16;
 // The maximum depth of the tables that C functions convert. It bounds their recursion.
 inline constexpr int kNestingMax = 1000;
 
+struct Registration;
+
 class Context {
  public:
   // The allocator of the Lua state. `context` points to its Context.
@@ -68,6 +70,7 @@ class Context {
   protocol::Dialect dialect = protocol::Dialect::kResp2;  // see redis.setresp
   std::optional<Random> random;
   int error_line = 0;
+  Registration* registration = nullptr;  // null unless the top level of a library is running
   // While this is true, an allocation beyond the limit stops the run but succeeds. It is for cjson,
   // which would leak its own buffer if an allocation failed.
   bool must_allocate = false;

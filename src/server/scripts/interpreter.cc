@@ -10,6 +10,7 @@
 #include "scripts/context.h"
 #include "scripts/conversions.h"
 #include "scripts/libraries.h"
+#include "scripts/registration.h"
 #include "scripts/sandbox.h"
 
 namespace beachdb::scripts {
@@ -61,36 +62,66 @@ int NoteErrorLine(lua_State* lua) {
   return 1;
 }
 
-// Sets a field of the table on top of the stack to an array of strings.
-void SetStrings(lua_State* lua, std::string_view name, protocol::Arguments strings) {
-  PushString(lua, name);
+void PushStrings(lua_State* lua, protocol::Arguments strings) {
   lua_createtable(lua, static_cast<int>(strings.size()), 0);
   for (std::size_t i = 0; i < strings.size(); ++i) {
     Spend(lua, kValueWork);
     PushString(lua, strings[i]);
     lua_rawseti(lua, -2, static_cast<int>(i) + 1);
   }
+}
+
+// Sets a field of the table on top of the stack to an array of strings.
+void SetStrings(lua_State* lua, std::string_view name, protocol::Arguments strings) {
+  PushString(lua, name);
+  PushStrings(lua, strings);
   lua_rawset(lua, -3);
 }
 
-void WriteScriptError(protocol::Reply& reply, std::string_view prefix, std::string_view text,
-                      const Script& script, int line) {
-  reply.Failure(Code::kInvalidArgument, fmt::format("{}{} script: {}, on @user_script:{}.", prefix,
-                                                    text, script.digest.view(), line));
+void RemoveKeysAndArguments(lua_State* lua, int globals) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, globals);
+  for (const char* name : {"KEYS", "ARGV"}) {
+    lua_pushnil(lua);
+    lua_setfield(lua, -2, name);
+  }
+  lua_pop(lua, 1);
 }
 
-// Writes the reply for the error on top of the stack.
-void WriteRaisedError(lua_State* lua, const Script& script, protocol::Reply& reply) {
-  std::string_view prefix = "ERR ", text = "unknown error";
-  if (lua_istable(lua, -1) && PushField(lua, "err", LUA_TSTRING)) prefix = "";
+struct RaisedError {
+  std::string_view prefix = "ERR ";
+  std::string_view text = "unknown error";
+};
+
+// Describes the error on top of the stack. The result is valid until the stack changes.
+RaisedError DescribeError(lua_State* lua) {
+  RaisedError error;
+  if (lua_istable(lua, -1) && PushField(lua, "err", LUA_TSTRING)) error.prefix = "";
   if (lua_isstring(lua, -1) != 0) {
-    text = StringAt(lua, -1);
+    error.text = StringAt(lua, -1);
   } else if (lua_isboolean(lua, -1)) {
-    text = lua_toboolean(lua, -1) != 0 ? "true" : "false";
+    error.text = lua_toboolean(lua, -1) != 0 ? "true" : "false";
   } else if (!lua_istable(lua, -1)) {
-    text = luaL_typename(lua, -1);
+    error.text = luaL_typename(lua, -1);
   }
-  WriteScriptError(reply, prefix, text, script, ContextOf(lua).error_line);
+  return error;
+}
+
+constexpr const char* kScriptChunk = "@user_script";
+constexpr const char* kLibraryChunk = "@user_function";
+
+void WriteScriptError(protocol::Reply& reply, RaisedError error, std::string_view name,
+                      const char* chunk_name, int line) {
+  reply.Failure(Code::kInvalidArgument, fmt::format("{}{} script: {}, on {}:{}.", error.prefix,
+                                                    error.text, name, chunk_name, line));
+}
+
+// Writes the reply for the result or the error on top of the stack.
+Outcome WriteResult(lua_State* lua, bool has_returned, std::string_view name,
+                    const char* chunk_name, protocol::Reply& reply) {
+  RaiseIfStopped(lua);
+  if (has_returned) return PopAsReply(lua, reply) ? Outcome::kErrorReply : Outcome::kValue;
+  WriteScriptError(reply, DescribeError(lua), name, chunk_name, ContextOf(lua).error_line);
+  return Outcome::kErrorReply;
 }
 
 // Removes the error that RunProtected has left on the stack, and returns its text.
@@ -111,6 +142,8 @@ Interpreter::Interpreter(std::string_view redis_version)
     OpenMessagePack(lua_);
     OpenStruct(lua_);
     OpenServerLibrary(lua_, redis_version);
+    PushTopLevelGlobals(lua_);
+    top_level_globals_ = luaL_ref(lua_, LUA_REGISTRYINDEX);
     ProtectGlobals(lua_);
     globals_ = luaL_ref(lua_, LUA_REGISTRYINDEX);
     // Every reply looks up these fields. A reference saves allocating their names each time.
@@ -130,54 +163,125 @@ const Script* Interpreter::Find(const Digest& digest) const {
   return found != scripts_.end() ? &found->second : nullptr;
 }
 
-Result<const Script*> Interpreter::Compile(const Digest& digest, std::string_view text,
-                                           const Invocation& invocation) {
-  ASSIGN_OR_RETURN(Source source, ParseSource(text));
-  Script script{digest, source.writes};
+const Library* Interpreter::FindLibrary(const Digest& digest) const {
+  const auto found = libraries_.find(digest);
+  return found != libraries_.end() ? &found->second : nullptr;
+}
+
+Status Interpreter::Load(std::string_view code, const char* chunk_name, std::string_view prefix,
+                         const Invocation& invocation, const std::function<void(int)>& keep) {
   context_->Begin(invocation.host, invocation.memory_max);
   // The parser of Lua 5.1.5 can use a string after the collector has freed it (CVE-2025-49844).
   lua_gc(lua_, LUA_GCSTOP, 0);
   const bool compiled = RunProtected(lua_, [&] {
-    if (lua_load(lua_, ReadSourcePiece, &source.code, "@user_script") != 0) Raise(lua_);
+    if (lua_load(lua_, ReadSourcePiece, &code, chunk_name) != 0) Raise(lua_);
     context_->Report();
     RaiseIfStopped(lua_);  // The compiler may have seen only a part of the code.
-    script.function = luaL_ref(lua_, LUA_REGISTRYINDEX);
+    keep(luaL_ref(lua_, LUA_REGISTRYINDEX));
   });
   lua_gc(lua_, LUA_GCRESTART, 0);
   const std::string error = compiled ? "" : PopErrorText(lua_);
-  const Script* const cached = compiled ? &scripts_.emplace(digest, script).first->second : nullptr;
   RETURN_IF_ERROR(context_->End());
-  if (compiled) return cached;
-  return Error(Code::kInvalidArgument, "Error compiling script (new function): " + error);
+  if (compiled) return OkStatus();
+  return Error(Code::kInvalidArgument, std::string(prefix) + error);
 }
 
-Result<Outcome> Interpreter::Run(const Script& script, const Invocation& invocation,
-                                 protocol::Reply& reply) {
+Result<const Script*> Interpreter::Compile(const Digest& digest, std::string_view text,
+                                           const Invocation& invocation) {
+  ASSIGN_OR_RETURN(const Source source, ParseSource(text));
+  const auto keep = [&](int function) { scripts_[digest] = {digest, source.writes, function}; };
+  RETURN_IF_ERROR(
+      Load(source.code, kScriptChunk, "Error compiling script (new function): ", invocation, keep));
+  return Find(digest);
+}
+
+Result<const Library*> Interpreter::CompileLibrary(const Digest& digest, std::string_view code,
+                                                   const Invocation& invocation) {
+  CHECK(code.starts_with('\n'));  // Lua then cannot take the code for bytecode.
+  const auto keep = [&](int top_level) { libraries_[digest] = {top_level}; };
+  RETURN_IF_ERROR(Load(code, kLibraryChunk, "Error compiling function: ", invocation, keep));
+  return FindLibrary(digest);
+}
+
+template <typename Body>
+Status Interpreter::RunLimited(const Invocation& invocation, Body body) {
   CHECK(invocation.memory_max <= kMemoryLimitMax);
   context_->Begin(invocation.host, invocation.memory_max);
   context_->collected_state = lua_;
   lua_sethook(lua_, CountInstructions, LUA_MASKCOUNT, kHookInstructions);
-  Outcome outcome = Outcome::kErrorReply;
-  const bool replied = RunProtected(lua_, [&] {
+  const bool finished = RunProtected(lua_, [&] {
     ResetJson(lua_);
+    body();
+  });
+  if (!finished) context_->Stop(Error(Code::kNotSupported, "ERR " + PopErrorText(lua_)));
+  return context_->End();
+}
+
+Result<Outcome> Interpreter::Run(const Script& script, const Invocation& invocation,
+                                 protocol::Reply& reply) {
+  Outcome outcome = Outcome::kErrorReply;
+  RETURN_IF_ERROR(RunLimited(invocation, [&] {
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
     SetStrings(lua_, "KEYS", invocation.keys);
     SetStrings(lua_, "ARGV", invocation.args);
     lua_pushcclosure(lua_, NoteErrorLine, 0);
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, script.function);
     const bool returned = lua_pcall(lua_, 0, 1, -2) == 0;
-    RaiseIfStopped(lua_);
-    if (!returned) return WriteRaisedError(lua_, script, reply);
-    if (!PopAsReply(lua_, reply)) outcome = Outcome::kValue;
-  });
-  if (!replied) context_->Stop(Error(Code::kNotSupported, "ERR " + PopErrorText(lua_)));
-  RETURN_IF_ERROR(context_->End());
+    outcome = WriteResult(lua_, returned, script.digest.view(), kScriptChunk, reply);
+  }));
+  return outcome;
+}
+
+bool Interpreter::RunTopLevel(const Library& library, Registration& registration) {
+  TakeCallback(lua_);  // An earlier top level may have failed after it had left one.
+  lua_pop(lua_, 1);
+  lua_rawgeti(lua_, LUA_REGISTRYINDEX, library.top_level);
+  context_->registration = &registration;
+  ShowGlobals(lua_, top_level_globals_);
+  const bool returned = lua_pcall(lua_, 0, 0, -2) == 0;
+  ShowGlobals(lua_, globals_);
+  context_->registration = nullptr;
+  RaiseIfStopped(lua_);
+  if (returned) TakeCallback(lua_);
+  return returned;
+}
+
+Result<Functions> Interpreter::ListFunctions(const Library& library, const Invocation& invocation) {
+  Functions functions;
+  Registration registration{.all = &functions};
+  std::string failure;
+  RETURN_IF_ERROR(RunLimited(invocation, [&] {
+    lua_pushcclosure(lua_, NoteErrorLine, 0);
+    if (RunTopLevel(library, registration)) return;
+    const RaisedError error = DescribeError(lua_);
+    failure.append("Error registering functions: ").append(error.prefix).append(error.text);
+  }));
+  if (failure.empty()) return functions;
+  return Error(Code::kInvalidArgument, failure);
+}
+
+Result<Outcome> Interpreter::Call(const Library& library, std::string_view name,
+                                  const Invocation& invocation, protocol::Reply& reply) {
+  Registration registration{.wanted = name};
+  Outcome outcome = Outcome::kErrorReply;
+  RETURN_IF_ERROR(RunLimited(invocation, [&] {
+    RemoveKeysAndArguments(lua_, globals_);
+    lua_pushcclosure(lua_, NoteErrorLine, 0);
+    bool returned = RunTopLevel(library, registration);
+    if (returned) {
+      PushStrings(lua_, invocation.keys);
+      PushStrings(lua_, invocation.args);
+      returned = lua_pcall(lua_, 2, 1, -4) == 0;
+    }
+    outcome = WriteResult(lua_, returned, name, kLibraryChunk, reply);
+  }));
   return outcome;
 }
 
 std::size_t Interpreter::bytes() const {
   constexpr std::size_t kCacheEntryBytes = 128;
-  return context_->bytes() + context_->blocks.spare_bytes() + scripts_.size() * kCacheEntryBytes;
+  return context_->bytes() + context_->blocks.spare_bytes() +
+         (scripts_.size() + libraries_.size()) * kCacheEntryBytes;
 }
 
 bool Interpreter::Trim(std::size_t bytes_max) {
@@ -185,9 +289,7 @@ bool Interpreter::Trim(std::size_t bytes_max) {
   if (bytes() > bytes_max) context_->blocks.ReleaseSpareBlocks();
   if (bytes() <= bytes_max) return true;
   const bool collected = RunProtected(lua_, [&] {
-    lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
-    SetStrings(lua_, "KEYS", {});
-    SetStrings(lua_, "ARGV", {});
+    RemoveKeysAndArguments(lua_, globals_);
     lua_gc(lua_, LUA_GCCOLLECT, 0);
   });
   context_->blocks.ReleaseSpareBlocks();

@@ -1,4 +1,4 @@
-// A sandboxed Lua state with a cache of compiled scripts.
+// A sandboxed Lua state with a cache of compiled scripts and libraries.
 //
 // A run leaves nothing behind that a later run can observe, so the caller may undo a script and run
 // it again. Thread safety: none.
@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string_view>
@@ -16,6 +17,7 @@
 #include "beachdb/result.h"
 #include "protocol/reply.h"
 #include "protocol/request.h"
+#include "scripts/functions.h"
 #include "scripts/host.h"
 #include "scripts/source.h"
 
@@ -24,6 +26,7 @@ struct lua_State;
 namespace beachdb::scripts {
 
 class Context;
+struct Registration;
 
 // The highest memory limit that a run may have. It keeps cjson's sizes within an int.
 inline constexpr std::size_t kMemoryLimitMax = 256u << 20;
@@ -33,6 +36,11 @@ struct Script {
   Digest digest;
   Writes writes = Writes::kUndeclared;
   int function = 0;  // a reference in Lua's registry
+};
+
+// A compiled library of functions. It is valid as long as the interpreter that compiled it.
+struct Library {
+  int top_level = 0;  // a reference in Lua's registry
 };
 
 struct Invocation {
@@ -60,16 +68,40 @@ class Interpreter {
   // Runs a script and writes its reply. An error that the script raises becomes an error reply.
   Result<Outcome> Run(const Script& script, const Invocation& invocation, protocol::Reply& reply);
 
+  // Works like Find, for a library.
+  const Library* FindLibrary(const Digest& digest) const;
+  // Works like Compile, for the code after the first line of a library.
+  // REQUIRES: FindLibrary does not know `digest`, and `code` starts with a line break.
+  Result<const Library*> CompileLibrary(const Digest& digest, std::string_view code,
+                                        const Invocation& invocation);
+  // Returns the functions that a library registers, or kInvalidArgument if it raises an error.
+  Result<Functions> ListFunctions(const Library& library, const Invocation& invocation);
+  // Works like Run, for the function of a library that has exactly this name.
+  Result<Outcome> Call(const Library& library, std::string_view name, const Invocation& invocation,
+                       protocol::Reply& reply);
+
   std::size_t bytes() const;
   // Collects garbage if the interpreter has more than `bytes_max` bytes. Returns false if the
   // caller must destroy the interpreter, because it is still too large or an allocation has failed.
   bool Trim(std::size_t bytes_max);
 
  private:
+  // Compiles code, and passes a reference to the result to `keep`. A syntax error gets `prefix`.
+  Status Load(std::string_view code, const char* chunk_name, std::string_view prefix,
+              const Invocation& invocation, const std::function<void(int)>& keep);
+  // Runs `body` within the limits of the invocation, and returns the error that stopped it, if any.
+  template <typename Body>
+  Status RunLimited(const Invocation& invocation, Body body);
+  // Runs the top level of a library, and pushes its error or the wanted callback. Returns false in
+  // the first case. REQUIRES: RunLimited is running, and the error handler is on top of the stack.
+  bool RunTopLevel(const Library& library, Registration& registration);
+
   const std::unique_ptr<Context> context_;
   lua_State* const lua_;
   int globals_ = 0;  // a reference to the writable table of the global variables
+  int top_level_globals_ = 0;
   std::map<Digest, Script> scripts_;
+  std::map<Digest, Library> libraries_;
 };
 
 }  // namespace beachdb::scripts

@@ -24,22 +24,6 @@ int RefuseMissingGlobal(lua_State* lua) {
                     lua_isstring(lua, 2) != 0 ? lua_tostring(lua, 2) : luaL_typename(lua, 2));
 }
 
-// Replaces the table on top of the stack with a proxy for it.
-void MakeProxy(lua_State* lua) {
-  lua_newtable(lua);
-  lua_createtable(lua, 1, 3);
-  lua_pushlightuserdata(lua, &ContextOf(lua));
-  lua_rawseti(lua, -2, kProxyTagIndex);
-  lua_pushvalue(lua, -3);
-  lua_setfield(lua, -2, "__index");
-  SetFunction(lua, "__newindex", RefuseWrite);
-  // getmetatable returns this field instead of the metatable.
-  lua_pushvalue(lua, -2);
-  lua_setfield(lua, -2, "__metatable");
-  lua_setmetatable(lua, -2);
-  lua_replace(lua, -2);
-}
-
 int WriteUnlessProxy(lua_State* lua) {
   CheckWritable(lua, 1);
   return CallWrapped(lua);
@@ -90,6 +74,34 @@ void ProtectStringMetatable(lua_State* lua) {
 
 }  // namespace
 
+void MakeProxy(lua_State* lua) {
+  lua_newtable(lua);
+  lua_createtable(lua, 1, 3);
+  lua_pushlightuserdata(lua, &ContextOf(lua));
+  lua_rawseti(lua, -2, kProxyTagIndex);
+  lua_pushvalue(lua, -3);
+  lua_setfield(lua, -2, "__index");
+  SetFunction(lua, "__newindex", RefuseWrite);
+  // getmetatable returns this field instead of the metatable.
+  lua_pushvalue(lua, -2);
+  lua_setfield(lua, -2, "__metatable");
+  lua_setmetatable(lua, -2);
+  lua_replace(lua, -2);
+}
+
+void RefuseMissingFields(lua_State* lua) {
+  lua_newtable(lua);
+  SetFunction(lua, "__index", RefuseMissingGlobal);
+  lua_setmetatable(lua, -2);
+}
+
+void ShowGlobals(lua_State* lua, int reference) {
+  lua_getmetatable(lua, LUA_GLOBALSINDEX);
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, reference);
+  lua_setfield(lua, -2, "__index");
+  lua_pop(lua, 1);
+}
+
 void CheckWritable(lua_State* lua, int index) {
   if (lua_gettop(lua) >= index && IsProxy(lua, index)) RefuseWrite(lua);
 }
@@ -107,9 +119,7 @@ void ProtectGlobals(lua_State* lua) {
   }
   ProtectStringMetatable(lua);
 
-  lua_newtable(lua);
-  SetFunction(lua, "__index", RefuseMissingGlobal);
-  lua_setmetatable(lua, globals);
+  RefuseMissingFields(lua);
   // The loop has replaced _G with its proxy, which becomes the environment of all scripts.
   lua_getglobal(lua, "_G");
   lua_replace(lua, LUA_GLOBALSINDEX);

@@ -8,6 +8,8 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "base/try.h"
+#include "scripts/functions.h"
 
 namespace beachdb::scripts {
 namespace {
@@ -36,8 +38,7 @@ Result<Writes> ParseShebang(std::string_view line) {
       const std::string_view flag = TakeField(option, ",");
       if (flag == "no-writes") {
         writes = Writes::kNo;
-      } else if (flag != "allow-oom" && flag != "allow-stale" && flag != "no-cluster" &&
-                 flag != "allow-cross-slot-keys") {
+      } else if (std::ranges::find(kFlagNames, flag) == kFlagNames.end()) {
         return InvalidSource("Unexpected flag in script shebang: " + EscapeBytes(flag));
       }
     }
@@ -71,12 +72,15 @@ std::optional<Digest> Digest::Parse(std::string_view text) {
   return digest;
 }
 
+Status CheckSourceSize(std::string_view text) {
+  if (text.size() <= kSourceBytesMax) return OkStatus();
+  return Error(Code::kNotSupported, "ERR a script or library may have at most " +
+                                        FormatBytes(kSourceBytesMax) +
+                                        ": pass its data as arguments");
+}
+
 Result<Source> ParseSource(std::string_view text) {
-  if (text.size() > kSourceBytesMax) {
-    return Error(Code::kNotSupported, "ERR a script may have at most " +
-                                          FormatBytes(kSourceBytesMax) +
-                                          ": pass its data as arguments");
-  }
+  RETURN_IF_ERROR(CheckSourceSize(text));
   // Lua does not verify bytecode, which starts with this byte.
   if (text.starts_with('\x1b'))
     return InvalidSource("a script must be Lua source code, not bytecode");

@@ -32,6 +32,8 @@ struct Source {
   std::string_view code;  // The shebang is removed, but its line break is kept.
   Writes writes = Writes::kUndeclared;
 };
+// Returns kNotSupported if the text is too long.
+Status CheckSourceSize(std::string_view text);
 // Returns kNotSupported if the text is too long, and kInvalidArgument if it is bytecode or has an
 // invalid shebang.
 Result<Source> ParseSource(std::string_view text);

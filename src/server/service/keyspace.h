@@ -8,7 +8,7 @@
 //                         stored in this form.
 //   \xff\xff c ...        Reserved for the cluster.
 //   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
-//   \xff\xff s ...        The stored scripts.
+//   \xff\xff l, s ...     The libraries of functions, and the stored scripts.
 //   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h).
 //
 // The ranges that this file returns include only the first two forms.

@@ -9,6 +9,7 @@
 #include "kv/batch_format.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
+#include "tools/beach/load_target.h"
 #include "tools/cli/progress.h"
 #include "tools/import/load_input.h"
 
@@ -124,6 +125,7 @@ Outcome LoadSorted(const Common& common, const LoadArguments& arguments, Console
   } else {
     ASSIGN_OR_RETURN(BulkLoad load, db.local().NewBulkLoad());
     ASSIGN_OR_RETURN(loaded, AddAndCommit(input, std::move(load), console));
+    RETURN_IF_ERROR(DeleteFunctionIndex(db.local()));
   }
   RETURN_IF_ERROR(db.Close());
   for (const std::string& note : input.Notes()) Say("beach", note);

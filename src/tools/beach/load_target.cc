@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <optional>
 #include <random>
 #include <string>
 #include <string_view>
@@ -13,6 +14,7 @@
 #include "base/try.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
+#include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "tools/beach/batch_records.h"
 #include "tools/beach/records.h"
@@ -30,6 +32,10 @@ bool HasOperation(const WriteBatch& batch, Predicate matches) {
     if (matches(op)) return true;
   }
   return false;
+}
+
+bool PutsLibrary(const BatchOp& op) {
+  return op.kind == Kind::kPut && rdb_keys::IsLibraryTextKey(op.key);
 }
 
 Status CopyOperation(const BatchOp& op, WriteBatch& batch) {
@@ -63,6 +69,7 @@ class ServerWriter {
     // A server allows the empty key but a WriteBatch does not, so the batch has a placeholder.
     const bool is_empty_key = op.key == kStoredEmptyKey;
     if (op.kind == Kind::kPutMarked) return AddChunk(is_empty_key ? "" : op.key, op.value);
+    if (PutsLibrary(op)) return Queue({"FUNCTION", "LOAD", "REPLACE", op.value});
     if (op.kind == Kind::kPut && IsScriptRecord(op.key)) {
       // SCRIPT LOAD creates the other records of the script.
       return op.key.starts_with(kScriptTextPrefix) ? Queue({"SCRIPT", "LOAD", op.value})
@@ -163,13 +170,27 @@ bool PutsIntoOtherDatabase(const BatchOp& op) {
 Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
   std::map<int, std::vector<BatchOp>> puts;
   BatchReader reader(batch.bytes());
-  for (BatchOp op; reader.Next(op);) puts[service::DatabaseOf(op.key)].push_back(op);
+  for (BatchOp op; reader.Next(op);) {
+    if (PutsLibrary(op)) {
+      const Status loaded = server.client().Call({"FUNCTION", "LOAD", "REPLACE", op.value}).status;
+      if (!loaded.ok()) return loaded.error().WithContext("a library of functions: ");
+    } else {
+      puts[service::DatabaseOf(op.key)].push_back(op);
+    }
+  }
   for (const auto& [database, database_puts] : puts)
     RETURN_IF_ERROR(WriteToDatabase(server.client(), database, database_puts));
   return OkStatus();
 }
 
+Status DeleteFunctionIndex(Db& db) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> marker, db.Get(rdb_keys::kLibraryIndexBegin));
+  if (marker != "") return OkStatus();
+  return db.DeleteRange(rdb_keys::kLibraryIndexBegin, rdb_keys::kLibraryIndexEnd);
+}
+
 Status WriteToDirectory(Db& db, const WriteBatch& batch) {
+  if (HasOperation(batch, PutsLibrary)) RETURN_IF_ERROR(DeleteFunctionIndex(db));
   if (!HasOperation(batch, [](const BatchOp& op) { return op.kind == Kind::kPutMarked; }))
     return db.Write(batch);
   BatchRecords records(db, std::random_device()());

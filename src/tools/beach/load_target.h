@@ -11,6 +11,8 @@
 
 namespace beachdb::tools {
 
+// Makes the next server index the functions again, as it must if a library's text is stored.
+Status DeleteFunctionIndex(Db& db);
 // Writes the batch atomically.
 Status WriteToDirectory(Db& db, const WriteBatch& batch);
 // Writes the batch in order, on a connection that uses the database `selected`. If that is 0, a key

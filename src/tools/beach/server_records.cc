@@ -4,6 +4,7 @@
 #include <cstdint>
 
 #include "base/try.h"
+#include "rdb_keys/stored_libraries.h"
 #include "types/body_keys.h"
 #include "types/transfer/follow_state.h"
 
@@ -36,12 +37,15 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
     add_prefix("\xff\xffx");
     add_prefix("\xff\xffy");
   }
+  ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
+  if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
   return ranges;
 }
 
 bool IsScriptRecord(std::string_view key) {
   constexpr std::string_view kPrefix = "\xff\xffs";
   constexpr std::size_t kDigestSize = 40;
+  if (rdb_keys::IsLibraryTextKey(key)) return true;
   if (!key.starts_with(kPrefix) || key.size() == kPrefix.size()) return false;
   const char letter = key[kPrefix.size()];
   const std::string_view rest = key.substr(kPrefix.size() + 1);

@@ -23,7 +23,7 @@ struct ServerRange {
 
 // Returns the ranges that hold the bodies of collections, their ID counter and the expiry index.
 Result<std::vector<ServerRange>> FindServerRanges(types::Records& records);
-// Returns whether the key has the form of a record of the script store.
+// Returns whether the key has the form of a record of the script store, or of a library's text.
 bool IsScriptRecord(std::string_view key);
 
 }  // namespace beachdb::tools

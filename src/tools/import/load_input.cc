@@ -12,6 +12,7 @@
 #include "io/clock.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
+#include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "service/settings.h"
 #include "text/encodings.h"
@@ -176,7 +177,7 @@ Status LoadInput::Rewind() {
   text_bytes_ = 0;
   last_key_.clear();
   notes_.clear();
-  stays_ = false;
+  stays_ = has_read_rdb_ = false;
   if (lines_) return lines_->Rewind();
   rdb_ ? rdb_->Restart() : batches_->Restart();
   return file_->Rewind();
@@ -192,8 +193,9 @@ Result<bool> LoadInput::Next() {
 }
 
 Result<bool> LoadInput::NextRdbPiece() {
+  if (has_read_rdb_) return false;
   ASSIGN_OR_RETURN(const bool more, rdb_->Next());
-  if (!more) return false;
+  if (!more) return TakeRdbLibraries();
   const RdbPiece& piece = rdb_->piece();
   const std::string key = service::StoredKey(piece.database, piece.key);
   rdb_piece_.Clear();
@@ -206,6 +208,15 @@ Result<bool> LoadInput::NextRdbPiece() {
   }
   size_ = rdb_piece_.bytes().size();
   return true;
+}
+
+Result<bool> LoadInput::TakeRdbLibraries() {
+  has_read_rdb_ = true;
+  rdb_piece_.Clear();
+  for (const auto& [library, text] : rdb_->libraries())
+    RETURN_IF_ERROR(rdb_piece_.Put(std::string(rdb_keys::kLibraryTextPrefix) + library, text));
+  size_ = rdb_piece_.bytes().size();
+  return !rdb_piece_.empty();
 }
 
 Result<bool> LoadInput::NextLine() {
@@ -535,6 +546,7 @@ std::uint32_t LoadInput::Extend(std::uint32_t checksum) const {
 }
 
 std::uint32_t LoadInput::records() const {
+  if (has_read_rdb_) return rdb_piece_.count();
   if (rdb_) return rdb_->piece().more ? 0 : 1;
   if (batches_) return BatchCount(batches_->batch());
   return blank_ ? 0 : 1;

@@ -100,6 +100,8 @@ class LoadInput {
   Result<bool> NextLine();
   Result<bool> NextRow();
   Result<bool> NextRdbPiece();
+  // Makes the libraries of functions the last piece. Returns false if there are none.
+  Result<bool> TakeRdbLibraries();
   Status FindColumns();
   // Treats the first line of a TSV file as a header if the line contains the column names "key" and
   // "value".
@@ -141,6 +143,7 @@ class LoadInput {
   std::optional<ExportReader> batches_;  // reads from file_
   std::unique_ptr<RdbInput> rdb_;        // reads from file_
   WriteBatch rdb_piece_;
+  bool has_read_rdb_ = false;
   std::uint64_t size_ = 0;
   bool blank_ = false;  // true if the current line or row holds no record
   bool stays_ = false;

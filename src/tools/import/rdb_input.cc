@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "rdb_keys/read_value.h"
+#include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "text/numbers.h"
 #include "tools/cli/exit_code.h"
@@ -56,6 +57,17 @@ void RdbInput::Restart() {
     if (name != "repl-stream-db") return;
     stream_database_ = static_cast<std::uint64_t>(
         std::max<std::int64_t>(protocol::ParseInteger(value).value_or(0), 0));
+  };
+  libraries_.clear();
+  options.on_library = [this](std::string_view text) -> Status {
+    const Result<rdb_keys::LibraryText> parts = rdb_keys::ParseLibraryText(text);
+    if (!parts.ok()) {
+      return Skip({.kind = rdb::Unsupported::Kind::kServerData,
+                   .what = "a library that is not in Lua",
+                   .offset = reader_->offset()});
+    }
+    libraries_[std::string(parts->name)] = text;
+    return OkStatus();
   };
   const auto source = [this]() -> Result<std::string_view> {
     ASSIGN_OR_RETURN(const std::size_t got, read_(buffer_));

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -51,6 +52,8 @@ class RdbInput {
   // Returns warnings about the parts of the input that were not delivered.
   std::vector<std::string> Notes() const;
   std::uint64_t skipped() const { return skipped_; }
+  // Returns the texts of the libraries of functions by their names. It is complete at the end.
+  const std::map<std::string, std::string>& libraries() const { return libraries_; }
   // Returns the database that a replication stream continues with after this snapshot.
   std::uint64_t stream_database() const { return stream_database_; }
 
@@ -69,6 +72,7 @@ class RdbInput {
   std::string buffer_;
   std::optional<rdb::Reader> reader_;
   RdbPiece piece_;
+  std::map<std::string, std::string> libraries_;
   rdb::ValueType type_ = rdb::ValueType::kString;
   rdb::Row row_;  // the first row of the next chunk
   std::uint64_t part_ = 0;

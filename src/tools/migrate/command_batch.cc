@@ -27,9 +27,9 @@ Status CommandBatch::AddWrite(protocol::Arguments command) {
   if (words.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const bool exists, target_.HasCommand(words[0]));
   if (!exists) return Error(Code::kNotSupported, "beachd does not have this command");
-  const bool needs_database = !protocol::Is(words[0], "flushall") &&
-                              !protocol::Is(words[0], "publish") &&
-                              !protocol::Is(words[0], "spublish");
+  const bool needs_database =
+      !protocol::Is(words[0], "flushall") && !protocol::Is(words[0], "function") &&
+      !protocol::Is(words[0], "publish") && !protocol::Is(words[0], "spublish");
   if (needs_database && database_ >= service::kDatabases)
     return Error(Code::kNotSupported, "BeachDB has only the databases 0 to 15");
   AppendFollowedCommand(commands_, needs_database ? database_ : 0, words);

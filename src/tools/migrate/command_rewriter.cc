@@ -125,9 +125,6 @@ Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command
   const std::string_view time_format = TimeFormatOf(name);
   // The script cache is not data. Clients send a script again when the server replies NOSCRIPT.
   if (name == "ping" || name == "replconf" || name == "script") return protocol::Arguments();
-  if (name == "function" && size > 1 && protocol::Is(command[1], "flush"))
-    return protocol::Arguments();
-  if (name == "function") return Error(Code::kNotSupported, "BeachDB has no Redis functions");
   if (name == "eval" || name == "evalsha") {
     return Error(Code::kNotSupported,
                  "Redis replicates this script instead of its effects, because its option "

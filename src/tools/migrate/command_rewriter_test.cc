@@ -52,7 +52,7 @@ TEST(CommandRewriterTest, TheFormsOfAllVersionsBecomeCommandsOfBeachd) {
       {"XADD k ACKED MAXLEN = 5 LIMIT 9 1-0 f v", "XADD k ACKED MAXLEN 5 1-0 f v"},
       {"XTRIM k DELREF MINID = 1-0 LIMIT 9", "XTRIM k DELREF MINID 1-0"},
       {"SCRIPT LOAD text", ""},
-      {"FUNCTION LOAD text", "BeachDB has no Redis functions"},
+      {"FUNCTION LOAD text", "FUNCTION LOAD text"},
   };
   for (const auto& [command, expected] : kCases) EXPECT_EQ(Rewritten(command), expected) << command;
 }

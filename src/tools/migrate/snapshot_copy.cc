@@ -31,6 +31,17 @@ void AppendSnapshotPiece(std::string& commands, const RdbPiece& piece) {
   AppendFollowedCommand(commands, static_cast<std::uint64_t>(piece.database), words);
 }
 
+// Appends the commands that replace the server's libraries of functions, and the end of each.
+void AppendLibraries(std::string& commands, std::vector<std::size_t>& bounds,
+                     const RdbInput& input) {
+  AppendFollowedCommand(commands, 0, Client::Words{"FUNCTION", "FLUSH"});
+  bounds.push_back(commands.size());
+  for (const auto& library : input.libraries()) {
+    AppendFollowedCommand(commands, 0, Client::Words{"FUNCTION", "LOAD", library.second});
+    bounds.push_back(commands.size());
+  }
+}
+
 FollowPosition WithPhase(FollowPosition position, FollowPosition::Phase phase) {
   position.phase = phase;
   return position;
@@ -152,6 +163,7 @@ Status SnapshotCopy::Load(RdbInput& input, std::uint64_t size, FollowPosition co
       keys += input.piece().more ? 0 : 1;
     }
   }
+  AppendLibraries(commands, bounds, input);
   complete.database = input.stream_database();
   complete.skipped = input.skipped();
   RETURN_IF_ERROR(StoreBatch(commands, bounds, complete));

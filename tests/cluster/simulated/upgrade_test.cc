@@ -71,6 +71,29 @@ CLUSTER_TEST(UpgradeTest, AMixedClusterServesUnderEitherKindOfLeader) {
   }
 }
 
+CLUSTER_TEST(UpgradeTest, LibrariesNeedTheNewVersionAndThenSurviveAFailover) {
+  const std::string load =
+      R"(FUNCTION LOAD "#!lua name=a\nredis.register_function('f', function() )"
+      R"lua(return redis.call('INCR', 'n') end)")lua";
+  FormOld(*this);
+  Upgrade(*this, 1);
+  Upgrade(*this, 2);
+  TransferTo(*this, 1);
+  EXPECT_THAT(Ask(2, load), HasSubstr("needs cluster version 2"));
+  EXPECT_EQ(Ask(2, "FUNCTION FLUSH\nFUNCTION LIST"), "OK, []");
+  Upgrade(*this, 0);
+  WaitUntil("the version has risen",
+            [&] { return StatusOf(Leader()).version == kProtocolVersion; });
+  EXPECT_EQ(Ask(Follower(), load + "\nFCALL f 0"), "\"a\", 1");
+  const int first = Leader(), second = Follower();
+  Crash(first);
+  WaitUntil("a new leader serves", [&] { return Ask(second, "SET other 1") == "OK"; });
+  EXPECT_EQ(Ask(second, "FCALL f 0\nFUNCTION DELETE a"), "2, OK");
+  Start(first);
+  ExpectEqualReplicas(*this, 3);
+  EXPECT_EQ(Ask(first, "FCALL f 0"), "-ERR Function not found");
+}
+
 CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   Form(3);
   const int late = AddNode();

@@ -134,6 +134,7 @@ Drawn Generator::Fill(const std::string& placeholder) {
   if (is("<bad-time>")) return one_of("0 -1 x 9223372036854775807");
   if (is("<type>")) return one_of("string hash list set zset stream");
   if (is("<script>")) return ForBoth({OneOf(random, SampleScripts())});
+  if (is("<library>")) return ForBoth({AnyLibrary(random)});
   if (is("<sha>")) return ForBoth({OneOf(random, digests)});
   if (is("<channel>")) return one_of("a ab b");
   if (is("<pattern>")) return one_of("* a* a? ?b* *b [ab] [^a]* [a-b]* [b-a] \\a* a*c ab k1* k*2");

@@ -29,6 +29,8 @@ std::string OneOf(Random& random, const Words& words);
 
 // Returns the Lua scripts that <script> stands for. Each takes two keys and two arguments.
 const Words& SampleScripts();
+// Returns a random text for <library>. Its functions f, g and h run the sample scripts.
+std::string AnyLibrary(Random& random);
 
 struct Generator {
   // Returns a random command of the row's form. `key` replaces the word KEY.

@@ -34,6 +34,15 @@ const Words& SampleScripts() {
   return kScripts;
 }
 
+std::string AnyLibrary(Random& random) {
+  const auto one_of = [&random](const Words& words) { return words[random.Uniform(words.size())]; };
+  // Redis lists functions in any order, so a library has only one.
+  std::string text = "#!lua name=" + one_of({"a", "b"});
+  text += "\nredis.register_function{function_name = '" + one_of({"f", "g", "h"});
+  text += "', flags = {" + one_of({"", "", "'no-writes'", "'allow-oom'", "'other'"});
+  return text + "}, callback = function(KEYS, ARGV) " + one_of(SampleScripts()) + " end}";
+}
+
 Family ScriptFamily() {
   const std::string arguments = " 2 <key>|<hash>|<list> <key>|<zset> <member> <rank>";
   Family family;
@@ -47,6 +56,12 @@ Family ScriptFamily() {
       {"SCRIPT LOAD <script>"},
       {"SCRIPT EXISTS <sha> <sha>?"},
       {"SCRIPT FLUSH|FLUSH,ASYNC|FLUSH,other|EXISTS,none|EXISTS,<sha>"},
+      {"FUNCTION LOAD REPLACE|REPLACE? <library>"},
+      {"FUNCTION LOAD REPLACE <library>"},
+      {"FCALL f|g|h|F" + arguments},
+      {"FCALL_RO f|g|h" + arguments},
+      {"FUNCTION LIST LIBRARYNAME a|B|c WITHCODE?"},
+      {"FUNCTION STATS|KILL|DELETE,a|DELETE,c|FLUSH|FLUSH,other"},
   };
   family.rights = {
       {"EVAL return(1) 0", Need::kScripts},
@@ -64,6 +79,18 @@ Family ScriptFamily() {
       {"SCRIPT SHOW a", Need::kScripts},
       {"SCRIPT KILL", Need::kScripts},
       {"SCRIPT HELP", Need::kScripts},
+      {"FCALL f 1 <r>", Need::kScripts},
+      {"FCALL_RO f 1 <r>", Need::kScripts},
+      {"FUNCTION LOAD a", Need::kAdmin},
+      {"FUNCTION DELETE a", Need::kAdmin},
+      {"FUNCTION DUMP", Need::kAdmin},
+      {"FUNCTION RESTORE a", Need::kAdmin},
+      // There are no libraries here. tests/server/simulated/functions_test.cc has some.
+      {"FUNCTION LIST"},
+      {"FUNCTION FLUSH"},
+      {"FUNCTION STATS"},
+      {"FUNCTION KILL"},
+      {"FUNCTION HELP"},
   };
   return family;
 }

@@ -46,7 +46,7 @@ SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
     ASSERT_NE(doc, nullptr) << "add a row to src/server/service/command_docs.cc";
     // As in Redis, scripts have no flag for writes, and XGROUP has it on its subcommands.
     const bool writes_keys = spec.writes() && !spec.has(service::kScripting) && name != "exec" &&
-                             name != "xgroup" && !name.ends_with("publish");
+                             name != "xgroup" && name != "function" && !name.ends_with("publish");
     EXPECT_EQ((doc->flags & service::kDocWrites) != 0, writes_keys);
     const auto its_subcommands = service::SubcommandsOf(spec);
     const bool has_keys = spec.keys.first != 0 && its_subcommands.empty();

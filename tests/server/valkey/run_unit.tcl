@@ -166,6 +166,7 @@ proc start_server {options code} {
     try {
         reconnect
         r flushall
+        r function flush
         foreach {name value} [dict get $options overrides] {
             runner::run_block 0 [list r config set $name $value]
         }

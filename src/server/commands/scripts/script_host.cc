@@ -17,7 +17,8 @@ namespace beachdb::service {
 namespace {
 
 bool IsAllowedInScripts(const CommandSpec& spec) {
-  if (spec.has(kScripting) || spec.has(kNotInScripts)) return false;
+  // FUNCTION has neither flag, because every user may list the libraries, and BEACH.FOLLOW runs it.
+  if (spec.has(kScripting) || spec.has(kNotInScripts) || spec.name == "function") return false;
   if (spec.is(Special::kSelect) || spec.is(Special::kPing) || spec.is(Special::kSet)) return true;
   // These run outside the sequencer only so that they do not wait for it.
   if (spec.name == "pubsub" || spec.name == "slowlog") return true;

@@ -1,15 +1,14 @@
-// Implements EVAL, EVALSHA, their read-only forms and SCRIPT.
+// Implements EVAL, EVALSHA, their read-only forms and SCRIPT, and lists the commands of this
+// folder.
 #include "commands/table.h"
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "base/try.h"
-#include "commands/scripts/script_host.h"
+#include "commands/scripts/function_commands.h"
+#include "commands/scripts/script_call.h"
 #include "commands/scripts/script_runtime.h"
 #include "commands/scripts/script_store.h"
 #include "commands/subcommands.h"
@@ -24,97 +23,55 @@ using scripts::Script;
 
 Error NoScript() { return InvalidArgument("NOSCRIPT No matching script. Please use EVAL."); }
 
-// Holds the user's interpreter for one command.
-class ScriptCall {
- public:
-  explicit ScriptCall(Call& call)
-      : call_(call),
-        runtime_(ScriptRuntime::Of(call.service)),
-        interpreter_(runtime_.Acquire(call.user().name)),
-        host_(call) {}
-  ScriptCall(const ScriptCall&) = delete;
-  ScriptCall& operator=(const ScriptCall&) = delete;
-  ~ScriptCall() { runtime_.Release(); }
-
-  // Compiles and stores a script that the client has sent.
-  Result<const Script*> Add(std::string_view text, StoredBy by) {
-    RETURN_IF_ERROR(call_.Spend(text.size()));
-    const Digest digest = Digest::Of(text);
-    const Script* script = interpreter_.Find(digest);
-    if (script == nullptr) {
-      ASSIGN_OR_RETURN(script, Compile(digest, text));
-    }
-    RETURN_IF_ERROR(StoreScript(call_, digest, text, by));
-    return script;
+// Compiles and stores a script that the client has sent.
+Result<const Script*> AddScript(Call& call, ScriptCall& lua, std::string_view text, StoredBy by) {
+  RETURN_IF_ERROR(call.Spend(text.size()));
+  const Digest digest = Digest::Of(text);
+  const Script* script = lua.interpreter().Find(digest);
+  if (script == nullptr) {
+    ASSIGN_OR_RETURN(script, lua.interpreter().Compile(digest, text, lua.limits()));
   }
+  RETURN_IF_ERROR(StoreScript(call, digest, text, by));
+  return script;
+}
 
-  // Returns a stored script. The database decides whether it exists, because the interpreter may
-  // still have a script that was evicted, undone, or flushed under another leader.
-  Result<const Script*> Find(std::string_view name) {
-    const std::optional<Digest> digest = Digest::Parse(name);
-    if (!digest) return NoScript();
-    ASSIGN_OR_RETURN(const bool is_stored, UseScript(call_, *digest));
-    if (!is_stored) return NoScript();
-    if (const Script* script = interpreter_.Find(*digest)) return script;
-    ASSIGN_OR_RETURN(const std::optional<std::string_view> text, ReadScript(call_, *digest));
-    if (!text) return NoScript();
-    return Compile(*digest, *text);
-  }
+// Returns a stored script. The database decides whether it exists, because the interpreter may
+// still have a script that was evicted, undone, or flushed under another leader.
+Result<const Script*> FindScript(Call& call, ScriptCall& lua, std::string_view name) {
+  const std::optional<Digest> digest = Digest::Parse(name);
+  if (!digest) return NoScript();
+  ASSIGN_OR_RETURN(const bool is_stored, UseScript(call, *digest));
+  if (!is_stored) return NoScript();
+  if (const Script* script = lua.interpreter().Find(*digest)) return script;
+  ASSIGN_OR_RETURN(const std::optional<std::string_view> text, ReadScript(call, *digest));
+  if (!text) return NoScript();
+  return lua.interpreter().Compile(*digest, *text, lua.limits());
+}
 
-  Status Run(const Script& script, std::size_t key_count) {
-    const CommandSpec& spec = *call_.command.spec;
-    if (spec.has(kOnlyReads) && script.writes == scripts::Writes::kYes)
-      return InvalidArgument("Can not execute a script with write flag using *_ro command.");
-    if (spec.has(kOnlyReads) || script.writes == scripts::Writes::kNo) host_.ForbidWrites();
-    std::vector<std::string_view> keys;
-    keys.reserve(key_count);
-    for (const std::string_view key : call_.args.subspan(3, key_count))
-      keys.push_back(ClientKey(key));
-    const scripts::Invocation invocation{host_, call_.service.settings.script_memory, keys,
-                                         call_.args.subspan(3 + key_count)};
-    ASSIGN_OR_RETURN(const scripts::Outcome outcome,
-                     interpreter_.Run(script, invocation, call_.reply));
-    // An error of the script is a reply, not a failed status, so that its earlier writes stay.
-    if (outcome == scripts::Outcome::kErrorReply) call_.service.metrics.Of(spec).failed.Add();
-    return OkStatus();
-  }
-
- private:
-  Result<const Script*> Compile(const Digest& digest, std::string_view text) {
-    return interpreter_.Compile(digest, text, {host_, call_.service.settings.script_memory});
-  }
-
-  Call& call_;
-  ScriptRuntime& runtime_;
-  scripts::Interpreter& interpreter_;
-  ScriptHost host_;
-};
-
-Result<std::size_t> ScriptKeyCount(const Call& call) {
-  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(2));
-  if (count < 0) return InvalidArgument("Number of keys can't be negative");
-  if (std::cmp_greater(count, call.args.size() - 3))
-    return InvalidArgument("Number of keys can't be greater than number of args");
-  return static_cast<std::size_t>(count);
+Status RunScript(Call& call, ScriptCall& lua, const Script& script, std::int64_t key_count) {
+  ASSIGN_OR_RETURN(const scripts::Invocation invocation, lua.Prepare(script.writes, key_count));
+  return lua.Finish(lua.interpreter().Run(script, invocation, call.reply));
 }
 
 Status Eval(Call& call) {
-  ASSIGN_OR_RETURN(const std::size_t key_count, ScriptKeyCount(call));
-  ScriptCall script_call(call);
-  ASSIGN_OR_RETURN(const Script* script, script_call.Add(call.args[1], StoredBy::kEval));
-  return script_call.Run(*script, key_count);
+  ASSIGN_OR_RETURN(const std::int64_t key_count, call.Integer(2));
+  RETURN_IF_ERROR(CheckKeyCount(call, key_count));
+  ScriptCall lua(call);
+  ASSIGN_OR_RETURN(const Script* script, AddScript(call, lua, call.args[1], StoredBy::kEval));
+  return RunScript(call, lua, *script, key_count);
 }
 
 Status EvalSha(Call& call) {
-  ASSIGN_OR_RETURN(const std::size_t key_count, ScriptKeyCount(call));
-  ScriptCall script_call(call);
-  ASSIGN_OR_RETURN(const Script* script, script_call.Find(call.args[1]));
-  return script_call.Run(*script, key_count);
+  ASSIGN_OR_RETURN(const std::int64_t key_count, call.Integer(2));
+  RETURN_IF_ERROR(CheckKeyCount(call, key_count));
+  ScriptCall lua(call);
+  ASSIGN_OR_RETURN(const Script* script, FindScript(call, lua, call.args[1]));
+  return RunScript(call, lua, *script, key_count);
 }
 
 Status ScriptLoad(Call& call) {
-  ScriptCall script_call(call);
-  ASSIGN_OR_RETURN(const Script* script, script_call.Add(call.args[2], StoredBy::kLoad));
+  ScriptCall lua(call);
+  ASSIGN_OR_RETURN(const Script* script, AddScript(call, lua, call.args[2], StoredBy::kLoad));
   return Call::Replied(call.reply.Bytes(script->digest.view()));
 }
 
@@ -164,18 +121,24 @@ std::span<const CommandSpec> ScriptCommands() {
   constexpr KeySpec kKeys{3, KeySpec::kCounted};
   constexpr const char* kByText = "script numkeys [key ...] [arg ...]";
   constexpr const char* kByDigest = "sha1 numkeys [key ...] [arg ...]";
+  constexpr const char* kByName = "function numkeys [key ...] [arg ...]";
   static constexpr CommandSpec kCommands[] = {
       {"eval", -3, kWrite, kKeys, Eval, kByText, kScripting},
       {"evalsha", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting},
       {"eval_ro", -3, kWrite, kKeys, Eval, kByText, kScripting | kOnlyReads},
       {"evalsha_ro", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting | kOnlyReads},
       {"script", -2, kWrite, kNoKey, RunScriptCommand, "subcommand [argument ...]", kScripting},
+      {"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting},
+      {"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads},
+      {"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"},
   };
   return kCommands;
 }
 
 std::span<const CommandDoc> ScriptDocs() {
   constexpr const char* kCost = "The cost of the script, within script-time";
+  constexpr const char* kFunctionCost =
+      "The cost of the library's top level and of the function, within script-time";
   // clang-format off
   static constexpr CommandDoc kDocs[] = {
       {"eval", "scripting", 0, "Runs a Lua script atomically.", kExchangesValue, {}, kCost},
@@ -183,6 +146,9 @@ std::span<const CommandDoc> ScriptDocs() {
       {"eval_ro", "scripting", kDocReads, "Runs a Lua script that may not write.", kReadsValue, {}, kCost},
       {"evalsha_ro", "scripting", kDocReads, "Runs a stored script that may not write.", kReadsValue, {}, kCost},
       {"script", "scripting", 0, "Manages the stored scripts.", {}, {}, "Depends on the subcommand"},
+      {"fcall", "scripting", 0, "Runs a function of a library atomically.", kExchangesValue, {}, kFunctionCost},
+      {"fcall_ro", "scripting", kDocReads, "Runs a function that has the flag no-writes.", kReadsValue, {}, kFunctionCost},
+      {"function", "scripting", 0, "Manages the libraries of functions.", {}, {}, "Depends on the subcommand"},
   };
   // clang-format on
   return kDocs;

@@ -1,0 +1,71 @@
+"""Tests that libraries of functions move between Redis and BeachDB."""
+
+from servers import MigrationTest, Server
+
+
+def library(name: str, function: str, result: int) -> str:
+    """Returns a library that is long enough for Redis to compress it."""
+    return f"#!lua name={name}\n{' ' * 100}redis.register_function('{function}', function() return {result} end)"
+
+
+def texts(server: Server) -> list[bytes]:
+    return sorted(entry[-1] for entry in server("FUNCTION", "LIST", "WITHCODE"))
+
+
+class FunctionTest(MigrationTest):
+    def test_libraries_survive_loads_and_exports(self) -> None:
+        source = self.redis()
+        source("FUNCTION", "LOAD", library("a", "f", 1))
+        source("FUNCTION", "LOAD", library("b", "g", 2))
+        source("SET", "k", 1)
+        source("SAVE")
+        for name in ("offline", "online"):
+            server = self.beachd(name)
+            server("FUNCTION", "LOAD", library("a", "replaced", 0))
+            if name == "offline":
+                server.kill()
+                self.beach("--db", name, "load", "redis.rdb")
+                self.beach("--db", name, "export", "from-offline.rdb")
+                server.start()
+            else:
+                self.beach("--connect", server.socket, "load", "redis.rdb")
+                self.beach("--connect", server.socket, "export", "from-online.rdb")
+            self.assertEqual(server("FCALL", "g", 0), 2)
+            self.assertEqual(texts(server), texts(source))
+            self.assertEqual(texts(self.redis(f"from-{name}")), texts(source))
+            server.kill()
+
+        self.assertEqual(self.beach("--db", "online", "scan").split(), ["k", "1"])
+        self.beach("--db", "online", "export", "all.jsonl")
+        self.beach("--db", "copy", "load", "all.jsonl")
+        remote = self.beachd("remote")
+        self.beach("--connect", remote.socket, "load", "all.jsonl")
+        for server in (self.beachd("copy"), remote):
+            self.assertEqual(texts(server), texts(source))
+
+    def test_each_server_restores_the_dump_of_the_other(self) -> None:
+        source, target = self.redis(), self.beachd()
+        source("FUNCTION", "LOAD", library("a", "f", 1))
+        target("FUNCTION", "LOAD", library("b", "g", 2))
+        dump = source("FUNCTION", "DUMP")
+        source("FUNCTION", "RESTORE", target("FUNCTION", "DUMP"))
+        target("FUNCTION", "RESTORE", dump)
+        self.assertEqual(len(texts(source)), 2)
+        self.assertEqual(texts(target), texts(source))
+
+    def test_the_follower_copies_libraries_and_their_changes(self) -> None:
+        source, target = self.redis(), self.beachd()
+        source("FUNCTION", "LOAD", library("a", "f", 1))
+        dump = source("FUNCTION", "DUMP")
+        follower = self.follow(source, target)
+        for change in (
+            ["STATS"],
+            ["LOAD", library("b", "g", 2)],
+            ["LOAD", "REPLACE", library("a", "h", 3)],
+            ["RESTORE", dump, "REPLACE"],
+            ["DELETE", "b"],
+            ["FLUSH"],
+        ):
+            source("FUNCTION", *change)
+            follower.catch_up()
+            self.assertEqual(texts(target), texts(source), change)
