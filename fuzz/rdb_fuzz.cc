@@ -28,7 +28,9 @@ Status AddRows(ValueType type, const std::function<Result<Row>()>& next, Digest&
     ASSIGN_OR_RETURN(const Row row, next());
     if (row.empty()) return OkStatus();
     const bool has_pairs = type == ValueType::kHash || type == ValueType::kSortedSet;
-    CHECK(type == ValueType::kStream ? row.size() >= 4 : row.size() == (has_pairs ? 2 : 1));
+    const bool has_ttl = type == ValueType::kHash && row.size() == 3;
+    CHECK(type == ValueType::kStream ? row.size() >= 4
+                                     : has_ttl || row.size() == (has_pairs ? 2 : 1));
     for (const std::string_view text : row) digest.Add(text);
   }
 }

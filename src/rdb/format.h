@@ -22,10 +22,21 @@ inline constexpr std::uint32_t kFirstVersionWithChecksum = 5;
 inline constexpr std::uint16_t kVersionOfRedis5 = 9;
 inline constexpr std::uint16_t kFirstVersionWithStream2 = 10;
 inline constexpr std::uint16_t kFirstVersionWithStream3 = 11;
-// Files are written in the version of Redis 7.0, which every later Redis and every Valkey loads.
+inline constexpr std::uint16_t kFirstVersionWithFieldTtls = 12;
+// Files are written in the version of Redis 7.0, which every later Redis and every Valkey loads,
+// unless fields of a hash have TTLs.
 inline constexpr std::uint16_t kWrittenVersion = 10;
 
-enum class ValueType : std::uint8_t { kString, kHash, kList, kSet, kSortedSet, kStream };
+// Only a writer needs kHashWithTtls. A reader reports every hash as kHash.
+enum class ValueType : std::uint8_t {
+  kString,
+  kHash,
+  kList,
+  kSet,
+  kSortedSet,
+  kStream,
+  kHashWithTtls
+};
 
 // The byte that precedes a key, and says how its value is stored.
 enum class Encoding : std::uint8_t {

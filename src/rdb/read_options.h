@@ -21,7 +21,7 @@ using ByteSource = std::function<Result<std::string_view>()>;
 struct Unsupported {
   enum class Kind : std::uint8_t {
     kValue,       // A key has a type such as that of a module. Continuing omits the key.
-    kDetail,      // A key has a detail such as TTLs of hash fields. Continuing omits the detail.
+    kDetail,      // A key has a detail such as metadata of a module. Continuing omits the detail.
     kServerData,  // The input has other data that belongs to no key. Continuing omits it.
   };
   Kind kind = Kind::kValue;
@@ -30,8 +30,8 @@ struct Unsupported {
   std::uint64_t database = 0;  // the database of `key`
   std::uint64_t offset = 0;
 
-  // Returns a sentence without a remedy, such as "the key 'a' in database 0 has TTLs of hash
-  // fields, which BeachDB does not support".
+  // Returns a sentence without a remedy, such as "the key 'a' in database 0 has metadata of a
+  // module, which BeachDB does not support".
   std::string ToString() const;
 };
 

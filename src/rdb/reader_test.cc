@@ -130,14 +130,7 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
       {"REDIS0009", "f7 81 45e25238df912c00 02 02 00",
        "(: global data of the module type ReJSON-RL)"},
       {"REDIS0013", "f3 01 'kmet' 02 05 00 00 01'k' 01'v'", "(k: metadata of a module)k:[v]"},
-      {"VALKEY080", "f3 01'j' 01 00 05", "(: an unfinished import of slots)"},
-      // The TTL of the field a has expired.
-      {"REDIS0012", "16 01'k' 03 05 01'a' 00 0a 01'b' 00 0b 01'c' 00",
-       "k:(k: TTLs of hash fields)[b ][c ]"},
-      {"REDIS0012", "18 01'k' 0900000000000000 03 01 01'a' 00 00 01'b' 00 02 01'c' 00",
-       "k:[b ](k: TTLs of hash fields)[c ]"},
-      {"VALKEY080", "16 01'k' 02 01'b' 00 ffffffffffffffff 01'c' 00 0a00000000000000",
-       "k:[b ](k: TTLs of hash fields)[c ]"}};
+      {"VALKEY080", "f3 01'j' 01 00 05", "(: an unfinished import of slots)"}};
   for (const auto& c : kCases) {
     SCOPED_TRACE(c.items);
     const std::string file = File(c.items + " 00 04'next' 00"s, c.header);
@@ -150,16 +143,11 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
 }
 
 TEST(RdbReaderTest, TheUnsupportedDataOfRealServersIsNamed) {
-  EXPECT_THAT(Read(CorpusFile("redis_7_4")), AllOf(HasSubstr("(ttls: TTLs of hash fields)"),
-                                                   HasSubstr("(large-ttls: TTLs of hash fields)")));
   EXPECT_THAT(Read(CorpusFile("redis_8_8")),
               AllOf(HasSubstr("(array: a value of the type array)"),
                     HasSubstr("(vectors: a value of the module type vectorset)"),
-                    HasSubstr("(ttls: TTLs of hash fields)"),
-                    HasSubstr("(large-ttls: TTLs of hash fields)"),
                     HasSubstr("(released: the message IDs of idempotent producers)"),
                     HasSubstr("XNACK has released)[consumer g  0 ][pending g 1-1  0 1]")));
-  EXPECT_THAT(Read(CorpusFile("valkey_9_1")), HasSubstr("(ttls: TTLs of hash fields)"));
 }
 
 TEST(RdbReaderTest, LibrariesAreReadFromFilesAndPayloads) {
@@ -189,6 +177,22 @@ TEST(RdbReaderTest, LibrariesAreReadFromFilesAndPayloads) {
   EXPECT_THAT(read_payload("f5 02'a'"), StartsWith("at offset "));
   for (const std::string& damaged : {""s, std::string(10, 'x')})
     EXPECT_FALSE(ReadLibraryPayload(damaged, options).ok());
+}
+
+TEST(RdbReaderTest, AFieldHasItsExpiryTimeOrIsOmittedIfThatHasPassed) {
+  const char* const kCases[][3] = {
+      {"REDIS0012", "16 01'k' 03 05 01'a' 00 0a 01'b' 00 0b 01'c' 00", "k:[b  10][c  11]"},
+      {"REDIS0012", "18 01'k' 0900000000000000 03 01 01'a' 00 00 01'b' 00 02 01'c' 00",
+       "k:[b ][c  10]"},
+      {"VALKEY080", "16 01'k' 02 01'b' 00 ffffffffffffffff 01'c' 00 0a00000000000000",
+       "k:[b ][c  10]"}};
+  for (const auto& [header, items, expected] : kCases)
+    EXPECT_EQ(Read(File(items, header), {.now_ms = 10}), expected) << items;
+  EXPECT_THAT(Read(File("16 01'k' 01 01'b' 00 feffffffffffffff", "VALKEY080")),
+              HasSubstr("is negative"));
+  for (const char* name : {"redis_7_4", "redis_8_8", "valkey_9_1"})
+    EXPECT_THAT(Read(CorpusFile(name)), testing::ContainsRegex(R"(\[a [^] ]+ [0-9]{13}\])"))
+        << name;
 }
 
 TEST(RdbReaderTest, EachServerVersionYieldsTheSameRows) {

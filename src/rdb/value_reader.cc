@@ -187,10 +187,9 @@ class ElementReader final : public ValueReader {
       ASSIGN_OR_RETURN(expires_at_ms, input_.Fixed(8));
     }
     if (expires_at_ms == 0 || expires_at_ms == UINT64_MAX) return true;
+    if (expires_at_ms > INT64_MAX) return input_.Damaged("the expiry time of a field is negative");
     if (expires_at_ms < input_.options().now_ms) return false;
-    if (!has_reported_ttls_)
-      RETURN_IF_ERROR(input_.Report(Unsupported::Kind::kDetail, "TTLs of hash fields"));
-    has_reported_ttls_ = true;
+    row.Add(std::to_string(expires_at_ms));
     return true;
   }
 
@@ -201,7 +200,6 @@ class ElementReader final : public ValueReader {
   std::uint64_t items_left_ = 1;
   bool is_packed_ = false;  // describes the current item
   std::uint64_t earliest_expiry_ms_ = 0;
-  bool has_reported_ttls_ = false;
 };
 
 }  // namespace

@@ -2,7 +2,7 @@
 // are exactly those of the export format (docs/reference/formats/export.md):
 //
 //   string       value                        (exactly one row)
-//   hash         field value
+//   hash         field value [expires-at-ms]
 //   list, set    element
 //   sorted set   member score
 //   stream       "entry" id (field value)+

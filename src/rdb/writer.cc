@@ -14,13 +14,17 @@ namespace beachdb::rdb {
 void Writer::AppendEncoding(ValueType type) {
   // The order is that of ValueType.
   const std::array encodings = {
-      Encoding::kString,    Encoding::kHash,
-      Encoding::kList,      Encoding::kSet,
-      Encoding::kSortedSet, has_active_times() ? Encoding::kStream3 : Encoding::kStream2};
+      Encoding::kString,      Encoding::kHash,
+      Encoding::kList,        Encoding::kSet,
+      Encoding::kSortedSet,   has_active_times() ? Encoding::kStream3 : Encoding::kStream2,
+      Encoding::kHashWithTtls};
   buffer_ += static_cast<char>(encodings.at(static_cast<std::size_t>(type)));
 }
 
-void Writer::StartFile() { buffer_ += fmt::format("REDIS{:04}", kWrittenVersion); }
+void Writer::StartFile(std::uint16_t version) {
+  version_ = version;
+  buffer_ += fmt::format("REDIS{:04}", version);
+}
 
 void Writer::AuxField(std::string_view name, std::string_view value) {
   buffer_ += static_cast<char>(Opcode::kAuxField);

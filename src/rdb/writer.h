@@ -5,6 +5,8 @@
 //   string       String
 //   list, set    Length, String*
 //   hash         Length, (String, String)*
+//   with TTLs    Time (the earliest), Length, (Length, String, String)*, where the inner Length is
+//                0 without a TTL, and otherwise 1 plus the distance from the earliest time
 //   sorted set   Length, (String, Score)*
 //   stream       the fields of version 2 in stream_reader.h, or of version 3 if
 //                has_active_times()
@@ -34,7 +36,7 @@ class Writer {
  public:
   explicit Writer(ByteSink sink) : sink_(std::move(sink)) {}
 
-  void StartFile();
+  void StartFile(std::uint16_t version = kWrittenVersion);
   void AuxField(std::string_view name, std::string_view value);
   // Writes a library of functions. Libraries followed by FinishPayload are the payload of FUNCTION
   // DUMP.

@@ -13,6 +13,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/hashes/hash_steps.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -109,6 +110,7 @@ Status ReleaseHeldKeys(Call& call, std::string_view from) {
       return false;
     }
     ++seen;
+    RETURN_IF_ERROR(ReleaseFieldTtls(call, record));
     if (types::IsHeldExpiry(record.expires_at_ms))
       RETURN_IF_ERROR(ReleaseHeldKey(call, std::string(record.key)));
     return true;

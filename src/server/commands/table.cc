@@ -16,8 +16,8 @@ const CommandTable& BuiltinCommands() {
           FollowCommands,        RdbCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }
-    for (const auto part :
-         {HashCommands, SetCommands, ListCommands, SortedSetCommands, StreamCommands}) {
+    for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,
+                            SortedSetCommands, StreamCommands}) {
       for (const CommandSpec& spec : part()) all.emplace_back(spec).flags |= kReadsBodies;
     }
     return all;

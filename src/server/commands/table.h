@@ -40,6 +40,7 @@ std::span<const CommandDoc> BasicDocs();
 
 // Each subfolder implements and describes one family of commands.
 std::span<const CommandSpec> HashCommands();
+std::span<const CommandSpec> FieldExpiryCommands();
 std::span<const CommandDoc> HashDocs();
 std::span<const CommandSpec> SetCommands();
 std::span<const CommandDoc> SetDocs();

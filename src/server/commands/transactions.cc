@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/hashes/hash_steps.h"
 #include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "protocol/batch_steps.h"
@@ -22,6 +23,10 @@ Status WatchKey(Call& call, std::size_t i) {
   Watch& watch = *call.command.watch;
   if (value && value->expires_at_ms != 0)
     watch.first_expiry_ms = std::min(watch.first_expiry_ms, value->expires_at_ms);
+  if (value) {
+    ASSIGN_OR_RETURN(const std::uint64_t field_ms, NextFieldExpiry(call, call.args[i], *value));
+    if (field_ms != 0) watch.first_expiry_ms = std::min(watch.first_expiry_ms, field_ms);
+  }
   return call.writes().WatchKey(watch, call.args[i],
                                 value ? Watches::KeyState::kPresent : Watches::KeyState::kAbsent);
 }

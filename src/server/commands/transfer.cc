@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/hashes/hash_steps.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/errors.h"
 #include "service/session/cursors.h"
@@ -98,7 +99,7 @@ Status ImportChunk(Call& call) {
     return InvalidArgument("the collection was deleted while it was being loaded: load it again");
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(call.args[1], found, chunk.type));
   collection.expires_at_ms = static_cast<std::uint64_t>(expires_at_ms);
-  RETURN_IF_ERROR(types::AddChunk(std::move(collection), chunk));
+  RETURN_IF_ERROR(types::AddChunk(std::move(collection), chunk, TtlHoldOf(call)));
   RETURN_IF_ERROR(call.Notify(kGenericEvent, "restore", call.args[1]));
   return call.ReplyOk();
 }

@@ -84,16 +84,14 @@ types::Type CollectionTypeOf(rdb::ValueType value_type) {
   return kStream;
 }
 
-Result<DecodedCollection> DecodeCollection(std::string_view payload, std::uint64_t now_ms,
-                                           types::Records& records) {
+Result<DecodedCollection> DecodeCollection(std::string_view payload, types::Records& records) {
   constexpr std::uint64_t kElementWork = 32;
   DecodingCosts costs(records);
   // The reader copies one part of the payload at a time.
   RETURN_IF_ERROR(costs.Count(payload.size(), payload.size()));
   rdb::PayloadReader reader(
       payload,
-      {.now_ms = now_ms,
-       .before_decompression = [&](std::size_t bytes) { return costs.Count(bytes, bytes); },
+      {.before_decompression = [&](std::size_t bytes) { return costs.Count(bytes, bytes); },
        .on_progress =
            [&](std::size_t elements) { return costs.Count(elements * kElementWork, 0); }});
   Result<DecodedCollection> collection = ReadRows(reader, costs);

@@ -22,10 +22,9 @@ struct DecodedCollection {
 };
 
 // Decodes a payload, and counts the work and the memory in `records`. Hash fields that have expired
-// at `now_ms` are omitted. Returns kInvalidArgument if the payload is malformed, has no elements,
-// or has any data that BeachDB cannot store.
-// REQUIRES: rdb::HasValidChecksum(payload), and the payload does not hold a string.
-Result<DecodedCollection> DecodeCollection(std::string_view payload, std::uint64_t now_ms,
-                                           types::Records& records);
+// are kept, with their times. Returns kInvalidArgument if the payload is malformed, has no
+// elements, or has any data that BeachDB cannot store. REQUIRES: rdb::HasValidChecksum(payload),
+// and the payload does not hold a string.
+Result<DecodedCollection> DecodeCollection(std::string_view payload, types::Records& records);
 
 }  // namespace beachdb::rdb_keys

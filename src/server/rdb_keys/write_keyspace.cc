@@ -28,9 +28,29 @@ Status WriteKey(types::Records& records, const types::Record& stored, std::strin
     return writer.FlushIfFull();
   }
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
-  writer.StartKey(name, ValueTypeOf(collection.metadata.type), expires_at_ms);
+  writer.StartKey(name, ValueTypeOf(collection.metadata), expires_at_ms);
   RETURN_IF_ERROR(WriteCollection(collection, writer));
   return writer.FlushIfFull();
+}
+
+// Returns the oldest version that can hold all keys. A hash with TTLs has a body, so the owner
+// records lead to it without a pass over all keys.
+Result<std::uint16_t> VersionOfFile(types::Records& records, const rdb::Writer& writer) {
+  bool has_ttls = false;
+  std::string bytes;
+  RETURN_IF_ERROR(
+      records.Scan(types::OwnerKey(0), types::OwnerKey(UINT64_MAX), ScanOrder::kForward,
+                   [&](const types::Record& owner) -> Result<bool> {
+                     RETURN_IF_ERROR(writer.PollSink());
+                     ASSIGN_OR_RETURN(const bool exists, records.Get(owner.value, bytes));
+                     if (!exists || !types::HasExtensions(bytes)) return true;
+                     // The key may now hold a string. WriteKey reports metadata that is malformed.
+                     const Result<types::Metadata> metadata = types::DecodeMetadata(bytes);
+                     has_ttls = metadata.ok() && metadata->has(types::kFieldTtls) &&
+                                metadata->id == types::IdOf(owner.key);
+                     return !has_ttls;
+                   }));
+  return has_ttls ? rdb::kFirstVersionWithFieldTtls : rdb::kWrittenVersion;
 }
 
 }  // namespace
@@ -38,7 +58,8 @@ Status WriteKey(types::Records& records, const types::Record& stored, std::strin
 Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::ByteSink sink,
                                     const std::function<Status(const types::Record&)>& on_key) {
   rdb::Writer writer(std::move(sink));
-  writer.StartFile();
+  ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfFile(records, writer));
+  writer.StartFile(version);
   RETURN_IF_ERROR(WriteLibraries(records, writer));
   std::uint64_t keys = 0;
   for (int database = 0; database < service::kDatabases; ++database) {

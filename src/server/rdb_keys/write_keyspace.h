@@ -1,4 +1,5 @@
-// Writes the keys of all 16 logical databases as an RDB file that Redis 7 and Valkey load.
+// Writes the keys of all 16 logical databases as an RDB file that Redis 7 and Valkey load. A file
+// with TTLs of hash fields needs Redis 7.4.
 #pragma once
 
 #include <cstdint>

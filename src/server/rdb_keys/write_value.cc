@@ -128,6 +128,24 @@ Status WriteStream(const types::Collection& collection, rdb::Writer& writer) {
   return groups.Finish();
 }
 
+// Redis refuses a file with a time beyond its limit, which only Valkey or an import can have set.
+Status WriteHashWithTtls(const types::Collection& collection, const types::FieldClock& clock,
+                         rdb::Writer& writer) {
+  ASSIGN_OR_RETURN(types::Hash hash, types::Hash::Open(collection, clock));
+  ASSIGN_OR_RETURN(const std::uint64_t count, hash.Count());
+  const std::uint64_t earliest_ms = std::min(hash.ttls().earliest_ms, types::kFieldExpiryMsMax);
+  writer.Time(earliest_ms);
+  CountedItems fields(collection, count, writer);
+  RETURN_IF_ERROR(
+      hash.VisitFields([&](std::string_view name, std::string_view value, std::uint64_t ms) {
+        writer.Length(ms == 0 ? 0 : std::min(ms, types::kFieldExpiryMsMax) - earliest_ms + 1);
+        writer.String(name);
+        writer.String(value);
+        return fields.EndItem();
+      }));
+  return fields.Finish();
+}
+
 }  // namespace
 
 rdb::ValueType ValueTypeOf(types::Type type) {
@@ -148,7 +166,15 @@ rdb::ValueType ValueTypeOf(types::Type type) {
   return rdb::ValueType::kStream;
 }
 
-Status WriteCollection(const types::Collection& collection, rdb::Writer& writer) {
+rdb::ValueType ValueTypeOf(const types::Metadata& metadata) {
+  return metadata.has(types::kFieldTtls) ? rdb::ValueType::kHashWithTtls
+                                         : ValueTypeOf(metadata.type);
+}
+
+Status WriteCollection(const types::Collection& collection, rdb::Writer& writer,
+                       const types::FieldClock& clock) {
+  if (collection.metadata.has(types::kFieldTtls))
+    return WriteHashWithTtls(collection, clock, writer);
   if (collection.metadata.type == types::Type::kStream) return WriteStream(collection, writer);
   CountedItems elements(collection, collection.metadata.count, writer);
   if (collection.metadata.type == types::Type::kSortedSet) {
@@ -167,16 +193,18 @@ Status WriteCollection(const types::Collection& collection, rdb::Writer& writer)
   return elements.Finish();
 }
 
-Status WritePayload(const types::Collection& collection, rdb::ByteSink sink) {
+Status WritePayload(const types::Collection& collection, rdb::ByteSink sink,
+                    const types::FieldClock& clock) {
   std::uint16_t version = rdb::kVersionOfRedis5;
+  if (collection.metadata.has(types::kFieldTtls)) version = rdb::kFirstVersionWithFieldTtls;
   if (collection.metadata.type == types::Type::kStream) {
     ASSIGN_OR_RETURN(const types::Stream stream, types::Stream::Open(collection));
     version =
         stream.group_count() == 0 ? rdb::kFirstVersionWithStream2 : rdb::kFirstVersionWithStream3;
   }
   rdb::Writer writer(std::move(sink));
-  writer.StartPayload(ValueTypeOf(collection.metadata.type), version);
-  RETURN_IF_ERROR(WriteCollection(collection, writer));
+  writer.StartPayload(ValueTypeOf(collection.metadata), version);
+  RETURN_IF_ERROR(WriteCollection(collection, writer, clock));
   return writer.FinishPayload();
 }
 

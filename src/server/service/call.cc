@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/errors.h"
+#include "service/expired_hashes.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
 #include "service/write/follow_guard.h"
@@ -54,6 +55,10 @@ Error EnclosedLimit(const Error& limit) {
 
 bool HasChunks(const Value& value) {
   return types::IsChunkedString({.value = value.bytes, .is_metadata = value.is_metadata});
+}
+
+bool IsExtendedMetadata(const Result<Found>& value) {
+  return value.ok() && *value && (*value)->is_metadata && types::HasExtensions((*value)->bytes);
 }
 
 // Tells client-side caching when a key that the command has read expires.
@@ -307,7 +312,11 @@ Result<Found> Call::Get(std::size_t i) {
   return value;
 }
 
-Result<Found> Call::Find(std::string_view key) { return SpendOn(evaluator_.ReadRecord(key)); }
+Result<Found> Call::Find(std::string_view key) {
+  Result<Found> value = SpendOn(evaluator_.ReadRecord(key));
+  if (IsExtendedMetadata(value)) value = UnlessFieldsExpired(*this, key, **value);
+  return value;
+}
 
 Result<types::Collection> Call::Open(std::size_t i, types::Type type) {
   ASSIGN_OR_RETURN(const Found value, GetAny(i));
@@ -350,6 +359,12 @@ Result<Found> Call::LookUp(std::size_t i) {
   Result<Found> value = command.looks_up && planned_ != Evaluator::kUnplanned
                             ? evaluator_.Read(args[i], planned_ + command.first_lookup + position)
                             : evaluator_.ReadRecord(args[i]);
+  if (IsExtendedMetadata(value)) [[unlikely]] {
+    const std::uint64_t first_field_ms = types::ExpiryOfHash((*value)->bytes).first_field_ms;
+    value = UnlessFieldsExpired(*this, args[i], **value);
+    if (value.ok() && *value && first_field_ms != 0)
+      NoteExpiryOfRead(*this, args[i], first_field_ms);
+  }
   if (value.ok() && command.spec->route == Route::kRead) {
     // The commands for strings lack kReadsBodies, because a plain string needs no snapshot.
     // Evaluator::Run starts a command again if it has taken one.
@@ -386,7 +401,10 @@ Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
   if (!value.is_metadata) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
   if (value.is_metadata && types::HasExtensions(value.bytes)) RETURN_IF_ERROR(RequireExtensions());
-  return Write({Change::What::kPut, key, value.bytes, value.expires_at_ms, value.is_metadata});
+  // The sweeper changes only what no client can see, so its writes do not concern WATCH.
+  const bool is_cleanup = value.is_metadata && command.spec->name == "beach.sweep";
+  return Write(
+      {Change::What::kPut, key, value.bytes, value.expires_at_ms, value.is_metadata, is_cleanup});
 }
 
 Status Call::DeleteRange(int database, const KeyRange& range) {

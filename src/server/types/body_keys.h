@@ -23,6 +23,7 @@ inline constexpr std::string_view kLastIdKey = "\xff\xffi";
 // The parts of a body. The letter follows the body's ID in each key.
 enum class Part : char {
   kChunks = 'c',
+  kFieldTtls = 'f',
   kGroups = 'g',
   kListElements = 'l',
   kMembers = 'm',

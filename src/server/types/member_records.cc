@@ -338,7 +338,7 @@ Status LimitTombstones(Collection& collection, std::uint64_t removed) {
 
 Status CheckMemberState(const Collection& collection) {
   const Metadata& metadata = collection.metadata;
-  if (metadata.type == Type::kSortedSet || metadata.payload.empty() ||
+  if (metadata.type == Type::kSortedSet || metadata.payload.empty() || metadata.has(kFieldTtls) ||
       (metadata.type == Type::kSet && metadata.payload.size() == Generations::kEncodedSize))
     return OkStatus();
   return collection.Damaged("the payload of its metadata has a wrong size");

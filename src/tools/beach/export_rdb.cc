@@ -132,8 +132,19 @@ Status NoteReservedKeys(DatabaseUse& db) {
 
 }  // namespace
 
-Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& sink,
+Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
                                 Progress& progress) {
+  std::string header;
+  const rdb::ByteSink sink = [&](std::string_view bytes) {
+    if (header.size() < rdb::kHeaderSize &&
+        rdb::VersionOfHeader(header.append(bytes.substr(0, rdb::kHeaderSize))) ==
+            rdb::kFirstVersionWithFieldTtls) {
+      Say("beach",
+          "note: fields of a hash have TTLs, so the file needs Redis 7.4 or later; Valkey cannot "
+          "load it");
+    }
+    return file(bytes);
+  };
   if (common.remote != nullptr) return ExportServerAsRdb(common, sink, progress);
   RETURN_IF_ERROR(NoteReservedKeys(db));
   types::SnapshotRecords records(db.local());

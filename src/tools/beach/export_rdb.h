@@ -12,7 +12,7 @@
 namespace beachdb::tools {
 
 // Writes one snapshot of all databases, and returns the number of keys.
-Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& sink,
+Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
                                 Progress& progress);
 
 }  // namespace beachdb::tools

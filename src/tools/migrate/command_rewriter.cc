@@ -71,27 +71,6 @@ Status CommandRewriter::RewriteRestore(protocol::Arguments command) {
   return OkStatus();
 }
 
-// Redis 8 replicates HINCRBYFLOAT as HSETEX key KEEPTTL FIELDS count field value.
-Status CommandRewriter::RewriteHashSet(protocol::Arguments command) {
-  std::size_t i = 2;
-  for (; i < command.size() && !protocol::Is(command[i], "fields"); ++i) {
-    if (IsTimeOption(protocol::Lower(command[i])))
-      return Error(Code::kNotSupported, "BeachDB has no TTLs of hash fields");
-  }
-  words_ = {"HSET", command[1]};
-  const protocol::Arguments rest = command.subspan(std::min(i + 2, command.size()));
-  const std::int64_t count = rest.empty() ? 0 : protocol::ParseInteger(command[i + 1]).value_or(0);
-  if (count < 1 || static_cast<std::uint64_t>(count) > rest.size() / 2)
-    return Error(Code::kInvalidArgument, "the number of fields is invalid");
-  const protocol::Arguments pairs = rest.first(2 * static_cast<std::size_t>(count));
-  for (const std::string_view option : rest.subspan(pairs.size())) {
-    if (IsTimeOption(protocol::Lower(option)))
-      return Error(Code::kNotSupported, "BeachDB has no TTLs of hash fields");
-  }
-  words_.insert(words_.end(), pairs.begin(), pairs.end());
-  return OkStatus();
-}
-
 // Redis replicates an approximate trim of XADD or XTRIM as an exact one, but keeps its LIMIT, which
 // a replica ignores. KEEPREF names the default behaviour.
 void CommandRewriter::RewriteStreamTrim(protocol::Arguments command) {
@@ -146,8 +125,6 @@ Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command
     RETURN_IF_ERROR(AddExpiry(time_format, command[2]));
   } else if ((name == "restore" || name == "restore-asking") && size >= 4) {
     RETURN_IF_ERROR(RewriteRestore(command));
-  } else if (name == "hsetex" && size > 2) {
-    RETURN_IF_ERROR(RewriteHashSet(command));
   } else if ((name == "xadd" || name == "xtrim") && size > 2) {
     RewriteStreamTrim(command);
   } else {

@@ -29,7 +29,6 @@ class CommandRewriter {
   // Appends the TTL option among the options of SET or MSETEX, and drops the others.
   Status AddTtlOption(protocol::Arguments options);
   Status RewriteRestore(protocol::Arguments command);
-  Status RewriteHashSet(protocol::Arguments command);
   void RewriteStreamTrim(protocol::Arguments command);
 
   std::uint64_t now_ms_ = 0;

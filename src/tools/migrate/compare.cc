@@ -248,14 +248,18 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
   const bool has_absolute_ttls = std::ranges::all_of(nodes.all, [](RedisNode& node) {
     return Accepts(node.connection, {"PEXPIRETIME", ""});
   });
+  KeyProber::Ttls ttls =
+      has_absolute_ttls ? KeyProber::Ttls::kAbsolute : KeyProber::Ttls::kRelative;
+  const auto has_field_ttls = [](RedisNode& node) {
+    return Accepts(node.connection, {"HPEXPIRETIME", "", "FIELDS", "1", ""});
+  };
+  if (std::ranges::all_of(nodes.all, has_field_ttls)) ttls = KeyProber::Ttls::kAlsoOfFields;
   ASSIGN_OR_RETURN(const std::string info, nodes.all.front().connection.Info());
   if (const Status is_primary = CheckIsPrimary(info); !is_primary.ok())
     Say("beach", "note: " + is_primary.error().message() + "; compare the primary before a switch");
   std::uint64_t keys = 0, differences = 0, in_detail = 0;
   {
-    Comparison comparison(
-        common, nodes, beachd->client(),
-        has_absolute_ttls ? KeyProber::Ttls::kAbsolute : KeyProber::Ttls::kRelative, console);
+    Comparison comparison(common, nodes, beachd->client(), ttls, console);
     for (const std::int64_t database : databases)
       RETURN_IF_ERROR(comparison.CompareDatabase(database, listed));
     keys = comparison.keys();

@@ -10,6 +10,7 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "tools/migrate/field_expiries.h"
 #include "types/transfer/follow_state.h"
 #include "types/transfer/row_numbers.h"
 
@@ -268,11 +269,13 @@ KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
     case kAbsence:
       return {"TYPE", probe.key};
     case kExpiry:
-      return {ttls_ == Ttls::kAbsolute ? "PEXPIRETIME" : "PTTL", probe.key};
+      return {ttls_ == Ttls::kRelative ? "PTTL" : "PEXPIRETIME", probe.key};
     case kLength:
       return {LengthCommand(probe.type), probe.key};
     case kContents:
       return ContentsRequest(probe);
+    case kFieldExpiries:
+      return FieldExpiriesRequest(probe);
     case kCardinality:
       return {"PFCOUNT", probe.key};
     case kStreamCounters:
@@ -317,7 +320,7 @@ std::vector<KeyProber::Request> KeyProber::ForBeachd(const KeyProbe& probe,
 std::string KeyProber::JudgeExpiry(const Answer& redis, const Answer& beachd,
                                    std::int64_t now_ms) const {
   // A relative TTL starts later on a replica, by the lag at that time.
-  const std::int64_t tolerance_ms = ttls_ == Ttls::kAbsolute ? 0 : 5000;
+  const std::int64_t tolerance_ms = ttls_ == Ttls::kRelative ? 5000 : 0;
   std::int64_t expected = redis.integer.value_or(-2);
   if (expected >= 0 && ttls_ == Ttls::kRelative)
     expected = std::min(expected, INT64_MAX - now_ms) + now_ms;
@@ -352,6 +355,11 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
       break;
     case kContents:
       JudgeContents(probe, redis, beachd, result);
+      if (probe.type == "hash" && ttls_ == Ttls::kAlsoOfFields)
+        AddFieldExpiriesProbe(probe.key, ItemOf(redis, 1), result);
+      break;
+    case kFieldExpiries:
+      result.difference = JudgeFieldExpiries(probe, redis, beachd);
       break;
     case kStreamCounters:
       result.difference = JudgeFields(

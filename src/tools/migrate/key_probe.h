@@ -20,6 +20,7 @@ struct KeyProbe {
     kExpiry,
     kLength,
     kContents,
+    kFieldExpiries,
     kCardinality,  // Two HyperLogLogs may be encoded differently, and still count the same.
     kStreamCounters,
     kGroups,
@@ -31,6 +32,7 @@ struct KeyProbe {
   std::string type = {};
   std::string group = {};
   std::string cursor = "0";  // the start of the page: an index, a cursor of HSCAN, or a stream ID
+  std::vector<std::string> fields = {};  // for kFieldExpiries, the fields of one page of a hash
 };
 
 struct ProbeResult {
@@ -43,8 +45,9 @@ struct ProbeResult {
 class KeyProber {
  public:
   using Request = std::vector<std::string>;
-  // Redis 6 and older report only the remaining time of a TTL.
-  enum class Ttls : std::uint8_t { kAbsolute, kRelative };
+  // Redis 6 and older report only the remaining time of a TTL. Redis 7.4 and Valkey 9 also report
+  // the expiry times of hash fields.
+  enum class Ttls : std::uint8_t { kAbsolute, kRelative, kAlsoOfFields };
 
   explicit KeyProber(Ttls ttls) : ttls_(ttls) {}
 

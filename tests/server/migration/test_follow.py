@@ -13,6 +13,8 @@ REWRITTEN = (
     """
 SET a 1|GETEX a EX 1000|GETEX a PERSIST|MSETEX 2 m1 1 m2 2 EX 1000|SET a 2 IFEQ 1 EX 500|DELEX m1 IFEQ 1|DELIFEQ m2 2
 INCREX cnt EX 1000|INCREX cnt BYFLOAT 1.5|HSET h a 1 b 2 c 3|HGETDEL h FIELDS 1 a|HSETEX h FIELDS 1 d 4
+HSETEX h EX 900 FIELDS 1 t 1|HEXPIRE h 900 NX FIELDS 2 b t|HINCRBY h t 1|HGETEX h PX 800000 FIELDS 1 d
+HPERSIST h FIELDS 1 d|HSETEX h FNX FIELDS 1 u 1 EX 900|HSETEX h FXX KEEPTTL FIELDS 1 t 3|HEXPIRE h 0 FIELDS 1 c
 HINCRBYFLOAT h b 1.1|HSETNX h z 1|RPUSH l 1 2 3 4 5 6 7|LMPOP 1 l LEFT COUNT 2|BLPOP l 1|BLMOVE l l2 LEFT RIGHT 1
 LINSERT l BEFORE 6 x|LSET l 0 y|ZADD z 1 a 2 b 3 c 4 d 5 e|ZMPOP 1 z MIN COUNT 2|BZPOPMAX z 1|ZRANGESTORE z2 z 0 -1
 ZADD z GT CH 9 c|ZDIFFSTORE z3 1 z|ZUNIONSTORE z4 2 z z2 AGGREGATE MAX|SADD s 1 2 3 4 5 6 7|SPOP s 2|SPOP s 4
@@ -127,6 +129,39 @@ class FollowTest(MigrationTest):
         self.beach("--connect", target.socket, "follow", "--detach")
         self.assertEqual(target("EXISTS", "brief"), 0)
         self.assertIn(target("TTL", "lock"), range(1, 1001))
+
+    def test_fields_expire_only_after_the_end(self) -> None:
+        source, target = self.redis(), self.beachd()
+        if source("COMMAND", "INFO", "HPEXPIRE") == [None]:
+            self.skipTest("this Redis has no TTLs of hash fields")
+        source("HSET", "h", "old", 1, "extended", 1, "brief", 1)
+        source("HEXPIRE", "h", 1000, "FIELDS", 1, "old")
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        # The follower sees this transaction after its first TTL has passed.
+        extend = source.client().pipeline()
+        for ms in (1, 1_000_000):
+            extend.execute_command("HPEXPIRE", "h", ms, "FIELDS", 1, "extended")
+        extend.execute()
+        source("RESTORE", "restored", 0, source("DUMP", "h"))
+        follower = self.follow(source, target)
+        follower.catch_up()
+        compare = ("--connect", target.socket, "compare", source.socket)
+        self.assertIn("no differences", self.beach(*compare))
+        follower.kill()
+        source("HPERSIST", "h", "FIELDS", 1, "old")
+        self.assertIn("the expiry time of the field 'old' is unset in Redis", self.beach(*compare, code=1))
+
+        follower = self.follow(source, target)
+        source("HPEXPIRE", "h", 500, "FIELDS", 1, "brief")
+        expires_at = time.time() + 0.5
+        follower.catch_up()
+        source.kill()
+        wait_until("the TTL has passed", lambda: time.time() > expires_at)
+        self.beach("--connect", target.socket, "follow", "--detach")
+        self.assertEqual(sorted(target("HKEYS", "h")), [b"extended", b"old"])
+        self.assertIn(target("HTTL", "restored", "FIELDS", 1, "extended")[0], range(1, 1001))
 
     def test_a_write_that_cannot_be_applied_stops_the_follower_before_it(self) -> None:
         source, target = self.redis(), self.beachd("beachd", "--max-value-size", "64kb")

@@ -11,13 +11,24 @@
 namespace beachdb::server_model {
 namespace {
 
-// A Lua script that deletes the keys that have expired by the time ARGV[1], and returns the
-// remaining keys of each database as BEACH.NEXT does: {key, value, expiry time} for a string, and
-// {key, nil, expiry time, type} for a collection. The value of a HyperLogLog matches anything,
+// A Lua script that deletes the keys and fields that have expired by the time ARGV[1], and returns
+// the remaining keys of each database as BEACH.NEXT does: {key, value, expiry time} for a string,
+// and {key, nil, expiry time, type} for a collection. The value of a HyperLogLog matches anything,
 // because its bytes are not specified.
 constexpr const char* kStateScript = R"(local all = {}
+  local function expire_fields(key)
+    local fields = redis.call('HKEYS', key)
+    for first = 1, #fields, 1000 do
+      local page = {unpack(fields, first, math.min(first + 999, #fields))}
+      -- An older Redis returns an error, which has no elements.
+      for i, at in ipairs(redis.pcall('HPEXPIRETIME', key, 'FIELDS', #page, unpack(page))) do
+        if at > 0 and at <= tonumber(ARGV[1]) then redis.call('HDEL', key, page[i]) end end
+    end
+  end
   for db = 0, 15 do
     redis.call('SELECT', db)
+    for _, key in ipairs(redis.call('KEYS', '*')) do
+      if redis.call('TYPE', key).ok == 'hash' then expire_fields(key) end end
     local keys, records = redis.call('KEYS', '*'), {}
     table.sort(keys)
     for _, key in ipairs(keys) do

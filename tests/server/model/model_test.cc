@@ -137,8 +137,11 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   succeeded.insert({"sync", "psync"});
-  for (const Row& row : AllRows())
-    EXPECT_TRUE(succeeded.contains(row.command())) << row.form << " has never succeeded";
+  const int version = peer.Version();
+  for (const Row& row : AllRows()) {
+    EXPECT_TRUE(row.since > version || succeeded.contains(row.command()))
+        << row.form << " has never succeeded";
+  }
 }
 
 }  // namespace

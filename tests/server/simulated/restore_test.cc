@@ -66,7 +66,7 @@ SIM_TEST(RestoreTest, AnInvalidPayloadChangesNothing) {
       {1, "\x00"s},                                   // The list is empty.
       {2, "\x02\x01x\x01x"},                          // A member occurs twice.
       {7, "\x00\x00"s},                               // A module has saved the value.
-      {22, "\x01\x81\x01\0\0\0\0\0\0\0\x01x\x01y"s},  // A field has a TTL.
+      {22, "\x01\x81\x80\0\0\0\0\0\0\0\x01x\x01y"s},  // An expiry time is negative.
       {99, "\x00"s}};
   for (const auto& [type, encoded] : collections)
     EXPECT_EQ(restore(Payload(encoded, type)), "-ERR") << testing::PrintToString(encoded);

@@ -15,7 +15,7 @@ inline constexpr const char* kLongCollectionRows =
     "HGETALL h|HKEYS h|HVALS h|HSCAN h 0 COUNT 99999 MATCH x|HRANDFIELD h 99999|"
     "HRANDFIELD h -99999999999|HSET h f <big>|HMSET h f <big>|HSETNX h f <big>|HGET wide big|"
     "HMGET wide big|HSTRLEN wide big|HINCRBY wide big 1|HINCRBYFLOAT wide big 1|"
-    "HGETDEL wide FIELDS 1 big|"
+    "HGETDEL wide FIELDS 1 big|HGETEX wide FIELDS 1 big|HSETEX h EX 9 FIELDS 1 f <big>|"
     // Lists.
     "LRANGE l 0 -1|LPOS l none|LREM l 0 none|LINSERT l BEFORE none v|LPOP l 99999|RPOP l 99999|"
     "LMPOP 1 l LEFT COUNT 99999|BLMPOP 0 1 l LEFT COUNT 99999|LPUSH l <big>|RPUSH l <big>|"
@@ -44,6 +44,9 @@ inline constexpr const char* kLongCollectionRows =
 inline constexpr const char* kConstantCollectionRows =
     // Hashes.
     "HSET h f v|HGET h <last>|HDEL h <last>|HEXISTS h <last>|HLEN h|HRANDFIELD h|HSCAN h 0|"
+    "HEXPIRE h 9 FIELDS 1 <last>|HPEXPIRE h 9 FIELDS 1 <last>|HEXPIREAT h 9 FIELDS 1 <last>|"
+    "HPEXPIREAT h 9 FIELDS 1 <last>|HTTL h FIELDS 1 <last>|HPTTL h FIELDS 1 <last>|"
+    "HEXPIRETIME h FIELDS 1 <last>|HPEXPIRETIME h FIELDS 1 <last>|HPERSIST h FIELDS 1 <last>|"
     // Lists.
     "LPUSH l v|LPOP l|RPOP l|LLEN l|LINDEX l 600|LRANGE l 600 610|LTRIM l 1 -2|LTRIM l 0 0|"
     "LMOVE l a LEFT RIGHT|RPOPLPUSH l l|BLPOP l 0|BRPOP l 0|BLMOVE l a LEFT LEFT 0|BRPOPLPUSH l a "

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
-#include "commands/collections.h"
+#include "commands/hashes/hash_steps.h"
 #include "commands/hashes/member_replies.h"
 #include "commands/table.h"
 #include "protocol/words.h"
@@ -18,25 +18,17 @@ namespace {
 
 using types::Hash;
 
-Result<Hash> OpenHash(Call& call) {
-  ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kHash));
-  return Hash(std::move(collection));
-}
-
-Status SaveHash(Call& call, Hash& hash, std::string_view event) {
-  RETURN_IF_ERROR(hash.Save());
-  return NotifyChange(call, kHashEvent, event, hash.collection());
-}
-
 // Stores the pairs of HSET or HMSET, and returns the number of new fields.
 Result<std::int64_t> SetFields(Call& call, std::string_view command_name) {
   if (call.args.size() % 2 != 0) return WrongArity(command_name);
   ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
-  const std::uint64_t old_size = hash.size();
-  for (std::size_t i = 2; i < call.args.size(); i += 2)
-    RETURN_IF_ERROR(hash.Put(call.args[i], call.args[i + 1]));
-  RETURN_IF_ERROR(SaveHash(call, hash, "hset"));
-  return static_cast<std::int64_t>(hash.size() - old_size);
+  std::int64_t added = 0;
+  for (std::size_t i = 2; i < call.args.size(); i += 2) {
+    ASSIGN_OR_RETURN(const bool is_new, hash.Put(call.args[i], call.args[i + 1]));
+    added += is_new ? 1 : 0;
+  }
+  RETURN_IF_ERROR(SaveHash(call, hash, {"hset"}));
+  return added;
 }
 
 Status HSet(Call& call) {
@@ -53,20 +45,9 @@ Status HSetNx(Call& call) {
   ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
   ASSIGN_OR_RETURN(const bool exists, hash.Contains(call.args[2]));
   if (exists) return call.ReplyInteger(0);
-  RETURN_IF_ERROR(hash.PutNew(call.args[2], call.args[3]));
-  RETURN_IF_ERROR(SaveHash(call, hash, "hset"));
+  RETURN_IF_ERROR(hash.Put(call.args[2], call.args[3]));
+  RETURN_IF_ERROR(SaveHash(call, hash, {"hset"}));
   return call.ReplyInteger(1);
-}
-
-// Replies with the value of a field or with a null, and returns whether the field exists.
-Result<bool> ReplyField(Call& call, const Hash& hash, std::string_view field, std::string& buffer) {
-  ASSIGN_OR_RETURN(const bool exists, hash.Get(field, buffer));
-  if (exists) {
-    call.reply.Bytes(buffer);
-  } else {
-    call.reply.Null();
-  }
-  return exists;
 }
 
 Status HGet(Call& call) {
@@ -87,11 +68,13 @@ Status HMGet(Call& call) {
 
 Status HDel(Call& call) {
   ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
-  const std::uint64_t old_size = hash.size();
-  for (std::size_t i = 2; i < call.args.size() && hash.size() > 0; ++i)
-    RETURN_IF_ERROR(hash.Remove(call.args[i]));
-  if (hash.size() != old_size) RETURN_IF_ERROR(SaveHash(call, hash, "hdel"));
-  return call.ReplyInteger(static_cast<std::int64_t>(old_size - hash.size()));
+  std::int64_t removed = 0;
+  for (std::size_t i = 2; i < call.args.size(); ++i) {
+    ASSIGN_OR_RETURN(const bool existed, hash.Remove(call.args[i]));
+    removed += existed ? 1 : 0;
+  }
+  if (removed > 0) RETURN_IF_ERROR(SaveHash(call, hash, {"hdel"}));
+  return call.ReplyInteger(removed);
 }
 
 // Redis 7.2 has no HGETDEL. The errors are those of Valkey.
@@ -104,19 +87,21 @@ Status HGetDel(Call& call) {
         "numfields should be greater than 0 and match the provided number of fields");
   }
   ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
-  const std::uint64_t old_size = hash.size();
+  bool has_changed = false;
   call.reply.Array(call.args.size() - kFirstField);
   std::string buffer;
   for (std::size_t i = kFirstField; i < call.args.size(); ++i) {
     ASSIGN_OR_RETURN(const bool exists, ReplyField(call, hash, call.args[i], buffer));
-    if (exists) RETURN_IF_ERROR(hash.RemoveExisting(call.args[i]));
+    if (exists) RETURN_IF_ERROR(hash.Remove(call.args[i]));
+    has_changed = has_changed || exists;
   }
-  return hash.size() == old_size ? OkStatus() : SaveHash(call, hash, "hdel");
+  return has_changed ? SaveHash(call, hash, {"hdel"}) : OkStatus();
 }
 
 Status HLen(Call& call) {
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
-  return call.ReplyInteger(static_cast<std::int64_t>(hash.size()));
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const std::uint64_t size, hash.Count());
+  return call.ReplyInteger(static_cast<std::int64_t>(size));
 }
 
 Status HStrLen(Call& call) {
@@ -135,11 +120,12 @@ Status HExists(Call& call) {
 enum class HashPart : std::uint8_t { kFields, kValues, kBoth };
 
 Status ReplyWholeHash(Call& call, HashPart part) {
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(const std::uint64_t size, hash.Count());
   if (part == HashPart::kBoth) {
-    call.reply.Map(hash.size());
+    call.reply.Map(size);
   } else {
-    call.reply.Array(hash.size());
+    call.reply.Array(size);
   }
   return hash.VisitPairs([&](std::string_view field, std::string_view value) {
     if (part != HashPart::kValues) call.reply.Bytes(field);
@@ -162,8 +148,8 @@ Status HIncrBy(Call& call) {
   std::int64_t sum = 0;
   if (__builtin_add_overflow(*number, step, &sum))
     return InvalidArgument("increment or decrement would overflow");
-  RETURN_IF_ERROR(hash.Put(call.args[2], std::to_string(sum)));
-  RETURN_IF_ERROR(SaveHash(call, hash, "hincrby"));
+  RETURN_IF_ERROR(hash.Put(call.args[2], std::to_string(sum), Hash::kKeepTtl));
+  RETURN_IF_ERROR(SaveHash(call, hash, {"hincrby"}));
   return call.ReplyInteger(sum);
 }
 
@@ -179,14 +165,14 @@ Status HIncrByFloat(Call& call) {
   if (!std::isfinite(*number + *step))
     return InvalidArgument("increment would produce NaN or Infinity");
   const std::string sum = protocol::FormatFloat(*number + *step);
-  RETURN_IF_ERROR(hash.Put(call.args[2], sum));
+  RETURN_IF_ERROR(hash.Put(call.args[2], sum, Hash::kKeepTtl));
   call.reply.Bytes(sum);
-  return SaveHash(call, hash, "hincrbyfloat");
+  return SaveHash(call, hash, {"hincrbyfloat"});
 }
 
 Status HRandField(Call& call) {
   if (call.args.size() == 2) {
-    ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+    ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
     return ReplyRandomName(call, hash);
   }
   ASSIGN_OR_RETURN(const std::int64_t count, ParseSampleCount(call, 2));
@@ -194,7 +180,7 @@ Status HRandField(Call& call) {
   if (call.args.size() != (with_values ? 4 : 3)) return SyntaxError();
   if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2))
     return InvalidArgument("value is out of range");
-  ASSIGN_OR_RETURN(const Hash hash, OpenHash(call));
+  ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
   return ReplySample(call, hash, count,
                      with_values ? MemberReply::kNamesAndValues : MemberReply::kNames);
 }

@@ -8,18 +8,19 @@
 
 #include "base/try.h"
 #include "commands/collections.h"
+#include "commands/hashes/hash_steps.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
+namespace {
 
-Status ScanMemberTable(Call& call, types::Type type) {
-  ASSIGN_OR_RETURN(const std::uint64_t cursor, ParseCursor(call.args[2]));
-  ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, type));
-  const types::MemberTable table(std::move(collection));
+// In these templates, the table is a Hash or a MemberTable.
+template <typename Table>
+Status ReplyPageOf(Call& call, const Table& table, std::uint64_t cursor) {
   const std::size_t mark = call.reply.mark();
   // As in Redis, the options are not checked if the key does not exist.
-  if (table.size() == 0) return FinishScanReply(call, mark, 0, 0);
-  const bool is_hash = type == types::Type::kHash;
+  if (!table.collection().is_stored()) return FinishScanReply(call, mark, 0, 0);
+  const bool is_hash = table.collection().metadata.type == types::Type::kHash;
   ASSIGN_OR_RETURN(const MemberScanOptions options,
                    ParseMemberScanOptions(call, is_hash ? "novalues" : ""));
   const bool with_values = is_hash && !options.names_only;
@@ -39,21 +40,15 @@ Status ScanMemberTable(Call& call, types::Type type) {
   return FinishScanReply(call, mark, replied, next);
 }
 
-Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(i));
-  if (count != INT64_MIN) return count;
-  return InvalidArgument(
-      fmt::format("value is out of range, value must between {} and {}", -INT64_MAX, INT64_MAX));
-}
-
-Status ReplyRandomName(Call& call, const types::MemberTable& table) {
+template <typename Table>
+Status ReplyRandomNameOf(Call& call, Table& table) {
   ASSIGN_OR_RETURN(const std::vector<types::Member> sample, table.Sample(1));
   return Call::Replied(sample.empty() ? call.reply.Null() : call.reply.Bytes(sample.front().name));
 }
 
-Status ReplySample(Call& call, const types::MemberTable& table, std::int64_t count,
-                   MemberReply contents) {
-  if (table.size() == 0) return Call::Replied(call.reply.Array(0));
+template <typename Table>
+Status ReplySampleOf(Call& call, Table& table, std::int64_t count, MemberReply contents) {
+  if (!table.collection().is_stored()) return Call::Replied(call.reply.Array(0));
   const bool with_values = contents == MemberReply::kNamesAndValues;
   const bool as_pairs = with_values && call.reply.dialect() == protocol::Dialect::kResp3;
   const std::size_t values_per_member = with_values && !as_pairs ? 2 : 1;
@@ -73,6 +68,40 @@ Status ReplySample(Call& call, const types::MemberTable& table, std::int64_t cou
   call.reply.Array(sample.size() * values_per_member);
   for (const types::Member& member : sample) reply(member.name, member.value);
   return OkStatus();
+}
+
+}  // namespace
+
+Status ScanMemberTable(Call& call, types::Type type) {
+  ASSIGN_OR_RETURN(const std::uint64_t cursor, ParseCursor(call.args[2]));
+  if (type == types::Type::kHash) {
+    ASSIGN_OR_RETURN(const types::Hash hash, OpenHash(call));
+    return ReplyPageOf(call, hash, cursor);
+  }
+  ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, type));
+  return ReplyPageOf(call, types::MemberTable(std::move(collection)), cursor);
+}
+
+Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i) {
+  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(i));
+  if (count != INT64_MIN) return count;
+  return InvalidArgument(
+      fmt::format("value is out of range, value must between {} and {}", -INT64_MAX, INT64_MAX));
+}
+
+Status ReplyRandomName(Call& call, const types::MemberTable& table) {
+  return ReplyRandomNameOf(call, table);
+}
+
+Status ReplyRandomName(Call& call, types::Hash& hash) { return ReplyRandomNameOf(call, hash); }
+
+Status ReplySample(Call& call, const types::MemberTable& table, std::int64_t count,
+                   MemberReply contents) {
+  return ReplySampleOf(call, table, count, contents);
+}
+
+Status ReplySample(Call& call, types::Hash& hash, std::int64_t count, MemberReply contents) {
+  return ReplySampleOf(call, hash, count, contents);
 }
 
 }  // namespace beachdb::service

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "service/call.h"
+#include "types/hash/hash.h"
 #include "types/hash/member_table.h"
 
 namespace beachdb::service {
@@ -18,8 +19,10 @@ Status ScanMemberTable(Call& call, types::Type type);
 Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i);
 // Replies with the name of one random member, or with a null if the table is empty.
 Status ReplyRandomName(Call& call, const types::MemberTable& table);
+Status ReplyRandomName(Call& call, types::Hash& hash);
 // Replies with up to `count` distinct members, or with exactly -count independently chosen members.
 Status ReplySample(Call& call, const types::MemberTable& table, std::int64_t count,
                    MemberReply contents);
+Status ReplySample(Call& call, types::Hash& hash, std::int64_t count, MemberReply contents);
 
 }  // namespace beachdb::service

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "base/try.h"
+#include "commands/hashes/hash_steps.h"
 #include "service/call.h"
 #include "types/stream/stream_group.h"
 
@@ -11,10 +12,10 @@ namespace {
 
 // Runs one step, which should stay below kShortCommandWork. A step saves the collection if it has
 // changed it, and schedules the next step if work remains. It may find nothing to do.
-Status CleanUp([[maybe_unused]] Call& call, types::Collection& collection) {
+Status CleanUp(Call& call, types::Collection& collection) {
   switch (collection.metadata.type) {
     case types::Type::kHash:
-      return OkStatus();
+      return CleanUpHash(call, collection);
 
     case types::Type::kSortedSet:
       return OkStatus();

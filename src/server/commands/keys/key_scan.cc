@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
+#include "service/expired_hashes.h"
 #include "types/metadata.h"
 
 namespace beachdb::service {
@@ -19,6 +20,7 @@ Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order, types::Sca
   if (order == ScanOrder::kReverse) std::reverse(parts.begin(), parts.end());
   bool wants_more = true;
   const types::RecordVisitor visit_stored = [&](types::Record record) -> Result<bool> {
+    if (HasKeyExpired(call, record)) return true;
     record.key = ClientKey(record.key);
     ASSIGN_OR_RETURN(wants_more, visit(record));
     return wants_more;
@@ -44,7 +46,7 @@ Result<bool> KeyScan::Run(Call& call) {
       const types::Record record{keys.key(), at.value(), at.expires_at_ms(), at.marked()};
       Step step = !first && call.ShouldYield() ? Step::kYield : Step::kNext;
       // A cluster's database hides keys only up to the logged time.
-      const bool has_expired = call.HasExpired(record.expires_at_ms);
+      const bool has_expired = HasKeyExpired(call, record);
       if (call.must_await_time()) {
         OnPostponed();
         return true;

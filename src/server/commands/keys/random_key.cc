@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "base/try.h"
 #include "commands/keys/key_scan.h"
+#include "service/expired_hashes.h"
 
 namespace beachdb::service {
 namespace {
@@ -52,7 +53,8 @@ class TurnKeyIterator {
 // A cluster's database hides keys only up to the logged time. A turn's scan hides the others
 // itself.
 bool IsAtExpiredKey(Call& call, const KeyIterator& keys) {
-  return call.HasExpired(keys.at().expires_at_ms());
+  const Iterator& at = keys.at();
+  return HasKeyExpired(call, {at.key(), at.value(), at.expires_at_ms(), at.marked()});
 }
 bool IsAtExpiredKey(Call& /*call*/, const TurnKeyIterator& /*keys*/) { return false; }
 
@@ -70,7 +72,7 @@ Status ReplyRandomKey(Call& call, Open open) {
     auto few = open(range, ScanOrder::kForward);
     for (std::uint64_t seen = 0;
          few.Valid() && (seen == 0 || (seen < kCandidates && call.work() < work_end)); few.Next()) {
-      if (random.OneIn(++seen) && !IsAtExpiredKey(call, few)) chosen = few.key();
+      if ((random.OneIn(++seen) || !chosen) && !IsAtExpiredKey(call, few)) chosen = few.key();
     }
     RETURN_IF_ERROR(few.status());
     if (!few.Valid() || call.work() >= work_end) break;

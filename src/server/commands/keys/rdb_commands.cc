@@ -9,6 +9,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/hashes/hash_steps.h"
 #include "commands/keys/expiry.h"
 #include "commands/option_parser.h"
 #include "commands/strings/string_reader.h"
@@ -32,7 +33,7 @@ Status DumpCollection(Call& call, const Value& metadata) {
   std::string payload;
   // The format of a stream needs each entry and each pending entry twice.
   WorkDiscount discount(call, collection.metadata.type == types::Type::kStream ? 8 : 1);
-  RETURN_IF_ERROR(rdb_keys::WritePayload(collection, [&](std::string_view piece) -> Status {
+  const auto append = [&](std::string_view piece) -> Status {
     discount.Apply();
     if (payload.size() + piece.size() > bytes_max) {
       call.service.metrics.too_large.Add();
@@ -45,7 +46,8 @@ Status DumpCollection(Call& call, const Value& metadata) {
     RETURN_IF_ERROR(call.records().Hold(2 * piece.size()));
     payload += piece;
     return OkStatus();
-  }));
+  };
+  RETURN_IF_ERROR(rdb_keys::WritePayload(collection, append, FieldClockOf(call)));
   return call.ReplyValue(Value{payload});
 }
 
@@ -86,14 +88,14 @@ Status RestoreString(Call& call, std::uint64_t expiry_ms) {
 Status RestoreCollection(Call& call, std::uint64_t expiry_ms) {
   const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
   ASSIGN_OR_RETURN(const rdb_keys::DecodedCollection decoded,
-                   rdb_keys::DecodeCollection(call.args[3], now_ms, call.records()));
+                   rdb_keys::DecodeCollection(call.args[3], call.records()));
   ASSIGN_OR_RETURN(const bool existed, call.Remove(1));
   if (expiry_ms != 0 && expiry_ms <= now_ms)
     return existed ? call.Notify(kGenericEvent, "del", call.args[1]) : OkStatus();
   types::Collection collection(call.records(), call.args[1], decoded.type);
   collection.expires_at_ms = expiry_ms;
-  RETURN_IF_ERROR(
-      types::AddChunk(std::move(collection), {.type = decoded.type, .rows = decoded.rows}));
+  RETURN_IF_ERROR(types::AddChunk(std::move(collection),
+                                  {.type = decoded.type, .rows = decoded.rows}, TtlHoldOf(call)));
   return call.Notify(kGenericEvent, "restore", call.args[1]);
 }
 

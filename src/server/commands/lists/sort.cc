@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "commands/hashes/hash_steps.h"
 #include "commands/lists/list_commands.h"
 #include "commands/lists/sort_options.h"
 #include "commands/strings/string_reader.h"
@@ -65,9 +66,11 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
   if (!found->is_metadata) return field.empty() ? OptionalText(found->bytes) : OptionalText();
   if (field.empty() || types::TypeOfMetadata(found->bytes) != types::Type::kHash)
     return OptionalText();
-  ASSIGN_OR_RETURN(types::Collection hash, call.Open(key, found, types::Type::kHash));
+  ASSIGN_OR_RETURN(types::Collection stored, call.Open(key, found, types::Type::kHash));
+  ASSIGN_OR_RETURN(const types::Hash hash,
+                   types::Hash::Open(std::move(stored), FieldClockOf(call)));
   std::string value;
-  ASSIGN_OR_RETURN(const bool exists, types::Hash(std::move(hash)).Get(field, value));
+  ASSIGN_OR_RETURN(const bool exists, hash.Get(field, value));
   return exists ? OptionalText(std::move(value)) : OptionalText();
 }
 

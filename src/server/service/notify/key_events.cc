@@ -127,11 +127,15 @@ Status NoteKeyChange(Call& call, const Change& change) {
     return has_index ? call.records().DeleteRange(ByKey(change.key), ByKey(change.value))
                      : OkStatus();
   }
+  // The lookup comes first, because it deletes a hash whose fields have all expired.
+  bool is_new = false;
+  if (change.what == Change::What::kPut && (classes & kNewKeyEvent) != 0) {
+    ASSIGN_OR_RETURN(const Found before, call.Find(change.key));
+    is_new = !before;
+  }
   if (has_index || WantsExpiryEvents(classes))
     RETURN_IF_ERROR(Reindex(call, change.key, change.expires_at_ms));
-  if (change.what != Change::What::kPut || (classes & kNewKeyEvent) == 0) return OkStatus();
-  ASSIGN_OR_RETURN(const Found before, call.Find(change.key));
-  return before ? OkStatus() : PublishKeyEvent(call, "new", change.key);
+  return is_new ? PublishKeyEvent(call, "new", change.key) : OkStatus();
 }
 
 std::string ExpiryIndexKey(std::uint64_t ms) { return types::KeyWithId(kByTimePrefix, ms); }

@@ -31,6 +31,7 @@ class MemberTable {
   explicit MemberTable(Collection collection) : collection_(std::move(collection)) {}
 
   const Collection& collection() const { return collection_; }
+  Collection& mutable_collection() { return collection_; }
   std::uint64_t size() const { return collection_.metadata.count; }
 
   // Returns whether the member exists, and copies its value into `value` if it does.

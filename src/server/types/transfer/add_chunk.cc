@@ -7,7 +7,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "types/hash/member_table.h"
+#include "types/hash/hash.h"
 #include "types/list/list.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
@@ -85,7 +85,16 @@ class StreamBuilder {
 
 }  // namespace
 
-Status AddChunk(Collection collection, const Chunk& chunk) {
+Status AddChunk(Collection collection, const Chunk& chunk, TtlHold hold) {
+  if (chunk.type == Type::kHash) {
+    ASSIGN_OR_RETURN(
+        Hash hash, Hash::Open(std::move(collection), {.hold = chunk.more ? TtlHold::kHold : hold}));
+    return AddRowsAndSave(hash, chunk, [&](Row row) -> Status {
+      const std::uint64_t expires_at_ms = row.size() > 2 ? ParseRowCount(row[2]).value_or(0) : 0;
+      ASSIGN_OR_RETURN(const bool is_new, hash.Put(row[0], row[1], expires_at_ms));
+      return is_new ? OkStatus() : RepeatedRow("field", row[0]);
+    });
+  }
   if (chunk.type == Type::kList) {
     List list(std::move(collection));
     return AddRowsAndSave(list, chunk, [&](Row row) { return list.Append(row[0]); });
@@ -104,10 +113,9 @@ Status AddChunk(Collection collection, const Chunk& chunk) {
     return AddRowsAndSave(builder, chunk, [&](Row row) { return builder.Add(row); });
   }
   MemberTable table(std::move(collection));
-  const bool is_hash = chunk.type == Type::kHash;
   return AddRowsAndSave(table, chunk, [&](Row row) -> Status {
-    ASSIGN_OR_RETURN(const bool is_new, table.Put(row[0], is_hash ? row[1] : std::string_view()));
-    if (!is_new) return RepeatedRow(is_hash ? "field" : "member", row[0]);
+    ASSIGN_OR_RETURN(const bool is_new, table.Put(row[0], {}));
+    if (!is_new) return RepeatedRow("member", row[0]);
     return OkStatus();
   });
 }

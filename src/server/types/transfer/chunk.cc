@@ -29,7 +29,9 @@ bool IsStreamRow(Row row) {
 const char* FaultOfRow(Type type, Row row) {
   switch (type) {
     case Type::kHash:
-      return row.size() == 2 ? nullptr : "a field and a value";
+      if (row.size() == 2 || (row.size() == 3 && ParseRowCount(row[2]).value_or(0) > 0))
+        return nullptr;
+      return "a field, a value and an optional expiry time";
     case Type::kList:
     case Type::kSet:
       return row.size() == 1 ? nullptr : "one string";

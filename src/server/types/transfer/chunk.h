@@ -3,7 +3,7 @@
 //
 // The contents are a sequence of rows, and each row is a list of strings:
 //
-//   hash         field value
+//   hash         field value [expires-at-ms]
 //   list, set    element
 //   sorted set   member score
 //   stream       "entry" id (field value)+
@@ -28,6 +28,7 @@
 
 #include "beachdb/result.h"
 #include "types/collection.h"
+#include "types/hash/hash_expiry.h"
 #include "types/metadata.h"
 
 namespace beachdb::types {
@@ -55,12 +56,14 @@ void AppendRow(std::string& rows, Row row);
 std::optional<Type> TypeNamed(std::string_view name);
 
 // Visits the rows of a collection. The order of the rows of a hash or set depends on its layout.
+// The rows include the expired fields of a hash that are still stored.
 Status VisitContents(const Collection& collection, const RowVisitor& visit);
 // Divides the contents into at least one chunk, and passes each to `write`.
 Status WriteChunks(const Collection& collection, const std::function<Status(const Chunk&)>& write);
 // Adds the rows of a decoded chunk to the collection, and saves it. Returns kInvalidArgument if the
 // rows contradict the collection, and the caller must then discard the writes.
+// The TTLs of a hash's fields are held until the last chunk, and after it if `hold` says so.
 // REQUIRES: the collection has the chunk's type.
-Status AddChunk(Collection collection, const Chunk& chunk);
+Status AddChunk(Collection collection, const Chunk& chunk, TtlHold hold = TtlHold::kRelease);
 
 }  // namespace beachdb::types

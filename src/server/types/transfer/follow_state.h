@@ -4,6 +4,7 @@
 // A replica must not expire a key by its own clock, because a command that extends the TTL may
 // still be on its way. Redis sends a DEL when the key expires. The follower therefore stores each
 // expiry time far in the future, which is called holding it, and releases the times at the end.
+// The TTLs of hash fields keep their times, and are held by a flag (see types/hash/hash_expiry.h).
 #pragma once
 
 #include <cstdint>

@@ -75,10 +75,13 @@ Status VisitContents(const Collection& collection, const RowVisitor& visit) {
   RowSender out(visit);
   const auto send_element = [&](std::string_view element) { return out.Send({element}); };
   switch (collection.metadata.type) {
-    case Type::kHash:
-      return Hash(collection).VisitPairs([&](std::string_view field, std::string_view value) {
-        return out.Send({field, value});
-      });
+    case Type::kHash: {
+      ASSIGN_OR_RETURN(const Hash hash, Hash::Open(collection));
+      return hash.VisitFields(
+          [&](std::string_view field, std::string_view value, std::uint64_t ms) {
+            return ms == 0 ? out.Send({field, value}) : out.Send({field, value, RowText(ms)});
+          });
+    }
     case Type::kList:
       return List(collection).Visit(send_element);
     case Type::kSet:
