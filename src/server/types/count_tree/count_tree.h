@@ -19,6 +19,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -82,6 +83,10 @@ class CountTree {
   // Removes the leaf, and moves to the next one, or to the previous one if it was the last. A tree
   // without leaves has no records.
   Status Erase();
+  // Works like Erase, but may also remove following leaves, up to `limit` elements in total.
+  // Returns the number of removed elements. It drops whole subtrees without reading their lowest
+  // nodes, so a few calls remove any range. REQUIRES: count() <= limit.
+  Result<std::uint64_t> EraseLeaves(std::uint64_t limit);
 
   // Checks the nodes, the order of ordered labels, and that Part::kTreeNodes has no other records.
   // The caller compares total() and the leaves with its elements. The cursor is then not placed.
@@ -111,12 +116,16 @@ class CountTree {
 
   // The functions that change the shape of the tree are in count_tree_edit.cc.
   Status Insert(std::size_t index, std::string_view label, std::uint64_t count, std::uint64_t rank);
-  Status ReplaceLeaves(Children children, std::uint64_t new_rank);
-  Status Rebalance(Children children);
+  Status ReplaceLeaves(Children children, std::uint64_t new_rank) {
+    return ReplaceChildren(path_.size() - 1, std::move(children), new_rank);
+  }
+  Status ReplaceChildren(std::size_t depth, Children children, std::uint64_t new_rank);
+  Status Rebalance(std::size_t depth, Children children);
   Status MergeWithSibling(std::size_t depth, Children& children, Children& siblings,
                           std::size_t& index);
   Result<Children> WriteNodes(std::uint64_t id, const Children& children);
   Status DeleteNode(std::uint64_t id);
+  Status DeleteSubtree(const CountNode::Child& root, std::size_t height);
   Status ReplaceRoot(Children children);
 
   Collection* collection_;

@@ -1,5 +1,5 @@
-// Changes the shape of a count tree. Each change replaces the children of the cursor's lowest node,
-// and then splits, merges or removes nodes on the way up.
+// Changes the shape of a count tree. Each change replaces the children of a node on the cursor's
+// path, and then splits, merges or removes nodes on the way up.
 //
 // With ordered labels, a node's label is the label of its first leaf. The nodes above the first
 // leaf of the tree are exempt, because a search never compares their labels. With unordered labels,
@@ -75,16 +75,32 @@ Status CountTree::Erase() {
   return ReplaceLeaves(std::move(children), rank_);
 }
 
-Status CountTree::ReplaceLeaves(Children children, std::uint64_t new_rank) {
+Result<std::uint64_t> CountTree::EraseLeaves(std::uint64_t limit) {
+  std::size_t depth = path_.size() - 1;
+  while (depth > 0 && path_[depth].index == 0 && path_[depth].node->total() <= limit) --depth;
+  Children children = path_[depth].node->Children();
+  const auto first = IteratorAt(children, path_[depth].index);
+  auto end = first;
+  std::uint64_t erased = 0;
+  for (; end != children.end() && end->count <= limit - erased; ++end) {
+    erased += end->count;
+    if (HeightAt(depth) > 0) RETURN_IF_ERROR(DeleteSubtree(*end, HeightAt(depth) - 1));
+  }
+  children.erase(first, end);
+  RETURN_IF_ERROR(ReplaceChildren(depth, std::move(children), rank_));
+  return erased;
+}
+
+Status CountTree::ReplaceChildren(std::size_t depth, Children children, std::uint64_t new_rank) {
   constexpr std::uint64_t kWorkPerChild = 40;
   RETURN_IF_ERROR(collection_->records().Spend(children.size() * kWorkPerChild));
-  RETURN_IF_ERROR(Rebalance(std::move(children)));
+  RETURN_IF_ERROR(Rebalance(depth, std::move(children)));
   for (Step& step : path_) step.id = 0;
   return empty() ? OkStatus() : SeekRank(std::min(new_rank, total() - 1));
 }
 
-Status CountTree::Rebalance(Children children) {
-  for (std::size_t depth = path_.size() - 1; depth > 0; --depth) {
+Status CountTree::Rebalance(std::size_t depth, Children children) {
+  for (; depth > 0; --depth) {
     const Step& parent = path_[depth - 1];
     Children siblings = parent.node->Children();
     std::size_t index = parent.index;
@@ -147,6 +163,16 @@ Status CountTree::DeleteNode(std::uint64_t id) {
   left_nodes_.Drop(id);
   RETURN_IF_ERROR(collection_->records().Delete(NodeKey(id, NodeRecord::kCounts)));
   return collection_->records().Delete(NodeKey(id, NodeRecord::kLabels));
+}
+
+Status CountTree::DeleteSubtree(const CountNode::Child& root, std::size_t height) {
+  if (height > 0) {
+    CountNode node;
+    RETURN_IF_ERROR(Load(root.id, root.count, height, node));
+    for (const CountNode::Child& child : node.Children())
+      RETURN_IF_ERROR(DeleteSubtree(child, height - 1));
+  }
+  return DeleteNode(root.id);
 }
 
 Status CountTree::ReplaceRoot(Children children) {

@@ -86,6 +86,15 @@ class CountTreeModel {
     } else if (count % 8 == 1) {
       position->number = above;
       ASSERT_EQ(tree.SetLabel(Label(i)).ToString(), "ok");
+    } else if (!inserts && count % 4 == 2) {
+      const std::uint64_t limit = position->count + records.random().Uniform(count * 4);
+      std::uint64_t erased = tree.EraseLeaves(limit).value();
+      ASSERT_TRUE(erased > 0 && erased <= limit);
+      auto end = position;
+      for (; erased > 0; erased -= end++->count) ASSERT_GE(erased, end->count);
+      leaves.erase(position, end);
+      if (leaves.empty()) return;
+      i = std::min(i, leaves.size() - 1);
     } else if (!inserts) {
       leaves.erase(position);
       ASSERT_EQ(tree.Erase().ToString(), "ok");
@@ -130,6 +139,40 @@ TEST(CountTreeTest, GrowsAndShrinksLikeAVectorAndLeavesNoNodes) {
       // Long labels make a tall tree from few leaves.
       for (const std::size_t prefix_size : {0u, 3000u})
         ASSERT_NO_FATAL_FAILURE(GrowAndShrinkTree(*seed, labels, prefix_size));
+    }
+  }
+}
+
+TEST(CountTreeTest, AFewCallsEraseAnyRangeOfATallTree) {
+  constexpr std::uint64_t kLeaves = 150;
+  MemoryRecords records(1);
+  Collection collection(records, "tree", Type::kSortedSet);
+  ASSERT_TRUE(collection.AddBody().ok());
+  const auto label = [](std::uint64_t i) {
+    return std::string(2500, 'p') + std::to_string(1000 + i);
+  };
+  CountTree full = CountTree::Open(collection, {}, CountTree::Labels::kOrdered).value();
+  for (std::uint64_t i = 0; i < kLeaves; ++i) ASSERT_TRUE(full.InsertAfter(label(i), 1).ok());
+  std::string root;
+  full.EncodeRoot(root);
+  const auto all = records.all;
+  for (std::uint64_t begin = 0; begin < kLeaves; begin += 16) {
+    for (std::uint64_t end = kLeaves; end > begin; end -= std::min<std::uint64_t>(end, 23)) {
+      SCOPED_TRACE(testing::Message() << begin << " to " << end);
+      records.all = all;
+      CountTree tree = CountTree::Open(collection, root, CountTree::Labels::kOrdered).value();
+      int calls = 0;
+      for (std::uint64_t left = end - begin; left > 0; ++calls) {
+        ASSERT_TRUE(tree.SeekRank(begin).ok());
+        left -= tree.EraseLeaves(left).value();
+      }
+      EXPECT_LE(calls, 20);
+      ASSERT_EQ(tree.Check().ToString(), "ok");
+      ASSERT_EQ(tree.total(), kLeaves - (end - begin));
+      for (std::uint64_t rank = 0; rank < tree.total(); ++rank) {
+        ASSERT_TRUE(tree.SeekLabel(label(rank < begin ? rank : rank + end - begin)).ok());
+        ASSERT_EQ(tree.rank(), rank);
+      }
     }
   }
 }
