@@ -8,6 +8,19 @@
 #include "types/list/packed_list.h"
 
 namespace beachdb::types {
+namespace {
+
+// Returns whether cutting `ranges` ranges out of a list writes more than a copy of the list does.
+// Each cut rewrites a node of the count tree.
+bool IsCopyCheaper(std::uint64_t ranges, std::uint64_t elements, std::uint64_t element_bytes) {
+  constexpr std::uint64_t kManyRanges = 256;
+  constexpr std::uint64_t kBytesPerCut = 1024;
+  constexpr std::uint64_t kBytesPerRecord = 96;
+  return ranges > kManyRanges &&
+         ranges * kBytesPerCut > elements * (kBytesPerRecord + element_bytes);
+}
+
+}  // namespace
 
 Status List::Visit(ListRange range, ListEnd from, const ListVisitor& visit) const {
   if (range.count == 0) return OkStatus();
@@ -85,9 +98,11 @@ Status List::EraseRanges(std::span<const ListRange> ranges, std::uint64_t total)
 Result<std::uint64_t> List::Remove(std::string_view element, std::uint64_t limit, ListEnd from) {
   std::vector<ListRange> matches;  // Until the search ends, the indexes count from `from`.
   std::uint64_t visited = 0;
+  std::uint64_t visited_bytes = 0;
   std::uint64_t total = 0;
   RETURN_IF_ERROR(Visit({0, size()}, from, [&](std::string_view candidate) -> Result<bool> {
     const std::uint64_t index = visited++;
+    visited_bytes += candidate.size();
     if (candidate != element) return true;
     if (matches.empty() || matches.back().end() != index) {
       RETURN_IF_ERROR(collection_.records().Hold(2 * sizeof(ListRange)));
@@ -100,7 +115,10 @@ Result<std::uint64_t> List::Remove(std::string_view element, std::uint64_t limit
     std::reverse(matches.begin(), matches.end());
     for (ListRange& match : matches) match.first = size() - match.end();
   }
-  RETURN_IF_ERROR(EraseRanges(matches, total));
+  const bool copies = collection_.has_body() && total > 0 &&
+                      IsCopyCheaper(matches.size(), size(), visited_bytes / visited);
+  RETURN_IF_ERROR(copies ? list_body::CopyWithout(collection_, matches)
+                         : EraseRanges(matches, total));
   return total;
 }
 

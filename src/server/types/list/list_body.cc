@@ -208,6 +208,22 @@ Status Erase(Collection& list, std::span<const ListRange> ranges) {
   return runs.Store();
 }
 
+Status CopyWithout(Collection& list, std::span<const ListRange> ranges) {
+  const Collection old = list;
+  RETURN_IF_ERROR(list.AddBody());
+  list.metadata.count = 0;
+  std::uint64_t next = 0;
+  const ListVisitor copy = [&](std::string_view element) -> Result<bool> {
+    const std::uint64_t index = next++;
+    if (!ranges.empty() && index == ranges.front().end()) ranges = ranges.subspan(1);
+    if (ranges.empty() || index < ranges.front().first)
+      RETURN_IF_ERROR(Push(list, ListEnd::kRight, {&element, 1}));
+    return true;
+  };
+  RETURN_IF_ERROR(Visit(old, {0, old.metadata.count}, ListEnd::kLeft, copy));
+  return DeleteWholeBody(list.records(), old.metadata.id);
+}
+
 Status DeleteIfShort(Collection& list) {
   ListRuns runs(list);
   RETURN_IF_ERROR(runs.Load());

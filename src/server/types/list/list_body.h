@@ -24,6 +24,8 @@ Status Insert(Collection& list, std::uint64_t index, std::string_view element);
 Status Set(Collection& list, std::uint64_t index, std::string_view element);
 // REQUIRES: the ranges are ascending, disjoint and not empty, and they leave at least one element.
 Status Erase(Collection& list, std::span<const ListRange> ranges);
+// Works like Erase, but copies the other elements into a new body, where they form one run.
+Status CopyWithout(Collection& list, std::span<const ListRange> ranges);
 
 // Deletes the body if it is one short run. The caller must then call Collection::Remove, which
 // deletes any other body. A queue can become empty very often, and this spares it a range delete or

@@ -145,18 +145,15 @@ Result<std::uint64_t> ListRuns::Insert(std::uint64_t index) {
   return number;
 }
 
-Result<std::uint64_t> ListRuns::EraseFromOneRun(ListRange range) {
+Result<std::uint64_t> ListRuns::EraseStart(ListRange range) {
   ASSIGN_OR_RETURN(const Run run, Seek(range.first));
   const Run left{run.number, range.first - tree_->rank()};
   const std::uint64_t erased = std::min(range.count, run.count - left.count);
   const Run right{left.end() + erased, run.count - left.count - erased};
-  if (erased == run.count) {
-    RETURN_IF_ERROR(tree_->Erase());
-  } else {
-    RETURN_IF_ERROR(Change(run, left.count > 0 ? left : right));
-    if (left.count > 0 && right.count > 0)
-      RETURN_IF_ERROR(tree_->InsertAfter(LabelOfRun(right.number), right.count));
-  }
+  if (erased == run.count) return tree_->EraseLeaves(range.count);
+  RETURN_IF_ERROR(Change(run, left.count > 0 ? left : right));
+  if (left.count > 0 && right.count > 0)
+    RETURN_IF_ERROR(tree_->InsertAfter(LabelOfRun(right.number), right.count));
   return erased;
 }
 
@@ -179,7 +176,7 @@ Status ListRuns::Erase(ListRange range) {
     return OkStatus();
   }
   while (range.count > 0) {
-    ASSIGN_OR_RETURN(const std::uint64_t erased, EraseFromOneRun(range));
+    ASSIGN_OR_RETURN(const std::uint64_t erased, EraseStart(range));
     range.count -= erased;
   }
   return is_inside ? JoinAt(range.first) : OkStatus();

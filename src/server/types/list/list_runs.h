@@ -69,8 +69,9 @@ class ListRuns {
   Result<Run> Seek(std::uint64_t index);
   // Changes the run at the cursor from `old` to `run`.
   Status Change(Run old, Run run);
-  // Deletes the part of `range` that lies in its first run, and returns the size of that part.
-  Result<std::uint64_t> EraseFromOneRun(ListRange range);
+  // Deletes at least the part of `range` that lies in its first run. Returns the number of deleted
+  // elements.
+  Result<std::uint64_t> EraseStart(ListRange range);
   // Joins the runs that meet at `index` if their numbers are consecutive.
   Status JoinAt(std::uint64_t index);
 

@@ -179,6 +179,27 @@ TEST(ListTest, ManyRunsKeepIndexingAndTrimmingCheap) {
   model.CompareAll();
 }
 
+TEST(ListTest, RemovingManyScatteredElementsLeavesOneRun) {
+  for (const ListEnd from : {kLeft, kRight}) {
+    ListModel model(1, {});
+    std::vector<std::string> elements = NumberedElements(1200);
+    for (std::size_t i = 0; i < elements.size(); ++i)
+      if (i % 4 < 2) elements[i] = "x";
+    model.Push(kRight, elements);
+    model.Remove("x", 591, from);
+    EXPECT_EQ(model.Open().collection().metadata.payload.size(), 8u);
+    model.CompareAll();
+  }
+}
+
+TEST(ListTest, TrimmingDropsRunsWithoutRewritingANodeForEach) {
+  ListModel model(1, {});
+  model.Push(kRight, NumberedElements(900));
+  for (std::uint64_t index = 1; index < 400; ++index) model.Erase({index, 1});
+  EXPECT_LT(model.CostOf([&] { model.Pop(kLeft, 390); }), 100u);
+  model.CompareAll();
+}
+
 TEST(ListTest, DamageIsReported) {
   for (const InlineLimits limits : {InlineLimits{}, InlineLimits{0, 0}}) {
     ListModel model(1, limits);
