@@ -70,8 +70,11 @@ Status CheckSortedSet(const Collection& collection) {
   if (collection.metadata.count == 0) return collection.Damaged("it has no members");
   if (!collection.has_body()) return CheckPackedScores(collection);
   RETURN_IF_ERROR(CheckPartsOfSortedSet(collection));
-  RETURN_IF_ERROR(CheckMembers(collection));
   Collection copy = collection;
+  ASSIGN_OR_RETURN(const std::uint64_t stale_records, SortedSet(copy).CountStaleRecords());
+  Collection with_stale_records = collection;
+  with_stale_records.metadata.count += stale_records;
+  RETURN_IF_ERROR(CheckMembers(with_stale_records));
   ScoreIndex index(copy);
   RETURN_IF_ERROR(index.Open());
   PlacedKeys keys(copy, index);

@@ -6,12 +6,14 @@
 
 #include "base/coding.h"
 #include "base/try.h"
+#include "types/sorted_set/deferred_removal.h"
 
 namespace beachdb::types {
 
 Status ScoreIndex::Open() {
   std::string_view in = collection_.metadata.payload;
   if (in.empty() && collection_.metadata.count == 0) return OkStatus();
+  in.remove_prefix(std::min(in.size(), DeferredRemoval::SizeIn(collection_.metadata)));
   std::string_view lowest;
   std::string_view highest;
   if (!GetLengthPrefixed(in, lowest) || !GetLengthPrefixed(in, highest) ||
@@ -20,7 +22,7 @@ Status ScoreIndex::Open() {
     return collection_.Damaged("the bounds in its metadata are malformed");
   lowest_ = lowest;
   highest_ = highest;
-  root_offset_ = collection_.metadata.payload.size() - in.size();
+  root_size_ = in.size();
   return OkStatus();
 }
 
@@ -32,8 +34,8 @@ Status ScoreIndex::OpenTree() {
   if (state_ != nullptr) {
     tree().Attach(collection_);
   } else {
-    const std::string_view root =
-        std::string_view(collection_.metadata.payload).substr(root_offset_);
+    std::string_view root = collection_.metadata.payload;
+    root.remove_prefix(root.size() - root_size_);
     ASSIGN_OR_RETURN(CountTree opened,
                      CountTree::Open(collection_, root, CountTree::Labels::kOrdered));
     state_ = std::make_unique<State>(std::move(opened));
@@ -45,12 +47,13 @@ Status ScoreIndex::OpenTree() {
 void ScoreIndex::Flush() {
   if (state_ == nullptr) return;
   std::string& payload = collection_.metadata.payload;
-  payload.clear();
+  payload.resize(DeferredRemoval::SizeIn(collection_.metadata));
   PutLengthPrefixed(payload, lowest_);
   PutLengthPrefixed(payload, highest_);
   PutVarint64(payload, top_removals_);
-  root_offset_ = payload.size();
+  const std::size_t root_offset = payload.size();
   tree().EncodeRoot(payload);
+  root_size_ = payload.size() - root_offset;
   if (BodyCache* const cache = collection_.records().body_cache())
     cache->Put(collection_.metadata.id, std::move(state_));
 }
@@ -85,6 +88,12 @@ Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrd
                                         return collection_.Damaged("a sort key has no score");
                                       return visit(record.key.substr(kPartPrefixSize));
                                     });
+}
+
+Result<bool> ScoreIndex::Contains(std::string_view key) const {
+  if (!MayContain(key)) return false;
+  std::string value;
+  return collection_.records().Get(RecordKey(key), value);
 }
 
 Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {

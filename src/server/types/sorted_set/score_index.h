@@ -1,8 +1,8 @@
 // The order of a sorted set that has a body: one record in Part::kScores for each sort key, and a
 // count tree whose leaves are buckets of adjacent keys. The caller maintains the member records.
 //
-//   payload = length-prefixed lowest key, length-prefixed highest key, varint removals at the top,
-//             root of the count tree
+//   payload = the state of a deferred removal if there is one, length-prefixed lowest key,
+//             length-prefixed highest key, varint removals at the top, root of the count tree
 //
 // Invariants:
 //   1. A bucket holds the keys from its label up to the label of the next bucket.
@@ -45,6 +45,9 @@ class ScoreIndex {
 
   // Returns the code of the score that all members share, or nullopt if their scores differ.
   std::optional<std::uint64_t> CommonScoreCode() const;
+  // Returns false if `key` is below the lowest or above the highest key. It reads no record.
+  bool MayContain(std::string_view key) const { return key >= lowest_ && EdgeOf(key) <= highest_; }
+  Result<bool> Contains(std::string_view key) const;
   // Returns the number of keys that are less than `key`.
   Result<std::uint64_t> CountBelow(std::string_view key);
   // Visits the keys in [from, to).
@@ -63,6 +66,12 @@ class ScoreIndex {
   Status Erase(std::string_view key);
   // Passes each key to `visit` before it is removed. The visitor cannot stop the removal.
   Status EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit);
+  // Removes the keys with one range delete, and returns the codes of their outermost scores.
+  struct CodeRange {
+    std::uint64_t lowest = 0;
+    std::uint64_t highest = 0;
+  };
+  Result<CodeRange> EraseAsRange(RankRange ranks);
 
   // Checks the invariants, and visits all keys.
   Status Check(const SortKeyVisitor& visit);
@@ -90,6 +99,8 @@ class ScoreIndex {
   Status SplitBucket();
   // Removes `count` keys from the bucket at the tree's cursor.
   Status ShrinkBucket(std::uint64_t count);
+  // Removes the keys with these ranks from the buckets.
+  Status ShrinkBuckets(RankRange ranks);
   // Visits the keys that a pop removes, and leaves at least the next key in the lookahead unless
   // `rest` is 0. The bucket in which the pop ends has `rest` more keys.
   Status VisitPopped(RankRange ranks, ScanOrder order, std::uint64_t rest,
@@ -106,7 +117,7 @@ class ScoreIndex {
   std::string highest_;
   // The number of removals at the top since invariant 4 last added a bucket, up to a limit.
   std::uint64_t top_removals_ = 0;
-  std::size_t root_offset_ = 0;  // in the payload
+  std::size_t root_size_ = 0;  // The root is at the end of the payload.
   std::unique_ptr<State> state_;
 };
 

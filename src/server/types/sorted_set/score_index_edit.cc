@@ -82,6 +82,21 @@ Status ScoreIndex::ShrinkBucket(std::uint64_t count) {
   return tree.Erase();
 }
 
+Status ScoreIndex::ShrinkBuckets(RankRange ranks) {
+  for (std::uint64_t left = ranks.size(); left > 0;) {
+    RETURN_IF_ERROR(tree().SeekRank(ranks.begin));
+    std::uint64_t count = std::min(left, tree().rank() + tree().count() - ranks.begin);
+    if (count == tree().count()) {
+      ASSIGN_OR_RETURN(count, tree().EraseLeaves(left));
+      collection_.metadata.count -= count;
+    } else {
+      RETURN_IF_ERROR(ShrinkBucket(count));
+    }
+    left -= count;
+  }
+  return OkStatus();
+}
+
 Status ScoreIndex::SetLowest(std::string_view key) {
   lowest_ = EdgeOf(key);
   RETURN_IF_ERROR(tree().SeekFirst());
@@ -175,18 +190,37 @@ Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVis
     lookahead().Clear();
     RETURN_IF_ERROR(VisitRanks(ranks, order, erase));
   }
-  for (std::uint64_t left = ranks.size(); left > 0;) {
-    RETURN_IF_ERROR(tree().SeekRank(ranks.begin));
-    const std::uint64_t count = std::min(left, tree().rank() + tree().count() - ranks.begin);
-    RETURN_IF_ERROR(ShrinkBucket(count));
-    left -= count;
-  }
+  RETURN_IF_ERROR(ShrinkBuckets(ranks));
   if (erases_lowest) return next.empty() ? FindLowest() : SetLowest(next);
   if (!erases_highest) return OkStatus();
   if (next.empty())
     return FindHighest(ranks.size(), starts_bucket ? ScanOrder::kForward : ScanOrder::kReverse);
   SetHighest(next, ranks.size());
   return OkStatus();
+}
+
+Result<ScoreIndex::CodeRange> ScoreIndex::EraseAsRange(RankRange ranks) {
+  RETURN_IF_ERROR(OpenTree());
+  lookahead().Clear();
+  std::string first;
+  std::string last;
+  const auto read = [this](std::uint64_t rank, std::string& out) {
+    return VisitRanks({rank, rank + 1}, ScanOrder::kForward, [&out](std::string_view key) {
+      out = key;
+      return false;
+    });
+  };
+  RETURN_IF_ERROR(read(ranks.begin, first));
+  RETURN_IF_ERROR(read(ranks.end - 1, last));
+  // The last key is deleted separately, because a key of the maximum size has no valid successor.
+  RETURN_IF_ERROR(collection_.records().DeleteRange(RecordKey(first), RecordKey(last)));
+  RETURN_IF_ERROR(collection_.records().Delete(RecordKey(last)));
+  const bool erases_highest = ranks.end == collection_.metadata.count;
+  RETURN_IF_ERROR(ShrinkBuckets(ranks));
+  if (ranks.begin == 0) RETURN_IF_ERROR(FindLowest());
+  // A forward scan of the last bucket ends before it reaches the deleted keys.
+  if (erases_highest) RETURN_IF_ERROR(FindHighest(ranks.size(), ScanOrder::kForward));
+  return CodeRange{ReadBigEndian(first), ReadBigEndian(last)};
 }
 
 }  // namespace beachdb::types

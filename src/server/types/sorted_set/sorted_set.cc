@@ -34,7 +34,7 @@ Result<double> ScoreOfMemberRecord(const Collection& collection, std::string_vie
 
 }  // namespace
 
-Result<ScoreIndex*> SortedSet::Index() {
+Result<ScoreIndex*> SortedSet::Index() const {
   if (!index_) RETURN_IF_ERROR(index_.emplace(collection_).Open());
   return &*index_;
 }
@@ -59,7 +59,8 @@ Result<std::optional<double>> SortedSet::Score(std::string_view member) const {
   ASSIGN_OR_RETURN(const bool exists, GetMember(collection_, member, value));
   if (!exists) return std::optional<double>();
   ASSIGN_OR_RETURN(const double score, ScoreOfMemberRecord(collection_, value));
-  return std::optional(score);
+  ASSIGN_OR_RETURN(const bool is_stale, IsStale(member, score));
+  return is_stale ? std::nullopt : std::optional(score);
 }
 
 Result<std::uint64_t> SortedSet::CountBelow(std::string_view key) {
@@ -147,6 +148,14 @@ Result<std::uint64_t> SortedSet::Scan(std::uint64_t cursor, std::uint64_t count,
     RETURN_IF_ERROR(Visit(visit));
     return std::uint64_t{0};
   }
+  return ScanRecords(cursor, count, [&](std::string_view member, double score) -> Result<bool> {
+    ASSIGN_OR_RETURN(const bool is_stale, IsStale(member, score));
+    return is_stale ? true : visit(member, score);
+  });
+}
+
+Result<std::uint64_t> SortedSet::ScanRecords(std::uint64_t cursor, std::uint64_t count,
+                                             const ScoreVisitor& visit) const {
   return ScanMembers(collection_, cursor, count,
                      [&](std::string_view member, std::string_view value) -> Result<bool> {
                        ASSIGN_OR_RETURN(const double score,
@@ -227,7 +236,7 @@ Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisit
     return true;
   };
   if (ranks.size() == size()) {
-    if (visit) RETURN_IF_ERROR(VisitRanks(ranks, order, report));
+    if (visit) RETURN_IF_ERROR(VisitRanks(ranks, order, visit));
     return Clear();
   }
   if (!collection_.has_body()) {
@@ -235,6 +244,11 @@ Status SortedSet::RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisit
     RETURN_IF_ERROR(VisitPackedRanks(keys, ranks, order, report));
     ErasePackedKeys(collection_, keys[ranks.begin], keys[ranks.end - 1], ranks.size());
     return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const bool defers, ShouldDefer(ranks));
+  if (defers) {
+    if (visit) RETURN_IF_ERROR(VisitRanks(ranks, order, visit));
+    return RemoveDeferred(ranks);
   }
   ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
   PlacedKeys keys(collection_, *index);

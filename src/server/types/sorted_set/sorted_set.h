@@ -62,15 +62,23 @@ class SortedSet {
   Status Rescore(std::string_view member, double old_score, double score);
   // Removes a member, and returns whether it was present.
   Result<bool> Remove(std::string_view member);
-  // Removes a range as in VisitRanks. It passes each member to `visit` unless that is null, and
-  // ignores a request to stop.
+  // Removes a range as in VisitRanks. It passes each member to `visit` unless that is null. A
+  // request to stop may end the visits, but not the removal. A large removal leaves its member
+  // records to a cleanup; see deferred_removal.h.
   Status RemoveRanks(RankRange ranks, ScanOrder order, const ScoreVisitor& visit);
   // Writes the metadata, or removes the collection if it is empty.
   Status Save();
 
+  // Runs one step of the cleanup, and schedules the next one unless it was the last. The step
+  // changes no member, but the caller must store the metadata.
+  // REQUIRES: the set has the extension kDeferredRemoval.
+  Status DeleteStaleRecords();
+  // Returns the number of stale member records that the cleanup has yet to reach.
+  Result<std::uint64_t> CountStaleRecords() const;
+
  private:
   // Returns the index of a set that has a body.
-  Result<ScoreIndex*> Index();
+  Result<ScoreIndex*> Index() const;
   Status MoveToBody();
   Status AddToBody(std::uint64_t code, std::string_view member);
   // Returns a visitor that passes the members of the index's keys to `visit`, which must outlive
@@ -79,9 +87,18 @@ class SortedSet {
   // Returns the first rank from `begin` on whose member is not before `bound`.
   Result<std::uint64_t> RankOfName(const NameBound& bound, std::uint64_t begin);
   Status Clear();
+  // Works like ScanMembers, so it also visits stale records.
+  Result<std::uint64_t> ScanRecords(std::uint64_t cursor, std::uint64_t count,
+                                    const ScoreVisitor& visit) const;
+
+  // These functions are in deferred_removal.cc.
+  Result<bool> ShouldDefer(RankRange ranks);
+  Status RemoveDeferred(RankRange ranks);
+  // Returns whether the member record with this score belongs to a member that was removed.
+  Result<bool> IsStale(std::string_view member, double score) const;
 
   Collection& collection_;
-  std::optional<ScoreIndex> index_;
+  mutable std::optional<ScoreIndex> index_;  // It is opened on first use.
 };
 
 // Checks all invariants of a stored sorted set.
