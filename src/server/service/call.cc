@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "service/errors.h"
 #include "service/expired_hashes.h"
+#include "service/limits/write_limit.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
 #include "service/write/follow_guard.h"
@@ -418,19 +419,12 @@ Status Call::DeleteRange(int database, const KeyRange& range) {
 }
 
 Status Call::Write(Change change) {
-  const std::uint64_t max = service.settings.max_request_size;
-  if (writes().bytes() - write_set_bytes_at_start_ + change.value.size() > max) {
-    service.metrics.too_large.Add();
-    return Error(Code::kNotSupported, "ERR a transaction may write " + FormatBytes(max) +
-                                          " (max-request-size): split it, or raise that option");
-  }
+  if (writes().bytes() - write_set_bytes_at_start_ + change.value.size() >
+      CommandWriteBytes(service.settings))
+    return ExceedWriteLimit(*this);
   const std::size_t size = change.key.size() + change.value.size();
   RETURN_IF_ERROR(
       Spend(size + (change.what == Change::What::kDeleteRange ? kRangeDeleteWork : kEntryWork)));
-  // kChangeBytes estimates the memory that one write needs in addition to its key and value: the
-  // Change object, its index entries, and the overhead of its copy in the WriteBatch or in a
-  // pub/sub message.
-  constexpr std::size_t kChangeBytes = 192;
   RETURN_IF_ERROR(writes().Reserve(size + kChangeBytes));
   // A blocked pipeline can move to another node before its turn ends, so its writes must not point
   // into it.

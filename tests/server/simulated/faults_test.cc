@@ -132,7 +132,7 @@ SIM_TEST(BadClientTest, BeyondTheBudgetLargeRequestsAreRefusedAndSmallOnesServed
 SIM_TEST(BadClientTest, WhatGrowsBeyondALimitHasWrittenNothing) {
   KeepStringsWhole();
   settings.max_request_size = 100'000;
-  EXPECT_THAT(Ask("MULTI\nSETRANGE a 60000 x\nSETRANGE b 60000 x\nEXEC"),
+  EXPECT_THAT(Ask("MULTI\nSETRANGE a 240000 x\nSETRANGE b 240000 x\nEXEC"),
               HasSubstr("QUEUED, -ERR a transaction may write"));
   EXPECT_EQ(Ask("DBSIZE\nSETRANGE a 60000 x"), "0, 60001");
   EXPECT_THAT(Ask("MULTI\nGET a\nGETDEL a\nEXEC"),

@@ -94,7 +94,7 @@ SIM_TEST(ScriptsTest, AnErrorKeepsEarlierWritesButALimitUndoesThem) {
               HasSubstr("200 repetitions"));
   Ask("CONFIG SET max-request-size 16kb");
   EXPECT_THAT(Ask(Eval(write + "return string.rep('x', 2e4)")), HasSubstr("(max-request-size)"));
-  EXPECT_THAT(Ask(Eval(write + "redis.pcall('SET', 'b', string.rep('x', 2e4))")),
+  EXPECT_THAT(Ask(Eval(write + "redis.pcall('SET', 'b', string.rep('x', 7e4))")),
               HasSubstr("(max-request-size)"));
   EXPECT_EQ(Ask("GET a"), R"("x")");
 }
