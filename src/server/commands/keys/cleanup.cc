@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "commands/hashes/hash_steps.h"
+#include "commands/sorted_sets/sorted_set_commands.h"
 #include "service/call.h"
 #include "types/stream/stream_group.h"
 
@@ -18,7 +19,7 @@ Status CleanUp(Call& call, types::Collection& collection) {
       return CleanUpHash(call, collection);
 
     case types::Type::kSortedSet:
-      return OkStatus();
+      return sorted_sets::CleanUp(call, collection);
 
     case types::Type::kStream: {
       ASSIGN_OR_RETURN(types::Stream stream, types::Stream::Open(collection));

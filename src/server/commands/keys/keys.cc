@@ -5,6 +5,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/strings/string_editor.h"
 #include "commands/subcommands.h"
@@ -59,7 +60,7 @@ Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source
   if (!value) return false;
   if (value->is_metadata) {
     ASSIGN_OR_RETURN(types::Collection collection, OpenAny(call, call.args[1], *value));
-    RETURN_IF_ERROR(source == Source::kKeep ? collection.CopyTo(target)
+    RETURN_IF_ERROR(source == Source::kKeep ? CopyCollection(call, collection, target)
                                             : collection.MoveTo(target));
     return true;
   }

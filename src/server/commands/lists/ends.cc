@@ -7,6 +7,7 @@
 #include "commands/lists/list_commands.h"
 #include "commands/option_parser.h"
 #include "service/errors.h"
+#include "service/limits/write_limit.h"
 
 namespace beachdb::service::lists {
 namespace {
@@ -41,6 +42,8 @@ Status PopIntoReply(Call& call, types::List& list, ListEnd end,
   const types::ListRange range = list.Outermost(end, count.value_or(1));
   if (count) call.reply.Array(range.count);
   if (range.count == 0) return OkStatus();
+  if (count && list.collection().has_body())
+    RETURN_IF_ERROR(CheckCost(call, {.reads = range.count}));
   RETURN_IF_ERROR(WriteElements(call, list, range, end));
   RETURN_IF_ERROR(list.Erase(range));
   return SaveList(call, list, PopEvent(end));

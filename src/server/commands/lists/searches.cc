@@ -1,10 +1,12 @@
 // Implements the list commands that search for an element by its value.
+#include <algorithm>
 #include <optional>
 
 #include "base/try.h"
 #include "commands/lists/list_commands.h"
 #include "commands/option_parser.h"
 #include "service/errors.h"
+#include "service/limits/write_limit.h"
 
 namespace beachdb::service::lists {
 namespace {
@@ -59,6 +61,10 @@ Result<PositionOptions> ParsePositionOptions(const Call& call) {
 Status LRem(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t count, ParseSignedCount(call, 2));
   ASSIGN_OR_RETURN(types::List list, OpenList(call, 1));
+  if (list.collection().has_body()) {
+    const std::uint64_t reads = std::min(list.size(), UnlimitedIfZero(MagnitudeOf(count)));
+    RETURN_IF_ERROR(CheckCost(call, {.reads = reads}));
+  }
   ASSIGN_OR_RETURN(const std::uint64_t removed,
                    list.Remove(call.args[3], UnlimitedIfZero(MagnitudeOf(count)), StartOf(count)));
   call.reply.Integer(static_cast<std::int64_t>(removed));

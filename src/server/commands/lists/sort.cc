@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "commands/destination.h"
 #include "commands/hashes/hash_steps.h"
 #include "commands/lists/list_commands.h"
 #include "commands/lists/sort_options.h"
@@ -216,10 +217,8 @@ Status StoreSorted(Call& call, const SortOptions& options, const std::vector<Sor
   }));
   call.reply.Integer(std::ssize(values));
   ASSIGN_OR_RETURN(const Found old, call.Find(key));
-  // The new metadata replaces a string by itself, so only a collection must be removed
-  // first.
-  if (old && (old->is_metadata || values.empty())) RETURN_IF_ERROR(call.Remove(key, *old));
-  if (values.empty()) return old ? call.Notify(kGenericEvent, "del", key) : OkStatus();
+  RETURN_IF_ERROR(ClearDestination(call, key, old, values.size()));
+  if (values.empty()) return OkStatus();
   types::List list({call.records(), key, types::Type::kList});
   RETURN_IF_ERROR(list.Push(types::ListEnd::kRight,
                             std::vector<std::string_view>(values.begin(), values.end())));

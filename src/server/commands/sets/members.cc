@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/try.h"
 #include "commands/collections.h"
@@ -9,6 +10,7 @@
 #include "commands/sets/sets.h"
 #include "protocol/words.h"
 #include "service/errors.h"
+#include "service/limits/write_limit.h"
 
 namespace beachdb::service::sets {
 namespace {
@@ -23,12 +25,12 @@ Status SaveSet(Call& call, types::Set& set, std::string_view event) {
 
 Status ReplyWholeSet(Call& call, const types::Set& set) {
   if (set.collection().has_body() && set.size() <= kOrderedIntegersMax) {
-    std::vector<std::string> members;
+    MemberPool members(call.records());
     RETURN_IF_ERROR(set.Visit([&](std::string_view member) -> Result<bool> {
-      RETURN_IF_ERROR(CollectMember(call, members, member));
+      RETURN_IF_ERROR(members.Append(member, 0));
       return true;
     }));
-    return ReplyMembers(call, std::move(members));
+    return ReplyMembers(call, members);
   }
   call.reply.Set(set.size());
   return set.VisitPairs([&](std::string_view member, std::string_view) {
@@ -53,25 +55,21 @@ Result<types::Set> OpenSet(Call& call, std::size_t i) {
   return types::Set(std::move(collection));
 }
 
-Status CollectMember(Call& call, std::vector<std::string>& members, std::string_view member) {
-  RETURN_IF_ERROR(call.records().Hold(2 * sizeof(std::string) + member.size()));
-  members.emplace_back(member);
-  return OkStatus();
-}
-
-Status ReplyMembers(Call& call, std::vector<std::string> members) {
-  const auto is_integer = [](const std::string& member) {
-    return types::IntegerOfMember(member).has_value();
-  };
-  if (members.size() <= kOrderedIntegersMax &&
-      std::all_of(members.begin(), members.end(), is_integer)) {
-    RETURN_IF_ERROR(call.Spend(members.size() * kEntryWork));
-    std::sort(members.begin(), members.end(), [](const std::string& a, const std::string& b) {
-      return types::IntegerOfMember(a) < types::IntegerOfMember(b);
-    });
-  }
+Status ReplyMembers(Call& call, const MemberPool& members) {
   call.reply.Set(members.size());
-  for (const std::string& member : members) call.reply.Bytes(member);
+  std::vector<std::pair<std::int64_t, std::string_view>> integers;
+  for (const MemberPool::Member& member : members.members()) {
+    const std::optional<std::int64_t> number = types::IntegerOfMember(member.name);
+    if (!number || members.size() > kOrderedIntegersMax) break;
+    integers.emplace_back(*number, member.name);
+  }
+  if (integers.size() < members.size()) {
+    for (const MemberPool::Member& member : members.members()) call.reply.Bytes(member.name);
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(call.Spend(members.size() * kEntryWork));
+  std::sort(integers.begin(), integers.end());
+  for (const auto& [number, name] : integers) call.reply.Bytes(name);
   return OkStatus();
 }
 
@@ -133,6 +131,8 @@ Status SPop(Call& call) {
   ASSIGN_OR_RETURN(types::Set set, OpenSet(call, 1));
   const std::uint64_t count = std::min(static_cast<std::uint64_t>(*wanted), set.size());
   if (count == 0) return Call::Replied(call.reply.Set(0));
+  if (set.collection().has_body())
+    RETURN_IF_ERROR(CheckCost(call, {.reads = count, .writes = count < set.size() ? count : 0}));
   if (count < set.size()) {
     call.reply.Set(count);
     return PopMembers(call, set, count);

@@ -2,10 +2,8 @@
 #pragma once
 
 #include <cstddef>
-#include <string>
-#include <string_view>
-#include <vector>
 
+#include "commands/member_pool.h"
 #include "service/call.h"
 #include "types/set/set.h"
 
@@ -14,9 +12,7 @@ namespace beachdb::service::sets {
 // members.cc
 Result<types::Set> OpenSet(Call& call, std::size_t i);
 // Replies with a set. Like Redis, it returns up to 512 integers in numeric order.
-Status ReplyMembers(Call& call, std::vector<std::string> members);
-// Appends a member, and counts its memory.
-Status CollectMember(Call& call, std::vector<std::string>& members, std::string_view member);
+Status ReplyMembers(Call& call, const MemberPool& members);
 Status SAdd(Call& call);
 Status SRem(Call& call);
 Status SCard(Call& call);

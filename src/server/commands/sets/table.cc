@@ -36,9 +36,8 @@ std::span<const CommandSpec> SetCommands() {
 std::span<const CommandDoc> SetDocs() {
   constexpr const char* kIntersectionCost =
       "O(k * n) for k sets, of which the smallest has n members";
-  constexpr const char* kUnionCost = "O(n log n) for n members in all sets";
-  constexpr const char* kDifferenceCost =
-      "O(k * n log n) for k sets, of which the first has n members";
+  constexpr const char* kUnionCost = "O(n) for n members in all sets";
+  constexpr const char* kDifferenceCost = "O(k * n) for k sets, of which the first has n members";
   // clang-format off
 static constexpr CommandDoc kDocs[] = {
     {"sadd", "set", kFastWrite, "Adds members, and returns how many are new.", "RW insert", {}, "O(m) for m given members"},

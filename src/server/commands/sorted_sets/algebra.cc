@@ -1,70 +1,37 @@
-// The union, intersection and difference of sorted sets. A set counts as a sorted set whose scores
-// are all 1.
-#include <algorithm>
-#include <bit>
-#include <cmath>
+// The commands that compute the union, intersection or difference of sorted sets and sets.
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "base/try.h"
+#include "commands/destination.h"
 #include "commands/option_parser.h"
+#include "commands/set_algebra.h"
 #include "commands/sorted_sets/scores.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "service/errors.h"
-#include "types/set/set.h"
 
 namespace beachdb::service::sorted_sets {
 namespace {
 
-enum class Operation : std::uint8_t { kUnion, kIntersection, kDifference, kIntersectionSize };
-enum class Aggregate : std::uint8_t { kSum, kMin, kMax };
+using algebra::Aggregate;
+using algebra::Operation;
 
-// One source key. Exactly one of `set` and `sorted` is present.
-struct Operand {
-  std::uint64_t size() const { return set ? set->size() : sorted->metadata.count; }
+enum class Output : std::uint8_t { kMembers, kCount };
 
-  Status Visit(const types::ScoreVisitor& visit) {
-    if (sorted) return types::SortedSet(*sorted).Visit(visit);
-    return set->Visit([&](std::string_view member) { return visit(member, 1); });
-  }
-
-  Result<std::optional<double>> Score(std::string_view member) {
-    if (sorted) return types::SortedSet(*sorted).Score(member);
-    ASSIGN_OR_RETURN(const bool contains, set->Contains(member));
-    return contains ? std::optional(1.0) : std::nullopt;
-  }
-
-  std::optional<types::Set> set;
-  std::optional<types::Collection> sorted;
-  double weight = 1;
-};
-
-struct Expression {
-  std::vector<Operand> operands;
-  Aggregate aggregate = Aggregate::kSum;
+struct AlgebraQuery {
+  algebra::Expression expression;
   Listing listing = Listing::kNames;
   std::uint64_t limit = 0;  // 0 means no limit.
 };
 
 bool HasDestination(const Call& call) { return call.command.spec->keys.has_destination; }
 
-Result<Operand> OpenOperand(Call& call, std::size_t i) {
+Result<types::Collection> OpenOperand(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(const Found value, call.GetAny(i));
-  RETURN_IF_ERROR(call.records().Hold(3 * sizeof(Operand) + (value ? value->bytes.size() : 0)));
   const bool is_set =
       value && value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kSet;
-  ASSIGN_OR_RETURN(
-      types::Collection collection,
-      call.Open(call.args[i], value, is_set ? types::Type::kSet : types::Type::kSortedSet));
-  Operand operand;
-  if (is_set) {
-    operand.set.emplace(std::move(collection));
-  } else {
-    operand.sorted = std::move(collection);
-  }
-  return operand;
+  return call.Open(call.args[i], value, is_set ? types::Type::kSet : types::Type::kSortedSet);
 }
 
 Result<Aggregate> ParseAggregate(const Call& call, std::size_t i) {
@@ -74,14 +41,15 @@ Result<Aggregate> ParseAggregate(const Call& call, std::size_t i) {
   return SyntaxError();
 }
 
-Status ParseExpressionOptions(const Call& call, std::size_t first, Operation operation,
-                              Expression& expression) {
-  const bool combines = operation == Operation::kUnion || operation == Operation::kIntersection;
-  const bool counts = operation == Operation::kIntersectionSize;
+Status ParseAlgebraOptions(const Call& call, std::size_t first, Output output,
+                           AlgebraQuery& query) {
+  algebra::Expression& expression = query.expression;
+  const bool counts = output == Output::kCount;
+  const bool combines = !counts && expression.operation != Operation::kDifference;
   for (OptionParser options(call.args, first); !options.done();) {
     if (combines && options.Take("weights", expression.operands.size())) {
       std::size_t i = options.index() - expression.operands.size();
-      for (Operand& operand : expression.operands) {
+      for (algebra::Operand& operand : expression.operands) {
         const std::optional<double> weight = ParseScore(call.args[++i]);
         if (!weight) return InvalidArgument("weight value is not a float");
         operand.weight = *weight;
@@ -89,9 +57,9 @@ Status ParseExpressionOptions(const Call& call, std::size_t first, Operation ope
     } else if (combines && options.TakeValue("aggregate")) {
       ASSIGN_OR_RETURN(expression.aggregate, ParseAggregate(call, options.index()));
     } else if (!counts && !HasDestination(call) && options.TakeFlag("withscores")) {
-      expression.listing = ListingWithScores(call);
+      query.listing = ListingWithScores(call);
     } else if (counts && options.TakeValue("limit")) {
-      ASSIGN_OR_RETURN(expression.limit,
+      ASSIGN_OR_RETURN(query.limit,
                        IntegerAtLeast(call, options.index(), 0, "LIMIT can't be negative"));
     } else {
       return SyntaxError();
@@ -100,7 +68,7 @@ Status ParseExpressionOptions(const Call& call, std::size_t first, Operation ope
   return OkStatus();
 }
 
-Result<Expression> ParseExpression(Call& call, Operation operation) {
+Result<AlgebraQuery> ParseAlgebraQuery(Call& call, Operation operation, Output output) {
   const std::size_t first_key = HasDestination(call) ? 3 : 2;
   ASSIGN_OR_RETURN(const std::int64_t keys, call.Integer(first_key - 1));
   if (keys < 1) {
@@ -109,121 +77,43 @@ Result<Expression> ParseExpression(Call& call, Operation operation) {
   }
   if (std::cmp_greater(keys, call.args.size() - first_key)) return SyntaxError();
   const std::size_t keys_end = first_key + static_cast<std::size_t>(keys);
-  Expression expression;
+  AlgebraQuery query{{operation}};
   for (std::size_t i = first_key; i < keys_end; ++i) {
-    ASSIGN_OR_RETURN(Operand operand, OpenOperand(call, i));
-    expression.operands.push_back(std::move(operand));
+    ASSIGN_OR_RETURN(types::Collection operand, OpenOperand(call, i));
+    RETURN_IF_ERROR(algebra::AddOperand(query.expression, std::move(operand)));
   }
-  RETURN_IF_ERROR(ParseExpressionOptions(call, keys_end, operation, expression));
-  // An intersection walks the smallest operand. Redis adds the scores of a union in this order too,
-  // and the order affects their rounding.
-  if (operation != Operation::kDifference) {
-    std::stable_sort(expression.operands.begin(), expression.operands.end(),
-                     [](const Operand& a, const Operand& b) { return a.size() < b.size(); });
+  RETURN_IF_ERROR(ParseAlgebraOptions(call, keys_end, output, query));
+  if (operation != Operation::kDifference) algebra::SortOperands(query.expression);
+  return query;
+}
+
+Status ReplyOrStoreResult(Call& call, Operation operation) {
+  ASSIGN_OR_RETURN(AlgebraQuery query, ParseAlgebraQuery(call, operation, Output::kMembers));
+  if (HasDestination(call)) {
+    RETURN_IF_ERROR(CheckCostOfStoring(call, types::Type::kSortedSet,
+                                       algebra::MinimumSize(query.expression), 0));
   }
-  return expression;
-}
-
-double ZeroIfNaN(double score) { return std::isnan(score) ? 0 : score; }
-
-// REQUIRES: `total` is not NaN.
-double Combine(Aggregate aggregate, double total, double score) {
-  if (aggregate == Aggregate::kSum) return ZeroIfNaN(total + score);
-  return aggregate == Aggregate::kMin ? std::min(total, score) : std::max(total, score);
-}
-
-using MemberOrder = bool (*)(const ScoredMember&, const ScoredMember&);
-bool IsBeforeByName(const ScoredMember& a, const ScoredMember& b) { return a.name < b.name; }
-bool IsBeforeByScore(const ScoredMember& a, const ScoredMember& b) {
-  return a.score != b.score ? a.score < b.score : a.name < b.name;
-}
-
-Status SortMembers(Call& call, std::vector<ScoredMember>& members, MemberOrder order) {
-  constexpr std::uint64_t kWorkPerComparison = 16;
-  std::uint64_t work_per_pass = 0;
-  for (const ScoredMember& member : members)
-    work_per_pass += kWorkPerComparison + member.name.size() / 16;
-  RETURN_IF_ERROR(
-      call.Spend(work_per_pass * static_cast<std::uint64_t>(std::bit_width(members.size()))));
-  std::stable_sort(members.begin(), members.end(), order);
-  return OkStatus();
-}
-
-// Visits each member of each operand with its weighted score.
-Status VisitAllOperands(Expression& expression, const types::ScoreVisitor& visit) {
-  for (Operand& operand : expression.operands) {
-    RETURN_IF_ERROR(operand.Visit([&](std::string_view member, double score) {
-      return visit(member, ZeroIfNaN(score * operand.weight));
-    }));
-  }
-  return OkStatus();
-}
-
-Status MergeEqualNames(Call& call, Aggregate aggregate, std::vector<ScoredMember>& members) {
-  RETURN_IF_ERROR(SortMembers(call, members, IsBeforeByName));
-  std::size_t kept = 0;
-  for (ScoredMember& member : members) {
-    if (kept > 0 && members[kept - 1].name == member.name) {
-      members[kept - 1].score = Combine(aggregate, members[kept - 1].score, member.score);
-    } else {
-      std::swap(members[kept++], member);
-    }
-  }
-  members.resize(kept);
-  return OkStatus();
-}
-
-// Visits the members of the first operand that all other operands have, or for a difference, that
-// no other operand has.
-Status FilterFirstOperand(Call& call, Expression& expression, Operation operation,
-                          const types::ScoreVisitor& visit) {
-  Operand& first = expression.operands.front();
-  return first.Visit([&](std::string_view member, double score) -> Result<bool> {
-    score = ZeroIfNaN(score * first.weight);
-    for (Operand& other : std::span(expression.operands).subspan(1)) {
-      RETURN_IF_ERROR(call.Spend(kEntryWork / 4));
-      ASSIGN_OR_RETURN(const std::optional<double> other_score, other.Score(member));
-      if (other_score.has_value() == (operation == Operation::kDifference)) return true;
-      if (other_score) score = Combine(expression.aggregate, score, *other_score * other.weight);
-    }
-    return visit(member, score);
-  });
-}
-
-Status Evaluate(Call& call, Operation operation) {
-  ASSIGN_OR_RETURN(Expression expression, ParseExpression(call, operation));
-  std::vector<ScoredMember> members;
-  const auto collect = [&](std::string_view member, double score) -> Result<bool> {
-    RETURN_IF_ERROR(HoldMember(call, member));
-    members.push_back({std::string(member), score});
-    return true;
-  };
-  if (operation == Operation::kUnion) {
-    RETURN_IF_ERROR(VisitAllOperands(expression, collect));
-    RETURN_IF_ERROR(MergeEqualNames(call, expression.aggregate, members));
-  } else {
-    RETURN_IF_ERROR(FilterFirstOperand(call, expression, operation, collect));
-  }
-  RETURN_IF_ERROR(SortMembers(call, members, IsBeforeByScore));
-  if (HasDestination(call)) return StoreMembers(call, members);
-  call.reply.Array(ValuesOf(expression.listing, members.size()));
-  for (const ScoredMember& member : members)
-    if (!ReplyMember(call, expression.listing, member.name, member.score)) break;
+  MemberPool result(call.records());
+  RETURN_IF_ERROR(algebra::Evaluate(call, query.expression, result));
+  if (HasDestination(call)) return StoreMembers(call, result);
+  RETURN_IF_ERROR(result.SortByScore());
+  call.reply.Array(ValuesOf(query.listing, result.size()));
+  for (const MemberPool::Member& member : result.members())
+    if (!ReplyMember(call, query.listing, member.name, member.score)) break;
   return OkStatus();
 }
 
 }  // namespace
 
-Status ZUnion(Call& call) { return Evaluate(call, Operation::kUnion); }
-Status ZInter(Call& call) { return Evaluate(call, Operation::kIntersection); }
-Status ZDiff(Call& call) { return Evaluate(call, Operation::kDifference); }
+Status ZUnion(Call& call) { return ReplyOrStoreResult(call, Operation::kUnion); }
+Status ZInter(Call& call) { return ReplyOrStoreResult(call, Operation::kIntersection); }
+Status ZDiff(Call& call) { return ReplyOrStoreResult(call, Operation::kDifference); }
 
 Status ZInterCard(Call& call) {
-  ASSIGN_OR_RETURN(Expression expression, ParseExpression(call, Operation::kIntersectionSize));
-  std::uint64_t count = 0;
-  RETURN_IF_ERROR(FilterFirstOperand(
-      call, expression, Operation::kIntersectionSize,
-      [&](std::string_view /*member*/, double /*score*/) { return ++count != expression.limit; }));
+  ASSIGN_OR_RETURN(AlgebraQuery query,
+                   ParseAlgebraQuery(call, Operation::kIntersection, Output::kCount));
+  ASSIGN_OR_RETURN(const std::uint64_t count,
+                   algebra::CountIntersection(call, query.expression, query.limit));
   return call.ReplyInteger(static_cast<std::int64_t>(count));
 }
 

@@ -7,6 +7,7 @@
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
+#include "service/limits/write_limit.h"
 
 namespace beachdb::service::sorted_sets {
 namespace {
@@ -17,6 +18,10 @@ Status PopMembers(Call& call, types::Collection& collection, ScanOrder order, st
                   Listing listing) {
   if (count == 0) return OkStatus();
   types::SortedSet set(collection);
+  if (count > 1 && collection.has_body()) {
+    RETURN_IF_ERROR(CheckCost(call, {.reads = count}));
+    RETURN_IF_ERROR(CheckCostOfRemoving(call, set, count));
+  }
   const std::uint64_t begin = order == ScanOrder::kForward ? 0 : set.size() - count;
   RETURN_IF_ERROR(
       set.RemoveRanks({begin, begin + count}, order, [&](std::string_view member, double score) {

@@ -1,8 +1,8 @@
 // ZRANDMEMBER. It chooses ranks, so every member is equally likely.
 #include <algorithm>
+#include <optional>
 #include <unordered_map>
 #include <utility>
-#include <vector>
 
 #include "base/try.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
@@ -42,11 +42,11 @@ Status ReplyRandomMembers(Call& call, types::SortedSet& set, std::uint64_t count
                           Listing listing) {
   // Finding one rank costs about as much as reading this many members in a row.
   const std::uint64_t members_per_seek = set.collection().metadata.has(types::kLongNames) ? 2 : 32;
-  std::vector<ScoredMember> all;
+  std::optional<MemberPool> all;
   if (count > 1 && count >= set.size() / members_per_seek) {
+    all.emplace(call.records());
     RETURN_IF_ERROR(set.Visit([&](std::string_view member, double score) -> Result<bool> {
-      RETURN_IF_ERROR(HoldMember(call, member));
-      all.push_back({std::string(member), score});
+      RETURN_IF_ERROR(all->Append(member, score));
       return true;
     }));
   }
@@ -60,11 +60,12 @@ Status ReplyRandomMembers(Call& call, types::SortedSet& set, std::uint64_t count
   for (; count > 0 && !call.reply.overflowed(); --count) {
     const std::uint64_t rank =
         repeats == Repeats::kAllowed ? random.Uniform(set.size()) : shuffle.Next(random);
-    if (all.empty()) {
+    if (!all) {
       RETURN_IF_ERROR(set.VisitRanks({rank, rank + 1}, ScanOrder::kForward, reply));
     } else {
-      RETURN_IF_ERROR(call.Spend(kEntryWork + all[rank].name.size()));
-      reply(all[rank].name, all[rank].score);
+      const MemberPool::Member& member = all->members()[rank];
+      RETURN_IF_ERROR(call.Spend(kEntryWork + member.name.size()));
+      reply(member.name, member.score);
     }
   }
   return OkStatus();

@@ -2,9 +2,9 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "base/try.h"
+#include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/sorted_sets/scores.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
@@ -99,6 +99,16 @@ Result<RangeQuery> ParseRangeQuery(const Call& call, std::size_t key, std::optio
   return query;
 }
 
+// Returns the ranks of the members that the query selects.
+Result<types::RankRange> SelectRanks(types::SortedSet& set, const RangeQuery& query) {
+  ASSIGN_OR_RETURN(const types::RankRange ranks, RanksWithin(set, query.bounds, query.order));
+  if (query.offset >= ranks.size()) return types::RankRange();
+  const std::uint64_t count = std::min(query.limit, ranks.size() - query.offset);
+  const std::uint64_t begin = query.order == ScanOrder::kForward ? ranks.begin + query.offset
+                                                                 : ranks.end - query.offset - count;
+  return types::RankRange{begin, begin + count};
+}
+
 Status RunRangeQuery(types::SortedSet& set, const RangeQuery& query,
                      const types::ScoreVisitor& visit) {
   if (query.limit == 0) return OkStatus();
@@ -110,12 +120,8 @@ Status RunRangeQuery(types::SortedSet& set, const RangeQuery& query,
                             return wants_more && --left > 0;
                           });
   }
-  ASSIGN_OR_RETURN(const types::RankRange ranks, RanksWithin(set, query.bounds, query.order));
-  if (query.offset >= ranks.size()) return OkStatus();
-  const std::uint64_t count = std::min(query.limit, ranks.size() - query.offset);
-  const std::uint64_t begin = query.order == ScanOrder::kForward ? ranks.begin + query.offset
-                                                                 : ranks.end - query.offset - count;
-  return set.VisitRanks({begin, begin + count}, query.order, visit);
+  ASSIGN_OR_RETURN(const types::RankRange ranks, SelectRanks(set, query));
+  return set.VisitRanks(ranks, query.order, visit);
 }
 
 Status ListRange(Call& call, std::optional<By> by, std::optional<ScanOrder> order) {
@@ -146,6 +152,7 @@ Status RemoveRange(Call& call, By by) {
   types::SortedSet set(collection);
   ASSIGN_OR_RETURN(const types::RankRange ranks, RanksWithin(set, bounds, ScanOrder::kForward));
   if (ranks.size() > 0) {
+    RETURN_IF_ERROR(CheckCostOfRemoving(call, set, ranks.size()));
     RETURN_IF_ERROR(set.RemoveRanks(ranks, ScanOrder::kForward, nullptr));
     RETURN_IF_ERROR(SaveAndNotify(call, set, call.command.spec->name));
   }
@@ -170,14 +177,14 @@ Status ZRangeStore(Call& call) {
   ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(call, 2, std::nullopt, std::nullopt));
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(2, types::Type::kSortedSet));
   types::SortedSet set(collection);
-  std::vector<ScoredMember> members;
-  RETURN_IF_ERROR(
-      RunRangeQuery(set, query, [&](std::string_view member, double score) -> Result<bool> {
-        RETURN_IF_ERROR(HoldMember(call, member));
-        members.push_back({std::string(member), score});
-        return true;
-      }));
-  if (query.order == ScanOrder::kReverse) std::reverse(members.begin(), members.end());
+  ASSIGN_OR_RETURN(const types::RankRange ranks, SelectRanks(set, query));
+  RETURN_IF_ERROR(CheckCostOfStoring(call, types::Type::kSortedSet, ranks.size(), 0));
+  MemberPool members(call.records());
+  RETURN_IF_ERROR(set.VisitRanks(ranks, ScanOrder::kForward,
+                                 [&](std::string_view member, double score) -> Result<bool> {
+                                   RETURN_IF_ERROR(members.Append(member, score));
+                                   return true;
+                                 }));
   return StoreMembers(call, members);
 }
 

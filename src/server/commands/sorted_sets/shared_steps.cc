@@ -1,11 +1,14 @@
 // The steps that several sorted set commands share.
 #include <optional>
+#include <string>
 
 #include "base/try.h"
 #include "commands/collections.h"
+#include "commands/destination.h"
 #include "commands/sorted_sets/scores.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "service/errors.h"
+#include "service/limits/write_limit.h"
 
 namespace beachdb::service::sorted_sets {
 
@@ -20,23 +23,38 @@ bool ReplyMember(Call& call, Listing listing, std::string_view member, double sc
   return !call.reply.overflowed();
 }
 
-Status HoldMember(Call& call, std::string_view name) {
-  RETURN_IF_ERROR(call.Spend(kEntryWork + name.size()));
-  // A vector that grows or is sorted needs additional space for a while.
-  return call.records().Hold(3 * sizeof(ScoredMember) + name.size());
+Status StoreMembers(Call& call, MemberPool& members) {
+  constexpr types::Type kType = types::Type::kSortedSet;
+  RETURN_IF_ERROR(CheckCostOfStoring(call, kType, members.size(), members.name_bytes()));
+  RETURN_IF_ERROR(members.SortByScore());  // Adding is fastest in this order.
+  ASSIGN_OR_RETURN(const Found old, call.Find(call.args[1]));
+  RETURN_IF_ERROR(ClearDestination(call, call.args[1], old, members.size()));
+  call.reply.Integer(static_cast<std::int64_t>(members.size()));
+  if (members.size() == 0) return OkStatus();
+  types::Collection collection(call.records(), call.args[1], kType);
+  types::SortedSet set(collection);
+  for (const MemberPool::Member& member : members.members())
+    RETURN_IF_ERROR(set.Add(member.name, member.score));
+  return SaveAndNotify(call, set, call.command.spec->name);
 }
 
-Status StoreMembers(Call& call, std::span<const ScoredMember> members) {
-  ASSIGN_OR_RETURN(const bool existed, call.Remove(1));
-  if (members.empty()) {
-    if (existed) RETURN_IF_ERROR(call.Notify(kGenericEvent, "del", call.args[1]));
-    return call.ReplyInteger(0);
-  }
-  types::Collection collection(call.records(), call.args[1], types::Type::kSortedSet);
-  types::SortedSet set(collection);
-  for (const ScoredMember& member : members) RETURN_IF_ERROR(set.Add(member.name, member.score));
-  RETURN_IF_ERROR(SaveAndNotify(call, set, call.command.spec->name));
-  return call.ReplyInteger(static_cast<std::int64_t>(members.size()));
+Status CheckCostOfRemoving(Call& call, const types::SortedSet& set, std::uint64_t count) {
+  if (!set.collection().has_body() || count == set.size() || call.records().may_extend())
+    return OkStatus();
+  return CheckCost(call, {.reads = count, .writes = 2 * count});
+}
+
+Status CleanUp(Call& call, types::Collection& collection) {
+  if (!collection.metadata.has(types::kDeferredRemoval)) return OkStatus();
+  RETURN_IF_ERROR(types::SortedSet(collection).DeleteStaleRecords());
+  // No member has changed, so the write must not abort the transactions that watch the key.
+  const std::string metadata = types::EncodeMetadata(collection.metadata);
+  return call.Write({.what = Change::What::kPut,
+                     .key = collection.name(),
+                     .value = metadata,
+                     .expires_at_ms = collection.expires_at_ms,
+                     .is_metadata = true,
+                     .is_cleanup = true});
 }
 
 Status SaveAndNotify(Call& call, types::SortedSet& set, std::string_view event) {

@@ -3,10 +3,9 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <span>
-#include <string>
 #include <string_view>
 
+#include "commands/member_pool.h"
 #include "service/call.h"
 #include "types/sorted_set/sorted_set.h"
 
@@ -70,15 +69,14 @@ inline std::uint64_t ValuesOf(Listing listing, std::uint64_t members) {
 // Writes one member of a listing. Returns whether the reply can take more.
 bool ReplyMember(Call& call, Listing listing, std::string_view member, double score);
 
-struct ScoredMember {
-  std::string name;
-  double score = 0;
-};
-// Counts a member that is about to be copied into a vector against the limits on work and memory.
-Status HoldMember(Call& call, std::string_view name);
-// Replaces the key in argument 1 with a sorted set of distinct `members`, and replies with their
-// number. The command's name is the event.
-Status StoreMembers(Call& call, std::span<const ScoredMember> members);
+// Replaces the key in argument 1 with a sorted set of the members, and replies with their number.
+// The command's name is the event.
+Status StoreMembers(Call& call, MemberPool& members);
+// Refuses the removal of `count` members if it is too large for one command; see CheckCost. That
+// can happen only while the cluster does not allow a deferred removal.
+Status CheckCostOfRemoving(Call& call, const types::SortedSet& set, std::uint64_t count);
+// Runs one step of the cleanup after a deferred removal. It may find nothing to do.
+Status CleanUp(Call& call, types::Collection& collection);
 // Saves a changed set, and publishes the event.
 Status SaveAndNotify(Call& call, types::SortedSet& set, std::string_view event);
 // Parses argument i. Returns the error `message` unless it is an integer of at least `min`.

@@ -57,7 +57,9 @@ std::span<const CommandDoc> SortedSetDocs() {
   constexpr const char* kSeekCost = "O(log n)";
   constexpr const char* kEachCost = "O(m log n) for m given members";
   constexpr const char* kRangeCost = "O(log n + m) for m returned members";
-  constexpr const char* kRemoveCost = "O(log n + m) for m removed members";
+  constexpr const char* kRemoveCost =
+      "O(log n + m) for m removed members. Above 4,096 members, nearly all of that work runs in "
+      "the background.";
   constexpr const char* kMultiPopCost = "O(k + log n + m) for k keys and m returned members";
   constexpr const char* kUnionCost = "O(n log n) for n members in all keys";
   constexpr const char* kIntersectionCost =
