@@ -7,6 +7,7 @@
 #include "base/coding.h"
 #include "base/try.h"
 #include "types/member_records.h"
+#include "types/sorted_set/placed_keys.h"
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::types {
@@ -68,8 +69,9 @@ Result<bool> SortedSet::IsStale(std::string_view member, double score) const {
   if (!collection_.metadata.has(kDeferredRemoval)) return false;
   ASSIGN_OR_RETURN(const DeferredRemoval state, DeferredRemoval::Of(collection_));
   if (!state.Covers(CodeOfScore(score))) return false;
-  ASSIGN_OR_RETURN(const ScoreIndex* const index, Index());
-  ASSIGN_OR_RETURN(const bool is_indexed, index->Contains(SortKey(CodeOfScore(score), member)));
+  ASSIGN_OR_RETURN(ScoreIndex* const index, Index());
+  ASSIGN_OR_RETURN(const bool is_indexed,
+                   PlacedKeys(collection_, *index).Contains(CodeOfScore(score), member));
   return !is_indexed;
 }
 
@@ -98,7 +100,7 @@ Status SortedSet::DeleteStaleRecords() {
     }
     cost += kRecordCost + member.size();
     ++deleted;
-    RETURN_IF_ERROR(collection_.records().Delete(MemberKey(collection_, member)));
+    RETURN_IF_ERROR(DeleteMemberAt(collection_, MemberKey(collection_, member)));
     return true;
   };
   for (; state.cursors_left > 0 && cost < kStepCost; cost += kSeekCost) {

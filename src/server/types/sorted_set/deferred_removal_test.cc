@@ -167,6 +167,23 @@ TEST(DeferredRemovalTest, OnlyManyMembersOrManyBytesAreDeferred) {
   large.Compare();
 }
 
+TEST(DeferredRemovalTest, LongNamesAreRemovedAndAddedAgainLikeOthers) {
+  Backlog backlog(1);
+  backlog.Fill(4200);
+  const std::string prefix(70'000, 'p');
+  const auto put = [&](const std::string& name, double score) {
+    backlog.Change([&](SortedSet& set) { return backlog.Put(set, prefix + name, score); });
+  };
+  for (const char* name : {"a", "b", "c"}) put(name, 100);
+  put("kept", 4199);
+  backlog.Remove({2, 4200});
+  put("b", 100);
+  put("c", 200);
+  backlog.Compare();
+  while (backlog.CleanUp()) continue;
+  backlog.Compare();
+}
+
 TEST(DeferredRemovalTest, DamageIsReported) {
   Backlog backlog(1);
   backlog.Fill(4200);

@@ -187,6 +187,12 @@ Result<std::uint64_t> PlacedKeys::CountBelow(std::string_view sort_key) {
   return index_.CountBelow(bound);
 }
 
+Result<bool> PlacedKeys::Contains(std::uint64_t code, std::string_view member) {
+  if (!IsInZone(member)) return index_.Contains(SortKey(code, member));
+  ASSIGN_OR_RETURN(const Gap gap, FindGap(StemOf(code, member), member));
+  return gap.is_taken;
+}
+
 Status PlacedKeys::Erase(std::uint64_t code, std::string_view member) {
   if (!IsInZone(member)) return index_.Erase(SortKey(code, member));
   ASSIGN_OR_RETURN(const Gap gap, FindGap(StemOf(code, member), member));

@@ -34,6 +34,7 @@ class PlacedKeys {
   // These functions work like those of ScoreIndex, for the sort key of `code` and `member`.
   Status Insert(std::uint64_t code, std::string_view member);
   Status Erase(std::uint64_t code, std::string_view member);
+  Result<bool> Contains(std::uint64_t code, std::string_view member);
   Result<std::uint64_t> CountBelow(std::string_view sort_key);
   // Returns a bound that divides the keys of the index as `sort_key` divides the members.
   Result<std::string> BoundOf(std::string_view sort_key);
