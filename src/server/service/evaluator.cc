@@ -35,7 +35,7 @@ Status Evaluator::ExceedBudget() {
   return Error(Code::kNotSupported,
                "ERR a command or transaction may process " +
                    FormatBytes(LongCommandWork(service_.settings)) +
-                   " (four times max-request-size): split it, or raise that option");
+                   " (16 times max-request-size): split it, or raise that option");
 }
 
 bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {

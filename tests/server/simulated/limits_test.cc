@@ -90,9 +90,11 @@ SIM_TEST(LimitsTest, TheSizeLimitsOfATransactionApplyToTheSumOfItsCommands) {
   KeepStringsWhole();
   settings.max_request_size = 20'000;
   RespClient client = ConnectAfter(*this, "SETRANGE source 6999 x");
+  client.Ask(
+      "SETRANGE large 27999 x");  // A transaction may write four times the size of a request.
   const std::string literal = "SET k{} " + std::string(7000, 'x');
   for (const std::string& member :
-       std::vector<std::string>{"SETRANGE k{} 6999 x", "COPY source k{}", "GET source", literal}) {
+       std::vector<std::string>{"SETRANGE k{} 27999 x", "COPY large k{}", "GET source", literal}) {
     for (const int count : {3, 2}) {
       std::string lines = "MULTI\nSET marker 1\n";
       for (int i = 0; i < count; ++i) lines += fmt::format(fmt::runtime(member), i) + "\n";

@@ -50,7 +50,7 @@ Status ScriptHost::Spend(std::uint64_t units) {
     return Error(Code::kNotSupported,
                  "ERR the script exceeded the work limit of " +
                      FormatBytes(LongCommandWork(call_.service.settings)) +
-                     " (four times max-request-size), and its writes were undone: split it, or "
+                     " (16 times max-request-size), and its writes were undone: split it, or "
                      "raise that option");
   }
   // The work counts as time too, because the simulation's clock stands still while a script runs.

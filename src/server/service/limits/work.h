@@ -36,7 +36,7 @@ inline constexpr std::uint64_t kSliceNanos = 10 * kMillisecond;
 
 // Returns the work limit for an expensive command or transaction that cannot be paused and resumed.
 inline std::uint64_t LongCommandWork(const Settings& settings) {
-  return std::max<std::uint64_t>(4 * settings.max_request_size, 64u << 20);
+  return std::max<std::uint64_t>(16 * settings.max_request_size, 64u << 20);
 }
 
 // The known cost of a pipeline's next command. It determines the queue in which the pipeline waits.

@@ -42,7 +42,7 @@ struct Change {
   std::string_view value = {};
   std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
   bool is_metadata = false;         // true if a put writes the metadata of a collection
-  // If true, this deletes a key that has already expired, which does not concern WATCH.
+  // If true, no client can see the change, as for deleting an expired key. WATCH ignores it.
   bool is_cleanup = false;
   bool is_sharded = false;  // true if a message is published on a shard channel
   // The connection of this node that made the change, or Pipeline::Origin::writer, or 0.
