@@ -67,9 +67,9 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
   if (!found->is_metadata) return field.empty() ? OptionalText(found->bytes) : OptionalText();
   if (field.empty() || types::TypeOfMetadata(found->bytes) != types::Type::kHash)
     return OptionalText();
-  ASSIGN_OR_RETURN(types::Collection stored, call.Open(key, found, types::Type::kHash));
+  ASSIGN_OR_RETURN(types::Collection collection, call.Open(key, found, types::Type::kHash));
   ASSIGN_OR_RETURN(const types::Hash hash,
-                   types::Hash::Open(std::move(stored), FieldClockOf(call)));
+                   types::Hash::Open(std::move(collection), FieldClockOf(call)));
   std::string value;
   ASSIGN_OR_RETURN(const bool exists, hash.Get(field, value));
   return exists ? OptionalText(std::move(value)) : OptionalText();
