@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "commands/geo/search_options.h"
 #include "commands/lists/sort_options.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
@@ -96,7 +97,9 @@ FlagWords FlagsOf(const CommandDescription& command) {
   if (command.spec->timeout != Timeout::kNone) flags.emplace_back("blocking");
   if (command.spec->has(kBeforeLogin)) flags.emplace_back("no_auth");
   // Clients that see this flag find the keys with COMMAND GETKEYS.
-  if (AreMovable(command.keys) || command.name == "sort") flags.emplace_back("movablekeys");
+  if (AreMovable(command.keys) || command.name == "sort" ||
+      geo::FirstStoreOption(*command.spec) != 0)
+    flags.emplace_back("movablekeys");
   return flags;
 }
 
@@ -109,6 +112,7 @@ FlagWords CategoriesOf(const CommandDescription& command) {
       {"list", "@list"},
       {"set", "@set"},
       {"sorted-set", "@sortedset"},
+      {"geo", "@geo"},
       {"stream", "@stream"},
       {"hyperloglog", "@hyperloglog"},
       {"scripting", "@scripting"},
@@ -165,6 +169,15 @@ void WriteKeySpec(KeySpec keys, std::string_view flags, protocol::Reply& reply) 
   }
 }
 
+// Describes a destination that follows `keyword`, which can be argument `from` or a later one.
+void WriteDestinationSpec(std::string_view keyword, std::size_t from, protocol::Reply& reply) {
+  WriteFlagWords(SplitFlags(kReplacesValue), reply.Map(3).Bytes("flags"));
+  reply.Bytes("begin_search").Map(2).Bytes("type").Bytes("keyword").Bytes("spec").Map(2);
+  reply.Bytes("keyword").Bytes(keyword).Bytes("startfrom").Integer(static_cast<std::int64_t>(from));
+  reply.Bytes("find_keys").Map(2).Bytes("type").Bytes("range").Bytes("spec").Map(3);
+  reply.Bytes("lastkey").Integer(0).Bytes("keystep").Integer(1).Bytes("limit").Integer(0);
+}
+
 void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply) {
   const KeySpec keys = command.keys;
   const KeySpec fixed = keys.has_destination                  ? kOneKey
@@ -178,6 +191,10 @@ void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply)
   reply.Array(0);
   if (keys.first == 0) {
     reply.Array(0);
+  } else if (const std::size_t from = geo::FirstStoreOption(*command.spec); from != 0) {
+    WriteKeySpec(keys, command.key_flags, reply.Array(3));
+    WriteDestinationSpec("STORE", from, reply);
+    WriteDestinationSpec("STOREDIST", from, reply);
   } else if (command.second_key_flags.empty()) {
     WriteKeySpec(keys, command.key_flags, reply.Array(1));
   } else {
@@ -296,11 +313,12 @@ Status CommandGetKeys(Call& call) {
     call.reply.Bytes(args[i]);
     if (with_flags) WriteFlagWords(flags, call.reply);
   };
-  const std::size_t sort_destination = spec->name == "sort" ? FindSortDestination(args) : 0;
-  call.reply.Array(keys.count() + (sort_destination != 0 ? 1 : 0));
+  const std::size_t destination =
+      spec->name == "sort" ? FindSortDestination(args) : geo::FindRadiusDestination(*spec, args);
+  call.reply.Array(keys.count() + (destination != 0 ? 1 : 0));
   for (std::size_t i = keys.Front(); i != 0 && !call.reply.overflowed(); i = keys.After(i))
     write_key(i, i == keys.Front() ? first_flags : later_flags);
-  if (sort_destination != 0) write_key(sort_destination, SplitFlags(kReplacesValue));
+  if (destination != 0) write_key(destination, SplitFlags(kReplacesValue));
   return OkStatus();
 }
 

@@ -17,7 +17,7 @@ const CommandTable& BuiltinCommands() {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,
-                            SortedSetCommands, StreamCommands}) {
+                            SortedSetCommands, GeoCommands, StreamCommands}) {
       for (const CommandSpec& spec : part()) all.emplace_back(spec).flags |= kReadsBodies;
     }
     return all;
@@ -26,8 +26,8 @@ const CommandTable& BuiltinCommands() {
 }
 
 const CommandDoc* FindCommandDoc(std::string_view name) {
-  for (const auto part :
-       {BasicDocs, HashDocs, SetDocs, ListDocs, SortedSetDocs, StreamDocs, ScriptDocs, BitDocs}) {
+  for (const auto part : {BasicDocs, HashDocs, SetDocs, ListDocs, SortedSetDocs, GeoDocs,
+                          StreamDocs, ScriptDocs, BitDocs}) {
     for (const CommandDoc& doc : part()) {
       if (doc.name == name) return &doc;
     }

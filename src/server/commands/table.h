@@ -48,6 +48,8 @@ std::span<const CommandSpec> ListCommands();
 std::span<const CommandDoc> ListDocs();
 std::span<const CommandSpec> SortedSetCommands();
 std::span<const CommandDoc> SortedSetDocs();
+std::span<const CommandSpec> GeoCommands();
+std::span<const CommandDoc> GeoDocs();
 std::span<const CommandSpec> StreamCommands();
 std::span<const CommandDoc> StreamDocs();
 std::span<const CommandSpec> ScriptCommands();

@@ -18,6 +18,8 @@ HSET h{k} {n} {v}|HDEL h{k} {n}|HINCRBY h{k} count 1|HINCRBYFLOAT h{k} sum 0.5
 RPUSH l{k} {v} {n}|LPUSH l{k} {v}|LPOP l{k}|RPOPLPUSH l{k} l{j}|LREM l{k} 1 {n}|LTRIM l{k} 1 -1
 SADD e{k} {n} {v}|SPOP e{k}|SMOVE e{k} e{j} {n}|SUNIONSTORE e{k} e{j} e{k}|SORT e{k} ALPHA STORE l{j}
 ZADD z{k} {n}.5 {v}|ZINCRBY z{k} 0.1 {n}|ZPOPMIN z{k}|ZUNIONSTORE z{k} 1 z{j}|GEOADD z{k} 13.4 52.{n} {v}
+GEOADD g{k} 13.{n} 52.{j} {v}|GEOSEARCHSTORE g{j} g{k} FROMLONLAT 13.2 52.1 BYBOX 3{n} 50 km COUNT 9 ANY
+GEORADIUS g{k} 13.{n} 52 4{n} km STOREDIST z{j}
 XADD x{k} * a {v}|XADD x{k} MAXLEN ~ 9{n} * a {v} b {n}|XADD x{k} MAXLEN ~ 5 LIMIT 500 * a {n}|XTRIM x{k} MAXLEN 9{n}
 XGROUP CREATE x{k} g{j} 0 MKSTREAM|XREADGROUP GROUP g{j} c{j} COUNT 2 STREAMS x{k} >|XGROUP DELCONSUMER x{k} g{j} c0
 EVAL redis.call('rpush',KEYS[1],redis.call('incr',KEYS[2])) 2 l{k} n{k}

@@ -1,5 +1,6 @@
 // Generates the random arguments of the commands for collections.
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <stdexcept>
 #include <string>
@@ -29,12 +30,28 @@ std::string AnyScore(Random& random) {
   return random.OneIn(3) ? NumberBelow(random, kSpread) : OneOf(random, kCommon);
 }
 
+// Returns a longitude and a latitude. They cluster around a few places, including the edges of the
+// map, and have so many digits that no two distances are equal.
+Words AnyPosition(Random& random) {
+  constexpr double kCenters[][2] = {{13, 52}, {13, 52}, {0, 0}, {179, -70}, {-179, -70}, {60, 84}};
+  const auto& center = kCenters[random.Uniform(std::size(kCenters))];
+  const double spread = random.OneIn(2) ? 1 : 0.01;
+  Words words;
+  for (const double degrees : center) {
+    const double share = static_cast<double>(random.Uniform(2'000'000)) / 1e6 - 1;
+    words.push_back(std::to_string(degrees + spread * share));
+  }
+  return words;
+}
+
 // The placeholders that stand for one word of a list.
 const std::map<std::string, Words> kWordLists = {
     {"<count>", Split("0 1 1 2 2 3 3 5 10 70 200 -1 x", ' ')},
     {"<signed-count>", Split("0 1 2 3 10 200 -1 -2 -5 -40 x", ' ')},
     {"<timeout>", Split("0.002 0.002 0.002 0.002 0.002 0.002 0.002 -1 x", ' ')},
     {"<weight>", Split("1 1 2 2 3 3 x", ' ')},
+    {"<distance>", Split("0 1 20 20 300 300 2000 2000 9000 50000 -1 x", ' ')},
+    {"<unit>", Split("m km km km KM mi ft yd", ' ')},
     {"<group>", Split("g1 g1 g1 g1 g2", ' ')},
     {"<consumer>", Split("c1 c1 c2 c3", ' ')},
     {"<bit-type>", Split("u1 u4 u8 u8 u13 u63 i1 i5 i8 i16 i63 i64 i64 u64", ' ')},
@@ -57,6 +74,15 @@ Drawn Generator::FillForCollection(const std::string& placeholder) {
   }
   if (is("<member>")) return ForBoth({AnyMember(random)});
   if (is("<score>")) return ForBoth({random.OneIn(40) ? "nan" : AnyScore(random)});
+  if (is("<position>")) return ForBoth(AnyPosition(random));
+  if (is("<places>")) {
+    Drawn places;
+    for (std::uint64_t left = 1 + random.Uniform(random.OneIn(4) ? 300 : 8); left > 0; --left) {
+      Append(places, ForBoth(AnyPosition(random)));
+      Append(places, ForBoth({AnyMember(random)}));
+    }
+    return places;
+  }
   if (is("<rank>")) {
     const std::string sign = random.OneIn(2) ? "-" : "";
     return ForBoth(

@@ -1,6 +1,7 @@
 #include "tests/server/model/reply_match.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
 #include <set>
 #include <string>
@@ -70,7 +71,7 @@ Parts PartsToCompare(const Response& reply, const MatchOptions& options) {
   if (options.match == Match::kStreamState)
     return WithoutVolatileParts(std::move(parts), options.peer_version);
   const bool is_scan = parts.size() == 2 && IsAggregate(*parts[1]);
-  if (options.match == Match::kExact || is_scan) return parts;
+  if (options.match == Match::kExact || options.match == Match::kPositions || is_scan) return parts;
   return Sorted(parts, options.match == Match::kAnyPairOrder ? 2 : 1);
 }
 
@@ -87,11 +88,20 @@ bool IsSameLongScore(const Response& ours, const Response& expected) {
          std::strtod(a.c_str(), nullptr) == std::strtod(b.c_str(), nullptr);
 }
 
+bool IsSameCoordinate(const Response& ours, const Response& expected) {
+  const auto number = [](const Response& reply) {
+    return std::strtod(reply.bytes.c_str(), nullptr);
+  };
+  return ours.text[0] == expected.text[0] && ours.bytes.size() > 12 && number(ours) != 0 &&
+         std::abs(number(ours) - number(expected)) < 2e-17;
+}
+
 }  // namespace
 
 bool RepliesMatch(const Response& ours, const Response& expected, const MatchOptions& options) {
   if (ours.text == expected.text || expected.text == "+any") return true;
   if (IsSameLongScore(ours, expected)) return true;
+  if (options.match == Match::kPositions && IsSameCoordinate(ours, expected)) return true;
   if (options.native && ours.text == "nil") return expected.text.substr(1) == "nil";
   if (!IsAggregate(ours) || TypeSign(ours, options) != TypeSign(expected, options)) return false;
   const Parts our_parts = PartsToCompare(ours, options), parts = PartsToCompare(expected, options);

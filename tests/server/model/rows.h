@@ -18,6 +18,7 @@ enum class Match : std::uint8_t {
   kExact,
   kAnyOrder,      // The elements of the reply, or of the page of a scan, may have any order.
   kAnyPairOrder,  // The elements are pairs, which may have any order.
+  kPositions,     // Coordinates may have other digits, because Redis 8 prints fewer than Redis 7.
   kStreamState,   // Times, and the fields that differ between versions of Redis, are ignored.
 };
 
@@ -96,6 +97,7 @@ Family HashFamily();
 Family ListFamily();
 Family SetFamily();
 Family SortedSetFamily();
+Family GeoFamily();
 Family StreamFamily();
 Family BitFamily();
 Family SortFamily();

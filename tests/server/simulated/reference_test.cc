@@ -101,6 +101,7 @@ constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
     {"list", "Lists"},
     {"set", "Sets"},
     {"sorted-set", "Sorted sets"},
+    {"geo", "Geo"},
     {"stream", "Streams"},
     {"generic", "Keys and TTLs"},
     {"transactions", "Transactions"},

@@ -31,6 +31,10 @@ inline constexpr const char* kLongCollectionRows =
     "BZMPOP 0 1 z MAX COUNT 1199|ZRANDMEMBER z 99999|ZRANDMEMBER z -99999999999|"
     "ZSCAN z 0 COUNT 99999 MATCH x|ZUNION 2 z s|ZINTER 2 z s|ZDIFF 2 z s|ZINTERCARD 2 z s|"
     "ZUNIONSTORE a 2 z s|ZINTERSTORE a 2 z s|ZDIFFSTORE a 2 z s|"
+    // Geo. The score 0 is the south-western corner of the map.
+    "GEOSEARCH z FROMMEMBER <first> BYRADIUS 1 m|GEOSEARCHSTORE a z FROMMEMBER <first> BYBOX 1 1 m|"
+    "GEORADIUS z -180 -85 9 km|GEORADIUS_RO z -180 -85 9 km COUNT 1|"
+    "GEORADIUSBYMEMBER z <first> 1 m STORE a|GEORADIUSBYMEMBER_RO z <first> 1 m|"
     // Streams.
     "XRANGE x - +|XREVRANGE x + -|XREAD STREAMS x 0|XREADGROUP GROUP new c STREAMS x >|"
     "XREADGROUP GROUP g c STREAMS x 0|XADD x * f <big>|XAUTOCLAIM x g other 0 0 COUNT 99999|"
@@ -59,6 +63,9 @@ inline constexpr const char* kConstantCollectionRows =
     "ZRANK z <last>|ZREVRANK z <first>|ZCOUNT z 0 0|ZLEXCOUNT z (<first> (<last>|ZRANGE z 1100 "
     "1101|"
     "ZPOPMIN z|BZPOPMIN z 0|BZPOPMAX z 0|ZRANDMEMBER z|ZINTER 2 z small|"
+    // Geo. The last search is in the same block of the grid as all members, but seeks past them.
+    "GEOADD z 1 1 <first>|GEODIST z <first> <last>|GEOHASH z <last>|GEOPOS z <last>|"
+    "GEORADIUS_RO z -180 -85 9 km COUNT 1 ANY|GEORADIUS_RO z -100 -20 2000 km|"
     // Streams.
     "XADD x * f v|XLEN x|XRANGE x 1100 + COUNT 1|XDEL x 600-0|XTRIM x MAXLEN 1190|XSETID x 9999|"
     "XACK x g 600-0|XCLAIM x g other 0 600-0|XGROUP CREATE x other 0|XINFO STREAM x|XPENDING x g|"

@@ -1,0 +1,37 @@
+// Parses the arguments of GEOSEARCH, GEOSEARCHSTORE and all forms of GEORADIUS.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+#include "commands/geo/area.h"
+#include "service/call.h"
+#include "types/sorted_set/sorted_set.h"
+
+namespace beachdb::service::geo {
+
+struct SearchOptions {
+  enum class Order : std::uint8_t { kAsFound, kNearestFirst, kFarthestFirst };
+
+  Area area;
+  Order order = Order::kAsFound;
+  std::uint64_t count = UINT64_MAX;
+  bool takes_any = false;  // If true, the search ends as soon as it has `count` members.
+  bool with_distance = false;
+  bool with_code = false;
+  bool with_position = false;
+  std::size_t destination = 0;  // the index of the key that gets the result; 0 for a reply
+  bool stores_distances = false;
+};
+
+// Looks up a member that serves as the centre in `set`. If the set is empty, `area` is meaningless.
+Result<SearchOptions> ParseSearchOptions(const Call& call, const types::SortedSet& set);
+
+// Returns the index from which the command may have STORE or STOREDIST followed by a key. Returns 0
+// unless the command is GEORADIUS or GEORADIUSBYMEMBER.
+std::size_t FirstStoreOption(const CommandSpec& spec);
+// Returns the index of the key after the last such option, or 0 if there is none. The command table
+// cannot describe this key, so the request does not carry its database prefix.
+std::size_t FindRadiusDestination(const CommandSpec& spec, Arguments args);
+
+}  // namespace beachdb::service::geo
