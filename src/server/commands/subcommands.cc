@@ -1,35 +1,15 @@
 #include "commands/subcommands.h"
 
 #include <string>
-#include <utility>
 
-#include <fmt/format.h>
-
-#include "base/strings.h"
 #include "base/try.h"
 #include "service/command_docs.h"
-#include "service/errors.h"
 
 namespace beachdb::service {
-namespace {
-
-std::string InCapitals(std::string_view name) {
-  std::string capitals(name);
-  for (char& c : capitals) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  return capitals;
-}
-
-}  // namespace
 
 Result<std::string_view> CheckSubcommand(const Call& call) {
-  const CommandSpec& spec = *call.command.spec;
-  const SubcommandDoc* const doc = FindSubcommand(spec, call.args[1]);
-  if (doc == nullptr) {
-    return InvalidArgument(fmt::format("unknown subcommand '{}'. Try {} HELP.",
-                                       EscapeBytes(call.args[1]), InCapitals(spec.name)));
-  }
-  if (!FitsArity(doc->arity, call.args))
-    return WrongArity(fmt::format("{}|{}", spec.name, doc->name));
+  ASSIGN_OR_RETURN(const SubcommandDoc* const doc,
+                   ResolveSubcommand(*call.command.spec, call.args));
   if ((doc->flags & kDocAdmin) != 0) RETURN_IF_ERROR(call.CheckAdmin());
   return doc->name;
 }

@@ -294,11 +294,7 @@ Error Call::NoSubcommand() const {
                   EscapeBytes(args[1]), args[0], command.spec->syntax));
 }
 
-Status Call::CheckAdmin() const {
-  if (user().admin) return OkStatus();
-  return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}|{}' command",
-                                     user().name, command.spec->name, protocol::Lower(args[1])));
-}
+Status Call::CheckAdmin() const { return CheckAdminSubcommand(user(), *command.spec, args[1]); }
 
 Result<Found> Call::SpendOn(Result<Found> value) {
   if (value.ok() && *value) RETURN_IF_ERROR(Spend((*value)->bytes.size()));

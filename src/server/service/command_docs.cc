@@ -3,7 +3,11 @@
 #include <algorithm>
 #include <iterator>
 
+#include <fmt/format.h>
+
+#include "base/strings.h"
 #include "protocol/words.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {
@@ -81,6 +85,8 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"memory", "help", 2, 0, "", kHelpSummary},
     {"object", "encoding", 3, kDocReads, "key", "Classifies a value as int, embstr or raw.", kInspectsKey},
     {"object", "refcount", 3, kDocReads, "key", "Returns 1, because keys do not share values.", kInspectsKey},
+    {"object", "idletime", 3, kDocReads, "key", "Always fails, because the server keeps no access times.", kInspectsKey},
+    {"object", "freq", 3, kDocReads, "key", "Always fails, because the server counts no accesses.", kInspectsKey},
     {"object", "help", 2, 0, "", kHelpSummary},
     {"pubsub", "channels", -2, kDocPubsub, "[pattern]", "Lists the channels that have subscribers."},
     {"pubsub", "numsub", -2, kDocPubsub, "[channel ...]", "Counts the subscribers of each channel."},
@@ -126,6 +132,22 @@ const SubcommandDoc* FindSubcommand(const CommandSpec& spec, std::string_view na
     if (protocol::Is(name, doc.name)) return &doc;
   }
   return nullptr;
+}
+
+Result<const SubcommandDoc*> ResolveSubcommand(const CommandSpec& spec, Arguments args) {
+  const SubcommandDoc* const doc = FindSubcommand(spec, args[1]);
+  if (doc == nullptr) {
+    return InvalidArgument(fmt::format("unknown subcommand '{}'. Try {} HELP.",
+                                       EscapeBytes(args[1]), InCapitals(spec.name)));
+  }
+  if (!FitsArity(doc->arity, args)) return WrongArity(fmt::format("{}|{}", spec.name, doc->name));
+  return doc;
+}
+
+std::string InCapitals(std::string_view name) {
+  std::string capitals(name);
+  for (char& c : capitals) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  return capitals;
 }
 
 }  // namespace beachdb::service

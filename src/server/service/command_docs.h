@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "service/command_spec.h"
@@ -66,5 +67,10 @@ std::span<const SubcommandDoc> AllSubcommands();
 std::span<const SubcommandDoc> SubcommandsOf(const CommandSpec& spec);
 // Returns the subcommand with this name, ignoring case, or nullptr if there is none.
 const SubcommandDoc* FindSubcommand(const CommandSpec& spec, std::string_view name);
+// Returns the subcommand that argument 1 names. Returns an error if there is none, or if the number
+// of arguments does not fit it. REQUIRES: there are at least two arguments.
+Result<const SubcommandDoc*> ResolveSubcommand(const CommandSpec& spec, Arguments args);
+// Returns the name of a command or subcommand as HELP and errors show it.
+std::string InCapitals(std::string_view name);
 
 }  // namespace beachdb::service

@@ -93,6 +93,8 @@ Family KeyFamily() {
       {"FLUSHALL", Need::kWriteAll},
       {"OBJECT ENCODING <r>"},
       {"OBJECT REFCOUNT <r>"},
+      {"OBJECT IDLETIME <r>"},
+      {"OBJECT FREQ <r>"},
       {"MEMORY USAGE <r>"},
       {"MEMORY STATS"},
       {"KEYS *"},

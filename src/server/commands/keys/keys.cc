@@ -197,10 +197,10 @@ Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
 }
 
 Status Object(Call& call) {
-  if (call.Is(1, "idletime") || call.Is(1, "freq"))
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  if (subcommand == "idletime" || subcommand == "freq")
     return InvalidArgument(
         "access times and frequencies are not tracked, because no key is ever evicted");
-  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "help") return ReplyHelp(call);
   ASSIGN_OR_RETURN(const Found value, call.GetAny(2));
   if (!value) return call.ReplyValue({});

@@ -46,4 +46,11 @@ Status CheckCommandRight(const User* user, const CommandSpec& spec) {
   return OkStatus();
 }
 
+Status CheckAdminSubcommand(const User& user, const CommandSpec& spec,
+                            std::string_view subcommand) {
+  if (user.admin) return OkStatus();
+  return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}|{}' command",
+                                     user.name, spec.name, protocol::Lower(subcommand)));
+}
+
 }  // namespace beachdb::service

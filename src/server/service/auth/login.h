@@ -61,6 +61,8 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
 // Returns NOAUTH or NOPERM if the user is not allowed to run the command. `user` is null for a
 // client that is not authenticated.
 Status CheckCommandRight(const User* user, const CommandSpec& spec);
+// Returns OK for an admin, and otherwise a NOPERM error that names the subcommand.
+Status CheckAdminSubcommand(const User& user, const CommandSpec& spec, std::string_view subcommand);
 // Returns NOPERM if the user is not allowed to access `key`, which is argument i of the command.
 inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
                             std::string_view key) {

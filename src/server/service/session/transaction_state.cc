@@ -7,10 +7,23 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "service/auth/login.h"
+#include "service/command_docs.h"
 #include "service/errors.h"
 #include "service/write/watches.h"
 
 namespace beachdb::service {
+namespace {
+
+// Makes the checks of a subcommand that its handler would make too late to abort the transaction.
+Status CheckQueuedSubcommand(const User& user, const CommandSpec& spec, Arguments args) {
+  // A command that starts with a key has no subcommands, so most commands avoid the search.
+  if (spec.keys.first == 1 || args.size() < 2 || SubcommandsOf(spec).empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const SubcommandDoc* const doc, ResolveSubcommand(spec, args));
+  return (doc->flags & kDocAdmin) != 0 ? CheckAdminSubcommand(user, spec, doc->name) : OkStatus();
+}
+
+}  // namespace
 
 void TransactionState::Begin(UserRef user) {
   queue_ = std::make_unique<CommandQueue>(service_.memory, memory_, std::move(user));
@@ -38,6 +51,7 @@ Status TransactionState::Check(const CommandSpec& spec, Arguments args) const {
       (!IsBatchable(spec.route) && !spec.has(kInMulti))) {
     return InvalidArgument(fmt::format("Command '{}' not allowed inside a transaction", spec.name));
   }
+  RETURN_IF_ERROR(CheckQueuedSubcommand(*queue_->user, spec, args));
   if (spec.name == "client" && args.size() > 1 && protocol::Is(args[1], "reply"))
     return InvalidArgument("Command 'client|reply' not allowed inside a transaction");
   if (service_.cluster != nullptr) RETURN_IF_ERROR(CheckInCluster(spec, args));
