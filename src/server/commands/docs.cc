@@ -109,6 +109,7 @@ static constexpr CommandDoc kDocs[] = {
     {"info", "server", kDocDangerous, "Returns the state and the statistics of the server.", {}, {}, "O(1), and a cached count of the keys for the section keyspace"},
     {"config", "server", 0, "Reads and changes options.", {}, {}, kConstant},
     {"memory", "server", 0, "Reports memory usage.", {}, {}, kConstant},
+    {"module", "server", 0, "Reports that the server has no modules.", {}, {}, kConstant},
     {"slowlog", "server", 0, "Reports the requests that took longer than slow-request.", {}, {}, "O(m) for m logged requests"},
     {"latency", "server", 0, "Explains the requests that took longer than slow-request.", {}, {}, "O(m) for m logged requests"},
     {"time", "server", kDocFast, "Returns the server's Unix time in seconds and microseconds.", {}, {}, kConstant},

@@ -41,6 +41,7 @@ std::map<std::string, std::string> RedisOptions(const Service& service) {
       {"notify-keyspace-events", FormatEventClasses(service.settings.keyspace_events)},
       {"proto-max-bulk-len", std::to_string(largest_value)},
       {"slowlog-log-slower-than", std::to_string(service.settings.slow_request / 1000)},
+      {"slowlog-max-len", std::to_string(SlowLog::kEntriesMax)},
       {"timeout", std::to_string(service.settings.idle_timeout / kSecond)}};
   // An empty requirepass tells the client that no password is needed. If there is a password, the
   // option is omitted, because the server only knows its hash.
@@ -185,6 +186,11 @@ Status Role(Call& call) {
   return Call::Replied(call.reply.Array(3).Bytes("master").Integer(0).Array(0));
 }
 
+Status Module(Call& call) {
+  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  return subcommand == "help" ? ReplyHelp(call) : Call::Replied(call.reply.Array(0));
+}
+
 // Replies to READONLY and READWRITE. The session switches its mode when it admits the command.
 Status AllowStaleReads(Call& call) { return call.ReplyOk(); }
 
@@ -215,6 +221,7 @@ std::span<const CommandSpec> ServerCommands() {
       {"lastsave", 1, kRead, kNoKey, LastSave, ""},
       {"wait", 3, kRead, kNoKey, WaitForReplicas, "replicas timeout"},
       {"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads},
+      {"module", -2, kRead, kNoKey, Module, "subcommand", kNotInScripts},
       {"role", 1, kRead, kNoKey, Role, ""},
       {"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly},
       {"readwrite", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadWrite},

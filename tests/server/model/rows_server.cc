@@ -45,7 +45,8 @@ Family ServerFamily() {
       // The server.
       {"INFO server", kPattern, "\".*redis_version:7.2.4.*"},
       {"COMMAND GETKEYS MSET,a,1,b,2|GET,a|RENAME,a,b|DEL,a,b,c"},
-      {"CONFIG GET databases"},
+      {"CONFIG GET databases|slowlog-max-len"},
+      {"MODULE LIST", kPattern, R"(\[\])"},
       {"TIME", kPattern, R"(\["[0-9]+" "[0-9]{1,6}"\])"},
       {"SLOWLOG LEN", kPattern, ":[0-9]+"},
       {"LATENCY RESET", kPattern, ":[01]"},
@@ -167,6 +168,8 @@ Family ServerFamily() {
       {"COMMAND GETKEYSANDFLAGS get a"},
       {"COMMAND HELP"},
       {"CONFIG HELP"},
+      {"MODULE LIST"},
+      {"MODULE HELP"},
       {"MEMORY DOCTOR"},
       {"MEMORY HELP"},
       {"OBJECT HELP"},

@@ -20,7 +20,7 @@ std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now) {
 
 void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, ClientInfo client,
                   std::uint64_t nanos, std::int64_t second) {
-  constexpr std::size_t kKept = 128, kArgsShown = 32, kBytesShown = 128;
+  constexpr std::size_t kArgsShown = 32, kBytesShown = 128;
   const Command& command = pipeline.commands()[i];
   // Keep AUTH and HELLO out of the slow log. Their arguments contain the password, and they are
   // expected to be slow because they hash it.
@@ -39,7 +39,7 @@ void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, Clie
   MutexLock lock(mu_);
   slow.id = count_++;
   latest_.push_front(std::move(slow));
-  if (latest_.size() > kKept) latest_.pop_back();
+  if (latest_.size() > kEntriesMax) latest_.pop_back();
 }
 
 std::deque<SlowRequest> SlowLog::Latest() const {

@@ -2,6 +2,7 @@
 // each with a breakdown of its time. Thread safety: thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -27,6 +28,8 @@ std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now);
 
 class SlowLog {
  public:
+  static constexpr std::size_t kEntriesMax = 128;
+
   // Adds command i of the pipeline to the log. It reads only the pipeline's commands, so it is safe
   // to call while another thread owns the pipeline.
   void Add(const Pipeline& pipeline, std::size_t i, std::string why, ClientInfo client,
