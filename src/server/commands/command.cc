@@ -1,5 +1,7 @@
 // Implements COMMAND, which describes the command table in the formats that Redis clients and
 // proxies expect.
+#include "commands/command.h"
+
 #include <algorithm>
 #include <optional>
 #include <string>
@@ -333,6 +335,20 @@ Status RunCommandCommand(Call& call) {
 }
 
 }  // namespace
+
+std::map<std::string_view, std::vector<std::string>> CommandsByCategory() {
+  std::map<std::string_view, std::vector<std::string>> names;
+  const auto add = [&names](const CommandDescription& command) {
+    for (const std::string_view category : CategoriesOf(command))
+      names[category.substr(1)].push_back(command.name);
+  };
+  for (const CommandSpec& spec : BuiltinCommands().all()) {
+    const CommandDescription command = Describe(spec);
+    add(command);
+    for (const SubcommandDoc& doc : command.subcommands) add(Describe(command, doc));
+  }
+  return names;
+}
 
 std::span<const CommandSpec> IntrospectionCommands() {
   static constexpr CommandSpec kCommands[] = {

@@ -93,7 +93,7 @@ static constexpr CommandDoc kDocs[] = {
     {"select", "connection", kDocFast, "Chooses one of the 16 databases.", {}, {}, kConstant},
     {"quit", "connection", kDocFast, "Closes the connection after its replies are sent.", {}, {}, kConstant},
     {"reset", "connection", kDocFast, "Resets the connection to its initial state.", {}, {}, "O(n) for n subscriptions and watched keys"},
-    {"acl", "server", 0, "Reports this connection's user. The users file defines all users.", {}, {}, kConstant},
+    {"acl", "server", 0, "Describes the users and their refused commands. Only the users file can change a user.", {}, {}, kConstant},
     {"monitor", "server", kDocDangerous, "Streams the commands that this node receives.", {}, {}, "O(b) for each later command of b bytes"},
     {"replconf", "server", kDocDangerous, "Prepares the connection for SYNC.", {}, {}, kConstant},
     {"sync", "server", kDocDangerous, "Sends a snapshot of all databases as an RDB file, for redis-cli --rdb.", {}, {}, kAllValues},

@@ -27,6 +27,7 @@ std::span<const CommandSpec> TransactionCommands();
 std::span<const CommandSpec> ChannelCommands();
 std::span<const CommandSpec> ConnectionCommands();
 std::span<const CommandSpec> ClientCommands();
+std::span<const CommandSpec> AclCommands();
 std::span<const CommandSpec> ServerCommands();
 std::span<const CommandSpec> InfoCommands();
 std::span<const CommandSpec> IntrospectionCommands();

@@ -145,6 +145,8 @@ void Call::Undo() {
 
 void Call::Fail(const Error& error) {
   service.metrics.Of(*command.spec).failed.Add();
+  LogIfDenied(*this, *command.spec, is_enclosed_ ? DenialContext::kMulti : DenialContext::kTopLevel,
+              error);
   // If the failed command is a WATCH, the client may already have sent the EXEC that relies on it.
   // Mark the watch as broken, so that the EXEC aborts instead of running with unwatched keys.
   if (command.watch != nullptr) command.watch->broken = true;

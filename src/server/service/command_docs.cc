@@ -18,6 +18,12 @@ constexpr const char* kHelpSummary = "Lists the subcommands.";
 // returns them as one span.
 constexpr SubcommandDoc kSubcommandDocs[] = {
     {"acl", "whoami", 2, 0, "", "Returns the name of this connection's user."},
+    {"acl", "users", 2, kDocAdmin, "", "Lists the names of all users.", {}, "O(u) for u users"},
+    {"acl", "list", 2, kDocAdmin, "", "Lists all users with their rights.", {}, "O(u) for u users"},
+    {"acl", "getuser", 3, kDocAdmin, "user", "Returns the rights of a user, without the password hash.", {}, "O(u) for u users"},
+    {"acl", "cat", -2, 0, "[category]", "Lists the categories of commands, or the commands of one category."},
+    {"acl", "log", -2, kDocAdmin, "[count|RESET]", "Returns the latest refused commands and failed logins, or empties that log."},
+    {"acl", "genpass", -2, 0, "[bits]", "Returns a random password, which has 256 bits by default."},
     {"acl", "help", 2, 0, "", kHelpSummary},
     {"beach.cluster", "status", -2, kDocAdmin, "[JSON]", "Lists the members, and explains each problem and its remedy."},
     {"beach.cluster", "add", 3, kDocAdmin, "address", "Invites the waiting node that has this peer address."},

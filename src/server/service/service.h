@@ -12,6 +12,7 @@
 #include "cluster/log_view.h"
 #include "cluster/served_db.h"
 #include "io/environment.h"
+#include "service/auth/acl_log.h"
 #include "service/auth/users.h"
 #include "service/key_counts.h"
 #include "service/limits/budget.h"
@@ -117,6 +118,7 @@ struct Service {
   Budget memory{settings.client_memory};
   Health health{logger};
   Users users;
+  AclLog acl_log;
   Clients clients;
   Channels channels;
   RelaxedAtomic broadcasts_pending;

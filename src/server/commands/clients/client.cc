@@ -28,40 +28,6 @@ std::uint64_t SecondsSince(std::uint64_t then, std::uint64_t now) {
   return (now - std::min(now, then)) / kSecond;
 }
 
-// Returns the line that CLIENT LIST prints for one connection. The fields and their order are those
-// of Redis 7.2. docs/reference/resp.md explains the fields that have constant values.
-std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
-  const ClientActivity& activity = *info.activity;
-  const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,
-                      capacity = activity.input_capacity_bytes, unsent = activity.unsent_bytes;
-  const bool in_transaction = queued != ClientActivity::kNoTransaction;
-  std::string flags;
-  const TrackingOptions* const tracking = info.tracking.get();
-  if (info.monitors) flags += 'O';
-  if (activity.subscribes()) flags += 'P';
-  if (in_transaction) flags += 'x';
-  if (activity.waits + activity.paused > 0) flags += 'b';
-  if (tracking != nullptr) flags += 't';
-  if (tracking != nullptr && tracking->redirect_is_broken()) flags += 'R';
-  if (tracking != nullptr && tracking->broadcast) flags += 'B';
-  if (info.no_evict) flags += 'e';
-  if (info.no_touch) flags += 'T';
-  return fmt::format(
-      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
-      "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem=0 obl={} oll=0 omem={} tot-mem={} "
-      "events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
-      info.id, info.address, info.local_address, info.descriptor, info.name,
-      SecondsSince(info.since, now),
-      SecondsSince(std::max<std::uint64_t>(info.since, activity.received_at), now),
-      flags.empty() ? "N" : flags, info.database, std::uint64_t{activity.channels},
-      std::uint64_t{activity.patterns}, std::uint64_t{activity.shard_channels},
-      in_transaction ? static_cast<std::int64_t>(queued) : -1, unparsed,
-      capacity - std::min(capacity, unparsed), unsent, unsent, std::uint64_t{activity.memory_bytes},
-      unsent > 0 ? "rw" : "r", activity.LatestCommand(BuiltinCommands()), info.user,
-      tracking != nullptr ? static_cast<std::int64_t>(tracking->redirect) : -1, info.resp,
-      info.library, info.library_version);
-}
-
 // The filter of CLIENT LIST and CLIENT KILL. A connection must meet all conditions that are set.
 struct ClientFilter {
   enum class Type : std::uint8_t { kAny, kNormal, kPubsub, kReplication };
@@ -255,6 +221,40 @@ Status RunClientCommand(Call& call) {
 }
 
 }  // namespace
+
+// The fields and their order are those of Redis 7.2. docs/reference/resp.md explains the fields
+// that have constant values.
+std::string ClientLine(const ClientInfo& info, std::uint64_t now) {
+  const ClientActivity& activity = *info.activity;
+  const std::uint64_t queued = activity.queued, unparsed = activity.unparsed_bytes,
+                      capacity = activity.input_capacity_bytes, unsent = activity.unsent_bytes;
+  const bool in_transaction = queued != ClientActivity::kNoTransaction;
+  std::string flags;
+  const TrackingOptions* const tracking = info.tracking.get();
+  if (info.monitors) flags += 'O';
+  if (activity.subscribes()) flags += 'P';
+  if (in_transaction) flags += 'x';
+  if (activity.waits + activity.paused > 0) flags += 'b';
+  if (tracking != nullptr) flags += 't';
+  if (tracking != nullptr && tracking->redirect_is_broken()) flags += 'R';
+  if (tracking != nullptr && tracking->broadcast) flags += 'B';
+  if (info.no_evict) flags += 'e';
+  if (info.no_touch) flags += 'T';
+  return fmt::format(
+      "id={} addr={} laddr={} fd={} name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} "
+      "multi={} qbuf={} qbuf-free={} argv-mem=0 multi-mem=0 obl={} oll=0 omem={} tot-mem={} "
+      "events={} cmd={} user={} redir={} resp={} lib-name={} lib-ver={}\n",
+      info.id, info.address, info.local_address, info.descriptor, info.name,
+      SecondsSince(info.since, now),
+      SecondsSince(std::max<std::uint64_t>(info.since, activity.received_at), now),
+      flags.empty() ? "N" : flags, info.database, std::uint64_t{activity.channels},
+      std::uint64_t{activity.patterns}, std::uint64_t{activity.shard_channels},
+      in_transaction ? static_cast<std::int64_t>(queued) : -1, unparsed,
+      capacity - std::min(capacity, unparsed), unsent, unsent, std::uint64_t{activity.memory_bytes},
+      unsent > 0 ? "rw" : "r", activity.LatestCommand(BuiltinCommands()), info.user,
+      tracking != nullptr ? static_cast<std::int64_t>(tracking->redirect) : -1, info.resp,
+      info.library, info.library_version);
+}
 
 Status CheckClientLabel(std::string_view text, std::string_view subject) {
   constexpr std::size_t kLabelBytesMax = 256;

@@ -1,11 +1,17 @@
-// Validates the names that a client gives itself. Both CLIENT and HELLO use this check.
+// The parts of CLIENT that HELLO and ACL LOG also use.
 #pragma once
 
+#include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "beachdb/result.h"
+#include "service/session/clients.h"
 
 namespace beachdb::service {
+
+// Returns the line that CLIENT LIST prints for one connection at the monotonic time `now`.
+std::string ClientLine(const ClientInfo& info, std::uint64_t now);
 
 // Returns an error if `text` is longer than 256 bytes, or contains spaces or unprintable
 // characters, which would break the format of CLIENT LIST. The error message begins with `subject`.

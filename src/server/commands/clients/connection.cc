@@ -6,7 +6,6 @@
 #include "base/try.h"
 #include "commands/clients/client.h"
 #include "commands/option_parser.h"
-#include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -104,16 +103,6 @@ Status Monitor(Call& call) {
   return call.ReplyOk();
 }
 
-Status Acl(Call& call) {
-  if (FindSubcommand(*call.command.spec, call.args[1]) == nullptr) {
-    return InvalidArgument("ACL supports only WHOAMI and HELP, not '" + EscapeBytes(call.args[1]) +
-                           "': define users and their rights in the users file (option "
-                           "users-file), and reload it with SIGHUP");
-  }
-  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  return subcommand == "help" ? ReplyHelp(call) : call.ReplyValue(Value{call.user().name});
-}
-
 Status SetDurability(Call& call) {
   if (call.args.size() == 1)
     return Call::Replied(call.reply.Word(call.session().buffered ? "BUFFERED" : "SYNC"));
@@ -147,7 +136,6 @@ std::span<const CommandSpec> ConnectionCommands() {
       {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
       {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
       {"monitor", 1, kSession, kNoKey, Monitor, "", kAdmin | kThisNode},
-      {"acl", -2, kRead, kNoKey, Acl, "WHOAMI", kNotInScripts},
       {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
       {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
   };

@@ -106,6 +106,7 @@ Status ScriptHost::RunCommand(Arguments args, protocol::Reply& reply) {
   if (done.ok() && spec->name == "time") FreezeTime(reply, mark);
   if (done.ok()) return done;
   metrics.failed.Add();
+  LogIfDenied(call_, *spec, DenialContext::kScript, done.error());
   return Call::Replied(reply.Failure(done.error()));
 }
 

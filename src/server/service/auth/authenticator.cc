@@ -27,8 +27,8 @@ void Authenticator::LogOut() {
 
 const std::shared_ptr<FailedLogins>& Authenticator::failed_logins() {
   if (failed_logins_ == nullptr) {
-    failed_logins_ =
-        std::make_shared<FailedLogins>(FailedLogins{service_.clients.InfoOf(connection_).address});
+    failed_logins_ = std::make_shared<FailedLogins>(
+        FailedLogins{service_.clients.InfoOf(connection_).address, connection_});
   }
   return failed_logins_;
 }

@@ -29,6 +29,7 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
   if (failures.too_many()) return nullptr;
   if (UserRef user = service.users.Verify(given.name, given.password)) return user;
   service.metrics.logins_failed.Add();
+  LogFailedLogin(service, failures.connection, given.name);
   if (failures.count.Add() == 1)
     service.logger.Warning("authentication failed: wrong password from " + failures.address);
   return nullptr;

@@ -41,6 +41,7 @@ struct FailedLogins {
   bool too_many() const { return count >= 10; }
 
   std::string address;
+  std::uint64_t connection = 0;
   RelaxedAtomic count;
 };
 

@@ -102,6 +102,14 @@ Status CheckPasswordHash(std::string_view hash) {
       "password-hash: expected the output of beachd --hash-password, not the password itself");
 }
 
+Result<std::string> GeneratePassword(std::size_t digits) {
+  std::string bytes((digits + 1) / 2, '\0');
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(bytes.data()), static_cast<int>(bytes.size())) !=
+      1)
+    return Error(Code::kIoError, "cannot generate a password: no random bytes are available");
+  return HexEncode(bytes).substr(0, digits);
+}
+
 void Users::Replace(const std::vector<User>& users) {
   MutexLock lock(mu_);
   users_.clear();
@@ -117,6 +125,15 @@ void Users::Replace(const std::vector<User>& users) {
   anonymous_ =
       users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
   generation_.Add();
+}
+
+std::vector<UserRef> Users::All() const {
+  MutexLock lock(mu_);
+  if (anonymous_ != nullptr) return {anonymous_};
+  std::vector<UserRef> all;
+  all.reserve(users_.size());
+  for (const auto& [name, user] : users_) all.push_back(user);
+  return all;
 }
 
 UserRef Users::Find(std::string_view name) const {

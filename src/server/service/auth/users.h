@@ -6,6 +6,7 @@
 // Thread safety: thread-safe. A User is immutable, and a reload creates new User objects.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -46,6 +47,8 @@ inline constexpr int kPasswordCost = 14;  // A hash at this cost takes 16 MiB an
 Result<std::string> HashPassword(std::string_view password, int cost = kPasswordCost);
 // Returns kInvalidArgument if `hash` is not in the format "scrypt:COST:SALT:HASH".
 Status CheckPasswordHash(std::string_view hash);
+// Returns `digits` hexadecimal digits from a cryptographically secure source.
+Result<std::string> GeneratePassword(std::size_t digits);
 
 class Users {
  public:
@@ -57,6 +60,8 @@ class Users {
 
   // Returns a hash of the names and rights of all users, for comparing the nodes of a cluster.
   std::uint64_t digest() const { return digest_; }
+  // Returns all users in the order of their names. If authentication is off, that is "default".
+  std::vector<UserRef> All() const EXCLUDES(mu_);
   UserRef Find(std::string_view name) const EXCLUDES(mu_);
   // Returns the user of a connection that has not sent a password. That is the user named in its
   // TLS certificate, or "default" if authentication is off. Returns nullptr if the connection must

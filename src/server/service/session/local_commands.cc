@@ -102,6 +102,8 @@ Locality LocalityOf(const CommandSpec& spec, Arguments args) {
                        [args](std::string_view name) { return protocol::Is(args[1], name); });
   };
   if (spec.name == "config" && is_any({"set", "resetstat"})) return Locality::kChangesNode;
+  if (spec.name == "acl" && is_any({"log"}) && protocol::Is(args.back(), "reset"))
+    return Locality::kChangesNode;
   if (spec.name != "client") return Locality::kReadsNode;
   if (is_any({"kill", "unblock", "pause", "unpause"})) return Locality::kChangesNode;
   if (is_any({"setname", "setinfo", "no-evict", "no-touch"})) return Locality::kChangesConnection;

@@ -320,6 +320,8 @@ void Session::SetMonitoring(bool on) {
 
 void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
   reply.Failure(why);
+  LogIfDenied(service_, id_, authenticator_.user().get(), spec,
+              transaction_.active() ? DenialContext::kMulti : DenialContext::kTopLevel, why);
   if (!transaction_.active()) return;
   spec != nullptr && spec->is(Special::kExec) ? transaction_.Reset() : transaction_.Fail();
 }
