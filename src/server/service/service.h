@@ -35,9 +35,9 @@ class Monitors;
 class Tracking;
 
 std::string_view Version();
-// The Redis version that the server reports. Valkey reports the same version, and some clients
-// reject an older one.
-inline constexpr std::string_view kRedisVersion = "7.2.4";
+// The Redis version that the server reports. Some clients refuse client-side caching unless
+// HELLO reports at least 7.4 and the server name "redis". INFO has the real name.
+inline constexpr std::string_view kRedisVersion = "7.4.0", kHelloServerName = "redis";
 
 // Returns the options with which the server opens its database.
 Options EngineOptions(const Settings& settings, Environment& environment, const Logger::Sink& sink);

@@ -43,7 +43,7 @@ Family ServerFamily() {
       {"BEACH.DURABILITY SYNC|BUFFERED", kPattern, kOk},
       {"BEACH.DEADLINE 0|600000", kPattern, kOk},
       // The server.
-      {"INFO server", kPattern, "\".*redis_version:7.2.4.*"},
+      {"INFO server", kPattern, "\".*redis_version:7.4.0.*"},
       {"COMMAND GETKEYS MSET,a,1,b,2|GET,a|RENAME,a,b|DEL,a,b,c"},
       {"CONFIG GET databases|slowlog-max-len"},
       {"MODULE LIST", kPattern, R"(\[\])"},

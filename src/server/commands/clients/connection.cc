@@ -68,7 +68,7 @@ Status Hello(Call& call) {
   // reply in a separate buffer with the new version.
   std::string greeting;
   protocol::Reply reply(greeting, session.dialect);
-  reply.Map(7).Bytes("server").Bytes("beachdb").Bytes("version").Bytes(kRedisVersion);
+  reply.Map(7).Bytes("server").Bytes(kHelloServerName).Bytes("version").Bytes(kRedisVersion);
   reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());
   reply.Bytes("mode").Bytes(call.service.redis_mode());
   reply.Bytes("role").Bytes("master").Bytes("modules").Array(0);
