@@ -8,6 +8,7 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+import random_bits
 import servers
 from processes import HOST, BenchError, Node, await_idle
 from report import Table, progress
@@ -25,6 +26,7 @@ COLLECTIONS = {
     "myset": ("SADD", "SCARD"),
     "myhash": ("HSET", "HLEN"),
     "myzset": ("ZADD", "ZCARD"),
+    "myplaces": ("GEOADD", "ZCARD"),
 }
 
 
@@ -32,8 +34,10 @@ COLLECTIONS = {
 class Row:
     name: str
     key: str = ""
-    kind: str = "write"  # "write", "add" (of random members), "pop" or "read"
+    kind: str = "write"  # "write", "add" (of random members), "update" (of a full collection), "pop" or "read"
     command: str = ""  # Without a command, the row is redis-benchmark's test of that name.
+    only_redis: bool = False  # If true, Kvrocks does not run the row, and the goal is Redis's rate.
+    requests_max: int = 1_000_000_000
 
 
 ROWS = [
@@ -53,6 +57,22 @@ ROWS = [
     Row("HGET", "myhash", "read", "HGET myhash element:__rand_int__"),
     Row("ZSCORE", "myzset", "read", "ZSCORE myzset element:__rand_int__"),
     Row("LRANGE", "mylist", "read", "LRANGE mylist 0 99"),
+    Row("SETBIT", random_bits.KEY, only_redis=True),
+    Row("HEXPIRE", "myhash", "update", "HEXPIRE myhash 3600 FIELDS 1 element:__rand_int__", only_redis=True),
+    Row(
+        "GEOSEARCH",
+        "myplaces",
+        "read",
+        "GEOSEARCH myplaces FROMMEMBER element:__rand_int__ BYRADIUS 1 km ASC COUNT 10 WITHDIST",
+        only_redis=True,
+    ),
+    Row(
+        "ZADD-100KB",
+        "myzset",
+        command="ZADD myzset __rand_int__ __rand_int__".ljust(100_025, "x"),
+        only_redis=True,
+        requests_max=2400,
+    ),
 ]
 
 
@@ -61,6 +81,9 @@ def _add_command(key: str, numbers: Sequence[int]) -> bytes:
     for number in numbers:
         if key == "myzset":
             words.append(number * 7919 % KEY_RANGE)
+        if key == "myplaces":
+            place = random.Random(number)
+            words += [str(13 + place.random()), str(52 + place.random())]
         if key != "mylist":
             words.append(b"element:%012d" % number)
         if key in ("mylist", "myhash"):
@@ -71,7 +94,7 @@ def _add_command(key: str, numbers: Sequence[int]) -> bytes:
 def _prepare(settings: Settings, node: Node, row: Row, requests: int) -> None:
     """Replaces the row's collection with one that is ready for `requests` requests."""
     numbers: Sequence[int] = []
-    if row.kind == "read":
+    if row.kind in ("read", "update"):
         numbers = range(KEY_RANGE)
     elif row.kind == "pop":
         # redis-benchmark can send up to one pipeline per client more than it was asked to.
@@ -82,8 +105,10 @@ def _prepare(settings: Settings, node: Node, row: Row, requests: int) -> None:
     if row.key:
         with Client(node.port) as client:
             client.call("DEL", row.key)
+            if row.key == random_bits.KEY:
+                random_bits.fill(client)
             client.load(_add_command(row.key, numbers[i : i + 1000]) for i in range(0, len(numbers), 1000))
-    if numbers:
+    if numbers or row.key == random_bits.KEY:
         await_idle([node], 2)
 
 
@@ -95,6 +120,8 @@ def _count(node: Node, key: str) -> int:
 def _run(settings: Settings, node: Node, row: Row, requests: int) -> float:
     """Runs redis-benchmark, which fails on an error reply. Returns the seconds that the requests took."""
     clients = max(1, min(CLIENTS, requests // PIPELINE))
+    if row.key == random_bits.KEY:
+        return random_bits.run(node.port, requests, clients, PIPELINE)
     options = f"-h {HOST} -p {node.port} -r {KEY_RANGE} -P {PIPELINE} -c {clients} -n {requests} --csv"
     command = [settings.redis_benchmark, *options.split(), *(row.command.split() or ["-t", row.name])]
     before = _count(node, row.key) if row.kind == "pop" else 0
@@ -104,7 +131,7 @@ def _run(settings: Settings, node: Node, row: Row, requests: int) -> float:
         raise BenchError(f"{row.name} failed on {node.directory.name}: {result.stdout} {result.stderr}")
     if row.kind == "pop" and (popped := before - _count(node, row.key)) < requests:
         raise BenchError(f"{requests} requests of {row.name} removed only {popped} elements on {node.directory.name}")
-    if row.kind == "read":
+    if row.kind in ("read", "update"):
         expect(f"the size of {row.key}", _count(node, row.key), KEY_RANGE)
     # redis-benchmark measures whole milliseconds, and reports a rate of 0 or infinity for a shorter run.
     rate = float(lines[0]["rps"])
@@ -115,7 +142,7 @@ def _choose_requests(settings: Settings, node: Node, row: Row) -> int:
     """Returns the number of requests for a round, based on short runs that also warm the server up."""
     _prepare(settings, node, row, settings.requests)
     limit = settings.ms / 1000
-    for requests in PILOT_REQUESTS:
+    for requests in (pilot for pilot in PILOT_REQUESTS if pilot <= row.requests_max):
         seconds = _run(settings, node, row, requests)
         if seconds > limit / 4:
             seconds = min(seconds, _run(settings, node, row, requests))  # One slow sync must not shorten the rounds.
@@ -124,7 +151,7 @@ def _choose_requests(settings: Settings, node: Node, row: Row) -> int:
     affordable = int(requests / seconds * limit) // PIPELINE * PIPELINE
     if 4 * affordable >= CLIENTS * PIPELINE:
         affordable = max(affordable, CLIENTS * PIPELINE)  # With fewer clients, fewer writes would share a sync.
-    return min(settings.requests, max(PIPELINE, affordable))
+    return min(settings.requests, row.requests_max, max(PIPELINE, affordable))
 
 
 def _measure(settings: Settings, nodes: dict[str, Node], row: Row) -> dict[str, Rounds]:
@@ -153,14 +180,19 @@ def rates(settings: Settings, directory: Path) -> list[Table]:
         ratios = Table(["command", "times Redis", "times Kvrocks", "required", "goal", "meets"])
         for row in ROWS:
             if row.name in settings.only:
-                results = _measure(settings, nodes, row)
-                costs.rows.append([row.name, *(cell for rounds in results.values() for cell in rounds.cells())])
+                systems = {name: node for name, node in nodes.items() if name != "Kvrocks" or not row.only_redis}
+                results = _measure(settings, systems, row)
+                cells = (cell for name in nodes for cell in (results[name].cells() if name in results else ["", ""]))
+                costs.rows.append([row.name, *cells])
                 if not settings.no_peers:
                     ratios.rows.append(_ratio_row(row, results))
     return [ratios, costs]
 
 
 def _ratio_row(row: Row, results: dict[str, Rounds]) -> list[str]:
+    if row.only_redis:
+        ratio = results["BeachDB"].rate() / results["Redis"].rate()
+        return [row.name, f"{ratio:.2f}", "", "", "1 Redis", "goal" if ratio >= 1 else "**no**"]
     ratios = {peer: results["BeachDB"].rate() / results[peer].rate() for peer in ("Redis", "Kvrocks")}
     required: dict[str, float] = {"Kvrocks": 1.5} if row.kind == "read" else {"Redis": 0.7, "Kvrocks": 1.5}
     goal: dict[str, float] = {"Redis": 1} if row.kind == "read" else {"Redis": 1.3, "Kvrocks": 3}
