@@ -3,6 +3,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -22,7 +23,7 @@ namespace beachdb::service {
 namespace {
 
 // Returns the Redis configuration options that tools commonly query with CONFIG GET. Each has the
-// value that best describes how beachd behaves. Clients can read these options but not change them.
+// value that best describes how beachd behaves. Clients can change only a few of them.
 std::map<std::string, std::string> RedisOptions(const Service& service) {
   const std::uint64_t largest_value =
       std::min<std::uint64_t>(service.settings.max_value_size, service.settings.max_request_size);
@@ -78,6 +79,16 @@ Status ConfigGet(Call& call) {
   return OkStatus();
 }
 
+// Returns the name and the value of beachd's own option for a setting that may use a Redis name.
+std::pair<std::string, std::string> InOwnTerms(std::string_view name, std::string_view value) {
+  const bool is_number = protocol::ParseInteger(value).has_value();
+  if (is_number && protocol::Is(name, "timeout"))
+    return {"idle-timeout", fmt::format("{}s", value)};
+  if (is_number && protocol::Is(name, "slowlog-log-slower-than"))
+    return {"slow-request", fmt::format("{}us", value)};
+  return {std::string(name), std::string(value)};
+}
+
 // Runs CONFIG SET. Either all of the given options change, or none does.
 Status ConfigSet(Call& call) {
   auto fixed = RedisOptions(call.service);
@@ -85,8 +96,9 @@ Status ConfigSet(Call& call) {
   Settings tried;
   std::vector<const Setting*> changed;
   for (std::size_t i = 2; i < call.args.size(); i += 2) {
-    if (const auto same = fixed.find(protocol::Lower(call.args[i])); same != fixed.end()) {
-      if (same->second == call.args[i + 1]) continue;
+    const auto [name, value] = InOwnTerms(call.args[i], call.args[i + 1]);
+    if (const auto same = fixed.find(protocol::Lower(name)); same != fixed.end()) {
+      if (same->second == value) continue;
       if (same->first.starts_with("maxmemory")) {
         return InvalidArgument(same->first +
                                " is an option of Redis; beachd evicts no keys, and its option "
@@ -96,14 +108,14 @@ Status ConfigSet(Call& call) {
           same->first +
           " is an option of Redis that cannot be changed in beachd (see beachd --help)");
     }
-    ASSIGN_OR_RETURN(const Setting* setting, FindSetting(call.args[i]));
+    ASSIGN_OR_RETURN(const Setting* setting, FindSetting(name));
     if (setting->changes != Setting::Changes::kAnyTime) {
       const bool at_start = setting->changes == Setting::Changes::kAtStart;
       return InvalidArgument(
           fmt::format("{} cannot be changed by CONFIG SET: it is read {}", setting->name,
                       at_start ? "only at startup" : "at startup and on SIGHUP"));
     }
-    RETURN_IF_ERROR(setting->Set(tried, call.args[i + 1]));
+    RETURN_IF_ERROR(setting->Set(tried, value));
     changed.push_back(setting);
     if (setting->name != kEventsOption || call.service.cluster == nullptr) continue;
     if (!call.in_turn())
