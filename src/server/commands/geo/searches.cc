@@ -84,6 +84,24 @@ Status CheckRadiusDestination(const Call& call) {
   return call.user().Check(Right::kWrite, call.args[i]);
 }
 
+// Deletes the old value of `key` for an empty result, and otherwise only its body. The key then
+// exists throughout, so no "new" is published for it.
+Status ClearDestination(Call& call, std::string_view key, const Found& old, std::uint64_t count) {
+  if (!old) return OkStatus();
+  if (count == 0) {
+    RETURN_IF_ERROR(call.Remove(key, *old));
+    return call.Notify(kGenericEvent, "del", key);
+  }
+  if (!old->is_metadata) return OkStatus();
+  // The sweeper deletes the body of metadata that cannot be decoded.
+  Result<types::Metadata> metadata = types::DecodeMetadata(old->bytes);
+  if (!metadata.ok()) return OkStatus();
+  // A collection that does not count as stored leaves its key alone.
+  types::Collection body(call.records(), key, metadata->type);
+  body.metadata = *std::move(metadata);
+  return body.Remove();
+}
+
 Status StorePlaces(Call& call, const SearchOptions& options, std::vector<Place> places) {
   const bool is_geosearchstore = options.destination == 1;
   const std::string key = is_geosearchstore
@@ -97,8 +115,8 @@ Status StorePlaces(Call& call, const SearchOptions& options, std::vector<Place> 
   });
   call.reply.Integer(std::ssize(places));
   ASSIGN_OR_RETURN(const Found old, call.Find(key));
-  if (old) RETURN_IF_ERROR(call.Remove(key, *old));
-  if (places.empty()) return old ? call.Notify(kGenericEvent, "del", key) : OkStatus();
+  RETURN_IF_ERROR(ClearDestination(call, key, old, places.size()));
+  if (places.empty()) return OkStatus();
   types::Collection collection(call.records(), key, types::Type::kSortedSet);
   types::SortedSet set(collection);
   for (const Place& place : places) RETURN_IF_ERROR(set.Add(place.name, place.score));
