@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/try.h"
+#include "commands/destination.h"
 #include "commands/geo/area.h"
 #include "commands/geo/geo_commands.h"
 #include "commands/geo/search_options.h"
@@ -84,29 +85,14 @@ Status CheckRadiusDestination(const Call& call) {
   return call.user().Check(Right::kWrite, call.args[i]);
 }
 
-// Deletes the old value of `key` for an empty result, and otherwise only its body. The key then
-// exists throughout, so no "new" is published for it.
-Status ClearDestination(Call& call, std::string_view key, const Found& old, std::uint64_t count) {
-  if (!old) return OkStatus();
-  if (count == 0) {
-    RETURN_IF_ERROR(call.Remove(key, *old));
-    return call.Notify(kGenericEvent, "del", key);
-  }
-  if (!old->is_metadata) return OkStatus();
-  // The sweeper deletes the body of metadata that cannot be decoded.
-  Result<types::Metadata> metadata = types::DecodeMetadata(old->bytes);
-  if (!metadata.ok()) return OkStatus();
-  // A collection that does not count as stored leaves its key alone.
-  types::Collection body(call.records(), key, metadata->type);
-  body.metadata = *std::move(metadata);
-  return body.Remove();
-}
-
 Status StorePlaces(Call& call, const SearchOptions& options, std::vector<Place> places) {
   const bool is_geosearchstore = options.destination == 1;
   const std::string key = is_geosearchstore
                               ? std::string(call.args[1])
                               : StoredKey(call.command.database, call.args[options.destination]);
+  std::uint64_t name_bytes = 0;
+  for (const Place& place : places) name_bytes += place.name.size();
+  RETURN_IF_ERROR(CheckCostOfStoring(call, types::Type::kSortedSet, places.size(), name_bytes));
   if (options.stores_distances) {
     for (Place& place : places) place.score = place.meters / options.area.meters_per_unit;
   }
