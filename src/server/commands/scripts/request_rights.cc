@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "commands/geo/search_options.h"
 #include "commands/lists/sort_options.h"
 #include "protocol/batch_steps.h"
 #include "protocol/words.h"
@@ -70,6 +71,8 @@ bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments a
     return !protocol::Lower(args[1]).ends_with("numsub") || MayReadAll(user, args.subspan(2));
   if (name == "flushall" || name == "flushdb") return user.May(Right::kWrite, "");
   if (name == "sort" || name == "sort_ro") return MaySort(user, spec, args);
+  if (const std::size_t i = geo::FindRadiusDestination(spec, args); i != 0)
+    return user.May(Right::kWrite, args[i]);
   if (name == "beach.range" || name == "beach.count" || name == "beach.open")
     return MayUseRange(user, Right::kRead, args);
   if (name == "beach.delrange") return MayUseRange(user, Right::kWrite, args);
