@@ -74,6 +74,12 @@ SIM_TEST(LimitRuleTest, ALimitOfAnyCommandUndoesItsTransactionOrScriptAndNoOther
   EXPECT_GT(limits, 300);
 }
 
+SIM_TEST(LimitRuleTest, TheRuleCoversTheDestinationOfGeoradius) {
+  RespClient client = Connect();
+  const Words command = {"GEORADIUS", "1", "1", "1", "9", "km", "STORE", std::string(66'000, 'x')};
+  EXPECT_EQ(CheckRule(client, command, "GEOADD 1 1 1 a"), 2);
+}
+
 SIM_TEST(LimitRuleTest, AReadErrorUndoesItsTransactionOrScript) {
   Ask("SET cold 1\nBEACH.FLUSH");
   Restart(*this);

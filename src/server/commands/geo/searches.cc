@@ -81,7 +81,7 @@ Status ReplyPlaces(Call& call, const SearchOptions& options, const std::vector<P
 Status CheckRadiusDestination(const Call& call) {
   const std::size_t i = FindRadiusDestination(*call.command.spec, call.args);
   if (i == 0) return OkStatus();
-  RETURN_IF_ERROR(CheckKey(call.command.database, call.args[i]));
+  RETURN_IF_ERROR(call.AsLimit(CheckKey(call.command.database, call.args[i])));
   return call.user().Check(Right::kWrite, call.args[i]);
 }
 
