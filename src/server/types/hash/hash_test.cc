@@ -171,6 +171,17 @@ TEST(HashTest, CountingIsCheapAndReclaimingIsBoundedAfterManyFieldsHaveExpired) 
   }
 }
 
+// A cluster relies on this report, so that a field which was counted as expired never returns.
+TEST(HashTest, CountingReportsTheLatestExpiryThatItDependsOn) {
+  MemoryRecords records(1);
+  Fill(records, 10, [](std::uint64_t i) { return 100 + 10 * i; });
+  std::uint64_t reported_ms = 0;
+  const FieldClock clock{145, [&reported_ms](std::uint64_t ms) { reported_ms = ms; }};
+  Hash hash = Hash::Open(records.Open("h", Type::kHash).value(), clock).value();
+  EXPECT_EQ(hash.Count().value(), 5u);
+  EXPECT_EQ(reported_ms, 140u);
+}
+
 TEST(HashTest, TheMetadataSaysWhenAllFieldsHaveExpiredUnlessTheTtlsAreHeld) {
   MemoryRecords records(1);
   Fill(records, 3, [](std::uint64_t i) { return 10 * i; });

@@ -187,6 +187,7 @@ TEST(ListTest, RemovingManyScatteredElementsLeavesOneRun) {
       if (i % 4 < 2) elements[i] = "x";
     model.Push(kRight, elements);
     model.Remove("x", 591, from);
+    EXPECT_EQ(model.records.all.size(), model.want.size() + 3) << "the old body is deleted";
     EXPECT_EQ(model.Open().collection().metadata.payload.size(), 8u);
     model.CompareAll();
   }

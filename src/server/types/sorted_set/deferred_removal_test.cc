@@ -152,6 +152,15 @@ TEST(DeferredRemovalTest, ALargeRemovalAndEachStepTouchFewRecords) {
   backlog.Compare();
 }
 
+TEST(DeferredRemovalTest, APopDoesNotUseTheKeysThatWereReadAheadBeforeARemoval) {
+  Backlog backlog(1);
+  backlog.Fill(4400);
+  for (int i = 0; i < 4; ++i) backlog.Remove({0, 1});
+  backlog.Remove({0, kLargeRemoval});
+  backlog.Remove({0, 1});
+  backlog.Compare();
+}
+
 TEST(DeferredRemovalTest, OnlyManyMembersOrManyBytesAreDeferred) {
   Backlog small(1);
   small.Fill(4200);
