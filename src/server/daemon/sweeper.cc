@@ -40,7 +40,8 @@ void Sweeper::RunRound() {
       service_.metrics.Of(*service_.commands.Find("beach.sweep")).failed +
       service_.metrics.writes_refused + service_.metrics.writes_unknown;
   const bool wants_events = service::WantsExpiryEvents(service_.settings.keyspace_events);
-  if (std::exchange(failures_, failures) != failures || !wants_events) next_unindexed_key_.clear();
+  const bool has_failed = std::exchange(failures_, failures) != failures;
+  if (has_failed || !wants_events) next_unindexed_key_.clear();
 
   const std::shared_ptr<Db> db = service_.db.Current();
   Commands commands;
@@ -50,6 +51,8 @@ void Sweeper::RunRound() {
   };
   search(&Sweeper::FindBodies);
   search(&Sweeper::FindCleanups);
+  // A cleanup that fails, such as on a full disk, stays due. It must not keep the sequencer busy.
+  if (has_failed) has_cleanups_ = false;
   if (wants_events) {
     search(&Sweeper::FindExpiredKeys);
     search(&Sweeper::FindUnindexedKeys);

@@ -71,6 +71,19 @@ SIM_TEST(FieldTtlsTest, ExpiredFieldsFreeTheirSpaceAfterRenamesCopiesAndAPowerCu
   EXPECT_EQ(CountRecords(db(), types::kCleanupPrefix), 0);
 }
 
+SIM_TEST(FieldTtlsTest, OnAFullDiskACleanupIsRetriedOnlyOnceASecond) {
+  Ask("HSET h kept 1\nHSETEX h PX 500 FIELDS 1 a 1\nBEACH.FLUSH");
+  fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  Pass(5000);
+  const std::uint64_t refused = service().metrics.writes_refused;
+  EXPECT_GT(refused, 0u);
+  EXPECT_LT(refused, 15u);
+  EXPECT_EQ(Ask("HGETALL h"), R"(["kept" "1"])");
+  fs.Heal();
+  Pass(5000);
+  EXPECT_EQ(CountRecords(db(), types::kCleanupPrefix), 0);
+}
+
 SIM_TEST(FieldTtlsTest, EachChangeAndEachExpiryIsAnnounced) {
   RespClient subscriber = Connect();
   subscriber.Ask("PSUBSCRIBE __keyevent*");
