@@ -103,5 +103,14 @@ SIM_TEST(LimitRuleTest, OnlyTheLastVersionOfAPackedCollectionCountsAsWritten) {
   EXPECT_EQ(Ask("HGET h n\nHSTRLEN h padding"), R"("502", 3000)");
 }
 
+SIM_TEST(LimitRuleTest, TheEarlierVersionsOfAPackedCollectionNeedNoMemory) {
+  RespClient client = Connect();
+  client.AskWords({"HSET", "h", "padding", std::string(3000, 'x')});
+  settings.client_memory = 16u << 20;
+  const char* const script = "for i = 1, 10000 do redis.call('hincrby', 'h', 'n', 1) end return 1";
+  EXPECT_EQ(client.AskWords({"EVAL", script, "0"}), "1");
+  EXPECT_EQ(client.Ask("HGET h n"), R"("10000")");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::limit_rule_test

@@ -50,7 +50,8 @@ void WriteSet::DropOverwritten(Mark outer, Mark inner) {
       continue;
     const std::size_t freed = std::exchange(changes_[replaced].value, {}).size();
     bytes_ -= freed;
-    reserved_ -= freed;
+    // The value was reserved twice: for this copy, and for the batch, which now omits it.
+    reserved_ -= std::min(reserved_, 2 * freed);
   }
 }
 
