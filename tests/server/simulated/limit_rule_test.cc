@@ -112,5 +112,16 @@ SIM_TEST(LimitRuleTest, TheEarlierVersionsOfAPackedCollectionNeedNoMemory) {
   EXPECT_EQ(client.Ask("HGET h n"), R"("10000")");
 }
 
+SIM_TEST(LimitRuleTest, AnUndoneScriptKeepsThePackedCollectionOfAnEarlierOneInItsTurn) {
+  RespClient client = Connect();
+  client.AskWords({"HSET", "h", "padding", std::string(3000, 'x')});
+  const char* const script = "redis.call('hincrby', 'h', 'n', 1) redis.call('publish', ARGV[1], 1)";
+  client.SendBytes(RespRequest({"EVAL", script, "0", "channel"}) +
+                   RespRequest({"EVAL", script, "0", std::string(1025, 'c')}));
+  EXPECT_EQ(client.Read(), "nil");
+  EXPECT_THAT(client.Read(), HasSubstr("too long"));
+  EXPECT_EQ(client.Ask("HGET h n\nHSTRLEN h padding"), R"("1", 3000)");
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::limit_rule_test

@@ -86,6 +86,20 @@ SIM_TEST(StreamsTest, AcknowledgementsAndRemovalsDoNotRunBlockedReaders) {
   EXPECT_EQ(reader.Read(), R"([["x" [["10-0" ["f" "v"]]]]])");
 }
 
+SIM_TEST(StreamsTest, TheRetryOfARefusedAppendRunsBlockedReaders) {
+  Ask("XADD x 1 f v\nBEACH.FLUSH");
+  RespClient reader = Connect(), later = Connect();
+  reader.Send("XREAD BLOCK 0 STREAMS x 1");
+  later.Send("XREAD BLOCK 0 STREAMS x 99");  // This reader keeps the stream awaited throughout.
+  Pass();
+  fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  EXPECT_THAT(Ask("XADD x 2 f v"), StartsWith("-TRYAGAIN"));
+  Pass();
+  fs.Heal();
+  EXPECT_EQ(Ask("XADD x 2 f v"), R"("2-0")");
+  EXPECT_EQ(reader.Read(), R"([["x" [["2-0" ["f" "v"]]]]])");
+}
+
 SIM_TEST(StreamsTest, OnlyTheDeletionOfAnEntryIsAnEvent) {
   FillStream(*this, 4);
   Ask("XREADGROUP GROUP g c STREAMS x >\nXGROUP CREATE x h 2\nCONFIG SET notify-keyspace-events "
