@@ -43,7 +43,8 @@ void AddFollow(CLI::App& app, CommandLine& line) {
       ->add_flag("--detach", follow.detach,
                  "end the migration now, without contacting Redis; later writes are not copied")
       ->excludes(finish);
-  command->add_flag("--replace", follow.replace, "allow deleting all keys that beachd already has");
+  command->add_flag("--replace", follow.replace,
+                    "allow deleting all keys and functions that beachd already has");
   command->add_flag("--skip-unsupported", follow.skip_unsupported,
                     "list and omit data and commands that BeachDB lacks, instead of stopping");
   command->callback([&line, source] {
@@ -61,7 +62,7 @@ void AddCopy(CLI::App& app, CommandLine& line) {
       "first. The exit code is 1 if Redis was written during the copy.");
   AddRedisSource(*command, line.copy.source)->required();
   command->add_flag("--replace", line.copy.replace,
-                    "allow deleting all keys that beachd already has");
+                    "allow deleting all keys and functions that beachd already has");
   command->add_flag("--skip-unsupported", line.copy.skip_unsupported,
                     "list and omit data that BeachDB cannot store, instead of stopping");
   command->callback(

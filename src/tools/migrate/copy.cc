@@ -21,8 +21,8 @@ namespace {
 Status CheckCopyMayDelete(const CopyArguments& arguments, const FollowPosition& position,
                           FollowTarget& target) {
   if (arguments.replace) return OkStatus();
-  ASSIGN_OR_RETURN(const bool has_keys, target.HasKeys());
-  if (!has_keys && position.phase != FollowPosition::Phase::kFollowing) return OkStatus();
+  ASSIGN_OR_RETURN(const bool has_data, target.HasData());
+  if (!has_data && position.phase != FollowPosition::Phase::kFollowing) return OkStatus();
   return RefusedDeletion(position, arguments.source);
 }
 

@@ -165,8 +165,8 @@ class Follower {
     // A copy of another source counts even if it is empty, because its follower may add keys at any
     // moment, and would then have been stopped by a command that is refused after all.
     if (position_.phase == Phase::kNone) {
-      ASSIGN_OR_RETURN(const bool has_keys, target_.HasKeys());
-      if (!has_keys) return OkStatus();
+      ASSIGN_OR_RETURN(const bool has_data, target_.HasData());
+      if (!has_data) return OkStatus();
     }
     return RefusedDeletion(position_, arguments_.source);
   }
@@ -175,8 +175,8 @@ class Follower {
   Status CheckHistory(const ReplicaLink& link, std::string_view info) {
     if (may_replace_ || position_.phase == Phase::kNone || ContinuesHistory(position_, link, info))
       return OkStatus();
-    ASSIGN_OR_RETURN(const bool has_keys, target_.HasKeys());
-    if (!has_keys) return OkStatus();
+    ASSIGN_OR_RETURN(const bool has_data, target_.HasData());
+    if (!has_data) return OkStatus();
     return Error(Code::kInvalidArgument,
                  "Redis no longer has the history that was copied, as after a restart or a "
                  "failover, so BeachDB may hold data that Redis has lost: keep the copy with "

@@ -157,6 +157,14 @@ Result<bool> FollowTarget::HasKeys() {
   return !databases->empty();
 }
 
+Result<bool> FollowTarget::HasData() {
+  ASSIGN_OR_RETURN(const bool has_keys, HasKeys());
+  ASSIGN_OR_RETURN(const bool has_functions, HasCommand("function"));
+  if (has_keys || !has_functions) return has_keys;
+  ASSIGN_OR_RETURN(const Answer libraries, Ask({"FUNCTION", "LIST"}));
+  return !libraries.items.empty();
+}
+
 Result<bool> FollowTarget::IsWriteCommand(std::string_view name) {
   constexpr std::size_t kFlagsIndex = 2;
   ASSIGN_OR_RETURN(const Answer info, Ask({"COMMAND", "INFO", name}));
@@ -179,8 +187,8 @@ Error RefusedWrite(const Error& refusal, std::string_view write, std::string_vie
 }
 
 Error RefusedDeletion(const FollowPosition& position, const RedisSource& source) {
-  const std::string held =
-      position.source.empty() ? "keys" : "what it has copied from " + position.source;
+  const std::string held = position.source.empty() ? "keys or function libraries"
+                                                   : "what it has copied from " + position.source;
   return {Code::kInvalidArgument,
           fmt::format("beachd holds {}, which a copy of {} would delete: use an empty beachd, or "
                       "allow the deletion with --replace",

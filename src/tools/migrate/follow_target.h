@@ -1,8 +1,8 @@
 // The beachd that `beach follow` writes to, through the command BEACH.FOLLOW.
 //
 // Each request is safe to repeat, so the functions retry until the server answers. They return
-// kBusy if another follower has taken over. Only HasKeys can return kIoError. This class is not
-// thread-safe.
+// kBusy if another follower has taken over. Only HasKeys and HasData can return kIoError. This
+// class is not thread-safe.
 #pragma once
 
 #include <cstdint>
@@ -59,6 +59,8 @@ class FollowTarget {
   Status End();
 
   Result<bool> HasKeys();
+  // Returns whether the server has keys or function libraries. A snapshot replaces both.
+  Result<bool> HasData();
   Result<bool> HasCommand(std::string_view name);
   // REQUIRES: HasCommand(name).
   Result<bool> IsWriteCommand(std::string_view name);

@@ -1,5 +1,6 @@
 """Tests that libraries of functions move between Redis and BeachDB."""
 
+import redis
 from servers import MigrationTest, Server
 
 
@@ -69,3 +70,23 @@ class FunctionTest(MigrationTest):
             source("FUNCTION", *change)
             follower.catch_up()
             self.assertEqual(texts(target), texts(source), change)
+
+    def test_libraries_are_replaced_only_with_permission(self) -> None:
+        source, target = self.redis(), self.beachd()
+        source("FUNCTION", "LOAD", library("a", "f", 1))
+        target("FUNCTION", "LOAD", library("own", "g", 2))
+        for command in (["follow", "--finish"], ["copy"]):
+            self.assertIn("--replace", self.beach("--connect", target.socket, *command, source.socket, code=2))
+            self.assertEqual(target("FCALL", "g", 0), 2)
+            self.assertIsNone(target("BEACH.FOLLOW", "POSITION"))
+        self.assertIn("safe to switch", self.beach("--connect", target.socket, "copy", source.socket, "--replace"))
+        self.assertEqual(texts(target), texts(source))
+
+    def test_other_clients_cannot_change_libraries_during_a_migration(self) -> None:
+        source, target = self.redis(), self.beachd()
+        source("FUNCTION", "LOAD", library("a", "f", 1))
+        dump = source("FUNCTION", "DUMP")
+        self.follow(source, target).catch_up()
+        for change in (["LOAD", library("b", "g", 2)], ["DELETE", "a"], ["FLUSH"], ["RESTORE", dump, "REPLACE"]):
+            self.assertRaises(redis.ReadOnlyError, target, "FUNCTION", *change)
+        self.assertEqual(target("FCALL", "f", 0), 1)
