@@ -73,11 +73,10 @@ void AddCompare(CLI::App& app, CommandLine& line) {
   CLI::App* command = AddCommand(
       app, "compare", "list the keys in which a running Redis and a beachd differ",
       "  beach --connect localhost:6380 compare localhost:6379\n\n"
-      "It compares the types, values and TTLs of all keys in all databases, and the groups and\n"
-      "pending entries of streams. The exit code is 1 if a key differs. A key that is written\n"
-      "during the comparison may be reported, so stop the applications first. For a Redis "
-      "Cluster,\n"
-      "name any node.");
+      "It compares the types, values and TTLs of all keys in all databases, the groups and\n"
+      "pending entries of streams, and the function libraries. The exit code is 1 if anything\n"
+      "differs. A key that is written during the comparison may be reported, so stop the\n"
+      "applications first. For a Redis Cluster, name any node.");
   AddRedisSource(*command, line.compare)->required();
   command->callback([&line] {
     line.run = [&line](Console& c) { return Compare(line.common, line.compare, c); };

@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "io/clock.h"
+#include "protocol/words.h"
 #include "service/keyspace.h"
 #include "text/numbers.h"
 #include "tools/beach/remote.h"
@@ -57,6 +59,41 @@ class Comparison {
     return has_database_ ? Scan(Side::kBeachd) : OkStatus();
   }
 
+  // Reports the function libraries that differ. Returns false if a server refuses to list them.
+  Result<bool> CompareLibraries() {
+    std::set<std::pair<std::string, std::string>>
+        expected;  // Primaries may differ from each other.
+    for (RedisNode& node : nodes_.all) {
+      ASSIGN_OR_RETURN(const std::string info, node.connection.Info());
+      const std::string_view version = InfoField(info, "redis_version");
+      // Functions came with Redis 7.
+      if (protocol::ParseInteger(version.substr(0, version.find('.'))).value_or(7) < 7) continue;
+      const Result<Answer> list = node.connection.Ask({"FUNCTION", "LIST", "WITHCODE"});
+      if (!list.ok()) return SkipLibraries(list.error());
+      for (const auto& [name, code] : LibrariesOf(*list)) expected.emplace(name, code);
+    }
+    const Answer list = beachd_.Call({"FUNCTION", "LIST", "WITHCODE"});
+    if (!list.status.ok()) return SkipLibraries(list.status.error());
+    const std::map<std::string, std::string> found = LibrariesOf(list);
+    std::map<std::string, std::string> faults;
+    for (const auto& library : found) faults[library.first] = "it exists only in BeachDB";
+    for (const auto& library : expected) faults.erase(library.first);
+    for (const auto& [name, code] : expected) {
+      if (!found.contains(name)) {
+        faults[name] = "it is missing in BeachDB";
+      } else if (found.at(name) != code) {
+        faults[name] = "the code differs";
+      }
+    }
+    for (const auto& [name, fault] : faults) {
+      ++differences_;
+      console_.WriteLine(common_.json
+                             ? JsonObject().Bytes("library", name).Add("difference", fault).Text()
+                             : fmt::format("function library '{}': {}", EscapeBytes(name), fault));
+    }
+    return true;
+  }
+
   std::uint64_t keys() const { return keys_; }
   std::uint64_t differences() const { return differences_; }
   std::uint64_t differences_in_detail() const { return differences_in_detail_; }
@@ -68,6 +105,13 @@ class Comparison {
     std::map<std::string, std::string> differences;  // the first difference of each key
     std::set<std::string> in_detail;
   };
+
+  // Returns false for a refusal, and the error if a server is unavailable.
+  static Result<bool> SkipLibraries(const Error& error) {
+    if (error.code() == Code::kIoError || error.code() == Code::kBusy) return error;
+    Say("beach", "note: cannot list the function libraries: " + error.message());
+    return false;
+  }
 
   Result<std::vector<Answer>> Ask(Side side, const Requests& requests) {
     std::vector<Client::Words> words;
@@ -258,10 +302,12 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
   if (const Status is_primary = CheckIsPrimary(info); !is_primary.ok())
     Say("beach", "note: " + is_primary.error().message() + "; compare the primary before a switch");
   std::uint64_t keys = 0, differences = 0, in_detail = 0;
+  bool has_compared_libraries = false;
   {
     Comparison comparison(common, nodes, beachd->client(), ttls, console);
     for (const std::int64_t database : databases)
       RETURN_IF_ERROR(comparison.CompareDatabase(database, listed));
+    ASSIGN_OR_RETURN(has_compared_libraries, comparison.CompareLibraries());
     keys = comparison.keys();
     differences = comparison.differences();
     in_detail = comparison.differences_in_detail();
@@ -272,11 +318,16 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
                              Counted(in_detail, "stream")));
   }
   if (common.json) {
-    console.WriteLine(JsonObject().Add("compared", keys).Add("different", differences).Text());
+    console.WriteLine(JsonObject()
+                          .Add("compared", keys)
+                          .Add("different", differences)
+                          .Add("libraries_compared", has_compared_libraries)
+                          .Text());
   } else {
     console.WriteLine(
-        fmt::format("compared {} of Redis: {}", Counted(keys, "key"),
-                    differences == 0 ? "no differences" : Counted(differences, "difference")));
+        fmt::format("compared {} of Redis: {}{}", Counted(keys, "key"),
+                    differences == 0 ? "no differences" : Counted(differences, "difference"),
+                    has_compared_libraries ? "" : "; the function libraries were not compared"));
   }
   return differences == 0 ? kExitDone : kExitNotFound;
 }

@@ -90,3 +90,20 @@ class FunctionTest(MigrationTest):
         for change in (["LOAD", library("b", "g", 2)], ["DELETE", "a"], ["FLUSH"], ["RESTORE", dump, "REPLACE"]):
             self.assertRaises(redis.ReadOnlyError, target, "FUNCTION", *change)
         self.assertEqual(target("FCALL", "f", 0), 1)
+
+    def test_compare_names_the_libraries_that_differ(self) -> None:
+        source, target = self.redis(), self.beachd()
+        compare = ("--connect", target.socket, "compare")
+        for server in (source, target):
+            server("FUNCTION", "LOAD", library("equal", "e", 1))
+        self.assertIn("no differences\n", self.beach(*compare, source.socket))
+        source("FUNCTION", "LOAD", library("changed", "c", 1))
+        target("FUNCTION", "LOAD", library("changed", "c", 2))
+        target("FUNCTION", "LOAD", library("extra", "x", 1))
+        source("FUNCTION", "LOAD", library("missing", "m", 1))
+        self.assertRegex(
+            self.beach(*compare, source.socket, code=1),
+            "(?s)'changed': the code differs.*'extra': it exists only.*'missing': it is missing.*: 3 differences",
+        )
+        hiding = self.redis("hiding", "--rename-command", "FUNCTION", "")
+        self.assertIn("the function libraries were not compared", self.beach(*compare, hiding.socket))
