@@ -107,3 +107,15 @@ class FunctionTest(MigrationTest):
         )
         hiding = self.redis("hiding", "--rename-command", "FUNCTION", "")
         self.assertIn("the function libraries were not compared", self.beach(*compare, hiding.socket))
+
+    def test_a_redis_that_restarts_empty_does_not_delete_the_copied_libraries(self) -> None:
+        source, target = self.redis("redis", "--repl-diskless-sync", "yes"), self.beachd()
+        source("FUNCTION", "LOAD", library("a", "f", 1))
+        follower = self.follow(source, target)
+        follower.catch_up()
+        follower.kill()
+        source.kill()
+        source.start()
+        said = self.beach("--connect", target.socket, "follow", source.socket, "--finish", code=2)
+        self.assertIn("no longer has the history", said)
+        self.assertEqual(target("FCALL", "f", 0), 1)
