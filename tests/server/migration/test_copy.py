@@ -50,6 +50,8 @@ class CopyTest(MigrationTest):
                     node("RPUSH", f"key{i}", i)
                     node("EXPIRE", f"key{i}", 100_000)
         self.assertTrue(all(node("DBSIZE") for node in nodes))
+        for i, node in enumerate(nodes):
+            node("FUNCTION", "LOAD", f"#!lua name=shard{i}\nredis.register_function('f{i}', function() return {i} end)")
         self.assertIn("beach copy", self.beach("--connect", target.socket, "follow", nodes[0].socket, code=2))
         self.assertRegex(self.beach("--connect", target.socket, "copy", nodes[1].socket), "(?s)60 keys.*safe to switch")
         compare = ("--connect", target.socket, "compare", nodes[2].socket)
