@@ -11,6 +11,7 @@ namespace eval runner {
     array set counts {passed 0 failed 0 listed 0 tagged 0}
     set timeout [expr {[info exists ::env(BEACHDB_TEST_TIMEOUT)] ? $::env(BEACHDB_TEST_TIMEOUT) : 120}]
     set verbose [info exists ::env(BEACHDB_VERBOSE)]
+    set folder [file dirname [info script]]
     set deadline 0
     set patterns {}
 }
@@ -24,7 +25,7 @@ proc runner::read_file {path} {
 set argv {}
 set helper [runner::read_file tests/test_helper.tcl]
 eval [string range $helper 0 [string last "\nif \{\$::client\}" $helper]]
-source [file join [file dirname [info script]] connections.tcl]
+source $runner::folder/connections.tcl
 
 set ::external 1
 set ::port $runner::port
@@ -161,6 +162,8 @@ proc start_server {options code} {
         set ::tags $outer
         return [runner::skip_block $code]
     }
+    # The unit defines its own procedures before its first block, so they can only be replaced here.
+    if {$runner::unit eq "hashexpire"} { uplevel #0 [list source $runner::folder/hashexpire.tcl] }
     runner::restart_timer
     lappend ::servers [dict create host $::host port $::port config [list port $::port]]
     try {
