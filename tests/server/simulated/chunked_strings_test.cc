@@ -195,7 +195,7 @@ SIM_TEST(ChunkedStringsTest, AnAccessCostsOnlyItsOwnSize) {
 SIM_TEST(ChunkedStringsTest, AReadSeesOneStateOfAllChunksAndKeys) {
   Ask("SET plain 0\nSETRANGE big 0 0\nSETRANGE big 5000 0");
   bool is_done = false;
-  const auto writer = world.scheduler().Spawn("writer", [&] {
+  [[maybe_unused]] const auto writer = world.scheduler().Spawn("writer", [&] {
     RespClient client = Connect();
     for (int i = 1; i < 100; ++i) {
       // Each round deletes the body that a reader may have found.
@@ -205,7 +205,8 @@ SIM_TEST(ChunkedStringsTest, AReadSeesOneStateOfAllChunksAndKeys) {
     }
     is_done = true;
   });
-  for (RespClient reader = Connect(); !is_done;) {
+  RespClient reader = Connect();
+  while (!is_done) {
     const std::string reply = reader.Ask("MGET plain big");
     const char digit = reply.at(2);
     EXPECT_TRUE(reply == fmt::format(R"(["{0}" "{0}{1}{0}"])", digit, std::string(4999, '\0')));

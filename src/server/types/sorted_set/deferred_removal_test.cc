@@ -111,8 +111,10 @@ Status RemoveAndRefill(Backlog& backlog, SortedSet& set, int round, std::uint64_
   Random& random = backlog.records.random();
   const auto change = [&](std::uint64_t number) -> Status {
     const std::string name = std::to_string(number);
-    if (!random.OneIn(8))
-      return backlog.Put(set, name, static_cast<double>((number + random.Uniform(2) * 50) / 20));
+    if (!random.OneIn(8)) {
+      const auto score = (number + random.Uniform(2) * 50) / 20;
+      return backlog.Put(set, name, static_cast<double>(score));
+    }
     EXPECT_EQ(set.Remove(name).value(), backlog.want.erase(name) == 1) << name;
     return OkStatus();
   };
