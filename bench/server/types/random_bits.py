@@ -50,4 +50,5 @@ def run(port: int, requests: int, clients: int, pipeline: int) -> float:
                 if awaited[key.data] == 0:
                     del awaited[key.data]
                     send_next(key.data)
-        return time.monotonic() - began
+        seconds = time.monotonic() - began
+    return seconds
