@@ -106,6 +106,10 @@ uint64_t beachdb_iterator_expires_at(const beachdb_iterator_t* iterator) {
 
 void beachdb_iterator_skip_values(beachdb_iterator_t* iterator) { iterator->iterator.SkipValues(); }
 
+uint64_t beachdb_iterator_skipped_entries(const beachdb_iterator_t* iterator) {
+  return iterator->iterator.skipped_entries();
+}
+
 bool beachdb_iterator_marked(const beachdb_iterator_t* iterator) {
   return beachdb_iterator_valid(iterator) && iterator->iterator.marked();
 }
