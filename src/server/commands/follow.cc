@@ -68,9 +68,13 @@ Status RunFollowedCommand(Call& call, types::Row row) {
   protocol::Reply reply(unused, protocol::Dialect::kUnframed,
                         call.service.settings.max_request_size);
   Status done = call.RunNested(*spec, args, static_cast<std::uint8_t>(database), reply);
-  if (done.ok() || EndsEnclosingCommand(done.error())) return done;
-  return done.error().WithContext(
-      fmt::format("{} {}: ", EscapeBytes(args[0]), args.size() > 1 ? EscapeBytes(args[1]) : ""));
+  if (done.ok() || done.error().code() == Code::kBusy) return done;
+  std::string_view why = done.error().message();
+  if (why.starts_with("ERR ")) why.remove_prefix(4);
+  // The protocol puts "ERR" only before the message of an invalid argument.
+  return Error(done.error().code(),
+               fmt::format("{}{} {}: {}", done.error().code() == Code::kNotSupported ? "ERR " : "",
+                           EscapeBytes(args[0]), args.size() > 1 ? EscapeBytes(args[1]) : "", why));
 }
 
 Status ApplyFollowedCommands(Call& call, const std::optional<FollowRecord>& stored) {
