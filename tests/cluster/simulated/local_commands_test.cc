@@ -14,7 +14,7 @@ CLUSTER_TEST(LocalCommandsTest, ATransactionDescribesTheNodeOfItsConnection) {
   for (const int i : {0, 1}) {
     RespClient client = Connect(i);
     for (const std::string command :
-         {"CLUSTER MYID", "CLIENT ID", "CONFIG GET port", "CLIENT NONSENSE", "ASKING"}) {
+         {"CLUSTER MYID", "CLIENT ID", "CONFIG GET port", "CLIENT NO-EVICT nonsense", "ASKING"}) {
       const std::string reply = client.Ask(command);
       EXPECT_EQ(client.Ask("MULTI\nSET a 1\n" + command + "\nINCR a\nEXEC"),
                 "OK, QUEUED, QUEUED, QUEUED, [OK " + reply + " 2]");
