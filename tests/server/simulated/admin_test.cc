@@ -81,7 +81,7 @@ SIM_TEST(AdminTest, ClientKillInATransactionClosesNothingIfTheTransactionFails) 
   settings.max_request_size = 20'000;
   RespClient other = Connect();
   const std::string kill = "MULTI\nCLIENT KILL ID " + other.Ask("CLIENT ID") + "\n";
-  EXPECT_THAT(Ask(kill + "SETRANGE x 15000 x\nSETRANGE y 15000 y\nEXEC"),
+  EXPECT_THAT(Ask(kill + "SETRANGE x 45000 x\nSETRANGE y 45000 y\nEXEC"),
               HasSubstr("QUEUED, -ERR"));
   Pass();
   EXPECT_EQ(other.Ask("PING"), "PONG");

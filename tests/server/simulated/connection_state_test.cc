@@ -61,7 +61,7 @@ SIM_TEST(ConnectionStateTest, EveryEndOfATransactionEndsItsWatchesAndNothingElse
       {"MULTI\nMULTI\nEXEC", true},
       {"MULTI\nWATCH x\nEXEC", true},
       {"MULTI\nEXEC now", true},
-      {"MULTI\nSETRANGE x 15000 x\nSETRANGE y 15000 y\nEXEC", true},
+      {"MULTI\nSETRANGE x 45000 x\nSETRANGE y 45000 y\nEXEC", true},
       {"MULTI\nRESET", true},
       {"UNWATCH", true},
       {"EXEC", false},
@@ -83,7 +83,7 @@ SIM_TEST(ConnectionStateTest, AWriteThatIsUndoneNeitherTriggersNorDisarmsAWatch)
     SCOPED_TRACE(write);
     Ask("SET w 1");
     RespClient first = ConnectAfter(*this, "WATCH w"), second = ConnectAfter(*this, "WATCH w");
-    EXPECT_THAT(Ask("MULTI\n" + write + "\nSETRANGE x 15000 x\nSETRANGE y 15000 y\nEXEC"),
+    EXPECT_THAT(Ask("MULTI\n" + write + "\nSETRANGE x 45000 x\nSETRANGE y 45000 y\nEXEC"),
                 HasSubstr("QUEUED, -ERR"));
     EXPECT_EQ(first.Ask("MULTI\nGET w\nEXEC"), "OK, QUEUED, [\"1\"]");
     Ask(write);
@@ -102,7 +102,7 @@ SIM_TEST(ConnectionStateTest, ATransactionThatFailsAsAWholeHasNoEffectOfAnyKind)
   const std::string before = Ask(probe);
   for (const std::string& lines :
        {members + "DISCARD", members + "NOSUCH\nEXEC", "WATCH w\nSET w 1\n" + members + "EXEC",
-        members + "SETRANGE x 15000 x\nSETRANGE y 15000 y\nEXEC",
+        members + "SETRANGE x 45000 x\nSETRANGE y 45000 y\nEXEC",
         members + "SETRANGE x 15000 x\nGET x\nGET x\nEXEC"}) {
     RespClient client = Connect();
     client.Ask(lines);
