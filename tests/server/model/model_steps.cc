@@ -54,6 +54,7 @@ void ModelRun::PreparePeer() {
   for (const std::string& script : SampleScripts())
     generator_.digests.push_back(referee_.Ask({"SCRIPT", "LOAD", script}).bytes);
   referee_.Ask({"SCRIPT", "FLUSH"});
+  referee_.Ask({"FUNCTION", "FLUSH"});
   referee_.Ask({"FLUSHALL"});
 }
 
