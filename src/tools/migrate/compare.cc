@@ -289,15 +289,14 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
   ASSIGN_OR_RETURN(const std::vector<int> ours, DatabasesWithKeys(*beachd));
   std::set<std::int64_t> databases = listed;
   databases.insert(ours.begin(), ours.end());
-  const bool has_absolute_ttls = std::ranges::all_of(nodes.all, [](RedisNode& node) {
-    return Accepts(node.connection, {"PEXPIRETIME", ""});
-  });
-  KeyProber::Ttls ttls =
-      has_absolute_ttls ? KeyProber::Ttls::kAbsolute : KeyProber::Ttls::kRelative;
-  const auto has_field_ttls = [](RedisNode& node) {
-    return Accepts(node.connection, {"HPEXPIRETIME", "", "FIELDS", "1", ""});
+  const auto all_accept = [&nodes](const Client::Words& request) {
+    return std::ranges::all_of(nodes.all,
+                               [&](RedisNode& node) { return Accepts(node.connection, request); });
   };
-  if (std::ranges::all_of(nodes.all, has_field_ttls)) ttls = KeyProber::Ttls::kAlsoOfFields;
+  // The key is not empty, because Redis refuses the empty key to a user with `%R~*`.
+  const KeyProber::Ttls ttls{
+      .are_relative = !all_accept({"PEXPIRETIME", "key"}),
+      .also_of_fields = all_accept({"HPEXPIRETIME", "key", "FIELDS", "1", "field"})};
   ASSIGN_OR_RETURN(const std::string info, nodes.all.front().connection.Info());
   if (const Status is_primary = CheckIsPrimary(info); !is_primary.ok())
     Say("beach", "note: " + is_primary.error().message() + "; compare the primary before a switch");

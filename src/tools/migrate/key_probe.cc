@@ -269,7 +269,7 @@ KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
     case kAbsence:
       return {"TYPE", probe.key};
     case kExpiry:
-      return {ttls_ == Ttls::kRelative ? "PTTL" : "PEXPIRETIME", probe.key};
+      return {ttls_.are_relative ? "PTTL" : "PEXPIRETIME", probe.key};
     case kLength:
       return {LengthCommand(probe.type), probe.key};
     case kContents:
@@ -320,9 +320,9 @@ std::vector<KeyProber::Request> KeyProber::ForBeachd(const KeyProbe& probe,
 std::string KeyProber::JudgeExpiry(const Answer& redis, const Answer& beachd,
                                    std::int64_t now_ms) const {
   // A relative TTL starts later on a replica, by the lag at that time.
-  const std::int64_t tolerance_ms = ttls_ == Ttls::kRelative ? 5000 : 0;
+  const std::int64_t tolerance_ms = ttls_.are_relative ? 5000 : 0;
   std::int64_t expected = redis.integer.value_or(-2);
-  if (expected >= 0 && ttls_ == Ttls::kRelative)
+  if (expected >= 0 && ttls_.are_relative)
     expected = std::min(expected, INT64_MAX - now_ms) + now_ms;
   const std::int64_t found = RealExpiryOf(beachd);
   if (expected == found ||
@@ -355,7 +355,7 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
       break;
     case kContents:
       JudgeContents(probe, redis, beachd, result);
-      if (probe.type == "hash" && ttls_ == Ttls::kAlsoOfFields)
+      if (probe.type == "hash" && ttls_.also_of_fields)
         AddFieldExpiriesProbe(probe.key, ItemOf(redis, 1), result);
       break;
     case kFieldExpiries:

@@ -47,7 +47,10 @@ class KeyProber {
   using Request = std::vector<std::string>;
   // Redis 6 and older report only the remaining time of a TTL. Redis 7.4 and Valkey 9 also report
   // the expiry times of hash fields.
-  enum class Ttls : std::uint8_t { kAbsolute, kRelative, kAlsoOfFields };
+  struct Ttls {
+    bool are_relative = false;
+    bool also_of_fields = false;
+  };
 
   explicit KeyProber(Ttls ttls) : ttls_(ttls) {}
 

@@ -40,7 +40,7 @@ std::string AboutDumpedKey(std::int64_t database, std::string_view key) {
 Status ScanSnapshot::Start() {
   for (RedisNode& node : nodes_.all) {
     ASSIGN_OR_RETURN(const auto databases, ListDatabases(node.connection));
-    const bool has_absolute_ttls = Accepts(node.connection, {"PEXPIRETIME", ""});
+    const bool has_absolute_ttls = Accepts(node.connection, {"PEXPIRETIME", "key"});
     for (const std::int64_t database : databases)
       parts_.push_back({&node.connection, database, has_absolute_ttls});
     RETURN_IF_ERROR(ReadLibraries(node.connection));
