@@ -32,6 +32,12 @@ void ModelRun::RunSteps(int steps, const std::vector<std::size_t>& favoured) {
   if (seed_ % 2 == 1) UseLargeValues();
   Monitor();
   SuppressReplies();
+  // Random commands rarely load a function that only reads and then call it.
+  Exchange(AnyClient(), {ForBoth({"FUNCTION", "LOAD",
+                                  "#!lua name=reader\nredis.register_function{function_name = "
+                                  "'read', flags = {'no-writes'}, callback = function(KEYS) "
+                                  "return redis.call('TYPE', KEYS[1]) end}"}),
+                         ForBoth({"FCALL_RO", "read", "1", "a"})});
 }
 
 // Lets Redis compute the arguments that the generator needs, and then empties it.
