@@ -136,9 +136,12 @@ class ScanFromCursor final : public Task {
         call.service.clock.SleepNanos(kMillisecond);
         return false;
       }
-      if (!from)
-        return InvalidArgument(
-            "invalid cursor: it is too old, or from before a restart; scan again from 0");
+      if (!from) {
+        return call
+            .AsLimit(InvalidArgument(
+                "invalid cursor: it is too old, or from before a restart; scan again from 0"))
+            .error();
+      }
       ASSIGN_OR_RETURN(scan_, MatchKeys::New(call, filter_, *from, count_));
     }
     return scan_->Run(call);
