@@ -127,11 +127,7 @@ void SentinelSession::Greet(const Greeting& greeting, std::string& out) {
   dialect_ = greeting.dialect;
   name_ = greeting.name;
   protocol::Reply reply(out, dialect_);
-  reply.Map(6)
-      .Bytes("server")
-      .Bytes(service::kHelloServerName)
-      .Bytes("version")
-      .Bytes(service::kRedisVersion);
+  reply.Map(6).Bytes("server").Bytes("beachdb").Bytes("version").Bytes(service::kRedisVersion);
   reply.Bytes("proto").Integer(dialect_ == Dialect::kResp3 ? 3 : 2).Bytes("id").Integer(id_);
   reply.Bytes("mode").Bytes("sentinel").Bytes("modules").Array(0);
 }

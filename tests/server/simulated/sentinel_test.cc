@@ -44,6 +44,7 @@ FAKE_CLUSTER_TEST(SentinelTest, ItDescribesTheLeaderAsTheMaster) {
       {"INFO", "master0:name=mymaster,status=ok,address=node2:6379,slaves=0,sentinels=2"},
       {"CLIENT SETNAME a\nCLIENT SETINFO LIB-NAME b\nCLIENT GETNAME", R"(OK, OK, "a")"},
       {"AUTH x\nAUTH default x", "default user., OK"},
+      {"HELLO 3", R"({"server" "beachdb")"},
       {"HELLO 4", "-NOPROTO"},
       {"GET a", "data is served on port 6379"}};
   for (const auto& [lines, want] : cases)
