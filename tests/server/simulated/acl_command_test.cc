@@ -1,5 +1,5 @@
-// What the reading subcommands of ACL report. tests/server/model/rights_test.cc checks who may run
-// them.
+// Tests the replies of the reading subcommands of ACL. tests/server/model/rights_test.cc checks
+// which users may run them.
 #include <string>
 
 #include <fmt/format.h>

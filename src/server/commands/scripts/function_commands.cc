@@ -193,7 +193,7 @@ Status FunctionList(Call& call) {
     call.reply.Map(options.with_code ? 4 : 3).Bytes("library_name").Bytes(name);
     WriteFunctionList(functions, call.reply.Bytes("engine").Bytes("LUA").Bytes("functions"));
     if (!options.with_code) return OkStatus();
-    // As with SCRIPT SHOW, only a user who may run the code may read it.
+    // A user needs the right to call FCALL in order to read a library's code.
     RETURN_IF_ERROR(CheckCommandRight(&call.user(), *call.service.commands.Find("fcall")));
     ASSIGN_OR_RETURN(const std::optional<std::string_view> text, ReadLibraryText(call, name));
     return Call::Replied(call.reply.Bytes("library_code").Bytes(text.value_or("")));
