@@ -67,23 +67,6 @@ void ExpectToServeSoon(SimCluster& sim, int i) {
       kReactionNanosMax);
 }
 
-// Makes the next write to a table wait until `healed` is set. The engine then repeats its flush.
-void HangEngine(SimCluster& sim, int i, const std::shared_ptr<bool>& healed) {
-  const auto hang = [&sim, i, healed](const FileCall& /*call*/) {
-    while (!*healed && !sim.machine(i).crashed()) sim.Pass(50);
-  };
-  sim.machine(i).faults().Inject(
-      {.ops = {FileOp::kWrite}, .name = ".sst", .times = 1, .code = Code::kNoSpace, .then = hang});
-}
-
-// Writes `count` values of 500 KB through node `i`. Each fills a memtable.
-// REQUIRES: inline-size is larger than these values.
-void WriteLargeValues(SimCluster& sim, int i, int count) {
-  RespClient client = sim.Connect(i);
-  for (int n = 0; n < count; ++n)
-    ASSERT_EQ(client.Ask("DEL large\nSETRANGE large 500000 x").substr(3), "500001");
-}
-
 CLUSTER_TEST(StoppedNodeTest, TheStatusIsNotHealthyOnceANodeHasClosedItsLinks) {
   Form(3);
   for (std::uint64_t phase_ms = 0; phase_ms < 100; phase_ms += 25) {

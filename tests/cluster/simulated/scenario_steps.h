@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -64,6 +65,23 @@ inline void DamageTables(SimCluster& sim, int i) {
     byte[0] ^= 1;
     ASSERT_TRUE(file->WriteAt(middle, byte).ok());
   }
+}
+
+// Makes the next write to a table wait until `healed` is set. The engine then repeats its flush.
+inline void HangEngine(SimCluster& sim, int i, const std::shared_ptr<bool>& healed) {
+  const auto hang = [&sim, i, healed](const FileCall& /*call*/) {
+    while (!*healed && !sim.machine(i).crashed()) sim.Pass(50);
+  };
+  sim.machine(i).faults().Inject(
+      {.ops = {FileOp::kWrite}, .name = ".sst", .times = 1, .code = Code::kNoSpace, .then = hang});
+}
+
+// Writes `count` values of 500 KB through node `i`. Each fills a memtable.
+// REQUIRES: inline-size is larger than these values.
+inline void WriteLargeValues(SimCluster& sim, int i, int count) {
+  RespClient client = sim.Connect(i);
+  for (int n = 0; n < count; ++n)
+    ASSERT_EQ(client.Ask("DEL large\nSETRANGE large 500000 x").substr(3), "500001");
 }
 
 // Returns whether the leader has heard that node `i` is fetching a snapshot.
