@@ -103,7 +103,7 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
 // A batch that grows anew in each turn copies large values twice and causes page faults. The batch
 // of a proposal that has failed before may hold more memory than its size shows.
 void Sequencer::KeepBatchMemory(Proposal& proposal) {
-  constexpr std::size_t kKeptBytesMax = 1u << 20;
+  constexpr std::size_t kKeptBytesMax = 2 * Proposal::kTurnWorkMax;  // an ordinary turn
   if (!proposal.failure.ok() || proposal.batch.bytes().size() > kKeptBytesMax) return;
   proposal.batch.Clear();
   std::swap(proposal.batch, spare_batch_);
