@@ -43,11 +43,11 @@ struct FailpointInfo {
 // clang-format off
 inline constexpr FailpointInfo kFailpoints[] = {
     // Failpoints in the creation of a database.
-    {"create_directory", FailpointKind::kStep, "storage/background/database_directory.cc",
+    {"create_directory", FailpointKind::kStep, "storage/recovery/database_directory.cc",
      "the database directory is created"},
-    {"identity_sync", FailpointKind::kSync, "storage/background/recovery.cc",
+    {"identity_sync", FailpointKind::kSync, "storage/recovery/recovery.cc",
      "IDENTITY is durable before CURRENT exists"},
-    {"create_parent_sync", FailpointKind::kSync, "storage/background/database_directory.cc",
+    {"create_parent_sync", FailpointKind::kSync, "storage/recovery/database_directory.cc",
      "the database directory itself survives a power cut"},
 
     // Failpoints in the write-ahead log (WAL).
@@ -157,17 +157,17 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "on a full disk, the recovered MANIFEST is durable before the database uses it"},
     {"current_recover_directory_sync", FailpointKind::kSync, "storage/manifest/manifest.cc",
      "on a full disk, CURRENT is durable before other MANIFEST files are removed"},
-    {"recovery_after_replay", FailpointKind::kCrash, "storage/background/recovery.cc",
+    {"recovery_after_replay", FailpointKind::kCrash, "storage/recovery/recovery.cc",
      "the logs are replayed into tables, but the manifest does not list the tables yet"},
-    {"recovery_discard", FailpointKind::kStep, "storage/background/replay.cc",
+    {"recovery_discard", FailpointKind::kStep, "storage/recovery/replay.cc",
      "the tables of a replay that failed are removed"},
-    {"recovery_publish_error", FailpointKind::kError, "storage/background/recovery.cc",
+    {"recovery_publish_error", FailpointKind::kError, "storage/recovery/recovery.cc",
      "the tables of the replayed logs cannot be added to the manifest"},
-    {"recovery_after_publish", FailpointKind::kCrash, "storage/background/recovery.cc",
+    {"recovery_after_publish", FailpointKind::kCrash, "storage/recovery/recovery.cc",
      "the manifest lists the tables of the replayed logs, but the logs are not yet removed"},
-    {"recovery_remove_log", FailpointKind::kStep, "storage/background/recovery.cc",
+    {"recovery_remove_log", FailpointKind::kStep, "storage/recovery/recovery.cc",
      "a replayed log is removed"},
-    {"recovery_remove_orphan", FailpointKind::kStep, "storage/background/recovery.cc",
+    {"recovery_remove_orphan", FailpointKind::kStep, "storage/recovery/recovery.cc",
      "a database file that is no longer referenced is removed"},
 
     // Failpoints in the creation of a checkpoint.

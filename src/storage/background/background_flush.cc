@@ -12,12 +12,12 @@
 
 #include "background/background.h"
 #include "background/job_output.h"
-#include "background/recovery.h"
 #include "base/check.h"
 #include "base/failpoint.h"
 #include "base/rare_branch.h"
 #include "base/try.h"
 #include "compaction/flush_job.h"
+#include "recovery/recovery.h"
 #include "tree/sizes.h"
 
 namespace beachdb {

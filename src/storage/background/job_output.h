@@ -1,25 +1,16 @@
-// Provides helpers for the jobs that write tables into the database directory: flushes,
-// compactions, recovery and bulk loads.
+// Describes the jobs that write tables, and their results, for events and statistics.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <vector>
 
 #include "beachdb/events.h"
 #include "beachdb/stats.h"
-#include "cache/block_cache.h"
 #include "compaction/compaction_picker.h"
 #include "compaction/table_writer.h"
-#include "tree/engine_context.h"
-#include "tree/lsm_tree.h"
+#include "tree/output_context.h"
 
 namespace beachdb {
-
-// Returns the context in which a job writes its tables. See OutputContext for `stop` and `cache`.
-// All arguments must outlive the result.
-OutputContext OutputOf(EngineContext& context, LsmTree& tree, const std::atomic<bool>& stop,
-                       BlockCache* cache = nullptr);
 
 // Returns the compression for tables that a compaction writes to `level`.
 Compression CompressionAt(int level, const Version& version, const Options& options);

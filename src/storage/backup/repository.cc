@@ -6,12 +6,12 @@
 
 #include <fmt/format.h>
 
-#include "background/database_directory.h"
 #include "base/failpoint.h"
 #include "base/logger.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/text_line.h"
+#include "recovery/database_directory.h"
 
 namespace beachdb {
 namespace {

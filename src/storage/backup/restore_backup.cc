@@ -14,7 +14,6 @@
 
 #include <fmt/format.h>
 
-#include "background/database_directory.h"
 #include "backup/file_copy.h"
 #include "backup/repository.h"
 #include "base/failpoint.h"
@@ -24,6 +23,7 @@
 #include "format/identity.h"
 #include "manifest/manifest.h"
 #include "manifest/manifest_reader.h"
+#include "recovery/database_directory.h"
 
 namespace beachdb {
 namespace {

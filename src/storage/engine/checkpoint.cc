@@ -5,12 +5,12 @@
 #include <utility>
 #include <vector>
 
-#include "background/database_directory.h"
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "engine/pinned_tables.h"
 #include "format/file_names.h"
 #include "manifest/manifest.h"
+#include "recovery/database_directory.h"
 
 namespace beachdb {
 namespace {

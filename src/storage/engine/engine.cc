@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "background/database_directory.h"
-#include "background/recovery.h"
 #include "base/check.h"
 #include "base/epoch.h"
 #include "base/failpoint.h"
@@ -19,6 +17,8 @@
 #include "format/file_names.h"
 #include "read/db_iterator.h"
 #include "read/point_reader.h"
+#include "recovery/database_directory.h"
+#include "recovery/recovery.h"
 #include "tree/open_tables.h"
 #include "tree/sizes.h"
 #include "write/bulk_load.h"

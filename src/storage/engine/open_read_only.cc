@@ -30,14 +30,14 @@
 
 #include <fmt/format.h>
 
-#include "background/database_directory.h"
-#include "background/file_owner.h"
-#include "background/recovery.h"
 #include "base/try.h"
 #include "engine/engine.h"
 #include "engine/find_database.h"
 #include "format/file_names.h"
 #include "manifest/manifest.h"
+#include "recovery/database_directory.h"
+#include "recovery/file_owner.h"
+#include "recovery/recovery.h"
 #include "tree/sizes.h"
 
 namespace beachdb {

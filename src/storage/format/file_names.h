@@ -53,7 +53,7 @@ std::string JoinPath(std::string_view directory, std::string_view name);
 
 // Returns the file type and number that `name` encodes. Returns nullopt if `name` matches none of
 // BeachDB's file name patterns. The engine never touches a file whose name does not match. However,
-// a match does not prove that BeachDB created the file (see background/file_owner.h).
+// a match does not prove that BeachDB created the file (see recovery/file_owner.h).
 std::optional<ParsedName> ParseFileName(std::string_view name);
 
 }  // namespace beachdb

@@ -83,7 +83,7 @@ struct EngineCounters {
 
 struct EngineContext {
   // `entered` is the file system of `env`, bound to the database directory (see
-  // background/database_directory.h).
+  // recovery/database_directory.h).
   EngineContext(std::string where, std::shared_ptr<FileSystem> entered, Options with,
                 Environment& env)
       : directory(std::move(where)),

@@ -48,9 +48,9 @@
 
 #include "background/background.h"
 #include "background/health_tracker.h"
-#include "background/recovery.h"
 #include "base/shared_atomic.h"
 #include "beachdb/result.h"
+#include "recovery/recovery.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
 #include "wal/log_files.h"

@@ -4,7 +4,6 @@
 #include <system_error>
 #include <vector>
 
-#include "background/recovery.h"
 #include "base/try.h"
 #include "compaction/level_shape.h"
 #include "engine/find_database.h"
@@ -14,6 +13,7 @@
 #include "format/identity.h"
 #include "format/member_files.h"
 #include "manifest/manifest_reader.h"
+#include "recovery/recovery.h"
 #include "sstable/table.h"
 #include "tree/sizes.h"
 

@@ -1,4 +1,4 @@
-#include "background/file_owner.h"
+#include "recovery/file_owner.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "background/replay.h"
+#include "recovery/replay.h"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 #include <new>
 #include <utility>
 
-#include "background/job_output.h"
+#include "tree/output_context.h"
 #include "base/failpoint.h"
 #include "base/out_of_memory.h"
 #include "base/try.h"

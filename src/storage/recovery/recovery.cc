@@ -1,4 +1,4 @@
-#include "background/recovery.h"
+#include "recovery/recovery.h"
 
 #include <algorithm>
 #include <set>
@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "background/file_owner.h"
-#include "background/replay.h"
+#include "recovery/file_owner.h"
+#include "recovery/replay.h"
 #include "base/failpoint.h"
 #include "base/strings.h"
 #include "base/try.h"

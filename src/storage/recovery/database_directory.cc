@@ -1,8 +1,8 @@
-#include "background/database_directory.h"
+#include "recovery/database_directory.h"
 
 #include <utility>
 
-#include "background/recovery.h"
+#include "recovery/recovery.h"
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "format/file_names.h"
