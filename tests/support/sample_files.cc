@@ -251,7 +251,7 @@ void WriteSampleFiles(const std::string& folder) {
              {.origin = TableOrigin::kFlush, .id = 4, .output_level = 0, .inputs = {8}},
              AddExpiringEntries, ranges);
   WriteTable(fs, folder, kSampleValueTable, {.block_size = 1, .filter_bits_per_key = 0},
-             {.origin = TableOrigin::kCollection, .id = 5, .inputs = {9}, .is_value_table = true},
+             {.origin = TableOrigin::kValueGc, .id = 5, .inputs = {9}, .is_value_table = true},
              AddSeparatedValues);
   WriteTable(fs, folder, kSampleReferencesTable, {},
              {.origin = TableOrigin::kFlush, .id = 6, .output_level = 0, .inputs = {10}},

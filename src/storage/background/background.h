@@ -40,11 +40,11 @@
 #include "base/mutex.h"
 #include "base/shared_atomic.h"
 #include "beachdb/result.h"
-#include "compaction/collection_picker.h"
 #include "compaction/compaction_picker.h"
 #include "compaction/file_run.h"
 #include "compaction/job_progress.h"
 #include "compaction/table_writer.h"
+#include "compaction/value_gc_picker.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
 #include "wal/log_files.h"
@@ -226,7 +226,7 @@ class Background {
 
   // The following functions remove dead values from the value tables. They are defined in
   // background_values.cc.
-  std::optional<CompactionPlan> PickCollectionLocked(std::set<std::uint64_t> busy, bool lacks_space)
+  std::optional<CompactionPlan> PickValueGcLocked(std::set<std::uint64_t> busy, bool lacks_space)
       REQUIRES(mu_);
   void CheckSpaceForExtraCollection() EXCLUDES(mu_);
   // Starts the extra collection if it may run. Call this only if all compaction threads are taken.

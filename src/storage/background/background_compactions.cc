@@ -74,7 +74,7 @@ std::optional<CompactionPlan> Background::PickLocked() {
   // If the disk is full or the last compaction failed, prefer compactions that free disk space.
   // Otherwise the picker could keep choosing a compaction that fails for lack of space.
   const bool lacks_space = LacksSpaceLocked();
-  std::optional<CompactionPlan> collection = PickCollectionLocked(busy, lacks_space);
+  std::optional<CompactionPlan> collection = PickValueGcLocked(busy, lacks_space);
   if (collection && collection->score == kNoLiveValuesScore) return collection;
   const bool may_wait = !plan || (lacks_space && plan->work == PlanWork::kMerge);
   // Dead values are uncovered before they are collected, so that fewer of them are copied.
@@ -170,7 +170,7 @@ Status Background::RunPlan(const CompactionPlan& plan) {
     case PlanWork::kExamine:
       RETURN_IF_ERROR(ExamineFile(plan));
       break;
-    case PlanWork::kCollect: {
+    case PlanWork::kValueGc: {
       const auto collect = [&] { return Collect(plan); };
       RETURN_IF_ERROR(plan.frees_values ? reserve_.RetryUsingReserve(collect) : collect());
       break;

@@ -189,7 +189,7 @@ std::optional<CompactionPlan> Background::PickSparseLocked(const Version& versio
 
 void Background::NoteFailedLocked(const CompactionPlan& plan, const Error& error) {
   idle_compactions_ = false;
-  if (plan.work == PlanWork::kCollect) {
+  if (plan.work == PlanWork::kValueGc) {
     for (const FileRef& file : plan.inputs) uncollected_.insert(file->number);
   } else if (!plan.drop_obsolete) {
     return;

@@ -16,21 +16,21 @@
 #include "background/version_finder.h"
 #include "base/failpoint.h"
 #include "base/try.h"
-#include "compaction/collection_job.h"
+#include "compaction/value_gc_job.h"
 
 namespace beachdb {
 
-std::optional<CompactionPlan> Background::PickCollectionLocked(std::set<std::uint64_t> busy,
-                                                               bool lacks_space) {
+std::optional<CompactionPlan> Background::PickValueGcLocked(std::set<std::uint64_t> busy,
+                                                            bool lacks_space) {
   const NewOrigins::Settled settled = origins_.TakeSettled();
   if (settled.version->values.empty()) return std::nullopt;
-  CollectionRules rules{.table_size = limits_.table_size, .settled_origin = settled.origin};
+  ValueGcRules rules{.table_size = limits_.table_size, .settled_origin = settled.origin};
   const Activity activity = CurrentActivity();
   if (activity == Activity::kPaused) rules.tolerance = Tolerance::kTwoSevenths;
   if (activity == Activity::kResting) rules.tolerance = Tolerance::kSixteenth;
   if (lacks_space) rules.tolerance = Tolerance::kLacksSpace;
   busy.insert(uncollected_.begin(), uncollected_.end());
-  return PickCollection(*settled.version, busy, rules);
+  return PickValueGc(*settled.version, busy, rules);
 }
 
 // Records whether the disk has space for the extra collection. On a nearly full disk, the outputs
@@ -51,7 +51,7 @@ void Background::ScheduleExtraCollectionLocked() {
   // The disk is checked only during a pause, so this test also fails while writes continue.
   if (extra_collection_fits_at_ != context_.snapshots.visible()) return;
   const std::optional<CompactionPlan> plan =
-      PickCollectionLocked(UnavailableTablesLocked(), /*lacks_space=*/false);
+      PickValueGcLocked(UnavailableTablesLocked(), /*lacks_space=*/false);
   if (plan && !IsAwaitedLocked(*plan)) SchedulePlanLocked(*plan, Lane::kCollect);
 }
 
@@ -75,8 +75,8 @@ Status Background::Collect(const CompactionPlan& plan) {
       if (stop_.load()) return Error(Code::kShutDown, "the database is closing");
       return finder.HasReference(key, seqno);
     };
-    return RunCollection(output, state->version->ValueTablesOf(plan.inputs), Opener(),
-                         is_referenced, job);
+    return RunValueGc(output, state->version->ValueTablesOf(plan.inputs), Opener(), is_referenced,
+                      job);
   };
   ASSIGN_OR_RETURN(JobResult collected, copy_live_values());
   const std::vector<std::uint64_t> made = NumbersOf(collected);
@@ -92,7 +92,7 @@ Status Background::Collect(const CompactionPlan& plan) {
   // FAILPOINT: collection_publish_error
   Status installed = ErrorPoint("collection_publish_error");
   if (installed.ok())
-    installed = tree_.InstallCollection(plan.inputs, std::move(collected.value_tables));
+    installed = tree_.InstallValueGc(plan.inputs, std::move(collected.value_tables));
   if (!installed.ok()) return PlanNotInstalled(plan, installed.error(), made);
   CrashPoint("collection_after_publish");  // FAILPOINT: collection_after_publish
   Smooth(compact_rate_, event.bytes_read, context_.clock.MonotonicNanos() - started);
@@ -102,13 +102,13 @@ Status Background::Collect(const CompactionPlan& plan) {
 
 // Goes once through the value tables that exist now, so that it ends even while writes continue.
 Status Background::CollectRange(const std::string_view* from, const std::string_view* to) {
-  ValuesToCollect range{.from = from, .to = to, .compression = context_.options.bottom_compression};
+  ValueGcRange range{.from = from, .to = to, .compression = context_.options.bottom_compression};
   range.last_origin = tree_.version()->LastOrigin();
   for (;;) {
     std::uint64_t reached = 0;
     ASSIGN_OR_RETURN(const auto plan, RunStep([&]() REQUIRES(mu_) {
                        const VersionRef version = tree_.version();
-                       RangeStep step = PickCollectionInRange(*version, busy_, range);
+                       RangeStep step = PickValueGcInRange(*version, busy_, range);
                        if (step.plan)
                          reached = version->ValueTablesOf(step.plan->inputs).back().last_origin;
                        return step;

@@ -39,7 +39,7 @@ void Describe(const CompactionPlan& plan, Event& event) {
 JobStats JobOf(const CompactionPlan& plan, std::uint64_t job) {
   Event event;
   Describe(plan, event);
-  return {.kind = plan.work == PlanWork::kCollect ? EventKind::kCollection : EventKind::kCompaction,
+  return {.kind = plan.work == PlanWork::kValueGc ? EventKind::kCollection : EventKind::kCompaction,
           .job = job,
           .reason = plan.reason,
           .input_level = plan.input_level,

@@ -48,7 +48,7 @@ enum class PlanWork : std::uint8_t {
   // and expired values, when no older data overlaps them.
   kDrop,
   kExamine,  // reads one input to record its expiry times, which are not yet known
-  kCollect,  // rewrites or removes value tables (collection_picker.h); both levels are kNoLevel
+  kValueGc,  // rewrites or removes value tables (value_gc_picker.h); both levels are kNoLevel
 };
 
 struct CompactionPlan {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
-#include "compaction/collection_picker.h"
+#include "compaction/value_gc_picker.h"
 
 namespace beachdb {
 namespace {
@@ -134,7 +134,7 @@ LevelShape ShapeOf(const Version& version, const CompactionLimits& limits) {
   LevelShape shape;
   SetTargets(bytes, limits, shape);
   SetScores(version, bytes, limits, shape);
-  shape.debt_bytes = Debt(version, bytes, limits, shape) + CollectionDebt(version);
+  shape.debt_bytes = Debt(version, bytes, limits, shape) + ValueGcDebt(version);
   return shape;
 }
 

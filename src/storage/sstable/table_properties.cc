@@ -125,7 +125,7 @@ Status SetSmallNumber(TableProperties& p, Tag tag, std::uint64_t value) {
     default:  // kJobOrigin
       p.job.origin = static_cast<TableOrigin>(value);
       if (value >= static_cast<std::uint64_t>(TableOrigin::kFlush) &&
-          value <= static_cast<std::uint64_t>(TableOrigin::kCollection)) {
+          value <= static_cast<std::uint64_t>(TableOrigin::kValueGc)) {
         return OkStatus();
       }
   }
@@ -167,7 +167,7 @@ std::string_view TableOriginName(TableOrigin origin) {
       return "compaction";
     case TableOrigin::kIngest:
       return "ingest";
-    case TableOrigin::kCollection:
+    case TableOrigin::kValueGc:
       return "collection";
   }
   return "unknown";

@@ -22,7 +22,7 @@
 
 namespace beachdb {
 
-enum class TableOrigin : std::uint8_t { kFlush = 1, kCompaction = 2, kIngest = 3, kCollection = 4 };
+enum class TableOrigin : std::uint8_t { kFlush = 1, kCompaction = 2, kIngest = 3, kValueGc = 4 };
 
 // Describes the job that wrote the table.
 struct TableJob {

@@ -124,8 +124,7 @@ Status LsmTree::InstallEdit(VersionEdit edit) {
   return InstallEditLocked(std::move(edit));
 }
 
-Status LsmTree::InstallCollection(const std::vector<FileRef>& inputs,
-                                  std::vector<ValueTable> output) {
+Status LsmTree::InstallValueGc(const std::vector<FileRef>& inputs, std::vector<ValueTable> output) {
   MutexLock manifest_lock(manifest_mu_);
   VersionEdit edit;
   ValueCount live;

@@ -31,7 +31,7 @@ enum class Tolerance : std::uint8_t {
   kLacksSpace,
 };
 
-struct CollectionRules {
+struct ValueGcRules {
   std::uint64_t table_size = 0;
   Tolerance tolerance = Tolerance::kThird;
   // A running job may add a value table with any origin above this number. Tables above it are not
@@ -42,14 +42,14 @@ struct CollectionRules {
 // The score of a plan that only removes tables without live values.
 inline constexpr double kNoLiveValuesScore = std::numeric_limits<double>::max();
 
-// Returns a plan with PlanWork::kCollect, or nullopt if nothing is due. The plan includes no file
+// Returns a plan with PlanWork::kValueGc, or nullopt if nothing is due. The plan includes no file
 // of `busy`. Its score is comparable to that of a level.
-std::optional<CompactionPlan> PickCollection(const Version& version,
+std::optional<CompactionPlan> PickValueGc(const Version& version,
                                              const std::set<std::uint64_t>& busy,
-                                             const CollectionRules& rules);
+                                             const ValueGcRules& rules);
 
 // Selects the value tables for a manual compaction.
-struct ValuesToCollect {
+struct ValueGcRange {
   const std::string_view* from = nullptr;  // both bounds are inclusive; nullptr means no bound
   const std::string_view* to = nullptr;
   std::uint64_t first_origin = 0;
@@ -58,11 +58,11 @@ struct ValuesToCollect {
 };
 // Returns the step that collects the first selected table that has dead values or another
 // compression.
-RangeStep PickCollectionInRange(const Version& version, const std::set<std::uint64_t>& busy,
-                                const ValuesToCollect& range);
+RangeStep PickValueGcInRange(const Version& version, const std::set<std::uint64_t>& busy,
+                                const ValueGcRange& range);
 
 // Returns an estimate of the bytes that collections must write until only a third of the value
 // bytes are dead.
-std::uint64_t CollectionDebt(const Version& version);
+std::uint64_t ValueGcDebt(const Version& version);
 
 }  // namespace beachdb

@@ -20,7 +20,7 @@
 #include "tests/support/test_world.h"
 #include "tests/support/value_work.h"
 
-namespace beachdb::concurrency::collection_test {
+namespace beachdb::concurrency::value_gc_test {
 namespace {
 
 using Actors = std::vector<std::function<void()>>;
@@ -125,4 +125,4 @@ TEST(CollectionRaceTest, NoRealInterleavingLosesAValue) {
 }
 
 }  // namespace
-}  // namespace beachdb::concurrency::collection_test
+}  // namespace beachdb::concurrency::value_gc_test

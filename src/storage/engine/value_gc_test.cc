@@ -8,10 +8,10 @@
 #include "beachdb/db.h"
 #include "tests/support/value_db.h"
 
-namespace beachdb::collection_test {
+namespace beachdb::value_gc_test {
 namespace {
 
-class CollectionTest : public testing::Test, protected ValueDb {
+class ValueGcTest : public testing::Test, protected ValueDb {
  protected:
   static constexpr int kKeys = 200;
 
@@ -46,13 +46,13 @@ class CollectionTest : public testing::Test, protected ValueDb {
   }
 };
 
-TEST_F(CollectionTest, SpaceComesBackAfterDeletes) {
+TEST_F(ValueGcTest, SpaceComesBackAfterDeletes) {
   FillAndSettle();
   DeleteThreeQuarters();
   ExpectSpaceToComeBack();
 }
 
-TEST_F(CollectionTest, SpaceComesBackAfterOverwrites) {
+TEST_F(ValueGcTest, SpaceComesBackAfterOverwrites) {
   FillAndSettle();
   for (int i = 0; i < kKeys; ++i) {
     if (i % 4 != 0) Put(i);
@@ -60,7 +60,7 @@ TEST_F(CollectionTest, SpaceComesBackAfterOverwrites) {
   ExpectSpaceToComeBack();
 }
 
-TEST_F(CollectionTest, AShortPauseLeavesAtMostTwoSeventhsDead) {
+TEST_F(ValueGcTest, AShortPauseLeavesAtMostTwoSeventhsDead) {
   FillAndSettle();
   for (int i = 0; i < kKeys; ++i) {
     if (i % 25 < 12) Put(i);
@@ -72,13 +72,13 @@ TEST_F(CollectionTest, AShortPauseLeavesAtMostTwoSeventhsDead) {
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, SpaceComesBackAfterRangeDeletes) {
+TEST_F(ValueGcTest, SpaceComesBackAfterRangeDeletes) {
   FillAndSettle();
   for (int i = 0; i < kKeys; i += 4) DeleteRange(i + 1, i + 4);
   ExpectSpaceToComeBack();
 }
 
-TEST_F(CollectionTest, SpaceComesBackAfterExpiry) {
+TEST_F(ValueGcTest, SpaceComesBackAfterExpiry) {
   FillAndSettle(/*expires_at=*/200);
   Wait(2);
   now = 200;
@@ -88,7 +88,7 @@ TEST_F(CollectionTest, SpaceComesBackAfterExpiry) {
   ExpectSpaceToComeBack();
 }
 
-TEST_F(CollectionTest, SpaceComesBackOnAFullDisk) {
+TEST_F(ValueGcTest, SpaceComesBackOnAFullDisk) {
   FillAndSettle();
   Wait(2);
   fs.LimitSpace(0);
@@ -99,7 +99,7 @@ TEST_F(CollectionTest, SpaceComesBackOnAFullDisk) {
   Succeed(db->Flush());
 }
 
-TEST_F(CollectionTest, ATableWithoutLiveValuesIsRemovedUnread) {
+TEST_F(ValueGcTest, ATableWithoutLiveValuesIsRemovedUnread) {
   FillAndSettle();
   DeleteRange(0, kKeys);
   world.RunTasks();
@@ -108,7 +108,7 @@ TEST_F(CollectionTest, ATableWithoutLiveValuesIsRemovedUnread) {
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, CompactRangeLeavesNoDeadValueInItsRange) {
+TEST_F(ValueGcTest, CompactRangeLeavesNoDeadValueInItsRange) {
   Fill(0, 10);
   Fill(10, 20);
   for (const int i : {3, 13}) Delete(i);
@@ -123,7 +123,7 @@ TEST_F(CollectionTest, CompactRangeLeavesNoDeadValueInItsRange) {
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, CompactRangeAppliesTheBottomCompressionOnce) {
+TEST_F(ValueGcTest, CompactRangeAppliesTheBottomCompressionOnce) {
   options.bottom_compression = Compression::kZstd;
   Open();
   Fill(0, 10);
@@ -133,7 +133,7 @@ TEST_F(CollectionTest, CompactRangeAppliesTheBottomCompressionOnce) {
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, SnapshotsAndIteratorsKeepTheirValues) {
+TEST_F(ValueGcTest, SnapshotsAndIteratorsKeepTheirValues) {
   Fill(0, 10);
   const KeyValues before = model;
   {
@@ -154,7 +154,7 @@ TEST_F(CollectionTest, SnapshotsAndIteratorsKeepTheirValues) {
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, AValueThatDiesDuringItsCollectionIsCountedAsDead) {
+TEST_F(ValueGcTest, AValueThatDiesDuringItsCollectionIsCountedAsDead) {
   Fill(0, 20);
   Delete(0);
   WhenRead(values().tables[0].number, [this] {
@@ -172,7 +172,7 @@ TEST_F(CollectionTest, AValueThatDiesDuringItsCollectionIsCountedAsDead) {
 
 // The compaction has taken a file number for a value table when it reads its second input. Tiny
 // tables with lower and higher numbers must not be joined before it has installed that table.
-TEST_F(CollectionTest, TablesAreNotJoinedAcrossTheOriginOfARunningJob) {
+TEST_F(ValueGcTest, TablesAreNotJoinedAcrossTheOriginOfARunningJob) {
   for (int i = 100; i < 104; ++i) Fill(i, i + 1);
   Succeed(db->CompactRange());
   Load(0, 2);
@@ -195,7 +195,7 @@ TEST_F(CollectionTest, TablesAreNotJoinedAcrossTheOriginOfARunningJob) {
 
 // The keys of the two value tables alternate, so both collections need the same blocks of
 // references.
-TEST_F(CollectionTest, CollectionsShareTheBlocksOfReferences) {
+TEST_F(ValueGcTest, CollectionsShareTheBlocksOfReferences) {
   options.block_size = 256;
   options.table_size = 1u << 20;
   Open();
@@ -219,14 +219,14 @@ TEST_F(CollectionTest, CollectionsShareTheBlocksOfReferences) {
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, TinyTablesAreJoined) {
+TEST_F(ValueGcTest, TinyTablesAreJoined) {
   for (int i = 0; i < 8; ++i) Fill(i, i + 1);
   world.RunTasks();
   EXPECT_EQ(values().tables.size(), 1u);
   ExpectIntact();
 }
 
-TEST_F(CollectionTest, ACorruptValueTableDoesNotStarveOtherJobs) {
+TEST_F(ValueGcTest, ACorruptValueTableDoesNotStarveOtherJobs) {
   FillAndSettle();
   const ValueTableStats corrupt = values().tables[0];
   const auto file = disk.Open(JoinPath(kDirectory, TableName(corrupt.number)), OpenMode::kReadWrite,
@@ -253,4 +253,4 @@ TEST_F(CollectionTest, ACorruptValueTableDoesNotStarveOtherJobs) {
 }
 
 }  // namespace
-}  // namespace beachdb::collection_test
+}  // namespace beachdb::value_gc_test

@@ -1,4 +1,4 @@
-#include "compaction/collection_picker.h"
+#include "compaction/value_gc_picker.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -13,15 +13,15 @@ constexpr std::uint64_t kDeadValueBytesMin = 256u << 10;
 constexpr std::uint64_t kTinyShare = 16;
 constexpr std::size_t kTinyRowMin = 8;
 // A collection holds a read buffer and a value for each input, so their number is limited.
-constexpr std::size_t kCollectionInputsMax = 32;
+constexpr std::size_t kValueGcInputsMax = 32;
 // The debt of collections slows writes down to about the rate of the collector, but it must never
 // stop them. It is therefore capped well below WriteLimits::debt_stop.
-constexpr std::uint64_t kCollectionDebtMax = std::uint64_t{4} << 30;
+constexpr std::uint64_t kValueGcDebtMax = std::uint64_t{4} << 30;
 
-CompactionPlan CollectionOf(const char* reason, double score) {
+CompactionPlan ValueGcOf(const char* reason, double score) {
   CompactionPlan plan;
   plan.input_level = plan.output_level = kNoLevel;
-  plan.work = PlanWork::kCollect;
+  plan.work = PlanWork::kValueGc;
   plan.reason = reason;
   plan.score = score;
   return plan;
@@ -37,16 +37,16 @@ double ShareOf(Tolerance tolerance) {
   return tolerance == Tolerance::kTwoSevenths ? 2.0 / 7 : 1.0 / 16;
 }
 
-class CollectionChoice {
+class ValueGcChoice {
  public:
   using Plan = std::optional<CompactionPlan>;
 
-  CollectionChoice(const Version& version, const std::set<std::uint64_t>& busy,
-                   const CollectionRules& rules)
+  ValueGcChoice(const Version& version, const std::set<std::uint64_t>& busy,
+                   const ValueGcRules& rules)
       : tables_(version.values), busy_(busy), rules_(rules) {}
 
   Plan OfDeadTables() const {
-    CompactionPlan plan = CollectionOf("no live values", kNoLiveValuesScore);
+    CompactionPlan plan = ValueGcOf("no live values", kNoLiveValuesScore);
     plan.frees_values = true;
     for (std::size_t i = 0; i < tables_.size(); ++i) {
       if (IsFree(i) && tables_[i].live().values == 0) plan.inputs.push_back(tables_[i].file);
@@ -122,7 +122,7 @@ class CollectionChoice {
     const std::size_t last = i == row.end ? i : row.end - 1;
     const std::uint64_t bytes = row.live_bytes + tables_[i].live().bytes;
     if (!IsFree(i) || tables_[last].last_origin > rules_.settled_origin ||
-        bytes > rules_.table_size || row.end - row.begin == kCollectionInputsMax) {
+        bytes > rules_.table_size || row.end - row.begin == kValueGcInputsMax) {
       return false;
     }
     row.live_bytes = bytes;
@@ -130,36 +130,36 @@ class CollectionChoice {
   }
 
   CompactionPlan PlanOf(const Row& row, const char* reason, double score) const {
-    CompactionPlan plan = CollectionOf(reason, score);
+    CompactionPlan plan = ValueGcOf(reason, score);
     for (std::size_t i = row.begin; i < row.end; ++i) plan.inputs.push_back(tables_[i].file);
     return plan;
   }
 
   const std::vector<ValueTable>& tables_;
   const std::set<std::uint64_t>& busy_;
-  const CollectionRules& rules_;
+  const ValueGcRules& rules_;
 };
 
 }  // namespace
 
-std::optional<CompactionPlan> PickCollection(const Version& version,
+std::optional<CompactionPlan> PickValueGc(const Version& version,
                                              const std::set<std::uint64_t>& busy,
-                                             const CollectionRules& rules) {
-  const CollectionChoice choice(version, busy, rules);
+                                             const ValueGcRules& rules) {
+  const ValueGcChoice choice(version, busy, rules);
   if (auto plan = choice.OfDeadTables()) return plan;
   if (auto plan = choice.OfDeadValues()) return plan;
   return choice.OfTinyTables();
 }
 
-RangeStep PickCollectionInRange(const Version& version, const std::set<std::uint64_t>& busy,
-                                const ValuesToCollect& range) {
+RangeStep PickValueGcInRange(const Version& version, const std::set<std::uint64_t>& busy,
+                                const ValueGcRange& range) {
   for (const ValueTable& table : version.values) {
     const FileMetadata& file = *table.file;
     if (table.last_origin < range.first_origin || table.first_origin > range.last_origin) continue;
     if (range.from != nullptr && file.largest < *range.from) continue;
     if (range.to != nullptr && file.smallest > *range.to) continue;
     if (table.dead.values == 0 && table.compression == range.compression) continue;
-    CompactionPlan plan = CollectionOf("manual", 0);
+    CompactionPlan plan = ValueGcOf("manual", 0);
     plan.inputs = {table.file};
     plan.value_compression = range.compression;
     return {.plan = std::move(plan), .busy = busy.contains(file.number)};
@@ -169,11 +169,11 @@ RangeStep PickCollectionInRange(const Version& version, const std::set<std::uint
 
 // A third of the bytes is dead when there are half as many dead bytes as live ones. The estimate
 // assumes that the collector writes one live byte for each dead byte that it removes.
-std::uint64_t CollectionDebt(const Version& version) {
+std::uint64_t ValueGcDebt(const Version& version) {
   const ValueTotals totals = ValueTotals::Of(version.values);
   const std::uint64_t excess =
       totals.dead.bytes - std::min(totals.dead.bytes, totals.live.bytes / 2);
-  return std::min({excess, totals.live.bytes, kCollectionDebtMax});
+  return std::min({excess, totals.live.bytes, kValueGcDebtMax});
 }
 
 }  // namespace beachdb

@@ -1,4 +1,4 @@
-#include "compaction/collection_job.h"
+#include "compaction/value_gc_job.h"
 
 #include <string>
 #include <utility>
@@ -10,11 +10,11 @@
 
 namespace beachdb {
 
-Result<JobResult> RunCollection(OutputContext output, std::span<const ValueTable> inputs,
+Result<JobResult> RunValueGc(OutputContext output, std::span<const ValueTable> inputs,
                                 const TableOpener& open, const ReferenceTest& is_referenced,
                                 std::uint64_t job_id) {
   JobResult result;
-  TableJob job{.origin = TableOrigin::kCollection, .id = job_id, .output_level = 0, .inputs = {}};
+  TableJob job{.origin = TableOrigin::kValueGc, .id = job_id, .output_level = 0, .inputs = {}};
   std::vector<FileRunIterator> sources;
   for (const ValueTable& table : inputs) {
     job.inputs.push_back(table.file->number);

@@ -24,7 +24,7 @@ using ReferenceTest = std::function<Result<bool>(std::string_view key, Seqno seq
 // keeps with the counts of `inputs`, and returns kCorruption if they differ.
 //
 // Errors: the same as for RunCompaction.
-Result<JobResult> RunCollection(OutputContext output, std::span<const ValueTable> inputs,
+Result<JobResult> RunValueGc(OutputContext output, std::span<const ValueTable> inputs,
                                 const TableOpener& open, const ReferenceTest& is_referenced,
                                 std::uint64_t job_id);
 

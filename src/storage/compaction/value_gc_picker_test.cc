@@ -1,4 +1,4 @@
-#include "compaction/collection_picker.h"
+#include "compaction/value_gc_picker.h"
 
 #include <cstdint>
 #include <initializer_list>
@@ -10,12 +10,12 @@
 
 #include <gtest/gtest.h>
 
-namespace beachdb::collection_picker_test {
+namespace beachdb::value_gc_picker_test {
 namespace {
 
 constexpr std::uint64_t kValueBytes = 1000;
 // A table is tiny if it has fewer than ten live values.
-constexpr CollectionRules kRules{.table_size = 160 * kValueBytes};
+constexpr ValueGcRules kRules{.table_size = 160 * kValueBytes};
 
 struct Counts {
   std::uint64_t live = 0;
@@ -55,23 +55,23 @@ std::string TextOf(const std::optional<CompactionPlan>& plan) {
   return text;
 }
 
-std::string Pick(const Version& version, const CollectionRules& rules = kRules,
+std::string Pick(const Version& version, const ValueGcRules& rules = kRules,
                  const std::set<std::uint64_t>& busy = {}) {
-  return TextOf(PickCollection(version, busy, rules));
+  return TextOf(PickValueGc(version, busy, rules));
 }
 
-CollectionRules With(Tolerance tolerance) {
+ValueGcRules With(Tolerance tolerance) {
   return {.table_size = kRules.table_size, .tolerance = tolerance};
 }
 
-TEST(CollectionPickerTest, TablesWithoutLiveValuesGoFirstAndTogether) {
+TEST(ValueGcPickerTest, TablesWithoutLiveValuesGoFirstAndTogether) {
   const Version version = VersionOf({{0, 1}, {10, 150}, {0, 2}});
   EXPECT_EQ(Pick(version), "no live values: 1 3");
   EXPECT_EQ(Pick(version, kRules, {1}), "no live values: 3");
   EXPECT_EQ(Pick(version, kRules, {1, 3}), "dead values: 2");
 }
 
-TEST(CollectionPickerTest, AThirdIsToleratedButTwoSeventhsInAPauseAndASixteenthAtRest) {
+TEST(ValueGcPickerTest, AThirdIsToleratedButTwoSeventhsInAPauseAndASixteenthAtRest) {
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {100, 0}})), "nothing");
   EXPECT_EQ(Pick(VersionOf({{99, 101}, {100, 0}})), "dead values: 1");
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {150, 0}}), With(Tolerance::kTwoSevenths)), "nothing");
@@ -82,22 +82,22 @@ TEST(CollectionPickerTest, AThirdIsToleratedButTwoSeventhsInAPauseAndASixteenthA
             "dead values: 1");
 }
 
-TEST(CollectionPickerTest, AFewDeadBytesAreNotWorthACollection) {
+TEST(ValueGcPickerTest, AFewDeadBytesAreNotWorthACollection) {
   EXPECT_EQ(Pick(VersionOf({{1, 79}})), "nothing");
   EXPECT_EQ(Pick(VersionOf({{1, 80}})), "dead values: 1");
 }
 
-TEST(CollectionPickerTest, TheDeadestTableTakesItsCheapNeighboursUpToATablesSize) {
+TEST(ValueGcPickerTest, TheDeadestTableTakesItsCheapNeighboursUpToATablesSize) {
   const Version version = VersionOf({{90, 10}, {5, 0}, {10, 150}, {80, 80}, {71, 89}});
   EXPECT_EQ(Pick(version), "dead values: 2 3 4");
   EXPECT_EQ(Pick(version, kRules, {2, 4}), "dead values: 3");
   EXPECT_EQ(Pick(version, kRules, {3}), "dead values: 4 5");
 }
 
-TEST(CollectionPickerTest, WithoutWritesSimilarNeighboursAreIncludedBelowHalfDead) {
+TEST(ValueGcPickerTest, WithoutWritesSimilarNeighboursAreIncludedBelowHalfDead) {
   const Version version = VersionOf({{58, 42}, {56, 44}, {52, 48}, {50, 41}});
   EXPECT_EQ(Pick(version), "dead values: 3");
-  CollectionRules rules{.table_size = 2 * kRules.table_size};
+  ValueGcRules rules{.table_size = 2 * kRules.table_size};
   for (const Tolerance tolerance : {Tolerance::kTwoSevenths, Tolerance::kSixteenth}) {
     rules.tolerance = tolerance;
     EXPECT_EQ(Pick(version, rules), "dead values: 2 3 4");
@@ -105,31 +105,31 @@ TEST(CollectionPickerTest, WithoutWritesSimilarNeighboursAreIncludedBelowHalfDea
   }
 }
 
-TEST(CollectionPickerTest, OnAFullDiskTheTableWithTheFewestLiveBytesGoesAlone) {
+TEST(ValueGcPickerTest, OnAFullDiskTheTableWithTheFewestLiveBytesGoesAlone) {
   const Version version = VersionOf({{20, 140}, {5, 5}, {1, 0}});
   EXPECT_EQ(Pick(version, With(Tolerance::kLacksSpace)), "dead values: 2");
   EXPECT_EQ(Pick(TinyTables(8), With(Tolerance::kLacksSpace)), "nothing");
 }
 
-TEST(CollectionPickerTest, EightTinyNeighboursAreJoinedButNeverMoreThan32) {
+TEST(ValueGcPickerTest, EightTinyNeighboursAreJoinedButNeverMoreThan32) {
   EXPECT_EQ(Pick(TinyTables(7)), "nothing");
   EXPECT_EQ(Pick(TinyTables(8)), "tiny value tables: 1 2 3 4 5 6 7 8");
   EXPECT_EQ(Pick(TinyTables(10), kRules, {2}), "tiny value tables: 3 4 5 6 7 8 9 10");
-  EXPECT_EQ(PickCollection(TinyTables(40), {}, kRules)->inputs.size(), 32u);
+  EXPECT_EQ(PickValueGc(TinyTables(40), {}, kRules)->inputs.size(), 32u);
 }
 
-TEST(CollectionPickerTest, TablesAboveTheSettledOriginAreNotJoined) {
-  CollectionRules rules = kRules;
+TEST(ValueGcPickerTest, TablesAboveTheSettledOriginAreNotJoined) {
+  ValueGcRules rules = kRules;
   rules.settled_origin = 2;
   EXPECT_EQ(Pick(VersionOf({{10, 150}, {10, 90}, {10, 90}}), rules), "dead values: 1 2");
   EXPECT_EQ(Pick(VersionOf({{10, 90}, {10, 90}, {10, 150}}), rules), "dead values: 3");
   EXPECT_EQ(Pick(TinyTables(9), rules), "nothing");
 }
 
-TEST(CollectionPickerTest, AManualCompactionTakesDeadValuesAndOtherCompressionsInItsRange) {
+TEST(ValueGcPickerTest, AManualCompactionTakesDeadValuesAndOtherCompressionsInItsRange) {
   const Version version = VersionOf({{9, 0}, {9, 1}, {9, 1}});
-  const auto pick = [&](const ValuesToCollect& range) {
-    return TextOf(PickCollectionInRange(version, {}, range).plan);
+  const auto pick = [&](const ValueGcRange& range) {
+    return TextOf(PickValueGcInRange(version, {}, range).plan);
   };
   const std::string_view a = "a";
   const std::string_view c = "c";
@@ -139,14 +139,14 @@ TEST(CollectionPickerTest, AManualCompactionTakesDeadValuesAndOtherCompressionsI
   EXPECT_EQ(pick({.first_origin = 3}), "manual: 3");
   EXPECT_EQ(pick({.last_origin = 1}), "nothing");
   EXPECT_EQ(pick({.compression = Compression::kZstd}), "manual: 1");
-  EXPECT_TRUE(PickCollectionInRange(version, {2}, {}).busy);
+  EXPECT_TRUE(PickValueGcInRange(version, {2}, {}).busy);
 }
 
-TEST(CollectionPickerTest, OnlyDeadBytesBeyondAThirdAreDebt) {
-  EXPECT_EQ(CollectionDebt(VersionOf({{100, 50}})), 0u);
-  EXPECT_EQ(CollectionDebt(VersionOf({{100, 70}})), 20 * kValueBytes);
-  EXPECT_EQ(CollectionDebt(VersionOf({{0, 70}})), 0u);
+TEST(ValueGcPickerTest, OnlyDeadBytesBeyondAThirdAreDebt) {
+  EXPECT_EQ(ValueGcDebt(VersionOf({{100, 50}})), 0u);
+  EXPECT_EQ(ValueGcDebt(VersionOf({{100, 70}})), 20 * kValueBytes);
+  EXPECT_EQ(ValueGcDebt(VersionOf({{0, 70}})), 0u);
 }
 
 }  // namespace
-}  // namespace beachdb::collection_picker_test
+}  // namespace beachdb::value_gc_picker_test
