@@ -106,7 +106,8 @@ class PinnedValue {
   friend struct KeyLookup;
 
   // The lowest bit of owner_ is set if KeyLookup::marked is true. A separate field would change the
-  // size of KeyLookup and break the ABI.
+  // size of KeyLookup and break the ABI. A value that Db::LookupKeys has skipped pins nothing, so
+  // its release_ is nullptr, and the other bits of owner_ hold its size.
   static constexpr std::uintptr_t kMarkBit = 1;
 
   std::string_view view_;
@@ -134,6 +135,14 @@ struct KeyLookup {
   bool marked() const {
     return value.has_value() &&
            (reinterpret_cast<std::uintptr_t>(value->owner_) & PinnedValue::kMarkBit) != 0;
+  }
+
+  // Returns the size of the value in bytes, even if Db::LookupKeys has skipped it, or 0 if the key
+  // does not exist. Call this function before you move or reset `value`.
+  std::uint64_t value_size() const {
+    if (!value.has_value()) return 0;
+    return value->release_ != nullptr ? value->view_.size()
+                                      : reinterpret_cast<std::uintptr_t>(value->owner_) >> 1;
   }
 };
 
@@ -314,6 +323,14 @@ class Db {
   // already have removed a value that has expired by the database's clock.
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
                               std::uint64_t load_bytes_max, std::uint64_t now_ms) const;
+
+  // Works like LookupBounded for a caller that needs only to know whether the keys exist, and their
+  // expiry times, value sizes and marked values. The call does not read large values, which are
+  // stored apart from their keys, so it succeeds even if such a value is damaged. KeyLookup::value
+  // is set for every key that exists, but its view may be empty unless the value is marked.
+  std::uint64_t LookupKeys(std::span<KeyLookup> lookups, const LookupOptions& options = {},
+                           std::uint64_t load_bytes_max = UINT64_MAX,
+                           std::uint64_t now_ms = 0) const;
 
   // Returns an iterator over the keys within the bounds in `options`. The iterator is not
   // positioned yet, so call one of its seek methods first. This call never fails; errors are

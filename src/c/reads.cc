@@ -27,6 +27,35 @@ const char* Present(std::string_view bytes, size_t* size) {
   return bytes.data() == nullptr ? "" : bytes.data();
 }
 
+beachdb::LookupOptions ToLookupOptions(const beachdb_read_options_t* options, bool memory_only) {
+  const beachdb::ReadOptions read = ToReadOptions(options);
+  return {read.snapshot, read.fill_cache, memory_only};
+}
+
+struct LookupRequest {
+  uint64_t load_bytes_max;
+  uint64_t now_ms;
+  size_t count;
+  const char* const* keys;
+  const size_t* key_sizes;
+};
+
+// Calls `method`, which is Db::LookupBounded or Db::LookupKeys, and stores its results.
+beachdb_error_t* LookUpWith(decltype(&beachdb::Db::LookupBounded) method, const beachdb_t* db,
+                            const beachdb::LookupOptions& options, const LookupRequest& request,
+                            beachdb_lookups_t** lookups, uint64_t* bytes_loaded) {
+  *bytes_loaded = 0;
+  *lookups = nullptr;
+  return Guarded([&] {
+    std::vector<beachdb::KeyLookup> asked(request.count);
+    for (size_t i = 0; i < asked.size(); ++i)
+      asked[i].key = View(request.keys[i], request.key_sizes[i]);
+    *bytes_loaded = (db->db.*method)(asked, options, request.load_bytes_max, request.now_ms);
+    *lookups = new beachdb_lookups_t{std::move(asked)};
+    return OkStatus();
+  });
+}
+
 }  // namespace
 
 beachdb_error_t* beachdb_get(const beachdb_t* db, const beachdb_read_options_t* options,
@@ -119,17 +148,16 @@ beachdb_error_t* beachdb_lookup_bounded(const beachdb_t* db, const beachdb_read_
                                         size_t count, const char* const* keys,
                                         const size_t* key_sizes, beachdb_lookups_t** lookups,
                                         uint64_t* bytes_loaded) {
-  *bytes_loaded = 0;
-  *lookups = nullptr;
-  return Guarded([&] {
-    std::vector<beachdb::KeyLookup> asked(count);
-    for (size_t i = 0; i < count; ++i) asked[i].key = View(keys[i], key_sizes[i]);
-    const beachdb::ReadOptions read = ToReadOptions(options);
-    *bytes_loaded = db->db.LookupBounded(asked, {read.snapshot, read.fill_cache, memory_only},
-                                         load_bytes_max, now_ms);
-    *lookups = new beachdb_lookups_t{std::move(asked)};
-    return OkStatus();
-  });
+  return LookUpWith(&beachdb::Db::LookupBounded, db, ToLookupOptions(options, memory_only),
+                    {load_bytes_max, now_ms, count, keys, key_sizes}, lookups, bytes_loaded);
+}
+
+beachdb_error_t* beachdb_lookup_keys(const beachdb_t* db, const beachdb_read_options_t* options,
+                                     bool memory_only, uint64_t load_bytes_max, uint64_t now_ms,
+                                     size_t count, const char* const* keys, const size_t* key_sizes,
+                                     beachdb_lookups_t** lookups, uint64_t* bytes_loaded) {
+  return LookUpWith(&beachdb::Db::LookupKeys, db, ToLookupOptions(options, memory_only),
+                    {load_bytes_max, now_ms, count, keys, key_sizes}, lookups, bytes_loaded);
 }
 
 beachdb_error_t* beachdb_lookups_status(const beachdb_lookups_t* lookups, size_t i) {
@@ -144,6 +172,10 @@ const char* beachdb_lookups_value(const beachdb_lookups_t* lookups, size_t i, si
   *size = 0;
   if (i >= lookups->lookups.size() || !lookups->lookups[i].value.has_value()) return nullptr;
   return Present(lookups->lookups[i].value->view(), size);
+}
+
+uint64_t beachdb_lookups_value_size(const beachdb_lookups_t* lookups, size_t i) {
+  return i < lookups->lookups.size() ? lookups->lookups[i].value_size() : 0;
 }
 
 uint64_t beachdb_lookups_expires_at_ms(const beachdb_lookups_t* lookups, size_t i) {

@@ -195,6 +195,13 @@ std::uint64_t Db::LookupBounded(std::span<KeyLookup> lookups, const LookupOption
   return 0;
 }
 
+std::uint64_t Db::LookupKeys(std::span<KeyLookup> lookups, const LookupOptions& options,
+                             std::uint64_t load_bytes_max, std::uint64_t now_ms) const {
+  if (!IsOpen(engine_)) return LookupBounded(lookups, options, load_bytes_max, now_ms);
+  return engine_->LookupBounded(lookups, options, load_bytes_max, now_ms,
+                                Engine::LargeValues::kSkip);
+}
+
 Iterator Db::NewIterator(const ScanOptions& options) const {
   if (!IsOpen(engine_)) return Iterator(nullptr);
   return engine_->NewIterator(ToIteratorOptions(options));

@@ -451,13 +451,15 @@ Result<std::vector<std::optional<std::string>>> Engine::MultiGet(
 }
 
 std::uint64_t Engine::LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
-                                    std::uint64_t load_bytes_max, std::uint64_t now_ms) {
+                                    std::uint64_t load_bytes_max, std::uint64_t now_ms,
+                                    LargeValues large_values) {
   for (KeyLookup& lookup : lookups) lookup = {lookup.key, CheckKey(lookup.key)};
   EpochGuard guard;
   Seqno snapshot = 0;
   ReadState* state = StateFor({.snapshot = options.snapshot}, &snapshot);
   PointReader reader(context_, guard, *state, snapshot, options.fill_cache);
   if (options.memory_only) reader.StayInMemory();
+  if (large_values == LargeValues::kSkip) reader.SkipValues();
   LoadLimit limit{load_bytes_max};
   reader.LimitLoads(limit);
   if (now_ms != 0) reader.SetTime(Moment::OfMs(now_ms));

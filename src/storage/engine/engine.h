@@ -86,8 +86,10 @@ class Engine {
   Result<std::optional<PinnedValue>> GetPinned(std::string_view key, const ReadOptions& options);
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys,
                                                            const ReadOptions& options);
+  enum class LargeValues : std::uint8_t { kRead, kSkip };
   std::uint64_t LookupBounded(std::span<KeyLookup> lookups, const LookupOptions& options,
-                              std::uint64_t load_bytes_max, std::uint64_t now_ms);
+                              std::uint64_t load_bytes_max, std::uint64_t now_ms,
+                              LargeValues large_values = LargeValues::kRead);
   Iterator NewIterator(const IteratorOptions& options);
   Iterator NewMemoryOnlyIterator(const IteratorOptions& options);
   // The next three methods are defined in explain.cc.

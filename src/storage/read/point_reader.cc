@@ -55,7 +55,11 @@ struct PinnedAnswers {
   }
   void Found(std::size_t i, PointHit& hit) {
     if (!lookups[i].status.ok()) return;
-    lookups[i].value = Pin(hit, state, pins);
+    if (skips_values && IsReference(TrailerKind(hit.table.trailer))) [[unlikely]] {
+      lookups[i].value = PinnedValues::Skipped(ReferenceOf(hit).size);
+    } else {
+      lookups[i].value = Pin(hit, state, pins);
+    }
     lookups[i].expires_at_ms = hit.expires_at_ms;
     if (TrailerKind(hit.table.trailer) == Kind::kPutMarked) PinnedValues::Mark(*lookups[i].value);
     ++found;
@@ -68,6 +72,7 @@ struct PinnedAnswers {
   std::span<KeyLookup> lookups;
   ReadState& state;
   PinnedValues& pins;
+  bool skips_values = false;
   std::uint64_t found = 0;
 };
 
@@ -287,7 +292,7 @@ Status PointReader::Get(std::string_view key, PointHit* hit, Notes&& notes) {
   FindCandidates(key, candidates);
   if (!SearchMemTables(candidates, hit, notes)) {
     RETURN_IF_ERROR(SearchTables(candidates, 0, hit, notes));
-    if (NeedsValue(*hit) && !skips_values_) [[unlikely]] {
+    if (NeedsValue(*hit)) [[unlikely]] {
       RETURN_IF_ERROR(FollowReference(key, ReferenceOf(*hit), hit, notes));
     }
   }
@@ -507,7 +512,7 @@ Status PointReader::GetMany(std::span<const std::string_view> keys,
 }
 
 void PointReader::LookupMany(std::span<KeyLookup> lookups, ReadState& state) {
-  PinnedAnswers answers{lookups, state, context_.pinned_values};
+  PinnedAnswers answers{lookups, state, context_.pinned_values, skips_values_};
   // If there is only one key, look it up directly. Batching is faster only with several keys, whose
   // CPU cache misses can then overlap.
   if (lookups.size() == 1 && lookups[0].status.ok()) {

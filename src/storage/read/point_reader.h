@@ -97,7 +97,8 @@ class PointReader {
   // Makes a lookup return kBusy if loading its block would exceed `limit`. The limit must outlive
   // the reader.
   void LimitLoads(LoadLimit& limit) { limit_ = &limit; }
-  // Makes Get leave values in value tables unread. PointHit::value is then meaningless.
+  // Makes Get and LookupMany leave values in value tables unread. PointHit::value is then
+  // meaningless for such a value.
   void SkipValues() { skips_values_ = true; }
   // Makes lookups compare expiry times with `now` instead of the database's clock.
   void SetTime(Moment now) { now_ = now; }
@@ -182,8 +183,8 @@ class PointReader {
   }
   // For a reference, this function leaves the encoded reference in hit->value.
   void DecideRareKind(std::string_view stored, PointHit* hit);
-  static bool NeedsValue(const PointHit& hit) {
-    return IsReference(TrailerKind(hit.table.trailer)) && hit.found;
+  bool NeedsValue(const PointHit& hit) const {
+    return IsReference(TrailerKind(hit.table.trailer)) && hit.found && !skips_values_;
   }
   // Replaces the reference in `*hit` with its value. hit->table.trailer stays unchanged.
   template <typename Notes>

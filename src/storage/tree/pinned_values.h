@@ -9,6 +9,7 @@
 // Lifetime: this object outlives the values (see invariant 2 of Engine).
 #pragma once
 
+#include <bit>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,11 @@ class PinnedValues {
   PinnedValue Pin(std::string_view value, BlockRef block) {
     alive_.Add(1);
     return {value, std::move(block).Leak(this), ReleaseBlock};
+  }
+
+  // Returns the empty stand-in for an unread value of `size` bytes (see KeyLookup::value_size).
+  static PinnedValue Skipped(std::uint64_t size) {
+    return {{}, std::bit_cast<void*>(static_cast<std::uintptr_t>(size << 1)), nullptr};
   }
 
   // Makes KeyLookup::marked true for `value`. REQUIRES: Pin returned `value`, and it has no mark.
