@@ -15,7 +15,8 @@
 //
 // Lifetime: only one Db at a time can open a directory for writing. A second Open fails with kBusy
 // and names the process that holds the lock, but OpenReadOnly still works. Destroy all iterators,
-// snapshots, bulk loads, change feeds and pinned values before you close the database.
+// snapshots, bulk loads, change feeds and pinned values, and end all transactions, before you close
+// the database.
 //
 // Errors: methods return errors as values (see result.h). After a failed sync, the database is
 // read-only until it is reopened: reads continue to work, and writes return kShutDown with the
@@ -53,6 +54,7 @@
 #include "beachdb/snapshot.h"
 #include "beachdb/stats.h"
 #include "beachdb/table_file.h"
+#include "beachdb/transaction.h"
 #include "beachdb/write_batch.h"
 
 namespace beachdb {
@@ -120,6 +122,29 @@ struct BatchWrite {
   const WriteBatch* batch = nullptr;  // the batch to write; not modified, so it can be reused
   WriteOptions options = {};          // the write options that apply to this batch
   Status result = {};                 // the outcome of this batch, set by WriteMany
+};
+
+// Selects what a WriteRequest does.
+enum class RequestKind : std::uint8_t {
+  kBatch,   // Db::Write(*batch, options)
+  kAdd,     // Db::Add(key, delta, options)
+  kAppend,  // Db::Append(key, suffix, options)
+  kCommit,  // transaction->Commit(options)
+};
+
+// The input and the result of one request in a call to Db::WriteMixed. The call ignores the input
+// fields that `kind` does not use.
+struct WriteRequest {
+  RequestKind kind = RequestKind::kBatch;
+  const WriteBatch* batch = nullptr;
+  Transaction* transaction = nullptr;  // must belong to the same database
+  std::string_view key = {};
+  std::int64_t delta = 0;
+  std::string_view suffix = {};
+  WriteOptions options = {};
+
+  Status result = {};       // the outcome of this request, set by WriteMixed
+  std::int64_t number = 0;  // the new number after kAdd, or the new length after kAppend
 };
 
 // The input and the result of one key in a call to Db::LookupMany. The caller sets `key`, and the
@@ -281,6 +306,47 @@ class Db {
   // applied index (see WriteOptions). If such a batch fails, all later batches that have an applied
   // index fail too. The errors kConflict and kInvalidArgument do not have this effect.
   void WriteMany(std::span<BatchWrite> writes);
+
+  // Works like WriteMany, but each request may also be an Add, an Append or the commit of a
+  // transaction. Each request sees the effects of the requests before it. An event loop can use
+  // this call to let all of its pending writes share one sync.
+  void WriteMixed(std::span<WriteRequest> requests);
+
+  // Atomically adds `delta` to the number that is stored in `key`, and returns the new number. A
+  // number is stored as decimal text, such as "-42", and a missing key counts as 0. The key keeps
+  // its TTL. Concurrent calls never conflict, and they share syncs like other writes.
+  //
+  // Returns kInvalidArgument and changes nothing if the sum does not fit in a signed 64-bit
+  // integer, or if the value is not such an integer in its shortest form: no spaces, plus sign or
+  // leading zeros are allowed. A value that was written by WriteBatch::PutMarked is refused too.
+  Result<std::int64_t> Add(std::string_view key, std::int64_t delta,
+                           const WriteOptions& options = {});
+
+  // Atomically appends `suffix` to the value of `key`, and returns the new length in bytes. A
+  // missing key counts as empty, and an existing key keeps its TTL. The whole value is written
+  // again, so the cost grows with its length. Returns kInvalidArgument and changes nothing if the
+  // value would become too large, or if it was written by WriteBatch::PutMarked.
+  Result<std::uint64_t> Append(std::string_view key, std::string_view suffix,
+                               const WriteOptions& options = {});
+
+  // Begins a transaction on the current state (see transaction.h). This call never fails or waits.
+  // If the database is closed, the methods of the transaction return kShutDown. On a read-only
+  // handle, only a transaction without writes can commit.
+  Transaction BeginTransaction();
+
+  // Runs `function` in a new transaction, and commits the transaction if the function returns ok.
+  // If the commit conflicts, Transact runs the function again in another transaction, so the
+  // function must be safe to repeat. Returns kConflict after options.max_attempts conflicts.
+  //
+  // If the function returns an error or throws, Transact rolls the transaction back and passes the
+  // error or the exception on without a retry. If the function ends the transaction itself,
+  // Transact returns the function's result.
+  //
+  // The first retries follow a short random backoff. A call that keeps conflicting then gets
+  // priority: other calls of Transact wait for it before they start an attempt, but for at most
+  // 100 ms per attempt. Other kinds of writes never wait for it.
+  Status Transact(const std::function<Status(Transaction&)>& function,
+                  const TransactOptions& options = {});
 
   // Returns a copy of the value of `key`, or an empty optional if the key does not exist or has
   // expired. A read sees every write that was acknowledged before the read began, unless `options`
@@ -507,8 +573,8 @@ class Db {
   // Flushes the memtables, waits for background work, and releases the lock on the directory. Later
   // calls on this handle return kShutDown. No other thread may use the handle during this call.
   //
-  // Returns kBusy and leaves the database open if any iterator, snapshot, bulk load, change feed or
-  // pinned value still exists.
+  // Returns kBusy and leaves the database open if any iterator, snapshot, bulk load, change feed,
+  // pinned value or active transaction still exists.
   //
   // Close succeeds even if the disk is full or an earlier sync failed, because the next Open
   // recovers the unflushed data from the WAL. With LogOwner::kCaller there is no WAL, so a flush

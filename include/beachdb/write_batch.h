@@ -14,8 +14,8 @@
 // nothing is written, and the write returns kConflict. Preconditions always test the state before
 // the batch, regardless of the order in which you added them.
 //
-// Use RequireEqual for compare-and-set. For an optimistic transaction, read from a Snapshot, call
-// RequireUnchanged for every key that you read, and then write the batch.
+// Use RequireEqual for compare-and-set. A Transaction (transaction.h) tracks its reads by itself,
+// and also protects the ranges that it has scanned.
 //
 // A batch has the same encoding in memory, in the write-ahead log and on the network. See
 // docs/reference/formats/batch.md.
