@@ -49,6 +49,7 @@
 #include "beachdb/events.h"
 #include "beachdb/explain.h"
 #include "beachdb/iterator.h"
+#include "beachdb/keyspace.h"
 #include "beachdb/options.h"
 #include "beachdb/result.h"
 #include "beachdb/snapshot.h"
@@ -233,10 +234,11 @@ class Db {
   // be writing to the database at the same time. This call takes no lock and modifies no files; it
   // replays the WAL in memory.
   //
-  // The view never changes. It contains every write that was acknowledged before this call, and
-  // possibly a prefix of the later writes. If the writer uses LogOwner::kCaller, there is no WAL,
-  // so the view contains only the data that has been flushed to tables. The handle keeps all of its
-  // table files open, so their disk space is not freed until it is closed.
+  // The view changes only when you call Refresh. It contains every write that was acknowledged
+  // before this call, and possibly a prefix of the later writes. If the writer uses
+  // LogOwner::kCaller, there is no WAL, so the view contains only the data that has been flushed to
+  // tables. The handle keeps all of its table files open, so their disk space is not freed until it
+  // is refreshed or closed.
   //
   // Methods that would modify the database return kInvalidArgument on this handle. The options
   // create_if_missing and error_if_exists are ignored. Returns kInvalidArgument if the directory
@@ -261,6 +263,30 @@ class Db {
   // Closes the database if it is still open, and prints any error to stderr. Call Close() first if
   // you need to handle that error.
   ~Db();
+
+  // Moves a read-only handle to the current state of the database. Afterwards, the handle sees
+  // every write that was acknowledged before this call, and possibly a prefix of the later writes.
+  // The writer may have been restarted in the meantime. On a handle that can write, which always
+  // sees the current state, the call does nothing.
+  //
+  // The cost is proportional to what has changed. If nothing has changed, the call makes a few
+  // system calls, so a server can call it before every request. Open tables and cached blocks are
+  // kept. Other threads may read during the call and never wait for it. Existing iterators,
+  // snapshots, transactions and pinned values keep their old state, and the files that it needs.
+  //
+  // A write becomes visible here once it is in the WAL, which can be before it is synced. If such a
+  // write then fails, it may disappear again in a later refresh.
+  //
+  // After an error, the handle keeps its old state, and the call can be repeated. Returns kBusy if
+  // the writer kept replacing the files during every attempt to read them. Returns kInvalidArgument
+  // if the database was removed, or was replaced by another database or by an older backup.
+  Status Refresh();
+
+  // Returns the keyspace `name`, a view of the keys that start with `!name!` (see keyspace.h). The
+  // call reads and writes nothing. Returns kInvalidArgument unless the name consists of the ASCII
+  // characters from '#' to '~', which excludes spaces, '!' and '"'. As in abstract-level, any '!'
+  // at the start or the end of the name is ignored.
+  Result<Keyspace> GetKeyspace(std::string_view name);
 
   // Sets `key` to `value`, replacing any earlier value. Returns kInvalidArgument if the key is
   // empty, or if the key or the value is too large.
@@ -583,6 +609,7 @@ class Db {
   Status Close();
 
  private:
+  friend class Keyspace;
   friend class PinnedTables;  // gives backups access to the engine's table files
   explicit Db(std::unique_ptr<Engine> engine);
   std::unique_ptr<Engine> engine_;

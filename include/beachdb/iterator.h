@@ -74,6 +74,7 @@ class Iterator {
   Status status() const;
 
  private:
+  friend class Keyspace;
   std::unique_ptr<DbIterator> impl_;
 };
 

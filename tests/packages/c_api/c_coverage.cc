@@ -26,6 +26,7 @@ const std::map<std::string, std::vector<std::string>>& Prefixes() {
       {"Db", {"beachdb_"}},
       {"Error", {"beachdb_error_"}},
       {"Iterator", {"beachdb_iterator_"}},
+      {"Keyspace", {"beachdb_keyspace_"}},
       {"PinnedValue", {"beachdb_pinned_"}},
       {"Snapshot", {"beachdb_snapshot_"}},
       {"Stats", {"beachdb_stats_"}},
