@@ -136,9 +136,6 @@ class Network {
   virtual Result<std::unique_ptr<Thread>> Start(const char* name, std::function<void()> body) = 0;
   // Waits on a condition variable like CondVar::Wait, but lets the simulation schedule the threads.
   virtual void Wait(Mutex& mu, CondVar& cv) REQUIRES(mu) = 0;
-  // Lets other threads run, and returns true. Returns false if the caller must not poll, because
-  // time does not pass while a thread runs.
-  virtual bool Yield() { return false; }
   virtual Clock& clock() = 0;
 };
 

@@ -365,10 +365,6 @@ class RealNetwork final : public Network {
   }
 
   void Wait(Mutex& mu, CondVar& cv) override REQUIRES(mu) { cv.Wait(mu); }
-  bool Yield() override {
-    std::this_thread::yield();
-    return true;
-  }
   Clock& clock() override { return SystemClock(); }
 };
 

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/try.h"
-#include "daemon/lone_writer.h"
 #include "io/thread_inheritance.h"
 #include "service/evaluator.h"
 #include "service/session/session.h"
@@ -88,23 +87,11 @@ bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, 
 void Workers::RunSequencer(CondVar& wakeup) {
   service::FairQueue taken;
   std::vector<service::PipelineRef> answered;
-  LoneWriter writer;
   has_own_scheduling = true;  // A reactor may bind this thread to its processor.
-  Clock& clock = network_.clock();
   for (IfNone if_none = IfNone::kWait;;) {
-    // The sequencer of a cluster mostly waits for other nodes, and must notice them at once.
-    const bool awaits_client = if_none == IfNone::kWait && service_.cluster == nullptr;
-    for (std::uint64_t now = clock.MonotonicNanos();
-         awaits_client && waiting_count_ == 0 && writer.IsExpected(now) && network_.Yield();) {
-      const std::uint64_t before = std::exchange(now, clock.MonotonicNanos());
-      writer.NoteYield(now - before);
-    }
     if (!Take(taken, service::Proposal::kTurnCommandsMax, if_none, wakeup)) return;
-    if (awaits_client) writer.NoteArrival(clock.MonotonicNanos());
     if_none = step_(taken, answered) ? IfNone::kReturn : IfNone::kWait;
-    if (answered.empty()) continue;
-    writer.NoteAnswered(answered.size(), clock.MonotonicNanos());
-    complete_(answered);
+    if (!answered.empty()) complete_(answered);
   }
 }
 

@@ -8,8 +8,6 @@
 
 #include <gtest/gtest.h>
 
-#include "daemon/lone_writer.h"
-
 namespace beachdb::server_test {
 namespace {
 
@@ -148,26 +146,6 @@ TEST_F(GatheringTest, TheReactorWaitsForTheSequencerOncePerReleaseUntilAClientRe
   loop.now += 10 * service::kMillisecond;
   Serve(0);
   EXPECT_FALSE(gathering.alternates()) << "the writers are gone";
-}
-
-TEST(LoneWriterTest, IsExpectedBrieflyAndOnlyAfterItCameBackQuickly) {
-  constexpr std::uint64_t kPoll = server::LoneWriter::kPollMax;
-  server::LoneWriter writer;
-  std::uint64_t now = service::kSecond;
-  const auto is_expected_after = [&](std::uint64_t absence, std::size_t answered) {
-    writer.NoteAnswered(1, now);
-    writer.NoteArrival(now += absence);
-    writer.NoteAnswered(answered, now += service::kMillisecond);
-    return writer.IsExpected(now);
-  };
-  EXPECT_FALSE(is_expected_after(kPoll, 1));
-  EXPECT_FALSE(is_expected_after(kPoll / 2, 2));
-  EXPECT_TRUE(is_expected_after(kPoll / 2, 1));
-  EXPECT_FALSE(writer.IsExpected(now + kPoll));
-  writer.NoteYield(3 * service::kMillisecond);
-  EXPECT_FALSE(is_expected_after(kPoll / 2, 1)) << "the processors are busy";
-  for (int i = 0; i < server::LoneWriter::kTurnsAfterSlowYield; ++i) writer.NoteAnswered(1, now);
-  EXPECT_TRUE(is_expected_after(kPoll / 2, 1));
 }
 
 }  // namespace
