@@ -113,9 +113,6 @@ class Thread {
   // Lets the thread finish on its own, so that the destructor need not wait for it. The thread must
   // own all that it uses, apart from the network. A network that can be destroyed still joins it.
   virtual void Detach() {}
-  // If `shares` is true, makes the thread run only on the caller's current processor. If it is
-  // false, undoes that (see processor_binding.h). REQUIRES: the thread's body has not returned.
-  virtual void ShareProcessor(bool /*shares*/) {}
 };
 
 class Network {

@@ -27,7 +27,6 @@
 #include "base/try.h"
 #include "io/posix_error.h"
 #include "net/network.h"
-#include "net/processor_binding.h"
 
 namespace beachdb::net {
 namespace {
@@ -294,12 +293,7 @@ class Epoll final : public Poller {
 
 struct PosixThread final : Thread {
   void Detach() override { thread.detach(); }
-  void ShareProcessor(bool shares) override {
-    if (shares) return binding.Bind(thread.native_handle(), ::sched_getcpu());
-    binding.Release(thread.native_handle());
-  }
 
-  ProcessorBinding binding;
   std::jthread thread;
 };
 

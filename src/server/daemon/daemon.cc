@@ -176,8 +176,7 @@ class Daemon {
                   .sink = std::bind_front(&LogWriter::Log, &log_writer_),
                   .ask_to_stop = SignalStop,
                   .usage = UsageOfProcess,
-                  .on_fatal = std::bind_front(&Daemon::EndAtOnce, this),
-                  .processors = Processors()}};
+                  .on_fatal = std::bind_front(&Daemon::EndAtOnce, this)}};
   ServerSite site_{server_.service()};
   HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};

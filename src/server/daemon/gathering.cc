@@ -22,12 +22,6 @@ constexpr std::size_t kManyWriters = 64;
 constexpr std::uint64_t kPause = 100'000;  // nanoseconds
 // An iteration that receives this many commands shows that the clients outrun the reactor.
 constexpr std::size_t kManyCommands = 16;
-// The limits of the load under which the reactor alternates with the sequencer. With fewer writers,
-// large pipelines, slow commands or a slow disk, it is faster to read requests during the turn.
-constexpr std::size_t kAlternatingWritersMin = 32;
-constexpr std::size_t kAlternatingPipelinesMin = 160;  // per period
-constexpr std::size_t kAlternatingBytesMax = 1024;     // per pipeline, on average
-constexpr std::uint64_t kSequencerWait = 500'000;      // nanoseconds
 
 bool WantsSync(const service::Pipeline& pipeline) {
   return pipeline.route == service::Route::kWrite && !pipeline.commands().front().buffered;
@@ -45,8 +39,6 @@ void Gathering::HoldOrRelease(LoopState& loop, std::size_t served) {
     if (!WantsSync(*pipeline)) continue;
     alone = std::exchange(latest_writer_, pipeline->connection) == pipeline->connection;
     period_.writers.set(pipeline->connection % period_.writers.size());
-    ++period_.pipelines;
-    period_.bytes += pipeline->size();
     commands += pipeline->commands().size();
     held_.push_back(std::move(pipeline));
   }
@@ -55,7 +47,6 @@ void Gathering::HoldOrRelease(LoopState& loop, std::size_t served) {
   if (loop.answered > 0 || !loop.outgoing.empty()) {
     period_.has_reads = true;
     writers_ = 0;
-    alternates_ = false;
   }
   const bool many_writers = writers_ >= kManyWriters;
   const bool pauses = many_writers && commands > 0 && commands < kManyCommands;
@@ -63,9 +54,7 @@ void Gathering::HoldOrRelease(LoopState& loop, std::size_t served) {
   const bool half_held = many_writers && 2 * held_.size() >= writers_;
   const bool hold = served > 0 && !alone && !half_held && work_ < kEnoughWork &&
                     loop.now - released_at_ < settings_.gather_time;
-  sequencer_wait_ = 0;
   if (hold || held_.empty()) return;
-  if (alternates_) sequencer_wait_ = std::min<std::uint64_t>(kSequencerWait, settings_.gather_time);
   std::move(held_.begin(), held_.end(), std::back_inserter(loop.outgoing));
   held_.clear();
   released_at_ = loop.now;
@@ -76,9 +65,6 @@ void Gathering::HoldOrRelease(LoopState& loop, std::size_t served) {
 void Gathering::EndPeriod(std::uint64_t now) {
   const bool is_recent = now - period_.began < 2 * kPeriod;
   writers_ = is_recent && !period_.has_reads ? period_.writers.count() : 0;
-  alternates_ = may_alternate_ && settings_.gather_time > 0 && writers_ >= kAlternatingWritersMin &&
-                writers_ < kManyWriters && period_.pipelines >= kAlternatingPipelinesMin &&
-                period_.bytes <= kAlternatingBytesMax * period_.pipelines;
   period_ = {.began = now};
 }
 

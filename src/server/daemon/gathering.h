@@ -16,10 +16,6 @@
 // without watching its sockets. A client's request then does not have to wake the reactor, which
 // can take as long as sending the request.
 //
-// On a machine with one or two processors, a moderate number of writers is served best if the
-// reactor and the sequencer take turns on one processor. The reactor then ignores its sockets after
-// each release, until the sequencer has finished. This is called alternating.
-//
 // Only the thread of the owning reactor may use this class.
 #pragma once
 
@@ -45,24 +41,15 @@ class Gathering {
   // Returns how long the reactor should sleep before it looks at its sockets, in nanoseconds.
   std::uint64_t pause() const { return pause_; }
 
-  // Lets the reactor alternate with the sequencer whenever the load suits that.
-  void AllowAlternating() { may_alternate_ = true; }
-  bool alternates() const { return alternates_; }
-  // Returns how long the reactor should wait for the sequencer before it looks at its sockets, in
-  // nanoseconds.
-  std::uint64_t sequencer_wait() const { return sequencer_wait_; }
-
  private:
   // A Period records which connections wrote during about 10 ms, and whether any client read.
   struct Period {
     std::uint64_t began = 0;
     std::bitset<1024> writers;  // indexed by the connection's ID, so the count is an estimate
     bool has_reads = false;     // includes every request other than a durable write
-    std::size_t pipelines = 0;  // the pipelines of durable writes
-    std::size_t bytes = 0;      // the size of those pipelines
   };
 
-  // Sets writers_ and alternates_ from the current period, and starts the next one.
+  // Sets writers_ from the current period, and starts the next one.
   void EndPeriod(std::uint64_t now);
 
   const service::Settings& settings_;
@@ -76,9 +63,6 @@ class Gathering {
   Period period_;
   std::size_t writers_ = 0;  // the writers of the previous period, or 0 after a read
   std::uint64_t pause_ = 0;
-  bool may_alternate_ = false;
-  bool alternates_ = false;
-  std::uint64_t sequencer_wait_ = 0;
 };
 
 }  // namespace beachdb::server

@@ -98,8 +98,6 @@ void Reactor::Run() {
 std::span<const net::Poller::Ready> Reactor::Wait() {
   const bool is_idle = !has_work_ && broadcasts_.empty();
   if (gathering_.pause() > 0 && is_idle) service_.clock.SleepNanos(gathering_.pause());
-  if (gathering_.sequencer_wait() > 0 && FallAsleep(is_idle))
-    poller_->AwaitWake(gathering_.sequencer_wait());
   const std::uint64_t due = std::min(sweep_at_, timer_at_);
   const std::uint64_t nanos = std::min(
       {gathering_.timeout(), due - std::min(due, loop_.now), service_.tracking->NanosUntilDue()});
@@ -192,7 +190,6 @@ void Reactor::ServeAndFlush() {
   }
   // A cluster batches the writes that arrive while earlier ones are replicated.
   if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
-  if (sequencer_ != nullptr) sequencer_->ShareProcessor(gathering_.alternates());
   if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
   for (Connection* connection : scheduled_) {
     connection->scheduled = false;

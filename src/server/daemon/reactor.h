@@ -44,12 +44,6 @@ class Reactor {
   void SetTimer(std::function<std::uint64_t(std::uint64_t)> timer) { timer_ = std::move(timer); }
   // Sets the sender that answers SYNC. Call it before Run.
   void SetRdbSender(RdbSender& sender) { loop_.rdb_sender = &sender; }
-  // Lets the reactor alternate with the sequencer, which runs on `sequencer` (see gathering.h).
-  // Call it before Run. The thread must not end before Run has returned.
-  void AlternateWith(net::Thread& sequencer) {
-    sequencer_ = &sequencer;
-    gathering_.AllowAlternating();
-  }
   // Runs the event loop. Returns once Stop has been called and all connections of the server are
   // closed.
   void Run();
@@ -101,7 +95,6 @@ class Reactor {
 
   LoopState loop_;
   Gathering gathering_{service_.settings};
-  net::Thread* sequencer_ = nullptr;  // set only by AlternateWith
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> scheduled_;
   std::vector<std::uint64_t> for_next_iteration_;

@@ -169,9 +169,6 @@ Status Server::StartCommitting() {
   });
   RETURN_IF_ERROR(sequencer.StartSequencer(std::bind_front(
       &service::Sequencer::Step, std::make_shared<service::Sequencer>(service_, context_.log))));
-  // On a larger machine, each of the two threads finds a processor of its own.
-  if (context_.processors <= 2 && reactors_.size() == 1)
-    reactors_.front()->AlternateWith(sequencer.sequencer_thread());
   return OkStatus();
 }
 

@@ -51,7 +51,6 @@ struct ServerContext {
   std::function<void(const Error&)> on_fatal = {};
   // Lets tests observe each log entry that a node of a cluster applies.
   std::function<void(const cluster::LogEntry&)> on_applied = {};
-  std::uint64_t processors = 1;  // the number of processors that the process may use
   // Lets tests run a node that presents itself to its peers as an older release.
   std::uint32_t peer_version = cluster::kProtocolVersion;
   Clock* ttl_clock = nullptr;  // Lets tests control the cluster's time apart from all timeouts.

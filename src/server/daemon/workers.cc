@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/try.h"
-#include "io/thread_inheritance.h"
 #include "service/evaluator.h"
 #include "service/session/session.h"
 #include "service/write/proposal.h"
@@ -87,7 +86,6 @@ bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, 
 void Workers::RunSequencer(CondVar& wakeup) {
   service::FairQueue taken;
   std::vector<service::PipelineRef> answered;
-  has_own_scheduling = true;  // A reactor may bind this thread to its processor.
   for (IfNone if_none = IfNone::kWait;;) {
     if (!Take(taken, service::Proposal::kTurnCommandsMax, if_none, wakeup)) return;
     if_none = step_(taken, answered) ? IfNone::kReturn : IfNone::kWait;

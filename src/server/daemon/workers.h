@@ -50,9 +50,6 @@ class Workers {
   // REQUIRES: no thread has started.
   void ReturnWritesTo(Workers& sequencer) { sequencer_ = &sequencer; }
 
-  // Returns the thread that StartSequencer has started. It exists until Stop.
-  net::Thread& sequencer_thread() { return *threads_.front(); }
-
   // Moves the pipelines into the queue, and wakes a thread.
   void Add(std::span<service::PipelineRef> pipelines) EXCLUDES(mu_);
   // Wakes the sequencer thread, so that it notices progress in the commit log.

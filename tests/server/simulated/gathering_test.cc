@@ -3,7 +3,6 @@
 #include "daemon/gathering.h"
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include <gtest/gtest.h>
@@ -24,7 +23,7 @@ struct GatheringTest : testing::Test {
   std::size_t Write(std::uint64_t connection, const service::Command& command = {}) {
     loop.outgoing = {std::make_shared<service::Pipeline>(connection, budget)};
     loop.outgoing[0]->route = service::Route::kWrite;
-    loop.outgoing[0]->Add(command, arguments);
+    loop.outgoing[0]->Add(command, {});
     return Serve(1);
   }
   // Lets this many connections write for a period of 10 ms, and then leaves nothing held.
@@ -35,18 +34,6 @@ struct GatheringTest : testing::Test {
     Write(connections);
   }
 
-  // Lets this many connections write this many pipelines in a period, and returns whether the
-  // reactor then alternates with the sequencer.
-  bool AlternatesAfter(std::uint64_t connections, std::uint64_t pipelines) {
-    loop.now += 10 * service::kMillisecond;
-    for (std::uint64_t i = 0; i < pipelines; ++i) Write(1 + i % connections);
-    Serve(0);
-    loop.now += 10 * service::kMillisecond;
-    Serve(0);
-    return gathering.alternates();
-  }
-
-  std::vector<std::string_view> arguments;
   service::Settings settings;
   service::Budget budget{settings.client_memory};
   server::LoopState loop{.now = service::kSecond};
@@ -107,45 +94,6 @@ TEST_F(GatheringTest, TheReactorPausesOnlyAfterAWriteAmongManyWritersAndNoReader
   settings.gather_time = 0;
   WriteFromMany(64);
   EXPECT_EQ(gathering.pause(), 0u);
-}
-
-TEST_F(GatheringTest, TheReactorAlternatesOnlyAmongAModerateNumberOfFastSmallWriters) {
-  EXPECT_FALSE(AlternatesAfter(50, 200)) << "the server has not allowed it";
-  gathering.AllowAlternating();
-  EXPECT_FALSE(AlternatesAfter(31, 200));
-  EXPECT_TRUE(AlternatesAfter(32, 200));
-  EXPECT_TRUE(AlternatesAfter(63, 200));
-  EXPECT_FALSE(AlternatesAfter(64, 200));
-  EXPECT_FALSE(AlternatesAfter(50, 159));
-  EXPECT_TRUE(AlternatesAfter(50, 160));
-  const std::string value(1024, 'v');
-  arguments = {value};
-  EXPECT_FALSE(AlternatesAfter(50, 200));
-  arguments = {std::string_view(value).substr(0, 512)};
-  EXPECT_TRUE(AlternatesAfter(50, 200));
-  settings.gather_time = 0;
-  EXPECT_FALSE(AlternatesAfter(50, 200));
-}
-
-TEST_F(GatheringTest, TheReactorWaitsForTheSequencerOncePerReleaseUntilAClientReadsOrAllLeave) {
-  gathering.AllowAlternating();
-  ASSERT_TRUE(AlternatesAfter(50, 200));
-  EXPECT_EQ(gathering.sequencer_wait(), 0u) << "nothing was released";
-  EXPECT_EQ(Write(1), 1u);
-  EXPECT_EQ(gathering.sequencer_wait(), 500'000u);
-  EXPECT_EQ(Write(2), 0u);
-  EXPECT_EQ(gathering.sequencer_wait(), 0u) << "the write is still held";
-  settings.gather_time = 1000;
-  EXPECT_EQ(Serve(0), 1u);
-  EXPECT_EQ(gathering.sequencer_wait(), 1000u);
-  Serve(1, 1);
-  EXPECT_FALSE(gathering.alternates()) << "a client has read";
-  EXPECT_EQ(Write(3) + Serve(0), 1u);
-  EXPECT_EQ(gathering.sequencer_wait(), 0u);
-  ASSERT_TRUE(AlternatesAfter(50, 200));
-  loop.now += 10 * service::kMillisecond;
-  Serve(0);
-  EXPECT_FALSE(gathering.alternates()) << "the writers are gone";
 }
 
 }  // namespace
