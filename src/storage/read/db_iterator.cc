@@ -90,7 +90,29 @@ DbIterator::DbIterator(EngineContext& context, ReadStateRef state, Seqno snapsho
   context_.counters.iterators.Add(1);
 }
 
+// In the reverse direction, expires_at and marked read only fields, which MoveSource can set.
+DbIterator::DbIterator(EngineContext& context, std::unique_ptr<IteratorSource> source)
+    : context_(context),
+      snapshot_(0),
+      merge_(std::vector<RunIterator>()),
+      direction_(Direction::kReverse),
+      scan_kind_(ScanKind::kRead),
+      status_(source->status()),
+      source_(std::move(source)) {}
+
+void DbIterator::MoveSource(IteratorSource::Step step, std::string_view target) {
+  valid_ = false;
+  const IteratorSource::Position position = source_->Move(step, target);
+  valid_ = position.valid;
+  key_ = position.key;
+  value_ = position.value;
+  ends_ = position.expires_at;
+  kind_ = position.marked ? Kind::kPutMarked : Kind::kPut;
+  if (!valid_ || !status_.ok()) status_ = source_->status();
+}
+
 DbIterator::~DbIterator() {
+  if (source_ != nullptr) return;
   PayDebts(0);
   // Destroy the iterators inside merge_ before releasing state_, because they point into the
   // memtables and tables that state_ keeps alive.
@@ -155,10 +177,7 @@ bool DbIterator::BeginSeek() {
 bool DbIterator::Shows(std::uint64_t trailer, std::string_view stored, std::string_view* value) {
   const Kind kind = TrailerKind(trailer);
   if (!IsExpiring(kind) && kind != kReference) return false;
-  if (HasTtl(kind, stored)) {
-    if (!now_) now_ = context_.expiry.Now();
-    if (!EndOf(kind, stored).IsAfter(*now_)) return false;
-  }
+  if (HasTtl(kind, stored) && !EndOf(kind, stored).IsAfter(Now())) return false;
   if (IsReference(kind)) {
     reference_ = ReferenceIn(kind, stored);
     reference_seqno_ = TrailerSeqno(trailer);
@@ -361,7 +380,10 @@ void DbIterator::SeekForward(std::string_view target) {
   empty.Note(target, valid_ ? std::min<std::string_view>(end, key_) : end, snapshot_);
 }
 
-void DbIterator::SeekToFirst() { SeekForward(lower_); }
+void DbIterator::SeekToFirst() {
+  if (source_ != nullptr) return MoveSource(IteratorSource::Step::kFirst);
+  SeekForward(lower_);
+}
 
 std::string_view DbIterator::Held(std::string_view target) {
   if (!valid_ || (!BeginsWithin(target, key_) && !BeginsWithin(target, value_))) return target;
@@ -369,6 +391,7 @@ std::string_view DbIterator::Held(std::string_view target) {
 }
 
 void DbIterator::Seek(std::string_view target) {
+  if (source_ != nullptr) return MoveSource(IteratorSource::Step::kSeek, target);
   SeekForward(BelowLower(target) ? lower_ : Held(target));
 }
 
@@ -390,6 +413,7 @@ void DbIterator::Next() {
     done_key_.Assign(key_);
     merge_.CatchUp();
   } else if (direction_ == Direction::kReverse) {
+    if (source_ != nullptr) return MoveSource(IteratorSource::Step::kNext);
     merge_.Seek(done_key_.view(), kLastTrailer);
   } else {
     done_key_.Assign(key_);
@@ -569,6 +593,7 @@ void DbIterator::FindReverse() {
 }
 
 void DbIterator::SeekToLast() {
+  if (source_ != nullptr) return MoveSource(IteratorSource::Step::kLast);
   if (!BeginSeek()) return;
   PayDebts(1);
   if (upper_.empty()) {
@@ -580,6 +605,7 @@ void DbIterator::SeekToLast() {
 }
 
 void DbIterator::SeekForPrev(std::string_view target) {
+  if (source_ != nullptr) return MoveSource(IteratorSource::Step::kSeekForPrev, target);
   target = Held(target);
   if (!BeginSeek()) return;
   if (BeyondUpper(target)) return SeekToLast();
@@ -590,6 +616,7 @@ void DbIterator::SeekForPrev(std::string_view target) {
 
 void DbIterator::Prev() {
   CHECK(valid_);
+  if (source_ != nullptr) return MoveSource(IteratorSource::Step::kPrev);
   if (direction_ == Direction::kForward) {
     done_key_.Assign(key_);
     merge_.SeekForPrev(done_key_.view(), kFirstTrailer);

@@ -41,6 +41,7 @@
 #include "kv/key_buffer.h"
 #include "kv/merging_iterator.h"
 #include "read/deleted_ranges.h"
+#include "read/iterator_source.h"
 #include "read/run_iterator.h"
 #include "read/value_cursor.h"
 #include "tree/engine_context.h"
@@ -53,6 +54,8 @@ class DbIterator {
   // If `memory_only` is true, the iterator fails with kBusy instead of waiting for the device.
   DbIterator(EngineContext& context, ReadStateRef state, Seqno snapshot,
              const IteratorOptions& options, bool memory_only);
+  // Creates an iterator that only forwards its calls to `source`.
+  DbIterator(EngineContext& context, std::unique_ptr<IteratorSource> source);
   ~DbIterator();
   DbIterator(const DbIterator&) = delete;
   DbIterator& operator=(const DbIterator&) = delete;
@@ -74,7 +77,10 @@ class DbIterator {
   }
 
   // Makes value() empty for values in value tables, which are then not read.
-  void SkipValues() { skips_values_ = true; }
+  void SkipValues() {
+    skips_values_ = true;
+    if (source_ != nullptr) source_->SkipValues();
+  }
 
   bool Valid() const { return valid_; }
   std::string_view key() const { return key_; }
@@ -82,7 +88,20 @@ class DbIterator {
   Moment expires_at() const;
   bool marked() const;
   Status status() const { return status_; }
-  std::uint64_t skipped_entries() const { return dead_.Droppable(); }
+  std::uint64_t skipped_entries() const {
+    return source_ != nullptr ? source_->skipped_entries() : dead_.Droppable();
+  }
+
+  // These methods describe the bounds that the options have set. An empty bound is no bound.
+  std::string_view lower() const { return lower_; }
+  std::string_view upper() const { return upper_; }
+  bool BeyondUpper(std::string_view key) const { return !upper_.empty() && key >= upper_; }
+  bool BelowLower(std::string_view key) const { return !lower_.empty() && key < lower_; }
+  // Returns the time that decides, for the whole scan, which values have expired.
+  Moment Now() {
+    if (!now_) now_ = context_.expiry.Now();
+    return *now_;
+  }
 
   // Returns statistics on the work that the iterator has done so far. The caller must fill in the
   // `records` and `nanos` fields of the result.
@@ -165,8 +184,8 @@ class DbIterator {
   // Otherwise, fate_ says why it has none.
   void CountDead(int seen, int hidden, bool shown);
   void CopyValue(std::string_view value);
-  bool BeyondUpper(std::string_view key) const { return !upper_.empty() && key >= upper_; }
-  bool BelowLower(std::string_view key) const { return !lower_.empty() && key < lower_; }
+  // Moves source_, and takes over its position.
+  void MoveSource(IteratorSource::Step step, std::string_view target = {});
   // Marks the iterator as invalid once merge_ has no more entries, and copies the status of merge_.
   void EndOfMerge();
 
@@ -225,6 +244,7 @@ class DbIterator {
   Seqno reference_seqno_ = 0;
   std::unique_ptr<ValueCursor> values_;  // created when the first reference is followed
   Status status_;
+  const std::unique_ptr<IteratorSource> source_;  // nullptr unless the calls are forwarded
 };
 
 }  // namespace beachdb

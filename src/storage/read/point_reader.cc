@@ -60,7 +60,7 @@ struct PinnedAnswers {
     } else {
       lookups[i].value = Pin(hit, state, pins);
     }
-    lookups[i].expires_at_ms = hit.expires_at_ms;
+    lookups[i].expires_at_ms = hit.expires_at.Ms();
     if (TrailerKind(hit.table.trailer) == Kind::kPutMarked) PinnedValues::Mark(*lookups[i].value);
     ++found;
   }
@@ -104,7 +104,7 @@ void PointReader::DecideRareKind(std::string_view stored, PointHit* hit) {
   hit->found = kind == kReference;
   if (!IsExpiring(kind)) return;
   if (!IsReference(kind)) hit->value = ValueBehindExpiry(stored);
-  hit->expires_at_ms = EndOf(kind, stored).Ms();
+  hit->expires_at = EndOf(kind, stored);
   hit->found = !HasTtl(kind, stored);
   if (hit->found) return;
   if (!now_ && context_.expiry.is_callers()) {

@@ -51,7 +51,7 @@ struct PointHit {
   bool found = false;        // true if the key has a live value
   bool in_memtable = false;  // true if `value` points into a memtable, false for a table block
   std::string_view value;
-  std::uint64_t expires_at_ms = 0;  // 0 if the value has no TTL
+  Moment expires_at;  // 0 if the value has no TTL
   // Details of the entry or range tombstone that the lookup found. table.trailer holds its seqno
   // and kind even if it came from a memtable, and is 0 if nothing was found. The other fields of
   // `table` are set only for an entry from a table block.
