@@ -64,6 +64,8 @@ void MemTable::Apply(std::string_view batch, Seqno first_seqno) {
   }
   if (all_ranges_.size() != range_tombstones()) [[unlikely]]
     PublishRanges();
+  if (last_seqno() == 0) first_seqno_.store(first_seqno, std::memory_order_relaxed);
+  last_seqno_.store(seqno - 1, std::memory_order_relaxed);
 }
 
 void MemTable::ApplyRare(const BatchOp& op, Seqno seqno) {

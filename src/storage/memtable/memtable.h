@@ -103,6 +103,9 @@ class MemTable {
   // tombstones, because each range tombstone adds work to every iterator.
   static constexpr std::uint64_t kRangeTombstonesMax = 2048;
   bool empty() const { return entries() == 0 && range_tombstones() == 0; }
+  // These functions return the first and the last seqno that Apply has assigned, or 0 if none.
+  Seqno first_seqno() const { return first_seqno_.load(std::memory_order_relaxed); }
+  Seqno last_seqno() const { return last_seqno_.load(std::memory_order_relaxed); }
   // Returns whether any entry is a put with a TTL.
   bool has_expiring() const { return has_expiring_.load(std::memory_order_relaxed); }
 
@@ -128,6 +131,8 @@ class MemTable {
   Structure structure_;
   std::atomic<std::uint64_t> entries_{0};
   std::atomic<std::uint64_t> tombstones_{0};
+  std::atomic<Seqno> first_seqno_{0};
+  std::atomic<Seqno> last_seqno_{0};
 
   // All range tombstones, in the order in which they were added. Their keys are stored in the
   // arena. Only the writing thread uses this list, while readers use ranges_.

@@ -6,8 +6,8 @@
 #include "base/epoch.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "kv/expiry.h"
 #include "read/point_reader.h"
+#include "write/find_change.h"
 
 namespace beachdb {
 namespace {
@@ -15,6 +15,28 @@ namespace {
 Error Conflict(std::string_view key, const char* what) {
   return Error(Code::kConflict, "key '" + EscapeBytes(key) + "' " + what +
                                     ": nothing was written; read it again, then retry");
+}
+
+Status CompareWithGuard(std::string_view key, const Guard& guard, const KeyState& state,
+                        Seqno seqno) {
+  switch (guard.condition) {
+    case Guard::Condition::kAbsent:
+      if (state.exists) return Conflict(key, "has a value, and must have none");
+      break;
+    case Guard::Condition::kEqual:
+      if (!state.exists) return Conflict(key, "has no value, and must have the expected one");
+      if (state.value != guard.value) return Conflict(key, "has another value");
+      break;
+    case Guard::Condition::kUnchanged:
+      if (seqno > guard.seqno) return Conflict(key, "was written since the snapshot");
+      break;
+    case Guard::Condition::kVersion:
+      if ((state.exists ? seqno : 0) != guard.seqno) {
+        return Conflict(key, "was written, or has expired, since the snapshot");
+      }
+      break;
+  }
+  return OkStatus();
 }
 
 }  // namespace
@@ -47,58 +69,63 @@ Status GuardCheck::Check(std::string_view batch) const {
   return OkStatus();
 }
 
-bool GuardCheck::FindIncluded(std::string_view key, State* state) const {
+const GuardCheck::Written* GuardCheck::FindIncluded(std::string_view key) const {
   const auto found = newest_.find(key);
   const Written* newest = found != newest_.end() ? &found->second : nullptr;
   for (auto range = ranges_.rbegin(); range != ranges_.rend(); ++range) {
     if (newest != nullptr && newest->order > range->order) break;
-    if (range->op.key <= key && key < range->op.value) {
-      newest = &*range;
-      break;
-    }
+    if (range->op.key <= key && key < range->op.value) return &*range;
   }
-  if (newest == nullptr) return false;
-  state->seqno = last_seqno_ + 1 + newest->order;
-  const BatchOp& op = newest->op;
-  state->exists = HasTtl(op.kind, op.value)
-                      ? EndOf(op.kind, op.value).IsAfter(context_.expiry.Now())
-                      : op.kind == Kind::kPut || op.kind == Kind::kPutMarked;
-  state->value = IsExpiring(op.kind) ? ValueBehindExpiry(op.value) : op.value;
-  return true;
+  return newest;
+}
+
+template <typename Use>
+Status GuardCheck::Read(std::string_view key, Needs needs, Use use) const {
+  if (const Written* const included = FindIncluded(key)) {
+    return use(StateAfter(included->op, [this] { return context_.expiry.Now(); }),
+               last_seqno_ + 1 + included->order);
+  }
+  EpochGuard epoch;
+  PointReader reader(context_, epoch, *tree_.Current(), last_seqno_, true);
+  if (needs == Needs::kPresence) reader.SkipValues();
+  PointHit hit;
+  RETURN_IF_ERROR(reader.Get(key, &hit));
+  return use(StateOf(hit), TrailerSeqno(hit.table.trailer));
 }
 
 Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
-  State state;
-  // Declare `epoch`, `reader` and `hit` in this outer scope, because they keep the memory alive
-  // that state.value may point into.
-  EpochGuard epoch;
-  PointReader reader(context_, epoch, *tree_.Current(), last_seqno_, true);
-  PointHit hit;
-  if (!FindIncluded(key, &state)) {
-    if (guard.condition != Guard::Condition::kEqual) reader.SkipValues();
-    RETURN_IF_ERROR(reader.Get(key, &hit));
-    state.exists = hit.found;
-    state.value = hit.value;
-    state.seqno = TrailerSeqno(hit.table.trailer);
+  const Needs needs =
+      guard.condition == Guard::Condition::kEqual ? Needs::kValue : Needs::kPresence;
+  return Read(key, needs, [&](const KeyState& state, Seqno seqno) {
+    return CompareWithGuard(key, guard, state, seqno);
+  });
+}
+
+Status GuardCheck::Check(const ReadCheck& check) const {
+  RETURN_IF_ERROR(check.Finish(context_, tree_, last_seqno_));
+  const ReadSet& reads = check.reads();
+  for (const Written& range : ranges_) {
+    const BatchOp& op = range.op;
+    if (reads.Overlaps(op.key, op.value)) return RangeConflict(op.key, op.value);
   }
-  switch (guard.condition) {
-    case Guard::Condition::kAbsent:
-      if (state.exists) return Conflict(key, "has a value, and must have none");
-      break;
-    case Guard::Condition::kEqual:
-      if (!state.exists) return Conflict(key, "has no value, and must have the expected one");
-      if (state.value != guard.value) return Conflict(key, "has another value");
-      break;
-    case Guard::Condition::kUnchanged:
-      if (state.seqno > guard.seqno) return Conflict(key, "was written since the snapshot");
-      break;
-    case Guard::Condition::kVersion:
-      if ((state.exists ? state.seqno : 0) != guard.seqno) {
-        return Conflict(key, "was written, or has expired, since the snapshot");
-      }
-      break;
+  // Loop over the smaller side, so that a group of many small transactions takes linear time.
+  if (reads.ranges().empty() && reads.keys().size() <= newest_.size()) {
+    for (const std::string_view key : reads.keys()) {
+      if (newest_.contains(key)) return KeyConflict(key);
+    }
+    return OkStatus();
+  }
+  for (const auto& [key, written] : newest_) {
+    if (reads.Contains(key)) return KeyConflict(key);
   }
   return OkStatus();
+}
+
+Status GuardCheck::Resolve(PendingUpdate& pending) const {
+  return Read(pending.update.key, Needs::kValue, [&](const KeyState& state, Seqno) -> Status {
+    ASSIGN_OR_RETURN(pending.number, PutUpdated(pending.update, state, pending.batch));
+    return OkStatus();
+  });
 }
 
 }  // namespace beachdb

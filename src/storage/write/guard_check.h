@@ -1,7 +1,8 @@
 // Checks whether the preconditions (guards) of a batch hold at its position in the commit order.
+// At the same position, it checks the reads of a transaction and computes an Add or an Append.
 //
 // Replaying the same batches, after a crash or on a replica, must give the same results even though
-// compactions ran at different times. A check may therefore depend on the visible value of a key
+// compactions ran at different times. A guard may therefore depend on the visible value of a key
 // and on its seqno, which compactions preserve. It must not depend on anything that a compaction
 // may drop, such as tombstones, older versions and expired values.
 //
@@ -23,6 +24,9 @@
 #include "kv/batch_format.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
+#include "write/key_state.h"
+#include "write/read_check.h"
+#include "write/value_update.h"
 
 namespace beachdb {
 
@@ -39,15 +43,12 @@ class GuardCheck {
   // with the key in the message. If a key cannot be read, returns the error from that read.
   Status Check(std::string_view batch) const;
 
+  // Returns OK if nothing that a transaction has read has changed, and kConflict otherwise.
+  Status Check(const ReadCheck& check) const;
+  // Fills in the batch and the number of `pending` from the current state of its key.
+  Status Resolve(PendingUpdate& pending) const;
+
  private:
-  // The state of one key just before the batch that is being checked.
-  struct State {
-    bool exists = false;
-    std::string_view value;
-    // The seqno of the key's newest version. For a deleted key, this is the seqno of its tombstone,
-    // unless a compaction has dropped that tombstone.
-    Seqno seqno = 0;
-  };
   // An operation from an earlier batch of the commit group, and its position among all operations
   // of that group.
   struct Written {
@@ -55,8 +56,16 @@ class GuardCheck {
     std::size_t order;
   };
 
+  enum class Needs : std::uint8_t { kValue, kPresence };
+
   Status CheckGuard(std::string_view key, const Guard& guard) const;
-  bool FindIncluded(std::string_view key, State* state) const;
+  // Returns the newest included operation that affects `key`, or nullptr.
+  const Written* FindIncluded(std::string_view key) const;
+  // Calls `use` with the state of `key` and the seqno of its newest version, and returns the
+  // result. For a deleted key, that is the seqno of its tombstone, unless a compaction has dropped
+  // it.
+  template <typename Use>
+  Status Read(std::string_view key, Needs needs, Use use) const;
 
   EngineContext& context_;
   const LsmTree& tree_;

@@ -39,6 +39,11 @@ bool FailedLocally(const Writer& writer) {
   return code != Code::kConflict && code != Code::kInvalidArgument;
 }
 
+// Returns true if the writer's outcome depends on the data at its position in the commit order.
+bool DependsOnData(const Writer& writer) {
+  return writer.reads != nullptr || writer.update != nullptr || HasGuards(writer.batch);
+}
+
 // Corrects the results of batches that were rejected because of a write that later failed.
 //
 // A batch's preconditions and applied index are checked on the assumption that the earlier batches
@@ -53,8 +58,9 @@ void RetractRejections(Writer* writers, std::uint64_t applied) {
       applied = std::max(applied, writer->applied_index);
     } else if (FailedLocally(*writer)) {
       failure = &writer->result;
-    } else if (failure != nullptr && (writer->result.error().code() == Code::kConflict ||
-                                      writer->applied_index > applied)) {
+    } else if (failure != nullptr &&
+               (writer->result.error().code() == Code::kConflict || writer->update != nullptr ||
+                writer->applied_index > applied)) {
       writer->result = *failure;
     }
   }
@@ -262,7 +268,7 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
     if (writer->kind == WriterKind::kFlush) group.flush = true;
     if (writer->kind == WriterKind::kSync) group.sync = true;
     if (writer->kind != WriterKind::kBatch) continue;
-    if (writer->applied_index != 0 || HasGuards(writer->batch) || guards.has_value()) [[unlikely]] {
+    if (writer->applied_index != 0 || DependsOnData(*writer) || guards.has_value()) [[unlikely]] {
       // RefuseLaterIndexes has already failed this batch, because an earlier one failed.
       if (!writer->result.ok()) continue;
       writer->result = health_.Survive([&] { return Admit(*writer, group, guards); });
@@ -315,8 +321,7 @@ Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   return OkStatus();
 }
 
-Status WritePath::Admit(const Writer& writer, const Group& group,
-                        std::optional<GuardCheck>& guards) {
+Status WritePath::Admit(Writer& writer, const Group& group, std::optional<GuardCheck>& guards) {
   // Fail before checking preconditions if the database is read-only. After a failed sync, the
   // memtable holds writes that never became visible, and a precondition must not be evaluated
   // against them.
@@ -326,16 +331,24 @@ Status WritePath::Admit(const Writer& writer, const Group& group,
                                              " is not above the last one, " +
                                              std::to_string(group.applied_index));
   }
-  if (HasGuards(writer.batch)) {
+  if (DependsOnData(writer)) {
     if (!guards.has_value()) {
       guards.emplace(context_, tree_, last_seqno_);
       for (const Writer* earlier = group.writers; earlier != &writer; earlier = earlier->next) {
         if (earlier->count > 0) guards->Include(earlier->batch);
       }
     }
-    RETURN_IF_ERROR(guards->Check(writer.batch));
+    if (HasGuards(writer.batch)) RETURN_IF_ERROR(guards->Check(writer.batch));
+    if (writer.reads != nullptr) RETURN_IF_ERROR(guards->Check(*writer.reads));
+    if (writer.update != nullptr) {
+      RETURN_IF_ERROR(guards->Resolve(*writer.update));
+      writer.batch = writer.update->batch.bytes();
+      writer.count = 1;
+      const char* put = writer.batch.data() + kBatchHeaderSize;
+      if (TakeBatchOp(put).kind == Kind::kPutExpiringMs) ExpectFeatures(kFeatureMillisecondTtl);
+    }
   }
-  if (guards.has_value()) guards->Include(writer.batch);
+  if (guards.has_value() && writer.next != nullptr) guards->Include(writer.batch);
   return OkStatus();
 }
 
@@ -464,6 +477,8 @@ void WritePath::Publish(const Group& group, Status outcome) {
   if (outcome.ok() && group.batches > 0) {
     if (group.sync) durable_seqno_.store(group.last_seqno, std::memory_order_relaxed);
     applied_index_.store(group.applied_index, std::memory_order_release);
+    if (watches_.any()) [[unlikely]]
+      watches_.Show(group.writers, group.last_seqno - group.operations, group.last_seqno);
     context_.snapshots.Publish(group.last_seqno);
     if (context_.retained_logs.enabled()) [[unlikely]] {
       context_.retained_logs.NoteCommit(tree_.active().log.get(), group.operations,

@@ -2,7 +2,8 @@
 // the commit lock and runs these steps for the whole group (CommitGroup):
 //
 //   Collect            Installs ingested tables first, and then rejects the batches whose
-//                      preconditions do not hold.
+//                      preconditions do not hold and the transactions that conflict. Turns each
+//                      Add and Append into a put.
 //   MakeRoom           Stalls the group if flushes or compactions are lagging, seals a full
 //                      memtable, and gives the new one a WAL file (write_path_room.cc). On a full
 //                      disk, only deletions continue (RefuseAllButDeletions).
@@ -55,6 +56,7 @@
 #include "tree/lsm_tree.h"
 #include "wal/log_files.h"
 #include "write/guard_check.h"
+#include "write/read_check.h"
 #include "write/write_queue.h"
 
 namespace beachdb {
@@ -101,6 +103,7 @@ class WritePath {
   // disk.
   Status HoldReserveForLoad();
 
+  ReadWatches& watches() { return watches_; }
   bool poisoned() const { return health_.poisoned(); }
   std::uint64_t applied_index() const { return applied_index_.load(std::memory_order_acquire); }
 
@@ -127,10 +130,10 @@ class WritePath {
   Group Collect(WaitFor wait);
   void InstallAllTables(const Group& group);
   Status InstallTables(std::vector<FileMetadata>& tables);
-  // Checks the writer's applied index and preconditions, and returns OK if its batch may be
-  // committed. `guards` holds the precondition checker for the commit group. This function creates
-  // the checker when it sees the first batch with preconditions.
-  Status Admit(const Writer& writer, const Group& group, std::optional<GuardCheck>& guards);
+  // Checks the writer's applied index, preconditions and reads, and returns OK if its batch may be
+  // committed. For an Add or an Append, it computes the batch. `guards` holds the checker for the
+  // commit group, which this function creates for the first writer that depends on the data.
+  Status Admit(Writer& writer, const Group& group, std::optional<GuardCheck>& guards);
   // Makes space for the group, appends it to the WAL, and inserts it into the memtable.
   Status Store(Group& group);
   // Makes the database read-only if the active WAL file was removed or replaced. Checks the file
@@ -217,6 +220,7 @@ class WritePath {
   LogFiles* const logs_;
   const std::uint64_t recovered_runs_;  // the number of memtables that recovery left unflushed
   WriteQueue queue_;
+  ReadWatches watches_;
 
   // The commit lock protects the following fields.
   Seqno last_seqno_;          // the last seqno assigned

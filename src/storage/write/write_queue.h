@@ -50,6 +50,9 @@
 
 namespace beachdb {
 
+class ReadCheck;
+struct PendingUpdate;
+
 enum class WriterKind : std::uint8_t {
   kBatch,
   kSync,    // Makes all earlier writes durable.
@@ -67,6 +70,8 @@ struct Writer {
   Durability durability = Durability::kSync;
   std::uint64_t applied_index = 0;
   std::vector<FileMetadata>* tables = nullptr;  // only for kIngest
+  ReadCheck* reads = nullptr;       // if set, the batch commits only if these reads are still valid
+  PendingUpdate* update = nullptr;  // if set, the leader computes `batch` and `count` from it
 
   Seqno first_seqno = 0;  // the seqno of the batch's first operation; set by the group's leader
   Status result;          // the result of the write; set by the group's leader

@@ -1,0 +1,124 @@
+#include "write/find_change.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "base/epoch.h"
+#include "base/hash.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "read/level_run.h"
+
+namespace beachdb {
+namespace {
+
+Status CheckTombstone(const RangeTombstone& tombstone, const ReadSet& reads, Seqno since) {
+  if (tombstone.seqno <= since || !reads.Overlaps(tombstone.begin, tombstone.end)) return {};
+  return RangeConflict(tombstone.begin, tombstone.end);
+}
+
+template <typename Entries>
+Status FindChangeInRange(Entries& entries, const ScannedRange& range, Seqno since) {
+  if (range.begin.empty()) {
+    entries.SeekToFirst();
+  } else {
+    entries.Seek(range.begin, SeekTrailer(kMaxSeqno));
+  }
+  for (; entries.Valid() && range.EndsAfter(entries.user_key()); entries.Next()) {
+    if (TrailerSeqno(entries.trailer()) > since) return KeyConflict(entries.user_key());
+  }
+  return entries.status();
+}
+
+bool IsWrittenAfter(const MemTable& table, std::string_view key, Seqno since) {
+  MemHit hit;
+  if (table.MayContain(Hash64(key)) && table.Get(key, kMaxSeqno, &hit) &&
+      TrailerSeqno(hit.trailer) > since) {
+    return true;
+  }
+  if (table.range_tombstones() == 0) return false;
+  const EpochGuard guard;
+  const RangeSet* const ranges = table.ranges();
+  return ranges != nullptr && ranges->Covering(key, kMaxSeqno) > since;
+}
+
+Status FindChangeInMemTable(const MemTable& table, const ReadSet& reads, Seqno since) {
+  if (table.last_seqno() <= since) return OkStatus();
+  for (const std::string_view key : reads.keys()) {
+    if (IsWrittenAfter(table, key, since)) return KeyConflict(key);
+  }
+  if (reads.ranges().empty()) return OkStatus();
+  std::vector<RangeTombstone> tombstones;
+  table.AppendRanges(tombstones);
+  for (const RangeTombstone& tombstone : tombstones) {
+    RETURN_IF_ERROR(CheckTombstone(tombstone, reads, since));
+  }
+  MemTable::Iterator entries(table);
+  for (const ScannedRange& range : reads.ranges()) {
+    RETURN_IF_ERROR(FindChangeInRange(entries, range, since));
+  }
+  return OkStatus();
+}
+
+Status FindChangeInTable(const LevelView& level, std::size_t index, const ReadSet& reads,
+                         Seqno since) {
+  TableSlot& slot = *level.tables()[index];
+  const FileMetadata& file = slot.file();
+  if (file.largest_seqno <= since) return OkStatus();
+  if (!reads.Overlaps(file.smallest, file.largest) && !reads.Contains(file.largest)) return {};
+  ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, slot.Open());
+  for (std::size_t i = 0; i < table->ranges().size(); ++i) {
+    RETURN_IF_ERROR(CheckTombstone(table->ranges()[i], reads, since));
+  }
+  LevelIterator<LevelRun> entries(LevelRun(level, index, index + 1, false), ScanKind::kNoFill);
+  const auto keys = reads.keys();
+  for (auto key = std::lower_bound(keys.begin(), keys.end(), file.smallest);
+       key != keys.end() && *key <= file.largest; ++key) {
+    if (!table->MayContain(Hash64(*key))) continue;
+    entries.Seek(*key, SeekTrailer(kMaxSeqno));
+    RETURN_IF_ERROR(entries.status());
+    if (entries.Valid() && entries.user_key() == *key && TrailerSeqno(entries.trailer()) > since) {
+      return KeyConflict(*key);
+    }
+  }
+  for (const ScannedRange& range : reads.ranges()) {
+    if (range.begin > file.largest) break;
+    if (range.EndsAfter(file.smallest)) RETURN_IF_ERROR(FindChangeInRange(entries, range, since));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Status FindChange(const ReadState& state, const ReadSet& reads, Seqno since) {
+  for (std::size_t i = 0; i <= state.waiting.size(); ++i) {
+    const MemTable& table = i == 0 ? *state.active : *state.waiting[i - 1];
+    RETURN_IF_ERROR(FindChangeInMemTable(table, reads, since));
+    // The remaining memtables and all tables are older than this memtable's first write.
+    if (const Seqno first = table.first_seqno(); first != 0 && first <= since + 1) return {};
+  }
+  for (const LevelView& level : state.levels) {
+    for (std::size_t i = 0; i < level.tables().size(); ++i) {
+      RETURN_IF_ERROR(FindChangeInTable(level, i, reads, since));
+    }
+  }
+  return OkStatus();
+}
+
+Error ReadConflict(std::string_view what) {
+  return {Code::kConflict, "the transaction's reads are out of date, because " + std::string(what) +
+                               ": nothing was written; run the transaction again"};
+}
+
+Error KeyConflict(std::string_view key) {
+  return ReadConflict("key '" + EscapeBytes(key) + "' was written");
+}
+
+Error RangeConflict(std::string_view begin, std::string_view end) {
+  return ReadConflict("the keys from '" + EscapeBytes(begin) + "' to '" + EscapeBytes(end) +
+                      "' were deleted");
+}
+
+}  // namespace beachdb
