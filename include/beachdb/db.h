@@ -366,7 +366,7 @@ class Db {
   //
   // If the function returns an error or throws, Transact rolls the transaction back and passes the
   // error or the exception on without a retry. If the function ends the transaction itself,
-  // Transact returns the function's result.
+  // Transact returns the function's result. The function must not close the database.
   //
   // The first retries follow a short random backoff. A call that keeps conflicting then gets
   // priority: other calls of Transact wait for it before they start an attempt, but for at most

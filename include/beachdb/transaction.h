@@ -32,7 +32,7 @@
 // Limits: the writes must fit in one batch (kMaxBatchSize). Each key that is read is kept in
 // memory, but a scan keeps only the two ends of the range that it has covered.
 //
-// Errors: a call that fails changes nothing, and the transaction stays active. The exception is
+// Errors: a call that fails writes nothing, and the transaction stays active. The exception is
 // Commit, which always ends the transaction. Calls after the end return kInvalidArgument.
 #pragma once
 
@@ -52,7 +52,7 @@
 
 namespace beachdb {
 
-class TransactionState;
+class ActiveTransaction;
 
 // Options for Db::Transact.
 struct TransactOptions {
@@ -91,8 +91,8 @@ class Transaction {
   //
   // The iterator may outlive the transaction, and then keeps showing the same view, even after a
   // rollback. Like any iterator, it must be destroyed before the database is closed. This call
-  // never fails, but Iterator::status() returns kInvalidArgument if the transaction had already
-  // ended or if `options` names a snapshot.
+  // never fails, but Iterator::status() returns kShutDown if the transaction had already ended, and
+  // kInvalidArgument if `options` names a snapshot.
   Iterator NewIterator(const ScanOptions& options = {});
 
   // These methods work like the methods of WriteBatch with the same names.
@@ -125,12 +125,12 @@ class Transaction {
 
  private:
   friend class Db;
-  Transaction(std::unique_ptr<TransactionState> state, Status never_began);
+  Transaction(std::unique_ptr<ActiveTransaction> state, Status never_began);
   // Returns the reason why the transaction cannot be used, or ok if it can.
   Status Check() const;
 
-  std::unique_ptr<TransactionState> state_;  // nullptr unless the transaction is active
-  Status never_began_;                       // an error if the database was not open
+  std::unique_ptr<ActiveTransaction> state_;  // nullptr unless the transaction is active
+  Status never_began_;                        // an error if the database was not open
 };
 
 }  // namespace beachdb

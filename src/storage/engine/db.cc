@@ -365,7 +365,7 @@ Status Iterator::status() const {
   if (impl_ != nullptr) return impl_->status();
   return Error(Code::kShutDown,
                "the database was closed, or this process was forked after opening it: open it "
-               "again in this process");
+               "again in this process (or the iterator's transaction had already ended)");
 }
 
 }  // namespace beachdb

@@ -208,7 +208,7 @@ Status Engine::Close() {
   if (in_use()) {
     return Error(Code::kBusy,
                  "iterators, pinned values, bulk loads or snapshots are still alive: destroy them "
-                 "before closing the database");
+                 "before closing the database, and end all transactions");
   }
   if (read_only_ != nullptr) return OkStatus();
   context_.idle.Stop();
@@ -271,15 +271,6 @@ Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
 
 // ---- writes -------------------------------------------------------------------------------------
 
-inline void Engine::Fill(Writer& writer, std::string_view batch, std::uint32_t count,
-                         const WriteOptions& options) const {
-  writer.batch = batch;
-  writer.count = count;
-  // A database without a WAL has nothing to sync, so all of its writes are buffered.
-  writer.durability = logs_ != nullptr ? options.durability : Durability::kBuffered;
-  writer.applied_index = options.applied_index;
-}
-
 void Engine::ExpectFeaturesOf(const WriteBatch& batch) {
   write_path_->ExpectFeatures((batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
                               (batch.has_marked_put() ? kFeatureMarkedPut : 0) |
@@ -310,24 +301,28 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
     Fill(writers[count++], write.batch->bytes(), write.batch->count(), write.options);
   }
   if (count == 0) return;
-  write_path_->WriteMany(std::span(writers).first(count));
+  Submit(std::span(writers).first(count));
   count = 0;
   for (BatchWrite& write : writes) {
-    if (!takes_part(write)) continue;
-    Writer& writer = writers[count++];
-    write.result = std::move(writer.result);
-    if (write.result.ok()) continue;
+    if (takes_part(write)) write.result = std::move(writers[count++].result);
+  }
+}
+
+void Engine::Submit(std::span<Writer> writers) {
+  write_path_->WriteMany(writers);
+  for (Writer& writer : writers) {
+    if (writer.result.ok()) continue;
     // Adjust the error code so that it tells the caller whether the batch may have been applied.
     // kNoSpace and kBusy guarantee that the batch was not applied. A batch that was assigned a
     // sequence number may have reached the WAL, so kNoSpace is changed to kIoError. A batch without
     // a sequence number was certainly not applied, so kIoError is changed to kBusy, which tells the
     // caller to retry. The exception is a database that has become read-only, where a retry cannot
     // succeed and kIoError is kept.
-    const Error& error = write.result.error();
+    const Error& error = writer.result.error();
     if (writer.first_seqno != 0) {
-      if (error.code() == Code::kNoSpace) write.result = Error(Code::kIoError, error.message());
+      if (error.code() == Code::kNoSpace) writer.result = Error(Code::kIoError, error.message());
     } else if (error.code() == Code::kIoError && !write_path_->poisoned()) {
-      write.result = Error(Code::kBusy, error.message());
+      writer.result = Error(Code::kBusy, error.message());
     }
   }
 }

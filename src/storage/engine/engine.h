@@ -33,6 +33,7 @@
 #include "engine/integrity_check.h"
 #include "engine/pinned_tables.h"
 #include "engine/read_only_environment.h"
+#include "engine/retry_queue.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
 #include "tree/table_cache.h"
@@ -65,6 +66,15 @@ class Engine {
     return Write(batch.bytes(), batch.count(), options);
   }
   void WriteMany(std::span<BatchWrite> writes);
+  // These two methods make `writer` commit a batch or an update, and leave it unchanged after an
+  // error. They are defined in mixed_writes.cc.
+  Status PrepareBatch(Writer& writer, const WriteBatch& batch, const WriteOptions& options);
+  Status PrepareUpdate(Writer& writer, PendingUpdate& pending, const WriteOptions& options);
+  // Commits prepared writers. Several writers share one group, and each gets its result with the
+  // error codes of Db::WriteMany.
+  Status Submit(Writer& writer) { return write_path_->Write(writer); }
+  void Submit(std::span<Writer> writers);
+  RetryQueue& retries() { return retries_; }
   Status SyncWal();
   Status Flush();
   Status CompactRange(std::string_view from, std::string_view to);
@@ -128,6 +138,8 @@ class Engine {
   bool in_use() const;
 
  private:
+  friend class ActiveTransaction;
+
   Engine(const std::string& directory, std::shared_ptr<FileSystem> entered, const Options& options);
   Engine(const std::string& directory, const Options& options,
          std::unique_ptr<ReadOnlyEnvironment> read_only);
@@ -139,7 +151,13 @@ class Engine {
   // Returns an error unless the database writes a WAL.
   Status CheckHasWal() const;
   void Fill(Writer& writer, std::string_view batch, std::uint32_t count,
-            const WriteOptions& options) const;
+            const WriteOptions& options) const {
+    writer.batch = batch;
+    writer.count = count;
+    // A database without a WAL has nothing to sync, so all of its writes are buffered.
+    writer.durability = logs_ != nullptr ? options.durability : Durability::kBuffered;
+    writer.applied_index = options.applied_index;
+  }
   static Status CheckKey(std::string_view key);
   // Returns the set of memtables and tables that a read must search, and stores the sequence number
   // to read at in `*snapshot`. The set is loaded before the sequence number (read_state.h explains
@@ -160,6 +178,7 @@ class Engine {
   const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr if the database is writable
   EngineContext context_;
   Found found_;
+  RetryQueue retries_{context_.clock};
   std::unique_ptr<FileLock> lock_;
   // A lock on the IDENTITY file. It keeps other processes from opening the database for writing
   // even if the LOCK file is deleted.

@@ -1,0 +1,130 @@
+#include "engine/active_transaction.h"
+
+#include <utility>
+
+#include "base/epoch.h"
+#include "base/try.h"
+#include "read/point_reader.h"
+#include "write/key_state.h"
+
+namespace beachdb {
+namespace {
+
+// Searching a batch of up to this many operations is faster than building an index.
+constexpr std::uint32_t kUnindexedWritesMax = 32;
+
+}  // namespace
+
+TransactionView& ActiveTransaction::CurrentView() {
+  if (view_ == nullptr) {
+    view_ = std::make_shared<TransactionView>();
+    view_->reads = &reads_;
+  }
+  view_->writes.CatchUp(writes_.bytes());
+  return *view_;
+}
+
+std::optional<BatchOp> ActiveTransaction::OwnWrite(std::string_view key) {
+  if (writes_.count() > kUnindexedWritesMax) return CurrentView().writes.At(key, kMaxSeqno);
+  std::optional<BatchOp> newest;
+  BatchReader reader(writes_.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kDeleteRange ? op.key <= key && key < op.value : op.key == key) {
+      newest = op;
+    }
+  }
+  return newest;
+}
+
+KeyState ActiveTransaction::StateAfterOwn(const BatchOp& op) const {
+  return StateAfter(op, [this] { return engine_.context_.expiry.Now(); });
+}
+
+template <typename T, typename Use>
+Result<T> ActiveTransaction::Read(std::string_view key, Use use) {
+  RETURN_IF_ERROR(Engine::CheckKey(key));
+  if (const std::optional<BatchOp> own = OwnWrite(key)) return use(StateAfterOwn(*own));
+  EpochGuard guard;
+  Seqno seqno = 0;
+  const ReadState* const state = engine_.StateFor({.snapshot = &snapshot_}, &seqno);
+  PointHit hit;
+  PointReader reader(engine_.context_, guard, *state, seqno, true);
+  RETURN_IF_ERROR(reader.Get(key, &hit));
+  reads_.AddKey(key);
+  if (hit.found) reads_.AddExpiry(hit.expires_at);
+  return use(StateOf(hit));
+}
+
+Result<bool> ActiveTransaction::Get(std::string_view key, std::string* value) {
+  return Read<bool>(key, [value](const KeyState& state) {
+    if (state.exists) value->assign(state.value);
+    return state.exists;
+  });
+}
+
+Result<std::int64_t> ActiveTransaction::Update(const ValueUpdate& update) {
+  return Read<std::int64_t>(
+      update.key, [&](const KeyState& state) { return PutUpdated(update, state, writes_); });
+}
+
+Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
+    std::span<const std::string_view> keys) {
+  std::vector<std::optional<std::string>> values(keys.size());
+  std::vector<KeyLookup> lookups;
+  std::vector<std::size_t> places;  // the index in `keys` of each lookup
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    RETURN_IF_ERROR(Engine::CheckKey(keys[i]));
+    if (const std::optional<BatchOp> own = OwnWrite(keys[i])) {
+      if (const KeyState state = StateAfterOwn(*own); state.exists) values[i].emplace(state.value);
+    } else {
+      lookups.push_back({keys[i]});
+      places.push_back(i);
+    }
+  }
+  engine_.LookupBounded(lookups, {.snapshot = &snapshot_}, UINT64_MAX, 0);
+  for (const KeyLookup& lookup : lookups) RETURN_IF_ERROR(lookup.status);
+  for (std::size_t i = 0; i < lookups.size(); ++i) {
+    KeyLookup& lookup = lookups[i];
+    std::optional<std::string>& value = values[places[i]];
+    if (lookup.expires_at_ms == UINT64_MAX) {
+      // The expiry time is too large for milliseconds. Only a single read reports it exactly.
+      ASSIGN_OR_RETURN(const bool found, Get(lookup.key, &value.emplace()));
+      if (!found) value.reset();
+      continue;
+    }
+    reads_.AddKey(lookup.key);
+    reads_.AddExpiry(Moment::OfMs(lookup.expires_at_ms));
+    if (lookup.value.has_value()) value.emplace(lookup.value->view());
+    lookup.value.reset();
+  }
+  return values;
+}
+
+Iterator ActiveTransaction::NewIterator(const ScanOptions& options) {
+  Status refusal;
+  if (options.snapshot != nullptr) {
+    refusal = Error(Code::kInvalidArgument,
+                    "a transaction scans its own view: remove the snapshot from the options");
+  }
+  CurrentView();
+  auto stored = engine_.OpenIterator({{.snapshot = &snapshot_, .fill_cache = options.fill_cache},
+                                      options.lower,
+                                      options.upper,
+                                      options.prefix});
+  return Iterator(std::make_unique<DbIterator>(
+      engine_.context_,
+      std::make_unique<TransactionIterator>(std::move(stored), view_, std::move(refusal))));
+}
+
+Result<bool> ActiveTransaction::PrepareCommit(Writer& writer, const WriteOptions& options) {
+  if (writes_.empty() && options.applied_index == 0) return false;
+  RETURN_IF_ERROR(engine_.PrepareBatch(writer, writes_, options));
+  if (writes_.empty()) return true;
+  reads_.Seal();
+  if (reads_.keys().empty() && reads_.ranges().empty()) return true;
+  writer.reads = &check_.emplace(reads_, snapshot_.seqno());
+  check_->Prepare(engine_.context_, *engine_.tree_, engine_.write_path_->watches());
+  return true;
+}
+
+}  // namespace beachdb

@@ -1,0 +1,102 @@
+// Tests Db::Add and Db::Append on one thread.
+#include <atomic>
+#include <cstdint>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "beachdb/db.h"
+#include "engine/db_test_util.h"
+
+namespace beachdb::value_update_test {
+namespace {
+
+using ValueUpdateTest = test::DbTest;
+
+TEST_F(ValueUpdateTest, AddAcceptsOnlyTheShortestDecimalTextAndNeverOverflows) {
+  const struct {
+    const char* stored;
+    std::int64_t delta;
+    const char* sum;  // nullptr if the call must fail
+  } cases[] = {{"0", -5, "-5"},
+               {"-5", 5, "0"},
+               {"9223372036854775806", 1, "9223372036854775807"},
+               {"-9223372036854775808", INT64_MAX, "-1"},
+               {"9223372036854775807", 1, nullptr},
+               {"-1", INT64_MIN, nullptr},
+               {"9223372036854775808", -1, nullptr},
+               {"", 1, nullptr},
+               {"-", 1, nullptr},
+               {"-0", 1, nullptr},
+               {"01", 1, nullptr},
+               {"+1", 1, nullptr},
+               {" 1", 1, nullptr},
+               {"1.0", 1, nullptr}};
+  Db db = Db::OpenInMemory(Quiet()).value();
+  for (const auto& c : cases) {
+    SCOPED_TRACE(c.stored);
+    ASSERT_TRUE(db.Put("n", c.stored).ok());
+    const Result<std::int64_t> sum = db.Add("n", c.delta);
+    EXPECT_EQ(sum.ok() ? std::to_string(*sum) : CodeName(sum.error().code()),
+              c.sum != nullptr ? c.sum : CodeName(Code::kInvalidArgument));
+    EXPECT_EQ(db.Get("n").value(), c.sum != nullptr ? c.sum : c.stored);
+  }
+  EXPECT_EQ(db.Add("missing", 7).value(), 7);
+  EXPECT_FALSE(db.Add("", 1).ok());
+}
+
+TEST_F(ValueUpdateTest, TheTtlStaysUntilItExpires) {
+  std::atomic<std::uint64_t> now = 100'000;
+  Db db = Open();
+  ASSERT_TRUE(db.SetClockMs([&now] { return now.load(); }).ok());
+  const auto expiry_of = [&](const char* key) {
+    KeyLookup lookup{key};
+    db.LookupMany({&lookup, 1});
+    return lookup.expires_at_ms;
+  };
+  const std::string large(100'000, 'x');
+  ASSERT_TRUE(db.PutExpiring("n", "1", 200).ok() && db.PutExpiringMs("s", large, 199'999).ok());
+  ASSERT_TRUE(db.Flush().ok());
+  EXPECT_EQ(db.Add("n", 1).value(), 2);
+  EXPECT_EQ(db.Append("s", "y").value(), large.size() + 1);
+  EXPECT_EQ(db.Get("s").value(), large + "y");
+  EXPECT_EQ(expiry_of("n"), 200'000u);
+  EXPECT_EQ(expiry_of("s"), 199'999u);
+  now = 200'000;
+  EXPECT_EQ(db.Add("n", 1).value(), 1);
+  EXPECT_EQ(db.Append("s", "z").value(), 1u);
+  EXPECT_EQ(expiry_of("n") + expiry_of("s"), 0u);
+}
+
+TEST_F(ValueUpdateTest, AMarkedValueIsRefused) {
+  Db db = Open();
+  ASSERT_TRUE(BatchBuilder().PutMarked("m", "1", 0).WriteTo(db).ok());
+  EXPECT_FALSE(db.Add("m", 1).ok() || db.Append("m", "1").ok());
+}
+
+TEST_F(ValueUpdateTest, UpdatesSeeTheirGroupAndReachTheFeedAsPuts) {
+  Db db = Open();
+  ASSERT_TRUE(db.SetChangeRetention(1u << 20).ok() && db.Put("n", "10").ok());
+  ChangeFeed feed = db.NewChangeFeed(db.LatestChangePosition().value()).value();
+  WriteBatch clear;
+  ASSERT_TRUE(clear.DeleteRange("a", "z").ok());
+  WriteRequest requests[] = {{.kind = RequestKind::kAdd, .key = "n", .delta = 1},
+                             {.kind = RequestKind::kAppend, .key = "n", .suffix = "x"},
+                             {.kind = RequestKind::kAdd, .key = "n", .delta = 1},
+                             {.batch = &clear},
+                             {.kind = RequestKind::kAdd, .key = "n", .delta = -4}};
+  const std::uint64_t syncs = db.GetStats().wal_syncs;
+  db.WriteMixed(requests);
+  EXPECT_EQ(db.GetStats().wal_syncs, syncs + 1);
+  std::string results;
+  for (const WriteRequest& request : requests) {
+    results += request.result.ok() ? std::to_string(request.number) + " " : "error ";
+  }
+  EXPECT_EQ(results, "11 3 error 0 -4 ");
+  std::string changes;
+  while (feed.Next().value()) changes.append(feed.changes().front().value).append(" ");
+  EXPECT_EQ(changes, "11 11x z -4 ");
+}
+
+}  // namespace
+}  // namespace beachdb::value_update_test
