@@ -66,6 +66,10 @@ struct beachdb_iterator_t {
   bool out_of_memory = false;
 };
 
+struct beachdb_transaction_t {
+  beachdb::Transaction transaction;
+};
+
 struct beachdb_pinned_t {
   beachdb::PinnedValue value;
 };

@@ -52,6 +52,8 @@ const std::map<std::string, std::vector<std::string>>& Prefixes() {
       {"ChangeFeedStats", {"beachdb_change_feed_stats_"}},
       {"ChangeKind", {"BEACHDB_CHANGE_"}},
       {"IngestMode", {"BEACHDB_INGEST_"}},
+      {"RequestKind", {"BEACHDB_REQUEST_"}},
+      {"Transaction", {"beachdb_transaction_"}},
       {"TableFileBuilder", {"beachdb_table_file_"}},
       {"TableFileOptions", {"beachdb_table_file_options_set_"}},
   };
@@ -92,7 +94,8 @@ bool IsToldOtherwise(const Member& member) {
       "BatchBuilder",            // only chains calls, which C makes one by one
       "KeyWriter", "KeyReader",  // not needed, like EncodeKey
       // C uses plain arguments and beachdb_lookups_t instead of these structs.
-      "BatchWrite", "KeyLookup", "LookupOptions", "RangeEstimate",
+      "BatchWrite", "KeyLookup", "LookupOptions", "RangeEstimate", "TransactOptions",
+      "WriteRequest",    // is the plain struct beachdb_write_request_t
       "ChangePosition",  // is a string in C
       // C receives these reports as JSON, and progress as callback arguments.
       "BackupInfo", "BackupList", "BackupVerifyReport", "PruneReport", "BackupProgress"};
