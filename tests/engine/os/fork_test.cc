@@ -92,6 +92,9 @@ TEST_F(ForkTest, EveryCallOfAChildIsRefusedAndToldWhy) {
     wrong += Judge("DeleteRange", db.DeleteRange("a", "b"));
     wrong += Judge("PutExpiring", db.PutExpiring("a", "b", 1));
     wrong += Judge("Write", db.Write(batch));
+    wrong += Judge("Add", db.Add("a", 1));
+    wrong += Judge("BeginTransaction", db.BeginTransaction().Commit());
+    wrong += Judge("Transact", db.Transact([](Transaction&) { return OkStatus(); }));
     wrong += Judge("Get", db.Get(Key(1)));
     wrong += Judge("GetPinned", db.GetPinned(Key(1)));
     const std::string key = Key(1);
@@ -118,6 +121,23 @@ TEST_F(ForkTest, EveryCallOfAChildIsRefusedAndToldWhy) {
   });
   EXPECT_EQ(said, "");
   EXPECT_EQ(Count(db), 10);
+}
+
+TEST_F(ForkTest, OnlyTheParentCanCommitATransaction) {
+  Db db = Open("db");
+  Transaction txn = db.BeginTransaction();
+  ASSERT_TRUE(txn.Put("a", "1").ok());
+  Iterator it = txn.NewIterator();
+  const std::string said = InChild([&] {
+    it.SeekToFirst();
+    std::string wrong = Judge("Iterator", it.status());
+    wrong += Judge("Get", txn.Get("a"));
+    return wrong + Judge("Commit", txn.Commit());
+  });
+  EXPECT_EQ(said, "");
+  EXPECT_EQ(Count(db), 0);
+  EXPECT_TRUE(txn.Commit().ok());
+  EXPECT_EQ(Count(db), 1);
 }
 
 TEST_F(ForkTest, WhatAChildHoldsOfADatabaseIsRefusedAndLetGoWithoutATrace) {
