@@ -68,8 +68,7 @@ struct Options {
   std::size_t write_buffer = 32u << 20;
 
   // The number of compaction threads, from 1 to 64. Flushes run on threads of their own, one at a
-  // time. Two flushes may overlap if the values are large. While writes pause, one more thread may
-  // run a garbage collection, which frees the space of overwritten or deleted large values.
+  // time. Two flushes may overlap if the values are large.
   int compaction_threads = 1;
 
   // The target size, in bytes, of an uncompressed data block, from 256 bytes to 16 MiB. Blocks are

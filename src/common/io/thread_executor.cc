@@ -43,7 +43,6 @@ int NiceOf(Lane lane) {
     case Lane::kFetch:
     case Lane::kSync:
     case Lane::kCompact:
-    case Lane::kCollect:
       return 0;
     case Lane::kFlush:
     case Lane::kLoad:
@@ -81,8 +80,6 @@ const char* NameOf(Lane lane) {
       return "beach-fetch";
     case Lane::kSync:
       return "beach-sync";
-    case Lane::kCollect:
-      return "beach-collect";
   }
   __builtin_unreachable();
 }

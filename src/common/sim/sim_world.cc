@@ -37,7 +37,6 @@ class InterleavedExecutor final : public Executor {
     lanes_[static_cast<std::size_t>(Lane::kLoad)] = {"load", kLoadThreads, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kFetch)] = {"fetch", 1, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kSync)] = {"sync", 1, {}, {}};
-    lanes_[static_cast<std::size_t>(Lane::kCollect)] = {"collect", 1, {}, {}};
   }
   ~InterleavedExecutor() override {
     no_alarms_ = true;

@@ -156,12 +156,12 @@ class Background {
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
   void ScheduleCompactionsLocked() REQUIRES(mu_);
-  // Marks the inputs of `plan` as busy, and schedules CompactTask on `lane`.
-  void SchedulePlanLocked(const CompactionPlan& plan, Lane lane) REQUIRES(mu_);
-  // Runs one compaction on a thread of `lane`. The caller has already added the compaction's input
+  // Marks the inputs of `plan` as busy, and schedules CompactTask.
+  void SchedulePlanLocked(const CompactionPlan& plan) REQUIRES(mu_);
+  // Runs one compaction on a compaction thread. The caller has already added the compaction's input
   // tables to busy_. If the compaction fails, this function sleeps for the retry interval before
   // scheduling more work.
-  void CompactTask(const CompactionPlan& plan, Lane lane);
+  void CompactTask(const CompactionPlan& plan);
   // Runs `step` with mu_ held. If `step` runs out of memory, the database becomes read-only.
   template <typename Step>
   void SurviveLocked(Step step) REQUIRES(mu_) {
@@ -228,9 +228,6 @@ class Background {
   // background_values.cc.
   std::optional<CompactionPlan> PickValueGcLocked(std::set<std::uint64_t> busy, bool lacks_space)
       REQUIRES(mu_);
-  void CheckSpaceForExtraCollection() EXCLUDES(mu_);
-  // Starts the extra collection if it may run. Call this only if all compaction threads are taken.
-  void ScheduleExtraCollectionLocked() REQUIRES(mu_);
   Status Collect(const CompactionPlan& plan);
   Status CollectRange(const std::string_view* from, const std::string_view* to);
 
@@ -346,12 +343,6 @@ class Background {
   int installing_ GUARDED_BY(mu_) = 0;
   // The number of running compactions, including manual compactions and SweepTask.
   int compactions_running_ GUARDED_BY(mu_) = 0;
-  // True while the extra collection runs. It counts in compactions_running_, but uses no
-  // compaction thread.
-  bool extra_collection_running_ GUARDED_BY(mu_) = false;
-  // The latest visible seqno when the disk was last checked for the extra collection, or nullopt
-  // if it lacked the space. Any later write may have filled the disk, and so voids the result.
-  std::optional<Seqno> extra_collection_fits_at_ GUARDED_BY(mu_);
   // True while no new compaction may be scheduled. The flag is set when a flush fails on a full
   // disk, because the output files of compactions may be using the space that the flush needs. The
   // flag is cleared when a flush succeeds. It is also cleared if a flush fails while no compaction

@@ -20,8 +20,7 @@ namespace beachdb {
 
 void Background::ScheduleCompactionsLocked() {
   if (installing_ > 0 || compactions_paused_ || stop_.load() || poisoned()) return;
-  const int jobs_max = context_.options.compaction_threads + (extra_collection_running_ ? 1 : 0);
-  while (compactions_running_ < jobs_max) {
+  while (compactions_running_ < context_.options.compaction_threads) {
     if (sweep_due_ && !sweeping_) {
       executor_.Schedule(Lane::kCompact, [this] { SweepTask(); });
       sweep_due_ = false;
@@ -37,23 +36,21 @@ void Background::ScheduleCompactionsLocked() {
       if (context_.idle.is_idle()) ScheduleFetchLocked();
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
-    SchedulePlanLocked(*plan, Lane::kCompact);
+    SchedulePlanLocked(*plan);
     if (plan->output_level == 0 && compactions_running_ == 1 && context_.idle.is_idle())
       ScheduleFetchLocked();
   }
-  ScheduleExtraCollectionLocked();
 }
 
-void Background::SchedulePlanLocked(const CompactionPlan& plan, Lane lane) {
+void Background::SchedulePlanLocked(const CompactionPlan& plan) {
   try {
     MarkBusyLocked(plan);
-    executor_.Schedule(lane, [this, plan, lane] { CompactTask(plan, lane); });
+    executor_.Schedule(Lane::kCompact, [this, plan] { CompactTask(plan); });
   } catch (const std::bad_alloc&) {
     ClearBusyLocked(plan);  // No task exists that would ever release the tables.
     throw;
   }
   ++compactions_running_;
-  if (lane == Lane::kCollect) extra_collection_running_ = true;
 }
 
 std::set<std::uint64_t> Background::UnavailableTablesLocked() const {
@@ -131,7 +128,7 @@ Background::Extent Background::ExtentOf(const CompactionPlan& plan) {
 
 // ---- running ------------------------------------------------------------------------------------
 
-void Background::CompactTask(const CompactionPlan& plan, Lane lane) {
+void Background::CompactTask(const CompactionPlan& plan) {
   const Status outcome = health_.Survive([&] { return RunPlan(plan); });
   {
     MutexLock lock(mu_);
@@ -144,7 +141,6 @@ void Background::CompactTask(const CompactionPlan& plan, Lane lane) {
   health_.EmitMessages();
   MutexLock lock(mu_);
   --compactions_running_;
-  if (lane == Lane::kCollect) extra_collection_running_ = false;
   SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
   progress_.NotifyAll();
 }

@@ -82,7 +82,6 @@ void Background::WatchSpace() {
     MutexLock lock(mu_);
     uncollected_.clear();
   }
-  CheckSpaceForExtraCollection();
   Kick();
   if (IsSurveyDue(now)) RunSurvey(horizon, now);
 

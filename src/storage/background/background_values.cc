@@ -1,9 +1,4 @@
 // Schedules and runs collections, which remove dead values from the value tables.
-//
-// A collection normally takes a compaction thread. While writes pause, one extra collection may run
-// on a thread of its own, so that the disk has work while the other job computes. It does not
-// wait for a job that uncovers dead values, and may therefore copy some values that are about to
-// die.
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -31,28 +26,6 @@ std::optional<CompactionPlan> Background::PickValueGcLocked(std::set<std::uint64
   if (lacks_space) rules.tolerance = Tolerance::kLacksSpace;
   busy.insert(uncollected_.begin(), uncollected_.end());
   return PickValueGc(*settled.version, busy, rules);
-}
-
-// Records whether the disk has space for the extra collection. On a nearly full disk, the outputs
-// of two jobs could use up the reserve although one job at a time would fit.
-void Background::CheckSpaceForExtraCollection() {
-  constexpr std::uint64_t kFreeTablesMin = 8;
-  if (!context_.idle.is_idle() || tree_.version()->values.empty()) return;
-  const Seqno seqno = context_.snapshots.visible();
-  // An error only rules out the extra collection, which is optional.
-  const Result<std::uint64_t> free_bytes = context_.fs.FreeSpace(context_.directory);
-  const bool fits = free_bytes.ok() && *free_bytes / kFreeTablesMin >= limits_.table_size;
-  MutexLock lock(mu_);
-  extra_collection_fits_at_ = fits ? std::optional(seqno) : std::nullopt;
-}
-
-void Background::ScheduleExtraCollectionLocked() {
-  if (extra_collection_running_ || LacksSpaceLocked()) return;
-  // The disk is checked only during a pause, so this test also fails while writes continue.
-  if (extra_collection_fits_at_ != context_.snapshots.visible()) return;
-  const std::optional<CompactionPlan> plan =
-      PickValueGcLocked(UnavailableTablesLocked(), /*lacks_space=*/false);
-  if (plan && !IsAwaitedLocked(*plan)) SchedulePlanLocked(*plan, Lane::kCollect);
 }
 
 Status Background::Collect(const CompactionPlan& plan) {
