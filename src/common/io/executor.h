@@ -74,10 +74,6 @@ class Executor {
   // to wake a sleeping thread. Such a slow yield indicates that there are more runnable threads
   // than CPUs.
   virtual bool Yield() = 0;
-
-  // Returns false if another task would now have to share a processor with a running thread. The
-  // answer is a hint, and takes a few system calls (processor_load.h).
-  virtual bool HasIdleProcessor() { return true; }
 };
 
 // Returns an executor that uses real threads, of which at most `compaction_threads` run

@@ -21,7 +21,6 @@
 #include "base/try.h"
 #include "io/executor.h"
 #include "io/posix_error.h"
-#include "io/processor_load.h"
 #include "io/stream_guard.h"
 #include "io/thread_inheritance.h"
 #include "io/word_sleepers.h"
@@ -183,8 +182,6 @@ class ThreadExecutor final : public Executor {
     return std::chrono::steady_clock::now() - begun < std::chrono::microseconds(200);
   }
 
-  bool HasIdleProcessor() override { return SampleIdleProcessor(processors_); }
-
  private:
   struct LaneQueue {
     std::deque<std::function<void()>> tasks;
@@ -312,13 +309,11 @@ class ThreadExecutor final : public Executor {
   // 500.
   static constexpr int kYields = 20;
 
-  const unsigned processors_ = std::thread::hardware_concurrency();
-
   // The number of iterations for which WaitWhile spins before it yields or sleeps. The spinning
   // takes about 2 microseconds, which is enough for a nearly finished commit to complete. On a
   // single core the value is 0, because spinning would only take the CPU away from the thread that
   // we are waiting for.
-  const int spins_ = processors_ > 1 ? 50 : 0;
+  const int spins_ = std::thread::hardware_concurrency() > 1 ? 50 : 0;
 
   const int compaction_threads_;
   Mutex mu_;

@@ -27,8 +27,7 @@ struct SimAlarm {
 // needed. For example, most simulated databases do not live long enough to run a compaction.
 class InterleavedExecutor final : public Executor {
  public:
-  InterleavedExecutor(SimScheduler& scheduler, int compaction_threads, const bool& idle_processor)
-      : scheduler_(scheduler), idle_processor_(idle_processor) {
+  InterleavedExecutor(SimScheduler& scheduler, int compaction_threads) : scheduler_(scheduler) {
     lanes_[static_cast<std::size_t>(Lane::kLog)] = {"log", 1, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kFlush)] = {"flush", 1, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kRemove)] = {"remove", 1, {}, {}};
@@ -83,7 +82,6 @@ class InterleavedExecutor final : public Executor {
     SimScheduler::Yield();
     return true;
   }
-  bool HasIdleProcessor() override { return idle_processor_; }
 
  private:
   struct LaneState {
@@ -120,7 +118,6 @@ class InterleavedExecutor final : public Executor {
   }
 
   SimScheduler& scheduler_;
-  const bool& idle_processor_;
   SimAlarm alarm_;
   std::optional<SimScheduler::ThreadId> alarm_thread_;
   bool no_alarms_ = false;
@@ -256,7 +253,7 @@ void SimWorld::Pause() {
 Result<std::unique_ptr<Executor>> SimWorld::MakeExecutor(int compaction_threads) {
   if (scheduler_.has_value()) {
     return std::unique_ptr<Executor>(
-        std::make_unique<InterleavedExecutor>(*scheduler_, compaction_threads, idle_processor_));
+        std::make_unique<InterleavedExecutor>(*scheduler_, compaction_threads));
   }
   return std::unique_ptr<Executor>(std::make_unique<InlineExecutor>(*this, compaction_threads));
 }

@@ -49,8 +49,6 @@ class SimWorld final : public Environment {
   // work. In the single-threaded mode (Threads::kInline), timers set with Executor::SetAlarm fire
   // only during this call.
   void Pause();
-  // Sets what Executor::HasIdleProcessor returns with Threads::kInterleaved. The default is true.
-  void SetIdleProcessor(bool idle) { idle_processor_ = idle; }
 
   FileSystem& file_system() override { return fs_; }
   Clock& clock() override { return *clock_; }
@@ -64,7 +62,6 @@ class SimWorld final : public Environment {
 
   FileSystem& fs_;
   Random random_;
-  bool idle_processor_ = true;
   std::optional<SimScheduler> scheduler_;
   std::unique_ptr<Clock> clock_;
   // The executors that MakeExecutor has created in Threads::kInline mode and that still exist.

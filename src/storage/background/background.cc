@@ -43,7 +43,6 @@ Background::Background(EngineContext& context, Executor& executor, LsmTree& tree
                }),
       picker_(limits_) {
   context_.read_debt.OnDue([this] { Kick(); });
-  context_.read_debt.SetIdleProcessorTest([this] { return executor_.HasIdleProcessor(); });
   context_.expiry.OnDue([this](std::uint64_t now) {
     now_.store(now);
     Kick();

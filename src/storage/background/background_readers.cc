@@ -165,9 +165,6 @@ void Background::FetchTask(const std::vector<FileRef>& files,
   }));
   MutexLock lock(mu_);
   fetching_ = false;
-  // This task may have occupied the processor for which a compaction of level 0 was waiting.
-  if (context_.read_debt.Asks() == ReadsAsk::kNoRuns)
-    SurviveLocked([&]() REQUIRES(mu_) { ScheduleCompactionsLocked(); });
   if (!context_.idle.is_idle()) {
     fetched_.reset();  // A write may have interrupted the task, so the next pause continues it.
   } else if (compactions_running_ == 0 && !stop_.load()) {

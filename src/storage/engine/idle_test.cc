@@ -179,41 +179,6 @@ TEST_F(IdleTest, ReadersGetALargeRunMergedAsSoonAsTheRunsThatItWas) {
   });
 }
 
-TEST_F(IdleTest, ALargeRunIsMergedEarlyOnlyOnceAProcessorIsIdle) {
-  Run([&] {
-    WriteLargeRun();
-    world_.SetIdleProcessor(false);
-    EXPECT_EQ(RunsAfterSeeks(10'000), 1u);
-    world_.SetIdleProcessor(true);
-    EXPECT_EQ(RunsAfterSeeks(10'000), 0u);
-  });
-}
-
-TEST_F(IdleTest, ALargeRunIsMergedWhenThePreloadFreesItsProcessor) {
-  Run([&] {
-    world_.SetIdleProcessor(false);
-    WriteRuns(4);
-    WriteLargeLevelBelow();
-    PutLarge("below", 3u << 20);
-    ASSERT_TRUE(db_->Flush().ok());
-    Iterator it = db_->NewIterator();
-    for (int i = 0; i < 10'000; ++i) it.Seek("a");
-    fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst", .times = 1, .then = [&](const FileCall&) {
-                  world_.SetIdleProcessor(true);
-                }});
-    EXPECT_EQ(RunsAfter(500), 0u);
-  });
-}
-
-TEST_F(IdleTest, WithoutAnIdleProcessorALargeRunIsMergedAtItsFullCost) {
-  Run([&] {
-    WriteLargeRun();
-    world_.SetIdleProcessor(false);
-    EXPECT_EQ(RunsAfterSeeks(30'000), 1u);
-    EXPECT_EQ(RunsAfterSeeks(60'000), 0u);
-  });
-}
-
 TEST_F(IdleTest, TheMemTableGoesWithTheRuns) {
   Run([&] {
     WriteRuns(4);

@@ -31,8 +31,10 @@ MergePrices PricesOfMerges(const Version& version, int base_level, const Compact
   // count as one, because they can cheaply be merged.
   prices.all = MergePrices::Of(2 * entries, 2 * bytes, compressed);
   prices.runs = runs.size() - (small.empty() ? 0 : small.size() - 1);
-  // A compaction during idle time can merge level 0 into one large table.
-  prices.runs_by_size = above * static_cast<std::uint64_t>(limits.level0_files) / limits.base_size;
+  // A compaction during idle time can merge level 0 into one large table. Count such a table as the
+  // number of normal-sized level 0 tables that would hold the same data.
+  prices.runs = std::max<std::size_t>(
+      prices.runs, above * static_cast<std::uint64_t>(limits.level0_files) / limits.base_size);
   prices.share = static_cast<double>(above) / static_cast<double>(bytes);
   return prices;
 }
@@ -50,7 +52,6 @@ void ReadDebt::SetPrices(const MergePrices& prices) {
   price_.store(prices.all, std::memory_order_relaxed);
   small_price_.store(prices.small, std::memory_order_relaxed);
   many_runs_.store(prices.runs >= kManyRuns, std::memory_order_relaxed);
-  large_runs_.store(prices.runs_by_size >= kManyRuns, std::memory_order_relaxed);
 }
 
 void ReadDebt::Forgive() {
@@ -65,18 +66,15 @@ void ReadDebt::Forgive(std::size_t gone, std::size_t left) {
 
 ReadsAsk ReadDebt::Asks() const {
   const std::uint64_t owed = Owed();
-  if (owed >= price_.load(std::memory_order_relaxed) || IsDueEarly()) return ReadsAsk::kNoRuns;
+  const bool due = many_runs_.load(std::memory_order_relaxed)
+                       ? Presses()
+                       : owed >= price_.load(std::memory_order_relaxed);
+  if (due) return ReadsAsk::kNoRuns;
   // Clamp small_since_ to `owed` so that the subtraction below cannot underflow. Another thread may
   // have changed either value since `owed` was read.
   const std::uint64_t since = std::min(owed, small_since_.load(std::memory_order_relaxed));
   return owed - since >= small_price_.load(std::memory_order_relaxed) ? ReadsAsk::kFewerRuns
                                                                       : ReadsAsk::kNothing;
-}
-
-bool ReadDebt::IsDueEarly() const {
-  if (!Presses()) return false;
-  if (many_runs_.load(std::memory_order_relaxed)) return true;
-  return large_runs_.load(std::memory_order_relaxed) && has_idle_processor_();
 }
 
 bool ReadDebt::Presses() const {

@@ -10,9 +10,7 @@
 // estimated cost of that compaction, called its "price". With this rule, reads and compactions
 // together cost at most twice as much as with perfect foresight (the ski rental problem; Karlin et
 // al. 1988). With four or more runs, the compaction is already due at a sixteenth of its price,
-// because further writes would soon trigger it anyway. The same holds for fewer runs with the data
-// of four, but only while a processor is idle. Those few runs slow a reader down less than sharing
-// its processor with the compaction would.
+// because further writes would soon trigger it anyway.
 //
 //   Charge      Adds the cost of some reads to the debt.
 //   SetPrices   Updates the prices after the tree has changed.
@@ -72,7 +70,6 @@ struct MergePrices {
   // tables to merge.
   std::uint64_t small = kNever;
   std::size_t runs = 1;
-  std::size_t runs_by_size = 1;  // the number of flushed tables that would hold level 0's data
   double share = 1;  // size of level 0 divided by the combined size of level 0 and the level below
 };
 // Returns the estimated costs of compacting level 0 of `version`. `base_level` is the level that
@@ -86,9 +83,6 @@ class ReadDebt {
   // Charge.
   // REQUIRES: Charge has not been called yet.
   void OnDue(std::function<void()> tell) { tell_ = std::move(tell); }
-  // Sets the function that tells whether a processor is idle. Without one, a processor always is.
-  // REQUIRES: Charge and Asks have not been called yet.
-  void SetIdleProcessorTest(std::function<bool()> test) { has_idle_processor_ = std::move(test); }
 
   void Charge(const ReadWork& met) {
     constexpr std::uint64_t kGet = 40, kSeek = 250, kForeign = 100, kDead = 60;
@@ -127,7 +121,6 @@ class ReadDebt {
   // it has reported about this many more nanoseconds of read overhead.
   static constexpr std::uint64_t kLookEvery = 1u << 20;
 
-  bool IsDueEarly() const;
   std::uint64_t Owed() const { return paid_.Sum() - forgiven_.load(std::memory_order_relaxed); }
 
   Counter paid_;
@@ -144,9 +137,7 @@ class ReadDebt {
   std::atomic<std::uint64_t> weight_{kFullWeight};
   std::atomic<std::uint64_t> share_{kFullWeight};
   std::atomic<bool> many_runs_{false};
-  std::atomic<bool> large_runs_{false};
   std::function<void()> tell_;
-  std::function<bool()> has_idle_processor_ = [] { return true; };
 };
 
 }  // namespace beachdb

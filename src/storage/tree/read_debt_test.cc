@@ -61,22 +61,6 @@ TEST(ReadDebtTest, ManyRunsAreDueAsSoonAsReadsPress) {
   EXPECT_NE(debt.Asks(), ReadsAsk::kNoRuns);
 }
 
-TEST(ReadDebtTest, OnlyFewLargeRunsWaitForAnIdleProcessor) {
-  ReadDebt debt;
-  int samples = 0;
-  debt.OnDue([] {});
-  debt.SetIdleProcessorTest([&] { return ++samples < 0; });
-  debt.SetPrices({.all = 80 * kMilli, .runs = 2, .runs_by_size = 4});
-  Pay(debt, 4 * kMilli);
-  EXPECT_NE(debt.Asks(), ReadsAsk::kNoRuns);
-  EXPECT_EQ(samples, 0) << "a sample takes system calls, so it must be the last condition";
-  Pay(debt, 2 * kMilli);
-  EXPECT_NE(debt.Asks(), ReadsAsk::kNoRuns);
-  EXPECT_GT(samples, 0);
-  debt.SetPrices({.all = 80 * kMilli, .runs = 4, .runs_by_size = 4});
-  EXPECT_EQ(debt.Asks(), ReadsAsk::kNoRuns);
-}
-
 TEST(ReadDebtTest, RunsThatAreSmallBesideTheLevelBelowCostAQuarter) {
   ReadDebt debt;
   debt.OnDue([] {});
