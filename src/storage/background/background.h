@@ -286,7 +286,7 @@ class Background {
   // Returns true if the database is being read or is idle, and the page cache has room.
   bool HasReaders() const;
   void ScheduleFetchLocked() REQUIRES(mu_);
-  void FetchTask(const std::vector<FileRef>& files, const std::vector<FileRef>& preloaded);
+  void FetchTask(const std::vector<FileRef>& files);
 
   EngineContext& context_;
   Executor& executor_;

@@ -37,8 +37,6 @@ void Background::ScheduleCompactionsLocked() {
     }
     if (!plan || IsAwaitedLocked(*plan)) return;
     SchedulePlanLocked(*plan);
-    if (plan->output_level == 0 && compactions_running_ == 1 && context_.idle.is_idle())
-      ScheduleFetchLocked();
   }
 }
 
@@ -252,17 +250,9 @@ Status Background::RunMerge(const CompactionPlan& plan) {
   const TableOptions table{.block_size = options.block_size,
                            .filter_bits_per_key = options.filter_bits_per_key,
                            .compression = CompressionAt(plan.output_level, *version, options)};
-  // A pause is the time to fill the block cache, because no writer competes for the CPU. If writes
-  // resume and nothing is ever read, the following compactions give that memory back.
-  const bool idle = context_.idle.is_idle();
   OutputContext output =
-      OutputOf(context_, tree_, stop_, idle || BlockLookups() > 0 ? &context_.blocks : nullptr);
-  output.cache_all = plan.input_level == 0 && idle &&
-                     context_.blocks.HasRoomFor(SizeOf(plan.inputs) + SizeOf(plan.overlapping));
-  // Readers find a cached level 0 table in memory, so its copy in the page cache can be made later.
-  const bool fetched_later = output.cache_all && plan.output_level == 0;
-  if (!fetched_later && IsReadSoon(plan.output_level, SizeOf(plan.inputs)))
-    output.io = IoMode::kBuffered;
+      OutputOf(context_, tree_, stop_, BlockLookups() > 0 ? &context_.blocks : nullptr);
+  if (IsReadSoon(plan.output_level, SizeOf(plan.inputs))) output.io = IoMode::kBuffered;
   ChooseValueWrites(output.separation);
   const NewOrigins::Claim claim(origins_);
   JobProgress progress;

@@ -1,13 +1,11 @@
 // Implements the background work that speeds up later reads: filling the block cache and the page
 // cache, and compacting level 0 when writes pause.
 #include <algorithm>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include "background/background.h"
 #include "base/out_of_memory.h"
-#include "sstable/preload.h"
 
 namespace beachdb {
 namespace {
@@ -15,24 +13,6 @@ namespace {
 // Returns how many bytes of the upper levels, which most reads visit, are worth keeping in the page
 // cache. This is four times the size of a full level 0.
 std::uint64_t TopBytes(const CompactionLimits& limits) { return 4 * limits.base_size; }
-
-// Returns the tables that a pause loads into the block cache. Once the process has written a few
-// memtables, these are all tables of the levels, if they take at most half of the budget. The other
-// half allows for their compression. Only reads show which blocks a larger database needs.
-std::vector<FileRef> TablesToPreload(const Version& version, const EngineContext& context) {
-  constexpr std::uint64_t kFlushesMin = 4;
-  std::vector<FileRef> files;
-  if (context.counters.flushes.load() < kFlushesMin) return files;
-  for (const auto& level : version.levels) {
-    for (const FileRef& file : level) files.push_back(file);
-    if (SizeOf(files) > context.blocks.budget() / 2) return {};
-  }
-  return files;
-}
-
-void RemoveBusy(const std::set<std::uint64_t>& busy, std::vector<FileRef>& files) {
-  std::erase_if(files, [&](const FileRef& file) { return busy.contains(file->number); });
-}
 
 }  // namespace
 
@@ -116,8 +96,8 @@ bool Background::HasIdleCompaction() {
 }
 
 // Schedules a task that loads the tables of the upper levels, and then the newest value tables,
-// into the page cache, and a small database into the block cache. This function is not called while
-// a compaction writes to a deeper level, because that replaces tables and needs the disk bandwidth.
+// into the page cache. This function is not called while a compaction runs, because that replaces
+// tables and needs the disk bandwidth.
 void Background::ScheduleFetchLocked() {
   const VersionRef version = tree_.version();
   if (fetching_ || version == fetched_.lock()) return;
@@ -131,33 +111,15 @@ void Background::ScheduleFetchLocked() {
   for (const auto& level : version->levels) std::for_each(level.begin(), level.end(), add);
   for (auto newest = version->values.rbegin(); newest != version->values.rend(); ++newest)
     add(newest->file);
-  std::vector<FileRef> preloaded = TablesToPreload(*version, context_);
-  RemoveBusy(busy_, files);
-  RemoveBusy(busy_, preloaded);
-  if (files.empty() && preloaded.empty()) return;
-  executor_.Schedule(Lane::kFetch,
-                     [this, files = std::move(files), preloaded = std::move(preloaded)] {
-                       FetchTask(files, preloaded);
-                     });
+  if (files.empty()) return;
+  executor_.Schedule(Lane::kFetch, [this, files = std::move(files)] { FetchTask(files); });
   fetching_ = true;
 }
 
-void Background::FetchTask(const std::vector<FileRef>& files,
-                           const std::vector<FileRef>& preloaded) {
-  // The prefetch is optional, so ignore an out-of-memory error. The caches would have no memory for
-  // the tables in that case anyway.
+void Background::FetchTask(const std::vector<FileRef>& files) {
+  // The prefetch is optional, so ignore an out-of-memory error. The page cache would have no memory
+  // for the tables in that case anyway.
   static_cast<void>(CatchOutOfMemory("the fetch of tables", [&] {
-    // The free space must also hold the read buffers, which would otherwise evict blocks.
-    constexpr std::size_t kRoomMin = 2u << 20;
-    const auto continues = [this] {
-      return !stop_.load() && context_.idle.is_idle() && context_.blocks.HasRoomFor(kRoomMin);
-    };
-    for (const FileRef& file : preloaded) {
-      if (!continues()) break;
-      // Ignore a table that cannot be read. The first read that needs it will report the error.
-      if (const auto table = tables_.SlotOf(file)->Open(); table.ok())
-        static_cast<void>(PreloadBlocks((*table)->blocks(), continues));
-    }
     for (const FileRef& file : files) {
       if (!stop_.load()) tables_.SlotOf(file)->Fetch();
     }
@@ -165,9 +127,7 @@ void Background::FetchTask(const std::vector<FileRef>& files,
   }));
   MutexLock lock(mu_);
   fetching_ = false;
-  if (!context_.idle.is_idle()) {
-    fetched_.reset();  // A write may have interrupted the task, so the next pause continues it.
-  } else if (compactions_running_ == 0 && !stop_.load()) {
+  if (context_.idle.is_idle() && compactions_running_ == 0 && !stop_.load()) {
     // A compaction may have ended in the meantime, and left tables that this task did not know.
     SurviveLocked([&]() REQUIRES(mu_) { ScheduleFetchLocked(); });
   }

@@ -156,7 +156,7 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
       if (obsolete) continue;
     }
     RETURN_IF_ERROR(writer.Add(survivors.user_key(), survivors.trailer(), survivors.value(),
-                               output.cache_all || merged.current().from_cache()));
+                               merged.current().from_cache()));
     if (output.progress != nullptr) output.progress->Take(survivors.counts().entries_in);
   }
   RETURN_IF_ERROR(survivors.status());

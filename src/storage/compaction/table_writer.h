@@ -52,7 +52,6 @@ struct OutputContext {
   // return kShutDown.
   const std::atomic<bool>& stop;
   Separation separation = {};
-  bool cache_all = false;  // If true, a compaction also caches the blocks whose input was uncached.
 };
 
 struct JobResult {

@@ -27,10 +27,9 @@ class IdleTest : public testing::Test {
       db_.reset();
     });
   }
-  void Reopen(std::size_t memory_budget = Options().memory_budget) {
+  void Reopen() {
     db_.reset();
-    db_.emplace(*Db::Open("/db", {.memory_budget = memory_budget,
-                                  .write_buffer = 1u << 20,
+    db_.emplace(*Db::Open("/db", {.write_buffer = 1u << 20,
                                   .table_size = 64u << 10,
                                   .bottom_compression = Compression::kNone,
                                   .log = [](LogLevel, std::string_view) {},
@@ -69,11 +68,6 @@ class IdleTest : public testing::Test {
     for (; seeks > 0; --seeks) it.Seek("below");
     return RunsAfter(200);
   }
-  std::uint64_t MissesOfGet(std::string_view key) {
-    const std::uint64_t before = db_->GetStats().block_cache_misses;
-    EXPECT_TRUE(db_->Get(key).ok());
-    return db_->GetStats().block_cache_misses - before;
-  }
 
   SimDisk disk_;
   FaultFileSystem fs_{disk_};
@@ -94,7 +88,7 @@ TEST_F(IdleTest, Level0BecomesOneRunATenthOfASecondAfterTheLastWrite) {
   });
 }
 
-TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsThenCached) {
+TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSize) {
   Run([&] {
     PutLarge("middle", 1'100'000);
     ASSERT_TRUE(db_->CompactRange().ok());
@@ -102,7 +96,6 @@ TEST_F(IdleTest, Level0JoinsALevelOfUpToThreeTimesItsSizeWhichIsThenCached) {
     PutLarge("last", 200'000);
     Reopen();
     EXPECT_EQ(RunsAfter(200), 0u);
-    EXPECT_EQ(MissesOfGet("middle"), 0u);
   });
 }
 
@@ -129,46 +122,11 @@ TEST_F(IdleTest, ALargeLevel0WithNothingBelowGoesDownAtOnce) {
   });
 }
 
-TEST_F(IdleTest, APauseAfterABurstCachesADatabaseThatFitsWithoutCountingMisses) {
+TEST_F(IdleTest, APauseCachesNothingInAProcessThatOnlyWrites) {
   Run([&] {
-    WriteLargeLevelBelow();
-    const auto misses_after = [&](int runs, std::size_t memory_budget) {
-      Reopen(memory_budget);
-      WriteRuns(runs);
-      RunsAfter(200);
-      EXPECT_EQ(db_->GetStats().block_cache_misses, 0u);
-      return MissesOfGet("middle");
-    };
-    EXPECT_EQ(misses_after(3, 64u << 20), 1u) << "three flushes are no burst";
-    EXPECT_EQ(misses_after(4, 64u << 20), 0u);
-    for (const char* key : {"m1", "m2", "m3"}) PutLarge(key, 2u << 20);
-    ASSERT_TRUE(db_->CompactRange().ok());
-    EXPECT_EQ(misses_after(4, 14u << 20), 1u) << "the tables take more than half of the budget";
-  });
-}
-
-TEST_F(IdleTest, TheNextPauseContinuesAPreloadThatAWriteHasInterrupted) {
-  Run([&] {
-    WriteRuns(4);
-    WriteLargeLevelBelow();
-    fs_.Inject({.ops = {FileOp::kRead}, .name = ".sst", .times = 1, .then = [&](const FileCall&) {
-                  EXPECT_TRUE(db_->Put("conch", "spiral").ok());
-                }});
-    RunsAfter(500);
-    ASSERT_TRUE(db_->Get("conch")->has_value());
-    EXPECT_EQ(MissesOfGet("middle"), 0u);
-  });
-}
-
-TEST_F(IdleTest, CompactionsReleaseWhatAPauseHasCachedIfNothingIsRead) {
-  Run([&] {
-    WriteLargeLevelBelow();
-    WriteRuns(4);
-    RunsAfter(200);
-    ASSERT_GT(db_->GetStats().block_cache_bytes, 1'800'000u);
-    WriteRuns(1);
-    ASSERT_TRUE(db_->CompactRange().ok());
-    EXPECT_EQ(MissesOfGet("middle"), 1u);
+    WriteRuns(12);
+    EXPECT_EQ(RunsAfter(200), 0u);
+    EXPECT_EQ(db_->GetStats().block_cache_bytes, 0u);
   });
 }
 
