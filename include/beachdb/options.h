@@ -67,8 +67,7 @@ struct Options {
   // reduced to that limit.
   std::size_t write_buffer = 32u << 20;
 
-  // The number of compaction threads, from 1 to 64. Flushes run on threads of their own, one at a
-  // time. Two flushes may overlap if the values are large.
+  // The number of compaction threads, from 1 to 64. Flushes run on one additional thread.
   int compaction_threads = 1;
 
   // The target size, in bytes, of an uncompressed data block, from 256 bytes to 16 MiB. Blocks are

@@ -25,7 +25,7 @@ enum class Lane : std::uint8_t {
   // other work waits for it.
   kRemove,
   kCompact,  // Runs compactions, on a configurable number of threads.
-  kLoad,     // Builds the tables of bulk loads and overlapping flushes, on kLoadThreads threads.
+  kLoad,     // Builds the tables of bulk loads, on kLoadThreads threads.
   kFetch,    // Prepares for reads, such as by filling the page cache, on one thread.
   kSync,     // Syncs value tables while they are still being written, on one thread.
 };

@@ -172,17 +172,13 @@ std::uint64_t Background::NoteExpiries(const Version& version, std::uint64_t hor
 WriteDelay Background::DelayUnderPressure(double memtables) const {
   WritePressure pressure;
   pressure.memtables = memtables;
-  if (flushes_overlap_.load(std::memory_order_relaxed)) {
-    pressure.memtables_max = kMemTablesMaxWithOverlap;
-  }
   pressure.level0_runs = level0_runs_.load(std::memory_order_relaxed);
   pressure.debt_bytes = debt_bytes_.load(std::memory_order_relaxed);
   pressure.level0_merged =
       level0_merge_runs_.load(std::memory_order_relaxed) * level0_merge_.part();
-  const JobProgress& flush = flush_progress_[tree_.flushed() % flush_progress_.size()];
-  if (flush.running()) {  // No flush counts as running during the pause after a failed flush.
+  if (flush_.running()) {  // No flush counts as running during the pause after a failed flush.
     const std::uint64_t rate = flush_rate_.load(std::memory_order_relaxed);
-    pressure.flushed = flush.part();
+    pressure.flushed = flush_.part();
     pressure.flush_nanos = 1e9 * static_cast<double>(MemTableBytes(context_.options)) /
                            static_cast<double>(rate > 0 ? rate : kFlushRateGuess);
   }

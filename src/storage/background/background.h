@@ -16,7 +16,6 @@
 // during I/O or while user code runs.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -29,7 +28,6 @@
 #include <string_view>
 #include <vector>
 
-#include "background/flush_attempt.h"
 #include "background/health_tracker.h"
 #include "background/new_origins.h"
 #include "background/range_deleted_tables.h"
@@ -136,22 +134,14 @@ class Background {
 
   // The following functions run flushes. They are defined in background_flush.cc.
   void ScheduleFlushLocked() REQUIRES(mu_);
-  void ScheduleOverlappingFlushLocked() REQUIRES(mu_);
-  // Removes the tables of the overlapping flush, and keeps another one from starting during the
-  // current attempt. Returns true if there was an overlapping flush that had started to write.
-  bool DiscardOverlappingFlush() EXCLUDES(mu_);
   // Flushes memtables on the flush thread until none is waiting. A failed flush is retried after a
   // pause.
   void FlushTask();
   Status FlushAll();
-  // Flushes the oldest memtable. `overlapping` is its overlapping flush, or nullptr if it has none.
-  Status FlushOldest(std::unique_ptr<OverlappingFlush> overlapping);
+  Status FlushOldest(const MemTableRun& run);
   // Calls FlushOldest. If the disk is full, frees the disk space that was preallocated for this
   // case (see ReserveManager) and tries once more.
-  Status FlushOldestUsingReserve(std::unique_ptr<OverlappingFlush> overlapping);
-  std::unique_ptr<FlushAttempt> NewAttempt(std::uint64_t memtable);
-  Status WriteTables(FlushAttempt& flush);
-  Status Install(FlushAttempt& flush);
+  Status FlushOldestUsingReserve(const MemTableRun& run);
 
   template <typename Condition>
   Status AwaitFlushWork(RetryPolicy retry, Condition reached);
@@ -311,10 +301,7 @@ class Background {
   std::atomic<int> level0_runs_{0};
   std::atomic<std::uint64_t> debt_bytes_{0};
   std::atomic<std::uint64_t> flush_rate_{0};  // moving average, in bytes per second
-  // The flush of memtable n (see LsmTree::Waiting) reports its progress to element n % 2.
-  std::array<JobProgress, 2> flush_progress_;
-  // True if the latest flush on the flush thread holds large values, so that flushes may overlap.
-  std::atomic<bool> flushes_overlap_{false};
+  JobProgress flush_;
   // level0_merge_ tracks the progress of the latest compaction from level 0 into a deeper level.
   // level0_merge_runs_ is the number of level 0 tables that this compaction reads.
   JobProgress level0_merge_;
@@ -410,10 +397,6 @@ class Background {
   // while mu_ is held.
   std::atomic<std::uint64_t> now_{0};
   bool flush_scheduled_ GUARDED_BY(mu_) = false;
-  // The number of the memtable whose flush may start early. It is set only while the flush thread
-  // works on the memtable before it.
-  std::optional<std::uint64_t> overlapping_memtable_ GUARDED_BY(mu_);
-  std::unique_ptr<OverlappingFlush> overlapping_ GUARDED_BY(mu_);
   std::uint64_t flushes_begun_ GUARDED_BY(mu_) = 0;  // counts flush attempts, even failed ones
   std::uint64_t flushes_ended_ GUARDED_BY(mu_) = 0;
   // The number of memtables that have been flushed. The count is incremented only after the flush

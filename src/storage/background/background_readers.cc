@@ -39,7 +39,7 @@ std::vector<TableRef> Background::WarmUp(JobResult& job) {
 // decide whether to put the new table's blocks into the block cache.
 std::uint64_t Background::ReadsSinceFlush() {
   const std::uint64_t gets = context_.counters.gets.Sum();
-  return gets - std::min(gets, gets_at_flush_.exchange(gets));  // two flushes may race here
+  return gets - gets_at_flush_.exchange(gets);
 }
 
 std::uint64_t Background::BlockLookups() const {

@@ -43,8 +43,6 @@ class ReserveManager {
   // Returns a scoped shared lock that a background job must hold while it creates files. If another
   // thread is running WithReservedSpace, this function blocks until WithReservedSpace returns.
   [[nodiscard]] SpaceGate::Inside EnterJob() { return SpaceGate::Inside(job_gate_); }
-  // Works like EnterJob, but does not wait. The caller must check SpaceGate::Inside::entered.
-  [[nodiscard]] SpaceGate::Inside TryEnterJob() { return {job_gate_, std::try_to_lock}; }
   // Returns a scoped shared lock that keeps the reserve from being freed. A thread takes it, checks
   // that the reserve is held, and only then creates or extends a WAL file for ordinary writes.
   [[nodiscard]] SpaceGate::Inside EnterLogGrowth() { return SpaceGate::Inside(log_gate_); }

@@ -8,8 +8,6 @@
 // Thread safety: thread-safe.
 #pragma once
 
-#include <mutex>
-
 #include "base/mutex.h"
 #include "io/executor.h"
 
@@ -28,25 +26,15 @@ class SpaceGate {
       while (gate_.closed_ > 0) gate_.executor_.Wait(gate_.mu_, gate_.changed_);
       ++gate_.inside_;
     }
-    // Does not wait. If the gate is closed, entered() is false.
-    Inside(SpaceGate& gate, std::try_to_lock_t) : gate_(gate) {
-      MutexLock lock(gate_.mu_);
-      entered_ = gate_.closed_ == 0;
-      if (entered_) ++gate_.inside_;
-    }
     Inside(const Inside&) = delete;
     Inside& operator=(const Inside&) = delete;
     ~Inside() {
-      if (!entered_) return;
       MutexLock lock(gate_.mu_);
       if (--gate_.inside_ == 0 && gate_.closed_ > 0) gate_.changed_.NotifyAll();
     }
 
-    bool entered() const { return entered_; }
-
    private:
     SpaceGate& gate_;
-    bool entered_ = true;
   };
 
   // Closes the gate for the lifetime of the object. The constructor waits until all shared locks

@@ -57,8 +57,7 @@ WriteDelay DelayFor(const WritePressure& pressure, const WriteLimits& limits) {
   // Delay the writer if memtable memory is filling faster than the running flush advances. `filled`
   // is 0 while a whole memtable still fits under the memory limit, and rises to 1 when the limit is
   // reached.
-  const double filled =
-      Strain(pressure.memtables, pressure.memtables_max - 1, pressure.memtables_max);
+  const double filled = Strain(pressure.memtables, kMemTablesMax - 1, kMemTablesMax);
   const double ahead = filled - kEntriesShare * pressure.flushed;
   if (ahead > 0) delay.nanos = ahead * pressure.flush_nanos;
   if (filled >= 1 || (delay.nanos > 0 && !delay.stop)) delay.reason = "memtables";

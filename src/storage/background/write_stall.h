@@ -21,20 +21,17 @@
 
 namespace beachdb {
 
-// The usual limit for WritePressure::memtables. It lets one memtable fill while another is flushed,
-// with a small margin. A higher limit would need more memory, which only bursts of writes would
-// use.
+// Writes stop when WritePressure::memtables reaches this limit. It lets one memtable fill while
+// another is flushed, with a small margin. A higher limit would need more memory, which only bursts
+// of writes would use.
 inline constexpr double kMemTablesMax = 2.4;
-// The limit while flushes overlap (background_flush.cc). The writer then needs a third memtable.
-inline constexpr double kMemTablesMaxWithOverlap = 3;
 
 struct WritePressure {
   // The number of memtables that are waiting to be flushed, plus the fraction of the active
   // memtable that is filled.
   double memtables = 0;
-  double memtables_max = kMemTablesMax;  // writes stop when `memtables` reaches this limit
-  double flushed = 0;                    // the fraction of the running flush that is done
-  double flush_nanos = 0;                // the expected duration of a flush; 0 if none is running
+  double flushed = 0;      // the fraction of the running flush that is done
+  double flush_nanos = 0;  // the expected duration of a flush; 0 if none is running
   int level0_runs = 0;
   // An estimate of how many level 0 tables the running compaction has already processed. It is the
   // number of level 0 input tables multiplied by the completed fraction of the compaction.

@@ -9,7 +9,7 @@ namespace beachdb::write_stall_test {
 namespace {
 
 // Returns the value of `memtables` at which `part` of the last allowed memtable is filled.
-double Filled(double part) { return WritePressure().memtables_max - 1 + part; }
+double Filled(double part) { return kMemTablesMax - 1 + part; }
 
 TEST(WriteStallTest, NoDelayWhileTheBackgroundKeepsUp) {
   WritePressure pressure;
@@ -65,7 +65,7 @@ TEST(WriteStallTest, AWriterAheadOfTheFlushWaitsForItToCatchUp) {
   pressure.flush_nanos = 0;  // No flush is running, because it failed and awaits its retry.
   EXPECT_EQ(DelayFor(pressure, {}).nanos, 0);
   EXPECT_STREQ(DelayFor(pressure, {}).reason, "");
-  pressure.memtables = pressure.memtables_max;
+  pressure.memtables = kMemTablesMax;
   pressure.flushed = 1;
   EXPECT_TRUE(DelayFor(pressure, {}).stop) << "memory would pass its budget";
   EXPECT_STREQ(DelayFor(pressure, {}).reason, "memtables");

@@ -64,10 +64,9 @@ void LsmTree::Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef 
   RetireState(before);
 }
 
-MemTableRun LsmTree::Waiting(std::uint64_t memtable) const {
+MemTableRun LsmTree::OldestWaiting() const {
   MutexLock lock(mu_);
-  if (memtable < flushed() || memtable >= sealed()) return {};
-  return waiting_[memtable - flushed()];
+  return waiting_.empty() ? MemTableRun{} : waiting_.front();
 }
 
 std::uint64_t LsmTree::OldestBeganAt(Seqno visible, std::uint64_t now) const {

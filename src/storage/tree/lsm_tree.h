@@ -100,10 +100,9 @@ class LsmTree {
   void Switch(Seqno last_seqno, std::uint64_t applied_index, MemTableRef fresh, std::uint64_t now,
               const char* reason);
 
-  // Returns an immutable memtable. They are numbered from 0, so the oldest waiting one has the
-  // number flushed(). If the memtable is not waiting to be flushed, the result's `table` is
-  // nullptr.
-  MemTableRun Waiting(std::uint64_t memtable) const;
+  // Returns the oldest memtable that is waiting to be flushed. If no memtable is waiting, the
+  // `table` field of the result is nullptr.
+  MemTableRun OldestWaiting() const;
   std::size_t waiting() const { return waiting_count_.load(std::memory_order_acquire); }
   // sealed() returns the number of memtables that have become immutable since Start, and flushed()
   // returns the number that have been flushed. Memtables are flushed in order, so the n-th
