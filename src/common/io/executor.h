@@ -27,9 +27,8 @@ enum class Lane : std::uint8_t {
   kCompact,  // Runs compactions, on a configurable number of threads.
   kLoad,     // Builds the tables of bulk loads, on kLoadThreads threads.
   kFetch,    // Prepares for reads, such as by filling the page cache, on one thread.
-  kSync,     // Syncs value tables while they are still being written, on one thread.
 };
-inline constexpr std::size_t kLanes = 7;
+inline constexpr std::size_t kLanes = 6;
 // The number of background threads that build tables for a bulk load, in addition to the caller's
 // thread. With two threads, one can compute while the other waits for the disk. In a benchmark, a
 // load reached 57% of the disk's throughput with one background thread, 64% with two and 67% with

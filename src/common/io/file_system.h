@@ -9,8 +9,8 @@
 //     SyncDirectory has succeeded for the directory that contains the name.
 //   - After Sync() has failed, any earlier write may be lost. Never retry a failed sync.
 //
-// All FileSystem methods are thread-safe. On a File, ReadAt, WriteAt, StartWriteback, Sync and
-// stores through a mapping may run concurrently, but Map and Truncate need exclusive access.
+// All FileSystem methods are thread-safe. On a File, ReadAt, WriteAt, Sync and stores through a
+// mapping may run concurrently, but Map and Truncate need exclusive access.
 //
 // ENOSPC and EDQUOT are reported as kNoSpace, and other system errors as kIoError. The message
 // names the operation, the file, the offset and the system's reason.

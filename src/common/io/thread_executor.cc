@@ -31,7 +31,7 @@ namespace {
 
 // Returns the amount to add to the nice value of the threads that run the tasks of `lane`.
 //
-// The threads that prepare WAL files, sync tables or load them into the page cache keep normal
+// The threads that prepare WAL files or load tables into the page cache keep normal
 // priority, because other work waits for them. Compaction threads also keep normal priority. Any
 // compaction may become urgent for read performance, and a thread cannot raise its priority again
 // after lowering it. Flushes can run at a lower priority. If flushes fall behind, the engine delays
@@ -40,7 +40,6 @@ int NiceOf(Lane lane) {
   switch (lane) {
     case Lane::kLog:
     case Lane::kFetch:
-    case Lane::kSync:
     case Lane::kCompact:
       return 0;
     case Lane::kFlush:
@@ -77,8 +76,6 @@ const char* NameOf(Lane lane) {
       return "beach-load-";
     case Lane::kFetch:
       return "beach-fetch";
-    case Lane::kSync:
-      return "beach-sync";
   }
   __builtin_unreachable();
 }

@@ -131,8 +131,11 @@ TEST(ThreadExecutorTest, OnlyWorkThatNoReaderWaitsForGivesWay) {
 
 TEST(ThreadExecutorTest, APriorityDoesNotDependOnWhoScheduledTheFirstTask) {
   const auto nice = [] { return ::getpriority(PRIO_PROCESS, 0); };
-  const std::pair<Lane, int> lanes[] = {{Lane::kFlush, 5}, {Lane::kRemove, 10}, {Lane::kCompact, 0},
-                                        {Lane::kLoad, 5},  {Lane::kFetch, 0},   {Lane::kSync, 0}};
+  const std::pair<Lane, int> lanes[] = {{Lane::kFlush, 5},
+                                        {Lane::kRemove, 10},
+                                        {Lane::kCompact, 0},
+                                        {Lane::kLoad, 5},
+                                        {Lane::kFetch, 0}};
   for (const auto& from : lanes) {
     for (const auto& to : lanes) {
       std::promise<int> seen;

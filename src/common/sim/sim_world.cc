@@ -35,7 +35,6 @@ class InterleavedExecutor final : public Executor {
         "compact", static_cast<std::size_t>(compaction_threads), {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kLoad)] = {"load", kLoadThreads, {}, {}};
     lanes_[static_cast<std::size_t>(Lane::kFetch)] = {"fetch", 1, {}, {}};
-    lanes_[static_cast<std::size_t>(Lane::kSync)] = {"sync", 1, {}, {}};
   }
   ~InterleavedExecutor() override {
     no_alarms_ = true;

@@ -78,7 +78,6 @@ bool Background::AreValuesReadSoon() const {
 
 void Background::ChooseValueWrites(Separation& separation) const {
   if (AreValuesReadSoon()) separation.io = IoMode::kBuffered;
-  separation.sync_executor = &executor_;
 }
 
 void Background::UseIdleTime() {

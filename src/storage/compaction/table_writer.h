@@ -32,7 +32,6 @@ struct Separation {
   std::uint64_t table_size = UINT64_MAX;
   Compression compression = Compression::kNone;
   IoMode io = IoMode::kDirect;
-  Executor* sync_executor = nullptr;  // see FileWriteOptions
 };
 
 // Says where and how output tables are written. All jobs of a database share one OutputContext.

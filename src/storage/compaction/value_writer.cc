@@ -23,7 +23,7 @@ ValueWriter::ValueWriter(OutputContext& output, TableJob job)
               {.block_size = 1,
                .filter_bits_per_key = 0,
                .compression = compression_,
-               .writes = {.huge_folios = true, .sync_executor = output.separation.sync_executor}},
+               .writes = {.huge_folios = true}},
               ForValueTable(std::move(job)),
               {.table_size = output.separation.table_size, .grandparents = {}}) {}
 

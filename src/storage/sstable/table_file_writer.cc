@@ -27,7 +27,6 @@ TableFileWriter::TableFileWriter(std::unique_ptr<File> file, const FileWriteOpti
       piece_(options.huge_folios && file_->alignment() == 1 ? kHugePage : kPiece),
       buffer_(CapacityFor(piece_)) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
-  if (options.sync_executor != nullptr) background_sync_.emplace(*file_, *options.sync_executor);
 }
 
 char* TableFileWriter::Reserve(std::size_t size) {
@@ -84,7 +83,6 @@ Status TableFileWriter::WritePiece(std::size_t size) {
 Status TableFileWriter::WriteFront(std::size_t size) {
   RETURN_IF_ERROR(WritePiece(size));
   RETURN_IF_ERROR(file_->StartWriteback(written_, size));
-  if (background_sync_.has_value()) RETURN_IF_ERROR(background_sync_->Request());
   written_ += size;
   used_ -= size;
   std::memmove(buffer_.data(), buffer_.data() + size, used_);
@@ -101,8 +99,6 @@ Status TableFileWriter::WriteFront(std::size_t size) {
 }
 
 Status TableFileWriter::Finish() {
-  // Stop the background sync first, because Truncate must not run beside a sync.
-  if (background_sync_.has_value()) RETURN_IF_ERROR(background_sync_->Finish());
   const std::uint64_t size = offset();
   const std::size_t rest = used_;
   if (rest > 0) {

@@ -12,14 +12,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string_view>
 
 #include "base/aligned_buffer.h"
 #include "beachdb/result.h"
-#include "io/executor.h"
 #include "io/file_system.h"
-#include "sstable/background_sync.h"
 
 namespace beachdb {
 
@@ -28,8 +25,6 @@ struct FileWriteOptions {
   // If true, each write through the page cache fills whole huge pages. The kernel can then map the
   // cached file with huge pages, which saves TLB misses in random reads.
   bool huge_folios = false;
-  // If not nullptr, the file is also synced in the background while it grows (background_sync.h).
-  Executor* sync_executor = nullptr;
 };
 
 class TableFileWriter {
@@ -59,8 +54,7 @@ class TableFileWriter {
   Status WritePiece(std::size_t size);
 
   std::unique_ptr<File> file_;
-  std::optional<BackgroundSync> background_sync_;  // declared after file_, which it uses
-  const std::size_t piece_;                        // the number of bytes per write
+  const std::size_t piece_;  // the number of bytes per write
   AlignedBuffer buffer_;
   std::size_t used_ = 0;
   std::uint64_t written_ = 0;

@@ -26,7 +26,6 @@ constexpr struct {
     {"storage/write/write_path.cc", "active->Sync("},  // also calls LogWriter::Sync
     {"storage/wal/log_writer.cc", "fs.RemoveFile("},   // best-effort cleanup after an error
     {"storage/wal/log_writer.cc", "file.Truncate("},   // undoes a partial allocation on a full disk
-    {"storage/sstable/background_sync.cc", "file.Sync("},  // orders nothing; sst_sync follows
     {"storage/tree/space_reserve.cc", "file->Truncate("},  // the reserve file holds no data
     {"storage/tree/space_reserve.cc", "file)->Truncate("},
     {"storage/tree/space_reserve.cc", "fs_.RemoveFile("},
