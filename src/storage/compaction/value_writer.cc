@@ -19,11 +19,7 @@ TableJob ForValueTable(TableJob job) {
 // With a block size of one byte, every value gets a block of its own.
 ValueWriter::ValueWriter(OutputContext& output, TableJob job)
     : compression_(output.separation.compression),
-      writer_(output,
-              {.block_size = 1,
-               .filter_bits_per_key = 0,
-               .compression = compression_,
-               .writes = {.huge_folios = true}},
+      writer_(output, {.block_size = 1, .filter_bits_per_key = 0, .compression = compression_},
               ForValueTable(std::move(job)),
               {.table_size = output.separation.table_size, .grandparents = {}}) {}
 

@@ -69,7 +69,7 @@ TableBuilder::TableBuilder(std::unique_ptr<File> file, const FileIdentity& ident
     : options_(Clamped(options)),
       largest_block_(LargestBlock(options_.block_size)),
       seed_(IdentityChecksum(identity)),
-      writer_(std::move(file), options.writes),
+      writer_(std::move(file)),
       compressor_(options.compression),
       filter_(options_.filter_bits_per_key),
       warm_blocks_(cache) {

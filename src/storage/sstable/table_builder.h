@@ -39,7 +39,6 @@ struct TableOptions {
   std::size_t block_size = 4096;
   int filter_bits_per_key = 10;
   Compression compression = Compression::kNone;
-  FileWriteOptions writes = {};
 };
 
 class TableBuilder {

@@ -16,16 +16,14 @@ namespace {
 
 constexpr std::size_t kPiece = 1u << 20;  // the usual number of bytes per write
 
-// The buffer is written to the file once it holds `piece` bytes. Its capacity is a little larger,
+// The buffer is written to the file once it holds kPiece bytes. Its capacity is a little larger,
 // so that the last block before a write usually fits without a reallocation.
-constexpr std::size_t CapacityFor(std::size_t piece) { return piece + kPiece / 4; }
+constexpr std::size_t kWriteBufferBytes = kPiece + kPiece / 4;
 
 }  // namespace
 
-TableFileWriter::TableFileWriter(std::unique_ptr<File> file, const FileWriteOptions& options)
-    : file_(std::move(file)),
-      piece_(options.huge_folios && file_->alignment() == 1 ? kHugePage : kPiece),
-      buffer_(CapacityFor(piece_)) {
+TableFileWriter::TableFileWriter(std::unique_ptr<File> file)
+    : file_(std::move(file)), buffer_(kWriteBufferBytes) {
   CHECK(AlignedBuffer::kAlignment % file_->alignment() == 0);
 }
 
@@ -43,10 +41,10 @@ char* TableFileWriter::Reserve(std::size_t size) {
 Status TableFileWriter::Commit(std::size_t size) {
   checksum_ = crc32c::Extend(checksum_, {buffer_.data() + used_, size});
   used_ += size;
-  if (used_ < piece_) return OkStatus();
+  if (used_ < kPiece) return OkStatus();
   // Write only whole pieces, so that the kernel's page cache can hold each piece in one large folio
   // (a group of pages that it manages as a unit).
-  return WriteFront(used_ / piece_ * piece_);
+  return WriteFront(used_ / kPiece * kPiece);
 }
 
 Status TableFileWriter::Append(std::string_view bytes) {
@@ -89,7 +87,7 @@ Status TableFileWriter::WriteFront(std::size_t size) {
   // A direct write from a huge page needs one scatter-gather segment instead of 256, which can
   // double its speed. The buffer moves there only after the first write, so that small files do not
   // pay for the page. The buffer also shrinks again if a very large block has grown it.
-  const std::size_t capacity = file_->alignment() > 1 ? kHugePage : CapacityFor(piece_);
+  const std::size_t capacity = file_->alignment() > 1 ? kHugePage : kWriteBufferBytes;
   if (buffer_.size() < capacity || buffer_.size() > 4 * kPiece) {
     AlignedBuffer buffer(capacity);
     std::memcpy(buffer.data(), buffer_.data(), used_);

@@ -5,7 +5,7 @@
 // truncated to its real size.
 //
 // Thread safety: not thread-safe.
-// Memory: about 1 MiB, or 2 MiB with direct I/O or huge folios, and more while the buffer holds a
+// Memory: about 1 MiB, or 2 MiB with direct I/O, and more while the buffer holds a
 // larger block.
 #pragma once
 
@@ -20,16 +20,9 @@
 
 namespace beachdb {
 
-// Says how a file is written. These options do not change the bytes of the file.
-struct FileWriteOptions {
-  // If true, each write through the page cache fills whole huge pages. The kernel can then map the
-  // cached file with huge pages, which saves TLB misses in random reads.
-  bool huge_folios = false;
-};
-
 class TableFileWriter {
  public:
-  explicit TableFileWriter(std::unique_ptr<File> file, const FileWriteOptions& options = {});
+  explicit TableFileWriter(std::unique_ptr<File> file);
 
   // Returns a buffer in which the caller can build the next `size` bytes of the file. The pointer
   // is valid until the next call to Commit.
@@ -54,7 +47,6 @@ class TableFileWriter {
   Status WritePiece(std::size_t size);
 
   std::unique_ptr<File> file_;
-  const std::size_t piece_;  // the number of bytes per write
   AlignedBuffer buffer_;
   std::size_t used_ = 0;
   std::uint64_t written_ = 0;

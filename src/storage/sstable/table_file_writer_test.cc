@@ -25,7 +25,6 @@ constexpr std::size_t kMiB = 1u << 20;
 struct Source {
   std::uintptr_t address = 0;
   bool wants_huge_pages = false;
-  std::size_t size = 0;
 };
 
 Source SourceOf(const char* data) {
@@ -55,7 +54,6 @@ class RecordingFile final : public test::MemoryFile {
 
   Status WriteAt(std::uint64_t offset, std::string_view data) override {
     sources_.push_back(SourceOf(data.data()));
-    sources_.back().size = data.size();
     return MemoryFile::WriteAt(offset, data);
   }
 
@@ -65,11 +63,10 @@ class RecordingFile final : public test::MemoryFile {
 
 // Appends random blocks of the given sizes, and checks the file and its checksum. Returns the
 // sources of the writes.
-std::vector<Source> WriteAndCheck(std::size_t alignment, const std::vector<std::size_t>& sizes,
-                                  const FileWriteOptions& options = {}) {
+std::vector<Source> WriteAndCheck(std::size_t alignment, const std::vector<std::size_t>& sizes) {
   const auto bytes = std::make_shared<std::string>();
   std::vector<Source> sources;
-  TableFileWriter writer(std::make_unique<RecordingFile>(bytes, alignment, sources), options);
+  TableFileWriter writer(std::make_unique<RecordingFile>(bytes, alignment, sources));
   Random random(1);
   std::string expected;
   for (const std::size_t size : sizes) {
@@ -86,26 +83,8 @@ std::vector<Source> WriteAndCheck(std::size_t alignment, const std::vector<std::
 
 TEST(TableFileWriterTest, KeepsPendingBytesWhenItsBufferGrowsAndShrinks) {
   for (const std::size_t alignment : {1u, 4096u}) {
-    for (const bool huge_folios : {false, true}) {
-      WriteAndCheck(alignment, {kMiB - 1, 100, kMiB + 7, 9 * kMiB + 3, 900'000, 2 * kMiB, 11},
-                    {.huge_folios = huge_folios});
-    }
+    WriteAndCheck(alignment, {kMiB - 1, 100, kMiB + 7, 9 * kMiB + 3, 900'000, 2 * kMiB, 11});
   }
-}
-
-TEST(TableFileWriterTest, WritesWholeHugePagesToThePageCacheIfAsked) {
-  const std::vector<std::size_t> sizes(50, 100'003);
-  const auto mebibytes = [&](std::size_t alignment, bool huge_folios) {
-    std::vector<Source> sources = WriteAndCheck(alignment, sizes, {.huge_folios = huge_folios});
-    sources.pop_back();  // the rest of the file
-    std::vector<double> written;
-    written.reserve(sources.size());
-    for (const Source& source : sources) written.push_back(static_cast<double>(source.size) / kMiB);
-    return written;
-  };
-  EXPECT_EQ(mebibytes(1, true), std::vector<double>({2, 2}));
-  EXPECT_EQ(mebibytes(1, false), std::vector<double>({1, 1, 1, 1}));
-  EXPECT_EQ(mebibytes(4096, true), std::vector<double>({1, 1, 1, 1}));
 }
 
 TEST(TableFileWriterTest, UsesHugePagesOnlyForLaterDirectWritesAndVeryLargeBlocks) {
