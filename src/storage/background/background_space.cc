@@ -6,7 +6,6 @@
 // schedules SpaceTask, which reads the expiry clock and, if the result may have changed, runs a
 // survey to estimate the dead bytes in each table (space_survey.h). SpaceTask then tells the timer
 // when to call again. If nothing changes and nothing will expire, it requests no further call.
-// During a pause in writes, SpaceTask also removes the spare WAL files that were never synced.
 #include <algorithm>
 #include <utility>
 
@@ -70,9 +69,6 @@ void Background::SpaceTask() {
 }
 
 void Background::WatchSpace() {
-  if (logs_ != nullptr && context_.idle.is_idle() && logs_->RemoveUnsyncedSpares()) {
-    PrepareLog(nullptr);
-  }
   ExpiryClock& expiry = context_.expiry;
   if (tree_.TakeCurrent()->active->has_expiring()) expiry.Use();
   const std::uint64_t horizon = expiry.Horizon();

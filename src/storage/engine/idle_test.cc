@@ -3,10 +3,8 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -177,39 +175,6 @@ TEST_F(IdleTest, AMergeThatFindsNoRoomWaitsForTheNextPause) {
     EXPECT_EQ(RunsAfter(1000), 12u);
     WriteRuns(1);
     EXPECT_EQ(RunsAfter(1000), 0u);
-  });
-}
-
-TEST_F(IdleTest, ASpareLogThatWasNeverSyncedIsReplacedOnlyWhenWritesPause) {
-  const auto logs_after = [&](std::uint64_t milliseconds) {
-    world_.clock().SleepNanos(milliseconds * 1'000'000);
-    const std::vector<std::string> names = disk_.List("/db").value();
-    std::set<std::string> logs;
-    for (const std::string& name : names) {
-      if (name.ends_with(".wal")) logs.insert(name);
-    }
-    return logs;
-  };
-  std::set<std::string> seen;
-  const auto write_for = [&](int milliseconds) {
-    for (; milliseconds > 0; milliseconds -= 20) {
-      ASSERT_TRUE(db_->Put("shell", std::string(40'000, 'v'), {Durability::kBuffered}).ok());
-      seen.merge(logs_after(20));
-    }
-  };
-  Run([&] {
-    write_for(2000);
-    const auto not_recycled = [&] { return seen.size() - fs_.Count(FileOp::kRename); };
-    const std::uint64_t created = not_recycled();
-    write_for(4000);
-    EXPECT_EQ(not_recycled(), created) << "every further log reuses a file";
-
-    const std::set<std::string> before = logs_after(50);
-    const std::set<std::string> after = logs_after(3000);
-    ASSERT_EQ(after.size(), 2u) << "the active log and the prepared log";
-    EXPECT_TRUE(before.contains(*after.begin()));
-    EXPECT_FALSE(before.contains(*after.rbegin()));
-    EXPECT_TRUE(logs_after(60'000).contains(*after.rbegin())) << "the new log is kept";
   });
 }
 

@@ -60,7 +60,6 @@ void LogFiles::SetFeatures(std::uint32_t features) {
 Status LogFiles::Prepare() {
   MutexLock lock(mu_);
   if (prepared_ != nullptr) return OkStatus();
-  prepared_from_unsynced_ = !reusable_.empty() && !reusable_.back().log.synced;
   ASSIGN_OR_RETURN(prepared_, Make({capacity_, expected_.load()}));
   return OkStatus();
 }
@@ -134,25 +133,6 @@ void LogFiles::RemoveSpares() {
   MutexLock lock(mu_);
   Discard(std::move(prepared_));
   for (const Reusable& log : std::exchange(reusable_, {})) Remove(log.number);
-}
-
-bool LogFiles::RemoveUnsyncedSpares() {
-  std::vector<Reusable> spares;
-  std::unique_ptr<LogWriter> prepared;
-  const auto unsynced = [](const Reusable& spare) { return !spare.log.synced; };
-  {
-    MutexLock lock(mu_);
-    spares = reusable_;
-    std::erase_if(reusable_, unsynced);
-    if (prepared_from_unsynced_) prepared = std::move(prepared_);
-  }
-  // Removing a large file takes milliseconds, so it must not hold up a writer that calls Next.
-  for (const Reusable& spare : spares) {
-    if (unsynced(spare)) Remove(spare.number);
-  }
-  const bool had_prepared = prepared != nullptr;
-  Discard(std::move(prepared));
-  return had_prepared;
 }
 
 std::vector<std::uint64_t> LogFiles::Spares() const {

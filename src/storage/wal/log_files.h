@@ -76,11 +76,6 @@ class LogFiles {
   // Removes the prepared file and the files kept for recycling. Call it when the database closes.
   void RemoveSpares();
 
-  // Removes the spare files that were used but never synced. The kernel would otherwise write their
-  // obsolete records to the device, unless new records overwrote them first. Call it when writes
-  // pause. Returns true if the prepared log was among the removed files.
-  bool RemoveUnsyncedSpares();
-
   // Returns the file numbers of the log that was prepared in advance and of the obsolete logs that
   // are kept for recycling.
   std::vector<std::uint64_t> Spares() const;
@@ -121,7 +116,6 @@ class LogFiles {
   // wait for the same I/O anyway.
   mutable Mutex mu_;
   std::unique_ptr<LogWriter> prepared_ GUARDED_BY(mu_);
-  bool prepared_from_unsynced_ GUARDED_BY(mu_) = false;  // prepared_ reuses a never-synced file
   std::uint32_t features_ GUARDED_BY(mu_) = 0;
   std::vector<Reusable> reusable_ GUARDED_BY(mu_);
 };

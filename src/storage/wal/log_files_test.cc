@@ -1,7 +1,5 @@
 #include "wal/log_files.h"
 
-#include <array>
-
 #include <gmock/gmock.h>
 
 #include "io/clock.h"
@@ -111,44 +109,6 @@ TEST_F(LogFilesTest, OnlyAFewRetiredLogsAreKept) {
   files.RemoveSpares();
   EXPECT_THAT(files.Spares(), IsEmpty());
   EXPECT_THAT(Names(), IsEmpty());
-}
-
-TEST_F(LogFilesTest, OnlySparesWithUnsyncedRecordsAreRemovedInAPause) {
-  for (const bool synced : {false, true}) {
-    SCOPED_TRACE(synced ? "synced" : "never synced");
-    LogFiles files = MakeFiles();
-    const std::array logs{files.Next().value(), files.Next().value()};
-    for (const auto& log : logs) {
-      Append(*log, 1, 0);
-      ASSERT_TRUE(!synced || log->Sync().ok());
-      files.TakeBack(*log);
-    }
-    ASSERT_TRUE(files.Prepare().ok());
-    EXPECT_EQ(files.RemoveUnsyncedSpares(), !synced);
-    EXPECT_EQ(files.Spares().size(), synced ? 2u : 0u);
-    EXPECT_EQ(Names().size(), synced ? 2u : 0u);
-    ASSERT_TRUE(files.Prepare().ok());
-    EXPECT_FALSE(files.RemoveUnsyncedSpares()) << "a new file holds no obsolete records";
-    EXPECT_TRUE(files.prepared());
-    files.RemoveSpares();
-  }
-}
-
-TEST_F(LogFilesTest, OfASyncedAndAnUnsyncedSpareAPauseKeepsTheSyncedOne) {
-  for (const bool last_synced : {false, true}) {
-    SCOPED_TRACE(last_synced ? "the last one is synced" : "the first one is synced");
-    LogFiles files = MakeFiles();
-    const std::array logs{files.Next().value(), files.Next().value()};
-    for (const auto& log : logs) Append(*log, 1, 0);
-    ASSERT_TRUE(logs[last_synced ? 1 : 0]->Sync().ok());
-    for (const auto& log : logs) files.TakeBack(*log);
-    ASSERT_TRUE(files.Prepare().ok());  // recycles the last one
-    const std::uint64_t synced = last_synced ? number_ : logs[0]->number();
-    EXPECT_EQ(files.RemoveUnsyncedSpares(), !last_synced);
-    EXPECT_THAT(files.Spares(), ElementsAre(synced));
-    EXPECT_EQ(Names().size(), 1u);
-    files.RemoveSpares();
-  }
 }
 
 TEST_F(LogFilesTest, ALogIsMadeAsLongAsTheLastOneWasNeeded) {
