@@ -120,10 +120,6 @@ bool BlockCache::Link(Slot& slot, CachedBlock* block, CachePriority priority, Vi
   block->Ref();
   const std::size_t before = block_bytes_.fetch_add(size);
   slot.store(block, std::memory_order_release);
-  return IsGrowth(before, size);
-}
-
-bool BlockCache::IsGrowth(std::size_t before, std::size_t size) const {
   return before / kHugePage != (before + size) / kHugePage && before >= kSmallBytes &&
          HasRoomFor(kPreparedHugePages * kHugePage);
 }

@@ -57,11 +57,6 @@ class BlockCache {
   // page. It is called only beyond kSmallBytes, and while the budget has room for the pages of
   // PrepareHugePages. REQUIRES: no other thread uses the cache yet.
   void OnGrowth(std::function<void()> tell) { on_growth_ = std::move(tell); }
-  // Calls that callback under the same conditions for a new table that has `before` bytes of blocks
-  // to insert later, and has just allocated `size` more.
-  void NoteKeptOutside(std::size_t before, std::size_t size) {
-    if (IsGrowth(before, size)) on_growth_();
-  }
 
   // Returns a new, uninitialized block of `size` bytes for the caller to fill. It is not cached
   // yet.
@@ -163,7 +158,6 @@ class BlockCache {
 
   std::size_t RoomForBlocks() const;
   bool IsTooLarge(const BlockRef& block) const;
-  bool IsGrowth(std::size_t before, std::size_t size) const;
   bool Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) REQUIRES(mu_);
   HashedSlots::Entry& FreeEntryFor(std::uint64_t key, Victims& victims) REQUIRES(mu_);
   std::size_t CountBlocks() const REQUIRES(mu_);

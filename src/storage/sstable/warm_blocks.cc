@@ -24,7 +24,6 @@ void WarmBlocks::Keep(std::uint32_t i, std::string_view contents) {
   cache_->Charge(static_cast<std::int64_t>(size));
   bytes_ += size;
   blocks_.push_back({i, std::move(block)});
-  cache_->NoteKeptOutside(bytes_ - size, size);
 }
 
 void WarmBlocks::Publish(Table& table) {

@@ -96,16 +96,6 @@ TEST_P(WarmBlocksTest, TheTablesOfOneJobStayWithinTheBudgetTogether) {
   EXPECT_LE(cache.charged_bytes(), cache.budget());
 }
 
-TEST_P(WarmBlocksTest, KeptBlocksAreReportedAsGrowthOfTheCache) {
-  BlockCache cache(33u << 20);
-  std::vector<std::size_t> mebibytes;
-  cache.OnGrowth([&] { mebibytes.push_back(cache.charged_bytes() >> 20); });
-  WarmBlocks warm(&cache);
-  const std::string contents(50'000, 'x');
-  for (std::uint32_t i = 0; i < 1000; ++i) warm.Keep(i, contents);
-  EXPECT_EQ(mebibytes, (std::vector<std::size_t>{18, 20, 22, 24}));
-}
-
 INSTANTIATE_TEST_SUITE_P(Compressions, WarmBlocksTest,
                          ::testing::Values(Compression::kNone, Compression::kLz4));
 
