@@ -301,7 +301,7 @@ class Db {
   // Deletes every key in [begin, end). This writes a single record, however many keys the range
   // holds. Returns kInvalidArgument unless both bounds are valid keys and `begin` is less than
   // `end`. Later compactions reclaim the disk space. They drop tables that are entirely inside the
-  // range without reading them.
+  // range without rewriting them, and read such a table only if it refers to large values.
   Status DeleteRange(std::string_view begin, std::string_view end,
                      const WriteOptions& options = {});
 

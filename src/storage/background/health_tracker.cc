@@ -11,8 +11,7 @@ constexpr std::uint64_t kRetryPause = 100'000'000;  // nanoseconds between attem
 constexpr std::uint64_t kSleepSlice = 5'000'000;
 
 // The names of the jobs in log messages and events, indexed by HealthTracker::Job.
-constexpr std::array<std::string_view, 3> kRetriedJobNames = {"flush", "compaction",
-                                                              "the removal of deleted tables"};
+constexpr std::array<std::string_view, 2> kRetriedJobNames = {"flush", "compaction"};
 
 }  // namespace
 
@@ -68,27 +67,27 @@ Error HealthTracker::OutOfMemory() {
   return {Code::kIoError, "memory ran out in the middle of a write, a flush or a compaction"};
 }
 
-void HealthTracker::RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) {
-  if (!StoreOutcomeLocked(mu, job, outcome)) return;
+void HealthTracker::PauseBeforeRetryLocked(Mutex& mu, Job job) {
+  if (stop_.load()) return;
   mu.Unlock();
   EmitMessages();
   PauseBeforeRetry(job);
   mu.Lock();
 }
 
-bool HealthTracker::StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) {
+void HealthTracker::RecordOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) {
   AssertHeld(mu);
   const std::string_view name = kRetriedJobNames[static_cast<std::size_t>(job)];
   Status& latest = outcomes_[static_cast<std::size_t>(job)];
   const bool changed = outcome.ok() != latest.ok();
   latest = outcome;
   if (outcome.ok()) {
-    if (!changed) return false;
+    if (!changed) return;
     QueueMessage(LogLevel::kInfo, std::string(name) + " works again");
     context_.events.Note(EventKind::kRepair, name);
-    return false;
+    return;
   }
-  if (stop_.load()) return false;
+  if (stop_.load()) return;
   if (changed) {
     QueueMessage(LogLevel::kWarning, std::string(name) + " failed and will be tried again: " +
                                          outcome.error().ToString());
@@ -96,7 +95,6 @@ bool HealthTracker::StoreOutcomeLocked(const Mutex& mu, Job job, const Status& o
                          std::string(name) + ": " + outcome.error().ToString());
   }
   progress_.NotifyAll();
-  return true;
 }
 
 void HealthTracker::PauseBeforeRetry(Job job) {

@@ -10,7 +10,7 @@
 //              the WAL or the manifest failed (Poison). Reads continue, writes return the cause,
 //              and no job starts. Only reopening the database leaves this state.
 //
-// Thread safety: thread-safe. The tracker uses the mutex and the condition variable of Background,
+// Thread safety: thread-safe. The tracker uses the mutex and the condition variable of JobContext,
 // so a thread that waits for a job cannot miss its failure. Functions that end in "Locked" take
 // that mutex as an argument, which lets the thread-safety analysis check their callers. Log
 // messages are queued under the mutex and written later by EmitMessages, because the logger may
@@ -37,9 +37,9 @@ namespace beachdb {
 
 class HealthTracker {
  public:
-  // The kinds of background jobs that are retried after a failure. kSweep drops range-deleted
-  // tables. If several kinds are failing, LatestError reports the one that is listed first here.
-  enum class Job : std::uint8_t { kFlush, kCompaction, kSweep };
+  // The kinds of background jobs that are retried after a failure. kCompaction stands for all jobs
+  // of the compaction threads. If both kinds are failing, LatestError reports the flush.
+  enum class Job : std::uint8_t { kFlush, kCompaction };
 
   // `progress` is notified when a job fails or the database becomes read-only. `stop` becomes true
   // when the database closes. All arguments must outlive the tracker.
@@ -80,9 +80,10 @@ class HealthTracker {
   void PoisonOutOfMemoryLocked(const Mutex& mu) REQUIRES(mu);
 
   // Records the result of an attempt to run `job`. If the job has just started or stopped failing,
-  // a log message is queued. After a failure, this function releases the mutex and sleeps until the
-  // retry is due, unless the database is closing.
-  void RecordOutcomeLocked(Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
+  // a log message is queued.
+  void RecordOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
+  // Releases the mutex and sleeps until the retry of `job` is due, unless the database is closing.
+  void PauseBeforeRetryLocked(Mutex& mu, Job job) REQUIRES(mu);
   // Ends the current or next pause of each kind of job, so that a failed job retries at once.
   void RequestRetry() {
     for (SharedAtomic<bool>& requested : retry_now_) requested.store(true);
@@ -101,7 +102,7 @@ class HealthTracker {
   void EmitMessages() EXCLUDES(mu_);
 
  private:
-  static constexpr std::size_t kJobs = 3;
+  static constexpr std::size_t kJobs = 2;
 
   // Tells the thread-safety analysis that `mu`, which the caller holds, is mu_.
   void AssertHeld(const Mutex& mu) const REQUIRES(mu) BEACHDB_TSA(assert_capability(mu_)) {
@@ -110,9 +111,6 @@ class HealthTracker {
   static Error OutOfMemory();
   Status PoisonError() const EXCLUDES(mu_);
   void PoisonLocked(const Error& cause) REQUIRES(mu_);
-  // Stores the result of an attempt to run `job`, and queues a log message if the job has just
-  // started or stopped failing. Returns true if the job must pause before retrying.
-  bool StoreOutcomeLocked(const Mutex& mu, Job job, const Status& outcome) REQUIRES(mu);
   void QueueMessage(LogLevel level, std::string line) REQUIRES(mu_);
   void PauseBeforeRetry(Job job) EXCLUDES(mu_);
 

@@ -1,7 +1,7 @@
-// Tracks the jobs that may add value tables, so that no collection claims their origins.
+// Tracks the jobs that may add value tables, so that no value GC claims their origins.
 //
-// A collection joins the origins of neighbouring value tables into one interval. A running job may
-// have taken a file number between two such neighbours for a value table that is not installed yet.
+// Value GC joins the origins of neighbouring value tables into one interval. A running job may have
+// taken a file number between two such neighbours for a value table that is not installed yet.
 // File numbers only grow, so all numbers of a job are above the origins that existed when it began.
 //
 // Thread safety: thread-safe. mu_ is taken before the locks of the LsmTree.

@@ -12,7 +12,7 @@
 //     freed only while the gate of the WAL files is closed, and no such file grows afterwards.
 //
 // Thread safety: thread-safe, but only one thread at a time may call WithReservedSpace. No function
-// may be called with the mutex of Background held.
+// may be called with JobContext::mu held.
 #pragma once
 
 #include <functional>

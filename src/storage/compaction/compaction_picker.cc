@@ -172,6 +172,7 @@ class CompactionPicker::Choice {
   std::optional<CompactionPlan> MostUrgent(ReadsAsk reads_ask);
   RangeStep Manual(const RangeToCompact& range) const;
   std::optional<CompactionPlan> WhenIdle();
+  std::optional<CompactionPlan> Above(const Busy& blocked) const;
 
  private:
   using Plan = std::optional<CompactionPlan>;
@@ -311,6 +312,16 @@ std::optional<CompactionPlan> CompactionPicker::Choice::WhenIdle() {
   if (down && SizeOf(down->overlapping) <= kIdleOverlapMax * SizeOf(down->inputs)) return down;
   std::vector<FileRef> runs = NewestRunsAlike(version_.levels[0], limits_.base_size);
   return are_many(runs) ? WithinLevel0(std::move(runs), "idle") : std::nullopt;
+}
+
+std::optional<CompactionPlan> CompactionPicker::Choice::Above(const Busy& blocked) const {
+  const std::vector<FileRef>& runs = version_.levels[0];
+  if (std::cmp_less(runs.size(), limits_.level0_files)) return std::nullopt;
+  const auto newest_blocked = std::find_if(
+      runs.begin(), runs.end(), [&](const FileRef& run) { return blocked.contains(run->number); });
+  if (newest_blocked == runs.end() && !IsBusy(blocked, version_.levels[shape_.base_level]))
+    return std::nullopt;
+  return WithinLevel0(NewestRunsAlike({runs.begin(), newest_blocked}, UINT64_MAX), "level 0 runs");
 }
 
 // Returns a plan that scans one file whose expiry times are not yet recorded in the manifest.
@@ -569,6 +580,12 @@ std::optional<CompactionPlan> CompactionPicker::Pick(const Version& version,
 std::optional<CompactionPlan> CompactionPicker::PickIdle(const Version& version,
                                                          const std::set<std::uint64_t>& busy) {
   return Choice(*this, version, busy, 0, 0).WhenIdle();
+}
+
+std::optional<CompactionPlan> CompactionPicker::PickAbove(const Version& version,
+                                                          const std::set<std::uint64_t>& blocked,
+                                                          const std::set<std::uint64_t>& busy) {
+  return Choice(*this, version, busy, 0, 0).Above(blocked);
 }
 
 RangeStep CompactionPicker::PickRange(const Version& version, const RangeToCompact& range,

@@ -74,9 +74,9 @@ struct CompactionPlan {
   // If true, the compaction rewrites its single input file in the same level, and drops the entries
   // that other tables have made obsolete (background/version_finder.h).
   bool drop_obsolete = false;
-  // The compression of a collection's output, if it is not Options::compression.
+  // The compression of a garbage collection's output, if it is not Options::compression.
   std::optional<Compression> value_compression;
-  bool frees_values = false;  // true if the purpose of a collection is to free disk space
+  bool frees_values = false;  // true if the purpose of a garbage collection is to free disk space
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
   // Why the plan was chosen. docs/reference/formats/events.md lists the reasons.
@@ -144,6 +144,13 @@ class CompactionPicker {
   std::optional<CompactionPlan> PickIdle(const Version& version,
                                          const std::set<std::uint64_t>& busy);
 
+  // Returns a merge within level 0 if that level is full, and a table of `blocked` may keep it from
+  // being compacted into the next level. The merge takes only tables that are newer than all
+  // blocked ones. It keeps the number of tables below the limit at which writes stop.
+  std::optional<CompactionPlan> PickAbove(const Version& version,
+                                          const std::set<std::uint64_t>& blocked,
+                                          const std::set<std::uint64_t>& busy);
+
   // Returns the next step of a manual compaction. A step normally compacts the files in `range`
   // from range.level into the next level that holds data. If no deeper level holds data, the step
   // rewrites a file within its own level instead. That happens only if the file has deleted,
@@ -152,7 +159,7 @@ class CompactionPicker {
                       const std::set<std::uint64_t>& busy, Seqno oldest_snapshot = 0);
 
  private:
-  class Choice;  // holds the inputs and the logic of one call to Pick, PickIdle or PickRange
+  class Choice;  // holds the inputs and the logic of one call that picks a plan
 
   const CompactionLimits limits_;
   // For each level, the largest key of the file that round-robin selection last chose for

@@ -128,7 +128,7 @@ ValueStats Engine::GetValueStats() const {
   const EngineCounters::Values& work = context_.counters.values;
   ValueStats stats = ValueStatsOf(*tree_->version());
   stats.bytes_separated = work.bytes_separated.load();
-  stats.collections = work.collections.load();
+  stats.collections = work.gc_runs.load();
   stats.bytes_read = work.bytes_read.load();
   stats.bytes_copied = work.bytes_copied.load();
   return stats;

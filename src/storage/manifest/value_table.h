@@ -2,7 +2,7 @@
 // levels (kv/reference.h).
 //
 // Every value table serves an interval of origins. A new table serves only its own file number. A
-// collection replaces neighbouring tables with one table that serves all of their origins.
+// garbage collection replaces neighbouring tables with one table that serves all of their origins.
 #pragma once
 
 #include <cstdint>

@@ -74,10 +74,10 @@ struct EngineCounters {
     std::atomic<std::uint64_t> compactions{0}, trivial_moves{0}, entries_dropped{0};
   };
   std::array<Level, kLevels> levels;
-  // The work done on value tables. Flushes and compactions separate values, and collections copy
+  // The work done on value tables. Flushes and compactions separate values, and value GC copies
   // them.
   struct Values {
-    std::atomic<std::uint64_t> bytes_separated{0}, collections{0}, bytes_read{0}, bytes_copied{0};
+    std::atomic<std::uint64_t> bytes_separated{0}, gc_runs{0}, bytes_read{0}, bytes_copied{0};
   } values;
 };
 

@@ -8,7 +8,7 @@
 // It loses no data, provided that it sets its clock right after opening the database.
 //
 // While tables hold values that will expire, a background task polls the clock
-// (background/background_space.cc) and passes the next relevant expiry time to WakeAt. If a reader
+// (background/space_reclaimer.h) and passes the next relevant expiry time to WakeAt. If a reader
 // notices first that this time has passed, it triggers the compactions without waiting for the next
 // poll.
 //

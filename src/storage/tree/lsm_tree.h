@@ -19,7 +19,7 @@
 //   active -> waiting            Switch              the commit leader
 //   waiting -> level 0           InstallFlush        the flush thread
 //   level n -> level n + 1       InstallEdit         a compaction
-//   value tables are replaced    InstallValueGc   a collection
+//   value tables are replaced    InstallValueGc      a garbage collection
 //
 // Lock order: manifest_mu_ is taken before mu_. mu_ is never held during I/O.
 // Thread safety: thread-safe, but only one thread at a time may call GiveLog and Switch.
@@ -123,8 +123,8 @@ class LsmTree {
   // Writes the edit of a compaction, an ingestion or a recovery to the manifest, and publishes the
   // new version.
   Status InstallEdit(VersionEdit edit);
-  // Replaces the value tables `inputs` with the output of their collection, which is one table or
-  // none. Values that died during the collection are counted as dead in the output.
+  // Replaces the value tables `inputs` with the output of their garbage collection, which is one
+  // table or none. Values that died while it ran are counted as dead in the output.
   Status InstallValueGc(const std::vector<FileRef>& inputs, std::vector<ValueTable> output);
 
   VersionRef version() const;

@@ -62,11 +62,11 @@ TEST(FailpointMarksTest, AMarkWithoutItsSiteIsFound) {
 }
 
 TEST(FailpointMarksTest, APointThatIsGoneOrThereTwiceIsFound) {
-  EXPECT_THAT(FaultsWith("storage/background/background_flush.cc",
+  EXPECT_THAT(FaultsWith("storage/background/flush_scheduler.cc",
                          R"(CrashPoint("flush_after_publish");)", ""),
               Contains(HasSubstr("flush_after_publish has 0 sites, want 1")));
   EXPECT_THAT(
-      FaultsWith("storage/background/background_flush.cc", R"(CrashPoint("flush_after_publish");)",
+      FaultsWith("storage/background/flush_scheduler.cc", R"(CrashPoint("flush_after_publish");)",
                  R"(CrashPoint("flush_after_file_sync");)"),
       Contains(HasSubstr("flush_after_file_sync has 2 sites, want 1")));
 }

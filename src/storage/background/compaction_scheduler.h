@@ -1,0 +1,128 @@
+// Decides which compaction runs next, and runs it on a compaction thread. The candidates come from
+// the CompactionPicker, the RangeSweeper, the SpaceReclaimer and ValueGc. The scheduler also admits
+// the other changes to the levels, which are manual compactions and ingested tables.
+//
+// Thread safety: thread-safe. Public functions that end in "Locked" take JobContext::mu.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <new>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "background/busy_tables.h"
+#include "background/cache_warmer.h"
+#include "background/compaction_runner.h"
+#include "background/failed_tables.h"
+#include "background/job_context.h"
+#include "background/range_sweeper.h"
+#include "background/space_reclaimer.h"
+#include "background/value_gc.h"
+#include "base/mutex.h"
+#include "beachdb/result.h"
+#include "compaction/compaction_picker.h"
+
+namespace beachdb {
+
+class CompactionScheduler {
+ public:
+  // Returns the next step of a manual compaction, given the tables that running compactions use.
+  // The function is called with JobContext::mu held.
+  using StepPicker =
+      std::function<RangeStep(CompactionPicker& picker, const std::set<std::uint64_t>& busy)>;
+
+  CompactionScheduler(JobContext& jobs, CompactionRunner& runner, RangeSweeper& sweeper,
+                      SpaceReclaimer& space, const ValueGc& value_gc, CacheWarmer& warmer)
+      : jobs_(jobs),
+        runner_(runner),
+        sweeper_(sweeper),
+        space_(space),
+        value_gc_(value_gc),
+        warmer_(warmer),
+        picker_(jobs.limits) {}
+
+  // Starts the compactions that are due, as far as threads are free.
+  void ScheduleLocked(const Mutex& mu) REQUIRES(mu);
+  // Returns true if a compaction is queued or running. Manual compactions count too.
+  bool IsRunningLocked(const Mutex& mu) const REQUIRES(mu);
+  // Returns the error of a failed compaction, unless a job runs that has not failed before.
+  Status StuckErrorLocked(const Mutex& mu) const REQUIRES(mu);
+  // Keeps new automatic compactions from starting until ResumeLocked is called.
+  void PauseLocked(const Mutex& mu) REQUIRES(mu);
+  void ResumeLocked(const Mutex& mu) REQUIRES(mu);
+  bool IsPausedLocked(const Mutex& mu) const REQUIRES(mu);
+
+  // Lets level 0 be compacted early, because writes have paused.
+  void UseIdleTime();
+  // Returns true if UseIdleTime would compact level 0.
+  bool HasIdleCompaction();
+
+  // Waits until no other compaction uses the inputs of the next step of a manual compaction, and
+  // runs that step on the calling thread. Returns its plan, or nullopt if no work is left.
+  Result<std::optional<CompactionPlan>> RunStep(const StepPicker& pick);
+  // Implements Background::InstallTables.
+  Status InstallTables(const std::vector<FileMetadata>& tables, Seqno last_seqno);
+
+ private:
+  using Plan = std::optional<CompactionPlan>;
+  using Tables = std::set<std::uint64_t>;
+
+  // Runs `step`. If `step` runs out of memory, the database becomes read-only.
+  template <typename Step>
+  void SurviveLocked(Step step) REQUIRES(jobs_.mu) {
+    try {
+      step();
+    } catch (const std::bad_alloc&) {
+      jobs_.health.PoisonOutOfMemoryLocked(jobs_.mu);
+    }
+  }
+  FailedTables::Time Now() const;
+  Plan PickInTurnLocked(FailedTables::Time now) REQUIRES(jobs_.mu);
+  // Returns the most urgent plan that uses no table that is busy or `set_aside`. The jobs that
+  // would be picked again at once after a failure also avoid the `yielding` tables.
+  Plan PickLocked(const Tables& set_aside, const Tables& yielding) REQUIRES(jobs_.mu);
+  void NoteNothingDueLocked(FailedTables::Time now) REQUIRES(jobs_.mu);
+  void StartLocked(const CompactionPlan& plan) REQUIRES(jobs_.mu);
+  void CompactTask(const CompactionPlan& plan, bool is_retry);
+  // Searches for range-deleted tables, and drops them at once. Closing the database waits for this
+  // task, so a range delete frees its space even if the database is closed right after it.
+  void SweepTask();
+  // Drops the selected tables of one level. Returns false if there are none, or if that failed.
+  bool DropSweptTables();
+  // Releases the tables of an automatic compaction, and records its result. After a failure, this
+  // may unlock the mutex and pause.
+  void RecordLocked(const CompactionPlan& plan, const Status& outcome) REQUIRES(jobs_.mu);
+  // Ends a job that counts in running_. Once the caller unlocks, this object may be destroyed.
+  void FinishLocked() REQUIRES(jobs_.mu);
+  Result<Plan> AwaitStep(const StepPicker& pick);
+  Result<Plan> AwaitStepLocked(const StepPicker& pick, BusyTables::Waiter waiter)
+      REQUIRES(jobs_.mu);
+
+  JobContext& jobs_;
+  CompactionRunner& runner_;
+  RangeSweeper& sweeper_;
+  SpaceReclaimer& space_;
+  const ValueGc& value_gc_;
+  CacheWarmer& warmer_;
+
+  CompactionPicker picker_ GUARDED_BY(jobs_.mu);
+  BusyTables busy_ GUARDED_BY(jobs_.mu);
+  FailedTables failed_ GUARDED_BY(jobs_.mu);
+  // The number of queued and running jobs, including manual compactions and SweepTask.
+  int running_ GUARDED_BY(jobs_.mu) = 0;
+  // The number of those jobs that repeat a failed job, or that pause after their failure.
+  int retrying_ GUARDED_BY(jobs_.mu) = 0;
+  // The number of InstallTables calls in progress. No compaction starts while it is above 0.
+  int installing_ GUARDED_BY(jobs_.mu) = 0;
+  bool sweeping_ GUARDED_BY(jobs_.mu) = false;
+  bool paused_ GUARDED_BY(jobs_.mu) = false;
+  // True if the latest automatic compaction failed because the disk was full.
+  bool lacked_space_ GUARDED_BY(jobs_.mu) = false;
+  // True if level 0 may be compacted early because writes have paused. A failed compaction clears
+  // the flag until the next pause, because an early compaction is not worth retrying.
+  bool idle_compactions_ GUARDED_BY(jobs_.mu) = false;
+};
+
+}  // namespace beachdb

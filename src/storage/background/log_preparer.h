@@ -1,0 +1,34 @@
+// Prepares WAL files in the background, so that writers rarely wait for the file system.
+//
+// Thread safety: thread-safe.
+#pragma once
+
+#include <memory>
+
+#include "background/job_context.h"
+#include "base/mutex.h"
+#include "wal/log_writer.h"
+
+namespace beachdb {
+
+class LogPreparer {
+ public:
+  explicit LogPreparer(JobContext& jobs) : jobs_(jobs) {}
+
+  // Schedules a task that creates the next WAL file in advance. The task also fills the space after
+  // the last record of the WAL file `current` with zeros, which makes later syncs faster. `current`
+  // may be nullptr.
+  void Schedule(std::shared_ptr<LogWriter> current) EXCLUDES(mu_);
+  // Waits until no task is queued or running. REQUIRES: JobContext::stop is true.
+  void AwaitStopped() EXCLUDES(mu_);
+
+ private:
+  void PrepareTask(LogWriter* current) EXCLUDES(mu_);
+
+  JobContext& jobs_;
+  Mutex mu_;
+  CondVar ended_;
+  int tasks_ GUARDED_BY(mu_) = 0;
+};
+
+}  // namespace beachdb
