@@ -105,7 +105,8 @@ Status CompactionRunner::DropFiles(const CompactionPlan& plan) {
     event.tombstones_dropped += file->tombstones;
   }
   event.shadowed = event.entries - event.tombstones_dropped;
-  RETURN_IF_ERROR(CountReferences(plan.inputs, jobs_.Opener(), edit.dropped_references));
+  const VersionRef version = jobs_.tree.version();
+  RETURN_IF_ERROR(CountReferences(plan.inputs, *version, jobs_.Opener(), edit.dropped_references));
   if (Status installed = jobs_.tree.InstallEdit(std::move(edit)); !installed.ok()) {
     return jobs_.NotInstalled(installed.error(), {});
   }

@@ -70,23 +70,64 @@ MergingIterator<FileRunIterator> Inputs(int input_level, const std::vector<FileR
   return MergingIterator<FileRunIterator>(std::move(sources));
 }
 
-}  // namespace
-
-Status CountReferences(const std::vector<FileRef>& files, const TableOpener& open,
-                       ReferenceCounts& counts) {
+// Adds the references in `file` to `counts`, unless there is an error.
+Status ReadReferences(const FileRef& file, const TableOpener& open, ReferenceCounts& counts) {
+  if (file->references.values == 0) return OkStatus();
+  ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, open(file));
   ReferenceTally tally;
-  for (const FileRef& file : files) {
-    if (file->references.values == 0) continue;
-    ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, open(file));
-    TableIterator entry(*table, ScanKind::kCompact);
-    for (entry.SeekToFirst(); entry.Valid(); entry.Next()) {
-      const Kind kind = TrailerKind(entry.trailer());
-      if (IsReference(kind)) tally.Add(kind, entry.value());
-    }
-    RETURN_IF_ERROR(entry.status());
+  TableIterator entry(*table, ScanKind::kCompact);
+  for (entry.SeekToFirst(); entry.Valid(); entry.Next()) {
+    const Kind kind = TrailerKind(entry.trailer());
+    if (IsReference(kind)) tally.Add(kind, entry.value());
   }
+  RETURN_IF_ERROR(entry.status());
   for (const auto& [origin, count] : tally.counts()) counts[origin] += count;
   return OkStatus();
+}
+
+// Adds the references in the tables `corrupt` to `counts` without reading those tables. Every live
+// value has exactly one reference, so they refer to the live values that no other table refers to.
+Status DeriveReferences(const std::vector<FileRef>& corrupt, const Version& version,
+                        const TableOpener& open, ReferenceCounts& counts) {
+  ReferenceCounts others;
+  for (const auto& files : version.levels) {
+    for (const FileRef& file : files) {
+      const auto is_file = [&](const FileRef& table) { return table->number == file->number; };
+      if (std::none_of(corrupt.begin(), corrupt.end(), is_file))
+        RETURN_IF_ERROR(ReadReferences(file, open, others));
+    }
+  }
+  std::vector<ValueCount> rest;
+  rest.reserve(version.values.size());
+  for (const ValueTable& table : version.values) rest.push_back(table.live());
+  for (const auto& [origin, count] : others) {
+    const std::size_t i = version.FindOrigin(origin);
+    if (i == rest.size() || !rest[i].Covers(count)) {
+      return Error(Code::kCorruption, "the tables refer to more values than the manifest counts");
+    }
+    rest[i] -= count;
+  }
+  for (std::size_t i = 0; i < rest.size(); ++i) {
+    if (rest[i].values > 0) counts[version.values[i].first_origin] += rest[i];
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Status CountReferences(const std::vector<FileRef>& files, const Version& version,
+                       const TableOpener& open, ReferenceCounts& counts) {
+  std::vector<FileRef> corrupt;
+  Status corruption;
+  for (const FileRef& file : files) {
+    Status read = ReadReferences(file, open, counts);
+    if (read.ok()) continue;
+    if (read.error().code() != Code::kCorruption) return read;
+    corrupt.push_back(file);
+    corruption = std::move(read);
+  }
+  if (corrupt.empty() || DeriveReferences(corrupt, version, open, counts).ok()) return OkStatus();
+  return corruption;
 }
 
 Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions& options,
@@ -175,7 +216,7 @@ Result<CompactionResult> RunCompaction(OutputContext& output, const TableOptions
   ReferenceCounts& dropped = result.edit.dropped_references;
   dropped = survivors.references_in();
   SubtractReferences(writer.references_kept(), dropped);
-  RETURN_IF_ERROR(CountReferences(hidden, open, dropped));
+  RETURN_IF_ERROR(CountReferences(hidden, version, open, dropped));
   RETURN_IF_ERROR(writer.Finish(result.job));
   result.edit.added_values = result.job.value_tables;
 

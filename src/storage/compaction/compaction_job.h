@@ -24,9 +24,11 @@ struct CompactionResult {
 using ObsoleteTest = std::function<Result<bool>(std::string_view key, std::uint64_t trailer)>;
 
 // Adds the references in `files` to `counts`. A job calls this for the tables that it drops as a
-// whole. Tables without references are not read.
-Status CountReferences(const std::vector<FileRef>& files, const TableOpener& open,
-                       ReferenceCounts& counts);
+// whole. Tables without references are not read. The references of corrupt tables are derived from
+// all other tables of `version`, which must hold `files`. If that fails too, the corruption is
+// returned.
+Status CountReferences(const std::vector<FileRef>& files, const Version& version,
+                       const TableOpener& open, ReferenceCounts& counts);
 
 // Reads the plan's files through `open`, drops the entries that no reader can see
 // (compaction_iterator.h), and writes the rest to tables of about `limits.table_size` bytes.
