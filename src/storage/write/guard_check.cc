@@ -101,7 +101,7 @@ Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
   });
 }
 
-Status GuardCheck::Check(const ReadCheck& check) const {
+Status GuardCheck::Check(ReadCheck& check) const {
   RETURN_IF_ERROR(check.Finish(context_, tree_, last_seqno_));
   const ReadSet& reads = check.reads();
   for (const Written& range : ranges_) {

@@ -44,7 +44,7 @@ class GuardCheck {
   Status Check(std::string_view batch) const;
 
   // Returns OK if nothing that a transaction has read has changed, and kConflict otherwise.
-  Status Check(const ReadCheck& check) const;
+  Status Check(ReadCheck& check) const;
   // Fills in the batch and the number of `pending` from the current state of its key.
   Status Resolve(PendingUpdate& pending) const;
 

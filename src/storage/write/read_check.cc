@@ -27,12 +27,12 @@ void ReadWatches::Remove(ReadCheck& check) {
 void ReadWatches::Show(const Writer* writers, Seqno after, Seqno last) {
   MutexLock lock(mu_);
   for (ReadCheck* const check : checks_) {
+    if (check->finished_) continue;
     if (check->shown_last_ != after) check->shown_after_ = after;
     check->shown_last_ = last;
     for (const Writer* writer = writers; writer != nullptr && !check->touched_;
          writer = writer->next) {
-      if (writer->count == 0 || writer->reads == check) continue;
-      check->touched_ = check->reads_.IsTouchedBy(writer->batch);
+      if (writer->count > 0) check->touched_ = check->reads_.IsTouchedBy(writer->batch);
     }
   }
 }
@@ -49,7 +49,8 @@ void ReadCheck::Prepare(EngineContext& context, const LsmTree& tree, ReadWatches
   checked_ = visible;
 }
 
-Status ReadCheck::Finish(EngineContext& context, const LsmTree& tree, Seqno last_seqno) const {
+Status ReadCheck::Finish(EngineContext& context, const LsmTree& tree, Seqno last_seqno) {
+  finished_ = true;
   RETURN_IF_ERROR(prepared_);
   if (touched_) return ReadConflict("one of the keys was written during the commit");
   const Seqno unseen_last = shown_last_ == last_seqno ? shown_after_ : last_seqno;

@@ -65,7 +65,7 @@ class ReadCheck {
   // Returns kConflict if a write up to `last_seqno` has touched the reads, or if a value that was
   // read has expired. REQUIRES: the caller holds the commit lock, and `last_seqno` is the last
   // seqno of the previous group.
-  Status Finish(EngineContext& context, const LsmTree& tree, Seqno last_seqno) const;
+  Status Finish(EngineContext& context, const LsmTree& tree, Seqno last_seqno);
 
  private:
   friend class ReadWatches;
@@ -79,7 +79,8 @@ class ReadCheck {
   // (shown_after_, shown_last_].
   Seqno shown_after_ = 0;
   Seqno shown_last_ = 0;
-  bool touched_ = false;  // true if a write that was shown has touched the reads
+  bool touched_ = false;   // true if a write that was shown has touched the reads
+  bool finished_ = false;  // true once Finish has been called
 };
 
 }  // namespace beachdb
