@@ -251,6 +251,7 @@ TEST_F(TransactionTest, ATransactionWithoutWritesNeverConflicts) {
 TEST_F(TransactionTest, CommitsOfOneGroupSeeEachOtherAndShareASync) {
   Db db = Small();
   std::vector<Transaction> txns;
+  txns.reserve(5);
   for (int i = 0; i < 5; ++i) txns.push_back(db.BeginTransaction());
   // The first two form a write skew, the third misses a phantom, and the fourth a range delete.
   ASSERT_TRUE(txns[0].Get("b").ok() && txns[0].Put("d", "0").ok() && txns[0].Put("e", "0").ok());
