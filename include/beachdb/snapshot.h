@@ -4,7 +4,9 @@
 // compactions. The exception is that values with a TTL still expire.
 //
 // Compaction cannot remove old versions that a snapshot can see, so a long-lived snapshot costs
-// disk space. Stats reports the number of snapshots and the sequence number of the oldest one.
+// disk space. Stats reports the number of snapshots and the sequence number of the oldest one. A
+// snapshot of a read-only handle keeps its state across Db::Refresh. Until it is destroyed, it
+// holds the memtables and the open files of that state.
 //
 // Thread safety: several threads may read from the same snapshot at the same time.
 //
@@ -18,6 +20,7 @@ namespace beachdb {
 
 class Db;
 class Engine;
+struct SnapshotSource;
 
 class Snapshot {
  public:
@@ -34,9 +37,10 @@ class Snapshot {
   friend class Db;
   friend class Engine;
   friend class WriteBatch;
-  Snapshot(Engine* engine, std::uint64_t seqno) : engine_(engine), seqno_(seqno) {}
+  Snapshot(SnapshotSource* source, std::uint64_t seqno) : source_(source), seqno_(seqno) {}
+  Engine* engine() const;  // Returns nullptr if source_ is nullptr.
 
-  Engine* engine_;
+  SnapshotSource* source_;  // nullptr after a move, or if the database was not open
   std::uint64_t seqno_;
 };
 

@@ -37,6 +37,10 @@ beachdb_error_t* beachdb_open_read_only(const char* directory, const beachdb_opt
   });
 }
 
+beachdb_error_t* beachdb_refresh(beachdb_t* db) {
+  return Guarded([&] { return db->db.Refresh(); });
+}
+
 beachdb_error_t* beachdb_open_in_memory(const beachdb_options_t* options, beachdb_t** db) {
   *db = nullptr;
   return Guarded([&]() -> Status {

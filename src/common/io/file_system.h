@@ -186,6 +186,13 @@ class FileSystem {
   // link or one of several hard links. The default returns false, for file systems without links.
   [[nodiscard]] virtual Result<bool> HasOtherNames(const std::string& path);
   [[nodiscard]] virtual Result<std::uint64_t> FileSize(const std::string& path) = 0;
+  // Returns the time, in nanoseconds, at which an entry of `directory` was last created, renamed or
+  // removed. The time is coarse, and its epoch is unknown. The default returns nullopt, which means
+  // that the file system cannot tell.
+  [[nodiscard]] virtual Result<std::optional<std::uint64_t>> ChangeTime(
+      const std::string& /*directory*/) {
+    return std::optional<std::uint64_t>();
+  }
   // Creates the directory and any missing parents. Succeeds if the directory already exists.
   [[nodiscard]] virtual Status CreateDirectory(const std::string& path) = 0;
   // Removes an empty directory. The default returns kNotSupported.

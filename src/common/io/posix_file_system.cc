@@ -145,6 +145,15 @@ class RealFileSystem final : public FileSystem {
     return static_cast<std::uint64_t>(info.st_size);
   }
 
+  Result<std::optional<std::uint64_t>> ChangeTime(const std::string& directory) override {
+    struct stat info {};
+    if (Stat(directory, info, 0) != 0) return PosixError("stat " + directory, errno);
+    // A file system that keeps no times for directories reports 0.
+    if (info.st_ctim.tv_sec == 0) return std::optional<std::uint64_t>();
+    return std::optional(static_cast<std::uint64_t>(info.st_ctim.tv_sec) * 1'000'000'000 +
+                         static_cast<std::uint64_t>(info.st_ctim.tv_nsec));
+  }
+
   Status CreateDirectory(const std::string& path) override {
     for (std::size_t slash = path.find('/', 1); slash != std::string::npos;
          slash = path.find('/', slash + 1)) {

@@ -141,7 +141,7 @@ Result<ChangePosition> Db::LatestChangePosition() {
 
 Result<ChangePosition> Db::ChangePositionOf(const Snapshot& snapshot) {
   if (!Engine::IsOpen(engine_.get())) return Engine::WhyClosed(engine_.get());
-  if (snapshot.engine_ != engine_.get()) {
+  if (snapshot.engine() != engine_.get()) {
     return Error(Code::kInvalidArgument, "the snapshot does not belong to this database");
   }
   return engine_->ChangePositionAt(snapshot.seqno());

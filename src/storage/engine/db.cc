@@ -19,6 +19,10 @@ namespace {
 bool IsOpen(const std::unique_ptr<Engine>& engine) { return Engine::IsOpen(engine.get()); }
 Error WhyClosed(const std::unique_ptr<Engine>& engine) { return Engine::WhyClosed(engine.get()); }
 
+void SetOwner(const std::unique_ptr<Engine>& engine, Db* owner) {
+  if (engine != nullptr) *engine->owner() = owner;
+}
+
 IteratorOptions ToIteratorOptions(const ScanOptions& options) {
   return {{.snapshot = options.snapshot, .fill_cache = options.fill_cache},
           options.lower,
@@ -58,23 +62,27 @@ bool MayMove(const std::unique_ptr<DbIterator>& iterator) {
 
 }  // namespace
 
-Db::Db(std::unique_ptr<Engine> engine) : engine_(std::move(engine)) {}
-Db::Db(Db&&) noexcept = default;
+Db::Db(std::unique_ptr<Engine> engine) : engine_(std::move(engine)) { SetOwner(engine_, this); }
+Db::Db(Db&& other) noexcept : engine_(std::move(other.engine_)) { SetOwner(engine_, this); }
 
 Db& Db::operator=(Db&& other) noexcept {
   std::swap(engine_, other.engine_);
+  SetOwner(engine_, this);
+  SetOwner(other.engine_, &other);
   return *this;
 }
 
 Db::~Db() {
   if (engine_ == nullptr) return;
   if (!engine_->IsHere()) {
+    SetOwner(engine_, nullptr);
     LetBe(std::move(engine_));
     return;
   }
   if (const Status closed = Close(); !closed.ok()) {
     std::fprintf(stderr, "beachdb: closing: %s\n", closed.ToString().c_str());
   }
+  SetOwner(engine_, nullptr);
   // If iterators, snapshots or other objects still refer to the engine, leak it instead of leaving
   // them with dangling pointers (see invariant 2 in engine.h).
   // NOLINTNEXTLINE(bugprone-unused-return-value)
@@ -93,6 +101,11 @@ Result<Db> Db::OpenReadOnly(const std::string& directory, const Options& options
   auto engine = Engine::OpenReadOnly(directory, options);
   if (!engine.ok()) return engine.error();
   return Db(std::move(engine).value());
+}
+
+Status Db::Refresh() {
+  if (!IsOpen(engine_)) return WhyClosed(engine_);
+  return engine_->Refresh();
 }
 
 Status Db::Put(std::string_view key, std::string_view value, const WriteOptions& options) {
@@ -149,8 +162,8 @@ void Db::WriteMany(std::span<BatchWrite> writes) {
 }
 
 Status WriteBatch::RequireUnchanged(std::string_view key, const Snapshot& snapshot) {
-  if (!Engine::IsOpen(snapshot.engine_)) return Engine::WhyClosed(snapshot.engine_);
-  ASSIGN_OR_RETURN(const Seqno seqno, snapshot.engine_->VersionOf(key, snapshot.seqno()));
+  if (!Engine::IsOpen(snapshot.engine())) return Engine::WhyClosed(snapshot.engine());
+  ASSIGN_OR_RETURN(const Seqno seqno, snapshot.engine()->VersionOf(key, snapshot));
   return Require(
       key, EncodeGuard({.condition = Guard::Condition::kVersion, .value = {}, .seqno = seqno}));
 }
@@ -294,12 +307,14 @@ Result<VerifyReport> Db::Verify(const VerifyOptions& options) const {
 
 Status Db::Close() {
   if (engine_ != nullptr && !engine_->IsHere()) {
+    SetOwner(engine_, nullptr);
     LetBe(std::move(engine_));
     return OkStatus();
   }
   if (engine_ == nullptr) return WhyClosed(nullptr);
   Status closed = engine_->Close();
   if (!closed.ok() && closed.error().code() == Code::kBusy) return closed;
+  SetOwner(engine_, nullptr);
   engine_.reset();
   return closed;
 }
@@ -307,17 +322,19 @@ Status Db::Close() {
 // ---- Snapshot -----------------------------------------------------------------------------------
 
 Snapshot::Snapshot(Snapshot&& other) noexcept
-    : engine_(std::exchange(other.engine_, nullptr)), seqno_(other.seqno_) {}
+    : source_(std::exchange(other.source_, nullptr)), seqno_(other.seqno_) {}
 
 Snapshot& Snapshot::operator=(Snapshot&& other) noexcept {
-  std::swap(engine_, other.engine_);
+  std::swap(source_, other.source_);
   std::swap(seqno_, other.seqno_);
   return *this;
 }
 
 Snapshot::~Snapshot() {
-  if (Engine::IsOpen(engine_)) engine_->ReleaseSnapshot(seqno_);
+  if (Engine::IsOpen(engine())) engine()->ReleaseSnapshot(*this);
 }
+
+Engine* Snapshot::engine() const { return source_ != nullptr ? source_->engine : nullptr; }
 
 // ---- Iterator -----------------------------------------------------------------------------------
 // impl_ is nullptr if the iterator was created from a database that is not open.
@@ -337,10 +354,10 @@ void Iterator::SeekToLast() {
   if (MayMove(impl_)) impl_->SeekToLast();
 }
 void Iterator::Seek(std::string_view target) {
-  if (MayMove(impl_)) impl_->Seek(target);
+  if (MayMove(impl_)) impl_->Seek(impl_->WithPrefix(target));
 }
 void Iterator::SeekForPrev(std::string_view target) {
-  if (MayMove(impl_)) impl_->SeekForPrev(target);
+  if (MayMove(impl_)) impl_->SeekForPrev(impl_->WithPrefix(target));
 }
 void Iterator::Next() {
   if (MayMove(impl_)) impl_->Next();
@@ -356,7 +373,7 @@ void Iterator::SkipValues() {
   if (impl_ != nullptr) impl_->SkipValues();
 }
 bool Iterator::Valid() const { return impl_ != nullptr && impl_->Valid(); }
-std::string_view Iterator::key() const { return impl_->key(); }
+std::string_view Iterator::key() const { return impl_->KeyWithoutPrefix(); }
 std::string_view Iterator::value() const { return impl_->value(); }
 std::uint64_t Iterator::expires_at() const { return impl_->expires_at().SecondRoundedUp(); }
 std::uint64_t Iterator::expires_at_ms() const { return impl_->expires_at().Ms(); }

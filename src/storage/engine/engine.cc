@@ -241,6 +241,7 @@ Engine::~Engine() {
   if (background_ != nullptr) background_->Stop();
   write_path_.reset();
   background_.reset();
+  follower_.reset();
   // Unregister this database's table cache from the process-wide limit on open files before
   // destroying the tree. While the cache is registered, another database may close one of these
   // tables to free a file descriptor, and would briefly hold a reference to the table.
@@ -265,7 +266,7 @@ Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
   // completely during the open, and the process that writes to the database may have deleted them
   // since.
   VerifyReport report = CheckTableContents(*tree_, options);
-  report.files += found_.files;
+  report.files += follower_->files_checked();
   return report;
 }
 
@@ -398,7 +399,19 @@ Status Engine::CheckKey(std::string_view key) {
                                            " bytes: keys have 1 to " + std::to_string(kMaxKeySize));
 }
 
+ReadState* Engine::FollowedStateFor(const Snapshot* given, Seqno* snapshot) const {
+  if (given != nullptr && given->engine() == this) {
+    *snapshot = given->seqno();
+    return given->source_->state;
+  }
+  ReadState* state = tree_->Current();
+  *snapshot = state->followed_seqno.load(std::memory_order_acquire);
+  return state;
+}
+
 ReadState* Engine::StateFor(const ReadOptions& options, Seqno* snapshot) const {
+  if (follower_ != nullptr) [[unlikely]]
+    return FollowedStateFor(options.snapshot, snapshot);
   for (;;) {
     ReadState* state = tree_->Current();
     *snapshot =
@@ -462,11 +475,13 @@ std::uint64_t Engine::LookupBounded(std::span<KeyLookup> lookups, const LookupOp
   return limit.bytes_loaded;
 }
 
-Result<Seqno> Engine::VersionOf(std::string_view key, Seqno snapshot) {
+Result<Seqno> Engine::VersionOf(std::string_view key, const Snapshot& snapshot) {
   RETURN_IF_ERROR(CheckKey(key));
   EpochGuard epoch;
   PointHit hit;
-  PointReader reader(context_, epoch, *tree_->Current(), snapshot, true);
+  Seqno seqno = 0;
+  const ReadState* state = StateFor({.snapshot = &snapshot}, &seqno);
+  PointReader reader(context_, epoch, *state, seqno, true);
   reader.SkipValues();
   RETURN_IF_ERROR(reader.Get(key, &hit));
   return hit.found ? TrailerSeqno(hit.table.trailer) : Seqno{0};
@@ -490,6 +505,26 @@ Iterator Engine::NewMemoryOnlyIterator(const IteratorOptions& options) {
   return Iterator(OpenIterator(options, /*memory_only=*/true));
 }
 
-Snapshot Engine::TakeSnapshot() { return {this, context_.snapshots.Take()}; }
+Snapshot Engine::TakeSnapshot() {
+  if (follower_ == nullptr) return {&snapshot_source_, context_.snapshots.Take()};
+  auto source = std::make_unique<SnapshotSource>(SnapshotSource{this});
+  const EpochGuard guard;
+  Seqno seqno = 0;
+  source->state = FollowedStateFor(nullptr, &seqno);
+  context_.snapshots.Add(seqno);
+  source->state->ShareTreeRef();
+  return {source.release(), seqno};
+}
+
+void Engine::ReleaseSnapshot(const Snapshot& snapshot) {
+  if (follower_ != nullptr) {
+    // Release the state while the snapshot still keeps the database from closing.
+    const std::unique_ptr<SnapshotSource> source(snapshot.source_);
+    source->state->ReleaseTreeRef();
+  }
+  Background* const background = background_.get();
+  context_.snapshots.Release(snapshot.seqno());
+  if (background != nullptr) background->NoteReleased(snapshot.seqno());
+}
 
 }  // namespace beachdb

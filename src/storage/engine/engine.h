@@ -30,10 +30,12 @@
 
 #include "background/background.h"
 #include "beachdb/db.h"
+#include "engine/follower.h"
 #include "engine/integrity_check.h"
 #include "engine/pinned_tables.h"
 #include "engine/read_only_environment.h"
 #include "engine/retry_queue.h"
+#include "engine/snapshot_source.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
 #include "tree/table_cache.h"
@@ -57,6 +59,12 @@ class Engine {
   bool IsHere() const { return context_.home.IsHere(); }
   static bool IsOpen(const Engine* engine) { return engine != nullptr && engine->IsHere(); }
   static Error WhyClosed(const Engine* engine);
+
+  Status Refresh();  // see open_read_only.cc
+
+  // Returns the pointer through which keyspaces find the Db that owns this engine. The Db updates
+  // it when it is moved, and clears it when it is closed.
+  const std::shared_ptr<Db*>& owner() const { return owner_; }
 
   // Commits an encoded batch of `count` operations.
   // REQUIRES: the batch has no TTL in milliseconds and no marked put.
@@ -109,12 +117,9 @@ class Engine {
   Result<std::vector<KeyVersion>> History(std::string_view key);
   // Returns the sequence number of the value that `key` has at `snapshot`, or 0 if the key does not
   // exist. WriteBatch::RequireUnchanged uses this function.
-  Result<Seqno> VersionOf(std::string_view key, Seqno snapshot);
+  Result<Seqno> VersionOf(std::string_view key, const Snapshot& snapshot);
   Snapshot TakeSnapshot();
-  void ReleaseSnapshot(Seqno seqno) {
-    context_.snapshots.Release(seqno);
-    if (background_ != nullptr) background_->NoteReleased(seqno);
-  }
+  void ReleaseSnapshot(const Snapshot& snapshot);
 
   void SetClock(std::function<Moment()> read) {
     context_.expiry.Set(std::move(read));
@@ -122,7 +127,7 @@ class Engine {
   }
 
   std::uint64_t applied_index() const {
-    return write_path_ == nullptr ? found_.applied_index : write_path_->applied_index();
+    return write_path_ == nullptr ? follower_->applied_index() : write_path_->applied_index();
   }
   std::uint64_t durable_index() const { return tree_->durable_index(); }
   Stats GetStats() const;
@@ -164,21 +169,18 @@ class Engine {
   // why).
   // REQUIRES: the caller holds an EpochGuard.
   ReadState* StateFor(const ReadOptions& options, Seqno* snapshot) const;
+  // Implements StateFor in a read-only engine.
+  ReadState* FollowedStateFor(const Snapshot* given, Seqno* snapshot) const;
   std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options,
                                            bool memory_only = false);
   // Makes the next commit set the feature flags that `batch` needs.
   void ExpectFeaturesOf(const WriteBatch& batch);
 
-  // Results of a read-only open that AppliedIndex and Verify need later.
-  struct Found {
-    std::uint64_t applied_index = 0;
-    std::uint64_t files = 0;  // how many files the open read: IDENTITY, CURRENT, manifest and WAL
-  };
-
   const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr if the database is writable
   EngineContext context_;
-  Found found_;
   RetryQueue retries_{context_.clock};
+  SnapshotSource snapshot_source_{this};
+  const std::shared_ptr<Db*> owner_ = std::make_shared<Db*>();
   std::unique_ptr<FileLock> lock_;
   // A lock on the IDENTITY file. It keeps other processes from opening the database for writing
   // even if the LOCK file is deleted.
@@ -187,6 +189,7 @@ class Engine {
   std::unique_ptr<TableCache> tables_;
   std::unique_ptr<LogFiles> logs_;  // the WAL files; nullptr if the application keeps its own log
   std::unique_ptr<LsmTree> tree_;
+  std::unique_ptr<Follower> follower_;  // nullptr if the database is writable
   std::unique_ptr<Background> background_;
   std::unique_ptr<WritePath> write_path_;
   bool in_memory_ = false;  // set once, during open

@@ -1,5 +1,5 @@
-// Implements Engine::OpenReadOnly, which reads one consistent state of a database while another
-// process may be modifying its files.
+// Implements Engine::OpenReadOnly and Follower::Load, which read one consistent state of a database
+// while another process may be modifying its files.
 //
 // At any instant, the files on disk are what a crash at that instant would leave, and recovery can
 // read that. But the files cannot be read in one instant, so they are read in this order:
@@ -30,23 +30,52 @@
 
 #include <fmt/format.h>
 
+#include "base/out_of_memory.h"
 #include "base/try.h"
 #include "engine/engine.h"
 #include "engine/find_database.h"
+#include "engine/follower.h"
 #include "format/file_names.h"
+#include "format/identity.h"
+#include "format/text_line.h"
 #include "manifest/manifest.h"
 #include "recovery/database_directory.h"
 #include "recovery/file_owner.h"
 #include "recovery/recovery.h"
+#include "recovery/replay.h"
 #include "tree/sizes.h"
+#include "wal/log_recovery.h"
 
 namespace beachdb {
 namespace {
 
-// The maximum number of attempts to open the database while another process is changing it. An
+// The maximum number of attempts to read the database while another process is changing it. An
 // attempt typically fails because a compaction deletes a table file just before this process opens
 // the file.
 constexpr int kTriesMax = 20;
+
+// Calls `attempt` until it succeeds, or fails for a reason other than a concurrent writer.
+// `context` returns the text with which an error message begins.
+template <typename Attempt, typename Context>
+Status RepeatBesideWriter(const char* verb, Attempt attempt, Context context) {
+  std::string before;
+  for (int tries = 1;; ++tries) {
+    const Status attempted = attempt();
+    if (attempted.ok()) return attempted;
+    Error error = attempted.error().WithContext(context());
+    const bool believed = error.code() == Code::kInvalidArgument ||
+                          error.code() == Code::kNotSupported ||
+                          (error.code() != Code::kBusy && error.message() == before);
+    if (believed) return error;
+    if (tries == kTriesMax) {
+      return Error(Code::kBusy,
+                   fmt::format("the writer changed the database during each of {} attempts to {} "
+                               "it: try again when the writer is less busy; last error: {}",
+                               tries, verb, error.message()));
+    }
+    before = error.message();
+  }
+}
 
 // Returns a copy of `options` whose logger reports warnings at level kInfo. Recovery warns about
 // partly written WAL records. In a read-only open, such a record is often harmless, because another
@@ -81,6 +110,49 @@ Result<HeldLogs> HoldLogs(EngineContext& context, ReadOnlyFileSystem& files, std
   return logs;
 }
 
+// Drops the copies of the WAL files at the end of a scope, and charges them to the memory budget
+// until then.
+class LogCopies {
+ public:
+  LogCopies(ReadOnlyFileSystem& files, BlockCache& budget) : files_(files), budget_(budget) {}
+  ~LogCopies() {
+    files_.DropLogs();
+    budget_.Charge(-charged_);
+  }
+  LogCopies(const LogCopies&) = delete;
+  LogCopies& operator=(const LogCopies&) = delete;
+
+  void Charge() {
+    charged_ = static_cast<std::int64_t>(files_.held_bytes());
+    budget_.Charge(charged_);
+  }
+
+ private:
+  ReadOnlyFileSystem& files_;
+  BlockCache& budget_;
+  std::int64_t charged_ = 0;
+};
+
+Result<std::unique_ptr<Manifest>> ReadManifestAgain(EngineContext& context) {
+  return Manifest::Recover(context.fs, context.clock, context.directory, context.database,
+                           context.logger);
+}
+
+Error DatabaseReplaced() {
+  return {Code::kInvalidArgument,
+          "the database was removed, or replaced by another database or by a backup: close this "
+          "handle and open the directory again"};
+}
+
+Status CheckSameDatabase(EngineContext& context) {
+  const std::string path = JoinPath(context.directory, kIdentityName);
+  ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(path));
+  if (!exists) return DatabaseReplaced();
+  ASSIGN_OR_RETURN(const std::string contents, context.fs.ReadFile(path, kTextLineSizeMax));
+  ASSIGN_OR_RETURN(const DatabaseId database, DecodeIdentity(contents));
+  return database == context.database ? OkStatus() : DatabaseReplaced();
+}
+
 std::set<std::uint64_t> TablesOf(const ManifestState& state) {
   std::set<std::uint64_t> numbers;
   for (const FileRef& file : state.version->AllFiles()) numbers.insert(file->number);
@@ -94,18 +166,10 @@ std::set<std::uint64_t> TablesOf(const ManifestState& state) {
 Status CheckNothingLost(EngineContext& context, const Manifest& manifest) {
   const Status checked = CheckTables(context, manifest);
   if (checked.ok()) return checked;
-  ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> now, OpenManifest(context));
+  ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> now, ReadManifestAgain(context));
   const bool changed = now->state().log_number != manifest.state().log_number ||
                        TablesOf(now->state()) != TablesOf(manifest.state());
   return changed ? OkStatus() : checked;
-}
-
-Status HoldTables(EngineContext& context, ReadOnlyFileSystem& files, const Version& version) {
-  const IoMode io = context.options.direct_reads ? IoMode::kDirect : IoMode::kBuffered;
-  for (const FileRef& file : version.AllFiles()) {
-    RETURN_IF_ERROR(files.HoldTable(JoinPath(context.directory, TableName(file->number)), io));
-  }
-  return OkStatus();
 }
 
 }  // namespace
@@ -114,68 +178,122 @@ Result<std::unique_ptr<Engine>> Engine::OpenReadOnly(const std::string& director
                                                      const Options& options) {
   RETURN_IF_ERROR(CheckOptions(options));
   Environment& world = options.environment != nullptr ? *options.environment : SystemEnvironment();
-  const auto open = [&]() -> Result<std::unique_ptr<Engine>> {
+  std::unique_ptr<Engine> engine;
+  const auto open = [&]() -> Status {
+    engine.reset();
     ASSIGN_OR_RETURN(const std::string path, FindDatabase(world.file_system(), directory));
     ASSIGN_OR_RETURN(auto entered, EnterToRead(world.file_system(), path));
-    std::unique_ptr<Engine> engine(
-        new Engine(path, WithoutWarnings(options),
-                   std::make_unique<ReadOnlyEnvironment>(world, std::move(entered))));
-    RETURN_IF_ERROR(engine->StartReadOnly());
-    return engine;
+    engine.reset(new Engine(path, WithoutWarnings(options),
+                            std::make_unique<ReadOnlyEnvironment>(world, std::move(entered))));
+    return engine->StartReadOnly();
   };
-  std::string before;
-  for (int tries = 1;; ++tries) {
-    auto opened = open();
-    if (opened.ok()) return opened;
-    Error error = opened.error().WithContext("opening " + directory + " read-only: ");
-    const bool believed = error.code() == Code::kInvalidArgument ||
-                          error.code() == Code::kNotSupported ||
-                          (error.code() != Code::kBusy && error.message() == before);
-    if (believed) return error;
-    if (tries == kTriesMax) {
-      return Error(Code::kBusy,
-                   fmt::format("the writer changed the database during each of {} attempts to open "
-                               "it: try again when the writer is less busy; last error: {}",
-                               tries, error.message()));
-    }
-    before = error.message();
-  }
+  RETURN_IF_ERROR(
+      RepeatBesideWriter("open", open, [&] { return "opening " + directory + " read-only: "; }));
+  return engine;
+}
+
+Status Engine::Refresh() {
+  if (follower_ == nullptr) return OkStatus();
+  return RepeatBesideWriter(
+      "refresh", [this] { return follower_->Advance(); },
+      [this] { return "refreshing " + context_.directory + ": "; });
 }
 
 Status Engine::StartReadOnly() {
   ReadOnlyFileSystem& files = read_only_->files();
-  ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> first, OpenManifest(context_));
-  ASSIGN_OR_RETURN(HeldLogs logs, HoldLogs(context_, files, first->state().log_number));
-  const auto copied = static_cast<std::int64_t>(files.held_bytes());
   ASSIGN_OR_RETURN(std::unique_ptr<Manifest> manifest, OpenManifest(context_));
-  const ManifestState state = manifest->state();
+  ASSIGN_OR_RETURN(executor_, context_.environment.MakeExecutor(1));
+  // Closing the last descriptor of a deleted file can take milliseconds, so no reader does that.
+  const auto release = [this](const FileMetadata& file) {
+    executor_->Schedule(Lane::kRemove, [this, number = file.number] {
+      const Status released = CatchOutOfMemory("the release of a table", [&] {
+        read_only_->files().ReleaseTable(JoinPath(context_.directory, TableName(number)));
+        return OkStatus();
+      });
+      if (!released.ok()) context_.logger.Warning(released.ToString());
+    });
+  };
+  // The I/O mode passed here has no effect, because HoldTables opens the files.
+  tables_ =
+      std::make_unique<TableCache>(files, context_.directory, context_.database, context_.blocks,
+                                   context_.options.memory_budget / 2, release, IoMode::kBuffered,
+                                   context_.logger, *executor_, context_.options);
+  tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
+  tree_->Start({}, NewMemTable(context_, MemTableBytes(context_.options)), 0);
+  follower_ = std::make_unique<Follower>(context_, files, *executor_, *tables_, *tree_);
+  RETURN_IF_ERROR(follower_->Start());
+  // Only the statistics use the state of the change feed, so a read-only view works without it.
+  const Status loaded = context_.retained_logs.Load(tree_->manifest_state().log_number);
+  if (!loaded.ok()) {
+    context_.logger.Warning("reading the state of the change feed: " + loaded.ToString());
+  }
+  return OkStatus();
+}
+
+Status Follower::Reload() {
+  logs_.clear();
+  ReleaseUninstalled({});
+  RETURN_IF_ERROR(CheckSameDatabase(context_));
+  ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> first, ReadManifestAgain(context_));
+  if (first->state().last_seqno < tree_.manifest_state().last_seqno) return DatabaseReplaced();
+  return Load(first->state().log_number);
+}
+
+Status Follower::Load(std::uint64_t lowest_log) {
+  LogCopies copies(files_, context_.blocks);
+  ASSIGN_OR_RETURN(HeldLogs logs, HoldLogs(context_, files_, lowest_log));
+  copies.Charge();
+  ASSIGN_OR_RETURN(const std::unique_ptr<Manifest> manifest, ReadManifestAgain(context_));
+  const ManifestState& state = manifest->state();
   if (logs.retired_max > 0 && logs.retired_max >= state.log_number) {
     return Error(Code::kBusy, LogName(logs.retired_max) + " was removed while it was read");
   }
   std::erase_if(logs.held, [&](std::uint64_t number) { return number < state.log_number; });
+  ASSIGN_OR_RETURN(manifest_,
+                   ManifestTail::Open(files_, context_.directory, context_.database, *manifest));
 
-  ASSIGN_OR_RETURN(executor_, context_.environment.MakeExecutor(1));
-  const Status held = HoldTables(context_, files, *state.version);
+  const Status held = HoldTables(*state.version);
   RETURN_IF_ERROR(CheckNothingLost(context_, *manifest));
   RETURN_IF_ERROR(held);
-  // The I/O mode passed here has no effect, because HoldTables has already opened the files.
-  tables_ = std::make_unique<TableCache>(
-      files, context_.directory, context_.database, context_.blocks,
-      context_.options.memory_budget / 2, [](const FileMetadata&) {}, IoMode::kBuffered,
-      context_.logger, *executor_, context_.options);
-  tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
-  context_.blocks.Charge(copied);
-  Result<Recovered> recovered = ReplayLogsIntoMemory(context_, *executor_, *tree_, logs.held);
-  files.DropLogs();
-  context_.blocks.Charge(-copied);
-  RETURN_IF_ERROR(recovered);
-  found_ = {.applied_index = recovered->applied_index, .files = 3 + logs.held.size()};
-  tree_->Start(std::move(recovered->unflushed),
-               NewMemTable(context_, MemTableBytes(context_.options)), recovered->log_number);
-  context_.snapshots.Publish(recovered->last_seqno);
-  // Only the statistics use the state of the change feed, so a read-only view works without it.
-  if (const Status loaded = context_.retained_logs.Load(state.log_number); !loaded.ok()) {
-    context_.logger.Warning("reading the state of the change feed: " + loaded.ToString());
+
+  Replay replay(context_, executor_, tree_, logs.held, Replay::Target::kMemTables);
+  ASSIGN_OR_RETURN(
+      const RecoveryReport report,
+      RecoverLogs(files_, context_.directory, context_.database, logs.held, state.last_seqno,
+                  context_.logger,
+                  [&](Seqno first, std::uint64_t applied_index, std::string_view batch) {
+                    return replay.Apply(first, applied_index, batch);
+                  }));
+  RETURN_IF_ERROR(replay.Finish());
+  memtables_ = replay.TakeHeld();
+  for (MemTableRun& run : memtables_) run.log_number = 0;
+  position_ = {.log = state.log_number,
+               .seqno = report.last_seqno,
+               .applied_index = std::max(state.durable_index, report.applied_index)};
+  if (!report.extents.empty()) {
+    position_.log = report.extents.back().number;
+    position_.offset = report.extents.back().end;
+  }
+  directory_.Forget();
+  Install(state);
+  // The three other files are IDENTITY, CURRENT and the manifest.
+  files_checked_.store(3 + logs.held.size(), std::memory_order_relaxed);
+  must_load_ = false;
+  return OkStatus();
+}
+
+Status Follower::HoldTables(const Version& version) {
+  const IoMode io = context_.options.direct_reads ? IoMode::kDirect : IoMode::kBuffered;
+  for (const FileRef& file : version.AllFiles()) {
+    // A restored backup has the same identity, but assigns the later file numbers again.
+    const TableRef known = tables_.SlotOf(file);
+    if (known->file().size != file->size || known->file().checksum != file->checksum) {
+      return DatabaseReplaced();
+    }
+    const std::string path = JoinPath(context_.directory, TableName(file->number));
+    if (files_.HoldsTable(path)) continue;
+    uninstalled_.push_back(file->number);
+    RETURN_IF_ERROR(files_.HoldTable(path, io));
   }
   return OkStatus();
 }

@@ -141,6 +141,7 @@ Result<ReadOnlyFileSystem::LogState> ReadOnlyFileSystem::HoldLog(const std::stri
     const bool was_used = header.ok() && header->identity.number == number;
     return was_used ? LogState::kObsolete : LogState::kUnused;
   }
+  MutexLock lock(mu_);
   held_.insert_or_assign(path, std::move(held));
   return LogState::kHeld;
 }
@@ -153,8 +154,28 @@ Status ReadOnlyFileSystem::HoldTable(const std::string& path, IoMode io) {
     if (table->place == nullptr) io = IoMode::kMapped;
   }
   ASSIGN_OR_RETURN(table->file, base_->Open(path, OpenMode::kRead, io));
+  MutexLock lock(mu_);
   tables_.insert_or_assign(path, std::move(table));
   return OkStatus();
+}
+
+bool ReadOnlyFileSystem::HoldsTable(const std::string& path) const {
+  MutexLock lock(mu_);
+  return tables_.contains(path);
+}
+
+void ReadOnlyFileSystem::ReleaseTable(const std::string& path) {
+  std::shared_ptr<const OpenTable> released;  // closed after mu_ is released
+  MutexLock lock(mu_);
+  const auto table = tables_.find(path);
+  if (table == tables_.end()) return;
+  released = std::move(table->second);
+  tables_.erase(table);
+}
+
+void ReadOnlyFileSystem::DropLogs() {
+  MutexLock lock(mu_);
+  held_.clear();
 }
 
 void ReadOnlyFileSystem::ReadMany(std::span<ReadRequest> requests) {
@@ -167,6 +188,7 @@ void ReadOnlyFileSystem::ReadMany(std::span<ReadRequest> requests) {
 }
 
 std::uint64_t ReadOnlyFileSystem::held_bytes() const {
+  MutexLock lock(mu_);
   std::uint64_t sum = 0;
   for (const auto& [path, held] : held_) sum += held->bytes.size();
   return sum;
@@ -175,13 +197,16 @@ std::uint64_t ReadOnlyFileSystem::held_bytes() const {
 Result<std::unique_ptr<File>> ReadOnlyFileSystem::Open(const std::string& path, OpenMode mode,
                                                        IoMode io) {
   if (mode != OpenMode::kRead) return Refuse(path).error();
-  const auto table = tables_.find(path);
-  if (table != tables_.end()) {
-    return std::unique_ptr<File>(std::make_unique<HeldTable>(table->second));
+  {
+    MutexLock lock(mu_);
+    if (const auto table = tables_.find(path); table != tables_.end()) {
+      return std::unique_ptr<File>(std::make_unique<HeldTable>(table->second));
+    }
+    if (const auto held = held_.find(path); held != held_.end()) {
+      return std::unique_ptr<File>(std::make_unique<HeldFile>(path, held->second));
+    }
   }
-  const auto held = held_.find(path);
-  if (held == held_.end()) return base_->Open(path, mode, io);
-  return std::unique_ptr<File>(std::make_unique<HeldFile>(path, held->second));
+  return base_->Open(path, mode, io);
 }
 
 }  // namespace beachdb

@@ -8,7 +8,7 @@
 // read. Tables may use up to a quarter of the process's file descriptor limit. Any further tables
 // are memory-mapped instead.
 //
-// Thread safety: all methods are thread-safe except HoldLog, HoldTable and DropLogs.
+// Thread safety: thread-safe.
 //
 // Lifetime: `base` must outlive this object.
 //
@@ -18,11 +18,13 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "base/mutex.h"
 #include "beachdb/result.h"
 #include "io/environment_over.h"
 #include "io/file_system.h"
@@ -46,10 +48,13 @@ class ReadOnlyFileSystem final : public FileSystem {
   Result<LogState> HoldLog(const std::string& path, std::uint64_t number);
   // Returns the memory used by the copies of WAL files, in bytes.
   std::uint64_t held_bytes() const;
-  void DropLogs() { held_.clear(); }
+  void DropLogs();
   // Opens the table at `path` and keeps it open. Later calls to Open(path) succeed even if the file
   // is deleted, and do not use another file descriptor.
   Status HoldTable(const std::string& path, IoMode io);
+  bool HoldsTable(const std::string& path) const;
+  // Undoes HoldTable. The file is closed once the results of Open(path) have been destroyed too.
+  void ReleaseTable(const std::string& path);
 
   Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode, IoMode io) override;
   void ReadMany(std::span<ReadRequest> requests) override;
@@ -59,6 +64,9 @@ class ReadOnlyFileSystem final : public FileSystem {
   Result<bool> Exists(const std::string& path) override { return base_->Exists(path); }
   Result<NameKind> KindOf(const std::string& path) override { return base_->KindOf(path); }
   Result<std::uint64_t> FileSize(const std::string& path) override { return base_->FileSize(path); }
+  Result<std::optional<std::uint64_t>> ChangeTime(const std::string& directory) override {
+    return base_->ChangeTime(directory);
+  }
   Result<std::uint64_t> FreeSpace(const std::string& path) override {
     return base_->FreeSpace(path);
   }
@@ -92,8 +100,9 @@ class ReadOnlyFileSystem final : public FileSystem {
   static Status Refuse(const std::string& path);
 
   const std::shared_ptr<FileSystem> base_;
-  std::map<std::string, std::shared_ptr<const OpenTable>> tables_;
-  std::map<std::string, std::shared_ptr<const Held>> held_;
+  mutable Mutex mu_;  // never held during I/O
+  std::map<std::string, std::shared_ptr<const OpenTable>> tables_ GUARDED_BY(mu_);
+  std::map<std::string, std::shared_ptr<const Held>> held_ GUARDED_BY(mu_);
 };
 
 class ReadOnlyEnvironment final : public EnvironmentOver<ReadOnlyFileSystem> {

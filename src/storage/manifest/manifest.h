@@ -107,6 +107,7 @@ class Manifest {
 
   const ManifestState& state() const { return state_; }
   std::uint64_t file_number() const { return number_; }  // number of the live MANIFEST
+  std::uint64_t end() const { return end_; }             // offset after its last valid edit
 
   // Returns an unused number for a new file. No number is returned twice, even across crashes,
   // because recovery skips the numbers of all files in the directory. This function is thread-safe.

@@ -313,17 +313,6 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
   return recovered;
 }
 
-Result<Recovered> ReplayLogsIntoMemory(EngineContext& context, Executor& executor, LsmTree& tree,
-                                       const std::vector<std::uint64_t>& logs) {
-  const ManifestState state = tree.manifest_state();
-  Replay replay(context, executor, tree, logs, Replay::Target::kMemTables);
-  ASSIGN_OR_RETURN(const RecoveryReport report, ReplayInto(context, state, logs, replay));
-  return Recovered{.last_seqno = std::max(state.last_seqno, report.last_seqno),
-                   .applied_index = std::max(state.durable_index, report.applied_index),
-                   .log_number = tree.NewFileNumber(),
-                   .unflushed = replay.TakeHeld()};
-}
-
 void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>& logs,
                         std::uint64_t manifest_log_number) {
   const FileOwner owner(context);

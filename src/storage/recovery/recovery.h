@@ -55,11 +55,6 @@ struct Recovered {
 // Replays the WAL into level 0 tables, or into memtables if the disk is full.
 Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree& tree);
 
-// Replays `logs`, which must be in ascending order, into memtables. This changes no files, and is
-// used to open a database read-only.
-Result<Recovered> ReplayLogsIntoMemory(EngineContext& context, Executor& executor, LsmTree& tree,
-                                       const std::vector<std::uint64_t>& logs);
-
 // Removes each WAL file in `logs` that the manifest no longer needs.
 void RemoveReplayedLogs(EngineContext& context, const std::vector<std::uint64_t>& logs,
                         std::uint64_t manifest_log_number);

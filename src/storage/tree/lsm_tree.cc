@@ -159,6 +159,23 @@ Status LsmTree::InstallEditLocked(VersionEdit edit) {
   return OkStatus();
 }
 
+void LsmTree::Follow(const ManifestState& state, const std::vector<MemTableRun>& memtables,
+                     Seqno visible) {
+  std::deque<MemTableRun> waiting(memtables.begin(), memtables.end());
+  const VersionRef before = version();
+  if (before != state.version) MarkObsolete(*before, *state.version);
+  ReadState* replaced = nullptr;
+  {
+    MutexLock lock(mu_);
+    durable_ = state;
+    waiting_.swap(waiting);
+    followed_seqno_ = visible;
+    replaced = PublishLocked();
+    durable_index_.store(durable_.durable_index, std::memory_order_release);
+  }
+  RetireState(replaced);
+}
+
 void LsmTree::MarkObsolete(const Version& before, const Version& after) {
   std::set<std::uint64_t> live;
   for (const FileRef& file : after.AllFiles()) live.insert(file->number);
@@ -172,6 +189,7 @@ ReadState* LsmTree::PublishLocked() {
   for (auto it = waiting_.rbegin(); it != waiting_.rend(); ++it) waiting.push_back(it->table);
   waiting_count_.store(waiting_.size(), std::memory_order_release);
   auto* fresh = new ReadState(active_.table, std::move(waiting), durable_.version, tables_);
+  fresh->followed_seqno.store(followed_seqno_, std::memory_order_relaxed);
   return state_.exchange(fresh, std::memory_order_acq_rel);
 }
 

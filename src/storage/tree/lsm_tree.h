@@ -127,6 +127,10 @@ class LsmTree {
   // table or none. Values that died while it ran are counted as dead in the output.
   Status InstallValueGc(const std::vector<FileRef>& inputs, std::vector<ValueTable> output);
 
+  // Replaces the tables and the waiting memtables with those that a read-only engine has found on
+  // disk, and makes them visible up to the seqno `visible`. `memtables` is ordered oldest first.
+  void Follow(const ManifestState& state, const std::vector<MemTableRun>& memtables, Seqno visible);
+
   VersionRef version() const;
   ManifestState manifest_state() const;
   std::uint64_t NewFileNumber() { return manifest_->NewFileNumber(); }
@@ -168,6 +172,7 @@ class LsmTree {
   MemTableRun active_;
   std::deque<MemTableRun> waiting_ GUARDED_BY(mu_);  // oldest first
   ManifestState durable_ GUARDED_BY(mu_);            // a copy of the manifest's state
+  Seqno followed_seqno_ GUARDED_BY(mu_) = 0;         // the last argument of Follow
   SharedAtomic<std::size_t> waiting_count_{0};
   SharedAtomic<std::uint64_t> sealed_{0};
   SharedAtomic<std::uint64_t> flushed_{0};

@@ -101,6 +101,8 @@ struct ReadState {
   std::array<std::vector<TableRef>, kLevels> with_ranges;
   bool has_ranges = false;       // true if any table has range tombstones
   std::vector<TableRef> values;  // the value tables, in the same order as in `version`
+  // In a read-only engine, the seqno at which this state is read (engine/follower.h).
+  std::atomic<Seqno> followed_seqno{0};
 
   ReadState(MemTableRef active_table, std::vector<MemTableRef> waiting_tables,
             VersionRef live_version, TableCache& tables);
@@ -127,9 +129,14 @@ struct ReadState {
   void Unref() {
     if (pins_.fetch_sub(1, std::memory_order_acq_rel) == 1) delete this;
   }
-  // Releases the reference that LsmTree holds.
-  // REQUIRES: new readers can no longer find this state.
+  // Adds a reference like the one that LsmTree holds. Unlike the result of Take, it lets new reads
+  // begin on this state after the tree has replaced it. Release it with ReleaseTreeRef.
+  // REQUIRES: the caller found this state under the EpochGuard that it still holds.
+  void ShareTreeRef() { tree_refs_.fetch_add(1, std::memory_order_relaxed); }
+  // Releases the reference that LsmTree holds, or one that ShareTreeRef has added.
+  // REQUIRES: new readers can no longer find this state through that reference.
   void ReleaseTreeRef() {
+    if (tree_refs_.fetch_sub(1, std::memory_order_acq_rel) > 1) return;
     const auto last = std::exchange(references_, nullptr);
   }  // If `last` held the final reference, its destructor deletes this object.
 
@@ -140,6 +147,7 @@ struct ReadState {
   // the constructor removes when it succeeds. If the constructor throws, the extra reference keeps
   // the destructor of references_ from deleting the partly constructed object.
   std::atomic<std::uint32_t> pins_{2};
+  std::atomic<std::uint32_t> tree_refs_{1};
   std::atomic<void*> keeper_{nullptr};
   std::unique_ptr<SpreadPointer<ReadState>> references_ =
       std::make_unique<SpreadPointer<ReadState>>(

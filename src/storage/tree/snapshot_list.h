@@ -32,6 +32,11 @@ class SnapshotList {
     live_.insert(seqno);
     return seqno;
   }
+  // Registers a snapshot of a read-only engine, which chooses the seqno itself.
+  void Add(Seqno seqno) {
+    MutexLock lock(mu_);
+    live_.insert(seqno);
+  }
   void Release(Seqno seqno) {
     MutexLock lock(mu_);
     live_.erase(live_.find(seqno));

@@ -219,7 +219,7 @@ class InterleavedTest : public testing::Test {
     armed = false;
     if (!reader.ok()) return reader.error();
     if (OnlyAppends(burst)) {
-      EXPECT_EQ(files.manifests_read(), 2) << "a writer who only appends disturbs a reader";
+      EXPECT_EQ(files.manifests_read(), 3) << "a writer who only appends disturbs a reader";
     }
     const std::uint64_t shown = PrefixIn(*reader);
     EXPECT_GE(shown, before);
