@@ -67,6 +67,22 @@ class DbIterator {
   void Next();
   void Prev();
 
+  // Makes the public Iterator omit `prefix` from its keys and seek targets, for a keyspace. It
+  // calls the next two methods to convert them. The result of WithPrefix is valid until its next
+  // call. REQUIRES: all keys within the bounds start with `prefix`.
+  void HidePrefix(std::string_view prefix) {
+    prefixed_target_ = prefix;
+    hidden_bytes_ = prefix.size();
+  }
+  std::string_view KeyWithoutPrefix() const {
+    return {key_.data() + hidden_bytes_, key_.size() - hidden_bytes_};
+  }
+  std::string_view WithPrefix(std::string_view target) {
+    if (hidden_bytes_ == 0) return target;
+    prefixed_target_.resize(hidden_bytes_);
+    return prefixed_target_.append(target);
+  }
+
   // Returns true in the process that opened the database, and false in a forked child. A child
   // process must not reposition or destroy the iterator. The child calls Refuse instead, which
   // makes the iterator invalid and sets an error status.
@@ -225,6 +241,7 @@ class DbIterator {
   MemTable::Iterator* memory_leader_ = nullptr;
   std::string_view lead_end_;
   std::string_view key_;
+  std::size_t hidden_bytes_ = 0;  // the size of the prefix that was passed to HidePrefix
   // A copy of a user key. In a forward scan, it is the key whose older versions are being skipped.
   // In a reverse scan, it is the current key, and key_ points to this copy.
   KeyBuffer done_key_;
@@ -239,6 +256,7 @@ class DbIterator {
   Kind kind_ = Kind::kPut;  // In a reverse scan, the kind of the current entry.
   const ScanKind scan_kind_;
   bool skips_values_ = false;
+  std::string prefixed_target_;  // the hidden prefix, followed by the last target of WithPrefix
   // The reference that Shows accepted last, and its seqno.
   Reference reference_;
   Seqno reference_seqno_ = 0;
