@@ -8,6 +8,7 @@
 Keys and values are bytes, and keys are sorted by their bytes. Start with `open` and `Database`.
 """
 
+from . import _native
 from ._arguments import BytesLike
 from ._backups import (
     Backup,
@@ -37,6 +38,8 @@ from ._native import Scan
 from ._open import open, open_in_memory
 from ._reader import Reader, Snapshot
 from ._reports import Estimate, Report
+
+__version__ = _native.version
 
 __all__ = [
     "Backup",

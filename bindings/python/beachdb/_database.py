@@ -38,11 +38,12 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     and is much faster. If `sync` is None or the method has no such parameter, the setting of `open` applies.
     """
 
-    def __init__(self, connection: _native.Connection, name: str, sync: bool) -> None:
+    def __init__(self, connection: _native.Connection, name: str, sync: bool, read_only: bool = False) -> None:
         super().__init__(connection.reader())
         self._connection = connection
         self._name = name
         self._sync = sync
+        self._read_only = read_only
 
     def __repr__(self) -> str:
         return f"<beachdb.Database {self._name}{', closed' if self.closed else ''}>"
@@ -66,12 +67,11 @@ class Database(Reader, MutableMapping[bytes, bytes]):
         self._connection.put(key, value, expiry, self._sync if sync is None else bool(sync))
 
     def __delitem__(self, key: BytesLike) -> None:
-        if key not in self:
-            raise KeyError(key)
+        self.expires_at(key)  # raises KeyError for a missing key, and does not read a large value
         self.delete(key)
 
     def delete(self, key: BytesLike, *, sync: bool | None = None) -> None:
-        """Deletes `key` if it exists. This is faster than `del`, which must first read the key."""
+        """Deletes `key` if it exists. This is faster than `del`, which must first look for the key."""
         self._connection.delete(key, self._sync if sync is None else bool(sync))
 
     def delete_range(self, start: BytesLike, stop: BytesLike, *, sync: bool | None = None) -> None:
@@ -214,12 +214,18 @@ class Database(Reader, MutableMapping[bytes, bytes]):
     # ---- maintenance ----
 
     def stats(self) -> Report:
-        """Returns the statistics of the levels, the cache, and the work done since the database was opened."""
-        return Report._parse(self._connection.stats())
+        """Returns the statistics of the levels, the cache, and the work done since the database was opened.
+
+        Large values are stored in value tables, which are not part of the levels. The field "values" describes them.
+        """
+        report = Report._parse(self._connection.stats())
+        report._include("values", Report._parse(self._connection.value_stats()))
+        return report
 
     def sync(self) -> None:
-        """Makes all earlier writes survive a power failure."""
-        self._connection.sync()
+        """Makes all earlier writes survive a power failure. A read-only database has no writes, so it does nothing."""
+        if not self._read_only or self.closed:
+            self._connection.sync()
 
     def flush(self) -> None:
         """Writes the memtables to table files."""

@@ -1,5 +1,8 @@
 """Defines one exception for each way in which a caller should react. native/errors.cc raises them by name."""
 
+import errno
+import os
+
 
 class Error(Exception):
     """The base class of the errors of the database. The message gives the details and the remedy."""
@@ -14,11 +17,23 @@ class CorruptionError(Error):
 
 
 class StorageError(Error, OSError):
-    """A system call failed. Read the message, then reopen the database."""
+    """A system call failed. Read the message, then reopen the database.
+
+    `errno` is the error number of that call. If the engine found the fault itself, such as a short read, it is EIO.
+    """
+
+    _default_errno = errno.EIO
+
+    def __init__(self, *arguments: object) -> None:
+        super().__init__(*arguments)
+        if self.errno is None:
+            self.errno = _errno_named_in(str(self)) or self._default_errno
 
 
 class NoSpaceError(StorageError):
     """The disk is full. Free some space and retry. There is no need to reopen the database."""
+
+    _default_errno = errno.ENOSPC
 
 
 class BusyError(Error):
@@ -43,6 +58,17 @@ class ShutDownError(Error):
 
 class ClosedError(ShutDownError, ValueError):
     """The database, snapshot or iterator is closed, or was inherited through a fork."""
+
+
+def _errno_named_in(message: str) -> int | None:
+    """Returns the error number whose description is in `message`, or None.
+
+    The engine's errors carry no number, but state its description after a colon. The last description counts,
+    because a path can precede it. If one description begins with another, the longer one counts.
+    """
+    descriptions = {number: f": {os.strerror(number)}" for number in errno.errorcode}
+    position, _, number = max((message.rfind(text), len(text), number) for number, text in descriptions.items())
+    return number if position >= 0 else None
 
 
 def _use_public_names(error: type[Error]) -> None:

@@ -53,7 +53,8 @@ def open(
         direct_writes=direct_writes,
         direct_reads=direct_reads,
     )
-    return Database(_native.open(encode_path(path), options, bool(read_only)), repr(os.fsdecode(path)), bool(sync))
+    connection = _native.open(encode_path(path), options, bool(read_only))
+    return Database(connection, repr(os.fsdecode(path)), bool(sync), bool(read_only))
 
 
 def open_in_memory(*, memory_budget: int | None = None, write_buffer: int | None = None) -> Database:

@@ -46,7 +46,7 @@ class Reader(Mapping[bytes, bytes]):
         return self._reader.get_many(tuple(keys))
 
     def __contains__(self, key: object) -> bool:
-        return self._reader.expires_at_ms(key) is not None
+        return self._reader.contains(key)
 
     def expires_at(self, key: BytesLike) -> float | None:
         """Returns the time at which `key` expires, in seconds since 1970, or None if it has no TTL.

@@ -18,6 +18,11 @@ class Report(dict[str, Any]):
         report._text = json_and_text[1]
         return report
 
+    def _include(self, field: str, part: "Report") -> None:
+        """Stores `part` under the name `field`, and appends its text to the summary."""
+        self[field] = dict(part)
+        self._text += part._text
+
     def __str__(self) -> str:
         return self._text
 

@@ -118,6 +118,10 @@ void BindDatabase(nb::module_& module) {
            [](Connection& self) {
              return JsonAndText(self.Call([](Db& db) { return db.GetStats(); }));
            })
+      .def("value_stats",
+           [](Connection& self) {
+             return JsonAndText(self.Call([](Db& db) { return db.GetValueStats(); }));
+           })
       .def("closed", &Connection::closed)
       .def("close", &Connection::Close);
   module.def("open", &Open);

@@ -104,6 +104,7 @@ void BindReads(nb::module_& module) {
   nb::class_<Reader>(module, "Reader")
       .def("get", &Reader::Get, any)
       .def("get_many", &Reader::GetMany)
+      .def("contains", &Reader::Contains, any)
       .def("expires_at_ms", &Reader::ExpiresAtMs, any)
       .def("keys", &NewScan<ScanOutput::kKeys>, any, any, any, other, other)
       .def("values", &NewScan<ScanOutput::kValues>, any, any, any, other, other)

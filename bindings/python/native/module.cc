@@ -1,6 +1,7 @@
 // Defines the entry point of the module beachdb._native.
 #include <nanobind/nanobind.h>
 
+#include "beachdb/c.h"
 #include "bind.h"
 #include "connection.h"
 #include "errors.h"
@@ -8,6 +9,7 @@
 NB_MODULE(_native, module) {  // NOLINT(performance-unnecessary-value-param)
   // It is not an error to exit with open handles.
   nanobind::set_leak_warnings(false);
+  module.attr("version") = beachdb_version();
   beachdb::python::ImportExceptions();
   beachdb::python::Connection::DetectForks();
   beachdb::python::BindReads(module);

@@ -32,16 +32,19 @@ const Snapshot* Reader::snapshot() const {
   return snapshot_.get();
 }
 
+template <auto kMethod>
 void Reader::Lookup(KeyLookup& lookup) const {
   // A read from memory keeps the GIL. Getting the GIL back from a busy thread takes up to 5 ms,
   // which is thousands of times as long as the read.
   const std::span lookups(&lookup, 1);
   const LookupOptions in_memory{.snapshot = snapshot(), .memory_only = true};
-  connection()->db().LookupBounded(lookups, in_memory, kLoadBytesWithGilMax, 0);
+  (connection()->db().*kMethod)(lookups, in_memory, kLoadBytesWithGilMax, 0);
   if (lookup.status.ok()) [[likely]]
     return;
   if (lookup.status.error().code() == Code::kBusy) {
-    Call([&](Db& db, const Snapshot* view) { db.LookupMany(lookups, {.snapshot = view}); });
+    Call([&](Db& db, const Snapshot* view) {
+      (db.*kMethod)(lookups, {.snapshot = view}, UINT64_MAX, 0);
+    });
   }
   Check(lookup.status);
 }
@@ -49,14 +52,25 @@ void Reader::Lookup(KeyLookup& lookup) const {
 nanobind::object Reader::Get(nanobind::handle key) const {
   const Bytes name(key, "key");
   KeyLookup lookup{.key = name.view()};
-  Lookup(lookup);
+  Lookup<&Db::LookupBounded>(lookup);
   return ValueOrNone(lookup);
+}
+
+bool Reader::Contains(nanobind::handle key) const {
+  const Bytes name(key, "key");
+  if (name.view().size() < kMinKeySize || name.view().size() > kMaxKeySize) {
+    snapshot();  // A closed reader raises an error for any key.
+    return false;
+  }
+  KeyLookup lookup{.key = name.view()};
+  Lookup<&Db::LookupKeys>(lookup);
+  return lookup.value.has_value();
 }
 
 nanobind::object Reader::ExpiresAtMs(nanobind::handle key) const {
   const Bytes name(key, "key");
   KeyLookup lookup{.key = name.view()};
-  Lookup(lookup);
+  Lookup<&Db::LookupKeys>(lookup);
   if (!lookup.value.has_value()) return nanobind::none();
   return Owned(PyLong_FromUnsignedLongLong(lookup.expires_at_ms));
 }

@@ -25,6 +25,10 @@ class Reader : public Dependent {
   // Returns a list with the result of Get for each key. All keys are read from the same state.
   nanobind::list GetMany(const nanobind::tuple& keys) const;
 
+  // Returns true if `key` exists, and false for a key that is too short or too long to exist.
+  // Neither this method nor ExpiresAtMs reads a large value.
+  bool Contains(nanobind::handle key) const;
+
   // Returns None if `key` does not exist, 0 if it has no TTL, and otherwise its expiry time.
   nanobind::object ExpiresAtMs(nanobind::handle key) const;
 
@@ -47,7 +51,9 @@ class Reader : public Dependent {
   }
 
  private:
-  // Looks up one key. The caller must destroy the pinned value before it runs Python code.
+  // Looks up one key with `kMethod`, which is Db::LookupBounded or Db::LookupKeys. The caller must
+  // destroy the pinned value before it runs Python code.
+  template <auto kMethod>
   void Lookup(KeyLookup& lookup) const;
 
   std::shared_ptr<const Snapshot> snapshot_;

@@ -1,6 +1,10 @@
 """Tests the parts of the API that the random model does not cover."""
 
+import errno
+import importlib.metadata
 import os
+import pickle
+import shelve
 import time
 from collections.abc import Iterator, Mapping, MutableMapping
 from datetime import UTC, datetime, timedelta
@@ -26,6 +30,33 @@ class MappingTest(DatabaseTest):
         self.assertEqual(list(reversed(items)), [(b"b", b"2"), (b"a", b"")])
         self.assertEqual(list(reversed(values)), [b"2", b""])
         self.assertEqual(self.db, {b"a": b"", b"b": b"2"})
+
+    def test_a_key_that_cannot_exist_is_not_contained(self):
+        for reader in self.db, self.db.snapshot():
+            self.assertNotIn(b"", reader)
+            self.assertNotIn(b"k" * 70_000, reader)
+
+    def test_a_shelf_works_over_a_writable_and_over_a_read_only_database(self):
+        with shelve.Shelf(self.db) as shelf:
+            shelf["conch"] = {"count": 1}
+        reader = self.open(self.path, read_only=True)
+        with shelve.Shelf(reader) as shelf:
+            self.assertEqual(shelf["conch"], {"count": 1})
+        self.assertRaises(beachdb.ClosedError, reader.sync)
+
+    def test_a_key_can_be_inspected_and_deleted_without_reading_its_large_value(self):
+        self.db.put(b"video", os.urandom(1 << 20), expires_at=7_000_000_000)
+        self.db.close()
+        table = max(self.path.glob("*.sst"), key=lambda path: path.stat().st_size)
+        data = bytearray(table.read_bytes())
+        data[len(data) // 2] ^= 1
+        table.write_bytes(data)
+        db = self.open(self.path)
+        self.assertRaises(beachdb.CorruptionError, db.get, b"video")
+        self.assertIn(b"video", db)
+        self.assertEqual(db.expires_at(b"video"), 7_000_000_000)
+        del db[b"video"]
+        self.assertNotIn(b"video", db)
 
     def test_a_failed_update_writes_nothing(self):
         with self.assertRaises(TypeError):
@@ -138,6 +169,20 @@ class OpenTest(DatabaseTest):
             self.assertRaisesRegex(error, next(iter(options)), beachdb.open, other, **options)
         self.assertEqual(self.open(other, memory_budget=8 << 20, compression="zstd").stats()["memory_budget"], 8 << 20)
 
+    def test_a_storage_error_has_the_number_of_the_failed_system_call(self):
+        file = self.root / "a: Permission denied"
+        file.touch()
+        with self.assertRaises(beachdb.StorageError) as raised:
+            beachdb.open(file / "db")
+        for error in raised.exception, pickle.loads(pickle.dumps(raised.exception)):
+            self.assertEqual(error.errno, errno.ENOTDIR)
+        self.assertEqual(beachdb.StorageError(f"open: {os.strerror(errno.ENFILE)} (raise it)").errno, errno.ENFILE)
+        self.assertEqual(beachdb.StorageError("a short read").errno, errno.EIO)
+        self.assertEqual(beachdb.NoSpaceError("the reserve is in use").errno, errno.ENOSPC)
+
+    def test_the_version_is_that_of_the_installed_package(self):
+        self.assertEqual(beachdb.__version__, importlib.metadata.version("beachdb"))
+
     def test_a_path_need_not_be_text(self):
         path = os.fsencode(self.root) + b"/\xff"
         self.open(path)
@@ -205,6 +250,13 @@ class MaintenanceTest(DatabaseTest):
         self.assertEqual(self.db.explain_scan(stop=b"000005")["records"], 4)
         self.assertEqual(snapshot.explain_scan(reverse=True, limit=2)["records"], 2)
         self.assertEqual(self.db.stats()["puts"], 11)
+
+    def test_statistics_include_the_value_tables(self):
+        self.db[b"photo"] = os.urandom(100_000)
+        self.db.flush()
+        stats = self.db.stats()
+        self.assertGreaterEqual(stats["values"]["live_bytes"], 100_000)
+        self.assertIn("value tables: 1 of", str(stats))
 
     def test_estimates_follow_the_bounds(self):
         self.fill(20_000)
