@@ -10,6 +10,7 @@ Keys and values are bytes, and keys are sorted by their bytes. Start with `open`
 
 from . import _native
 from ._arguments import BytesLike
+from ._attempts import Attempt
 from ._backups import (
     Backup,
     BackupList,
@@ -34,14 +35,17 @@ from ._errors import (
     ShutDownError,
     StorageError,
 )
+from ._keyspace import Keyspace
 from ._native import Scan
 from ._open import open, open_in_memory
 from ._reader import Reader, Snapshot
 from ._reports import Estimate, Report
+from ._transaction import Transaction
 
 __version__ = _native.version
 
 __all__ = [
+    "Attempt",
     "Backup",
     "BackupList",
     "Batch",
@@ -59,6 +63,7 @@ __all__ = [
     "Error",
     "Estimate",
     "InvalidArgumentError",
+    "Keyspace",
     "NoSpaceError",
     "NotRetainedError",
     "NotSupportedError",
@@ -69,6 +74,7 @@ __all__ = [
     "ShutDownError",
     "Snapshot",
     "StorageError",
+    "Transaction",
     "list_backups",
     "open",
     "open_in_memory",

@@ -34,6 +34,17 @@ def unsigned(name: str, number: int, minimum: int = 0) -> int:
     return number
 
 
+def signed(name: str, number: int) -> int:
+    """Returns `number`, after checking that it is an integer that fits in 64 bits with a sign."""
+    try:
+        number = operator.index(number)
+    except TypeError:
+        raise TypeError(f"{name} must be an int, not {type(number).__name__}") from None
+    if not -(2**63) <= number < 2**63:
+        raise InvalidArgumentError(f"{name} is {number}: it must be at least -2**63 and less than 2**63")
+    return number
+
+
 def seconds(name: str, duration: Duration) -> float:
     """Returns `duration` in seconds."""
     if isinstance(duration, timedelta):
@@ -61,12 +72,6 @@ def expiry_ms(ttl: Duration | None, expires_at: Time | None) -> int:
     if not 0 <= expires_at <= _EXPIRY_MAX_SECONDS:
         raise InvalidArgumentError(f"the expiry time {expires_at} must be from 1970 to 9999, in seconds since 1970")
     return max(1, math.floor(expires_at * 1000 + 0.5))
-
-
-def prefix_stop(prefix: bytes) -> bytes | None:
-    """Returns the smallest key after all keys that start with `prefix`, or None if there is no such key."""
-    stem = prefix.rstrip(b"\xff")
-    return stem[:-1] + bytes([stem[-1] + 1]) if stem else None
 
 
 def to_bytes(name: str, data: BytesLike) -> bytes:

@@ -1,155 +1,53 @@
-"""Defines the class Database, which adds writes and maintenance to Reader."""
+"""Defines the class Database, which adds the change feed and maintenance to Keyspace."""
 
 import json
 import math
-from collections.abc import Iterable, Mapping, MutableMapping
-from typing import Self, TypeVar, overload
+import threading
+from typing import Self
 
 from . import _native
-from ._arguments import (
-    BytesLike,
-    Duration,
-    PathLike,
-    Time,
-    encode_path,
-    expiry_ms,
-    prefix_stop,
-    seconds,
-    to_bytes,
-    unsigned,
-)
+from ._arguments import BytesLike, Duration, PathLike, encode_path, seconds, unsigned
 from ._backups import Backup, parse_backup
-from ._batch import Batch
 from ._changes import ChangeFeed
-from ._errors import ConflictError, InvalidArgumentError
-from ._reader import Reader, Snapshot
-from ._reports import Estimate, Report
-
-_Default = TypeVar("_Default")
-_NO_DEFAULT = object()
+from ._errors import InvalidArgumentError
+from ._keyspace import Keyspace
+from ._reports import Report
 
 
-class Database(Reader, MutableMapping[bytes, bytes]):
+class Database(Keyspace):
     """An open database, which is a mutable mapping from bytes to bytes. Create one with `open`.
 
     A database is thread-safe, and is a context manager. Keys have 1 byte to 64 KiB, and values have up to 1 GiB.
+    It is the keyspace with the empty prefix, so it contains the keys of all other keyspaces.
 
     A write with `sync=True` survives a power failure. A write with `sync=False` survives a crash of the process,
     and is much faster. If `sync` is None or the method has no such parameter, the setting of `open` applies.
     """
 
     def __init__(self, connection: _native.Connection, name: str, sync: bool, read_only: bool = False) -> None:
-        super().__init__(connection.reader())
-        self._connection = connection
+        super().__init__(connection, connection.reader(), b"", sync, threading.Lock())
         self._name = name
-        self._sync = sync
         self._read_only = read_only
+
+    # These methods were released as members of this class, which is where the compatibility check looks for them.
+    batch = Keyspace.batch
+    compare_and_set = Keyspace.compare_and_set
+    delete = Keyspace.delete
+    delete_range = Keyspace.delete_range
+    estimate = Keyspace.estimate
+    pop = Keyspace.pop
+    popitem = Keyspace.popitem
+    put = Keyspace.put
+    setdefault = Keyspace.setdefault
+    snapshot = Keyspace.snapshot
+    update = Keyspace.update
 
     def __repr__(self) -> str:
         return f"<beachdb.Database {self._name}{', closed' if self.closed else ''}>"
 
-    # ---- writes ----
-
-    def __setitem__(self, key: BytesLike, value: BytesLike) -> None:
-        self._connection.put(key, value, 0, self._sync)
-
-    def put(
-        self,
-        key: BytesLike,
-        value: BytesLike,
-        *,
-        ttl: Duration | None = None,
-        expires_at: Time | None = None,
-        sync: bool | None = None,
-    ) -> None:
-        """Sets `key` to `value`. The key expires after `ttl` or at `expires_at`, if one of them is given."""
-        expiry = 0 if ttl is None and expires_at is None else expiry_ms(ttl, expires_at)
-        self._connection.put(key, value, expiry, self._sync if sync is None else bool(sync))
-
-    def __delitem__(self, key: BytesLike) -> None:
-        self.expires_at(key)  # raises KeyError for a missing key, and does not read a large value
-        self.delete(key)
-
-    def delete(self, key: BytesLike, *, sync: bool | None = None) -> None:
-        """Deletes `key` if it exists. This is faster than `del`, which must first look for the key."""
-        self._connection.delete(key, self._sync if sync is None else bool(sync))
-
-    def delete_range(self, start: BytesLike, stop: BytesLike, *, sync: bool | None = None) -> None:
-        """Deletes the keys from `start` (inclusive) to `stop` (exclusive) with one record, however many there are."""
-        with self.batch(sync=sync) as batch:
-            batch.delete_range(start, stop)
-
-    def batch(self, *, sync: bool | None = None) -> Batch:
-        """Returns an empty batch of atomic writes to this database."""
-        return Batch(self._connection, self._sync if sync is None else bool(sync))
-
-    def compare_and_set(
-        self,
-        key: BytesLike,
-        expected: BytesLike | None,
-        value: BytesLike | None,
-        *,
-        ttl: Duration | None = None,
-        expires_at: Time | None = None,
-        sync: bool | None = None,
-    ) -> bool:
-        """Atomically sets `key` to `value` if its value is `expected`, and returns whether it did.
-
-        None stands for a missing key, so `expected=None` creates the key and `value=None` deletes it.
-        """
-        try:
-            with self.batch(sync=sync) as batch:
-                batch.require(key, expected)
-                if value is None:
-                    batch.delete(key)
-                else:
-                    batch.put(key, value, ttl=ttl, expires_at=expires_at)
-        except ConflictError:
-            return False
-        return True
-
-    # ---- the methods of MutableMapping, made atomic ----
-
-    def update(  # type: ignore[override]  # keyword arguments cannot be bytes
-        self, items: Mapping[bytes, BytesLike] | Iterable[tuple[BytesLike, BytesLike]] = (), /
-    ) -> None:
-        """Writes a mapping or a sequence of (key, value) pairs as one atomic batch."""
-        batch = _native.Batch()
-        put = batch.put
-        for key, value in items.items() if isinstance(items, Mapping) else items:
-            put(key, value, 0)
-        batch.commit(self._connection, self._sync)
-
-    def setdefault(self, key: BytesLike, default: BytesLike = b"", /) -> bytes:
-        """Atomically sets `key` to `default` if it does not exist, and returns the value of the key."""
-        new = to_bytes("default", default)
-        while (value := self.get(key)) is None:
-            if self.compare_and_set(key, None, new):
-                return new
-        return value
-
-    @overload
-    def pop(self, key: BytesLike) -> bytes: ...
-    @overload
-    def pop(self, key: BytesLike, default: bytes | _Default) -> bytes | _Default: ...
-    def pop(self, key: BytesLike, default: object = _NO_DEFAULT) -> object:
-        """Atomically deletes `key` and returns its value. For a missing key, returns `default` or raises KeyError."""
-        while (value := self.get(key)) is not None:
-            if self.compare_and_set(key, value, None):
-                return value
-        if default is _NO_DEFAULT:
-            raise KeyError(key)
-        return default
-
-    def popitem(self) -> tuple[bytes, bytes]:
-        """Deletes the smallest key, and returns it with its value. Concurrent calls never return the same record."""
-        while item := next(self.scan(limit=1), None):
-            if self.compare_and_set(item[0], item[1], None):
-                return item
-        raise KeyError("the database is empty")
-
     def clear(self) -> None:
         """Deletes all existing keys in one atomic write."""
+        # Unlike a range without an end, these bounds are short, which keeps the record small.
         with self.snapshot() as snapshot, self.batch() as batch:
             first = next(iter(snapshot), None)
             last = next(reversed(snapshot), None)
@@ -158,28 +56,15 @@ class Database(Reader, MutableMapping[bytes, bytes]):
                     batch.delete_range(first, last)
                 batch.delete(last)
 
-    # ---- snapshots, estimates and changes ----
+    def refresh(self) -> None:
+        """Moves a read-only database to the current state of the writer, which may be another process.
 
-    def snapshot(self) -> Snapshot:
-        """Returns a read-only mapping of the current state, which later writes do not change."""
-        return Snapshot(self._reader.snapshot())
-
-    def estimate(
-        self, start: BytesLike | None = None, stop: BytesLike | None = None, *, prefix: BytesLike | None = None
-    ) -> Estimate:
-        """Returns the approximate size and number of keys of a range, without scanning it.
-
-        Overwritten, deleted and expired values may count until a compaction removes them.
+        The cost is proportional to what has changed, so a server can call it before each request. Existing
+        iterators, snapshots and transactions keep their state. On a writable database, the call does nothing.
         """
-        lower = b"" if start is None else to_bytes("start", start)
-        upper = None if stop is None else to_bytes("stop", stop)
-        if prefix is not None:
-            prefix = to_bytes("prefix", prefix)
-            lower = max(lower, prefix)
-            upper = min((bound for bound in (upper, prefix_stop(prefix)) if bound is not None), default=None)
-        if upper is not None and upper <= lower:
-            return Estimate(0, 0)
-        return Estimate(*self._connection.estimate(lower, upper))
+        self._connection.refresh()
+
+    # ---- changes ----
 
     def set_change_retention(self, size: int) -> None:
         """Turns the change feed on, and keeps up to `size` bytes of flushed log files for it.

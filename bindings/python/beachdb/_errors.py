@@ -41,7 +41,7 @@ class BusyError(Error):
 
 
 class ConflictError(Error):
-    """A precondition of a batch does not hold, so nothing was written. Read the data again, then retry."""
+    """A transaction's reads or a batch's preconditions are out of date, so nothing was written. Read again and retry."""
 
 
 class NotSupportedError(Error):
@@ -57,7 +57,7 @@ class ShutDownError(Error):
 
 
 class ClosedError(ShutDownError, ValueError):
-    """The database, snapshot or iterator is closed, or was inherited through a fork."""
+    """The database, snapshot, transaction or iterator is closed, or was inherited through a fork."""
 
 
 def _errno_named_in(message: str) -> int | None:

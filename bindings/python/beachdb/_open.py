@@ -34,7 +34,7 @@ def open(
     `sync` selects whether writes wait for the disk by default (see Database).
 
     Only one Database at a time can write to a directory, and a second open raises BusyError. With `read_only`, any
-    process can open a view of the current state, which does not show later writes.
+    process can open a view of the current state, which shows later writes only after Database.refresh.
 
     The other options are those of the C++ header options.h, and None selects the engine's default. Sizes are in
     bytes. `memory_budget`, which is 256 MiB by default, limits the memtables and the cache together.

@@ -1,18 +1,22 @@
-"""Defines the methods that read a database or a snapshot."""
+"""Defines the methods that read a database, a keyspace, a snapshot or a transaction."""
 
 from collections.abc import ItemsView, Iterable, KeysView, Mapping, ValuesView
-from typing import Self, TypeVar, overload
+from typing import TYPE_CHECKING, Self, TypeVar, cast, overload
 
 from . import _native
 from ._arguments import UNSIGNED_MAX, BytesLike, unsigned
 from ._native import Scan
+from ._ranges import keyspace_prefix
 from ._reports import Report
+
+if TYPE_CHECKING:
+    from ._keyspace import Keyspace
 
 _Default = TypeVar("_Default")
 
 
 class Reader(Mapping[bytes, bytes]):
-    """The base class of Database and Snapshot, which is a read-only mapping in key order. It is thread-safe.
+    """A thread-safe, read-only mapping in key order. It is the base of Database, Keyspace, Snapshot and Transaction.
 
     A range contains the keys from `start` (inclusive) to `stop` (exclusive) that begin with `prefix`. Each of the
     three may be None. An iterator sees the state at the time of its creation, so you can write while you iterate.
@@ -20,11 +24,13 @@ class Reader(Mapping[bytes, bytes]):
     len() scans all keys. Use bool() to test whether there are any, and Database.estimate for an approximate number.
     """
 
-    def __init__(self, reader: _native.Reader) -> None:
+    def __init__(self, connection: _native.Connection, reader: "_native._Source", prefix: bytes) -> None:
+        self._connection = connection
         self._reader = reader
+        self._prefix = prefix  # of the keyspace, or empty for the whole database
 
     def __getitem__(self, key: BytesLike) -> bytes:
-        value = self._reader.get(key)
+        value = self._reader.get(self._prefix, key)
         if value is None:
             raise KeyError(key)
         return value
@@ -35,7 +41,7 @@ class Reader(Mapping[bytes, bytes]):
     def get(self, key: BytesLike, default: bytes | _Default) -> bytes | _Default: ...
     def get(self, key: BytesLike, default: object = None) -> object:
         """Returns the value of `key`, or `default` if the key does not exist."""
-        value = self._reader.get(key)
+        value = self._reader.get(self._prefix, key)
         return default if value is None else value
 
     def get_many(self, keys: Iterable[BytesLike]) -> list[bytes | None]:
@@ -43,17 +49,17 @@ class Reader(Mapping[bytes, bytes]):
 
         This is faster than separate reads, because the cache misses and the disk reads of the keys overlap.
         """
-        return self._reader.get_many(tuple(keys))
+        return self._reader.get_many(self._prefix, tuple(keys))
 
     def __contains__(self, key: object) -> bool:
-        return self._reader.contains(key)
+        return self._reader.contains(self._prefix, key)
 
     def expires_at(self, key: BytesLike) -> float | None:
         """Returns the time at which `key` expires, in seconds since 1970, or None if it has no TTL.
 
         Raises KeyError if the key does not exist.
         """
-        milliseconds = self._reader.expires_at_ms(key)
+        milliseconds = self._reader.expires_at_ms(self._prefix, key)
         if milliseconds is None:
             raise KeyError(key)
         return milliseconds / 1000 if milliseconds else None
@@ -71,7 +77,7 @@ class Reader(Mapping[bytes, bytes]):
 
         With `reverse`, it returns the same range, starting with the largest key.
         """
-        return self._reader.items(start, stop, prefix, bool(reverse), _limit(limit))
+        return self._reader.items(self._prefix, start, stop, prefix, bool(reverse), _limit(limit))
 
     def scan_keys(
         self,
@@ -83,13 +89,13 @@ class Reader(Mapping[bytes, bytes]):
         limit: int | None = None,
     ) -> Scan[bytes]:
         """Works like scan, but returns only the keys, and does not read large values."""
-        return self._reader.keys(start, stop, prefix, bool(reverse), _limit(limit))
+        return self._reader.keys(self._prefix, start, stop, prefix, bool(reverse), _limit(limit))
 
     def count(
         self, start: BytesLike | None = None, stop: BytesLike | None = None, *, prefix: BytesLike | None = None
     ) -> int:
         """Scans a range, and returns the exact number of its keys."""
-        return self._reader.count(start, stop, prefix)
+        return self._reader.count(self._prefix, start, stop, prefix)
 
     def __iter__(self) -> Scan[bytes]:
         return self.scan_keys()
@@ -115,9 +121,13 @@ class Reader(Mapping[bytes, bytes]):
         """Returns a view of all (key, value) pairs. Use scan for a range."""
         return Items(self)
 
+    def _tracer(self) -> _native.Reader:
+        """Returns the native reader for traces and change positions. Transaction overrides this method."""
+        return cast(_native.Reader, self._reader)
+
     def explain(self, key: BytesLike) -> Report:
         """Reads `key`, and returns a trace of the memtables, filters and blocks that the read visited."""
-        return Report._parse(self._reader.explain(key))
+        return Report._parse(self._tracer().explain(self._prefix, key))
 
     def explain_scan(
         self,
@@ -130,11 +140,11 @@ class Reader(Mapping[bytes, bytes]):
     ) -> Report:
         """Scans a range, and returns a trace of the files that it read and the entries that it skipped."""
         records = 0 if limit is None else unsigned("limit", limit, minimum=1)
-        return Report._parse(self._reader.explain_scan(start, stop, prefix, bool(reverse), records))
+        return Report._parse(self._tracer().explain_scan(self._prefix, start, stop, prefix, bool(reverse), records))
 
     def change_position(self) -> str:
         """Returns the position in the change feed after the last write that this reader sees."""
-        return _native.change_position(self._reader)
+        return _native.change_position(self._tracer())
 
 
 class Snapshot(Reader):
@@ -142,6 +152,12 @@ class Snapshot(Reader):
 
     A snapshot keeps old versions on disk until it is closed or garbage collected. It is a context manager.
     """
+
+    _reader: _native.Reader
+
+    def keyspace(self, keyspace: "str | Keyspace") -> "Snapshot":
+        """Returns the same snapshot, but with the keys of `keyspace`. A name works as in Keyspace.keyspace."""
+        return Snapshot(self._connection, self._reader, keyspace_prefix(self._connection, self._prefix, keyspace))
 
     def close(self) -> None:
         """Releases the snapshot. Its existing iterators keep working."""
@@ -180,10 +196,10 @@ class Values(ValuesView[bytes]):
     _mapping: Reader
 
     def __iter__(self) -> Scan[bytes]:
-        return self._mapping._reader.values(None, None, None, False, UNSIGNED_MAX)
+        return self._mapping._reader.values(self._mapping._prefix, None, None, None, False, UNSIGNED_MAX)
 
     def __reversed__(self) -> Scan[bytes]:
-        return self._mapping._reader.values(None, None, None, True, UNSIGNED_MAX)
+        return self._mapping._reader.values(self._mapping._prefix, None, None, None, True, UNSIGNED_MAX)
 
     def __contains__(self, value: object) -> bool:
         return any(stored == value for stored in self)

@@ -8,11 +8,12 @@
 
 namespace beachdb::python {
 
-void BindReads(nanobind::module_& module);     // the classes Reader and Scan
-void BindWrites(nanobind::module_& module);    // the class Batch
-void BindDatabase(nanobind::module_& module);  // the class Connection, and opening
-void BindChanges(nanobind::module_& module);   // the change feed
-void BindBackups(nanobind::module_& module);   // the functions for backup repositories
+void BindReads(nanobind::module_& module);         // the classes Reader and Scan
+void BindWrites(nanobind::module_& module);        // the class Batch
+void BindTransactions(nanobind::module_& module);  // the class Transaction
+void BindDatabase(nanobind::module_& module);      // the class Connection, and opening
+void BindChanges(nanobind::module_& module);       // the change feed
+void BindBackups(nanobind::module_& module);       // the functions for backup repositories
 
 // Returns the options for a write with the Python argument `sync`.
 inline WriteOptions WriteOptionsOf(bool sync) {

@@ -32,9 +32,9 @@ std::shared_ptr<Connection> OpenInMemory(const Options& options) {
       ValueOf(WithoutGil([&] { return Db::OpenInMemory(options); })));
 }
 
-void Put(Connection& connection, nb::handle key, nb::handle value, std::uint64_t expires_at_ms,
-         bool sync) {
-  const Bytes name(key, "key");
+void Put(Connection& connection, const Space& space, nb::handle key, nb::handle value,
+         std::uint64_t expires_at_ms, bool sync) {
+  const Bytes name = Bytes::Key(space, key);
   const Bytes contents(value, "value");
   const WriteOptions options = WriteOptionsOf(sync);
   // Even a write without a sync releases the GIL, because it may have to wait for a flush.
@@ -44,9 +44,30 @@ void Put(Connection& connection, nb::handle key, nb::handle value, std::uint64_t
   }));
 }
 
-void Delete(Connection& connection, nb::handle key, bool sync) {
-  const Bytes name(key, "key");
+void Delete(Connection& connection, const Space& space, nb::handle key, bool sync) {
+  const Bytes name = Bytes::Key(space, key);
   Check(connection.Call([&](Db& db) { return db.Delete(name.view(), WriteOptionsOf(sync)); }));
+}
+
+std::int64_t AddNumber(Connection& connection, const Space& space, nb::handle key,
+                       std::int64_t delta, bool sync) {
+  const Bytes name = Bytes::Key(space, key);
+  return ValueOf(
+      connection.Call([&](Db& db) { return db.Add(name.view(), delta, WriteOptionsOf(sync)); }));
+}
+
+std::uint64_t AppendSuffix(Connection& connection, const Space& space, nb::handle key,
+                           nb::handle suffix, bool sync) {
+  const Bytes name = Bytes::Key(space, key);
+  const Bytes tail(suffix, "suffix");
+  return ValueOf(connection.Call(
+      [&](Db& db) { return db.Append(name.view(), tail.view(), WriteOptionsOf(sync)); }));
+}
+
+// Returns the prefix of the keyspace `name`, or raises an error if the name is invalid.
+nb::object KeyspacePrefix(Connection& connection, nb::handle name) {
+  const Bytes text(name, "name");
+  return NewBytes(ValueOf(connection.db().GetKeyspace(text.view())).prefix());
 }
 
 // Returns the estimated number of bytes and of keys in the range.
@@ -106,8 +127,13 @@ void BindDatabase(nb::module_& module) {
   nb::class_<Connection>(module, "Connection")
       .def("reader",
            [](Connection& self) { return std::make_unique<Reader>(self.shared_from_this()); })
-      .def("put", &Put, any, any, other, other)
-      .def("delete", &Delete, any, other)
+      .def("put", &Put, other, any, any, other, other)
+      .def("delete", &Delete, other, any, other)
+      .def("add", &AddNumber, other, any, other, other)
+      .def("append", &AppendSuffix, other, any, any, other)
+      .def("keyspace_prefix", &KeyspacePrefix)
+      .def("refresh",
+           [](Connection& self) { Check(self.Call([](Db& db) { return db.Refresh(); })); })
       .def("sync", [](Connection& self) { Check(self.Call([](Db& db) { return db.SyncWal(); })); })
       .def("flush", [](Connection& self) { Check(self.Call([](Db& db) { return db.Flush(); })); })
       .def("estimate", &Estimate, any, any)

@@ -2,12 +2,12 @@
 #include <cstdint>
 #include <memory>
 #include <new>
-#include <string_view>
 
 #include <nanobind/nanobind.h>
 #include <nanobind/stl/unique_ptr.h>
 
 #include "bind.h"
+#include "bind_source.h"
 #include "bytes.h"
 #include "errors.h"
 #include "reader.h"
@@ -34,54 +34,15 @@ PyObject* NextOfScan(PyObject* self) {
   }
 }
 
-// Holds the arguments that select a range of keys. None means that there is no such bound.
-class Bounds {
- public:
-  Bounds(nb::handle start, nb::handle stop, nb::handle prefix)
-      : start_(Bytes::OrEmpty(start, "start")),
-        stop_(Bytes::OrEmpty(stop, "stop")),
-        prefix_(Bytes::OrEmpty(prefix, "prefix")),
-        stops_before_all_(!stop.is_none() && stop_.view().empty()) {}
-
-  ScanOptions options(const Snapshot* snapshot = nullptr) const {
-    // The engine ignores an empty bound, so use the smallest valid key, which is equivalent.
-    const std::string_view upper = stops_before_all_ ? std::string_view("\0", 1) : stop_.view();
-    return {.snapshot = snapshot, .lower = start_.view(), .upper = upper, .prefix = prefix_.view()};
-  }
-
- private:
-  Bytes start_;
-  Bytes stop_;
-  Bytes prefix_;
-  bool stops_before_all_;
-};
-
-ScanOrder OrderOf(bool reverse) { return reverse ? ScanOrder::kReverse : ScanOrder::kForward; }
-
-template <ScanOutput kOutput>
-std::unique_ptr<Scan> NewScan(const Reader& reader, nb::handle start, nb::handle stop,
-                              nb::handle prefix, bool reverse, std::uint64_t limit) {
-  const Bounds bounds(start, stop, prefix);
-  return std::make_unique<Scan>(reader, bounds.options(), kOutput, OrderOf(reverse), limit);
-}
-
-std::uint64_t CountKeys(const Reader& reader, nb::handle start, nb::handle stop,
-                        nb::handle prefix) {
-  const Bounds bounds(start, stop, prefix);
-  ScanOptions options = bounds.options();
-  options.fill_cache = false;
-  return Scan(reader, options, ScanOutput::kKeys, ScanOrder::kForward, UINT64_MAX).Count();
-}
-
-nb::tuple ExplainGet(const Reader& reader, nb::handle key) {
-  const Bytes name(key, "key");
+nb::tuple ExplainGet(const Reader& reader, const Space& space, nb::handle key) {
+  const Bytes name = Bytes::Key(space, key);
   return JsonAndText(ValueOf(reader.Call(
       [&](Db& db, const Snapshot* view) { return db.Explain(name.view(), {.snapshot = view}); })));
 }
 
-nb::tuple ExplainScan(const Reader& reader, nb::handle start, nb::handle stop, nb::handle prefix,
-                      bool reverse, std::uint64_t limit) {
-  const Bounds bounds(start, stop, prefix);
+nb::tuple ExplainScan(const Reader& reader, const Space& space, nb::handle start, nb::handle stop,
+                      nb::handle prefix, bool reverse, std::uint64_t limit) {
+  const Bounds bounds(space, start, stop, prefix);
   return JsonAndText(ValueOf(reader.Call([&](Db& db, const Snapshot* view) {
     return db.ExplainScan(bounds.options(view), OrderOf(reverse), limit);
   })));
@@ -101,22 +62,10 @@ void BindReads(nb::module_& module) {
 
   const auto any = nb::arg().none();
   const auto other = nb::arg();
-  nb::class_<Reader>(module, "Reader")
-      .def("get", &Reader::Get, any)
-      .def("get_many", &Reader::GetMany)
-      .def("contains", &Reader::Contains, any)
-      .def("expires_at_ms", &Reader::ExpiresAtMs, any)
-      .def("keys", &NewScan<ScanOutput::kKeys>, any, any, any, other, other)
-      .def("values", &NewScan<ScanOutput::kValues>, any, any, any, other, other)
-      .def("items", &NewScan<ScanOutput::kItems>, any, any, any, other, other)
-      .def("count", &CountKeys, any, any, any)
-      .def("explain", &ExplainGet, any)
-      .def("explain_scan", &ExplainScan, any, any, any, other, other)
+  BindSource<Reader>(module, "Reader")
+      .def("explain", &ExplainGet, other, any)
+      .def("explain_scan", &ExplainScan, other, any, any, any, other, other)
       .def("snapshot", &Reader::NewSnapshot)
-      .def("belongs_to",
-           [](const Reader& reader, const Connection& connection) {
-             return reader.connection().get() == &connection;
-           })
       .def("close", &Reader::Release);
 }
 

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <nanobind/nanobind.h>
 
@@ -33,6 +34,9 @@ nanobind::tuple JsonAndText(const Report& report) {
   return nanobind::make_tuple(NewText(report.ToJson()), NewText(report.ToString()));
 }
 
+// The prefix of the keyspace that a call uses. It is empty for the whole database.
+using Space = nanobind::bytes;
+
 // Holds the contents of a bytes-like argument, which stay valid and unchanged without the GIL.
 // Every buffer other than bytes is copied. Otherwise another thread could change the data after the
 // engine has computed its checksum.
@@ -46,6 +50,16 @@ class Bytes {
   // Works like the constructor, but treats None as an empty string.
   static Bytes OrEmpty(nanobind::handle object, const char* name) {
     return {object.is_none() ? nanobind::handle(NewBytes("")) : object, name};
+  }
+
+  // Returns the key under which the database stores `key` of the keyspace `space`.
+  static Bytes Key(const Space& space, nanobind::handle key) { return Bytes(key, "key").In(space); }
+
+  // Returns these bytes with the prefix `space` before them.
+  Bytes In(const Space& space) && {
+    if (PyBytes_GET_SIZE(space.ptr()) != 0)
+      bytes_ = Owned(PySequence_Concat(space.ptr(), bytes_.ptr()));
+    return std::move(*this);
   }
 
   std::string_view view() const {

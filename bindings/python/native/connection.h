@@ -13,8 +13,11 @@
 //   4. A forked child never uses or closes an inherited Db, and never waits for inherited calls.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <unordered_set>
 #include <utility>
 
@@ -79,6 +82,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   CallCount calls_;
   std::unordered_set<Dependent*> dependents_;
 };
+
+// Discards `object` without running its destructor. A forked child does this with the objects that
+// another thread of the parent may have been changing during the fork.
+template <typename T>
+void Abandon(T object) {
+  alignas(T) std::array<std::byte, sizeof(T)> storage{};
+  new (storage.data()) T(std::move(object));
+}
 
 // The base class of the objects that keep a part of the engine, such as an iterator or a snapshot.
 // A dependent keeps the database open until Connection::Close is called.

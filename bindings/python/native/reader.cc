@@ -26,9 +26,13 @@ std::unique_ptr<Reader> Reader::NewSnapshot() const {
   return reader;
 }
 
-const Snapshot* Reader::snapshot() const {
+void Reader::CheckOpen() const {
   connection()->CheckOpen();
   if (released_) RaiseClosed("the snapshot is closed: take a new one");
+}
+
+const Snapshot* Reader::snapshot() const {
+  CheckOpen();
   return snapshot_.get();
 }
 
@@ -49,39 +53,32 @@ void Reader::Lookup(KeyLookup& lookup) const {
   Check(lookup.status);
 }
 
-nanobind::object Reader::Get(nanobind::handle key) const {
-  const Bytes name(key, "key");
+nanobind::object Reader::Get(const Space& space, nanobind::handle key) const {
+  const Bytes name = Bytes::Key(space, key);
   KeyLookup lookup{.key = name.view()};
   Lookup<&Db::LookupBounded>(lookup);
   return ValueOrNone(lookup);
 }
 
-bool Reader::Contains(nanobind::handle key) const {
-  const Bytes name(key, "key");
-  if (name.view().size() < kMinKeySize || name.view().size() > kMaxKeySize) {
-    snapshot();  // A closed reader raises an error for any key.
-    return false;
-  }
-  KeyLookup lookup{.key = name.view()};
+std::optional<std::uint64_t> Reader::ExpiresAtMs(std::string_view key) const {
+  KeyLookup lookup{.key = key};
   Lookup<&Db::LookupKeys>(lookup);
-  return lookup.value.has_value();
+  if (!lookup.value.has_value()) return std::nullopt;
+  return lookup.expires_at_ms;
 }
 
-nanobind::object Reader::ExpiresAtMs(nanobind::handle key) const {
-  const Bytes name(key, "key");
-  KeyLookup lookup{.key = name.view()};
-  Lookup<&Db::LookupKeys>(lookup);
-  if (!lookup.value.has_value()) return nanobind::none();
-  return Owned(PyLong_FromUnsignedLongLong(lookup.expires_at_ms));
+std::unique_ptr<Scan> Reader::NewScan(ScanOptions bounds, const ScanPlan& plan) const {
+  bounds.snapshot = snapshot();
+  return std::make_unique<Scan>(connection(), connection()->db().NewIterator(bounds), plan);
 }
 
-nanobind::list Reader::GetMany(const nanobind::tuple& keys) const {
+nanobind::list Reader::GetMany(const Space& space, const nanobind::tuple& keys) const {
   std::vector<Bytes> names;
   std::vector<KeyLookup> lookups;
   names.reserve(keys.size());
   lookups.reserve(keys.size());
   for (const nanobind::handle key : keys) {
-    lookups.push_back({.key = names.emplace_back(key, "key").view()});
+    lookups.push_back({.key = names.emplace_back(Bytes::Key(space, key)).view()});
   }
   nanobind::list values;
   Call([&](Db& db, const Snapshot* view) { db.LookupMany(lookups, {.snapshot = view}); });

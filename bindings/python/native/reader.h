@@ -2,13 +2,18 @@
 // rules in connection.h. All methods require the GIL, and raise Python exceptions.
 #pragma once
 
+#include <cstdint>
 #include <memory>
+#include <optional>
+#include <string_view>
 #include <utility>
 
 #include <nanobind/nanobind.h>
 
 #include "beachdb/db.h"
+#include "bytes.h"
 #include "connection.h"
+#include "scan.h"
 
 namespace beachdb::python {
 
@@ -19,18 +24,21 @@ class Reader : public Dependent {
   // Returns a reader of a new snapshot of the database.
   std::unique_ptr<Reader> NewSnapshot() const;
 
+  // Raises ClosedError if the snapshot or the database is closed.
+  void CheckOpen() const;
+
   // Returns the value of `key` as bytes, or None if the key does not exist.
-  nanobind::object Get(nanobind::handle key) const;
+  nanobind::object Get(const Space& space, nanobind::handle key) const;
 
   // Returns a list with the result of Get for each key. All keys are read from the same state.
-  nanobind::list GetMany(const nanobind::tuple& keys) const;
+  nanobind::list GetMany(const Space& space, const nanobind::tuple& keys) const;
 
-  // Returns true if `key` exists, and false for a key that is too short or too long to exist.
-  // Neither this method nor ExpiresAtMs reads a large value.
-  bool Contains(nanobind::handle key) const;
+  // Returns the expiry time of `key`, which is 0 if it has no TTL, or an empty optional if the key
+  // does not exist. This method does not read a large value.
+  std::optional<std::uint64_t> ExpiresAtMs(std::string_view key) const;
 
-  // Returns None if `key` does not exist, 0 if it has no TTL, and otherwise its expiry time.
-  nanobind::object ExpiresAtMs(nanobind::handle key) const;
+  // Starts a scan of the records within `bounds`, in the state that this reader sees now.
+  std::unique_ptr<Scan> NewScan(ScanOptions bounds, const ScanPlan& plan) const;
 
   // Returns the snapshot for a read that keeps the GIL, or nullptr for the latest state. Raises
   // ClosedError if the snapshot or the database is closed.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <new>
 #include <string_view>
+#include <utility>
 
 #include "bytes.h"
 #include "errors.h"
@@ -16,13 +17,36 @@ constexpr std::size_t kFillBytesMax = 128u << 10;
 
 }  // namespace
 
-Scan::Scan(const Reader& reader, ScanOptions bounds, ScanOutput output, ScanOrder order,
-           std::uint64_t limit)
-    : Dependent(reader.connection()), output_(output), order_(order), remaining_(limit) {
-  bounds.snapshot = reader.snapshot();
-  if (limit == 0) return;
-  iterator_ = connection()->db().NewIterator(bounds);
-  if (output == ScanOutput::kKeys) iterator_->SkipValues();
+Scan::Scan(std::shared_ptr<Connection> owner, Iterator iterator, const ScanPlan& plan,
+           std::shared_ptr<std::mutex> transaction_mutex)
+    : Dependent(std::move(owner)),
+      output_(plan.output),
+      order_(plan.order),
+      space_size_(plan.space_size),
+      transaction_mutex_(std::move(transaction_mutex)),
+      remaining_(plan.limit) {
+  if (plan.limit == 0) return;
+  iterator_ = std::move(iterator);
+  if (output_ == ScanOutput::kKeys) iterator_->SkipValues();
+}
+
+Scan::~Scan() {
+  if (transaction_mutex_ != nullptr && connection()->inherited()) {
+    Abandon(std::move(iterator_));
+  } else {
+    DestroyIterator();
+  }
+}
+
+std::unique_lock<std::mutex> Scan::LockTransaction() const {
+  if (transaction_mutex_ == nullptr) return {};
+  return std::unique_lock(*transaction_mutex_);
+}
+
+void Scan::DestroyIterator() {
+  if (!iterator_.has_value()) return;
+  const std::unique_lock lock = LockTransaction();
+  iterator_.reset();
 }
 
 nanobind::object Scan::Next() {
@@ -98,6 +122,7 @@ void Scan::Step() {
 }
 
 void Scan::Fill() {
+  const std::unique_lock lock = LockTransaction();
   buffer_.clear();
   records_.clear();
   next_record_ = next_offset_ = 0;
@@ -108,7 +133,8 @@ void Scan::Fill() {
       remaining_ = 0;
       break;
     }
-    const std::string_view key = output_ == ScanOutput::kValues ? "" : iterator_->key();
+    const std::string_view key =
+        output_ == ScanOutput::kValues ? "" : iterator_->key().substr(space_size_);
     const std::string_view value = output_ == ScanOutput::kKeys ? "" : iterator_->value();
     buffer_.append(key).append(value);
     records_.push_back(
@@ -125,7 +151,7 @@ void Scan::Close() {
 }
 
 void Scan::Release() {
-  iterator_.reset();
+  DestroyIterator();
   std::string().swap(buffer_);
   records_.clear();
 }

@@ -10,6 +10,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,18 +21,27 @@
 #include "beachdb/db.h"
 #include "connection.h"
 #include "gil.h"
-#include "reader.h"
 
 namespace beachdb::python {
 
 // Selects what a scan returns for each record.
 enum class ScanOutput : std::uint8_t { kKeys, kValues, kItems };
 
+struct ScanPlan {
+  ScanOutput output = ScanOutput::kItems;
+  ScanOrder order = ScanOrder::kForward;
+  std::uint64_t limit = UINT64_MAX;  // the maximum number of records
+  std::size_t space_size =
+      0;  // the size of the keyspace's prefix, which the scan removes from keys
+};
+
 class Scan : public Dependent {
  public:
-  // Starts a scan of at most `limit` records within `bounds`, in the state that `reader` sees now.
-  Scan(const Reader& reader, ScanOptions bounds, ScanOutput output, ScanOrder order,
-       std::uint64_t limit);
+  // Starts a scan with the new `iterator`. If the iterator belongs to a transaction, the caller
+  // holds `transaction_mutex` (see transaction_handle.h), and the scan locks it for each later use.
+  Scan(std::shared_ptr<Connection> owner, Iterator iterator, const ScanPlan& plan,
+       std::shared_ptr<std::mutex> transaction_mutex = nullptr);
+  ~Scan() override;
 
   // Returns the next key, value or pair, or a null object at the end of the range.
   nanobind::object Next();
@@ -57,9 +68,14 @@ class Scan : public Dependent {
   void FillWithoutGil();
   void Fill();
   void Step();
+  // Locks the mutex of the transaction, if there is one.
+  std::unique_lock<std::mutex> LockTransaction() const;
+  void DestroyIterator();
 
   const ScanOutput output_;
   const ScanOrder order_;
+  const std::size_t space_size_;
+  const std::shared_ptr<std::mutex> transaction_mutex_;
   bool closed_ = false;
   // While a fill is running, only the thread that runs it may use the fields below.
   CallCount fills_;

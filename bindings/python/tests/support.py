@@ -5,12 +5,19 @@ import sys
 import tempfile
 import textwrap
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import beachdb
 
 # Only a test that hangs reaches this limit.
 TIMEOUT_SECONDS = 120
+
+
+def in_threads(*functions):
+    """Runs the functions at the same time, and returns their results."""
+    with ThreadPoolExecutor(len(functions)) as pool:
+        return [future.result() for future in [pool.submit(function) for function in functions]]
 
 
 class DatabaseTest(unittest.TestCase):

@@ -32,7 +32,7 @@ class MappingTest(DatabaseTest):
         self.assertEqual(self.db, {b"a": b"", b"b": b"2"})
 
     def test_a_key_that_cannot_exist_is_not_contained(self):
-        for reader in self.db, self.db.snapshot():
+        for reader in self.db, self.db.snapshot(), self.db.transaction():
             self.assertNotIn(b"", reader)
             self.assertNotIn(b"k" * 70_000, reader)
 
@@ -53,10 +53,11 @@ class MappingTest(DatabaseTest):
         table.write_bytes(data)
         db = self.open(self.path)
         self.assertRaises(beachdb.CorruptionError, db.get, b"video")
-        self.assertIn(b"video", db)
-        self.assertEqual(db.expires_at(b"video"), 7_000_000_000)
-        del db[b"video"]
-        self.assertNotIn(b"video", db)
+        for store in db.transaction(), db:
+            self.assertIn(b"video", store)
+            self.assertEqual(store.expires_at(b"video"), 7_000_000_000)
+            del store[b"video"]
+            self.assertNotIn(b"video", store)
 
     def test_a_failed_update_writes_nothing(self):
         with self.assertRaises(TypeError):
@@ -89,6 +90,9 @@ class WriteTest(DatabaseTest):
             "put with a TTL": lambda db, **sync: db.put(b"k", b"v", ttl=99, **sync),
             "delete": lambda db, **sync: db.delete(b"k", **sync),
             "delete_range": lambda db, **sync: db.delete_range(b"a", b"b", **sync),
+            "add": lambda db, **sync: db.add(b"n", **sync),
+            "append in a keyspace": lambda db, **sync: db.keyspace("a").append(b"k", b"v", **sync),
+            "transact": lambda db, **sync: db.transact(lambda txn: txn.put(b"k", b"v"), **sync),
             "compare_and_set": lambda db, **sync: db.compare_and_set(b"none", None, None, **sync),
         }
 

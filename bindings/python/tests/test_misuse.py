@@ -27,6 +27,7 @@ class LifetimeTest(DatabaseTest):
     def test_every_call_after_close_raises_closed_error(self):
         self.fill(100)
         db, snapshot, batch = self.db, self.db.snapshot(), self.db.batch()
+        keyspace, txn = db.keyspace("a"), db.transaction()
         unused, started = db.scan(), db.scan()
         next(started), next(started)  # The buffer still holds a record.
         batch.put(b"k", b"v")
@@ -35,13 +36,16 @@ class LifetimeTest(DatabaseTest):
         arguments = {
             "backup": [path], "checkpoint": [path], "compare_and_set": [key, None, b""], "delete_range": [b"a", b"b"],
             "get_many": [[key]], "put": [key, b""], "__setitem__": [key, b""], "setdefault": [key, b""],
-            "set_change_retention": [1],
+            "set_change_retention": [1], "add": [key], "append": [key, b""], "keyspace": ["a"], "transact": [len],
+            "update": [{key: b""}],
         }  # fmt: skip
         for name in "get", "pop", "delete", "explain", "expires_at", "__getitem__", "__delitem__", "__contains__":
             arguments[name] = [key]
-        for handle in db, snapshot:
+        exempt = {"close", "rollback", "attempts", "batch", "keys", "values", "items"}
+        traces = {"explain", "explain_scan", "change_position"}
+        for handle in db, snapshot, keyspace, txn:
             for name, method in methods_of(handle).items():
-                if name not in {"close", "batch", "keys", "values", "items"}:
+                if name not in exempt and not (handle is txn and name in traces):
                     with self.subTest(name):
                         self.assertRaises(beachdb.ClosedError, method, *arguments.get(name, []))
         for call in unused.__next__, started.__next__, batch.commit, lambda: batch.require_unchanged(key, snapshot):
@@ -107,7 +111,7 @@ class ArgumentTest(DatabaseTest):
         released.release()
         wrong = [None, "text", -1, 2**70, float("nan"), [None], released, b"", b"k" * 70_000, object(), b"k"]
         self.enterContext(contextlib.chdir(self.root))
-        for handle in self.db, self.db.snapshot(), self.db.batch():
+        for handle in self.db, self.db.snapshot(), self.db.batch(), self.db.keyspace("a"), self.db.transaction():
             for name, method in methods_of(handle).items():
                 if name in {"close", "backup", "checkpoint", "compact"}:
                     continue  # These methods are slow if an argument happens to be valid.
@@ -146,6 +150,8 @@ class ProcessTest(DatabaseTest):
             db.set_change_retention(1 << 20)
             db.update((b"%d" % i, b"v") for i in range(1000))
             snapshot, scan, feed = db.snapshot(), db.scan(), db.changes()
+            txn = db.transaction()
+            txn_scan = txn.scan()
 
             def repeat(work):
                 started = threading.Event()
@@ -161,6 +167,7 @@ class ProcessTest(DatabaseTest):
     BUSY_THREADS = """
             repeat(lambda: db.put(b"k", b"v"))
             repeat(lambda: list(snapshot.scan()))
+            repeat(lambda: txn.add(b"n") + len(txn))
     """
 
     def test_a_forked_child_gets_errors_and_leaves_the_parent_intact(self):
@@ -172,7 +179,8 @@ class ProcessTest(DatabaseTest):
             + """
             for exit_child in os._exit, sys.exit:
                 if (child := os.fork()) == 0:
-                    for call in lambda: db[b"1"], lambda: db.put(b"k", b""), scan.__next__, feed.__next__, snapshot.count:
+                    calls = [lambda: db[b"1"], lambda: db.put(b"k", b""), scan.__next__, feed.__next__, snapshot.count]
+                    for call in *calls, txn.clear, txn.commit, txn_scan.__next__, db.refresh:
                         try:
                             call()
                         except beachdb.ClosedError as error:
@@ -180,13 +188,14 @@ class ProcessTest(DatabaseTest):
                     with beachdb.open("shared", read_only=True) as view:
                         print(view[b"1"], flush=True)
                     if exit_child is os._exit:
-                        scan.close(), feed.close(), snapshot.close(), db.close()
+                        scan.close(), feed.close(), snapshot.close(), txn.rollback(), db.close()
+                    del call, txn_scan, txn
                     exit_child(0)
                 assert os.waitpid(child, 0)[1] == 0
             print(len(list(scan)), db.verify())
             """
         )
-        self.assertEqual(output, "True True True True True b'v'\n" * 2 + "1000 []\n")
+        self.assertEqual(output, ("True " * 9 + "b'v'\n") * 2 + "1000 []\n")
 
     def test_the_interpreter_exits_while_daemon_threads_use_the_database(self):
         self.run_program(
@@ -195,8 +204,9 @@ class ProcessTest(DatabaseTest):
             + """
             import time
             class CloseAtExit:
-                def __del__(self, handles=(feed, scan, db), sleep=time.sleep):
+                def __del__(self, handles=(feed, scan, txn_scan, db), txn=txn, sleep=time.sleep):
                     sleep(0.1)  # lets the daemon threads return from their calls, and try to get the GIL
+                    txn.rollback()
                     for handle in handles:
                         handle.close()
             sys.close_at_exit = CloseAtExit()
@@ -212,7 +222,7 @@ class ProcessTest(DatabaseTest):
             with beachdb.open("scanned", sync=False) as db:
                 db[b"k"] = b"v"
                 # Database.scan is Python code, so the endless series of scans uses the native method.
-                scans = itertools.starmap(db._reader.keys, itertools.repeat((None, None, None, False, 1)))
+                scans = itertools.starmap(db._reader.keys, itertools.repeat((b"", None, None, None, False, 1)))
                 try:
                     signal.setitimer(signal.ITIMER_REAL, 0.02)
                     collections.deque(itertools.chain.from_iterable(scans), maxlen=0)
@@ -227,7 +237,7 @@ class ProcessTest(DatabaseTest):
                 import atexit, beachdb, ctypes, os
                 db = beachdb.open("left-open", sync=False)
                 db[b"{number}"] = b"v"
-                db.cycle = [db, db.scan(), db.snapshot(), db.batch()]
+                db.cycle = [db, db.scan(), db.snapshot(), db.batch(), db.transaction(), db.transaction().scan()]
                 atexit.register(db.get, b"k")
                 {ending}
             """)

@@ -4,16 +4,9 @@ import itertools
 import sys
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 import beachdb
-from support import TIMEOUT_SECONDS, DatabaseTest
-
-
-def in_threads(*functions):
-    """Runs the functions at the same time, and returns their results."""
-    with ThreadPoolExecutor(len(functions)) as pool:
-        return [future.result() for future in [pool.submit(function) for function in functions]]
+from support import TIMEOUT_SECONDS, DatabaseTest, in_threads
 
 
 class GilTest(DatabaseTest):
@@ -41,6 +34,11 @@ class GilTest(DatabaseTest):
             "batch": lambda: self.db.update({b"k": b"v"}),
             "get_many": lambda: self.db.get_many([b"k"] * 100),
             "scan": lambda: list(self.db.scan()),
+            "add": lambda: self.db.add(b"n"),
+            "append": lambda: self.db.append(b"log", b""),
+            "commit": lambda: self.db.transact(lambda txn: txn.put(b"k", b"v")),
+            "read in a transaction": lambda: self.db.transaction().get(b"k"),
+            "refresh": self.open(self.path, read_only=True).refresh,
             "compact": self.db.compact,
         }
         for name, call in calls.items():

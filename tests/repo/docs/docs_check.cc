@@ -169,6 +169,8 @@ class Checker {
         "text",     // backup_record_test.cc
         "json",    ""};
     if (kTested.contains(language)) return;
+    // tests/packages/python/readme_program.sh
+    if (language == "python" && page == "docs/guides/python.md") return;
     Complain(page, line,
              fmt::format("no test runs code in '{}': use sh, console or cpp", language));
   }

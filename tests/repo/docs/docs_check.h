@@ -12,7 +12,8 @@
 //   6. A C++ block in README.md or docs/ must be copied from a program in examples/, which the
 //      tests compile and run. Only the indentation may differ.
 //   7. Every other block in those pages must be in a language that some test checks (sh, console,
-//      hex, cmake, text), be JSON, or have no language, as diagrams do.
+//      hex, cmake, text), be JSON, or have no language, as diagrams do. The guide to the Python
+//      package may also contain Python.
 #pragma once
 
 #include <filesystem>

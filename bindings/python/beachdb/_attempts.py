@@ -1,0 +1,76 @@
+"""Repeats a transaction until it commits without a conflict."""
+
+import threading
+from collections.abc import Callable, Iterator
+
+from ._errors import ConflictError, InvalidArgumentError
+from ._transaction import Transaction
+
+# A thread that keeps committing to one key always has a head start on the threads that it has beaten, so plain
+# retries could starve them. After this many conflicts, a loop therefore takes the priority lock of its database, and
+# the other loops wait for that lock before each attempt. Db::Transact in C++ has the same rule.
+_CONFLICTS_BEFORE_PRIORITY = 4
+# The wait is limited, because the holder of the lock may be slow, or may itself be waiting for the other thread.
+_PRIORITY_WAIT_SECONDS = 0.1
+
+
+class Attempt:
+    """One attempt of Database.attempts. It is a context manager that begins a transaction and returns it.
+
+    The end of the block commits the transaction. If the commit conflicts, the block ends without an exception, and
+    the loop continues with the next attempt. Any other exception rolls the transaction back and ends the loop.
+    """
+
+    def __init__(self, begin: Callable[[], Transaction], number: int, last: bool) -> None:
+        self.number = number  # 1 for the first attempt
+        self._begin = begin
+        self._last = last
+        self._transaction: Transaction | None = None
+        self._retry = False
+
+    def __enter__(self) -> Transaction:
+        if self._transaction is not None:
+            raise InvalidArgumentError("the attempt has already been used: take the next one from the loop")
+        self._transaction = self._begin()
+        return self._transaction
+
+    def __exit__(self, exception_type: type[BaseException] | None, exception: object, traceback: object) -> bool:
+        if self._transaction is None:
+            raise InvalidArgumentError("the attempt has not begun: use it in a `with` statement")
+        try:
+            self._transaction.__exit__(exception_type)
+        except ConflictError as conflict:
+            exception = conflict
+        # A ConflictError from any other write is not a reason to run the block again.
+        self._retry = isinstance(exception, ConflictError) and self._transaction._reader.conflicted()
+        if self._retry and self._last:
+            self._retry = False
+            raise ConflictError(f"attempt {self.number} conflicted, and max_attempts allows no more: {exception}")
+        return self._retry
+
+
+def attempts(begin: Callable[[], Transaction], priority: threading.Lock, max_attempts: int) -> Iterator[Attempt]:
+    """Yields attempts until one of them needs no retry. `begin` begins a transaction."""
+    has_priority = False
+    try:
+        for number in range(1, max_attempts + 1):
+            if number > _CONFLICTS_BEFORE_PRIORITY:
+                has_priority = has_priority or priority.acquire(timeout=_PRIORITY_WAIT_SECONDS)
+            elif priority.locked() and priority.acquire(timeout=_PRIORITY_WAIT_SECONDS):
+                priority.release()
+            attempt = Attempt(begin, number, last=number == max_attempts)
+            try:
+                yield attempt
+            except GeneratorExit:
+                # Python cannot raise this error in the caller, but prints it, so the loss is not silent.
+                if attempt._retry:
+                    raise ConflictError(
+                        "the loop over attempts() was left after a conflict, so nothing was written: call commit() "
+                        "before `return` or `break`, or use transact()"
+                    ) from None
+                raise
+            if not attempt._retry:
+                return
+    finally:
+        if has_priority:
+            priority.release()

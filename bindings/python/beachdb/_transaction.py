@@ -1,0 +1,104 @@
+"""Defines optimistic transactions."""
+
+from collections.abc import MutableMapping
+from typing import TYPE_CHECKING, NoReturn, Self
+
+from . import _native
+from ._arguments import BytesLike, Duration, Time, expiry_ms, signed, to_bytes
+from ._errors import InvalidArgumentError
+from ._ranges import keyspace_prefix, range_deletion
+from ._reader import Reader
+
+if TYPE_CHECKING:
+    from ._keyspace import Keyspace
+
+
+class Transaction(Reader, MutableMapping[bytes, bytes]):
+    """A mutable mapping whose writes are committed atomically. Create one with Database.transaction.
+
+    A transaction reads the state at its beginning together with its own writes, also in scans. It is serializable
+    and takes no locks: the commit raises ConflictError and writes nothing if a key or a range that the transaction
+    has read has changed. Database.transact and Database.attempts retry in that case. A scan reads ahead by at most
+    as many records as it has returned, and those records count as read too, unless `limit` excludes them.
+
+    As a context manager, the transaction commits at the end of the block, or rolls back if the block raises an
+    exception. After its end, its methods raise ClosedError, but its existing iterators keep working. Threads may
+    share a transaction, and their calls then run one after another. The writes may total 1,088 MiB.
+    """
+
+    _reader: _native.Transaction
+
+    def __init__(
+        self, connection: _native.Connection, transaction: _native.Transaction, prefix: bytes, sync: bool
+    ) -> None:
+        super().__init__(connection, transaction, prefix)
+        self._sync = sync
+
+    def keyspace(self, keyspace: "str | Keyspace") -> "Transaction":
+        """Returns the same transaction, but with the keys of `keyspace`. A name works as in Keyspace.keyspace."""
+        prefix = keyspace_prefix(self._connection, self._prefix, keyspace)
+        return Transaction(self._connection, self._reader, prefix, self._sync)
+
+    def __setitem__(self, key: BytesLike, value: BytesLike) -> None:
+        self._reader.put(self._prefix, key, value, 0)
+
+    def put(
+        self, key: BytesLike, value: BytesLike, *, ttl: Duration | None = None, expires_at: Time | None = None
+    ) -> None:
+        """Sets `key` to `value`. A `ttl` counts from this call, not from the commit."""
+        self._reader.put(self._prefix, key, value, expiry_ms(ttl, expires_at))
+
+    def setdefault(self, key: BytesLike, default: BytesLike = b"", /) -> bytes:
+        """Sets `key` to `default` if it does not exist, and returns the value of the key."""
+        return super().setdefault(to_bytes("key", key), to_bytes("default", default))
+
+    def add(self, key: BytesLike, delta: int = 1) -> int:
+        """Works like Keyspace.add, but reads the key, so it can make the commit conflict."""
+        return self._reader.add(self._prefix, key, signed("delta", delta))
+
+    def append(self, key: BytesLike, suffix: BytesLike) -> int:
+        """Works like Keyspace.append, but reads the key, so it can make the commit conflict."""
+        return self._reader.append(self._prefix, key, suffix)
+
+    def __delitem__(self, key: BytesLike) -> None:
+        self.expires_at(key)  # raises KeyError for a missing key, and does not read a large value
+        self.delete(key)
+
+    def delete(self, key: BytesLike) -> None:
+        """Deletes `key` if it exists. Unlike `del`, this does not read the key, so it cannot cause a conflict."""
+        self._reader.delete(self._prefix, key)
+
+    def delete_range(
+        self, start: BytesLike | None = None, stop: BytesLike | None = None, *, prefix: BytesLike | None = None
+    ) -> None:
+        """Works like Keyspace.delete_range. It does not read the range, so it cannot cause a conflict."""
+        self._reader.write(range_deletion(self._prefix, start, stop, prefix))
+
+    def clear(self) -> None:
+        """Deletes all keys of the keyspace or the database that this object shows."""
+        self.delete_range()
+
+    def _tracer(self) -> NoReturn:
+        raise InvalidArgumentError("a transaction has no traces and no change position: ask the database instead")
+
+    @property
+    def active(self) -> bool:
+        """Whether the transaction can still be used."""
+        return not self._reader.ended() and not self._connection.closed()
+
+    def commit(self) -> None:
+        """Commits the writes or raises ConflictError, and ends the transaction in either case."""
+        self._reader.commit(self._sync)
+
+    def rollback(self) -> None:
+        """Discards the writes and ends the transaction. Does nothing if it has already ended."""
+        self._reader.rollback()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, exception_type: type[BaseException] | None, *details: object) -> None:
+        if exception_type is not None:
+            self.rollback()
+        elif not self._reader.ended():
+            self.commit()
