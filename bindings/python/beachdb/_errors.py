@@ -41,7 +41,7 @@ class BusyError(Error):
 
 
 class ConflictError(Error):
-    """A transaction's reads or a batch's preconditions are out of date, so nothing was written. Read again and retry."""
+    """A transaction's reads or a batch's preconditions are out of date, so nothing was written. Try again."""
 
 
 class NotSupportedError(Error):

@@ -45,7 +45,7 @@ class MappingTest(DatabaseTest):
         self.assertRaises(beachdb.ClosedError, reader.sync)
 
     def test_a_key_can_be_inspected_and_deleted_without_reading_its_large_value(self):
-        self.db.put(b"video", os.urandom(1 << 20), expires_at=7_000_000_000)
+        self.db.put(b"video", os.urandom(4 << 20), expires_at=7_000_000_000)
         self.db.close()
         table = max(self.path.glob("*.sst"), key=lambda path: path.stat().st_size)
         data = bytearray(table.read_bytes())
@@ -174,12 +174,12 @@ class OpenTest(DatabaseTest):
         self.assertEqual(self.open(other, memory_budget=8 << 20, compression="zstd").stats()["memory_budget"], 8 << 20)
 
     def test_a_storage_error_has_the_number_of_the_failed_system_call(self):
-        file = self.root / "a: Permission denied"
-        file.touch()
+        loop = self.root / "a: Permission denied"
+        loop.symlink_to(loop)
         with self.assertRaises(beachdb.StorageError) as raised:
-            beachdb.open(file / "db")
+            beachdb.open(loop / "db")
         for error in raised.exception, pickle.loads(pickle.dumps(raised.exception)):
-            self.assertEqual(error.errno, errno.ENOTDIR)
+            self.assertEqual(error.errno, errno.ELOOP)
         self.assertEqual(beachdb.StorageError(f"open: {os.strerror(errno.ENFILE)} (raise it)").errno, errno.ENFILE)
         self.assertEqual(beachdb.StorageError("a short read").errno, errno.EIO)
         self.assertEqual(beachdb.NoSpaceError("the reserve is in use").errno, errno.ENOSPC)
@@ -256,10 +256,10 @@ class MaintenanceTest(DatabaseTest):
         self.assertEqual(self.db.stats()["puts"], 11)
 
     def test_statistics_include_the_value_tables(self):
-        self.db[b"photo"] = os.urandom(100_000)
+        self.db[b"photo"] = os.urandom(4 << 20)
         self.db.flush()
         stats = self.db.stats()
-        self.assertGreaterEqual(stats["values"]["live_bytes"], 100_000)
+        self.assertGreaterEqual(stats["values"]["live_bytes"], 4 << 20)
         self.assertIn("value tables: 1 of", str(stats))
 
     def test_estimates_follow_the_bounds(self):

@@ -132,8 +132,9 @@ class TransactionModelTest(DatabaseTest):
 
         bounds = {name: choice([None, key(), key()[:1]]) for name in ("start", "stop", "prefix")}
         put = {"key": key(), "value": choice([b"", b"7", b"v" * 3000]), "expires_at": choice([None, FUTURE])}
+        of_one_key = "get", "__contains__", "expires_at", "__delitem__", "delete", "pop"
         calls = [
-            *[(method, {"key": key()}) for method in ("get", "__contains__", "expires_at", "__delitem__", "delete", "pop")],
+            *[(method, {"key": key()}) for method in of_one_key],
             *[("put", put)] * 6,
             ("get_many", {"keys": [key(), key()]}),
             ("scan", {**bounds, "reverse": choice([False, True]), "limit": choice([None, 0, 2])}),
@@ -141,7 +142,7 @@ class TransactionModelTest(DatabaseTest):
             ("delete_range", bounds),
             ("add", {"key": key(), "delta": self.random.randint(-9, 9)}),
             ("append", {"key": key(), "suffix": choice([b"", b"1", b"x"])}),
-        ]  # fmt: skip
+        ]
         return Call(path, *choice([call for call in calls if methods is None or call[0] in methods]))
 
     def call_database(self):
