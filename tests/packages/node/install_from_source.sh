@@ -16,12 +16,19 @@ mv "$work/checkout" "$work/hidden"  # The tarball must not need the checkout.
 install_package "$work/from-tarball" "$tarball"
 mv "$work/hidden" "$work/checkout"
 test_package "$work/from-tarball"
+test_lock_file "$work/from-tarball"
 
 export BEACHDB_BUILD_TYPE=None
-install_package "$work/copied" --install-links "$work/checkout/bindings/node"
+mkdir "$work/copied"
+echo install-links=true > "$work/copied/.npmrc"
+install_package "$work/copied" "$work/checkout/bindings/node"
 test_example "$work/copied"
+test_lock_file "$work/copied"
 # A linked package fetches its own dependencies.
-install_package "$work/linked" --install-links=false --no-offline "$work/checkout/bindings/node"
+mkdir "$work/linked"
+echo install-links=false > "$work/linked/.npmrc"
+install_package "$work/linked" --no-offline "$work/checkout/bindings/node"
 test_example "$work/linked"
+test_lock_file "$work/linked"
 
 echo "PROOF node-package installations=3"

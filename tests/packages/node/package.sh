@@ -26,12 +26,18 @@ pack() {
 install_package() {
   local project=$1
   shift
-  mkdir "$project"
+  mkdir -p "$project"
   cp -r "$modules" "$project"
   node -e 'const { dependencies, devDependencies } = require(process.argv[1]);
     console.log(JSON.stringify({ private: true, dependencies, devDependencies }));' \
     "$root/bindings/node/package.json" > "$project/package.json"
   (cd "$project" && npm install "${npm_options[@]}" "$@")
+}
+
+# Checks that `npm ci` accepts the lock file of the project $1. A real run would compile again.
+test_lock_file() {
+  (cd "$1" && npm ci "${npm_options[@]}" --dry-run --ignore-scripts > /dev/null)
+  echo "ok: npm ci accepts the lock file"
 }
 
 # Prints the README's code block in the language $1.
@@ -43,6 +49,7 @@ readme_block() {
 
 # Runs the README's example in the project $1, and compares what it prints with the README.
 test_example() {
+  rm -rf "$1"/shells{,-backups}
   readme_block js > "$1/example.mjs"
   (cd "$1" && node example.mjs) | diff <(readme_block text) -
   echo "ok: the README's example"
