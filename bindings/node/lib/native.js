@@ -1,21 +1,11 @@
 // Loads the addon, and converts the keys and values that it returns.
 "use strict";
 
-const fs = require("node:fs");
-const path = require("node:path");
+const { loadAddon } = require("./addon-files.js");
 
-/** @import { Addon, Bytes, Item } from "./addon.js" */
+/** @import { Bytes, Item } from "./addon.js" */
 
-const file = path.join(__dirname, "../build/beachdb.node");
-if (!fs.existsSync(file)) {
-  throw new Error(
-    `${file} is missing, because the install script of beachdb has not run. ` +
-      "Allow that script in your package manager, and then run `npm rebuild beachdb`.",
-  );
-}
-
-/** @type {Addon} */
-const addon = require(file);
+const addon = loadAddon();
 
 // These numbers match Format in src/js.h, and Wanted in src/lookups.cc.
 const Format = Object.freeze({ none: 0, utf8: 1, pooled: 2, buffer: 3 });

@@ -1,11 +1,13 @@
-// Compiles build/beachdb.node with CMake. npm runs this script when it installs the package.
-// README.md lists the environment variables that it reads.
+// Compiles build/beachdb.node with CMake, unless the package has a prebuilt addon that works on this
+// machine. npm runs this script when it installs the package. README.md lists the environment
+// variables that it reads.
 "use strict";
 
 const { spawnSync } = require("node:child_process");
 const fs = require("node:fs");
 const os = require("node:os");
 const path = require("node:path");
+const { PREBUILT_NEEDS, compiledAddon, prebuiltAddon } = require("../lib/addon-files.js");
 const { bundledEngine, findCheckout, packageRoot } = require("./paths.js");
 
 const PREREQUISITES =
@@ -75,17 +77,44 @@ function build() {
     run("cmake", ["--build", objects, "--parallel", jobs], PREREQUISITES);
 
     // Replace the file instead of overwriting it, because a running process may have it mapped.
-    const addon = path.join(packageRoot, "build/beachdb.node");
-    fs.mkdirSync(path.dirname(addon), { recursive: true });
-    fs.copyFileSync(path.join(objects, "beachdb.node"), `${addon}.new`);
-    fs.renameSync(`${addon}.new`, addon);
+    fs.mkdirSync(path.dirname(compiledAddon), { recursive: true });
+    fs.copyFileSync(path.join(objects, "beachdb.node"), `${compiledAddon}.new`);
+    fs.renameSync(`${compiledAddon}.new`, compiledAddon);
   } finally {
     fs.rmSync(objects, { recursive: true, force: true });
   }
 }
 
+/**
+ * Returns true if the prebuilt addon loads, and otherwise prints the reason. A child process loads
+ * it, because an addon for another platform may crash instead of throwing an error.
+ * @returns {boolean}
+ */
+function prebuiltAddonLoads() {
+  const probe =
+    "try { require(process.argv[1]); } catch (e) { console.error(e.message); process.exit(1); }";
+  const child = spawnSync(process.execPath, ["-e", probe, prebuiltAddon], { encoding: "utf8" });
+  if (child.status === 0) return true;
+  const reason = child.error?.message ?? child.signal ?? child.stderr.trim();
+  console.error(
+    `beachdb: The prebuilt addon does not load on this machine (${reason}). ${PREBUILT_NEEDS} ` +
+      "Compiling the addon from source instead, which takes a few minutes.",
+  );
+  return false;
+}
+
+function install() {
+  const fromSource = process.env.BEACHDB_FROM_SOURCE === "1";
+  if (!fromSource && fs.existsSync(prebuiltAddon) && prebuiltAddonLoads()) {
+    // An addon from an earlier compilation would take precedence.
+    fs.rmSync(compiledAddon, { force: true });
+  } else {
+    build();
+  }
+}
+
 try {
-  build();
+  install();
 } catch (error) {
   console.error(`beachdb: ${error instanceof Error ? error.message : String(error)}`);
   process.exitCode = 1;
