@@ -86,6 +86,14 @@ deb: ## make the Debian packages, judged by lintian, in build/deb
 	@scripts/build release $(INSTALLED)
 	@scripts/release/build-deb build/release build/deb
 
+.PHONY: packages
+packages: ## build wheels and an npm tarball that install without a compiler, in build/packages
+	@scripts/release/build-packages $(PYTHONS)
+
+.PHONY: check-packages
+check-packages: ## after make packages: install and test them in a minimal Debian 12 root
+	@scripts/check/check-packages
+
 .PHONY: test-tools
 test-tools: ## install what the tests need
 	@scripts/setup/install-packages test

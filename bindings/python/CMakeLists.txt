@@ -4,6 +4,7 @@ cmake_minimum_required(VERSION 3.25)
 project(beachdb_python LANGUAGES C CXX)
 
 set(BEACHDB_PREFIX "" CACHE PATH "Link the BeachDB that is installed here, instead of compiling it")
+set(BEACHDB_LICENSES "" CACHE PATH "A folder with the licences of the libraries that the wheel contains")
 
 find_package(Python 3.11 COMPONENTS Interpreter Development.Module)
 if(NOT Python_FOUND)
@@ -31,3 +32,6 @@ target_link_libraries(_native PRIVATE beachdb::beachdb)
 # engine installs a signal handler and starts threads, so the module must never be unloaded.
 target_link_options(_native PRIVATE LINKER:--exclude-libs,ALL LINKER:-z,nodelete)
 install(TARGETS _native LIBRARY DESTINATION beachdb)
+if(BEACHDB_LICENSES)
+  install(DIRECTORY "${BEACHDB_LICENSES}/" DESTINATION "${SKBUILD_METADATA_DIR}/licenses")
+endif()

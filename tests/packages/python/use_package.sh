@@ -13,9 +13,9 @@ package=$("$@" -c 'import beachdb; print(beachdb.__path__[0])')
 for file in py.typed _native.pyi; do
   [ -f "$package/$file" ] || { echo "FAILED: the package lacks $file"; exit 1; }
 done
-needed=$(readelf --dynamic "$package"/_native.*.so)
+needed=$(ldd "$package"/_native.*.so)
 case $needed in
-  *libbeachdb* | *libssl* | *liblua*) echo "FAILED: the package needs more than the engine: $needed"; exit 1 ;;
+  *libbeachdb.so* | *libssl* | *liblua*) echo "FAILED: the package needs more than the engine: $needed"; exit 1 ;;
 esac
 
 # The comment after each print call in the README is the line that it must print.
