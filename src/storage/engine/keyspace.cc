@@ -26,8 +26,8 @@ Result<std::string> KeyspacePrefix(std::string_view outer, std::string_view name
   while (name.starts_with(kKeyspaceSeparator)) name.remove_prefix(1);
   while (name.ends_with(kKeyspaceSeparator)) name.remove_suffix(1);
   for (const char c : name) {
+    if (c > kKeyspaceLimit && c <= '~') continue;
     const auto byte = static_cast<unsigned char>(c);
-    if (byte > kKeyspaceLimit && byte <= '~') continue;
     return Error(
         Code::kInvalidArgument,
         fmt::format("the name of a keyspace contains the byte 0x{:02x}: use only the ASCII "

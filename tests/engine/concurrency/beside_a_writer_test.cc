@@ -1,10 +1,10 @@
-// Tests Db::OpenReadOnly while a writer is using the same database. In a simulation, the writer
-// performs each kind of work before each of the reader's file system calls in turn.
+// Tests Db::OpenReadOnly and Db::Refresh while a writer is using the same database. In a
+// simulation, the writer performs each kind of work before each of the reader's file system calls
+// in turn.
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
-#include <span>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -14,9 +14,9 @@
 #include <gtest/gtest.h>
 
 #include "beachdb/db.h"
-#include "io/file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
+#include "tests/support/told_file_system.h"
 #include "tests/support/written_in_order.h"
 
 namespace beachdb::beside_a_writer_test {
@@ -31,80 +31,6 @@ Options Quiet() {
   return options;
 }
 
-// Wraps a file system and invokes a callback before every read operation. Any attempt to modify a
-// file fails the test.
-class ToldFileSystem final : public FileSystem {
- public:
-  ToldFileSystem(FileSystem& base, std::function<void()> before)
-      : base_(base), before_(std::move(before)) {}
-
-  Result<std::unique_ptr<File>> Open(const std::string& path, OpenMode mode, IoMode io) override {
-    before_();
-    if (path.find("MANIFEST") != std::string::npos) ++manifests_read_;
-    auto file = base_.Open(path, mode, io);
-    if (!file.ok()) return file.error();
-    return std::unique_ptr<File>(std::make_unique<ToldFile>(std::move(*file), before_));
-  }
-  Result<std::vector<std::string>> List(const std::string& directory) override {
-    before_();
-    return base_.List(directory);
-  }
-  Result<bool> Exists(const std::string& path) override {
-    before_();
-    return base_.Exists(path);
-  }
-  Result<std::uint64_t> FileSize(const std::string& path) override {
-    before_();
-    return base_.FileSize(path);
-  }
-  // Returns how often a MANIFEST was opened. OpenReadOnly reads it twice, and more often if it has
-  // to retry.
-  int manifests_read() const { return manifests_read_; }
-
-  Status CreateDirectory(const std::string&) override { return Never(); }
-  Status SyncDirectory(const std::string&) override { return Never(); }
-  Status Rename(const std::string&, const std::string&) override { return Never(); }
-  Status RemoveFile(const std::string&) override { return Never(); }
-  Status Link(const std::string&, const std::string&) override { return Never(); }
-  Result<std::unique_ptr<FileLock>> Lock(const std::string&) override { return Never().error(); }
-  Result<std::uint64_t> FreeSpace(const std::string&) override { return Never().error(); }
-
- private:
-  class ToldFile final : public File {
-   public:
-    ToldFile(std::unique_ptr<File> base, const std::function<void()>& before)
-        : File(base->path()), base_(std::move(base)), before_(before) {}
-    Result<std::size_t> ReadAt(std::uint64_t offset, std::span<char> out) override {
-      before_();
-      return base_->ReadAt(offset, out);
-    }
-    Result<std::uint64_t> Size() override {
-      before_();
-      return base_->Size();
-    }
-    void Prefetch(std::uint64_t, std::uint64_t) override {}
-    std::size_t alignment() const override { return base_->alignment(); }
-    Status WriteAt(std::uint64_t, std::string_view) override { return Never(); }
-    Status Sync() override { return Never(); }
-    Status Allocate(std::uint64_t) override { return Never(); }
-    Status Truncate(std::uint64_t) override { return Never(); }
-    Result<std::span<char>> Map(std::uint64_t) override { return Never().error(); }
-
-   private:
-    const std::unique_ptr<File> base_;
-    const std::function<void()>& before_;
-  };
-
-  static Status Never() {
-    ADD_FAILURE() << "a reader changes something";
-    return Error(Code::kIoError, "a reader changes something");
-  }
-
-  FileSystem& base_;
-  const std::function<void()> before_;
-  int manifests_read_ = 0;
-};
-
 enum class Burst : std::uint8_t {
   kPuts,
   kSyncedPuts,
@@ -117,6 +43,11 @@ enum class Burst : std::uint8_t {
   kFilling,  // fills two memtables without flushing, so that the new data spans two WAL files
   kSyncedFilling,
 };
+
+constexpr Burst kAllBursts[] = {Burst::kPuts,         Burst::kSyncedPuts,    Burst::kFlush,
+                                Burst::kFlushes,      Burst::kSyncedFlushes, Burst::kCompaction,
+                                Burst::kReopening,    Burst::kClosing,       Burst::kFilling,
+                                Burst::kSyncedFilling};
 
 bool OnlyAppends(Burst burst) {
   return burst == Burst::kPuts || burst == Burst::kSyncedPuts || burst == Burst::kFilling ||
@@ -227,6 +158,34 @@ class InterleavedTest : public testing::Test {
     return calls;
   }
 
+  // Opens a reader, runs `earlier`, and refreshes the reader. The writer runs `burst` before the
+  // file system call `at` of the refresh. Returns the number of calls that the refresh made.
+  std::uint64_t Refresh(Burst earlier, Burst burst, std::uint64_t at) {
+    std::uint64_t calls = 0;
+    bool armed = false;
+    ToldFileSystem files(*disk_, [&] {
+      if (armed && calls++ == at) Write(burst);
+    });
+    SimWorld world(files, 2, SimWorld::Threads::kInline);
+    Options options = Quiet();
+    options.environment = &world;
+    auto reader = Db::OpenReadOnly("/db", options);
+    if (!reader.ok()) throw std::runtime_error(reader.error().ToString());
+    // After the second of these refreshes, the reader trusts its listing of the directory.
+    EXPECT_TRUE(reader->Refresh().ok());
+    world.clock().SleepNanos(1'000'000'000);
+    EXPECT_TRUE(reader->Refresh().ok());
+    Write(earlier);
+    const std::uint64_t before = written_;
+    armed = true;
+    EXPECT_EQ(reader->Refresh().ToString(), "ok");
+    armed = false;
+    EXPECT_GE(PrefixIn(*reader), before);
+    EXPECT_EQ(reader->Refresh().ToString(), "ok");
+    EXPECT_EQ(PrefixIn(*reader), written_);
+    return calls;
+  }
+
   std::optional<SimDisk> disk_;
   std::optional<SimWorld> world_;
   std::unique_ptr<Db> writer_;
@@ -235,9 +194,7 @@ class InterleavedTest : public testing::Test {
 
 TEST_F(InterleavedTest, WhateverTheWriterDoesBeforeWhicheverCallTheReaderSeesAPrefix) {
   std::uint64_t openings = 0;
-  for (const Burst burst : {Burst::kPuts, Burst::kSyncedPuts, Burst::kFlush, Burst::kFlushes,
-                            Burst::kSyncedFlushes, Burst::kCompaction, Burst::kReopening,
-                            Burst::kClosing, Burst::kFilling, Burst::kSyncedFilling}) {
+  for (const Burst burst : kAllBursts) {
     for (std::uint64_t at = 0;; ++at) {
       SCOPED_TRACE(fmt::format("burst {} before call {}", static_cast<int>(burst), at));
       ASSERT_LT(at, 300u) << "an opening takes ever more calls";
@@ -249,6 +206,19 @@ TEST_F(InterleavedTest, WhateverTheWriterDoesBeforeWhicheverCallTheReaderSeesAPr
     }
   }
   EXPECT_GT(openings, 150u);
+}
+
+TEST_F(InterleavedTest, WhateverTheWriterDoesDuringARefreshTheReaderSeesAPrefix) {
+  for (const Burst earlier : {Burst::kPuts, Burst::kSyncedPuts, Burst::kFlush}) {
+    for (const Burst burst : kAllBursts) {
+      for (std::uint64_t at = 0; !HasFailure(); ++at) {
+        SCOPED_TRACE(fmt::format("burst {} before call {}, after burst {}", static_cast<int>(burst),
+                                 at, static_cast<int>(earlier)));
+        BeginAnew();
+        if (Refresh(earlier, burst, at) <= at) break;
+      }
+    }
+  }
 }
 
 TEST_F(InterleavedTest, AWriterThatOnlyAppendsMayDoSoBeforeEveryCall) {
