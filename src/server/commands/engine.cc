@@ -43,7 +43,7 @@ Status ReplyReport(Call& call, const Report& report) {
 Result<std::optional<types::Metadata>> MetadataAt(const Db& db, const Snapshot& state,
                                                   std::string_view key) {
   KeyLookup lookup{key};
-  db.LookupMany({&lookup, 1}, {.snapshot = &state});
+  db.LookupKeys({&lookup, 1}, {.snapshot = &state});
   RETURN_IF_ERROR(lookup.status);
   if (!lookup.marked()) return std::optional<types::Metadata>();
   ASSIGN_OR_RETURN(types::Metadata metadata, types::DecodeMetadata(lookup.value->view()));

@@ -17,7 +17,7 @@ namespace {
 Status SayOk(Call& call) { return call.ReplyOk(); }
 
 Status WatchKey(Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(i));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(i));
   // Count the cost of adding the key to the table of watched keys against the command's work limit.
   RETURN_IF_ERROR(call.Spend(4 * kEntryWork));
   Watch& watch = *call.command.watch;
@@ -62,7 +62,8 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   const std::string key = StoredKey(database, step.key);
   if (step.what == kPut) return call.Put(key, {step.value, step.expires_at_ms});
   if (step.what == kDelete) return call.Delete(key);
-  ASSIGN_OR_RETURN(const Found stored, call.Find(key));
+  ASSIGN_OR_RETURN(const Found stored,
+                   step.what == kRequireAbsent ? call.InspectKey(key) : call.Find(key));
   StringReader reader(call);
   ASSIGN_OR_RETURN(const Found value,
                    step.what == kRequireAbsent ? stored : reader.Resolve(key, stored));

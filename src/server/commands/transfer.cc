@@ -46,7 +46,7 @@ Status ReplyStoredRecords(Call& call, const OpenScans::Scan& scan) {
   RETURN_IF_ERROR(CheckKey(scan.database, call.args[2]));
   const std::string key = StoredKey(scan.database, call.args[2]);
   KeyLookup lookup{key};
-  scan.db->LookupMany({&lookup, 1}, {.snapshot = &scan.state});
+  scan.db->LookupKeys({&lookup, 1}, {.snapshot = &scan.state});
   RETURN_IF_ERROR(lookup.status);
   if (!lookup.value || !lookup.marked()) return Call::Replied(call.reply.Null());
   if (call.args.size() == 3) return Call::Replied(call.reply.Bytes(lookup.value->view()));
@@ -94,7 +94,7 @@ Status ImportChunk(Call& call) {
   RETURN_IF_ERROR(call.Spend(std::min<std::uint64_t>(bytes, 1u << 20) * kWorkPerByte + bytes));
   ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(call.args[3]));
   if (chunk.part == 0) RETURN_IF_ERROR(call.Remove(1));
-  ASSIGN_OR_RETURN(const Found found, chunk.part == 0 ? Found() : call.Find(call.args[1]));
+  ASSIGN_OR_RETURN(const Found found, chunk.part == 0 ? Found() : call.InspectKey(call.args[1]));
   if (chunk.part != 0 && !found)
     return InvalidArgument("the collection was deleted while it was being loaded: load it again");
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(call.args[1], found, chunk.type));

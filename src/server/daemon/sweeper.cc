@@ -85,7 +85,7 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
       break;
     }
     KeyLookup metadata{owner.value()};
-    db.LookupBounded({&metadata, 1}, {}, UINT64_MAX, service_.log.NowMs());
+    db.LookupKeys({&metadata, 1}, {}, UINT64_MAX, service_.log.NowMs());
     if (!metadata.status.ok()) {
       Warn(metadata.status.error());
     } else if (!metadata.value || !metadata.marked() ||

@@ -298,27 +298,40 @@ Error Call::NoSubcommand() const {
 
 Status Call::CheckAdmin() const { return CheckAdminSubcommand(user(), *command.spec, args[1]); }
 
-Result<Found> Call::SpendOn(Result<Found> value) {
-  if (value.ok() && *value) RETURN_IF_ERROR(Spend((*value)->bytes.size()));
+Result<Found> Call::SpendOn(Result<Found> value, types::ScanValues values) {
+  if (value.ok() && *value && (values == types::ScanValues::kRead || (*value)->is_metadata))
+    RETURN_IF_ERROR(Spend((*value)->bytes.size()));
   return value;
 }
 
-Result<Found> Call::GetAny(std::size_t i) { return SpendOn(LookUp(i)); }
+Result<Found> Call::GetAny(std::size_t i) {
+  return SpendOn(LookUp(i, types::ScanValues::kRead), types::ScanValues::kRead);
+}
+
+Result<Found> Call::Inspect(std::size_t i) {
+  return SpendOn(LookUp(i, types::ScanValues::kSkip), types::ScanValues::kSkip);
+}
 
 Result<Found> Call::Get(std::size_t i) {
-  Result<Found> value = LookUp(i);
+  Result<Found> value = LookUp(i, types::ScanValues::kRead);
   if (value.ok() && *value && (*value)->is_metadata && !HasChunks(**value)) value = WrongType();
   return value;
 }
 
-Result<Found> Call::Find(std::string_view key) {
-  Result<Found> value = SpendOn(evaluator_.ReadRecord(key));
+Result<Found> Call::Find(std::string_view key) { return LookUpKey(key, types::ScanValues::kRead); }
+
+Result<Found> Call::InspectKey(std::string_view key) {
+  return LookUpKey(key, types::ScanValues::kSkip);
+}
+
+Result<Found> Call::LookUpKey(std::string_view key, types::ScanValues values) {
+  Result<Found> value = SpendOn(evaluator_.ReadRecord(key, values), values);
   if (IsExtendedMetadata(value)) value = UnlessFieldsExpired(*this, key, **value);
   return value;
 }
 
 Result<types::Collection> Call::Open(std::size_t i, types::Type type) {
-  ASSIGN_OR_RETURN(const Found value, GetAny(i));
+  ASSIGN_OR_RETURN(const Found value, Inspect(i));
   return Open(args[i], value, type);
 }
 
@@ -339,25 +352,26 @@ Status Call::Remove(std::string_view key, const Value& value) {
 }
 
 Result<bool> Call::Remove(std::size_t i) {
-  ASSIGN_OR_RETURN(const Found value, LookUp(i));
+  ASSIGN_OR_RETURN(const Found value, LookUp(i, types::ScanValues::kSkip));
   if (value) RETURN_IF_ERROR(Remove(args[i], *value));
   return value.has_value();
 }
 
 Result<bool> Call::Exists(std::size_t i) {
-  ASSIGN_OR_RETURN(const Found value, LookUp(i));
+  ASSIGN_OR_RETURN(const Found value, LookUp(i, types::ScanValues::kSkip));
   return value.has_value();
 }
 
-Result<Found> Call::LookUp(std::size_t i) {
+Result<Found> Call::LookUp(std::size_t i, types::ScanValues values) {
   const KeySpec& keys = command.spec->keys;
   // A destination comes before the other keys.
   const std::size_t position =
       i < command.first_key ? 0
                             : (i - command.first_key) / keys.step + (keys.has_destination ? 1 : 0);
-  Result<Found> value = command.looks_up && planned_ != Evaluator::kUnplanned
-                            ? evaluator_.Read(args[i], planned_ + command.first_lookup + position)
-                            : evaluator_.ReadRecord(args[i]);
+  Result<Found> value =
+      command.looks_up && planned_ != Evaluator::kUnplanned
+          ? evaluator_.Read(args[i], planned_ + command.first_lookup + position, values)
+          : evaluator_.ReadRecord(args[i], values);
   if (IsExtendedMetadata(value)) [[unlikely]] {
     const std::uint64_t first_field_ms = types::ExpiryOfHash((*value)->bytes).first_field_ms;
     value = UnlessFieldsExpired(*this, args[i], **value);

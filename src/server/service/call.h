@@ -120,8 +120,12 @@ class Call {
   // Works like GetAny, for a key that is not one of the command's arguments. The key must include
   // its database prefix.
   Result<Found> Find(std::string_view key);
-  // Returns whether the key in argument i exists. Unlike GetAny, it does not count the size of
-  // the value against the command's work limit.
+  // These two functions work like GetAny and Find for a caller that does not need the bytes of a
+  // plain string. They count no work for such a string, and may leave it unread (see Value::size).
+  Result<Found> Inspect(std::size_t i);
+  Result<Found> InspectKey(std::string_view key);
+  // Returns whether the key in argument i exists. Unlike Inspect, it does not count the size of
+  // metadata against the command's work limit.
   Result<bool> Exists(std::size_t i);
   // Returns the collection under the key in argument i, or a new empty one if the key does not
   // exist. Returns WRONGTYPE if the key holds anything but `type`.
@@ -212,8 +216,9 @@ class Call {
   // Runs a command within this one, and returns its status.
   Status RunEnclosed(Call& enclosed, std::uint64_t arg_bytes);
   Status EndWait();
-  Result<Found> LookUp(std::size_t i);
-  Result<Found> SpendOn(Result<Found> value);
+  Result<Found> LookUp(std::size_t i, types::ScanValues values);
+  Result<Found> LookUpKey(std::string_view key, types::ScanValues values);
+  Result<Found> SpendOn(Result<Found> value, types::ScanValues values);
 
   Evaluator& evaluator_;
   const std::size_t index_;

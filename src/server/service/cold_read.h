@@ -28,7 +28,9 @@ struct ColdRead {
   void Fetch(const Db& db) const {
     if (to.empty()) {
       KeyLookup lookup{from};
-      return db.LookupMany({&lookup, 1});
+      if (values == types::ScanValues::kRead) return db.LookupMany({&lookup, 1});
+      db.LookupKeys({&lookup, 1});
+      return;
     }
     Iterator iterator = db.NewIterator(ScanOptions{.lower = from, .upper = to});
     if (values == types::ScanValues::kSkip) iterator.SkipValues();

@@ -9,6 +9,15 @@
 #include "service/errors.h"
 
 namespace beachdb::service {
+namespace {
+
+std::uint32_t SkippedBytesOf(const KeyLookup& lookup) {
+  static_assert(kMaxValueSize <= UINT32_MAX);
+  const bool is_empty = lookup.value && lookup.value->view().empty();
+  return is_empty ? static_cast<std::uint32_t>(lookup.value_size()) : 0;
+}
+
+}  // namespace
 
 bool HasReachedAwaitedTime(LogView& log, Pipeline& pipeline) {
   if (pipeline.awaited_time_ms == 0) return true;
@@ -50,17 +59,39 @@ bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
   return !reply_memory_refused_;
 }
 
-void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max) {
+void Evaluator::Load(std::span<KeyLookup> lookups, const LookupOptions& options,
+                     std::uint64_t load_bytes_max, types::ScanValues values) {
+  const std::uint64_t now_ms = logged_ms_ != 0 ? logged_ms_ : now_ms_;
+  const std::uint64_t loaded = values == types::ScanValues::kRead
+                                   ? db_->LookupBounded(lookups, options, load_bytes_max, now_ms)
+                                   : db_->LookupKeys(lookups, options, load_bytes_max, now_ms);
+  bytes_loaded_ += loaded;
+  work_ += loaded;
+}
+
+// The answer covers the whole batch, so an unsuitable batch is replaced at a command's first key.
+// All keys of that command are then still read from one state.
+bool Evaluator::HeldBatchSuits(types::ScanValues values) {
+  if (held_values_.value_or(values) == values) [[likely]]
+    return true;
+  const auto differs = [](const KeyLookup& lookup) {
+    return !lookup.status.ok() || SkippedBytesOf(lookup) != 0;
+  };
+  if (std::any_of(held_[0].begin(), held_[0].end(), differs)) return false;
+  held_values_.reset();
+  return true;
+}
+
+void Evaluator::LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max,
+                       types::ScanValues values) {
   held_from_ = planned;
+  held_values_ = values;
   const bool alone = load_bytes_max != kLookaheadBytes;
   held_[0].resize(alone ? 1 : std::min(kLookahead, plan_.size() - planned));
   for (std::size_t i = 0; i < held_[0].size(); ++i)
     held_[0][i].key = i == 0 ? key : plan_[planned + i];
-  const std::uint64_t loaded = db_->LookupBounded(
-      held_[0], {.snapshot = snapshot(), .memory_only = place_.session != nullptr}, load_bytes_max,
-      logged_ms_ != 0 ? logged_ms_ : now_ms_);
-  bytes_loaded_ += loaded;
-  work_ += loaded;
+  Load(held_[0], {.snapshot = snapshot(), .memory_only = place_.session != nullptr}, load_bytes_max,
+       values);
 }
 
 Found Evaluator::UnlessExpired(Value value) {
@@ -80,7 +111,8 @@ Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
     return lookup.status.error();
   }
   if (!lookup.value) return Found();
-  return UnlessExpired({lookup.value->view(), lookup.expires_at_ms, lookup.marked()});
+  return UnlessExpired(
+      {lookup.value->view(), lookup.expires_at_ms, lookup.marked(), SkippedBytesOf(lookup)});
 }
 
 Error Evaluator::NoteMiss(ColdRead read) {
@@ -93,7 +125,7 @@ Random& Evaluator::random() {
   return random_ ? *random_ : random_.emplace(service_.environment.Seed());
 }
 
-Result<Found> Evaluator::ReadRecord(std::string_view key) {
+Result<Found> Evaluator::ReadRecord(std::string_view key, types::ScanValues values) {
   RETURN_IF_ERROR(Spend(kEntryWork));
   if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
     return ValueOf(*change);
@@ -102,23 +134,22 @@ Result<Found> Evaluator::ReadRecord(std::string_view key) {
   // On the sequencer, a refusal must have a single cause, so only one of the two limits applies.
   const bool defers = place_.writes != nullptr && AvoidsDisk();
   const bool is_bounded = pipeline_->work_class == WorkClass::kShort && !defers;
-  const std::uint64_t loaded = db_->LookupBounded(
-      {&lookup, 1}, {.snapshot = snapshot(), .memory_only = AvoidsDisk()},
-      is_bounded ? kShortCommandWork : UINT64_MAX, logged_ms_ != 0 ? logged_ms_ : now_ms_);
-  bytes_loaded_ += loaded;
-  work_ += loaded;
+  Load({&lookup, 1}, {.snapshot = snapshot(), .memory_only = AvoidsDisk()},
+       is_bounded ? kShortCommandWork : UINT64_MAX, values);
   if (lookup.status.ok() || lookup.status.error().code() != Code::kBusy) return ValueOf(lookup);
-  return AvoidsDisk() ? NoteMiss({std::string(key)}) : ExceedBudget().error();
+  return AvoidsDisk() ? NoteMiss({.from = std::string(key), .values = values})
+                      : ExceedBudget().error();
 }
 
-Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
+Result<Found> Evaluator::Read(std::string_view key, std::size_t planned, types::ScanValues values) {
   RETURN_IF_ERROR(Spend(kEntryWork));
   if (const Change* change = place_.writes != nullptr ? place_.writes->Find(key) : nullptr)
     return ValueOf(*change);
-  const bool is_held = planned >= held_from_ && planned - held_from_ < held_[0].size();
+  const bool is_held =
+      planned >= held_from_ && planned - held_from_ < held_[0].size() && HeldBatchSuits(values);
   if (!is_held) {
     std::swap(held_[0], held_[1]);
-    LookUp(key, planned, kLookaheadBytes);
+    LookUp(key, planned, kLookaheadBytes, values);
   }
   // The engine refuses a lookup with kBusy in two cases: the key is not in memory and this is an
   // event loop thread, which must not wait for the disk; or the lookup would load more bytes than
@@ -134,7 +165,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned) {
     // up that limit, so look this key up again on its own.
     const bool is_short = pipeline_->work_class == WorkClass::kShort;
     if (is_held) std::swap(held_[0], held_[1]);
-    LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX);
+    LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX, values);
     if (was_refused()) return ExceedBudget().error();
   }
   return ValueOf(held_[0][planned - held_from_]);

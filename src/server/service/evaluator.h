@@ -9,7 +9,8 @@
 //
 // Keys are looked up in advance, in batches of kLookahead keys, so that their cache misses overlap.
 // A batch may span commands and pipelines. It loads at most kLookaheadBytes, so large values are
-// read one at a time.
+// read one at a time. A batch that begins with a key whose value is not needed reads no large
+// values.
 //
 // Thread safety: none. Lifetime: an Evaluator pins the values that it has read, so it is kept only
 // for one time slice or one round of the sequencer. The pipelines must outlive it.
@@ -20,6 +21,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +42,10 @@ struct Value {
   std::string_view bytes;
   std::uint64_t expires_at_ms = 0;  // in milliseconds since 1970; 0 if the key has no TTL
   bool is_metadata = false;         // true if the bytes are the metadata of a collection
+  // The size of a large string that Call::Inspect has left unread. `bytes` is then empty.
+  std::uint32_t skipped_bytes = 0;
+
+  std::uint64_t size() const { return bytes.size() + skipped_bytes; }
 };
 using Found = std::optional<Value>;
 
@@ -158,9 +164,10 @@ class Evaluator final : private protocol::ReplyMemory {
     return saw_new_expiry_ && estimated_ms_ != 0 && pipeline_->reads_latest;
   }
   Found UnlessExpired(Value value);
-  Result<Found> Read(std::string_view key, std::size_t planned);
+  Result<Found> Read(std::string_view key, std::size_t planned, types::ScanValues values);
   // Looks up one key that Plan does not know, without disturbing the prefetched keys.
-  Result<Found> ReadRecord(std::string_view key);
+  Result<Found> ReadRecord(std::string_view key,
+                           types::ScanValues values = types::ScanValues::kRead);
   Found ValueOf(const Change& change);
   Result<Found> ValueOf(const KeyLookup& lookup);
   // Returns whether reads that Plan does not know must fail instead of waiting for the disk.
@@ -173,7 +180,13 @@ class Evaluator final : private protocol::ReplyMemory {
   Error NoteMiss(ColdRead read);
   const Snapshot* snapshot() const { return snapshot_ ? &*snapshot_ : nullptr; }
   Random& random();
-  void LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max);
+  void LookUp(std::string_view key, std::size_t planned, std::uint64_t load_bytes_max,
+              types::ScanValues values);
+  // Returns whether the newer batch of lookups can serve a command that needs `values`.
+  bool HeldBatchSuits(types::ScanValues values);
+  // Calls the engine, and counts the bytes that it loads as work.
+  void Load(std::span<KeyLookup> lookups, const LookupOptions& options,
+            std::uint64_t load_bytes_max, types::ScanValues values);
   Status CheckRights(const Pipeline& pipeline) const;
   Status ReplyError() const;
   void Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark);
@@ -195,6 +208,9 @@ class Evaluator final : private protocol::ReplyMemory {
   // returned values in memory. held_from_ is the index in plan_ of the newer batch's first key.
   std::array<std::vector<KeyLookup>, 2> held_;
   std::size_t held_from_ = kUnplanned;
+  // Says whether the newer batch has read or skipped large values. It is empty once that is known
+  // to have made no difference.
+  std::optional<types::ScanValues> held_values_;
   // The results of ReadRecord, which alternates within one pair. The second pair serves the reads
   // that a write causes, so that a write does not invalidate the handler's values.
   std::array<KeyLookup, 4> records_;

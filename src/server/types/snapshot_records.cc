@@ -6,14 +6,9 @@
 
 namespace beachdb::types {
 
-KeyLookup SnapshotRecords::LookUp(std::string_view key) const {
-  KeyLookup lookup{key};
-  db_.LookupMany({&lookup, 1}, {.snapshot = &snapshot()});
-  return lookup;
-}
-
 Result<std::optional<Collection>> SnapshotRecords::Open(std::string_view name) {
-  const KeyLookup lookup = LookUp(name);
+  KeyLookup lookup{name};
+  db_.LookupKeys({&lookup, 1}, {.snapshot = &snapshot()});
   RETURN_IF_ERROR(lookup.status);
   if (!lookup.value || !lookup.marked()) return std::optional<Collection>();
   ASSIGN_OR_RETURN(Collection collection,
@@ -22,7 +17,8 @@ Result<std::optional<Collection>> SnapshotRecords::Open(std::string_view name) {
 }
 
 Result<bool> SnapshotRecords::Get(std::string_view key, std::string& value) {
-  const KeyLookup lookup = LookUp(key);
+  KeyLookup lookup{key};
+  db_.LookupMany({&lookup, 1}, {.snapshot = &snapshot()});
   RETURN_IF_ERROR(lookup.status);
   if (lookup.value) value = lookup.value->view();
   return lookup.value.has_value();

@@ -45,7 +45,6 @@ class SnapshotRecords final : public Records {
 
  private:
   static Error ReadOnly() { return {Code::kNotSupported, "a snapshot cannot be written"}; }
-  KeyLookup LookUp(std::string_view key) const;
   Status ScanWith(ScanValues values, std::string_view from, std::string_view to, ScanOrder order,
                   const RecordVisitor& visit) const;
 

@@ -71,7 +71,7 @@ Result<std::optional<std::string>> MetadataIfChunksEqual(const Db& db, std::stri
                                                          std::string_view expected) {
   types::SnapshotRecords records(db);
   KeyLookup lookup{key};
-  db.LookupMany({&lookup, 1}, {.snapshot = &records.snapshot()});
+  db.LookupKeys({&lookup, 1}, {.snapshot = &records.snapshot()});
   RETURN_IF_ERROR(lookup.status);
   if (!lookup.value) return std::optional<std::string>();
   const types::Record stored{key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};

@@ -1,6 +1,7 @@
 // Tests that commands which need only keys leave the values in value tables unread.
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -45,6 +46,41 @@ SIM_TEST(LargeValuesTest, ScansOfKeysReadNoValueTable) {
   EXPECT_EQ(Ask("BEACH.COUNT k l"), "40");
   EXPECT_THAT(Ask("INFO keyspace"), HasSubstr("keys=40,"));
   EXPECT_THAT(Ask("BEACH.RANGE k l"), testing::StartsWith("-")) << "values are really unreadable";
+}
+
+SIM_TEST(LargeValuesTest, CommandsThatIgnoreAValueWorkAlthoughItIsUnreadable) {
+  StoreLargeValues(*this);
+  BreakValueTables(*this);
+  const std::pair<const char*, const char*> cases[] = {
+      {"EXISTS k00 none k01", "2"},
+      {"TYPE k00", "string"},
+      {"TTL k00", "-1"},
+      {"STRLEN k00", "65536"},
+      {"OBJECT ENCODING k00", "\"raw\""},
+      {"MEMORY USAGE k00", "65539"},
+      {"WATCH k00", "OK"},
+      {"SETNX k00 new", "0"},
+      {"SET k01 new", "OK"},
+      {"SET k02 new XX KEEPTTL", "OK"},
+      {"RENAME k02 k03", "OK"},
+      {"DEL k04 k05", "2"},
+      {"UNLINK k06", "1"},
+      {"SADD set a\nSUNIONSTORE k07 set", "1, 1"},
+      {R"x(EVAL "return redis.call('DEL', 'k08')" 0)x", "1"}};
+  for (const auto& [command, reply] : cases) EXPECT_EQ(Ask(command), reply) << command;
+  EXPECT_THAT(Ask("LLEN k00"), testing::StartsWith("-WRONGTYPE"));
+  // These pipelines look up the keys of both commands in one batch.
+  EXPECT_THAT(Ask("GET k00\nEXISTS k00"), testing::MatchesRegex("-.*, 1"));
+  EXPECT_THAT(Ask("EXISTS k00\nGET k00"), testing::StartsWith("1, -"));
+}
+
+SIM_TEST(LargeValuesTest, AValueIsWholeAfterACommandThatHasSkippedIt) {
+  StoreLargeValues(*this);
+  EXPECT_EQ(Ask("EXISTS k00\nGETRANGE k00 -2 -1\nSTRLEN k01\nBITCOUNT k01"),
+            "1, \"vv\", 65536, 327680");
+  EXPECT_EQ(Ask("RENAME k02 moved\nCOPY k03 copy\nDEL k04\nEXPIRE k05 99"), "OK, 1, 1, 1");
+  for (const char* key : {"moved", "copy", "k05"})
+    EXPECT_TRUE(*db().Get(key) == std::string(kValueBytes, 'v')) << key;
 }
 
 SIM_TEST(LargeValuesTest, AnEstimateOfTheKeyCountSamplesFewLargeValues) {

@@ -197,7 +197,7 @@ SIM_TEST(TurnTest, ATurnEndsWhenItHasReadEnough) {
     return db().GetStats().wal_syncs - before;
   };
   EXPECT_EQ(syncs_beside("SETNX n 1"), 1u);
-  EXPECT_EQ(syncs_beside("SETNX large 1"), 2u);
+  EXPECT_EQ(syncs_beside("SET large 1 IFEQ 2"), 2u);
 }
 
 SIM_TEST(TurnTest, ADurableWriteThatChangesNothingSyncsTheWritesBeforeIt) {

@@ -24,23 +24,23 @@ enum class Cost {
 // are many keys with small values.
 const std::map<Cost, std::string> kRows = {
     {Cost::kLong,
-     "GET big|MGET big big|SET big v GET|SETNX big v|SETEX a 1 <big>|PSETEX a 1 <big>|GETSET big v|"
-     "GETDEL big|GETEX big|MSET a <big>|MSETNX big v|MSETEX 1 big v NX|DELEX big IFEQ v|"
-     "BEACH.IMPORT a 0 <big>|BEACH.FOLLOW APPLY a b c <big>|DELIFEQ big v|"
-     "INCR big|DECR big|INCRBY big 1|DECRBY big 1|INCRBYFLOAT big 1|STRLEN big|APPEND big v|"
-     "GETRANGE big 0 -1|SUBSTR big 0 -1|SETRANGE big 0 v|GETBIT big 0|SETBIT big 0 1|"
-     "BITCOUNT big|DEL big|UNLINK big|EXISTS big|TOUCH big|TYPE big|RENAME big a|RENAMENX big a|"
-     "COPY big a|MOVE big 1|DUMP big|RESTORE big 0 x|OBJECT ENCODING big|MEMORY USAGE big|"
-     "EXPIRE big 1|PEXPIRE big 1|EXPIREAT big 1|PEXPIREAT big 1|TTL big|PTTL big|EXPIRETIME big|"
-     "PEXPIRETIME big|PERSIST big|WATCH big|MULTI;GET big;EXEC|BEACH.WRITE <big>|"
-     "BITOP NOT a big|BITPOS big 1|BITFIELD big SET u8 0 1|BITFIELD_RO big GET u8 0|"
-     "LCS big k1|PFADD a <big>|PFCOUNT big|PFMERGE a big|SPUBLISH c <big>|MULTI;KEYS k*x;EXEC|"
-     "MULTI;SCAN 0 MATCH k*x COUNT 99999;EXEC|MULTI;DBSIZE;EXEC|"
-     "PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l"},
+     "GET big|MGET big big|SET big v GET|SETEX a 1 <big>|PSETEX a 1 <big>|GETSET big v|"
+     "GETDEL big|GETEX big|MSET a <big>|DELEX big IFEQ v|BEACH.IMPORT a 0 <big>|"
+     "BEACH.FOLLOW APPLY a b c <big>|DELIFEQ big v|INCR big|DECR big|INCRBY big 1|DECRBY big 1|"
+     "INCRBYFLOAT big 1|APPEND big v|GETRANGE big 0 -1|SUBSTR big 0 -1|SETRANGE big 0 v|"
+     "GETBIT big 0|SETBIT big 0 1|BITCOUNT big|RENAME big a|RENAMENX big a|COPY big a|MOVE big 1|"
+     "DUMP big|EXPIRE big 1|PEXPIRE big 1|EXPIREAT big 1|PEXPIREAT big 1|PERSIST big|"
+     "MULTI;GET big;EXEC|BEACH.WRITE <big>|BITOP NOT a big|BITPOS big 1|BITFIELD big SET u8 0 1|"
+     "BITFIELD_RO big GET u8 0|LCS big k1|PFADD a <big>|PFCOUNT big|PFMERGE a big|"
+     "SPUBLISH c <big>|MULTI;KEYS k*x;EXEC|MULTI;SCAN 0 MATCH k*x COUNT 99999;EXEC|"
+     "MULTI;DBSIZE;EXEC|PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l"},
     {Cost::kSliced,
      "KEYS k*x|SCAN 0 MATCH k*x COUNT 99999|DBSIZE|BEACH.RANGE k l|BEACH.COUNT k l|"
      "BEACH.OPEN k l;BEACH.NEXT 1 99999|PUBSUB CHANNELS <pattern>"},
     {Cost::kConstant,
+     "SETNX big v|MSETNX big v|MSETEX 1 big v NX|STRLEN big|DEL big|UNLINK big|EXISTS big|"
+     "TOUCH big|TYPE big|RESTORE big 0 x|OBJECT ENCODING big|MEMORY USAGE big|TTL big|PTTL big|"
+     "EXPIRETIME big|PEXPIRETIME big|WATCH big|"
      "FLUSHDB|FLUSHALL|BEACH.DELRANGE k l|RANDOMKEY|INFO|BEACH.OPEN k l|BEACH.CLOSE 1|MULTI|"
      "MULTI;DISCARD|UNWATCH|SUBSCRIBE c|PSUBSCRIBE c|UNSUBSCRIBE|PUNSUBSCRIBE|AUTH a b|HELLO|"
      "SELECT 1|QUIT|RESET|CLIENT LIST|BEACH.DURABILITY|BEACH.DEADLINE 1|CONFIG GET *|TIME|SAVE|"
@@ -149,8 +149,7 @@ SIM_TEST(WorkBudgetTest, EveryCommandGivesWayAsItsRowSays) {
       SCOPED_TRACE(row);
       // Finding a key in a cached block is free, so these commands are only expensive with a cold
       // cache.
-      for (const char* start :
-           {"DEL big", "UNLINK", "EXISTS", "TOUCH", "STRLEN", "GETBIT", "BITPOS", "BITFIELD_RO"}) {
+      for (const char* start : {"GETBIT", "BITPOS", "BITFIELD_RO"}) {
         if (row.starts_with(start)) CutPower();
       }
       if (row.starts_with("PUBSUB")) {

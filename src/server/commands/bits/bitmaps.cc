@@ -193,7 +193,7 @@ Status BitOp(Call& call) {
   ASSIGN_OR_RETURN(const std::string result, CombineSources(call));
   call.reply.Integer(std::ssize(result));
   const std::string_view destination = call.args[2];
-  ASSIGN_OR_RETURN(const Found old, call.GetAny(2));
+  ASSIGN_OR_RETURN(const Found old, call.Inspect(2));
   if (old && (old->is_metadata || result.empty())) RETURN_IF_ERROR(call.Remove(destination, *old));
   if (result.empty()) return old ? call.Notify(kGenericEvent, "del", destination) : OkStatus();
   RETURN_IF_ERROR(call.Put(destination, {result}));

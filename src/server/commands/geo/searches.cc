@@ -100,7 +100,7 @@ Status StorePlaces(Call& call, const SearchOptions& options, std::vector<Place> 
     return std::tie(a.score, a.name) < std::tie(b.score, b.name);
   });
   call.reply.Integer(std::ssize(places));
-  ASSIGN_OR_RETURN(const Found old, call.Find(key));
+  ASSIGN_OR_RETURN(const Found old, call.InspectKey(key));
   RETURN_IF_ERROR(ClearDestination(call, key, old, places.size()));
   if (places.empty()) return OkStatus();
   types::Collection collection(call.records(), key, types::Type::kSortedSet);

@@ -42,7 +42,7 @@ Status RunCleanup(Call& call, std::uint64_t due_ms, std::uint64_t id) {
   RETURN_IF_ERROR(call.Delete(request));
   ASSIGN_OR_RETURN(const bool has_owner, call.records().Get(types::OwnerKey(id), name));
   if (!has_owner) return OkStatus();
-  ASSIGN_OR_RETURN(const Found value, call.Find(name));
+  ASSIGN_OR_RETURN(const Found value, call.InspectKey(name));
   if (!value || !value->is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(
       types::Collection collection,

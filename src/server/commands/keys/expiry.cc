@@ -68,7 +68,7 @@ Status Expire(Call& call) {
 
 template <const TimeForm& kForm>
 Status ReplyExpiry(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(1));
   if (!value) return call.ReplyInteger(-2);
   if (value->expires_at_ms == 0) return call.ReplyInteger(-1);
   const std::uint64_t expiry_ms = std::min<std::uint64_t>(value->expires_at_ms, INT64_MAX);

@@ -39,7 +39,7 @@ Result<types::Collection> OpenAny(Call& call, std::string_view key, const Value&
 }
 
 Status TypeOf(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(1));
   if (!value || !value->is_metadata)
     return Call::Replied(call.reply.Word(value ? "string" : "none"));
   ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value->bytes));
@@ -53,7 +53,7 @@ enum class Source : std::uint8_t { kKeep, kRemove };
 Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source source) {
   ASSIGN_OR_RETURN(const bool exists, call.Exists(1));
   if (!exists) return false;
-  ASSIGN_OR_RETURN(const Found existing, call.Find(target));
+  ASSIGN_OR_RETURN(const Found existing, call.InspectKey(target));
   if (existing && !replaces) return false;
   if (existing && existing->is_metadata) RETURN_IF_ERROR(call.Remove(target, *existing));
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
@@ -149,7 +149,7 @@ Result<std::string_view> EncodingOf(const Value& value) {
   using enum types::Type;
   constexpr std::size_t kEmbeddedBytesMax = 44;
   if (!value.is_metadata) {
-    if (value.bytes.size() > kEmbeddedBytesMax) return std::string_view("raw");
+    if (value.size() > kEmbeddedBytesMax) return std::string_view("raw");
     return std::string_view(protocol::ParseInteger(value.bytes) ? "int" : "embstr");
   }
   ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value.bytes));
@@ -202,7 +202,7 @@ Status Object(Call& call) {
     return InvalidArgument(
         "access times and frequencies are not tracked, because no key is ever evicted");
   if (subcommand == "help") return ReplyHelp(call);
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(2));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(2));
   if (!value) return call.ReplyValue({});
   if (subcommand != "encoding") return call.ReplyInteger(1);
   ASSIGN_OR_RETURN(const std::string_view encoding, EncodingOf(*value));
@@ -232,12 +232,12 @@ Status Memory(Call& call) {
     ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(options.index()));
     if (samples < 0) return SyntaxError();
   }
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(2));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(2));
   if (!value) return call.ReplyValue({});
   ASSIGN_OR_RETURN(const std::uint64_t body_bytes,
                    value->is_metadata ? EstimateBodySize(call, *value) : std::uint64_t{0});
   return call.ReplyInteger(
-      static_cast<std::int64_t>(call.args[2].size() + value->bytes.size() + body_bytes));
+      static_cast<std::int64_t>(call.args[2].size() + value->size() + body_bytes));
 }
 
 }  // namespace

@@ -124,7 +124,7 @@ Status Restore(Call& call) {
       RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
     }
   }
-  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.GetAny(1));
+  ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.Inspect(1));
   if (existing) return InvalidArgument("BUSYKEY Target key name already exists.");
   ASSIGN_OR_RETURN(const std::int64_t ttl, call.Integer(2));
   if (ttl < 0) return InvalidArgument("Invalid TTL value, must be >= 0");

@@ -17,7 +17,7 @@ namespace {
 
 // Returns whether the metadata that the owner record names still has this body.
 Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
-  const Result<Found> read = call.Find(name);
+  const Result<Found> read = call.InspectKey(name);
   // A metadata record that cannot be read may still have its body. The sweeper logs that error.
   if (!read.ok()) {
     const Code code = read.error().code();

@@ -77,7 +77,7 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
 
 // Returns the list, set or sorted set to sort. A missing key is an empty list.
 Result<types::Collection> OpenSortSource(Call& call) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(1));
   const auto type =
       value && value->is_metadata ? types::TypeOfMetadata(value->bytes) : std::nullopt;
   const bool is_set = type == types::Type::kSet || type == types::Type::kSortedSet;
@@ -216,7 +216,7 @@ Status StoreSorted(Call& call, const SortOptions& options, const std::vector<Sor
     return call.records().Hold(3 * sizeof(std::string) + values.back().size());
   }));
   call.reply.Integer(std::ssize(values));
-  ASSIGN_OR_RETURN(const Found old, call.Find(key));
+  ASSIGN_OR_RETURN(const Found old, call.InspectKey(key));
   RETURN_IF_ERROR(ClearDestination(call, key, old, values.size()));
   if (values.empty()) return OkStatus();
   types::List list({call.records(), key, types::Type::kList});

@@ -43,7 +43,7 @@ Status StoreResult(Call& call, Operation operation) {
   MemberPool result(call.records());
   RETURN_IF_ERROR(algebra::Evaluate(call, expression, result));
   RETURN_IF_ERROR(CheckCostOfStoring(call, kType, result.size(), result.name_bytes()));
-  ASSIGN_OR_RETURN(const Found old, call.Find(call.args[1]));
+  ASSIGN_OR_RETURN(const Found old, call.InspectKey(call.args[1]));
   RETURN_IF_ERROR(ClearDestination(call, call.args[1], old, result.size()));
   call.reply.Integer(static_cast<std::int64_t>(result.size()));
   if (result.size() == 0) return OkStatus();

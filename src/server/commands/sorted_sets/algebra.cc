@@ -28,7 +28,7 @@ struct AlgebraQuery {
 bool HasDestination(const Call& call) { return call.command.spec->keys.has_destination; }
 
 Result<types::Collection> OpenOperand(Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const Found value, call.GetAny(i));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(i));
   const bool is_set =
       value && value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kSet;
   return call.Open(call.args[i], value, is_set ? types::Type::kSet : types::Type::kSortedSet);

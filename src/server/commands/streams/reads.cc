@@ -222,7 +222,7 @@ Status XRead(Call& call) {
   StreamsReply reply(call.reply);
   for (std::size_t k = 0; k < options.keys && !call.reply.overflowed(); ++k) {
     const std::size_t i = options.first_key + k;
-    ASSIGN_OR_RETURN(Found value, call.GetAny(i));
+    ASSIGN_OR_RETURN(Found value, call.Inspect(i));
     // A waiter ignores a key that has meanwhile been replaced by another type.
     if (has_waited && value &&
         !(value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kStream))

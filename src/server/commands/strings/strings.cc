@@ -100,7 +100,7 @@ Status DeleteString(Call& call) {
 Status SetWith(Call& call, std::string_view value, const SetOptions& options) {
   StringReader reader(call);
   ASSIGN_OR_RETURN(const Found old, options.get || options.compares() ? reader.Get(1)
-                                    : options.needs_old_value()       ? call.GetAny(1)
+                                    : options.needs_old_value()       ? call.Inspect(1)
                                                                       : Found());
   if (options.get) call.CountRead(old);
   const bool holds = options.HoldsFor(old);
@@ -159,11 +159,11 @@ Result<bool> SetPairs(Call& call, const SetOptions& options) {
   const std::size_t end = spec.KeysOf(call.args).end;
   if ((end - spec.keys.first) % 2 != 0) return WrongArity(spec.name);
   for (std::size_t i = spec.keys.first; i < end && options.needs_old_value(); i += 2) {
-    ASSIGN_OR_RETURN(const Found old, call.GetAny(i));
+    ASSIGN_OR_RETURN(const Found old, call.Inspect(i));
     if (!options.HoldsFor(old)) return false;
   }
   for (std::size_t i = spec.keys.first; i < end; i += 2) {
-    ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.GetAny(i) : Found());
+    ASSIGN_OR_RETURN(const Found old, options.keep_ttl ? call.Inspect(i) : Found());
     RETURN_IF_ERROR(Store(call, i, {call.args[i + 1], options.ExpiryAfter(old)}, options));
   }
   return true;
@@ -180,7 +180,7 @@ Status MSetNx(Call& call) {
 }
 
 Status SetNx(Call& call) {
-  ASSIGN_OR_RETURN(const Found old, call.GetAny(1));
+  ASSIGN_OR_RETURN(const Found old, call.Inspect(1));
   if (!old) RETURN_IF_ERROR(Store(call, 1, {call.args[2]}, {}));
   return call.ReplyInteger(old ? 0 : 1);
 }

@@ -23,7 +23,11 @@ Status Overwrite(Call& call, StringEditor& string, std::uint64_t offset, std::st
 }
 
 Status StrLen(Call& call) {
-  ASSIGN_OR_RETURN(const types::String string, OpenString(call, 1));
+  ASSIGN_OR_RETURN(const Found value, call.Inspect(1));
+  if (!value || !value->is_metadata)
+    return call.ReplyInteger(value ? static_cast<std::int64_t>(value->size()) : 0);
+  if (!types::IsChunkedString(RecordOf(call.args[1], *value))) return WrongType();
+  ASSIGN_OR_RETURN(const types::String string, OpenString(call, call.args[1], value));
   return call.ReplyInteger(static_cast<std::int64_t>(string.size()));
 }
 

@@ -130,7 +130,7 @@ Status NoteKeyChange(Call& call, const Change& change) {
   // The lookup comes first, because it deletes a hash whose fields have all expired.
   bool is_new = false;
   if (change.what == Change::What::kPut && (classes & kNewKeyEvent) != 0) {
-    ASSIGN_OR_RETURN(const Found before, call.Find(change.key));
+    ASSIGN_OR_RETURN(const Found before, call.InspectKey(change.key));
     is_new = !before;
   }
   if (has_index || WantsExpiryEvents(classes))
@@ -142,7 +142,7 @@ std::string ExpiryIndexKey(std::uint64_t ms) { return types::KeyWithId(kByTimePr
 
 Status AddToExpiryIndex(Call& call, std::string_view key) {
   if (!WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
-  ASSIGN_OR_RETURN(const Found value, call.Find(key));
+  ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
   return value && value->expires_at_ms != 0 ? Reindex(call, key, value->expires_at_ms) : OkStatus();
 }
 
@@ -152,7 +152,7 @@ Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count)
       ScanOrder::kForward, [&](const types::Record& due) -> Result<bool> {
         ASSIGN_OR_RETURN(const std::uint64_t indexed, IndexedExpiry(call, due.value));
         // A key can be alive if it was written while the server was not running.
-        ASSIGN_OR_RETURN(const Found alive, call.Find(due.value));
+        ASSIGN_OR_RETURN(const Found alive, call.InspectKey(due.value));
         if (alive || due.key != ByTime(indexed, due.value) || !IsClientKey(due.value)) {
           if (due.key == ByTime(indexed, due.value)) RETURN_IF_ERROR(call.Delete(ByKey(due.value)));
           RETURN_IF_ERROR(call.Delete(due.key));
