@@ -60,6 +60,13 @@ int main(void) {
   CHECK_THAT(beachdb_lookups_value(lookups, 0, &size) == NULL && loaded == 0);
   beachdb_lookups_free(lookups);
 
+  CHECK_OK(beachdb_lookup_keys(db, NULL, false, UINT64_MAX, 0, 2, keys, sizes, &lookups, &loaded));
+  CHECK_THAT(beachdb_lookups_value(lookups, 0, &size) != NULL);
+  CHECK_THAT(beachdb_lookups_value_size(lookups, 0) == 4);
+  CHECK_THAT(beachdb_lookups_value_size(lookups, 1) == 0);
+  CHECK_THAT(beachdb_lookups_value_size(lookups, 2) == 0);
+  beachdb_lookups_free(lookups);
+
   beachdb_iterator_t* it = NULL;
   CHECK_OK(beachdb_new_iterator(db, NULL, &it));
   beachdb_iterator_seek_to_last(it);

@@ -1,5 +1,7 @@
 // Tests which values move to value tables, and how reads find them there.
+#include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <string>
 #include <vector>
 
@@ -116,6 +118,39 @@ TEST_F(ValueTablesTest, AnUnreadableValueFailsOnlyTheReadsThatNeedIt) {
   WriteBatch absent;
   Succeed(absent.RequireAbsent(Key(1)));
   EXPECT_EQ(db->Write(absent).error().code(), Code::kConflict);
+}
+
+TEST_F(ValueTablesTest, ALookupOfKeysDescribesValuesWithoutReadingThem) {
+  Put(0, 10);
+  Put(1, kLarge);
+  Put(2, kLarge + 1, /*expires_at=*/200);
+  Put(3, kLarge, /*expires_at=*/150);
+  Put(4, kLarge);
+  Succeed(BatchBuilder().PutMarked(Key(5), NewValue(kLarge), 0).WriteTo(*db));
+  Open();
+  DeleteRange(4, 5);
+  Put(6, kLarge);
+  now = 150;
+  BreakReadsOf(values().tables[0].number);
+  const std::uint64_t sizes[] = {10, kLarge, kLarge + 1, 0, 0, kLarge, kLarge, 0};
+  std::vector<std::string> keys(std::size(sizes));
+  std::vector<KeyLookup> lookups(keys.size());
+  for (std::size_t i = 0; i < keys.size(); ++i) lookups[i].key = keys[i] = Key(static_cast<int>(i));
+  // A single key takes another path than a batch.
+  for (const std::size_t batch : {lookups.size(), std::size_t{1}}) {
+    for (std::size_t i = 0; i < lookups.size(); i += batch) db->LookupKeys({&lookups[i], batch});
+    for (std::size_t i = 0; i < lookups.size(); ++i) {
+      SCOPED_TRACE(i);
+      Succeed(lookups[i].status);
+      EXPECT_EQ(lookups[i].value.has_value(), sizes[i] != 0);
+      EXPECT_EQ(lookups[i].value_size(), sizes[i]);
+      EXPECT_EQ(lookups[i].expires_at_ms, i == 2 ? 200'000u : 0u);
+      EXPECT_EQ(lookups[i].marked(), i == 5);
+    }
+    EXPECT_EQ(lookups[5].value->view().size(), kLarge);
+  }
+  lookups.clear();
+  Succeed(db->Close());
 }
 
 TEST_F(ValueTablesTest, LookupsReportTheExpiryTimeAndRespectTheirLimits) {

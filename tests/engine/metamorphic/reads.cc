@@ -118,6 +118,14 @@ void Reads::DoMultiGet(const Operation& op) {
         is_.Mark(key, lookup.marked(), want.value_or(""));
       }
     }
+    db_->LookupKeys(lookups, {ReadOf(held).snapshot, ReadOf(held).fill_cache});
+    for (const KeyLookup& lookup : lookups) {
+      if (!is_.Ok(lookup.status, "lookup of keys")) return;
+      const Model::Value want = model_.Get(std::string(lookup.key), SeqnoOf(held));
+      if (lookup.value.has_value() != want.has_value() ||
+          lookup.value_size() != want.value_or("").size())
+        return is_.Fail("a lookup of keys gave another size than the model");
+    }
   }
   const auto got = db_->MultiGet(keys, ReadOf(held));
   if (!got.ok()) return is_.Fail("multiget failed: " + got.error().ToString());
