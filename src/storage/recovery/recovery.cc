@@ -6,14 +6,14 @@
 #include <utility>
 #include <vector>
 
-#include "recovery/file_owner.h"
-#include "recovery/replay.h"
 #include "base/failpoint.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "format/text_line.h"
+#include "recovery/file_owner.h"
+#include "recovery/replay.h"
 #include "sstable/table.h"
 #include "wal/log_recovery.h"
 
@@ -75,6 +75,23 @@ Status ClearEarlierTry(EngineContext& context) {
   return OkStatus();
 }
 
+// Returns an error if LevelDB or RocksDB has written the directory. Their CURRENT holds the name of
+// a manifest without a checksum, and that manifest lacks BeachDB's header. This check only explains
+// why IDENTITY is unusable, so if it cannot read a file, the caller reports its own error.
+Status RefuseLevelDb(const EngineContext& context) {
+  const auto current = context.fs.ReadFile(PathOf(context, kCurrentName), kTextLineSizeMax);
+  if (!current.ok() || !current->ends_with('\n')) return OkStatus();
+  const std::string name = current->substr(0, current->size() - 1);
+  const auto file = ParseFileName(name);
+  if (!file || file->type != FileType::kManifest) return OkStatus();
+  const Result<bool> ours = IsOfSomeDatabase(context.fs, context.directory, name, *file);
+  if (!ours.ok() || *ours) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               "the directory holds a LevelDB or RocksDB database, whose format BeachDB does not "
+               "read: copy it into a new directory with beach_import (make import FROM=" +
+                   context.directory + " TO=NEW), or name another directory");
+}
+
 Result<std::unique_ptr<Manifest>> CreateDatabase(EngineContext& context) {
   RETURN_IF_ERROR(CheckCurrentNotLost(context.fs, context.directory));
   RETURN_IF_ERROR(ClearEarlierTry(context));
@@ -129,6 +146,7 @@ Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context) {
   const std::string identity_path = PathOf(context, kIdentityName);
   ASSIGN_OR_RETURN(const bool identified, context.fs.Exists(identity_path));
   if (!identified) {
+    RETURN_IF_ERROR(RefuseLevelDb(context));
     return Error(Code::kCorruption,
                  identity_path +
                      " is missing, so the files cannot be matched to a database: "
@@ -138,7 +156,10 @@ Result<std::unique_ptr<Manifest>> OpenManifest(EngineContext& context) {
   ASSIGN_OR_RETURN(const std::string identity,
                    context.fs.ReadFile(identity_path, kIdentitySizeMax));
   auto id = DecodeIdentity(identity);
-  if (!id.ok()) return id.error().WithContext(context.directory + "/");
+  if (!id.ok()) {
+    RETURN_IF_ERROR(RefuseLevelDb(context));  // RocksDB has a file named IDENTITY too.
+    return id.error().WithContext(context.directory + "/");
+  }
   context.database = *id;
   return Manifest::Recover(context.fs, context.clock, context.directory, context.database,
                            context.logger);
