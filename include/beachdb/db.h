@@ -505,7 +505,8 @@ class Db {
   //
   // Reads use the new clock immediately, including reads from snapshots. An iterator reads the
   // clock only once. Compactions remove expired values permanently. They start doing so only after
-  // the application has set a clock, or has written or read a value with a TTL.
+  // the application has set a clock, has written or read a value with a TTL, or has called
+  // CompactRange, so set a custom clock before any of these.
   //
   // Replicas that must agree with each other should set a clock immediately after Open, derive its
   // time from the replicated log, and advance it only between two writes.
@@ -531,6 +532,10 @@ class Db {
   // needs. An empty `from` or `to` means that the range is unbounded on that side. The call does
   // not wait to compact data that other threads write in the meantime. Returns kInvalidArgument if
   // `to` is less than `from`.
+  //
+  // With LogOwner::kCaller, expired values are removed only once the clock is in use (see
+  // SetClock). A value table that reaches beyond the range is rewritten only if an eighth of it
+  // lies in the range or half of it is dead. Other dead values are left to background work.
   Status CompactRange(std::string_view from = {}, std::string_view to = {});
 
   // Creates a checkpoint, which is an independent copy of the database, in `directory`. The copy

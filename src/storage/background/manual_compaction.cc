@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/try.h"
+#include "compaction/value_gc_job.h"
 #include "compaction/value_gc_picker.h"
 
 namespace beachdb {
@@ -43,6 +44,10 @@ Status RunValueGcInRange(JobContext& jobs, CompactionScheduler& scheduler,
                          const std::string_view* from, const std::string_view* to) {
   ValueGcRange range{.from = from, .to = to, .compression = jobs.engine.options.bottom_compression};
   range.last_origin = jobs.tree.version()->LastOrigin();
+  {
+    const ReadStateRef state = jobs.tree.TakeCurrent();  // keeps the files from being removed
+    RETURN_IF_ERROR(MeasureValueTables(*state->version, jobs.Opener(), range));
+  }
   for (;;) {
     std::uint64_t reached = 0;
     const auto pick = [&](CompactionPicker& /*picker*/, const std::set<std::uint64_t>& busy) {

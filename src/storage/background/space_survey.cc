@@ -25,6 +25,9 @@ constexpr std::uint64_t kExpiringShare = 100;
 constexpr double kSamplesInAll = 2048;
 constexpr double kSamplesMin = 64;  // the minimum number of samples per table
 constexpr double kSamplesMax = 512;
+// References to compressed values get more samples, in proportion to the compression ratio up to
+// this limit. One sample then stands for the same share of the stored bytes.
+constexpr double kSampleFactorMax = 32;
 constexpr std::size_t kCachedSampleBytes = 4u << 20;
 
 std::uint64_t StoredSize(const DataBlock::Entry& entry) {
@@ -39,6 +42,14 @@ std::uint64_t SampleCount(std::uint64_t bytes, std::uint64_t table_bytes) {
   const double share = static_cast<double>(bytes) / static_cast<double>(table_bytes);
   return std::min(bytes, static_cast<std::uint64_t>(
                              std::clamp(kSamplesInAll * share, kSamplesMin, kSamplesMax)));
+}
+
+// Returns how many bytes the value tables store for each byte of their values, but at most 1.
+double ValueScaleOf(const Version& version) {
+  const ValueTotals totals = ValueTotals::Of(version.values);
+  const std::uint64_t value_bytes = totals.live.bytes + totals.dead.bytes;
+  if (totals.file_bytes >= value_bytes) return 1;
+  return static_cast<double>(totals.file_bytes) / static_cast<double>(value_bytes);
 }
 
 // Returns the index of the entry that is stored at `position` in the block. `position` is a
@@ -96,6 +107,12 @@ void SpaceSurvey::DeadBytes::Add(const Sample& sample, std::uint64_t now) {
   }
 }
 
+std::uint64_t SpaceSurvey::Round::CountedSize(const FileMetadata& file) const {
+  if (activity != Activity::kResting) return file.weight();
+  return file.size +
+         static_cast<std::uint64_t>(value_scale * static_cast<double>(file.references.bytes));
+}
+
 std::uint64_t SpaceSurvey::LeastWorthwhile() const {
   return std::min<std::uint64_t>(kReclaimMin, context_.options.table_size / 2);
 }
@@ -104,7 +121,11 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
                               const std::function<bool()>& stopped) {
   const VersionRef version = tree_.version();
   Round round{.activity = activity, .horizon = horizon, .now = now, .expiring = {}};
-  for (const auto& files : version->levels) round.table_bytes += WeightOf(files);
+  round.value_scale = ValueScaleOf(*version);
+  for (const auto& files : version->levels) {
+    round.table_bytes += WeightOf(files);
+    for (const FileRef& file : files) round.counted_bytes += round.CountedSize(*file);
+  }
   SurveyResult result;
   auto earlier = std::exchange(cached_, {});
   if (round.table_bytes < LeastWorthwhile()) return result;
@@ -139,11 +160,11 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
   const std::uint64_t cost =
       activity == Activity::kResting ? 0 : tree_.TakeCurrent()->active->BytesUsed();
   const double gain = freed(Select(round, tallies, &Tally::flushed)) - freed(result.sparse);
-  result.flush = gain >= static_cast<double>(std::max(cost, round.table_bytes / kExpiringShare));
+  result.flush = gain >= static_cast<double>(std::max(cost, round.counted_bytes / kExpiringShare));
   std::uint64_t expired = 0;
   for (const auto& [second, bytes] : round.expiring) {
     expired += bytes;
-    if (expired < round.table_bytes / kExpiringShare) continue;
+    if (expired < round.counted_bytes / kExpiringShare) continue;
     result.due = second;
     break;
   }
@@ -151,14 +172,14 @@ SurveyResult SpaceSurvey::Run(Activity activity, std::uint64_t horizon, std::uin
 }
 
 Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef& file,
-                                                                  std::uint64_t table_bytes) {
+                                                                  const Round& round) {
   ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, tables_.SlotOf(file)->Open());
   const BlockLoader& blocks = table->blocks();
   std::vector<Sample> samples;
   if (blocks.size() == 0) return samples;
   const std::uint64_t begin = kFileHeaderSize;
   const std::uint64_t bytes = blocks.data_end() - begin;
-  const std::uint64_t count = SampleCount(bytes, table_bytes);
+  const std::uint64_t count = SampleCount(bytes, round.table_bytes);
   // Divide the table into `count` equal intervals, and sample a random offset in each. Fixed
   // offsets would bias the estimate if the data had a periodic pattern.
   Random random(file->number);
@@ -189,17 +210,18 @@ Result<std::vector<SpaceSurvey::Sample>> SpaceSurvey::TakeSamples(const FileRef&
     }
     samples.back().weight += stride;
   }
-  if (file->references.values > 0)
-    RETURN_IF_ERROR(SampleReferences(*table, *file, table_bytes, samples));
+  if (file->references.values > 0) RETURN_IF_ERROR(SampleReferences(*table, *file, round, samples));
   return samples;
 }
 
 // A reference takes a few bytes of its table, but may stand for a huge value. The references are
 // therefore sampled separately, by the size of their values. That needs a scan of the table.
-Status SpaceSurvey::SampleReferences(Table& table, const FileMetadata& file,
-                                     std::uint64_t table_bytes, std::vector<Sample>& samples) {
+Status SpaceSurvey::SampleReferences(Table& table, const FileMetadata& file, const Round& round,
+                                     std::vector<Sample>& samples) {
   const std::uint64_t bytes = std::max<std::uint64_t>(file.references.bytes, 1);
-  const std::uint64_t stride = bytes / SampleCount(bytes, table_bytes);
+  const auto factor = static_cast<std::uint64_t>(std::min(1 / round.value_scale, kSampleFactorMax));
+  const std::uint64_t stride =
+      bytes / std::min(bytes, factor * SampleCount(bytes, round.table_bytes));
   Random random(file.number);
   std::uint64_t interval = 0;  // the start of the interval that holds `next`
   std::uint64_t next = random.Uniform(stride);
@@ -233,7 +255,7 @@ Status SpaceSurvey::Examine(Round& round, std::vector<Sample>& samples, Tally& t
     return OkStatus();
   }
   if (samples.empty()) {
-    ASSIGN_OR_RETURN(samples, TakeSamples(tally.file, round.table_bytes));
+    ASSIGN_OR_RETURN(samples, TakeSamples(tally.file, round));
   }
   Seqno in_tables = file.largest_seqno;
   for (int level = 0; level <= tally.level; ++level) {
@@ -275,13 +297,13 @@ std::vector<SparseTable> SpaceSurvey::Select(const Round& round, const std::vect
     total.large += (tally.*which).large;
     total.all += (tally.*which).all;
   }
-  const std::uint64_t least = std::max(LeastWorthwhile(), round.table_bytes / kDeadShare);
+  const std::uint64_t least = std::max(LeastWorthwhile(), round.counted_bytes / kDeadShare);
   const bool large_count = total.large >= least;
   const bool all_count = total.all >= least && round.activity == Activity::kResting;
   std::vector<SparseTable> sparse;
   for (const Tally& tally : tallies) {
     const DeadBytes& dead = tally.*which;
-    const std::uint64_t size = tally.file->weight();
+    const std::uint64_t size = round.CountedSize(*tally.file);
     Activity needs = Activity::kResting;
     if (large_count && dead.large * kDeadShare >= size) {
       needs = dead.large * 2 >= size ? Activity::kWriting : Activity::kPaused;
@@ -289,10 +311,11 @@ std::vector<SparseTable> SpaceSurvey::Select(const Round& round, const std::vect
       continue;
     }
     if (needs > round.activity) continue;
-    sparse.push_back({.level = tally.level,
-                      .file = tally.file,
-                      .dead_share = static_cast<double>(dead.all) / static_cast<double>(size),
-                      .needs = needs});
+    sparse.push_back(
+        {.level = tally.level,
+         .file = tally.file,
+         .dead_share = static_cast<double>(dead.all) / static_cast<double>(tally.file->weight()),
+         .needs = needs});
   }
   std::stable_sort(sparse.begin(), sparse.end(), [](const SparseTable& a, const SparseTable& b) {
     return a.dead_share > b.dead_share;

@@ -8,7 +8,9 @@
 // survey checks them only against newer data.
 //
 // The bytes of a table include the separated values that it refers to. Rewriting the table marks
-// those values as dead, and a collection then frees their space.
+// those values as dead, and a collection then frees their space. References state sizes before
+// compression. At rest, dead values are assumed to be incompressible and are compared with the
+// stored size, so that they cannot hide among values that compress well.
 //
 // No table is selected until a sixteenth of all table bytes is dead, so a small delete never causes
 // a rewrite. Which kinds of dead bytes count depends on how recently the database was written to
@@ -111,12 +113,17 @@ class SpaceSurvey {
     std::uint64_t horizon = 0;
     std::uint64_t now = 0;
     std::uint64_t table_bytes = 0;
+    double value_scale = 1;  // the stored bytes for each byte of a separated value; at most 1
+    std::uint64_t counted_bytes = 0;  // the sum of CountedSize over all tables
     // Maps each future time, in seconds, to the number of bytes that expire at that time.
     std::map<std::uint64_t, std::uint64_t> expiring;
+
+    // Returns the size with which the dead bytes of `file` are compared.
+    std::uint64_t CountedSize(const FileMetadata& file) const;
   };
 
-  Result<std::vector<Sample>> TakeSamples(const FileRef& file, std::uint64_t table_bytes);
-  static Status SampleReferences(Table& table, const FileMetadata& file, std::uint64_t table_bytes,
+  Result<std::vector<Sample>> TakeSamples(const FileRef& file, const Round& round);
+  static Status SampleReferences(Table& table, const FileMetadata& file, const Round& round,
                                  std::vector<Sample>& samples);
   Status Examine(Round& round, std::vector<Sample>& samples, Tally& tally);
   std::vector<SparseTable> Select(const Round& round, const std::vector<Tally>& tallies,

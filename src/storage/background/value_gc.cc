@@ -44,7 +44,7 @@ Result<std::uint64_t> ValueGc::Run(const CompactionPlan& plan) {
       return finder.HasReference(key, seqno);
     };
     return RunValueGc(output, state->version->ValueTablesOf(plan.inputs), jobs_.Opener(),
-                      is_referenced, job);
+                      is_referenced, job, jobs_.engine.logger);
   };
   ASSIGN_OR_RETURN(JobResult copied, copy_live_values());
   const std::vector<std::uint64_t> made = NumbersOf(copied);

@@ -177,7 +177,8 @@ Status Creation::CopyTable(const Missing& table, CopyMeter& meter) {
     if (wrong.empty()) return OkStatus();
     return Error(Code::kCorruption,
                  fmt::format("{}: {} according to the manifest: the database itself is damaged, so "
-                             "no backup was created; older backups are untouched",
+                             "no backup was created; older backups are untouched; if every key is "
+                             "readable, a compaction removes the damage",
                              source, wrong));
   });
 }

@@ -27,9 +27,19 @@ CompactionPlan ValueGcOf(const char* reason, double score) {
   return plan;
 }
 
-double DeadShare(const ValueCount& dead, std::uint64_t total_bytes) {
-  return static_cast<double>(dead.bytes) /
-         static_cast<double>(std::max<std::uint64_t>(total_bytes, 1));
+bool IsWantedBy(const ValueGcRange& range, const ValueTable& table) {
+  if (table.last_origin < range.first_origin || table.first_origin > range.last_origin)
+    return false;
+  if (range.from != nullptr && table.file->largest < *range.from) return false;
+  if (range.to != nullptr && table.file->smallest > *range.to) return false;
+  return table.dead.values > 0 || table.compression != range.compression;
+}
+
+// Returns true if rewriting the table might cost far more than the range is worth.
+bool MayCostTooMuch(const ValueGcRange& range, const ValueTable& table) {
+  const bool crosses = (range.from != nullptr && table.file->smallest < *range.from) ||
+                       (range.to != nullptr && table.file->largest > *range.to);
+  return crosses && table.dead.bytes < table.live().bytes;
 }
 
 double ShareOf(Tolerance tolerance) {
@@ -42,7 +52,7 @@ class ValueGcChoice {
   using Plan = std::optional<CompactionPlan>;
 
   ValueGcChoice(const Version& version, const std::set<std::uint64_t>& busy,
-                   const ValueGcRules& rules)
+                const ValueGcRules& rules)
       : tables_(version.values), busy_(busy), rules_(rules) {}
 
   Plan OfDeadTables() const {
@@ -56,7 +66,8 @@ class ValueGcChoice {
 
   Plan OfDeadValues() const {
     const ValueTotals totals = ValueTotals::Of(tables_);
-    const double share = DeadShare(totals.dead, totals.dead.bytes + totals.live.bytes);
+    const double share =
+        DeadShare(totals.dead, totals.dead.bytes + totals.live.bytes, totals.file_bytes);
     const double tolerated = ShareOf(rules_.tolerance);
     if (share <= tolerated ||
         totals.dead.bytes < std::min(kDeadValueBytesMin, rules_.table_size / 2)) {
@@ -102,8 +113,16 @@ class ValueGcChoice {
   bool IsTiny(std::size_t i) const {
     return tables_[i].live().bytes < rules_.table_size / kTinyShare;
   }
+  double DeadShare(const ValueCount& dead, std::uint64_t value_bytes,
+                   std::uint64_t file_bytes) const {
+    const bool is_strict =
+        rules_.tolerance == Tolerance::kSixteenth || rules_.tolerance == Tolerance::kLacksSpace;
+    const std::uint64_t whole = is_strict ? std::min(value_bytes, file_bytes) : value_bytes;
+    return static_cast<double>(dead.bytes) /
+           static_cast<double>(std::max<std::uint64_t>({whole, dead.bytes, 1}));
+  }
   double DeadShareOf(std::size_t i) const {
-    return DeadShare(tables_[i].dead, tables_[i].total.bytes);
+    return DeadShare(tables_[i].dead, tables_[i].total.bytes, tables_[i].file->size);
   }
   // Returns the smallest dead share that a neighbour needs to join a table with the dead share
   // `best`. While writes continue, it pays to wait until more of the neighbour's values have died.
@@ -143,22 +162,28 @@ class ValueGcChoice {
 }  // namespace
 
 std::optional<CompactionPlan> PickValueGc(const Version& version,
-                                             const std::set<std::uint64_t>& busy,
-                                             const ValueGcRules& rules) {
+                                          const std::set<std::uint64_t>& busy,
+                                          const ValueGcRules& rules) {
   const ValueGcChoice choice(version, busy, rules);
   if (auto plan = choice.OfDeadTables()) return plan;
   if (auto plan = choice.OfDeadValues()) return plan;
   return choice.OfTinyTables();
 }
 
+std::vector<FileRef> ValueTablesAcrossBounds(const Version& version, const ValueGcRange& range) {
+  std::vector<FileRef> files;
+  for (const ValueTable& table : version.values) {
+    if (IsWantedBy(range, table) && MayCostTooMuch(range, table)) files.push_back(table.file);
+  }
+  return files;
+}
+
 RangeStep PickValueGcInRange(const Version& version, const std::set<std::uint64_t>& busy,
-                                const ValueGcRange& range) {
+                             const ValueGcRange& range) {
   for (const ValueTable& table : version.values) {
     const FileMetadata& file = *table.file;
-    if (table.last_origin < range.first_origin || table.first_origin > range.last_origin) continue;
-    if (range.from != nullptr && file.largest < *range.from) continue;
-    if (range.to != nullptr && file.smallest > *range.to) continue;
-    if (table.dead.values == 0 && table.compression == range.compression) continue;
+    if (!IsWantedBy(range, table)) continue;
+    if (MayCostTooMuch(range, table) && !range.largely_inside.contains(file.number)) continue;
     CompactionPlan plan = ValueGcOf("manual", 0);
     plan.inputs = {table.file};
     plan.value_compression = range.compression;

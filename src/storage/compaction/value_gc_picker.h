@@ -7,6 +7,10 @@
 //      Without writes, a neighbour is also included if it has nine tenths of that dead share.
 //   3. Join a row of tiny tables, so that the number of files stays proportional to the data.
 //
+// The manifest counts dead bytes before compression. Without writes and on a full disk, they are
+// assumed to be incompressible, because their share of the file may far exceed their share of the
+// uncompressed bytes. The disk writes per dead byte are then no higher than without compression.
+//
 // All functions here are pure and cannot fail.
 #pragma once
 
@@ -15,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/options.h"
 #include "compaction/compaction_picker.h"
@@ -45,8 +50,8 @@ inline constexpr double kNoLiveValuesScore = std::numeric_limits<double>::max();
 // Returns a plan with PlanWork::kValueGc, or nullopt if nothing is due. The plan includes no file
 // of `busy`. Its score is comparable to that of a level.
 std::optional<CompactionPlan> PickValueGc(const Version& version,
-                                             const std::set<std::uint64_t>& busy,
-                                             const ValueGcRules& rules);
+                                          const std::set<std::uint64_t>& busy,
+                                          const ValueGcRules& rules);
 
 // Selects the value tables for a manual compaction.
 struct ValueGcRange {
@@ -55,11 +60,17 @@ struct ValueGcRange {
   std::uint64_t first_origin = 0;
   std::uint64_t last_origin = UINT64_MAX;
   Compression compression = Compression::kNone;
+  // The numbers of the tables that reach across a bound, but have at least an eighth of their bytes
+  // in the range (see MeasureValueTables).
+  std::set<std::uint64_t> largely_inside = {};
 };
+// Returns the tables that PickValueGcInRange takes only if they are in range.largely_inside.
+std::vector<FileRef> ValueTablesAcrossBounds(const Version& version, const ValueGcRange& range);
 // Returns the step that collects the first selected table that has dead values or another
-// compression.
+// compression. A table that reaches across a bound must be largely inside or half dead, so that the
+// work follows the size of the range even if every table has some of its keys.
 RangeStep PickValueGcInRange(const Version& version, const std::set<std::uint64_t>& busy,
-                                const ValueGcRange& range);
+                             const ValueGcRange& range);
 
 // Returns an estimate of the bytes that collections must write until only a third of the value
 // bytes are dead.

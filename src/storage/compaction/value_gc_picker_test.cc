@@ -20,6 +20,7 @@ constexpr ValueGcRules kRules{.table_size = 160 * kValueBytes};
 struct Counts {
   std::uint64_t live = 0;
   std::uint64_t dead = 0;
+  std::uint64_t compression_ratio = 1;
 };
 
 // Adds a value table. The tables get the numbers 1, 2, 3 and the only keys "a", "b", "c".
@@ -27,7 +28,10 @@ void Add(Version& version, Counts counts) {
   const std::uint64_t number = version.values.size() + 1;
   const std::string key(1, static_cast<char>('a' + number - 1));
   const std::uint64_t total = counts.live + counts.dead;
-  FileMetadata file{.number = number, .smallest = key, .largest = key};
+  FileMetadata file{.number = number,
+                    .size = total * kValueBytes / counts.compression_ratio,
+                    .smallest = key,
+                    .largest = key};
   version.values.push_back({.file = std::make_shared<const FileMetadata>(file),
                             .first_origin = number,
                             .last_origin = number,
@@ -80,6 +84,14 @@ TEST(ValueGcPickerTest, AThirdIsToleratedButTwoSeventhsInAPauseAndASixteenthAtRe
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {1400, 0}}), With(Tolerance::kSixteenth)), "nothing");
   EXPECT_EQ(Pick(VersionOf({{100, 100}, {1399, 0}}), With(Tolerance::kSixteenth)),
             "dead values: 1");
+}
+
+TEST(ValueGcPickerTest, AtRestAndOnAFullDiskDeadBytesCountAsIncompressible) {
+  const Version version = VersionOf({{9900, 100, /*compression_ratio=*/10}});
+  EXPECT_EQ(Pick(version), "nothing");
+  EXPECT_EQ(Pick(version, With(Tolerance::kTwoSevenths)), "nothing");
+  EXPECT_EQ(Pick(version, With(Tolerance::kSixteenth)), "dead values: 1");
+  EXPECT_EQ(Pick(version, With(Tolerance::kLacksSpace)), "dead values: 1");
 }
 
 TEST(ValueGcPickerTest, AFewDeadBytesAreNotWorthACollection) {

@@ -2,9 +2,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
 #include "beachdb/db.h"
 #include "tests/support/value_db.h"
 
@@ -121,6 +123,84 @@ TEST_F(ValueGcTest, CompactRangeLeavesNoDeadValueInItsRange) {
   EXPECT_EQ(values().live_bytes, 18 * kLarge);
   EXPECT_EQ(values().dead_bytes, 0u);
   ExpectIntact();
+}
+
+TEST_F(ValueGcTest, TheWorkOfCompactRangeFollowsTheSizeOfItsRange) {
+  for (int i = 0; i < kKeys; ++i) Put(i * 37 % kKeys);  // Every table spans about half of the keys.
+  Succeed(db->CompactRange());
+  for (int i = 50; i < 53; ++i) Delete(i);
+  Succeed(db->CompactRange(Key(50), Key(52)));
+  EXPECT_EQ(values().dead_bytes, 3 * kLarge);
+  EXPECT_EQ(values().bytes_copied, 0u);
+  Succeed(db->CompactRange(Key(30), Key(70)));
+  EXPECT_EQ(values().dead_bytes, 0u);
+  ExpectIntact();
+}
+
+TEST_F(ValueGcTest, ANarrowCompactionFreesATableThatIsHalfDead) {
+  for (int i = 0; i < 40; ++i) Put(i, i == 20 ? 200 * kLarge : kLarge);
+  Succeed(db->CompactRange());
+  Delete(20);
+  Succeed(db->CompactRange(Key(20), Key(20)));
+  EXPECT_LT(values().bytes, 50 * kLarge);
+  ExpectIntact();
+}
+
+TEST_F(ValueGcTest, DeadValuesDoNotHideAmongCompressibleOnes) {
+  options.compression = options.bottom_compression = Compression::kLz4;
+  Open();
+  constexpr int kPairs = 40;
+  Random random(1);
+  for (const bool expires : {false, true}) {
+    for (int i = 0; i < 2 * kPairs; i += 2) {
+      if (!expires) Put(i, 40 * kLarge);
+      std::string noise(kLarge, '\0');
+      for (char& c : noise) c = static_cast<char>(random.Next());
+      Succeed(db->PutExpiring(Key(i + 1), noise, expires ? 200 : 0, kBuffered));
+    }
+    Succeed(db->CompactRange());
+    const std::uint64_t live = values().bytes - kPairs * kLarge;
+    ASSERT_LT(live, kPairs * kLarge) << "the dead values must take most of the space";
+    for (int i = 1; i < 2 * kPairs && !expires; i += 2) Delete(i);
+    if (expires) now = 200;
+    Wait(20);
+    EXPECT_LE(values().bytes, live + options.table_size / 2) << "expires: " << expires;
+    const std::uint64_t collections = values().collections;
+    Wait(20);
+    EXPECT_EQ(values().collections, collections) << "collections must come to an end";
+  }
+  ExpectIntact();
+}
+
+// Damages each value of a table in turn, including the first and the last.
+TEST_F(ValueGcTest, ADamagedValueStopsACollectionOnlyWhileItIsLive) {
+  constexpr int kValues = 6;
+  int warnings = 0;
+  options.log = [&](LogLevel, std::string_view line) {
+    warnings += line.find("discards damaged values") != std::string_view::npos ? 1 : 0;
+  };
+  for (int damaged = 0; damaged < kValues; ++damaged) {
+    SCOPED_TRACE(damaged);
+    Fill(0, kValues);
+    Succeed(db->CompactRange());
+    ASSERT_EQ(values().tables.size(), 1u);
+    const std::string name = TableName(values().tables[0].number);
+    const auto file =
+        disk.Open(JoinPath(kDirectory, name), OpenMode::kReadWrite, IoMode::kBuffered);
+    Succeed((*file)->WriteAt(kLarge * damaged + kLarge / 2, "corrupt"));
+    Open();  // empties the block cache
+    ASSERT_FALSE(db->Get(Key(damaged)).ok());
+    Delete((damaged + 1) % kValues);
+    const Status refused = db->CompactRange();
+    ASSERT_FALSE(refused.ok());
+    EXPECT_EQ(refused.error().code(), Code::kCorruption);
+    EXPECT_NE(refused.error().message().find(name), std::string::npos);
+    Put(damaged);
+    Succeed(db->CompactRange());
+    EXPECT_EQ(warnings, damaged + 1);
+    ExpectIntact();
+  }
+  db.reset();  // The log callback refers to a local variable.
 }
 
 TEST_F(ValueGcTest, CompactRangeAppliesTheBottomCompressionOnce) {
