@@ -533,9 +533,10 @@ class Db {
   // not wait to compact data that other threads write in the meantime. Returns kInvalidArgument if
   // `to` is less than `from`.
   //
-  // With LogOwner::kCaller, expired values are removed only once the clock is in use (see
-  // SetClock). A value table that reaches beyond the range is rewritten only if an eighth of it
-  // lies in the range or half of it is dead. Other dead values are left to background work.
+  // Expired values are removed only once the clock is in use, so call SetClock({}) first if you
+  // have just opened the database. A value table that reaches beyond the range is rewritten only if
+  // an eighth of it lies in the range or half of it is dead. Other dead values are left to
+  // background work.
   Status CompactRange(std::string_view from = {}, std::string_view to = {});
 
   // Creates a checkpoint, which is an independent copy of the database, in `directory`. The copy

@@ -73,8 +73,10 @@ napi_value Flush(const Js& js, const Arguments& args) {
 napi_value CompactRange(const Js& js, const Arguments& args) {
   const std::string from = js.IsUndefined(args[1]) ? "" : StoredKey(js, args[1]);
   const std::string to = js.IsUndefined(args[2]) ? "" : StoredKey(js, args[2]);
-  return RunWithDb(js, args,
-                   [from, to](Db& db) { return ReplyWithStatus(db.CompactRange(from, to)); });
+  return RunWithDb(js, args, [from, to](Db& db) {
+    const Status chosen = db.SetClock({});  // Expired values stay until a clock is chosen.
+    return ReplyWithStatus(chosen.ok() ? db.CompactRange(from, to) : chosen);
+  });
 }
 
 napi_value Checkpoint(const Js& js, const Arguments& args) {

@@ -82,7 +82,10 @@ nb::tuple Estimate(Connection& connection, nb::handle start, nb::handle stop) {
 void Compact(Connection& connection, nb::handle first, nb::handle last) {
   const Bytes from = Bytes::OrEmpty(first, "first");
   const Bytes to = Bytes::OrEmpty(last, "last");
-  Check(connection.Call([&](Db& db) { return db.CompactRange(from.view(), to.view()); }));
+  Check(connection.Call([&](Db& db) {
+    const Status chosen = db.SetClock({});  // Expired values stay until a clock is chosen.
+    return chosen.ok() ? db.CompactRange(from.view(), to.view()) : chosen;
+  }));
 }
 
 void Checkpoint(Connection& connection, nb::handle path) {

@@ -384,8 +384,6 @@ Status Engine::CompactRange(std::string_view from, std::string_view to) {
   if (!to.empty() && to < from) {
     return Error(Code::kInvalidArgument, "CompactRange: the range ends before it begins");
   }
-  // A caller with its own log replays it by its own clock, so the wall clock must never decide.
-  if (context_.options.log_owner != LogOwner::kCaller) context_.expiry.Use();
   RETURN_IF_ERROR(Flush());
   Status compacted =
       background_->CompactRange(from.empty() ? nullptr : &from, to.empty() ? nullptr : &to);

@@ -27,10 +27,9 @@ class ExpiryTest : public testing::Test {
     db_.reset();
     std::filesystem::remove_all(directory_);
   }
-  void Reopen(LogOwner log_owner = LogOwner::kDatabase) {
+  void Reopen() {
     db_.reset();
     Options options;
-    options.log_owner = log_owner;
     options.log = [](LogLevel, std::string_view) {};
     auto db = Db::Open(directory_, options);
     if (!db.ok()) throw std::runtime_error(db.error().ToString());
@@ -129,21 +128,9 @@ TEST_F(ExpiryTest, CompactionRemovesWhatHasEndedAndWhatItHid) {
   EXPECT_EQ(*db_->Get("moon"), "new");
 }
 
-TEST_F(ExpiryTest, AManualCompactionRightAfterOpenRemovesExpiredValues) {
+TEST_F(ExpiryTest, UntilAClockIsUsedNothingIsRemoved) {
   ASSERT_TRUE(db_->PutExpiring("tide", "low", 110).ok());
-  ASSERT_TRUE(db_->PutExpiring("wave", std::string(2u << 20, 'w'), 110).ok());
-  ASSERT_TRUE(db_->PutExpiring("future", "far", 100'000'000'000).ok());
-  ASSERT_TRUE(db_->CompactRange().ok());
-  ASSERT_EQ(db_->GetValueStats().tables.size(), 1u);
-  Reopen();  // the system time is far past 110
-  ASSERT_TRUE(db_->CompactRange().ok());
-  EXPECT_EQ(Entries(), 1u);
-  EXPECT_EQ(db_->GetValueStats().bytes, 0u);
-}
-
-TEST_F(ExpiryTest, AReplicaWithItsOwnLogRemovesNothingUntilItUsesAClock) {
-  ASSERT_TRUE(db_->PutExpiring("tide", "low", 110).ok());
-  Reopen(LogOwner::kCaller);  // the system time is far past 110, but the clock set below is not
+  Reopen();  // the system time is far past 110, but the clock set below is not
   ASSERT_TRUE(db_->Put("rock", "still").ok());
   ASSERT_TRUE(db_->Put("zebra", "").ok());
   ASSERT_TRUE(db_->Put("a", "").ok());

@@ -3,10 +3,9 @@
 //
 // Compactions remove expired values permanently, so they must not use the wrong clock. They
 // therefore treat nothing as expired until this clock is "in use", which happens when the
-// application sets its own clock, writes or reads a value with a TTL, or calls Db::CompactRange on
-// a database with a WAL. This protects an application whose clock lags the wall clock, such as a
-// replica that takes the time from its log. It loses no data, provided that it sets its clock right
-// after opening the database.
+// application sets its own clock, or when a value with a TTL is written or read. This protects an
+// application whose clock lags the wall clock, such as a replica that takes the time from its log.
+// It loses no data, provided that it sets its clock right after opening the database.
 //
 // While tables hold values that will expire, a background task polls the clock
 // (background/space_reclaimer.h) and passes the next relevant expiry time to WakeAt. If a reader
@@ -76,9 +75,10 @@ class ExpiryClock {
 
   bool in_use() const { return in_use_.load(std::memory_order_relaxed); }
   // Marks the clock as in use, which allows compactions to remove expired values. Call this when a
-  // value with a TTL is written, or when the application asks for their removal.
+  // value with a TTL is written.
   void Use() { in_use_.store(true, std::memory_order_relaxed); }
-  // Returns the current time in seconds. Returns 0 if the clock is not in use yet.
+  // Returns the current time in seconds. Returns 0 if the application has neither set a clock nor
+  // written or read a value with a TTL since the database was opened.
   std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
   // Returns the time, in seconds, up to which compactions may remove expired values. Returns 0 if
   // they may not remove any.

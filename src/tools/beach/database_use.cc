@@ -90,8 +90,9 @@ Status DatabaseUse::Flush() {
 }
 
 Status DatabaseUse::CompactRange(std::string_view from, std::string_view to) {
-  return remote_ != nullptr ? remote_->client().Call({"BEACH.COMPACT", from, to}).status
-                            : local().CompactRange(from, to);
+  if (remote_ != nullptr) return remote_->client().Call({"BEACH.COMPACT", from, to}).status;
+  RETURN_IF_ERROR(local().SetClock({}));  // Expired values stay until a clock is chosen.
+  return local().CompactRange(from, to);
 }
 
 Status DatabaseUse::Checkpoint(const std::string& directory) {

@@ -250,6 +250,11 @@ TEST_F(BeachTest, EveryCommandSpeaksJson) {
   EXPECT_EQ(verified["problems"], Json::array());
 }
 
+TEST_F(BeachTest, CompactRemovesExpiredValues) {
+  Out({"put", "lock", "short", "--expires-in", "0"});
+  EXPECT_EQ(Json::parse(Out({"--json", "compact"}))["bytes_after"], 0);
+}
+
 TEST_F(BeachTest, TreeStatsFlushCompactAndVerifySpeakToPeople) {
   LoadThree();
   EXPECT_NE(Out({"flush"}).find("1 table file"), std::string::npos);
