@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/round_up.h"
 #include "base/try.h"
 
 namespace beachdb {
@@ -83,7 +84,10 @@ class FaultFile final : public File {
     }
     ASSIGN_OR_RETURN(const Growth growth, GrowTo(offset + data.size()));
     if (growth.granted == growth.wanted) return base_->WriteAt(offset, data);
-    const std::uint64_t lacking = std::min<std::uint64_t>(growth.Lacking(), data.size());
+    const std::uint64_t end = offset + data.size();
+    const std::uint64_t padding = fs_.SpaceOf(end) - end;
+    const std::uint64_t lacking =
+        std::min<std::uint64_t>(std::max(growth.Lacking(), padding) - padding, data.size());
     const std::size_t whole = (data.size() - lacking) / alignment() * alignment();
     if (whole > 0) RETURN_IF_ERROR(base_->WriteAt(offset, data.substr(0, whole)));
     return fs_.NoSpaceError(call);
@@ -112,7 +116,7 @@ class FaultFile final : public File {
     RETURN_IF_ERROR(fs_.Admit({.op = FileOp::kTruncate, .path = path(), .size = size}, kChanges));
     ASSIGN_OR_RETURN(const std::uint64_t now, base_->Size());
     RETURN_IF_ERROR(base_->Truncate(size));
-    if (size < now) fs_.GiveSpace(now - size);
+    if (size < now) fs_.GiveSpace(fs_.SpaceOf(now) - fs_.SpaceOf(size));
     return OkStatus();
   }
 
@@ -146,7 +150,7 @@ class FaultFile final : public File {
   };
   Result<Growth> GrowTo(std::uint64_t end) {
     ASSIGN_OR_RETURN(const std::uint64_t now, base_->Size());
-    const std::uint64_t wanted = end > now ? end - now : 0;
+    const std::uint64_t wanted = end > now ? fs_.SpaceOf(end) - fs_.SpaceOf(now) : 0;
     return Growth{wanted, fs_.TakeSpace(wanted)};
   }
 
@@ -197,6 +201,11 @@ void FaultFileSystem::AddSpace(std::uint64_t bytes) {
   MutexLock lock(mu_);
   CHECK(space_left_.has_value());
   *space_left_ += bytes;
+}
+
+void FaultFileSystem::SetBlockSize(std::uint64_t bytes) {
+  MutexLock lock(mu_);
+  block_size_ = bytes;
 }
 
 std::uint64_t FaultFileSystem::Count(FileOp op) const {
@@ -265,6 +274,11 @@ Status FaultFileSystem::Judge(const FileCall& call, Effect effect, Fault* hit) {
   return OkStatus();
 }
 
+std::uint64_t FaultFileSystem::SpaceOf(std::uint64_t size) const {
+  MutexLock lock(mu_);
+  return RoundUp(size, block_size_);
+}
+
 std::uint64_t FaultFileSystem::TakeSpace(std::uint64_t bytes) {
   MutexLock lock(mu_);
   if (!space_left_.has_value()) return bytes;
@@ -300,7 +314,7 @@ Result<std::unique_ptr<File>> FaultFileSystem::Open(const std::string& path, Ope
     if (const auto size = base_.FileSize(path); size.ok()) replaced = *size;
   }
   ASSIGN_OR_RETURN(auto file, base_.Open(path, mode, io));
-  origin_.GiveSpace(replaced);
+  origin_.GiveSpace(origin_.SpaceOf(replaced));
   return std::unique_ptr<File>(std::make_unique<FaultFile>(origin_, std::move(file)));
 }
 
@@ -347,14 +361,19 @@ Status FaultFileSystem::SyncDirectory(const std::string& path) {
 Status FaultFileSystem::Rename(const std::string& from, const std::string& to) {
   RETURN_IF_ERROR(
       origin_.Admit({.op = FileOp::kRename, .path = from, .target = to}, Effect::kChanges));
-  return base_.Rename(from, to);
+  if (origin_.SpaceOf(1) == 1) return base_.Rename(from, to);
+  // Only tiny files are replaced, so their space matters only if they take a whole block.
+  const auto replaced = base_.FileSize(to);
+  RETURN_IF_ERROR(base_.Rename(from, to));
+  if (replaced.ok()) origin_.GiveSpace(origin_.SpaceOf(*replaced));
+  return OkStatus();
 }
 
 Status FaultFileSystem::RemoveFile(const std::string& path) {
   RETURN_IF_ERROR(origin_.Admit({.op = FileOp::kRemove, .path = path}, Effect::kChanges));
   const auto size = base_.FileSize(path);
   RETURN_IF_ERROR(base_.RemoveFile(path));
-  if (size.ok()) origin_.GiveSpace(*size);
+  if (size.ok()) origin_.GiveSpace(origin_.SpaceOf(*size));
   return OkStatus();
 }
 

@@ -133,6 +133,8 @@ class FaultFileSystem final : public FileSystem {
   // does not fit stores the part that fits and fails with kNoSpace.
   void LimitSpace(std::uint64_t bytes) EXCLUDES(mu_);
   void AddSpace(std::uint64_t bytes) EXCLUDES(mu_);  // REQUIRES: a space limit is set
+  // Makes each file take a whole number of blocks of `bytes` from that space. The default is 1.
+  void SetBlockSize(std::uint64_t bytes) EXCLUDES(mu_);
 
   // Returns the number of calls of type `op` so far. Failed calls are counted too, and they also
   // appear in the list that StopRecording returns.
@@ -184,6 +186,8 @@ class FaultFileSystem final : public FileSystem {
   Status Admit(FileCall call, Effect effect, Fault* fault = nullptr) EXCLUDES(mu_);
   Status Judge(const FileCall& call, Effect effect, Fault* hit) REQUIRES(mu_);
 
+  // Returns the space that a file of `size` bytes takes.
+  std::uint64_t SpaceOf(std::uint64_t size) const EXCLUDES(mu_);
   // Takes up to `bytes` from the simulated free space, and returns the number of bytes taken.
   // Returns `bytes` if no space limit is set.
   std::uint64_t TakeSpace(std::uint64_t bytes) EXCLUDES(mu_);
@@ -204,6 +208,7 @@ class FaultFileSystem final : public FileSystem {
   // requested.
   std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);
   std::optional<std::uint64_t> space_left_ GUARDED_BY(mu_);
+  std::uint64_t block_size_ GUARDED_BY(mu_) = 1;
   std::array<std::uint64_t, kFileOpCount> counts_ GUARDED_BY(mu_){};
   std::uint64_t change_count_ GUARDED_BY(mu_) = 0;
   std::uint64_t fault_count_ GUARDED_BY(mu_) = 0;
