@@ -251,6 +251,12 @@ Status Manifest::AddFeature(std::uint32_t feature) {
   return broken_.ok() ? rotated : broken_;
 }
 
+Status Manifest::Shrink() {
+  RETURN_IF_ERROR(broken_);
+  if (file_ == nullptr || end_ == snapshot_end_) return OkStatus();
+  return MakeAppendable();
+}
+
 // Appends and syncs one edit. Each edit is durable before the next begins, so only the last record
 // of a MANIFEST can be torn.
 Status Manifest::Append(std::string_view payload) {
@@ -311,7 +317,7 @@ Status Manifest::Rotate() {
 
   const std::uint64_t old = std::exchange(number_, number);
   file_ = std::move(file);
-  end_ = bytes.size();
+  end_ = snapshot_end_ = bytes.size();
   rotate_at_ = std::max(kManifestRotateBytes, kManifestRotateSnapshots * end_);
   // Remove the old MANIFEST and ignore any failure. If the file stays, it is deleted the next time
   // the database is opened.

@@ -105,6 +105,10 @@ class Manifest {
   // more changes. After any other error, nothing has changed.
   Status AddFeature(std::uint32_t feature);
 
+  // Switches to a new MANIFEST if edits have been appended to the live one, to free their space.
+  // Lacking space for that is no error. After an error, the manifest rejects all changes.
+  Status Shrink();
+
   const ManifestState& state() const { return state_; }
   std::uint64_t file_number() const { return number_; }  // number of the live MANIFEST
   std::uint64_t end() const { return end_; }             // offset after its last valid edit
@@ -153,6 +157,7 @@ class Manifest {
   // Apply switches to a new MANIFEST once the file is larger than this many bytes. The value is 0
   // after a full disk has made a switch or an append fail, so that every Apply tries to switch.
   std::uint64_t rotate_at_ = 0;
+  std::uint64_t snapshot_end_ = 0;  // the size that Rotate gave the live MANIFEST, or 0
   std::string torn_;
   // These three fields describe the last edit that Recover read, which may not have been synced.
   // They hold the edit's payload, its offset in the file, and the value of state_.durable_index

@@ -15,6 +15,9 @@ namespace {
 // existing file as its own event log.
 constexpr std::string_view kFirstBytes = R"({"time":")";
 
+// Halve leaves a file of up to this many bytes alone, because it takes only two disk blocks.
+constexpr std::uint64_t kHalvedBytesMin = 8u << 10;
+
 constinit thread_local bool in_listener = false;  // true inside the listener of any database
 
 // Returns the event as the application receives it. Programs written against the releases expect no
@@ -58,9 +61,9 @@ Status EventLog::OpenAtPath() {
 
 // Shortens EVENTS.log by keeping only its newest complete lines. A crash during this operation
 // loses only old events.
-Status EventLog::Cut() {
-  std::string tail(kFileKept, '\0');
-  ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(file_end_ - kFileKept, tail));
+Status EventLog::Cut(std::uint64_t kept_bytes) {
+  std::string tail(kept_bytes, '\0');
+  ASSIGN_OR_RETURN(const std::size_t got, file_->ReadAt(file_end_ - kept_bytes, tail));
   tail.resize(got);
   const std::size_t line = tail.find('\n');
   tail.erase(0, line == std::string::npos ? tail.size() : line + 1);
@@ -73,7 +76,7 @@ Status EventLog::Cut() {
 
 Status EventLog::Append(const Event& event) {
   if (file_ == nullptr) RETURN_IF_ERROR(OpenAtPath());
-  if (file_end_ > kFileMax) RETURN_IF_ERROR(Cut());
+  if (file_end_ > kFileMax) RETURN_IF_ERROR(Cut(kFileKept));
   const std::string line = event.ToJson() + "\n";
   RETURN_IF_ERROR(file_->WriteAt(file_end_, line));
   file_end_ += line.size();
@@ -122,6 +125,16 @@ void EventLog::Write(const Event& event) noexcept {
   }
 }
 
+void EventLog::Halve() noexcept {
+  if (file_ == nullptr || file_end_ <= kHalvedBytesMin) return;
+  try {
+    const Status cut = Cut(file_end_ / 2);
+    if (!cut.ok()) logger_.Warning("shortening EVENTS.log: " + cut.ToString());
+  } catch (const std::bad_alloc&) {
+    return;
+  }
+}
+
 void EventLog::Call(const Listener& listener, const Event& event) const noexcept {
   const bool nested = std::exchange(in_listener, true);
   try {
@@ -150,7 +163,11 @@ void EventLog::TellLocked() noexcept {
   if (telling_) return;
   telling_ = true;
   for (;;) {
-    if (writing_ && written_ < EndLocked()) {
+    if (std::exchange(halving_due_, false)) {
+      mu_.Unlock();
+      Halve();
+      mu_.Lock();
+    } else if (writing_ && written_ < EndLocked()) {
       const std::shared_ptr<const Event> event = events_[written_ - first_];
       mu_.Unlock();
       Write(*event);
@@ -202,6 +219,14 @@ void EventLog::TellSoon() noexcept {
     // until the next call to Tell or TellSoon.
     return;
   }
+}
+
+void EventLog::HalveSoon() noexcept {
+  {
+    MutexLock lock(mu_);
+    halving_due_ = true;
+  }
+  TellSoon();
 }
 
 // ---- the listener -------------------------------------------------------------------------------

@@ -61,6 +61,8 @@ class EventLog {
   void Note(EventKind kind, std::string_view detail) noexcept;
   void Tell() noexcept EXCLUDES(mu_);
   void TellSoon() noexcept EXCLUDES(mu_);
+  // Discards the older half of EVENTS.log, at the time at which TellSoon would write to it.
+  void HalveSoon() noexcept EXCLUDES(mu_);
 
   // Sets the event listener. The new listener first receives the recent events that are still in
   // memory, and then every new event. Passing an empty function removes the listener.
@@ -72,6 +74,7 @@ class EventLog {
   // Writes and delivers all pending events, unless another thread is already doing so.
   void TellLocked() noexcept REQUIRES(mu_);
   void Write(const Event& event) noexcept;
+  void Halve() noexcept;
   void Call(const Listener& listener, const Event& event) const noexcept;
   void LogListenerException(std::string_view thrown) const noexcept;
   void TrimLocked() REQUIRES(mu_);
@@ -79,7 +82,7 @@ class EventLog {
   // These three functions access EVENTS.log without a lock. Only the one thread that is currently
   // delivering events (see telling_) may call them.
   Status OpenAtPath();
-  Status Cut();
+  Status Cut(std::uint64_t kept_bytes);
   Status Append(const Event& event);
 
   FileSystem& fs_;
@@ -105,8 +108,9 @@ class EventLog {
   std::shared_ptr<const Listener> listener_ GUARDED_BY(mu_);
   const Listener* called_ GUARDED_BY(mu_) = nullptr;  // the listener that is running, if any
   bool writing_ GUARDED_BY(mu_) = false;              // true after OpenFile
-  bool telling_ GUARDED_BY(mu_) = false;              // true while a thread delivers events
-  bool handed_over_ GUARDED_BY(mu_) = false;          // true while a TellSoon task is queued
+  bool halving_due_ GUARDED_BY(mu_) = false;
+  bool telling_ GUARDED_BY(mu_) = false;      // true while a thread delivers events
+  bool handed_over_ GUARDED_BY(mu_) = false;  // true while a TellSoon task is queued
 };
 
 }  // namespace beachdb

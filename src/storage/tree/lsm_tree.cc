@@ -205,6 +205,11 @@ Status LsmTree::SettleManifest(const Logger& logger) {
   return settled;
 }
 
+Status LsmTree::ShrinkManifest() {
+  MutexLock lock(manifest_mu_);
+  return manifest_->Shrink();
+}
+
 Status LsmTree::AddFeature(std::uint32_t feature) {
   MutexLock manifest_lock(manifest_mu_);
   RETURN_IF_ERROR(manifest_->AddFeature(feature));

@@ -137,6 +137,8 @@ class LsmTree {
   // Makes the recovered manifest durable (Manifest::GoOn). This must succeed before any file is
   // deleted or any write is acknowledged.
   Status SettleManifest(const Logger& logger);
+  // Frees the space of the manifest's past edits (Manifest::Shrink).
+  Status ShrinkManifest();
   // Sets a feature flag in the manifest, so that releases without that feature refuse to open the
   // database (Manifest::AddFeature).
   Status AddFeature(std::uint32_t feature);

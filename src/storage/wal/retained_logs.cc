@@ -225,6 +225,19 @@ Status RetainedLogs::SetLimit(std::uint64_t bytes, std::uint64_t id,
   return saved;
 }
 
+void RetainedLogs::Free(std::uint64_t bytes) {
+  if (!enabled()) return;
+  MutexLock files(files_mu_);
+  std::uint64_t retained = 0;
+  {
+    MutexLock lock(mu_);
+    retained = SealedBytes();
+  }
+  if (retained == 0) return;
+  ShrinkTo(retained - std::min(retained, bytes));
+  SaveOrWarn();
+}
+
 Status RetainedLogs::TurnOff() {
   std::vector<std::uint64_t> obsolete;
   {

@@ -82,6 +82,9 @@ class RetainedLogs {
   // REQUIRES: the manifest edit that made the log obsolete is durable.
   bool Keep(std::uint64_t number, LogWriter* writer = nullptr);
 
+  // Deletes the oldest retained logs until `bytes` are freed or none is left.
+  void Free(std::uint64_t bytes);
+
   // Implements Db::SetChangeRetention. To turn the feed on, it calls `sync_wal`, and begins the
   // history `id` after the synced writes.
   Status SetLimit(std::uint64_t bytes, std::uint64_t id, const std::function<Status()>& sync_wal);
