@@ -95,6 +95,12 @@ class Background {
   // first error. A nullptr bound means unbounded. Data that is written during the call may be left
   // uncompacted.
   Status CompactRange(const std::string_view* from, const std::string_view* to);
+  // These functions let deletions on a full disk run compactions of their own. See
+  // CompactionScheduler::Suspension and CompactionScheduler::RunAlone.
+  [[nodiscard]] CompactionScheduler::Suspension SuspendCompactions() {
+    return CompactionScheduler::Suspension(compactions_);
+  }
+  Status CompactAlone(const CompactionPlan& plan) { return compactions_.RunAlone(plan); }
   // Must be called after a snapshot is released. Schedules the removal of data that only this
   // snapshot still needed.
   void NoteReleased(Seqno snapshot);

@@ -49,7 +49,9 @@ Status CompactionRunner::RunWork(const CompactionPlan& plan) {
   switch (plan.work) {
     case PlanWork::kMerge: {
       const auto merge = [&] { return Merge(plan); };
-      return plan.drop_obsolete ? jobs_.reserve.RetryUsingReserve(merge) : merge();
+      const bool frees_space = plan.drop_obsolete || !plan.deleted.empty();
+      return frees_space ? jobs_.reserve.RetryUsingReserve(merge)
+                         : jobs_.reserve.RetryUsingSurplus(merge);
     }
     case PlanWork::kMove:
       return MoveFiles(plan);
@@ -59,7 +61,8 @@ Status CompactionRunner::RunWork(const CompactionPlan& plan) {
       return ExamineFile(plan);
     case PlanWork::kValueGc: {
       const auto collect = [&] { return CollectGarbage(plan); };
-      return plan.frees_values ? jobs_.reserve.RetryUsingReserve(collect) : collect();
+      return plan.frees_values ? jobs_.reserve.RetryUsingReserve(collect)
+                               : jobs_.reserve.RetryUsingSurplus(collect);
     }
   }
   __builtin_unreachable();

@@ -66,7 +66,7 @@ FailedTables::Time CompactionScheduler::Now() const {
 
 void CompactionScheduler::ScheduleLocked(const Mutex& mu) {
   jobs_.AssertHeld(mu);
-  if (installing_ > 0 || paused_ || !jobs_.MayStartJobs()) return;
+  if (installing_ > 0 || suspensions_ > 0 || paused_ || !jobs_.MayStartJobs()) return;
   while (running_ < jobs_.engine.options.compaction_threads) {
     if (sweeper_.search_due() && !sweeping_) {
       jobs_.executor.Schedule(Lane::kCompact, [this] { SweepTask(); });
@@ -258,6 +258,35 @@ Result<CompactionScheduler::Plan> CompactionScheduler::AwaitStepLocked(const Ste
     BusyTables::Await(waiter, *step.plan);
     jobs_.executor.Wait(jobs_.mu, jobs_.progress);
   }
+}
+
+// ---- compactions for deletions on a full disk ---------------------------------------------------
+
+void CompactionScheduler::BeginSuspension() {
+  MutexLock lock(jobs_.mu);
+  ++suspensions_;
+  // A job that pauses after its failure counts as running, so end that pause.
+  if (retrying_ > 0) jobs_.health.RequestRetry(HealthTracker::Job::kCompaction);
+  while (running_ > 0) jobs_.executor.Wait(jobs_.mu, jobs_.progress);
+}
+
+void CompactionScheduler::EndSuspension() {
+  MutexLock lock(jobs_.mu);
+  --suspensions_;
+  SurviveLocked([&]() REQUIRES(jobs_.mu) { ScheduleLocked(jobs_.mu); });
+}
+
+Status CompactionScheduler::RunAlone(const CompactionPlan& plan) {
+  const auto pick = [&](CompactionPicker& /*picker*/, const Tables& busy) -> RangeStep {
+    const VersionRef version = jobs_.tree.version();
+    const auto exists = [&](const FileRef& file) {
+      return version->Holds(plan.input_level, *file);
+    };
+    if (!std::all_of(plan.inputs.begin(), plan.inputs.end(), exists)) return {};
+    return {.plan = plan, .busy = !busy.empty()};
+  };
+  RETURN_IF_ERROR(RunStep(pick));
+  return OkStatus();
 }
 
 // ---- ingestion ----------------------------------------------------------------------------------

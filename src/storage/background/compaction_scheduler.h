@@ -33,6 +33,21 @@ class CompactionScheduler {
   using StepPicker =
       std::function<RangeStep(CompactionPicker& picker, const std::set<std::uint64_t>& busy)>;
 
+  // Keeps automatic compactions from taking disk space for its lifetime. The constructor waits
+  // until the running compactions have ended.
+  class Suspension {
+   public:
+    explicit Suspension(CompactionScheduler& scheduler) : scheduler_(scheduler) {
+      scheduler_.BeginSuspension();
+    }
+    ~Suspension() { scheduler_.EndSuspension(); }
+    Suspension(const Suspension&) = delete;
+    Suspension& operator=(const Suspension&) = delete;
+
+   private:
+    CompactionScheduler& scheduler_;
+  };
+
   CompactionScheduler(JobContext& jobs, CompactionRunner& runner, RangeSweeper& sweeper,
                       SpaceReclaimer& space, const ValueGc& value_gc, CacheWarmer& warmer)
       : jobs_(jobs),
@@ -62,6 +77,9 @@ class CompactionScheduler {
   // Waits until no other compaction uses the inputs of the next step of a manual compaction, and
   // runs that step on the calling thread. Returns its plan, or nullopt if no work is left.
   Result<std::optional<CompactionPlan>> RunStep(const StepPicker& pick);
+  // Runs `plan` on the calling thread once no other compaction runs. Does nothing if an input has
+  // been replaced meanwhile. REQUIRES: the plan's output stays in the level of its inputs.
+  Status RunAlone(const CompactionPlan& plan);
   // Implements Background::InstallTables.
   Status InstallTables(const std::vector<FileMetadata>& tables, Seqno last_seqno);
 
@@ -96,6 +114,8 @@ class CompactionScheduler {
   void RecordLocked(const CompactionPlan& plan, const Status& outcome) REQUIRES(jobs_.mu);
   // Ends a job that counts in running_. Once the caller unlocks, this object may be destroyed.
   void FinishLocked() REQUIRES(jobs_.mu);
+  void BeginSuspension() EXCLUDES(jobs_.mu);
+  void EndSuspension() EXCLUDES(jobs_.mu);
   Result<Plan> AwaitStep(const StepPicker& pick);
   Result<Plan> AwaitStepLocked(const StepPicker& pick, BusyTables::Waiter waiter)
       REQUIRES(jobs_.mu);
@@ -116,6 +136,7 @@ class CompactionScheduler {
   int retrying_ GUARDED_BY(jobs_.mu) = 0;
   // The number of InstallTables calls in progress. No compaction starts while it is above 0.
   int installing_ GUARDED_BY(jobs_.mu) = 0;
+  int suspensions_ GUARDED_BY(jobs_.mu) = 0;
   bool sweeping_ GUARDED_BY(jobs_.mu) = false;
   bool paused_ GUARDED_BY(jobs_.mu) = false;
   // True if the latest automatic compaction failed because the disk was full.

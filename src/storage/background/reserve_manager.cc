@@ -2,31 +2,55 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <vector>
 
-#include "beachdb/options.h"
+#include "tree/sizes.h"
 
 namespace beachdb {
 namespace {
 
-// Returns the minimum disk space, in bytes, to keep in reserve in case the disk fills up. To free
-// space on a full disk, a compaction must be able to rewrite one table, so the result is normally
-// the size of one table. The result is at most a sixteenth of the database size. If that sixteenth
-// is too small to be useful, the result is 0.
-std::uint64_t MinimumReserve(const Version& version, const Options& options) {
-  const std::uint64_t share = SizeOf(version.AllFiles()) / 16;
-  return share < LogFiles::kBytesMin ? 0 : std::min<std::uint64_t>(share, options.table_size);
+std::uint64_t LargestOf(const std::vector<FileRef>& files) {
+  std::uint64_t largest = 0;
+  for (const FileRef& file : files) largest = std::max(largest, file->size);
+  return largest;
+}
+
+// Returns the space with which any deletions can be turned into free space, if no table is larger
+// than `table_bytes`. One half collects tombstones, and the other half is for rewriting a table.
+std::uint64_t ReserveForTablesOf(std::uint64_t table_bytes) {
+  return 2 * table_bytes + kReserveBytesMin;
 }
 
 }  // namespace
 
+std::uint64_t MinimumReserve(std::uint64_t total_bytes, std::uint64_t largest_bytes,
+                             const Options& options) {
+  const std::uint64_t share = total_bytes / 16;
+  if (share < LogFiles::kBytesMin) return 0;
+  return std::clamp(share, kReserveBytesMin,
+                    ReserveForTablesOf(std::max<std::uint64_t>(largest_bytes, options.table_size)));
+}
+
 void ReserveManager::Release() {
-  FreeSpares();
-  retry_jobs_();
+  if (FreeSpares()) retry_jobs_();
+}
+
+bool ReserveManager::HasSpaceFor(std::uint64_t bytes) {
+  return WithReservedSpace([&] { return context_.reserve.CanAllocate(bytes); });
 }
 
 void ReserveManager::Resize(const Version& version) {
-  context_.reserve.SetMinimum(MinimumReserve(version, context_.options));
-  if (!context_.reserve.held()) context_.reserve.Refill();
+  const std::vector<FileRef> files = version.AllFiles();
+  const std::uint64_t largest = LargestOf(files);
+  largest_table_.store(largest, std::memory_order_relaxed);
+  context_.reserve.SetMinimum(MinimumReserve(SizeOf(files), largest, context_.options));
+  context_.reserve.Refill();
+}
+
+bool ReserveManager::FreeSurplus() {
+  const bool has_spares = logs_ != nullptr && !logs_->Spares().empty();
+  if (has_spares) logs_->RemoveSpares();
+  return context_.reserve.ReleaseSurplus(ReserveForTablesOf(largest_table())) || has_spares;
 }
 
 void ReserveManager::RefillAfterFlush() {

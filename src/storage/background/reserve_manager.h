@@ -15,10 +15,13 @@
 // may be called with JobContext::mu held.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <functional>
 #include <utility>
 
 #include "background/space_gate.h"
+#include "beachdb/options.h"
 #include "beachdb/result.h"
 #include "io/executor.h"
 #include "manifest/version.h"
@@ -26,6 +29,12 @@
 #include "wal/log_files.h"
 
 namespace beachdb {
+
+// Returns the minimum size of the reserve for tables of `total_bytes`, of which the largest has
+// `largest_bytes`. The result is a sixteenth of the total, but no more than deletions can need. It
+// is 0 for a database of less than 2 MiB.
+std::uint64_t MinimumReserve(std::uint64_t total_bytes, std::uint64_t largest_bytes,
+                             const Options& options);
 
 class ReserveManager {
  public:
@@ -57,8 +66,18 @@ class ReserveManager {
     return status;
   }
 
-  // Frees the disk space that was reserved for emergencies, removes the spare WAL files, and makes
-  // failed jobs retry at once.
+  // Works like RetryUsingReserve for a step that may not use the reserve. It frees only the space
+  // that is kept to make later writes faster: the spare WAL files, and the part of the reserve
+  // that neither the present memtables nor deletions need.
+  template <typename Step>
+  Status RetryUsingSurplus(Step step) {
+    Status status = step();
+    if (!status.ok() && status.error().code() == Code::kNoSpace && FreeSurplus()) status = step();
+    return status;
+  }
+
+  // Frees the disk space that was reserved for emergencies, and removes the spare WAL files. If the
+  // space was still reserved, failed jobs retry at once.
   void Release();
   // Runs `step` with exclusive use of the reserved disk space, and returns the step's result. The
   // function first waits until no background job is creating files, and then frees the reserved
@@ -69,11 +88,14 @@ class ReserveManager {
     Release();
     return step();
   }
+  // Frees the reserve as WithReservedSpace does, and returns true if `bytes` are then free.
+  bool HasSpaceFor(std::uint64_t bytes);
 
   // Sets the minimum size of the file that reserves disk space, based on the total size of the
-  // tables in `version`. If that file was removed earlier because the disk was full, this function
-  // tries to create it again at the minimum size.
+  // tables in `version`, and tries to grow the file to that size.
   void Resize(const Version& version);
+  // Returns the size of the largest table or value table at the latest Resize.
+  std::uint64_t largest_table() const { return largest_table_.load(std::memory_order_relaxed); }
   // Tries to reserve emergency disk space again after a successful flush, which has just freed some
   // space. Does nothing if the space is still reserved.
   void RefillAfterFlush();
@@ -82,10 +104,13 @@ class ReserveManager {
   // Removes the file that reserves emergency disk space, and the spare WAL files. Returns true if
   // space was still reserved before the call, or if a reserve file was removed.
   bool FreeSpares();
+  // Returns true if any space was freed.
+  bool FreeSurplus();
 
   EngineContext& context_;
   LogFiles* const logs_;
   const std::function<void()> retry_jobs_;
+  std::atomic<std::uint64_t> largest_table_{0};
   SpaceGate job_gate_;
   SpaceGate log_gate_;
 };

@@ -186,7 +186,7 @@ Status Engine::Start() {
         background_->UseIdleTime();
       },
       [this] {
-        if (background_->WantsFlush()) write_path_->FlushWhenIdle();
+        if (background_->WantsFlush() || !context_.reserve.held()) write_path_->FlushWhenIdle();
         background_->CheckSpace();
       });
   background_->Kick();
@@ -361,6 +361,7 @@ Status Engine::Ingest(std::span<const std::string> paths, IngestMode mode) {
   RETURN_IF_ERROR(CheckWritable());
   if (paths.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const auto outside, context_.outside.Enter(""));
+  RETURN_IF_ERROR(write_path_->RestoreReserve());
   NewFiles made(context_);
   // A file cannot be linked into memory, so an in-memory database always copies it.
   const IngestMode transfer = in_memory_ ? IngestMode::kCopy : mode;

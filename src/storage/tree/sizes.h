@@ -37,6 +37,10 @@ inline std::uint64_t FlushBytes(const Options& options, std::uint64_t bytes) {
   return bytes + bytes / 8 + bytes / options.block_size * kBlockFraming + kConstant;
 }
 
+// The smallest reserve that is useful on a full disk (space_reserve.h). It holds the WAL file of
+// some deletions, their table, and the edits and events of their flush.
+inline constexpr std::uint64_t kReserveBytesMin = 256u << 10;
+
 // Returns the normal size of the disk space that is reserved for flushing on a full disk
 // (space_reserve.h). An unusually large batch can enlarge the reserve, which shrinks back to this
 // size after that batch is flushed. The size is enough to flush the active memtable and two

@@ -22,6 +22,7 @@ bool SpaceReserve::IsForeignFile() const {
 
 void SpaceReserve::Open() {
   MutexLock lock(mu_);
+  opened_ = true;
   const auto exists = fs_.Exists(path_);
   if (!exists.ok() || !*exists || IsForeignFile()) return;
   const auto size = fs_.FileSize(path_);
@@ -77,25 +78,41 @@ Status SpaceReserve::Regain(std::uint64_t bytes) {
 void SpaceReserve::Refill() {
   MutexLock lock(mu_);
   // Ignore a failure. If the disk is still full, the next write reports that.
-  static_cast<void>(Grow(0));
+  if (opened_) static_cast<void>(Grow(0));
 }
 
-Status SpaceReserve::Grow(std::uint64_t bytes) {
-  const std::uint64_t wanted = std::max(bytes, minimum_.load(std::memory_order_relaxed));
+bool SpaceReserve::ReleaseSurplus(std::uint64_t keep) {
+  MutexLock lock(mu_);
+  const std::uint64_t before = size_;
+  Shrink(std::max(keep, TableBytes()));
+  return size_ < before;
+}
+
+bool SpaceReserve::CanAllocate(std::uint64_t bytes) {
+  MutexLock lock(mu_);
+  // Any error counts as a lack of space. The file that is then created instead reports the cause.
+  const bool allocated = Allocate(bytes).ok();
+  if (size_ > 0) Remove();
+  return allocated;
+}
+
+Status SpaceReserve::Grow(std::uint64_t bytes) { return Allocate(std::max(bytes, minimum())); }
+
+Status SpaceReserve::Allocate(std::uint64_t bytes) {
   // Grow the reserve file if it is too small. If another program has created a file with the same
   // name, leave that file alone and report success. Writes then continue without reserved disk
   // space.
-  if (size_ < wanted && (size_ > 0 || !IsForeignFile())) {
+  if (size_ < bytes && (size_ > 0 || !IsForeignFile())) {
     ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
                      fs_.Open(path_, size_ == 0 ? OpenMode::kReplace : OpenMode::kReadWrite));
-    if (Status allocated = file->Allocate(wanted); !allocated.ok()) {
+    if (Status allocated = file->Allocate(bytes); !allocated.ok()) {
       // The failed attempt to grow the file may have allocated all remaining disk space. Truncate
       // the file to free that space again.
       static_cast<void>(file->Truncate(size_));
       if (size_ == 0) Remove();
       return allocated;
     }
-    size_ = wanted;
+    size_ = bytes;
   }
   return OkStatus();
 }
@@ -116,7 +133,7 @@ void SpaceReserve::Trim() {
 // Shrinks the reserve file to `bytes`, but not below its minimum size. Errors are ignored, because
 // a file that is too large only wastes space.
 void SpaceReserve::Shrink(std::uint64_t bytes) {
-  const std::uint64_t least = std::max(bytes, minimum_.load(std::memory_order_relaxed));
+  const std::uint64_t least = std::max(bytes, minimum());
   if (size_ <= least) return;
   if (least == 0) return Remove();
   const auto file = fs_.Open(path_, OpenMode::kReadWrite);

@@ -57,11 +57,20 @@ class SpaceReserve {
   // Stops reserving space for the first `flushed` memtables, which have been flushed. The file
   // shrinks to the size that is still required, but not below `keep` bytes.
   void ReleaseTables(std::uint64_t flushed, std::uint64_t keep) EXCLUDES(mu_);
-  // Tries to create the reserve file again at its minimum size after GiveUp() has deleted it,
-  // before other files take the space. held() stays false until the write path calls Regain(),
-  // because only the write path knows how much space its WAL file needs.
+  // Tries to grow the reserve file to its minimum size, before other files take the space. After
+  // GiveUp(), held() stays false until the write path calls Regain(), because only the write path
+  // knows how much space its WAL file needs. Does nothing before Open(), so that merely opening a
+  // database never takes space.
   void Refill() EXCLUDES(mu_);
   void SetMinimum(std::uint64_t bytes) { minimum_.store(bytes, std::memory_order_relaxed); }
+  std::uint64_t minimum() const { return minimum_.load(std::memory_order_relaxed); }
+  // Shrinks the file to the size that is required, but not below `keep` bytes. Returns true if that
+  // freed any space.
+  bool ReleaseSurplus(std::uint64_t keep) EXCLUDES(mu_);
+  // Returns true if a file of `bytes` can be allocated, which this function tries with the reserve
+  // file. The free space that a file system reports would ignore quotas and the blocks that only
+  // root may use. REQUIRES: GiveUp() has just been called.
+  bool CanAllocate(std::uint64_t bytes) EXCLUDES(mu_);
 
   // Deletes the reserve file to free its disk space, and makes held() false. Returns true if a file
   // was deleted.
@@ -74,7 +83,9 @@ class SpaceReserve {
 
  private:
   bool IsForeignFile() const;
+  // Grows the file to at least `bytes`. Grow also observes the minimum size.
   Status Grow(std::uint64_t bytes) REQUIRES(mu_);
+  Status Allocate(std::uint64_t bytes) REQUIRES(mu_);
   void Shrink(std::uint64_t bytes) REQUIRES(mu_);
   void Remove() REQUIRES(mu_);
   std::uint64_t TableBytes() const REQUIRES(mu_);
@@ -84,6 +95,7 @@ class SpaceReserve {
   SharedAtomic<bool> held_{true};
   std::atomic<std::uint64_t> minimum_{0};
   Mutex mu_;
+  bool opened_ GUARDED_BY(mu_) = false;
   std::uint64_t size_ GUARDED_BY(mu_) = 0;  // the file size; 0 if there is no file
   // Maps the number of each unflushed memtable to the disk space that its flush may need, in bytes.
   std::map<std::uint64_t, std::uint64_t> tables_ GUARDED_BY(mu_);

@@ -15,7 +15,9 @@ namespace beachdb {
 
 BulkLoadWriter::BulkLoadWriter(EngineContext& context, Executor& executor, LsmTree& tree,
                                WritePath& write_path)
-    : database_(context.database), write_path_(write_path), tables_(context, executor, tree) {}
+    : database_(context.database),
+      write_path_(write_path),
+      tables_(context, executor, tree, write_path.reserve()) {}
 
 Status BulkLoadWriter::Add(std::string_view key, std::string_view value) {
   RETURN_IF_ERROR(status_);

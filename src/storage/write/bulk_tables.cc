@@ -46,8 +46,10 @@ struct BulkTables::Piece {
 // finds the queue empty and returns.
 class BulkTables::PieceBuilder {
  public:
-  PieceBuilder(EngineContext& context, Executor& executor, LsmTree& tree)
-      : executor_(executor),
+  PieceBuilder(EngineContext& context, Executor& executor, LsmTree& tree, ReserveManager& reserve)
+      : context_(context),
+        executor_(executor),
+        reserve_(reserve),
         output_(OutputOf(context, tree, stop_)),
         options_{.block_size = context.options.block_size,
                  .filter_bits_per_key = context.options.filter_bits_per_key,
@@ -158,10 +160,24 @@ class BulkTables::PieceBuilder {
   }
 
   Status Build(Piece& piece) {
-    return CatchOutOfMemory("a bulk load", [&]() -> Status {
-      ASSIGN_OR_RETURN(piece.files, BuildTables({piece.memory.data(), piece.used}));
-      return OkStatus();
+    return CatchOutOfMemory("a bulk load", [&] {
+      const SpaceGate::Inside inside = reserve_.EnterJob();
+      return reserve_.RetryUsingSurplus([&] { return BuildBesideReserve(piece); });
     });
+  }
+
+  Status BuildBesideReserve(Piece& piece) {
+    if (!context_.reserve.held()) return context_.reserve.GivenUp();
+    ASSIGN_OR_RETURN(std::vector<FileMetadata> files,
+                     BuildTables({piece.memory.data(), piece.used}));
+    if (!context_.reserve.held()) {
+      // The reserve was released meanwhile, so the tables may have taken its space.
+      NewFiles unwanted(context_);
+      for (const FileMetadata& file : files) unwanted.Add(file.number);
+      return context_.reserve.GivenUp();
+    }
+    piece.files = std::move(files);
+    return OkStatus();
   }
 
   Result<std::vector<FileMetadata>> BuildTables(std::string_view entries) {
@@ -179,7 +195,9 @@ class BulkTables::PieceBuilder {
     return writer.Finish();
   }
 
+  EngineContext& context_;
   Executor& executor_;
+  ReserveManager& reserve_;
   std::atomic<bool> stop_{false};
   OutputContext output_;
   const TableOptions options_;
@@ -203,11 +221,12 @@ BulkTables::Alive::~Alive() {
   context_.counters.bulk_loads.fetch_sub(1, std::memory_order_release);
 }
 
-BulkTables::BulkTables(EngineContext& context, Executor& executor, LsmTree& tree)
+BulkTables::BulkTables(EngineContext& context, Executor& executor, LsmTree& tree,
+                       ReserveManager& reserve)
     : alive_(context),
       executor_(executor),
       piece_bytes_(std::min(context.options.table_size, context.options.memory_budget / 8)),
-      builder_(std::make_shared<PieceBuilder>(context, executor, tree)),
+      builder_(std::make_shared<PieceBuilder>(context, executor, tree, reserve)),
       made_(context) {}
 
 BulkTables::~BulkTables() {

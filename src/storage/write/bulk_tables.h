@@ -8,7 +8,8 @@
 // Memory: up to five pieces exist at a time. Each has the size of a table, but at most an eighth of
 // the memory budget. This memory is not charged to the budget.
 // Errors: an error from the file system or the table builder is returned when the next piece is
-// full, or by Finish.
+// full, or by Finish. Once the disk reserve has been released, building a table fails with
+// kNoSpace.
 #pragma once
 
 #include <cstdint>
@@ -16,6 +17,7 @@
 #include <string_view>
 #include <vector>
 
+#include "background/reserve_manager.h"
 #include "beachdb/result.h"
 #include "io/executor.h"
 #include "manifest/file_metadata.h"
@@ -27,7 +29,7 @@ namespace beachdb {
 
 class BulkTables {
  public:
-  BulkTables(EngineContext& context, Executor& executor, LsmTree& tree);
+  BulkTables(EngineContext& context, Executor& executor, LsmTree& tree, ReserveManager& reserve);
   ~BulkTables();  // Removes the table files, unless they were added to the database.
   BulkTables(const BulkTables&) = delete;
   BulkTables& operator=(const BulkTables&) = delete;

@@ -297,12 +297,13 @@ void WritePath::InstallAllTables(const Group& group) {
 
 Status WritePath::InstallTables(std::vector<FileMetadata>& tables) {
   RETURN_IF_ERROR(health_.CheckWritable());
+  if (tables.empty()) return HoldReserveForTables(tables);  // See RestoreReserve.
   RETURN_IF_ERROR(AwaitRecovered(Background::RetryPolicy::kLastAttempt));
   if (NeedsFlush()) RETURN_IF_ERROR(SwitchMemTable("ingest"));
   RETURN_IF_ERROR(background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt));
   RETURN_IF_ERROR(health_.CheckWritable());
   // The tables may have taken the last free space. The caller removes them after an error.
-  RETURN_IF_ERROR(HoldReserveForDeletion());
+  RETURN_IF_ERROR(HoldReserveForTables(tables));
   Seqno seqno = last_seqno_;
   if (seqno + tables.size() > kMaxSeqno) {
     return Error(Code::kNotSupported, "the database has used up its sequence numbers");

@@ -29,8 +29,8 @@
 //   6. A memtable gets its WAL file with its first write. A database that is only read creates no
 //      WAL file, so it can be opened, read, flushed and closed on a full disk.
 //   7. Writes other than deletions are accepted only while enough disk space is preallocated (the
-//      reserve, see space_reserve.h) to flush all memtables on a full disk. The reserve is also
-//      at least as large as the active WAL file, up to the usual capacity of such a file.
+//      reserve, see space_reserve.h) to flush all memtables on a full disk. A WAL file is also
+//      created or extended only after the reserve has grown to its size, up to its usual capacity.
 //   8. A batch may carry an applied index, which is its position in the application's own log. If
 //      such a batch fails, the later batches of its group that carry an index fail too. Conflicts
 //      and invalid arguments do not count as failures for this rule.
@@ -55,6 +55,7 @@
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
 #include "wal/log_files.h"
+#include "write/deletion_space.h"
 #include "write/guard_check.h"
 #include "write/read_check.h"
 #include "write/write_queue.h"
@@ -91,6 +92,7 @@ class WritePath {
   //  - The memtable is full.
   //  - The memtable holds mostly tombstones.
   //  - Level 0 is about to be compacted, and the compaction should include the memtable's data.
+  // On a full disk, any deletions in the memtable are flushed.
   // This function never waits, and does nothing if another thread holds the commit lock.
   void FlushWhenIdle();
 
@@ -102,6 +104,10 @@ class WritePath {
   // Reserves the disk space for a deletion, before a bulk load writes tables that may fill the
   // disk.
   Status HoldReserveForLoad();
+  // Reserves emergency disk space again if it was released. Returns kNoSpace if the disk is still
+  // full, in which case no table may be written for a bulk load or an ingestion.
+  Status RestoreReserve();
+  ReserveManager& reserve() { return background_.reserve(); }
 
   ReadWatches& watches() { return watches_; }
   bool poisoned() const { return health_.poisoned(); }
@@ -167,14 +173,19 @@ class WritePath {
   Result<std::unique_ptr<LogWriter>> ReservedLog(std::uint64_t least);
   Result<std::unique_ptr<LogWriter>> LogForDeletions(std::uint64_t least);
   Status GiveLog(const Group& group, RoomFor whom);
+  // Tries to get the sealed memtables flushed with the reserved space. A lack of space is no error.
+  Status AwaitFlushesUsingReserve();
   // Grows the active WAL file so that the group's batches fit. Returns false if the caller must
   // first seal the active memtable (queue it for flushing) and switch to a new WAL file.
   Result<bool> GrowLog(const Group& group, RoomFor whom);
   // Returns true if the first small writes of this process may do without a disk reserve.
   bool CanWriteWithoutReserve() const;
   Status HoldReserve(std::uint64_t log_bytes);
-  // Reserves the disk space for the WAL file and the flush of one deletion.
-  Status HoldReserveForDeletion();
+  // Grows the reserve to the size that the database needs once `tables` have been added.
+  Status HoldReserveForTables(const std::vector<FileMetadata>& tables);
+  // Makes sure that the released reserve can take the group's deletions and their flush. For that,
+  // the function may seal the active memtable and free space (deletion_space.h).
+  Status CoverDeletions(const Group& group);
   // Reserves enough disk space to flush the active memtable once it has grown to `bytes`. Returns
   // false if the disk is too full for that, in which case the caller must seal the memtable first.
   Result<bool> CoverMemTable(std::uint64_t bytes);
@@ -182,8 +193,10 @@ class WritePath {
   // Reserves emergency disk space again after that space was released because the disk was full.
   // Until this function succeeds, the only writes that are accepted are deletions.
   Status RegainReserve();
+  Status RegainReserveFor(const Group& group);
   // Queues the active memtable for flushing if it holds tombstones and no other memtable is waiting
-  // to be flushed. On a full disk, this lets compactions see the deletions and free space.
+  // to be flushed. On a full disk, this lets compactions see the deletions and free space. Each
+  // table takes at least a disk block, so the function does this at most once per second.
   Status FlushDeletions();
   // Returns true if the active memtable holds writes, or if an append to its WAL file has failed.
   // After a failed append, a flush is needed so that recovery never replays that WAL file
@@ -241,6 +254,10 @@ class WritePath {
   // The memtable size, in bytes, for which flush space is reserved on disk. If the active memtable
   // grows beyond this size, more disk space must be reserved.
   std::uint64_t covered_bytes_ = 0;
+  // The memtable size, in bytes, up to which deletions may use the released reserve.
+  std::uint64_t deletions_covered_bytes_ = 0;
+  std::uint64_t flush_deletions_at_ = 0;  // in monotonic nanoseconds; see FlushDeletions
+  DeletionSpace deletion_space_{context_, tree_, background_};
   // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.
   std::uint64_t check_name_at_ = 0;
   std::vector<LogEntry> entries_;  // a reused buffer for AppendToLog

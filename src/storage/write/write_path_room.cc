@@ -9,6 +9,7 @@
 #include "base/round_up.h"
 #include "base/try.h"
 #include "format/file_header.h"
+#include "kv/batch_format.h"
 #include "tree/sizes.h"
 #include "write/write_path.h"
 
@@ -46,9 +47,42 @@ constexpr std::uint64_t kStallEventMin = 10'000'000;
 constexpr double kPaceMin = 1e6;
 constexpr double kPaceMax = 2e7;  // the longest delay of one commit group, in nanoseconds
 
-// Returns the disk space for the WAL file and the flush of a single deletion.
-std::uint64_t DeletionBytes(const Options& options) {
-  return LogFiles::kBytesMin + FlushBytes(options, 0);
+constexpr std::uint64_t kFlushDeletionsNanos = 1'000'000'000;
+// However little space is left, this many more bytes of deletions may join a memtable. Its table
+// takes a whole disk block anyway.
+constexpr std::uint64_t kTightDeletionStep = 2u << 10;
+
+bool HoldsDeletions(const MemTable& table) {
+  return table.tombstones() > 0 || table.range_tombstones() > 0;
+}
+
+// Returns true if `matches` is true for an operation of an accepted batch.
+template <typename Predicate>
+bool HasOperation(const Writer* writers, Predicate matches) {
+  for (const Writer* writer = writers; writer != nullptr; writer = writer->next) {
+    if (writer->count == 0) continue;
+    BatchReader reader(writer->batch);
+    for (BatchOp op; reader.Next(op);) {
+      if (matches(op)) return true;
+    }
+  }
+  return false;
+}
+
+bool HasOnlyDeletions(const Writer* writers) {
+  return !HasOperation(writers, [](const BatchOp& op) {
+    return op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange;
+  });
+}
+
+DeletionSpace::Scope DeletionScopeOf(const Writer* writers, const Version& version) {
+  const auto is_range = [](const BatchOp& op) { return op.kind == Kind::kDeleteRange; };
+  if (!HasOperation(writers, is_range)) return DeletionSpace::Scope::kKeys;
+  const auto frees_table = [&](const BatchOp& op) {
+    return is_range(op) && DeletionSpace::CoversTable(version, op.key, op.value);
+  };
+  return HasOperation(writers, frees_table) ? DeletionSpace::Scope::kTables
+                                            : DeletionSpace::Scope::kRanges;
 }
 
 }  // namespace
@@ -63,9 +97,11 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     RETURN_IF_ERROR(RunPendingSteps(group, whom, retry));
   if (group.batches == 0) return OkStatus();
   if (!context_.reserve.held() && whom == RoomFor::kAll) [[unlikely]]
-    RETURN_IF_ERROR(RegainReserve());
+    RETURN_IF_ERROR(RegainReserveFor(group));
   if (broken_log_ != nullptr) RETURN_IF_ERROR(ReplaceBrokenLog(retry));
   for (;;) {
+    if (whom == RoomFor::kDeletions) [[unlikely]]
+      RETURN_IF_ERROR(CoverDeletions(group));
     const MemTableRun& active = tree_.active();
     if (active.log == nullptr && logs_ != nullptr) RETURN_IF_ERROR(GiveLog(group, whom));
     const std::size_t used = active.table->BytesUsed();
@@ -159,11 +195,10 @@ Result<std::unique_ptr<LogWriter>> WritePath::ReservedLog(std::uint64_t least) {
   return log;
 }
 
-// Creates a WAL file for deletions on a full disk. The function first releases the reserved disk
-// space and waits for the immutable memtables to be flushed. The space was reserved for those
-// flushes, and each flush frees a WAL file. In addition, memtables are flushed in order, so the new
-// deletions cannot be flushed until the earlier flushes succeed.
-Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
+// Deletions on a full disk wait for the immutable memtables to be flushed. The space was reserved
+// for those flushes, and each flush frees a WAL file. In addition, memtables are flushed in order,
+// so the new deletions cannot be flushed until the earlier flushes succeed.
+Status WritePath::AwaitFlushesUsingReserve() {
   for (int attempt = 0; attempt < kFlushAttempts && tree_.waiting() > 0; ++attempt) {
     // Wait until running jobs have finished writing, because their output files may be taking the
     // free space, and then release the reserved disk space. WithReservedSpace does both, so the
@@ -173,6 +208,11 @@ Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t leas
         background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kNewAttempt);
     if (!flushed.ok() && flushed.error().code() != Code::kNoSpace) return flushed.error();
   }
+  return OkStatus();
+}
+
+Result<std::unique_ptr<LogWriter>> WritePath::LogForDeletions(std::uint64_t least) {
+  RETURN_IF_ERROR(AwaitFlushesUsingReserve());
   logs_->Expect(0);
   return background_.reserve().WithReservedSpace([&] { return logs_->Next(least); });
 }
@@ -258,6 +298,40 @@ Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
   return true;
 }
 
+Status WritePath::CoverDeletions(const Group& group) {
+  using Room = DeletionSpace::Room;
+  if (group.operations == 0) return OkStatus();
+  for (;;) {
+    const MemTableRun& active = tree_.active();
+    DeletionSpace::Need need{.memtable_bytes = active.table->BytesUsed() + group.bytes +
+                                               kTableBytesPerEntry * group.operations};
+    if (need.memtable_bytes <= deletions_covered_bytes_) return OkStatus();
+    need.scope = DeletionScopeOf(group.writers, *tree_.version());
+    const bool empty = active.table->empty();
+    if (logs_ != nullptr) {
+      RETURN_IF_ERROR(AwaitFlushesUsingReserve());
+      const std::uint64_t has = active.log != nullptr ? active.log->allocated() : 0;
+      const std::uint64_t least = LogWriter::CapacityFor(group.bytes, group.writer_count);
+      if (empty) need.log_bytes = std::max({least, LogFiles::kBytesMin, has}) - has;
+    }
+    const bool may_free = empty || logs_ == nullptr;
+    const Room room = may_free ? deletion_space_.Make(need) : deletion_space_.Find(need);
+    // Without a WAL, the deletions are already in the application's log and cannot be refused. If
+    // no space is left or flushes fail, a refusal would not save any space for better deletions.
+    const bool may_refuse = logs_ != nullptr && room != Room::kNone && tree_.waiting() == 0 &&
+                            need.scope != DeletionSpace::Scope::kTables;
+    if (may_refuse && !empty && room != Room::kAmple) {
+      RETURN_IF_ERROR(SwitchMemTable("low disk space"));
+      continue;
+    }
+    if (may_refuse && room == Room::kTooLittle) return deletion_space_.Refusal();
+    const bool tight = logs_ != nullptr && (room == Room::kTooLittle || room == Room::kBare);
+    deletions_covered_bytes_ =
+        need.memtable_bytes + (tight ? kTightDeletionStep : DeletionSpace::kStepBytes);
+    return OkStatus();
+  }
+}
+
 Status WritePath::HoldForMemTable(std::uint64_t bytes) {
   RETURN_IF_ERROR(context_.reserve.HoldTable(tree_.sealed(), FlushBytes(context_.options, bytes)));
   covered_bytes_ = bytes;
@@ -271,15 +345,37 @@ Status WritePath::HoldReserve(std::uint64_t log_bytes) {
   return context_.reserve.Hold(std::min(log_bytes, LogCapacity(context_.options)));
 }
 
-Status WritePath::HoldReserveForDeletion() {
+Status WritePath::HoldReserveForTables(const std::vector<FileMetadata>& tables) {
   if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
-  return context_.reserve.Hold(DeletionBytes(context_.options));
+  std::uint64_t total = SizeOf(tree_.version()->AllFiles());
+  std::uint64_t largest = reserve().largest_table();
+  for (const FileMetadata& table : tables) {
+    total += table.size;
+    largest = std::max(largest, table.size);
+  }
+  const std::uint64_t bytes =
+      std::max(kReserveBytesMin, MinimumReserve(total, largest, context_.options));
+  return reserve().RetryUsingSurplus([&] { return context_.reserve.Hold(bytes); });
 }
 
 Status WritePath::HoldReserveForLoad() {
-  // Only the holder of the commit lock may restore a freed reserve, which the load's commit does.
-  if (!context_.reserve.held()) return OkStatus();
-  return context_.reserve.Hold(DeletionBytes(context_.options));
+  RETURN_IF_ERROR(RestoreReserve());
+  return context_.reserve.Hold(kReserveBytesMin);
+}
+
+Status WritePath::RestoreReserve() {
+  // Only the holder of the commit lock may restore the reserve. An ingestion without tables takes
+  // that lock, and does nothing else.
+  return context_.reserve.held() ? OkStatus() : Ingest({});
+}
+
+Status WritePath::RegainReserveFor(const Group& group) {
+  // An attempt allocates the whole reserve. Deletions do not need it, so they try only once for
+  // each memtable.
+  if (!tree_.active().table->empty() && HasOnlyDeletions(group.writers)) {
+    return context_.reserve.GivenUp();
+  }
+  return RegainReserve();
 }
 
 Status WritePath::RegainReserve() {
@@ -293,13 +389,16 @@ Status WritePath::RegainReserve() {
   Status regained = background_.AwaitFlushed(tree_.sealed(), Background::RetryPolicy::kLastAttempt);
   if (regained.ok())
     regained = context_.reserve.Regain(std::min(bytes, LogCapacity(context_.options)));
+  if (regained.ok()) deletions_covered_bytes_ = 0;
   return std::move(regained).WithContext("the remaining disk space is reserved for deletions: ");
 }
 
 Status WritePath::FlushDeletions() {
-  const MemTable& table = *tree_.active().table;
-  const bool any = table.tombstones() > 0 || table.range_tombstones() > 0;
-  return any && tree_.waiting() == 0 ? SwitchMemTable("low disk space") : OkStatus();
+  if (!HoldsDeletions(*tree_.active().table) || tree_.waiting() > 0) return OkStatus();
+  const std::uint64_t now = context_.clock.MonotonicNanos();
+  if (now < flush_deletions_at_) return OkStatus();
+  flush_deletions_at_ = now + kFlushDeletionsNanos;
+  return SwitchMemTable("low disk space");
 }
 
 bool WritePath::NeedsFlush() const {
@@ -364,7 +463,7 @@ Status WritePath::SwitchMemTable(const char* reason, Background::RetryPolicy ret
   log_clean_ = true;
   tombstone_flush_due_.store(false, std::memory_order_relaxed);
   deleted_bytes_ = 0;
-  covered_bytes_ = 0;
+  covered_bytes_ = deletions_covered_bytes_ = 0;
   context_.deletion_debt.Forgive();
   context_.empty_ranges.ForgetUpTo(sealed_seqno_);
   tree_.Switch(last_seqno_, last_index_, NewMemTable(context_, memtable_bytes_),
@@ -383,6 +482,9 @@ void WritePath::FlushWhenIdle() {
   // This fails only if the database is read-only, which the next write will report.
   static_cast<void>(health_.Survive([&] {
     if (table.empty()) return OkStatus();
+    if (!context_.reserve.held() && HoldsDeletions(table) && tree_.waiting() == 0) {
+      return SwitchMemTable("low disk space");
+    }
     const bool full = table.BytesUsed() >= memtable_bytes_;
     const bool wanted =
         background_.WantsFlush() ||
