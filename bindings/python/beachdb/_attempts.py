@@ -17,8 +17,9 @@ _PRIORITY_WAIT_SECONDS = 0.1
 class Attempt:
     """One attempt of Database.attempts. It is a context manager that begins a transaction and returns it.
 
-    The end of the block commits the transaction. If the commit conflicts, the block ends without an exception, and
-    the loop continues with the next attempt. Any other exception rolls the transaction back and ends the loop.
+    The block must call the transaction's `commit` or `rollback`. If the commit conflicts, the rest of the block is
+    skipped, and the loop continues with the next attempt. Any other exception rolls the transaction back and ends
+    the loop.
     """
 
     def __init__(self, begin: Callable[[], Transaction], number: int, last: bool) -> None:
@@ -37,10 +38,15 @@ class Attempt:
     def __exit__(self, exception_type: type[BaseException] | None, exception: object, traceback: object) -> bool:
         if self._transaction is None:
             raise InvalidArgumentError("the attempt has not begun: use it in a `with` statement")
-        try:
-            self._transaction.__exit__(exception_type)
-        except ConflictError as conflict:
-            exception = conflict
+        # This method must not commit. It cannot tell whether `return` or `break` is leaving the block, and it cannot
+        # stop them, so the caller would continue after a conflict as if the commit had succeeded.
+        unfinished = not self._transaction._reader.ended()
+        self._transaction.rollback()
+        if unfinished and exception_type is None:
+            raise InvalidArgumentError(
+                "the block of the attempt ended without a commit, so nothing was written: call the transaction's "
+                "commit() or rollback() inside the block"
+            )
         # A ConflictError from any other write is not a reason to run the block again.
         self._retry = isinstance(exception, ConflictError) and self._transaction._reader.conflicted()
         if self._retry and self._last:
@@ -65,8 +71,8 @@ def attempts(begin: Callable[[], Transaction], priority: threading.Lock, max_att
                 # Python cannot raise this error in the caller, but prints it, so the loss is not silent.
                 if attempt._retry:
                     raise ConflictError(
-                        "the loop over attempts() was left after a conflict, so nothing was written: call commit() "
-                        "before `return` or `break`, or use transact()"
+                        "the loop over attempts() was left after a conflict, so nothing was written: move `return` "
+                        "or `break` into the `with` block, after commit(), or use transact()"
                     ) from None
                 raise
             if not attempt._retry:

@@ -206,9 +206,11 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
             for attempt in db.attempts():
                 with attempt as txn:
                     txn[b"total"] = txn[b"total"] + b"0"
+                    txn.commit()
 
-        The block must be safe to repeat. The last attempt raises ConflictError if it conflicts too. `return` and
-        `break` in the block would skip the retry, so call txn.commit() before them, or use `transact`.
+        The block must be safe to repeat, and raises InvalidArgumentError if it ends without txn.commit() or
+        txn.rollback(). A conflict skips the rest of the block, so `return` and `break` belong there, after the
+        commit. The last attempt raises ConflictError if it conflicts too.
         """
         begin = functools.partial(self.transaction, sync=sync)
         return attempts(begin, self._priority, unsigned("max_attempts", max_attempts, minimum=1))
@@ -222,7 +224,7 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         An exception from the function rolls the transaction back, and is not retried.
         """
         for attempt in self.attempts(max_attempts=max_attempts, sync=sync):
-            with attempt as transaction:
+            with attempt as transaction, transaction:  # The inner context commits, and the outer one retries.
                 result = function(transaction)
                 if isinstance(result, Coroutine):
                     result.close()

@@ -95,6 +95,7 @@ class RetryTest(DatabaseTest):
         for attempt in self.db.attempts():
             with attempt as txn:
                 self.increment(txn, conflict=attempt.number < 7)
+                txn.commit()
         self.assertEqual((attempt.number, self.db[b"n"]), (7, b"61"))
         self.assertRaises(beachdb.InvalidArgumentError, attempt.__enter__)
         self.assertFalse(self.db._priority.locked())
@@ -132,13 +133,27 @@ class RetryTest(DatabaseTest):
 
         self.assertEqual((run(), self.db[b"n"]), (11, b"11"))
 
+    def test_a_block_without_a_commit_raises_whether_or_not_it_would_conflict(self):
+        def run(conflict, leave):
+            for attempt in self.db.attempts():
+                with attempt as txn:
+                    txn[b"k"] = b"%d" % self.increment(txn, conflict)
+                    if leave:
+                        return
+
+        for conflict in False, True:
+            for leave in False, True:
+                self.assertRaisesRegex(beachdb.InvalidArgumentError, "without a commit", run, conflict, leave)
+        self.assertEqual((self.db, self.db.stats()["snapshots"]), ({b"n": b"20"}, 0))
+
     def test_leaving_the_loop_after_a_conflict_is_reported(self):
         reported = []
         with mock.patch("sys.unraisablehook", lambda details: reported.append(str(details.exc_value))):
             for attempt in self.db.attempts():
                 with attempt as txn:
                     self.increment(txn, conflict=True)
-                    break
+                    txn.commit()
+                break
         self.assertEqual(len(reported), 1)
         self.assertIn("nothing was written", reported[0])
 
@@ -177,6 +192,7 @@ class ConcurrencyTest(DatabaseTest):
                         txn.add(payer, -amount)
                         txn.add(payee, amount)
                         txn.keyspace(journal)[b"%d/%d" % (thread, number)] = b"%s %s %d" % (payer, payee, amount)
+                        txn.commit()
                 balances = accounts.transact(lambda txn: [int(value) for value in txn.values()])
                 self.assertEqual((sum(balances), min(balances) >= 0), (300, True))
 
