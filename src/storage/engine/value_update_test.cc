@@ -2,6 +2,7 @@
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -96,6 +97,30 @@ TEST_F(ValueUpdateTest, UpdatesSeeTheirGroupAndReachTheFeedAsPuts) {
   std::string changes;
   while (feed.Next().value()) changes.append(feed.changes().front().value).append(" ");
   EXPECT_EQ(changes, "11 11x z -4 ");
+}
+
+TEST_F(ValueUpdateTest, RepeatedAppendsToALargeValueAreSplitIntoGroups) {
+  Db db = Open();
+  const std::string large(1u << 20, 'x');
+  ASSERT_TRUE(db.Put("log", large).ok() && db.Put("m", "1").ok());
+  // The last group must notice that the first one has deleted the range of this scan.
+  Transaction txn = db.BeginTransaction();
+  txn.NewIterator({.prefix = "m"}).SeekToFirst();
+  ASSERT_TRUE(txn.Put("result", "").ok());
+  WriteBatch clear;
+  ASSERT_TRUE(clear.DeleteRange("lz", "n").ok());
+  std::vector<WriteRequest> requests(
+      22, WriteRequest{.kind = RequestKind::kAppend, .key = "log", .suffix = "y"});
+  requests.front() = {.batch = &clear};
+  requests.back() = {.kind = RequestKind::kCommit, .transaction = &txn};
+  const std::uint64_t groups = db.GetStats().commit_groups;
+  db.WriteMixed(requests);
+  EXPECT_EQ(db.GetStats().commit_groups, groups + 2);
+  for (std::size_t i = 1; i <= 20; ++i) {
+    EXPECT_EQ(requests[i].number, static_cast<std::int64_t>(large.size() + i));
+  }
+  EXPECT_EQ(CodeOf(requests.back().result), Code::kConflict);
+  EXPECT_TRUE(db.Get("log").value() == large + std::string(20, 'y'));
 }
 
 }  // namespace
