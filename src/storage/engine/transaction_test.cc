@@ -110,6 +110,10 @@ std::vector<Reading> Readings() {
     EXPECT_TRUE(txn.Put("d", "2").ok() && txn.DeleteRange("e", "g").ok());
     EXPECT_TRUE(txn.MultiGet({"d", "f"}).ok());
   };
+  const auto nested_scans = [](Transaction& txn) {
+    Scan("b", "h", "", "Fnnn")(txn);
+    Scan("c", "e", "", "Fn")(txn);
+  };
   return {
       {"get", [](Transaction& txn) { EXPECT_TRUE(txn.Get("d").ok() && txn.Get("e").ok()); }, "de"},
       {"add", [](Transaction& txn) { EXPECT_TRUE(txn.Add("f", 1).ok()); }, "f"},
@@ -124,6 +128,7 @@ std::vector<Reading> Readings() {
       {"empty range", Scan("c", "d", "", "L"), "c"},
       {"turns round", Scan("", "", "e", "Spp"), "bcdef"},
       {"two seeks", Scan("", "", "g", "FS"), "abgh"},
+      {"nested scans", nested_scans, "bcdefg"},
   };
 }
 
@@ -246,6 +251,12 @@ TEST_F(TransactionTest, ATransactionWithoutWritesNeverConflicts) {
   ASSERT_TRUE(db.Put("b", "2").ok());
   EXPECT_EQ(txn.Get("b").value(), "1");
   EXPECT_TRUE(txn.Commit().ok());
+}
+
+TEST_F(TransactionTest, ACommitWithoutWritesStoresItsAppliedIndex) {
+  Db db = Small();
+  EXPECT_TRUE(db.BeginTransaction().Commit({.applied_index = 7}).ok());
+  EXPECT_EQ(db.AppliedIndex(), 7u);
 }
 
 TEST_F(TransactionTest, CommitsOfOneGroupSeeEachOtherAndShareASync) {
