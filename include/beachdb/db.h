@@ -335,7 +335,8 @@ class Db {
 
   // Works like WriteMany, but each request may also be an Add, an Append or the commit of a
   // transaction. Each request sees the effects of the requests before it. An event loop can use
-  // this call to let all of its pending writes share one sync.
+  // this call to let its pending writes share one sync. Appends may split the call into several
+  // groups, after every 16 MiB of resulting values.
   void WriteMixed(std::span<WriteRequest> requests);
 
   // Atomically adds `delta` to the number that is stored in `key`, and returns the new number. A
