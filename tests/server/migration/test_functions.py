@@ -44,6 +44,16 @@ class FunctionTest(MigrationTest):
         for server in (self.beachd("copy"), remote):
             self.assertEqual(texts(server), texts(source))
 
+    def test_a_sorted_load_adds_libraries_to_a_directory_that_has_some(self) -> None:
+        for name, function in (("from", "f"), ("into", "g")):
+            server = self.beachd(name)
+            server("FUNCTION", "LOAD", library(function, function, 1))
+            server.kill()
+        self.beach("--db", "from", "export", "all.jsonl")
+        self.beach("--db", "into", "load", "all.jsonl", "--sorted")
+        server.start()
+        self.assertEqual([server("FCALL", function, 0) for function in ("f", "g")], [1, 1])
+
     def test_each_server_restores_the_dump_of_the_other(self) -> None:
         source, target = self.redis(), self.beachd()
         source("FUNCTION", "LOAD", library("a", "f", 1))

@@ -82,6 +82,21 @@ class NewSnapshotTest(MigrationTest):
             self.beach("--connect", target.socket, "follow", source.socket, "--finish", "--replace")
             self.assertEqual(contents(target), contents(source))
 
+    def test_replace_does_not_apply_to_a_redis_that_has_restarted_since(self) -> None:
+        source, target = self.redis("redis", "--repl-backlog-size", "16kb"), self.beachd()
+        source("SET", "early", 1)
+        proxy = self.enterContext(Proxy(source.socket))
+        self.beach("--connect", target.socket, "follow", proxy.socket, "--finish")
+        self.outrun_backlog(source)
+        proxy.on_reply = lambda data: b"large" not in data
+        follower = self.follow(proxy, target, "--replace")
+        wait_until("the follower has lost Redis twice", lambda: follower.output().count("trying again") > 1)
+        source.kill()
+        source.start()
+        wait_until("the follower decides", lambda: follower.process.poll() is not None or not target("DBSIZE"))
+        self.assertEqual(target("KEYS", "*"), [b"early"])
+        self.assertEqual(follower.process.returncode, 2)
+
     def test_a_redis_that_dies_during_a_snapshot_leaves_the_old_copy(self) -> None:
         source, target = self.redis("redis", "--repl-backlog-size", "16kb"), self.beachd()
         fill(source, self.random)
