@@ -8,9 +8,9 @@
 // survey checks them only against newer data.
 //
 // The bytes of a table include the separated values that it refers to. Rewriting the table marks
-// those values as dead, and a collection then frees their space. References state sizes before
-// compression. At rest, dead values are assumed to be incompressible and are compared with the
-// stored size, so that they cannot hide among values that compress well.
+// those values as dead, and a garbage collection then frees their space. References state sizes
+// before compression. At rest, dead values are assumed to be incompressible and are compared with
+// the stored size, so that they cannot hide among values that compress well.
 //
 // No table is selected until a sixteenth of all table bytes is dead, so a small delete never causes
 // a rewrite. Which kinds of dead bytes count depends on how recently the database was written to

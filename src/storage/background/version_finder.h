@@ -49,9 +49,10 @@ class VersionFinder {
   // `state`. `readable` lists the seqnos of the live snapshots, followed by the latest visible
   // seqno (SnapshotList::Readable). The caller must obtain `readable` after obtaining `state`.
   VersionFinder(ReadStateRef state, std::vector<Seqno> readable, int level, FileRef file);
-  // Creates a finder for a collection, on which only HasReference may be called. It puts the blocks
-  // that it reads into the free space of the block cache. The keys of each value table are usually
-  // spread over the whole database, so the next collection needs the same blocks.
+  // Creates a finder for a garbage collection, on which only HasReference may be called. It puts
+  // the blocks that it reads into the free space of the block cache. The keys of each value table
+  // are usually spread over the whole database, so the next garbage collection needs the same
+  // blocks.
   explicit VersionFinder(ReadStateRef state);
 
   // Returns true if a table holds a reference with exactly this key and seqno.

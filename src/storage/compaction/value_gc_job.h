@@ -1,5 +1,5 @@
-// Executes a collection, which copies the live values of neighbouring value tables into one new
-// value table. The new table takes over the origins of its inputs, so no reference changes.
+// Executes a garbage collection, which copies the live values of neighbouring value tables into one
+// new value table. The new table takes over the origins of its inputs, so no reference changes.
 #pragma once
 
 #include <cstdint>

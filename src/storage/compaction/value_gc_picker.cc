@@ -12,10 +12,10 @@ constexpr std::uint64_t kDeadValueBytesMin = 256u << 10;
 // A table is tiny if its live values fill less than 1/kTinyShare of table_size.
 constexpr std::uint64_t kTinyShare = 16;
 constexpr std::size_t kTinyRowMin = 8;
-// A collection holds a read buffer and a value for each input, so their number is limited.
+// A garbage collection holds a read buffer and a value for each input, so their number is limited.
 constexpr std::size_t kValueGcInputsMax = 32;
-// The debt of collections slows writes down to about the rate of the collector, but it must never
-// stop them. It is therefore capped well below WriteLimits::debt_stop.
+// The debt of garbage collections slows writes down to about the rate of value GC, but it must
+// never stop them. It is therefore capped well below WriteLimits::debt_stop.
 constexpr std::uint64_t kValueGcDebtMax = std::uint64_t{4} << 30;
 
 CompactionPlan ValueGcOf(const char* reason, double score) {
@@ -193,7 +193,7 @@ RangeStep PickValueGcInRange(const Version& version, const std::set<std::uint64_
 }
 
 // A third of the bytes is dead when there are half as many dead bytes as live ones. The estimate
-// assumes that the collector writes one live byte for each dead byte that it removes.
+// assumes that value GC writes one live byte for each dead byte that it removes.
 std::uint64_t ValueGcDebt(const Version& version) {
   const ValueTotals totals = ValueTotals::Of(version.values);
   const std::uint64_t excess =

@@ -32,7 +32,8 @@ enum class Tolerance : std::uint8_t {
   kThird,        // the normal case, which keeps write amplification low
   kTwoSevenths,  // for a pause between writes; the values then take 1.4 times their live size
   kSixteenth,    // for a database that receives no writes
-  // For a full disk. A sixteenth is tolerated, and the collection that writes least comes first.
+  // For a full disk. A sixteenth is tolerated, and the garbage collection that writes least comes
+  // first.
   kLacksSpace,
 };
 
@@ -72,8 +73,8 @@ std::vector<FileRef> ValueTablesAcrossBounds(const Version& version, const Value
 RangeStep PickValueGcInRange(const Version& version, const std::set<std::uint64_t>& busy,
                              const ValueGcRange& range);
 
-// Returns an estimate of the bytes that collections must write until only a third of the value
-// bytes are dead.
+// Returns an estimate of the bytes that garbage collections must write until only a third of the
+// value bytes are dead.
 std::uint64_t ValueGcDebt(const Version& version);
 
 }  // namespace beachdb
