@@ -16,6 +16,11 @@ std::set<std::uint64_t> UnionOf(std::set<std::uint64_t> tables,
   return tables;
 }
 
+bool HasAnyOf(const std::set<std::uint64_t>& tables, const std::vector<FileRef>& files) {
+  return std::any_of(files.begin(), files.end(),
+                     [&](const FileRef& file) { return tables.contains(file->number); });
+}
+
 }  // namespace
 
 // ---- state --------------------------------------------------------------------------------------
@@ -107,7 +112,13 @@ CompactionScheduler::Plan CompactionScheduler::PickLocked(const Tables& set_asid
   const bool may_wait = !plan || (lacks_space && plan->work == PlanWork::kMerge);
   // Dead values are uncovered before a garbage collection runs, so that it copies fewer of them.
   if (may_wait) {
-    if (Plan sparse = space_.PickRewrite(busy)) return sparse;
+    // A rewrite in level 0 would wait as long as a table of that level is set aside, and no new
+    // survey runs while a rewrite waits. Passing the whole level as busy cancels those rewrites.
+    Tables unavailable = busy;
+    if (HasAnyOf(set_aside, version->levels[0])) {
+      for (const FileRef& run : version->levels[0]) unavailable.insert(run->number);
+    }
+    if (Plan sparse = space_.PickRewrite(unavailable)) return sparse;
   }
   if (value_gc && (may_wait || (plan->work == PlanWork::kMerge &&
                                 value_gc->score > std::max(plan->score, 1.0)))) {

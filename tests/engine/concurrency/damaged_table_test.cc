@@ -255,5 +255,47 @@ TEST(DamagedTableTest, ATableThatBlocksLevel0IsReportedUntilItIsDeleted) {
   });
 }
 
+// Leaves level 0 one table short of a compaction. Its newest table is corrupt, and its oldest holds
+// only overwritten values. A deeper level holds the old keys.
+void CorruptTheNewestTableOfLevel0(Story& story) {
+  story.Open();
+  story.WriteOld(kLarge);
+  ASSERT_TRUE(story.db().CompactRange().ok());
+  for (int run = 0; run < 17; ++run) {
+    for (int i = 0; run < 2 && i < 15; ++i) {
+      const std::string key = "mid" + std::to_string(i);
+      ASSERT_TRUE(story.db().Put(key, std::string(kLarge, 'm'), kBuffered).ok());
+    }
+    if (run > 0) {
+      ASSERT_TRUE(story.db().Put("next", std::string(500, 'n'), kBuffered).ok());
+    }
+    ASSERT_TRUE(story.db().Flush().ok());
+  }
+  story.Corrupt({*LiveTables(story.db()).rbegin()}, 200);
+  story.Open();
+}
+
+void DeleteOld(Story& story, std::uint64_t begin, std::uint64_t end) {
+  for (std::uint64_t i = begin; i < end; ++i) {
+    ASSERT_TRUE(story.db().Delete(OldKey(i), kBuffered).ok());
+  }
+  ASSERT_TRUE(story.db().Flush().ok());
+}
+
+TEST(DamagedTableTest, DeletedValuesAreFreedBelowACorruptLevel0) {
+  for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+    SCOPED_TRACE(seed);
+    Story story(seed);
+    story.Run([&] {
+      CorruptTheNewestTableOfLevel0(story);
+      DeleteOld(story, 0, 1);
+      story.Sleep(5);
+      DeleteOld(story, 1, kOldKeys);
+      story.Sleep(60);
+      EXPECT_LE(story.db().GetValueStats().live_bytes, 30 * kLarge);
+    });
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::concurrency::damaged_table_test
