@@ -103,7 +103,8 @@ CompactionScheduler::Plan CompactionScheduler::PickLocked(const Tables& set_asid
   Plan plan = picker_.Pick(*version, avoided, engine.snapshots.OldestReadable(),
                            engine.read_debt.Asks(), space_.horizon());
   if (!set_aside.empty() && !(plan && plan->input_level == 0)) {
-    if (Plan above = picker_.PickAbove(*version, set_aside, busy_.numbers())) return above;
+    Plan above = picker_.PickAbove(*version, set_aside, busy_.numbers());
+    if (above && !HasAnyOf(yielding, above->inputs)) return above;
   }
   // On a full disk, prefer the jobs that free space to a merge, which would probably fail.
   const bool lacks_space = lacked_space_ || !engine.reserve.held();

@@ -58,6 +58,7 @@ class Story {
 
   Db& db() { return *db_; }
   Random& random() { return random_; }
+  FaultFileSystem& fs() { return fs_; }
   void Sleep(std::uint64_t seconds) { world_.clock().SleepNanos(seconds * kSecond); }
   void Open() {
     db_.reset();
@@ -295,6 +296,22 @@ TEST(DamagedTableTest, DeletedValuesAreFreedBelowACorruptLevel0) {
       EXPECT_LE(story.db().GetValueStats().live_bytes, 30 * kLarge);
     });
   }
+}
+
+TEST(DamagedTableTest, AMergeAboveACorruptTableYieldsIfItLacksSpace) {
+  Story story(1);
+  story.Run([&] {
+    CorruptTheNewestTableOfLevel0(story);
+    // No table of these three is as large as the other two, so only all of them can be merged.
+    DeleteOld(story, 0, 30);
+    DeleteOld(story, 30, 70);
+    story.Sleep(5);
+    story.fs().Inject({.ops = {FileOp::kSync}, .name = ".sst", .skip = 1, .code = Code::kNoSpace});
+    DeleteOld(story, 70, kOldKeys);
+    story.Sleep(30);
+    EXPECT_LE(story.db().GetValueStats().live_bytes, 30 * kLarge);
+    story.fs().Heal();
+  });
 }
 
 }  // namespace
