@@ -314,5 +314,20 @@ TEST(DamagedTableTest, AMergeAboveACorruptTableYieldsIfItLacksSpace) {
   });
 }
 
+TEST(DamagedTableTest, AStoppedWriterGetsTheErrorIfNoTableCanBeRead) {
+  Story story(1);
+  story.Run([&] {
+    story.Open();
+    story.fs().Inject({.ops = {FileOp::kRead}, .name = ".sst"});
+    Status put;
+    for (int run = 0; run < 200 && put.ok(); ++run) {
+      put = story.db().Put(OldKey(0), std::string(100, 'o'), kBuffered);
+      ASSERT_TRUE(story.db().Flush().ok());
+    }
+    EXPECT_FALSE(put.ok());
+    story.fs().Heal();
+  });
+}
+
 }  // namespace
 }  // namespace beachdb::concurrency::damaged_table_test
