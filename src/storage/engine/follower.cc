@@ -72,7 +72,11 @@ Status Follower::ListLogTails() {
     if (!parsed || parsed->type != FileType::kLog || parsed->number < lowest) continue;
     const std::uint64_t number = parsed->number;
     listed.insert(number);
-    if (logs_.contains(number)) continue;
+    // A file without records is opened again. The writer may have removed it, and then have used
+    // its number again after a restart that found no space for a new manifest.
+    const auto known = logs_.find(number);
+    if (known != logs_.end() && known->second.offset() > kLogDataStart) continue;
+    logs_.erase(number);
     const std::string path = JoinPath(context_.directory, name);
     auto file = context_.fs.Open(path, OpenMode::kRead);
     if (file.ok()) {

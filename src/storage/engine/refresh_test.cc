@@ -277,6 +277,25 @@ TEST_F(RefreshTest, ANewLogIsFoundEvenIfTheDirectoryKeepsItsChangeTime) {
   EXPECT_EQ(PrefixIn(*reader_), 1u);
 }
 
+TEST_F(RefreshTest, AnUnusedLogIsFoundAgainIfItIsReplacedUnderItsName) {
+  OpenWriter();
+  OpenReader();
+  PutInOrder(1, {});
+  const std::string log = LogPath();
+  const std::string with_record = disk_.Contents(log);
+  const auto replace_log = [&](std::string_view bytes) {
+    Must(disk_.RemoveFile(log));
+    Must(disk_.Open(log, OpenMode::kCreate, IoMode::kBuffered));
+    if (!bytes.empty()) disk_.SetContents(log, bytes);
+  };
+  replace_log("");
+  Must(reader_->Refresh());
+  EXPECT_EQ(PrefixIn(*reader_), 0u);
+  replace_log(with_record);
+  Must(reader_->Refresh());
+  EXPECT_EQ(PrefixIn(*reader_), 1u);
+}
+
 TEST_F(RefreshTest, AFailedRefreshLeavesTheOldStateAndCanBeRepeated) {
   OpenWriter();
   OpenReader();
