@@ -379,6 +379,23 @@ TEST_F(RefreshTest, ADamagedRecordIsReportedAndNotSkipped) {
   EXPECT_EQ(PrefixIn(*reader_), 5u);
 }
 
+TEST_F(RefreshTest, TheLogIsFollowedAgainAfterItsDamageHasPassed) {
+  OpenWriter();
+  PutInOrder(2, {});
+  OpenReader();
+  Settle();
+  PutInOrder(3, {});
+  const std::size_t at = disk_.Contents(LogPath()).find(ValueInOrder(3));
+  const auto log = Must(disk_.Open(LogPath(), OpenMode::kReadWrite, IoMode::kBuffered));
+  Must(log->WriteAt(at, std::string(1, '\0')));
+  EXPECT_FALSE(reader_->Refresh().ok());
+  Must(log->WriteAt(at, ValueInOrder(3)));
+  Must(reader_->Refresh());
+  PutInOrder(1, {});
+  Must(reader_->Refresh());
+  EXPECT_EQ(PrefixIn(*reader_), 6u);
+}
+
 TEST_F(RefreshTest, WithoutAWalItFollowsTheFlushes) {
   OpenWriter(LogOwner::kCaller);
   OpenReader();
