@@ -43,10 +43,16 @@ void Background::NoteReleased(Seqno snapshot) {
 
 void Background::NoteShape() {
   EngineContext& engine = jobs_.engine;
-  const VersionRef version = jobs_.tree.version();
-  level0_runs_.store(static_cast<int>(version->levels[0].size()), std::memory_order_relaxed);
-  const LevelShape shape = ShapeOf(*version, jobs_.limits);
-  debt_bytes_.store(shape.debt_bytes, std::memory_order_relaxed);
+  VersionRef version;
+  LevelShape shape;
+  // Another job may store the backlog of a newer version meanwhile. An older backlog must not
+  // remain, because it could stop writes although no compaction is due.
+  while (version != jobs_.tree.version()) {
+    version = jobs_.tree.version();
+    level0_runs_.store(static_cast<int>(version->levels[0].size()), std::memory_order_relaxed);
+    shape = ShapeOf(*version, jobs_.limits);
+    debt_bytes_.store(shape.debt_bytes, std::memory_order_relaxed);
+  }
   jobs_.reserve.Resize(*version);
   const Compression base = CompressionAt(shape.base_level, *version, engine.options);
   engine.read_debt.SetPrices(
