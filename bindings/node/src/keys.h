@@ -5,8 +5,10 @@
 // preserves the order, because the keys that have only zero bytes sort before all other keys.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/options.h"
 #include "js.h"
@@ -28,6 +30,12 @@ inline std::string StoredKey(const Js& js, napi_value key) {
   std::string stored = js.ToBytes(key);
   if (HasOnlyZeros(stored)) stored.push_back('\0');
   return stored;
+}
+
+inline std::vector<std::string> StoredKeys(const Js& js, napi_value array) {
+  std::vector<std::string> keys(js.Length(array));
+  for (std::uint32_t i = 0; i < keys.size(); ++i) keys[i] = StoredKey(js, js.Element(array, i));
+  return keys;
 }
 
 // Returns the key that JavaScript sees for a stored key, which is never empty.

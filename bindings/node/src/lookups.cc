@@ -34,16 +34,25 @@ struct LookupRequest {
 
   // Returns false if any of the keys needs the disk.
   bool TryInMemory(const Db& db, std::span<KeyLookup> lookups) const {
-    db.LookupBounded(lookups,
-                     {.snapshot = snapshot.get(), .fill_cache = fill_cache, .memory_only = true},
-                     kInlineLoadBytesMax, /*now_ms=*/0);
+    const LookupOptions options{
+        .snapshot = snapshot.get(), .fill_cache = fill_cache, .memory_only = true};
+    if (wanted == Wanted::kExpiry) {
+      db.LookupKeys(lookups, options, kInlineLoadBytesMax);
+    } else {
+      db.LookupBounded(lookups, options, kInlineLoadBytesMax, /*now_ms=*/0);
+    }
     return std::ranges::none_of(lookups, [](const KeyLookup& lookup) {
       return !lookup.status.ok() && lookup.status.error().code() == Code::kBusy;
     });
   }
 
   void WaitForDisk(const Db& db, std::span<KeyLookup> lookups) const {
-    db.LookupMany(lookups, {.snapshot = snapshot.get(), .fill_cache = fill_cache});
+    const LookupOptions options{.snapshot = snapshot.get(), .fill_cache = fill_cache};
+    if (wanted == Wanted::kExpiry) {
+      db.LookupKeys(lookups, options);
+    } else {
+      db.LookupMany(lookups, options);
+    }
   }
 
   napi_value Answer(const Js& js, const KeyLookup& lookup) const {
@@ -112,8 +121,7 @@ napi_value GetSync(const Js& js, const Arguments& args) {
 }
 
 napi_value GetMany(const Js& js, const Arguments& args) {
-  std::vector<std::string> keys(js.Length(args[1]));
-  for (std::uint32_t i = 0; i < keys.size(); ++i) keys[i] = StoredKey(js, js.Element(args[1], i));
+  std::vector<std::string> keys = StoredKeys(js, args[1]);
   const std::shared_ptr<Store> store = FindStore(js, args);
   const LookupRequest request(js, args, *store);
   if (keys.size() <= kInlineKeysMax) {
