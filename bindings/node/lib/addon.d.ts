@@ -6,8 +6,8 @@ export type Bytes = string | ArrayBufferView;
 export type Item = string | Buffer;
 /** A result, or a promise if the call had to go to the thread pool. */
 export type Eventually<T> = T | Promise<T>;
-/** The index and the error of each failed batch in turn, or undefined if none has failed. */
-export type WriteErrors = (number | Error)[] | undefined;
+/** The index and the outcome of each write that has an error or a result (see write_group.h). */
+export type WriteOutcomes = (number | bigint | Error)[] | undefined;
 export type Report = Promise<[json: string, text: string]>;
 
 export interface Bounds {
@@ -31,6 +31,7 @@ export interface Addon {
   /** Opens a database in memory if `directory` is empty. */
   open(directory: string, options: object, readOnly: boolean): Promise<number>;
   close(db: number): Promise<void>;
+  refresh(db: number): Promise<void>;
   openSnapshot(db: number): number;
   closeSnapshot(db: number, snapshot: number): void;
 
@@ -46,6 +47,7 @@ export interface Addon {
     fillCache: boolean,
     keyFormat: number,
     valueFormat: number,
+    transaction?: number,
   ): number;
   readCursor(db: number, cursor: number, count: number): Eventually<[ended: boolean, ...Item[]]>;
   seekCursor(db: number, cursor: number, target: Bytes): void;
@@ -57,7 +59,8 @@ export interface Addon {
     length: number,
     synced: boolean,
     snapshots: number[] | undefined,
-  ): Eventually<WriteErrors>;
+    transactions: number[] | undefined,
+  ): Eventually<WriteOutcomes>;
   clear(
     db: number,
     bounds: Bounds,
@@ -66,6 +69,28 @@ export interface Addon {
     limit: number,
     sync: boolean,
   ): Promise<void>;
+
+  openTransaction(db: number): number;
+  getInTransaction(
+    db: number,
+    transaction: number,
+    keys: Bytes[],
+    format: number,
+  ): Promise<(Item | true | undefined)[]>;
+  writeInTransaction(
+    db: number,
+    transaction: number,
+    operations: Buffer,
+    length: number,
+  ): Promise<bigint> | undefined;
+  clearInTransaction(
+    db: number,
+    transaction: number,
+    bounds: Bounds,
+    reverse: boolean,
+    limit: number,
+  ): Promise<void>;
+  closeTransaction(db: number, transaction: number): void;
 
   setChangeRetention(db: number, bytes: number): Promise<void>;
   changePosition(db: number, snapshot: number): Promise<string>;
@@ -76,12 +101,13 @@ export interface Addon {
     feed: number,
     keyFormat: number,
     valueFormat: number,
-  ): Promise<[position: string, ...(Item | number)[]][]>;
+  ): Promise<[slowestStepMs: number, ...[position: string, ...(Item | number)[]][]]>;
   closeFeed(db: number, feed: number): void;
   changeStats(db: number): Report;
 
   estimateRange(db: number, bounds: Bounds): Promise<[bytes: number, keys: number]>;
   stats(db: number): Report;
+  valueStats(db: number): Report;
   explain(db: number, key: Bytes, snapshot: number): Report;
   explainScan(
     db: number,

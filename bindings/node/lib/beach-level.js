@@ -2,15 +2,25 @@
 // the methods.
 "use strict";
 
-const { readChanges } = require("./changes.js");
-const { checkInteger, checkPath, codedError, invalidArgument } = require("./errors.js");
+const { followChanges } = require("./changes.js");
+const {
+  checkInteger,
+  checkPath,
+  checkSublevel,
+  codedError,
+  invalidArgument,
+} = require("./errors.js");
 const { Level } = require("./level.js");
-const { Format, addon, copyOf } = require("./native.js");
+const { Format, addon, copyOf, endOfPrefix } = require("./native.js");
 const { Condition, Kind } = require("./operations.js");
 const { pace } = require("./pacing.js");
 const { Snapshot } = require("./snapshot.js");
+const { requireOpen, whenOpen } = require("./status.js");
+const { additionalMethodsOf } = require("./sublevel.js");
+const { transact } = require("./transaction.js");
 
 /** @import { Bounds, Bytes, Report } from "./addon.js" */
+/** @import { Operations, Options } from "./operations.js" */
 /** @import * as Api from "../types/index.js" */
 
 /** @typedef {Api.KeyOptions<unknown>} KeyOptions */
@@ -19,13 +29,22 @@ const { Snapshot } = require("./snapshot.js");
 const IN_MEMORY = Symbol("in memory");
 
 /**
+ * Returns `fields`, with a toString() that returns `text`.
+ * @param {object} fields
+ * @param {string} text
+ */
+function printable(fields, text) {
+  return Object.defineProperty(fields, "toString", { value: () => text });
+}
+
+/**
  * Returns the fields of a report, in an object whose toString() returns the report as text.
  * @param {Report} report
  * @returns {Promise<unknown>}
  */
 async function parseReport(report) {
   const [json, text] = await report;
-  return Object.defineProperty(JSON.parse(json), "toString", { value: () => text });
+  return printable(JSON.parse(json), text);
 }
 
 class BeachLevel extends Level {
@@ -35,9 +54,7 @@ class BeachLevel extends Level {
    */
   constructor(location, options) {
     const directory = location === IN_MEMORY ? null : checkPath("location", location);
-    const names = Object.getOwnPropertyNames(BeachLevel.prototype);
-    const methods = names.filter((name) => name !== "constructor");
-    super(directory, methods, options);
+    super(directory, additionalMethodsOf(BeachLevel), options);
   }
 
   /** @param {Api.DatabaseOptions<unknown, unknown>} [options] */
@@ -81,6 +98,45 @@ class BeachLevel extends Level {
 
   /**
    * @param {unknown} key
+   * @param {unknown} [delta]
+   * @param {KeyOptions & Options} [options]
+   */
+  add(key, delta = 1, options = {}) {
+    const convert = typeof delta === "bigint" ? BigInt : Number;
+    return this.#update("add", key, options, convert, (operations, encodedKey) => {
+      operations.addToNumber(encodedKey, delta);
+    });
+  }
+
+  /**
+   * @param {unknown} key
+   * @param {unknown} suffix
+   * @param {Api.EntryOptions<unknown, unknown> & Options} [options]
+   */
+  append(key, suffix, options = {}) {
+    return this.#update("append", key, options, Number, (operations, encodedKey) => {
+      if (suffix === undefined || suffix === null) {
+        throw codedError("LEVEL_INVALID_VALUE", "Value cannot be null or undefined");
+      }
+      const encoding = encodingsOf(this, options.sublevel).valueEncoding(options.valueEncoding);
+      operations.appendToValue(encodedKey, encoding.encode(suffix));
+    });
+  }
+
+  /**
+   * @param {(transaction: unknown) => unknown} callback
+   * @param {Api.TransactionOptions & KeyOptions} [options]
+   */
+  transaction(callback, options = {}) {
+    return this.#whenOpen(() => transact(this, callback, options));
+  }
+
+  refresh() {
+    return this.#whenOpen(addon.refresh);
+  }
+
+  /**
+   * @param {unknown} key
    * @param {KeyOptions & Api.SnapshotOption} [options]
    */
   async getExpiry(key, options = {}) {
@@ -108,7 +164,11 @@ class BeachLevel extends Level {
   }
 
   stats() {
-    return this.#whenOpen((db) => parseReport(addon.stats(db)));
+    return this.#whenOpen(async (db) => {
+      const reports = [addon.stats(db), addon.valueStats(db)].map(parseReport);
+      const [stats, values] = (await Promise.all(reports)).map((report) => Object(report));
+      return printable({ ...stats, values }, `${stats}${values}`);
+    });
   }
 
   /**
@@ -194,20 +254,42 @@ class BeachLevel extends Level {
    * @param {string} after
    * @param {Api.ChangeOptions<unknown, unknown>} [options]
    */
-  async *changes(after, { keyEncoding, valueEncoding, signal } = {}) {
-    if (typeof after !== "string") throw invalidArgument("after", "a position", after);
-    if (signal !== undefined && !(signal instanceof AbortSignal)) {
-      throw invalidArgument("signal", "an AbortSignal", signal);
-    }
-    if (this.status === "opening") await this.deferAsync(async () => {}, { signal });
-    this.#requireOpen();
-    const keys = encodingsOf(this).keyEncoding(keyEncoding);
-    const values = encodingsOf(this).valueEncoding(valueEncoding);
-    yield* readChanges({ level: this, ...this._opened }, after, { keys, values, signal });
+  changes(after, options) {
+    return followChanges(this, this, after, options);
   }
 
-  #requireOpen() {
-    if (this.status !== "open") throw codedError("LEVEL_DATABASE_NOT_OPEN", "Database is not open");
+  /**
+   * Performs an add or an append. Like abstract-level, it emits the event on the sublevel with the
+   * caller's key, and on each ancestor with the encoded key that the ancestor sees.
+   * @param {"add" | "append"} event
+   * @param {unknown} key
+   * @param {KeyOptions & Options} options
+   * @param {(result: bigint) => number | bigint} convert
+   * @param {(operations: Operations, encodedKey: Bytes) => void} encode
+   * @returns {Promise<number | bigint>}
+   */
+  async #update(event, key, options, convert, encode) {
+    if (this.status === "opening") {
+      return this.deferAsync(() => this.#update(event, key, options, convert, encode));
+    }
+    requireOpen(this);
+    for (const name of /** @type {const} */ (["conditions", "ttl", "expiresAt"])) {
+      if (options[name] === undefined) continue;
+      const message = `${event}() does not take the option ${name}: use a transaction`;
+      throw codedError("BEACHDB_INVALID_ARGUMENT", message);
+    }
+    const encodedKey = this.#encodeKey(key, options);
+    const write = this._writerOf(options).write(options, (batch) => encode(batch, encodedKey));
+    const result = convert(await write);
+    let level = encodingsOf(this, options.sublevel);
+    level.emit(event, key, result);
+    if (level.parent === null) return result;
+    const encoding = level.keyEncoding(options.keyEncoding);
+    for (let seen = encoding.encode(key); level.parent !== null; level = level.parent) {
+      seen = level.prefixKey(seen, encoding.format, true);
+      level.parent.emit(event, seen, result);
+    }
+    return result;
   }
 
   /**
@@ -216,10 +298,8 @@ class BeachLevel extends Level {
    * @param {(db: number) => T | Promise<T>} operation
    * @returns {Promise<T>}
    */
-  async #whenOpen(operation) {
-    if (this.status === "opening") return this.deferAsync(() => this.#whenOpen(operation));
-    this.#requireOpen();
-    return operation(this._opened.db);
+  #whenOpen(operation) {
+    return whenOpen(this, () => operation(this._opened.db));
   }
 
   /**
@@ -259,11 +339,9 @@ class BeachLevel extends Level {
     /** @type {Bounds} */
     const bounds = {};
     if (options.sublevel !== undefined) {
-      // The keys of a sublevel start with its prefix, which ends in an ASCII separator.
       const { prefix } = options.sublevel;
       if (options.gt === undefined) bounds.gte = prefix;
-      bounds.lt =
-        prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+      bounds.lt = endOfPrefix(prefix);
     }
     for (const name of /** @type {const} */ (["gt", "gte", "lt", "lte"])) {
       if (options[name] !== undefined) bounds[name] = this.#encodeKey(options[name], options);
@@ -273,11 +351,13 @@ class BeachLevel extends Level {
 }
 
 /**
- * The methods that encode keys and values, without the overloads that abstract-level declares.
+ * The members of a level that this file uses, without the overloads that abstract-level declares.
  * @typedef {object} Encodings
  * @property {(name: unknown) => Encoding} keyEncoding
  * @property {(name: unknown) => Encoding} valueEncoding
  * @property {(key: Bytes, format: string, local: boolean) => Bytes} prefixKey
+ * @property {(event: string, ...args: unknown[]) => void} emit
+ * @property {Encodings | null} parent
  * @typedef {import("./changes.js").Decoder & { encode: (data: unknown) => Bytes }} Encoding
  */
 
@@ -288,10 +368,9 @@ class BeachLevel extends Level {
  * @returns {Encodings}
  */
 function encodingsOf(level, sublevel) {
-  if (sublevel !== undefined && sublevel?.db !== level) {
-    throw invalidArgument("sublevel", "a sublevel of this database", sublevel);
-  }
-  return /** @type {Encodings} */ (/** @type {unknown} */ (sublevel ?? level));
+  return /** @type {Encodings} */ (
+    /** @type {unknown} */ (checkSublevel(level, sublevel) ?? level)
+  );
 }
 
 module.exports = { BeachLevel };

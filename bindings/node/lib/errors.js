@@ -69,4 +69,24 @@ function checkPath(name, value) {
   throw invalidArgument(name, "a path", value);
 }
 
-module.exports = { abortError, checkBoolean, checkInteger, checkPath, codedError, invalidArgument };
+/**
+ * Returns `sublevel` if it is undefined or belongs to the database `root`, and throws otherwise.
+ * @template {{ db: unknown } | undefined} T
+ * @param {object} root
+ * @param {T} sublevel
+ * @returns {T}
+ */
+function checkSublevel(root, sublevel) {
+  if (sublevel === undefined || sublevel?.db === root) return sublevel;
+  throw invalidArgument("sublevel", "a sublevel of this database", sublevel);
+}
+
+module.exports = {
+  abortError,
+  checkBoolean,
+  checkInteger,
+  checkPath,
+  checkSublevel,
+  codedError,
+  invalidArgument,
+};

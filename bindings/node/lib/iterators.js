@@ -2,12 +2,13 @@
 "use strict";
 
 const { AbstractIterator, AbstractKeyIterator, AbstractValueIterator } = require("abstract-level");
+const { Attempt } = require("./attempt.js");
 const { abortError } = require("./errors.js");
-const { Format, addon, formatOf, fromAddon } = require("./native.js");
+const { Format, addon, copyOfBounds, formatOf, fromAddon } = require("./native.js");
 const { pace } = require("./pacing.js");
 const { Snapshot } = require("./snapshot.js");
 
-/** @import { Bounds, Bytes, Item } from "./addon.js" */
+/** @import { Bounds, Bytes, Eventually, Item } from "./addon.js" */
 
 /**
  * @typedef {object} ScanOptions
@@ -19,7 +20,16 @@ const { Snapshot } = require("./snapshot.js");
  * @property {boolean} [values]
  * @property {boolean} [fillCache]
  * @property {unknown} [snapshot]
+ * @property {unknown} [transaction]
  * @property {AbortSignal | null} [signal]
+ */
+
+/**
+ * @typedef {{ reverse: boolean, fillCache: boolean, keyFormat: number, valueFormat: number }} CursorOptions
+ * @typedef {object} Cursor
+ * @property {(count: number) => Eventually<[ended: boolean, ...Item[]]>} read
+ * @property {(target: Bytes) => void} seek
+ * @property {() => Eventually<void>} close
  */
 
 // Many scans need only the first entry, so next() starts with a small chunk and then grows it.
@@ -28,13 +38,48 @@ const CHUNK_GROWTH = 8;
 const LARGEST_CHUNK = 1000;
 
 /**
+ * Opens the cursor of an iterator.
+ * @param {number} db
+ * @param {ScanOptions & Bounds} options
+ * @param {number} keyFormat
+ * @param {number} valueFormat
+ * @returns {Cursor}
+ */
+function openCursor(db, options, keyFormat, valueFormat) {
+  const { reverse, transaction } = options;
+  const fillCache = options.fillCache !== false;
+  if (transaction instanceof Attempt) {
+    return transaction.openCursor(copyOfBounds(options), {
+      reverse,
+      fillCache,
+      keyFormat,
+      valueFormat,
+    });
+  }
+  const snapshot = Snapshot.numberOf(options.snapshot, db);
+  const cursor = addon.openCursor(
+    db,
+    options,
+    snapshot,
+    reverse,
+    fillCache,
+    keyFormat,
+    valueFormat,
+  );
+  return {
+    read: (count) => addon.readCursor(db, cursor, count),
+    seek: (target) => addon.seekCursor(db, cursor, target),
+    close: () => addon.closeCursor(db, cursor),
+  };
+}
+
+/**
  * Returns an iterator class.
  * @param {new (level: any, options: any) => { count: number, limit: number }} Base
  * @param {"entries" | "keys" | "values"} kind
  */
 function iteratorClass(Base, kind) {
   return class extends Base {
-    #db;
     #cursor;
     #keyFormat;
     #valueFormat;
@@ -59,17 +104,8 @@ function iteratorClass(Base, kind) {
       const keyFormat = keys ? formatOf(options.keyEncoding) : Format.none;
       const valueFormat = values ? formatOf(options.valueEncoding) : Format.none;
       // The base class attaches itself to the database, so the calls that can throw come first.
-      const cursor = addon.openCursor(
-        db,
-        options,
-        Snapshot.numberOf(options.snapshot, db),
-        options.reverse,
-        options.fillCache !== false,
-        keyFormat,
-        valueFormat,
-      );
+      const cursor = openCursor(db, options, keyFormat, valueFormat);
       super(level, options);
-      this.#db = db;
       this.#cursor = cursor;
       this.#keyFormat = keyFormat;
       this.#valueFormat = valueFormat;
@@ -91,15 +127,15 @@ function iteratorClass(Base, kind) {
 
     /** @param {Bytes} target */
     _seek(target) {
-      addon.seekCursor(this.#db, this.#cursor, target);
+      this.#cursor.seek(target);
       this.#chunk = [false];
       this.#position = 1;
       this.#chunkSize = FIRST_CHUNK;
     }
 
     async _close() {
-      addon.closeCursor(this.#db, this.#cursor);
       this.#chunk = [true];
+      return this.#cursor.close();
     }
 
     async #readNext() {
@@ -116,7 +152,7 @@ function iteratorClass(Base, kind) {
      */
     async #read(size) {
       if (this.#chunk[0]) return;
-      this.#chunk = await addon.readCursor(this.#db, this.#cursor, Math.min(size, LARGEST_CHUNK));
+      this.#chunk = await this.#cursor.read(Math.min(size, LARGEST_CHUNK));
       this.#position = 1;
       const pause = pace(2 + this.#chunk.length / 8);
       if (pause !== undefined) await pause;

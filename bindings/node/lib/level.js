@@ -3,20 +3,43 @@
 "use strict";
 
 const { AbstractLevel } = require("abstract-level");
-const { ChainedBatch } = require("./chained-batch.js");
+const { Attempt, StagedWrite } = require("./attempt.js");
+const { ChainedBatch, hasOnlyConditions } = require("./chained-batch.js");
 const { checkBoolean, codedError } = require("./errors.js");
 const { EntryIterator, KeyIterator, ValueIterator } = require("./iterators.js");
-const { Format, Wanted, addon, copyOf, formatOf, fromAddon } = require("./native.js");
+const { Format, Wanted, addon, copyOfBounds, formatOf, fromAddon } = require("./native.js");
+const { expiryInBatch } = require("./operations.js");
 const { engineOptions, rethrowInJsTerms } = require("./options.js");
 const { pace } = require("./pacing.js");
+const { Priority } = require("./priority.js");
 const { Snapshot } = require("./snapshot.js");
+const { notOpenError, whenOpen } = require("./status.js");
+const { Sublevel } = require("./sublevel.js");
 const { WriteQueue } = require("./write-queue.js");
 
 /** @import { Bounds, Bytes } from "./addon.js" */
 /** @import { ScanOptions } from "./iterators.js" */
 /** @import { Operation, Options } from "./operations.js" */
 
-/** @typedef {{ valueEncoding?: string, snapshot?: unknown, fillCache?: boolean }} ReadOptions */
+/** @typedef {{ valueEncoding?: string, snapshot?: unknown, fillCache?: boolean, transaction?: unknown }} ReadOptions */
+
+/**
+ * The members of a Level that transactions and change feeds use.
+ * @typedef {object} Root
+ * @property {Opened} _opened
+ * @property {(opened: Opened) => boolean} _isOpenAs
+ * @property {(resource: any) => void} attachResource
+ * @property {(resource: any) => void} detachResource
+ */
+
+/**
+ * The state that lasts from open() to close().
+ * @typedef {object} Opened
+ * @property {number} db The number of the database in the addon.
+ * @property {WriteQueue} writes
+ * @property {Priority} priority
+ * @property {number} feedsPauseUntil A time on the clock of performance.now().
+ */
 
 // Closes a database that the program can no longer reach. The registry watches the write queue,
 // which stays reachable while a write is pending.
@@ -27,12 +50,12 @@ const unreachable = new FinalizationRegistry((/** @type {number} */ db) => {
 /** @extends {AbstractLevel<Buffer | Uint8Array | string, unknown, unknown>} */
 class Level extends AbstractLevel {
   #location;
-  /** @type {{ db: number, writes: WriteQueue } | undefined} */
+  /** @type {Opened | undefined} */
   #opened;
 
   /**
    * @param {string | null} location The directory, or null for a database in memory.
-   * @param {string[]} additionalMethods
+   * @param {Record<string, boolean>} additionalMethods
    * @param {object} [options]
    */
   constructor(location, additionalMethods, options) {
@@ -46,7 +69,8 @@ class Level extends AbstractLevel {
       permanence: onDisk,
       createIfMissing: onDisk,
       errorIfExists: onDisk,
-      additionalMethods: Object.fromEntries(additionalMethods.map((name) => [name, true])),
+      additionalMethods,
+      events: { add: true, append: true },
     };
     super(manifest, options);
     this.#location = location;
@@ -56,10 +80,25 @@ class Level extends AbstractLevel {
     return this.#location;
   }
 
-  /** Returns the number of the database in the addon, and its write queue. */
   get _opened() {
     if (this.#opened !== undefined) return this.#opened;
-    throw codedError("LEVEL_DATABASE_NOT_OPEN", "Database is not open");
+    throw notOpenError();
+  }
+
+  /**
+   * Returns true if the database has not started to close since `_opened` returned `opened`.
+   * @param {Opened} opened
+   */
+  _isOpenAs(opened) {
+    return this.status === "open" && this.#opened === opened;
+  }
+
+  /**
+   * Returns the receiver of a write, which is its transaction if it has one.
+   * @param {Options} options
+   */
+  _writerOf({ transaction }) {
+    return transaction instanceof StagedWrite ? transaction : this._opened.writes;
   }
 
   /** @param {Record<string, unknown>} options */
@@ -73,7 +112,7 @@ class Level extends AbstractLevel {
     const db = await opening.catch(rethrowInJsTerms);
     const writes = new WriteQueue(db, sync);
     unreachable.register(writes, db, writes);
-    this.#opened = { db, writes };
+    this.#opened = { db, writes, priority: new Priority(), feedsPauseUntil: 0 };
   }
 
   async _close() {
@@ -92,8 +131,14 @@ class Level extends AbstractLevel {
    * @param {Keys} keys
    * @param {number} format Format.none asks for the expiry time instead of the value.
    * @param {ReadOptions} options
+   * @returns {Result}
    */
-  _lookUp(lookup, keys, format, { snapshot, fillCache }) {
+  _lookUp(lookup, keys, format, { snapshot, fillCache, transaction }) {
+    if (transaction instanceof Attempt) {
+      return /** @type {Result} */ (
+        transaction.lookUp(/** @type {Bytes | Bytes[]} */ (keys), format)
+      );
+    }
     const { db } = this._opened;
     const wanted = format === Format.none ? Wanted.expiry : Wanted.value;
     return lookup(db, keys, format, Snapshot.numberOf(snapshot, db), fillCache !== false, wanted);
@@ -157,7 +202,7 @@ class Level extends AbstractLevel {
    * @param {Options} options
    */
   _put(key, value, options) {
-    return this._opened.writes.write(options, (batch) => batch.put(key, value, options));
+    return this._writerOf(options).write(options, (batch) => batch.put(key, value, options));
   }
 
   /**
@@ -165,7 +210,16 @@ class Level extends AbstractLevel {
    * @param {Options} options
    */
   _del(key, options) {
-    return this._opened.writes.write(options, (batch) => batch.del(key));
+    return this._writerOf(options).write(options, (batch) => batch.del(key));
+  }
+
+  /**
+   * @param {unknown[]} args
+   * @returns {any}
+   */
+  batch(...args) {
+    if (!hasOnlyConditions(args)) return super.batch(.../** @type {[]} */ (args));
+    return whenOpen(this, () => this._batch([], /** @type {Options} */ (args[1])));
   }
 
   /**
@@ -173,28 +227,45 @@ class Level extends AbstractLevel {
    * @param {Options} options
    */
   _batch(operations, options) {
-    return this._opened.writes.write(options, (batch) => {
+    return this._writerOf(options).write(options, (batch) => {
       for (const operation of operations) {
         // abstract-level copies the options of the batch into each operation.
         if (operation.conditions !== options.conditions) batch.require(operation.conditions);
-        batch.add(operation);
+        batch.add(operation, expiryInBatch(operation, options));
       }
     });
   }
 
-  /** @param {ScanOptions & Bounds & Options} options */
+  /** @param {ScanOptions & Bounds & Options & { wholeSublevel?: boolean }} options */
   _clear(options) {
     const { db, writes } = this._opened;
+    const { reverse, limit, transaction } = options;
     const snapshot = Snapshot.numberOf(options.snapshot, db);
     const sync = writes.wantsSync(options);
     if (options.conditions !== undefined) {
       throw codedError("BEACHDB_INVALID_ARGUMENT", "clear() takes no conditions: use batch()");
     }
+    if (options.wholeSublevel) {
+      return this._writerOf(options).write(options, (batch) =>
+        batch.deleteRange(options.gte, options.lt),
+      );
+    }
     // The task starts later, and the caller may reuse its buffers before then.
-    const [gt, gte, lt, lte] = [options.gt, options.gte, options.lt, options.lte].map(copyOf);
-    return writes.exclusively(() =>
-      addon.clear(db, { gt, gte, lt, lte }, snapshot, options.reverse, options.limit, sync),
-    );
+    const bounds = copyOfBounds(options);
+    if (transaction instanceof StagedWrite) {
+      return transaction.perform((_, self) =>
+        addon.clearInTransaction(db, self, bounds, reverse, limit),
+      );
+    }
+    return writes.exclusively(() => addon.clear(db, bounds, snapshot, reverse, limit, sync));
+  }
+
+  /**
+   * @param {unknown} name
+   * @param {object} options
+   */
+  _sublevel(name, options) {
+    return new Sublevel(this, name, options);
   }
 
   _chainedBatch() {

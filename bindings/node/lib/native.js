@@ -3,7 +3,7 @@
 
 const { loadAddon } = require("./addon-files.js");
 
-/** @import { Bytes, Item } from "./addon.js" */
+/** @import { Bounds, Bytes, Item } from "./addon.js" */
 
 const addon = loadAddon();
 
@@ -43,4 +43,21 @@ function copyOf(bytes) {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength).slice();
 }
 
-module.exports = { Format, Wanted, addon, copyOf, formatOf, fromAddon };
+/**
+ * Works like copyOf for the bounds of a range.
+ * @param {Bounds} bounds
+ * @returns {Bounds}
+ */
+function copyOfBounds({ gt, gte, lt, lte }) {
+  return { gt: copyOf(gt), gte: copyOf(gte), lt: copyOf(lt), lte: copyOf(lte) };
+}
+
+/**
+ * Returns the first key after those that start with `prefix`, which ends in an ASCII separator.
+ * @param {string} prefix
+ */
+function endOfPrefix(prefix) {
+  return prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+}
+
+module.exports = { Format, Wanted, addon, copyOf, copyOfBounds, endOfPrefix, formatOf, fromAddon };

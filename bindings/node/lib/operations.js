@@ -9,7 +9,7 @@ const { Snapshot } = require("./snapshot.js");
 
 /**
  * The options of a write or of one of its operations, as the user passed them.
- * @typedef {{ ttl?: unknown, expiresAt?: unknown, conditions?: unknown, sync?: unknown }} Options
+ * @typedef {{ ttl?: unknown, expiresAt?: unknown, conditions?: unknown, sync?: unknown, transaction?: unknown }} Options
  */
 
 /** @typedef {Options & { type: "put" | "del", key: Bytes, value?: Bytes }} Operation */
@@ -23,6 +23,11 @@ const Kind = Object.freeze({
   ifUnchanged: 6,
   endBuffered: 7,
   endSynced: 8,
+  deleteRange: 9,
+  defaultExpiry: 10,
+  add: 11,
+  append: 12,
+  commit: 13,
 });
 
 // A loop copies an ASCII string up to this length faster than a call into Node does.
@@ -56,6 +61,21 @@ function expiryOf({ ttl, expiresAt }) {
   return checkInteger("expiresAt", expiresAt instanceof Date ? expiresAt.getTime() : expiresAt, 1);
 }
 
+/**
+ * Returns the options that hold the expiry of an operation of an array batch. abstract-level has
+ * copied the options of the batch into each operation, except those that a hook has added.
+ * @param {Options} operation
+ * @param {Options} batch
+ * @returns {Options}
+ */
+function expiryInBatch(operation, batch) {
+  if (batch.ttl === undefined && batch.expiresAt === undefined) return operation;
+  const ttl = operation.ttl === batch.ttl ? undefined : operation.ttl;
+  const expiresAt = operation.expiresAt === batch.expiresAt ? undefined : operation.expiresAt;
+  if (ttl !== undefined || expiresAt !== undefined) return { ttl, expiresAt };
+  return "ttl" in operation || "expiresAt" in operation ? batch : operation;
+}
+
 /** A growing buffer of operations. A method that throws may leave a partial operation behind. */
 class Operations {
   #db;
@@ -65,6 +85,11 @@ class Operations {
    * @type {Snapshot[]}
    */
   snapshots = [];
+  /**
+   * The numbers of the transactions that are committed.
+   * @type {number[]}
+   */
+  transactions = [];
 
   /** @param {number} db */
   constructor(db) {
@@ -91,10 +116,64 @@ class Operations {
     this.#bytes(key);
   }
 
-  /** @param {Operation} operation */
-  add(operation) {
-    if (operation.type === "put") this.put(operation.key, operation.value, operation);
+  /**
+   * @param {Operation} operation
+   * @param {Options} [expiry]
+   */
+  add(operation, expiry = operation) {
+    if (operation.type === "put") this.put(operation.key, operation.value, expiry);
     else this.del(operation.key);
+  }
+
+  /**
+   * @param {Bytes | undefined} begin
+   * @param {Bytes | undefined} end
+   */
+  deleteRange(begin, end) {
+    this.#byte(Kind.deleteRange);
+    this.#bytes(begin);
+    this.#bytes(end);
+  }
+
+  /**
+   * Sets the expiry time of the later puts of this write that have none of their own.
+   * @param {number} expiry A result of expiryOf.
+   */
+  setDefaultExpiry(expiry) {
+    this.#byte(Kind.defaultExpiry);
+    this.length = this.#reserve(8).writeDoubleLE(expiry, this.length);
+  }
+
+  /**
+   * @param {Bytes} key
+   * @param {unknown} delta
+   */
+  addToNumber(key, delta) {
+    const isBigInt = typeof delta === "bigint" && BigInt.asIntN(64, delta) === delta;
+    if (!isBigInt && !Number.isSafeInteger(delta)) {
+      throw invalidArgument("delta", "a safe integer or a signed 64-bit BigInt", delta);
+    }
+    this.#byte(Kind.add);
+    this.#bytes(key);
+    const number = BigInt(/** @type {number | bigint} */ (delta));
+    this.length = this.#reserve(8).writeBigInt64LE(number, this.length);
+  }
+
+  /**
+   * @param {Bytes} key
+   * @param {Bytes} suffix
+   */
+  appendToValue(key, suffix) {
+    this.#byte(Kind.append);
+    this.#bytes(key);
+    this.#bytes(suffix);
+  }
+
+  /** @param {number} transaction */
+  commit(transaction) {
+    this.#byte(Kind.commit);
+    this.length = this.#reserve(4).writeUInt32LE(transaction, this.length);
+    this.transactions.push(transaction);
   }
 
   /** @param {unknown} conditions */
@@ -118,13 +197,13 @@ class Operations {
   }
 
   /** @param {Operations} other */
-  append(other) {
+  include(other) {
     this.length += other.buffer.copy(this.#reserve(other.length), this.length, 0, other.length);
     for (const snapshot of other.snapshots) this.snapshots.push(snapshot);
   }
 
   /** @param {boolean} sync */
-  endBatch(sync) {
+  endWrite(sync) {
     this.#byte(sync ? Kind.endSynced : Kind.endBuffered);
   }
 
@@ -195,4 +274,4 @@ class Operations {
   }
 }
 
-module.exports = { Condition, Kind, Operations };
+module.exports = { Condition, Kind, Operations, expiryInBatch, expiryOf };

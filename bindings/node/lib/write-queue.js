@@ -8,7 +8,7 @@ const { Operations } = require("./operations.js");
 const { pace } = require("./pacing.js");
 const { Snapshot } = require("./snapshot.js");
 
-/** @import { WriteErrors } from "./addon.js" */
+/** @import { WriteOutcomes } from "./addon.js" */
 /** @import { Options } from "./operations.js" */
 
 // A group takes no further write after it has reached this size.
@@ -18,9 +18,17 @@ const GROUP_COST = 10;
 
 const resolved = Promise.resolve();
 
+/**
+ * @typedef {object} Caller
+ * @property {(result: any) => void} resolve
+ * @property {(error: unknown) => void} reject
+ * @property {(() => void) | undefined} committed
+ * @property {unknown} outcome An error, the result of an add or an append, or undefined.
+ */
+
 class Group {
   synced = false;
-  /** @type {{ resolve: () => void, reject: (error: unknown) => void }[]} */
+  /** @type {Caller[]} */
   callers = [];
 
   /** @param {number} db */
@@ -29,16 +37,25 @@ class Group {
   }
 
   /**
-   * Settles the promises of the callers, and makes the group empty.
-   * @param {WriteErrors} errors
+   * Settles the promises of the callers in their order, and makes the group empty.
+   * @param {WriteOutcomes} outcomes
    */
-  settle(errors = []) {
-    for (let i = 0; i < errors.length; i += 2) {
-      this.callers[/** @type {number} */ (errors[i])]?.reject(errors[i + 1]);
+  settle(outcomes = []) {
+    for (let i = 0; i < outcomes.length; i += 2) {
+      const caller = /** @type {Caller} */ (this.callers[Number(outcomes[i])]);
+      caller.outcome = outcomes[i + 1];
     }
-    for (const caller of this.callers) caller.resolve(); // does nothing if it was rejected
+    for (const { resolve, reject, committed, outcome } of this.callers) {
+      if (outcome === undefined || typeof outcome === "bigint") {
+        committed?.();
+        resolve(outcome);
+      } else {
+        reject(outcome);
+      }
+    }
     for (const snapshot of this.operations.snapshots) snapshot.unref();
     this.operations.truncate(0, 0);
+    if (this.operations.transactions.length > 0) this.operations.transactions = [];
     this.callers = [];
     this.synced = false;
   }
@@ -83,12 +100,13 @@ class WriteQueue {
   }
 
   /**
-   * Queues one atomic batch, whose operations `encode` adds. If `encode` throws, nothing is queued.
+   * Queues one atomic write, whose operations `encode` adds. If `encode` throws, nothing is queued.
    * @param {Options} options
    * @param {(operations: Operations) => void} encode
-   * @returns {Promise<void>}
+   * @param {() => void} [committed] Runs on success, before the promise of any later write settles.
+   * @returns {Promise<any>} The BigInt of an add or an append, and otherwise undefined.
    */
-  write(options, encode) {
+  write(options, encode, committed) {
     const sync = this.wantsSync(options);
     const group = this.#openGroup();
     const { operations } = group;
@@ -98,7 +116,7 @@ class WriteQueue {
     try {
       operations.require(options.conditions);
       encode(operations);
-      operations.endBatch(sync);
+      operations.endWrite(sync);
       for (; held < snapshots.length; held++) snapshots[held]?.ref();
     } catch (error) {
       for (const snapshot of snapshots.slice(first, held)) snapshot.unref();
@@ -106,7 +124,9 @@ class WriteQueue {
       throw error;
     }
     group.synced ||= sync;
-    return new Promise((resolve, reject) => group.callers.push({ resolve, reject }));
+    return new Promise((resolve, reject) => {
+      group.callers.push({ resolve, reject, committed, outcome: undefined });
+    });
   }
 
   /**
@@ -144,17 +164,17 @@ class WriteQueue {
   #run = async () => {
     for (let entry; (entry = this.#waiting.shift()) !== undefined;) {
       if (entry instanceof Group) {
-        let errors;
+        let outcomes;
         try {
-          errors = this.#submit(entry);
-          const pause = errors instanceof Promise ? undefined : pace(GROUP_COST);
+          outcomes = this.#submit(entry);
+          const pause = outcomes instanceof Promise ? undefined : pace(GROUP_COST);
           if (pause !== undefined) await pause;
-          if (errors instanceof Promise) errors = await errors;
+          if (outcomes instanceof Promise) outcomes = await outcomes;
         } catch (error) {
-          for (const caller of entry.callers) caller.reject(error);
-          errors = undefined;
+          for (const caller of entry.callers) caller.outcome = error;
+          outcomes = undefined;
         }
-        entry.settle(errors);
+        entry.settle(outcomes);
         if (entry.operations.buffer.length <= GROUP_BYTES) this.#spare = entry;
       } else {
         await entry();
@@ -166,13 +186,14 @@ class WriteQueue {
   };
 
   /** @param {Group} group */
-  #submit({ operations: { buffer, length, snapshots }, synced }) {
+  #submit({ operations: { buffer, length, snapshots, transactions }, synced }) {
     if (length === 0) return undefined;
     const numbers =
       snapshots.length === 0
         ? undefined
         : snapshots.map((snapshot) => Snapshot.numberOf(snapshot, this.#db));
-    return addon.write(this.#db, buffer, length, synced, numbers);
+    const commits = transactions.length === 0 ? undefined : transactions;
+    return addon.write(this.#db, buffer, length, synced, numbers, commits);
   }
 }
 

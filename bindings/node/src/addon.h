@@ -1,4 +1,4 @@
-// The state of the addon, and the functions that it exports. lib/native.js gives their signatures.
+// The state of the addon, and the functions that it exports. lib/addon.d.ts gives their signatures.
 //
 // Invariants:
 //   1. JavaScript names databases and their handles by number, and never holds a pointer. A
@@ -6,8 +6,9 @@
 //   2. Only the JavaScript thread changes Addon and Store. A job uses Store::db and the objects
 //      that it has captured.
 //   3. A database is closed only after its last job has finished (see job.h), and after its
-//      snapshots, iterators and change feeds have been destroyed.
+//      snapshots, transactions, iterators and change feeds have been destroyed.
 //   4. The JavaScript thread does not wait for the disk, except in getSync and when it exits.
+//   5. One call at a time uses a transaction or its iterators. lib/attempt.js ensures that.
 #pragma once
 
 #include <cstdint>
@@ -65,6 +66,7 @@ struct Store {
 
   Db db;  // declared first, so that it is destroyed last
   Handles<Snapshot> snapshots{{"LEVEL_SNAPSHOT_NOT_OPEN", "Snapshot is not open"}};
+  Handles<Transaction> transactions{{"BEACHDB_TRANSACTION_ENDED", "Transaction has ended"}};
   Handles<Cursor> cursors{{"LEVEL_ITERATOR_NOT_OPEN", "Iterator is not open"}};
   Handles<ChangeFeed> feeds{{"LEVEL_ITERATOR_NOT_OPEN", "Change feed is not open"}};
   std::shared_ptr<Writer> writer;  // created by the first write
@@ -88,6 +90,7 @@ inline const std::shared_ptr<Store>& FindStore(const Js& js, const Arguments& ar
 // lifecycle.cc
 napi_value Open(const Js& js, const Arguments& args);
 napi_value Close(const Js& js, const Arguments& args);
+napi_value Refresh(const Js& js, const Arguments& args);
 napi_value OpenSnapshot(const Js& js, const Arguments& args);
 napi_value CloseSnapshot(const Js& js, const Arguments& args);
 
@@ -105,6 +108,13 @@ napi_value CloseCursor(const Js& js, const Arguments& args);
 // writer.cc and clear.cc
 napi_value Write(const Js& js, const Arguments& args);
 napi_value Clear(const Js& js, const Arguments& args);
+napi_value ClearInTransaction(const Js& js, const Arguments& args);
+
+// transactions.cc
+napi_value OpenTransaction(const Js& js, const Arguments& args);
+napi_value GetInTransaction(const Js& js, const Arguments& args);
+napi_value WriteInTransaction(const Js& js, const Arguments& args);
+napi_value CloseTransaction(const Js& js, const Arguments& args);
 
 // changes.cc
 napi_value SetChangeRetention(const Js& js, const Arguments& args);
@@ -118,6 +128,7 @@ napi_value CloseFeed(const Js& js, const Arguments& args);
 napi_value EstimateRange(const Js& js, const Arguments& args);
 napi_value GetChangeStats(const Js& js, const Arguments& args);
 napi_value GetStats(const Js& js, const Arguments& args);
+napi_value GetValueStats(const Js& js, const Arguments& args);
 napi_value Explain(const Js& js, const Arguments& args);
 napi_value ExplainScan(const Js& js, const Arguments& args);
 napi_value SyncWal(const Js& js, const Arguments& args);

@@ -1,5 +1,7 @@
 // Implements the change feed. No function here waits for a write. Every write to a database comes
 // from the thread that opened it, so lib/changes.js can wait for the next one in JavaScript.
+#include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -30,12 +32,29 @@ struct CopiedBatch {
   std::vector<CopiedChange> changes;
 };
 
+struct FeedChunk {
+  std::vector<CopiedBatch> batches;
+  // The duration of the slowest step, which is the sync if there was one. It is 0 if the chunk is
+  // full, so that a consumer that has fallen behind does not pause.
+  std::chrono::duration<double, std::milli> slowest_step{};
+};
+
 // Returns the next batches, or none at the end of the feed. An error is thrown only if no batch
 // precedes it. Otherwise the next call meets the same error.
-std::vector<CopiedBatch> ReadBatches(ChangeFeed& feed) {
-  std::vector<CopiedBatch> batches;
-  for (std::size_t bytes = 0; bytes < kFeedChunkBytes;) {
+//
+// The chunk ends with the last batch that was committed before the call, so that it needs at most
+// one sync. lib/changes.js pauses between syncs, because a timeout would occupy a thread of the
+// pool.
+FeedChunk ReadChunk(const Db& db, ChangeFeed& feed) {
+  const std::uint64_t latest = db.GetChangeFeedStats().latest_seqno;
+  FeedChunk chunk;
+  std::vector<CopiedBatch>& batches = chunk.batches;
+  for (std::size_t bytes = 0; batches.empty() || feed.position().seqno < latest;) {
+    if (bytes >= kFeedChunkBytes) return {.batches = std::move(batches)};
+    const auto started = std::chrono::steady_clock::now();
     Result<bool> found = feed.Next();
+    chunk.slowest_step = std::max<decltype(chunk.slowest_step)>(
+        chunk.slowest_step, std::chrono::steady_clock::now() - started);
     if (!found.ok() && !batches.empty()) break;
     if (!Require(std::move(found))) break;
     batches.push_back({feed.position().ToString(), {}});
@@ -47,7 +66,7 @@ std::vector<CopiedBatch> ReadBatches(ChangeFeed& feed) {
       bytes += sizeof(CopiedChange) + change.key.size() + change.value.size();
     }
   }
-  return batches;
+  return chunk;
 }
 
 // Returns the array [position, kind, key, value, expiry, kind, key, value, expiry, ...].
@@ -100,11 +119,12 @@ napi_value ReadFeed(const Js& js, const Arguments& args) {
   if (feed.use_count() > 1) throw Failure{"LEVEL_ITERATOR_BUSY", "Change feed is busy"};
   const Format keys = js.ToFormat(args[2]);
   const Format values = js.ToFormat(args[3]);
-  return RunOnPool(js, store, [feed, keys, values]() -> Job::Reply {
-    return [batches = ReadBatches(*feed), keys, values](const Js& reply) {
+  return RunOnPool(js, store, [&db = store->db, feed, keys, values]() -> Job::Reply {
+    return [chunk = ReadChunk(db, *feed), keys, values](const Js& reply) {
       std::vector<napi_value> items;
-      items.reserve(batches.size());
-      for (const CopiedBatch& batch : batches) {
+      items.reserve(1 + chunk.batches.size());
+      items.push_back(reply.Number(chunk.slowest_step.count()));
+      for (const CopiedBatch& batch : chunk.batches) {
         items.push_back(BatchToArray(reply, batch, keys, values));
       }
       return reply.Array(items);

@@ -1,6 +1,7 @@
 // Implements iterators. A Cursor returns a range in chunks. It reads on the JavaScript thread while
 // the data is in memory, and on the pool from the first entry that needs the disk until the next
-// seek. Both of its engine iterators read the same snapshot.
+// seek. Both of its engine iterators read the same snapshot. A cursor of a transaction has a single
+// iterator, and always reads on the pool.
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -27,8 +28,14 @@ class Cursor {
         fill_cache_(js.ToBoolean(args[4])),
         key_format_(js.ToFormat(args[5])),
         value_format_(js.ToFormat(args[6])),
+        in_transaction_(!js.IsUndefined(args[7])),
         ended_(range_.empty()) {
-    if (snapshot_ == nullptr) snapshot_ = std::make_shared<Snapshot>(db_.GetSnapshot());
+    if (in_transaction_) {
+      Transaction& transaction = *store.transactions.Find(js.ToUint32(args[7]));
+      Adopt(transaction.NewIterator(range_.ToScan(nullptr, fill_cache_)));
+    } else if (snapshot_ == nullptr) {
+      snapshot_ = std::make_shared<Snapshot>(db_.GetSnapshot());
+    }
   }
 
   // Throws if a job is using the cursor.
@@ -49,7 +56,7 @@ class Cursor {
 
   // Reads up to `count` entries without waiting for the disk. Returns false if it can read none.
   bool ReadFromMemory(std::size_t count) {
-    if (needs_disk_) return false;
+    if (needs_disk_ || in_transaction_) return false;
     const Status status = Read(count);
     if (status.ok() || status.error().code() != Code::kBusy) {
       Report(status);
@@ -121,8 +128,7 @@ class Cursor {
   Iterator& MoveToNextEntry() {
     if (!iterator_.has_value()) {
       const ScanOptions options = range_.ToScan(snapshot_.get(), fill_cache_);
-      iterator_ = needs_disk_ ? db_.NewIterator(options) : db_.NewMemoryOnlyIterator(options);
-      if (value_format_ == Format::kNone) iterator_->SkipValues();
+      Adopt(needs_disk_ ? db_.NewIterator(options) : db_.NewMemoryOnlyIterator(options));
     }
     Iterator& iterator = *iterator_;
     if (positioned_) {
@@ -136,6 +142,11 @@ class Cursor {
     return iterator;
   }
 
+  void Adopt(Iterator iterator) {
+    if (value_format_ == Format::kNone) iterator.SkipValues();
+    iterator_ = std::move(iterator);
+  }
+
   void Step(Iterator& iterator) const { reverse_ ? iterator.Prev() : iterator.Next(); }
 
   const Db& db_;
@@ -145,11 +156,12 @@ class Cursor {
   const bool fill_cache_;
   const Format key_format_;
   const Format value_format_;
+  const bool in_transaction_;
 
   bool busy_ = false;  // While this is true, a job owns the fields below.
   bool ended_;
   bool needs_disk_ = false;
-  std::optional<Iterator> iterator_;  // memory-only, unless needs_disk_ is true
+  std::optional<Iterator> iterator_;  // memory-only, unless needs_disk_ or in_transaction_
   std::string position_;  // the last key that was returned, or a seek target; empty at the start
   bool position_returned_ = false;  // true if position_ is not a seek target
   bool positioned_ = false;         // true if iterator_ is on position_

@@ -39,6 +39,7 @@ void Job::QueueLastIfIdle(Store& store) {
   store.writer.reset();
   store.feeds.Clear();
   store.cursors.Clear();
+  store.transactions.Clear();
   store.snapshots.Clear();
   std::exchange(store.closing, nullptr)->Queue();
 }

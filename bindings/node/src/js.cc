@@ -79,6 +79,12 @@ napi_value Js::Number(double value) const {
   return result;
 }
 
+napi_value Js::BigInt(std::int64_t value) const {
+  napi_value result = nullptr;
+  Check(napi_create_bigint_int64(env_, value, &result));
+  return result;
+}
+
 napi_value Js::Bytes(std::string_view bytes, Format format) const {
   if (format == Format::kNone) return Undefined();
   const char* data = bytes.empty() ? "" : bytes.data();

@@ -64,6 +64,7 @@ class Js {
   napi_value Undefined() const;
   napi_value Boolean(bool value) const;
   napi_value Number(double value) const;
+  napi_value BigInt(std::int64_t value) const;
   napi_value Bytes(std::string_view bytes, Format format) const;
   napi_value Array(std::span<const napi_value> items) const;
   napi_value NewError(const Failure& failure) const;

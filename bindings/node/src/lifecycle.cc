@@ -1,4 +1,4 @@
-// Opens and closes databases and snapshots.
+// Opens, refreshes and closes databases, and opens and closes snapshots.
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -62,6 +62,10 @@ napi_value Close(const Js& js, const Arguments& args) {
     return Job::Reply();
   };
   return Job::StartLast(js, store, close).Promise(js);
+}
+
+napi_value Refresh(const Js& js, const Arguments& args) {
+  return RunWithDb(js, args, [](Db& db) { return ReplyWithStatus(db.Refresh()); });
 }
 
 napi_value OpenSnapshot(const Js& js, const Arguments& args) {

@@ -27,6 +27,10 @@ napi_value GetStats(const Js& js, const Arguments& args) {
   return RunWithDb(js, args, [](Db& db) { return ReplyWithReport(db.GetStats()); });
 }
 
+napi_value GetValueStats(const Js& js, const Arguments& args) {
+  return RunWithDb(js, args, [](Db& db) { return ReplyWithReport(db.GetValueStats()); });
+}
+
 napi_value GetChangeStats(const Js& js, const Arguments& args) {
   return RunWithDb(js, args, [](Db& db) { return ReplyWithReport(db.GetChangeFeedStats()); });
 }

@@ -1,5 +1,5 @@
 // A WriteGroup holds the writes that JavaScript has collected, and commits them with one call of
-// Db::WriteMany. Each write is a batch of its own, which succeeds or fails on its own.
+// Db::WriteMixed. Each write succeeds or fails on its own.
 //
 // lib/operations.js encodes a group as a sequence of operations. Each starts with one byte:
 //
@@ -10,9 +10,15 @@
 //      4  if absent        key
 //      5  if equal         key, value
 //      6  if unchanged     key, 4-byte number of a snapshot
-//      7  end of a buffered batch
-//      8  end of a synced batch
+//      7  end of a buffered write
+//      8  end of a synced write
+//      9  delete range     key (inclusive), key (exclusive)
+//     10  default expiry   expiry time of the write's later operations of kind 1, or 0 for none
+//     11  add              key, 8-byte signed integer
+//     12  append           key, value
+//     13  commit           4-byte number of a transaction
 //
+// An add, an append or a commit is the only operation of its write. Any other write is a batch.
 // A key or value is a 4-byte size followed by the bytes. Numbers are little-endian.
 //
 // Thread safety: one thread at a time may use a WriteGroup.
@@ -35,20 +41,32 @@ class WriteGroup {
  public:
   void Commit(Db& db);
 
-  // Returns undefined if the last Commit wrote every batch. Otherwise it returns the array
-  // [index, error, index, error, ...] of the batches that failed.
-  napi_value Errors(const Js& js) const;
+  // Returns the outcomes of the last Commit as the array [index, outcome, index, outcome, ...], or
+  // undefined if there are none. An outcome is an error, or the BigInt that an add or an append has
+  // returned. Other writes that have succeeded are left out.
+  napi_value Outcomes(const Js& js) const;
+
+  // Returns the only write of the group, which refers to this object. Throws if it is invalid.
+  WriteRequest DecodeOnlyWrite();
 
   std::string encoded;
-  std::unordered_map<std::uint32_t, std::shared_ptr<Snapshot>> snapshots;  // by number
+  // The snapshots and transactions that the operations refer to, by number.
+  std::unordered_map<std::uint32_t, std::shared_ptr<Snapshot>> snapshots;
+  std::unordered_map<std::uint32_t, std::shared_ptr<Transaction>> transactions;
 
  private:
-  // Fills batches_ and writes_. Adds the batches that are invalid to errors_.
+  // The data that one WriteRequest points to.
+  struct Operands {
+    WriteBatch batch;
+    std::string key;
+  };
+
+  // Fills operands_, requests_ and indexes_, and puts the writes that are invalid into errors_.
   void Decode();
 
-  std::vector<WriteBatch> batches_;   // reused from one commit to the next
-  std::vector<BatchWrite> writes_;    // the valid batches
-  std::vector<std::size_t> indexes_;  // the index in batches_ of each element of writes_
+  std::vector<Operands> operands_;      // one for each write; reused from one commit to the next
+  std::vector<WriteRequest> requests_;  // the valid writes
+  std::vector<std::size_t> indexes_;    // the index in operands_ of each element of requests_
   std::vector<std::pair<std::size_t, Error>> errors_;
 };
 

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <unordered_map>
 
 #include "addon.h"
 #include "job.h"
@@ -74,20 +75,28 @@ class Session {
   std::atomic<State> state_;
 };
 
+// Adds the objects that `numbers` names to `found`. `numbers` is an array or undefined.
+template <typename T>
+void FindAll(const Js& js, napi_value numbers, const Handles<T>& handles,
+             std::unordered_map<std::uint32_t, std::shared_ptr<T>>& found) {
+  if (js.IsUndefined(numbers)) return;
+  for (std::uint32_t i = 0; i < js.Length(numbers); ++i) {
+    const std::uint32_t number = js.ToUint32(js.Element(numbers, i));
+    found[number] = handles.Find(number);
+  }
+}
+
 void FillGroup(const Js& js, const Arguments& args, const Store& store, WriteGroup& group) {
   group.encoded = js.View(args[1]).substr(0, js.ToUint64(args[2]));
-  if (js.IsUndefined(args[4])) return;
-  for (std::uint32_t i = 0; i < js.Length(args[4]); ++i) {
-    const std::uint32_t number = js.ToUint32(js.Element(args[4], i));
-    group.snapshots[number] = store.snapshots.Find(number);
-  }
+  FindAll(js, args[4], store.snapshots, group.snapshots);
+  FindAll(js, args[5], store.transactions, group.transactions);
 }
 
 }  // namespace
 
 class Writer {
  public:
-  // Returns the errors of the group (see WriteGroup::Errors), or a promise for them.
+  // Returns the outcomes of the group (see WriteGroup::Outcomes), or a promise for them.
   napi_value Write(const Js& js, const Arguments& args, const std::shared_ptr<Store>& store) {
     const bool synced = js.ToBoolean(args[3]);
     const std::shared_ptr<Session> previous = session_.lock();
@@ -102,7 +111,7 @@ class Writer {
     }
     if (session == previous) poll_failures_ = 0;
     last_result_ = PollClock::now();
-    return session->group.Errors(js);
+    return session->group.Outcomes(js);
   }
 
  private:
@@ -138,7 +147,7 @@ class Writer {
       session->Run(db);
       return [this, session](const Js& reply) {
         last_result_ = PollClock::now();
-        return session->group.Errors(reply);
+        return session->group.Outcomes(reply);
       };
     });
     session_ = session;

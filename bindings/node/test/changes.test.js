@@ -2,6 +2,8 @@
 
 const assert = require("node:assert/strict");
 const fs = require("node:fs/promises");
+const { once } = require("node:events");
+const { Readable } = require("node:stream");
 const { test } = require("node:test");
 const { fill, keyAt, openDatabase } = require("./support.js");
 
@@ -75,6 +77,39 @@ test("a signal ends a waiting feed", async (t) => {
   controller.abort();
   await assert.rejects(next, { name: "AbortError", code: "LEVEL_ABORTED" });
   assert.equal((await db.changeStats()).feeds, 0);
+});
+
+test("destroying a stream ends its waiting feed", async (t) => {
+  const { db, start } = await openWithFeed(t);
+  for (const error of [undefined, new Error("the client has gone")]) {
+    const stream = Readable.from(db.changes(start)).resume();
+    while ((await db.changeStats()).feeds === 0);
+    const ended = once(stream, error === undefined ? "close" : "error");
+    stream.destroy(error);
+    assert.deepEqual(await ended, error === undefined ? [] : [error]);
+    assert.equal((await db.changeStats()).feeds, 0);
+  }
+});
+
+test("a feed pauses after a read that has synced, and then needs one sync for all writes", async (t) => {
+  const { db, start } = await openWithFeed(t);
+  // The first read reports a slow sync, so that the test does not depend on the disk.
+  const { addon } = require(require.resolve("beachdb").replace("index.js", "native.js"));
+  const { readFeed } = addon;
+  const reads = t.mock.method(addon, "readFeed", async (/** @type {unknown[]} */ ...args) => {
+    return [25, ...(await readFeed(...args)).slice(1)];
+  });
+  t.mock.method(performance, "now", () => 0);
+  const feed = db.changes(start);
+  await db.put("first", "");
+  await feed.next();
+  const before = (await db.stats()).wal_syncs;
+  const next = feed.next();
+  const writes = Promise.all(["a", "b", "c"].map((key) => db.put(key, "")));
+  for (let i = 0; i < 20; i++) await undefined; // No timer can fire during these microtasks.
+  assert.equal(reads.mock.callCount(), 1);
+  await Promise.all([writes, next, feed.next(), feed.next()]);
+  assert.equal((await db.stats()).wal_syncs - before, 1);
 });
 
 test("a position that is not retained is an error", async (t) => {

@@ -28,7 +28,15 @@ function programWithHandles(directory, body) {
       await db.iterator().next();
       db.snapshot();
       db.batch().put("unwritten", "no");
+      await new Promise((resolve) => db.transaction(async (tx) => {
+        await tx.put("unwritten", "no");
+        await tx.iterator().next();
+        resolve();
+        await new Promise(() => {});
+      }));
       const busy = () => [
+        () => db.add("number"),
+        () => db.transaction(async (tx) => tx.put("count", (await tx.keys().all()).length)),
         () => db.put("key", "value"),
         () => db.getMany(Array(2000).fill("key")),
         () => db.compactRange(),

@@ -1,6 +1,11 @@
 "use strict";
 
 const assert = require("node:assert/strict");
+const { spawn } = require("node:child_process");
+const fs = require("node:fs");
+const path = require("node:path");
+const { createInterface } = require("node:readline");
+const { randomBytes } = require("node:crypto");
 const { test } = require("node:test");
 const { fill, keyAt, openDatabase } = require("./support.js");
 
@@ -128,6 +133,71 @@ test("statistics and traces describe the database", async (t) => {
   assert.match(String(trace), /^get 000001 /);
   assert.equal((await db.explainScan({ gt: keyAt(1), lte: keyAt(5) })).records, 3);
   assert.equal((await db.explainScan({ reverse: true, limit: 2 })).records, 2);
+});
+
+test("large values count in the statistics, and a test for a key does not read them", async (t) => {
+  const db = await openDatabase(t);
+  await db.put("large", randomBytes(1 << 20), { valueEncoding: "buffer", expiresAt: 4e12 });
+  await db.flush();
+  const stats = await db.stats();
+  assert.ok(stats.values.bytes >= 1 << 20 && stats.values.tables[0]?.live_values === 1);
+  assert.match(String(stats), /^value tables: 1 /m);
+
+  await db.close();
+  const name = `${String(stats.values.tables[0]?.number).padStart(6, "0")}.sst`;
+  const file = fs.openSync(path.join(String(db.location), name), "r+");
+  fs.writeSync(file, "damaged bytes", 1 << 19);
+  fs.closeSync(file);
+  await db.open();
+  await assert.rejects(db.get("large"), { code: "LEVEL_CORRUPTION" });
+  assert.equal(await db.has("large"), true);
+  assert.equal(await db.getExpiry("large"), 4e12);
+  assert.ok((await db.hasMany(Array(2000).fill("large"))).every(Boolean)); // runs on the pool
+});
+
+test("a reader process sees new writes after refresh, but its snapshots do not", async (t) => {
+  const db = await openDatabase(t);
+  await db.put("a", "1");
+  const program = `
+    const { BeachLevel } = require(${JSON.stringify(require.resolve("beachdb"))});
+    (async () => {
+      const db = new BeachLevel(process.argv[1], { readOnly: true });
+      await db.open();
+      const snapshot = db.snapshot();
+      console.log("open");
+      for await (const line of require("node:readline").createInterface(process.stdin)) {
+        const [before, entries] = [await db.values().all(), db.values()];
+        await Promise.all([db.refresh(), db.refresh(), db.get("a")]);
+        const now = await db.transaction((tx) => tx.values().all());
+        console.log(JSON.stringify([before, await entries.all(), await db.get("a", { snapshot }), now]));
+      }
+      await Promise.all([db.refresh(), db.close()]);
+      console.log("closed");
+    })();`;
+  const reader = spawn(process.execPath, ["--eval", program, String(db.location)], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
+  t.after(() => reader.kill());
+  const lines = createInterface(reader.stdout)[Symbol.asyncIterator]();
+  assert.equal((await lines.next()).value, "open");
+  const changes = [
+    () => db.add("a"),
+    () => Promise.all([db.put("b", "x".repeat(20_000)), db.flush()]),
+    () => Promise.all([db.clear({ lt: "b" }), db.compactRange()]),
+  ];
+  for (const change of changes) {
+    const before = await db.values().all();
+    await change();
+    reader.stdin.write("refresh\n");
+    assert.deepEqual(JSON.parse((await lines.next()).value), [
+      before,
+      before,
+      "1",
+      await db.values().all(),
+    ]);
+  }
+  reader.stdin.end();
+  assert.equal((await lines.next()).value, "closed");
 });
 
 test("estimateRange measures a range or a sublevel", async (t) => {

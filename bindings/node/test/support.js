@@ -44,4 +44,18 @@ async function fill(db, count, valueOf = (key) => `value ${key}`) {
   return keys;
 }
 
-module.exports = { fill, keyAt, newDirectory, openDatabase };
+/**
+ * Returns a function that returns a random integer below its argument. The test `t` prints the seed,
+ * and the environment variable BEACHDB_SEED replays it.
+ * @param {import("node:test").TestContext} t
+ */
+function randomIntegers(t) {
+  let state = Number(process.env.BEACHDB_SEED ?? Math.floor(Math.random() * 2 ** 32));
+  t.diagnostic(`BEACHDB_SEED=${state}`);
+  return (/** @type {number} */ bound) => {
+    state = (Math.imul(state, 1664525) + 1013904223) >>> 0;
+    return Math.floor((state / 2 ** 32) * bound);
+  };
+}
+
+module.exports = { fill, keyAt, newDirectory, openDatabase, randomIntegers };

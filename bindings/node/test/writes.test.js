@@ -27,7 +27,7 @@ test("writes are synced by default, and concurrent writes share a sync", async (
   await db.close();
   await db.open({ sync: false });
   assert.equal(await syncsOf(() => db.put("a", "3")), 0);
-  assert.equal(await syncsOf(() => db.sublevel("s").put("a", "4", Object({ sync: true }))), 1);
+  assert.equal(await syncsOf(() => db.sublevel("s").put("a", "4", { sync: true })), 1);
 });
 
 test("writes are committed in the order of the calls, and fail independently", async (t) => {
@@ -94,12 +94,39 @@ test("conditions work in every form of a write, and with sublevels", async (t) =
   await assert.rejects(db.batch([put, { ...put, conditions: failing }]), CONFLICT);
   await assert.rejects(db.batch().put("a", "1").write({ conditions: failing }), CONFLICT);
   await assert.rejects(db.batch().del("a", { conditions: failing }).write(), CONFLICT);
-  await assert.rejects(sublevel.put("a", "1", Object({ conditions: failing })), CONFLICT);
+  await assert.rejects(sublevel.put("a", "1", { conditions: failing }), CONFLICT);
   assert.equal(await db.has("a"), false);
 
   const holding = [db.ifAbsent("conch"), db.ifEqual("conch", "spiral", { sublevel })];
   await db.put("a", "1", { conditions: holding });
   assert.equal(await db.get("a"), "1");
+});
+
+test("the conditions of a batch without operations are checked, in the order of the calls", async (t) => {
+  const db = await openDatabase(t);
+  const sublevel = db.sublevel("a").sublevel("b");
+  /** @type {((options: import("beachdb").WriteOptions) => Promise<void>)[]} */
+  const forms = [
+    (options) => db.batch([], options),
+    (options) => db.batch().write(options),
+    (options) => db.batch().put("a", "1").clear().write(options),
+    (options) => sublevel.batch([], options),
+    (options) => sublevel.batch().write(options),
+  ];
+  await sublevel.open();
+  const conditions = [db.ifAbsent("key")];
+  for (const write of forms) {
+    const [holding, put, failing] = [
+      write({ conditions }),
+      db.put("key", "1"),
+      write({ conditions }),
+    ];
+    await Promise.all([holding, put, assert.rejects(failing, CONFLICT, String(write))]);
+    await db.del("key");
+  }
+  const batch = db.batch();
+  await batch.write({ conditions });
+  await assert.rejects(batch.write({ conditions }), { code: "LEVEL_BATCH_NOT_OPEN" });
 });
 
 test("optimistic transactions lose no update", async (t) => {
@@ -140,6 +167,89 @@ test("a value with a TTL expires, and reports its expiry time", async (t) => {
   for (const options of [{ ttl: 0 }, { ttl: NaN }, { expiresAt: 0 }, { ttl: 1, expiresAt: 1 }]) {
     await assert.rejects(db.put("a", "1", options), INVALID);
   }
+});
+
+test("the expiry of a batch applies to each put that has none of its own", async (t) => {
+  const db = await openDatabase(t);
+  const sublevel = db.sublevel("shells");
+  const [hour, day, far] = [3_600_000, 86_400_000, 4e12];
+  const own = { none: {}, unset: { ttl: undefined }, ttl: { ttl: day }, time: { expiresAt: far } };
+  const puts = Object.entries(own).map(([key, expiry]) => ({
+    type: /** @type {const} */ ("put"),
+    key,
+    value: "",
+    ...expiry,
+  }));
+  /** @param {number | null | undefined} expiry */
+  const hoursUntil = (expiry) => Math.round((Number(expiry) - Date.now()) / hour);
+  for (const level of /** @type {(typeof db)[]} */ ([db, Object(sublevel)])) {
+    for (const options of [{ ttl: hour }, { expiresAt: Date.now() + hour }]) {
+      const chained = () => {
+        const batch = level.batch();
+        for (const [key, expiry] of Object.entries(own)) batch.put(key, "", expiry);
+        return batch.write(options);
+      };
+      const inTransaction = () =>
+        db.transaction((tx) => tx.batch(puts, level === db ? options : { ...options, sublevel }));
+      for (const write of [() => level.batch(puts, options), chained, inTransaction]) {
+        await write();
+        const found = await Promise.all(puts.map(({ key }) => level.getExpiry(key)));
+        assert.deepEqual(found.map(hoursUntil), [1, 1, 24, hoursUntil(far)], String(write));
+        await level.clear();
+      }
+    }
+  }
+  await assert.rejects(db.batch().put("a", "").write({ ttl: 0 }), INVALID);
+  await assert.rejects(
+    db.batch([{ type: "put", key: "a", value: "", ttl: 1, expiresAt: 1 }], { ttl: 2 }),
+    INVALID,
+  );
+
+  db.hooks.prewrite.add((_, batch) => batch.add({ type: "put", key: "hook", value: "" }));
+  await db.batch().put("a", "").write({ ttl: hour });
+  assert.equal(await db.getExpiry("hook"), null);
+  await db.put("a", "", { ttl: hour });
+  assert.equal(await db.getExpiry("hook"), null);
+});
+
+test("concurrent adds and appends keep the order of the calls, and share one sync", async (t) => {
+  const db = await openDatabase(t, { sync: true });
+  const before = (await db.stats()).wal_syncs;
+  const results = await Promise.all([
+    db.add("n"),
+    db.add("n", 10),
+    db.put("n", "4"),
+    db.append("n", "2"),
+    db.add("n", -50n),
+    db.append("", "é"),
+  ]);
+  assert.deepEqual(results, [1, 11, undefined, 2, -8n, 2]);
+  assert.deepEqual(await db.getMany(["n", ""]), ["-8", "é"]);
+  assert.equal((await db.stats()).wal_syncs - before, 1);
+});
+
+test("add and append keep the TTL, and a failed call changes nothing", async (t) => {
+  const db = await openDatabase(t);
+  await db.put("n", "1", { expiresAt: 4e12 });
+  await db.put("text", "conch");
+  assert.equal(await db.add("n", 2n ** 63n - 2n), 2n ** 63n - 1n);
+  const untyped = Object(db);
+  const failing = [
+    db.add("n"),
+    db.add("text"),
+    db.add("m", 0.5),
+    db.add("m", 2n ** 63n),
+    untyped.add("m", "1"),
+    untyped.add("m", 1, { ttl: 1 }),
+    untyped.append("m", "", { conditions: [] }),
+    db.append("k".repeat(70000), ""),
+  ];
+  const appended = db.append("n", "21", { valueEncoding: "hex" });
+  await Promise.all(failing.map((call) => assert.rejects(call, INVALID)));
+  await assert.rejects(untyped.append("m", null), { code: "LEVEL_INVALID_VALUE" });
+  assert.equal(await appended, 20);
+  assert.deepEqual(await db.values().all(), ["9223372036854775807!", "conch"]);
+  assert.equal(await db.getExpiry("n"), 4e12);
 });
 
 test("clear deletes exactly its range, however large", async (t) => {

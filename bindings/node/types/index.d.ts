@@ -16,6 +16,7 @@ import {
   AbstractOpenOptions,
   AbstractPutOptions,
   AbstractSnapshot,
+  AbstractSublevelOptions,
   AbstractValueIterator,
   AbstractValueIteratorOptions,
   Transcoder,
@@ -30,8 +31,12 @@ import {
   ScanExplanation,
   Stats,
 } from "./reports.js";
+import { Sublevel } from "./sublevel.js";
+import { Transaction, TransactionOptions } from "./transaction.js";
 
 export * from "./reports.js";
+export * from "./sublevel.js";
+export * from "./transaction.js";
 
 export type Compression = "none" | "lz4" | "zstd";
 
@@ -39,7 +44,7 @@ export type Compression = "none" | "lz4" | "zstd";
 export interface EngineOptions {
   /** The default for the write option `sync`. The default is true. */
   sync?: boolean | undefined;
-  /** Opens a view that never changes. It takes no lock, so another process may be writing. */
+  /** Opens a view that only `refresh` changes. It takes no lock, so another process may write. */
   readOnly?: boolean | undefined;
   /** The memory for memtables, indexes, filters and cached blocks. The default is 256 MiB. */
   memoryBudget?: number | undefined;
@@ -127,7 +132,8 @@ export interface ChainedBatch<TDatabase, KDefault, VDefault> extends AbstractCha
     key: K,
     options: AbstractChainedBatchDelOptions<TDatabase, K> & ConditionsOption,
   ): this;
-  write(options?: WriteOptions): Promise<void>;
+  /** An expiry applies to each put that has none of its own. */
+  write(options?: WriteOptions & ExpiryOptions): Promise<void>;
 }
 
 export interface KeyOptions<K> {
@@ -228,6 +234,49 @@ export class BeachLevel<KDefault = string, VDefault = string> extends AbstractLe
 
   /** Deletes a range. This is atomic unless `limit` or `snapshot` is given. */
   clear<K = KDefault>(options?: ClearOptions<K>): Promise<void>;
+
+  /** Returns a keyspace: a view of the keys behind the prefix `!name!`. */
+  sublevel(name: string | string[]): Sublevel<this, string, string>;
+  sublevel<K = string, V = string>(
+    name: string | string[],
+    options: AbstractSublevelOptions<K, V>,
+  ): Sublevel<this, K, V>;
+
+  /**
+   * Atomically adds `delta`, by default 1, to the signed 64-bit integer that `key` holds as decimal
+   * text. A missing key counts as 0, and the key keeps its TTL. Returns the sum in the type of
+   * `delta`, so pass a BigInt if the sum can exceed 2^53. Emits the event "add" with the key and the
+   * sum. Any other value, or an overflow, is an error that changes nothing.
+   */
+  add<K = KDefault>(key: K, delta?: number, options?: KeyOptions<K> & SyncOption): Promise<number>;
+  add<K = KDefault>(key: K, delta: bigint, options?: KeyOptions<K> & SyncOption): Promise<bigint>;
+
+  /**
+   * Atomically appends the encoded `suffix` to the value of `key`, and returns the new length in
+   * bytes. A missing key counts as empty, and the key keeps its TTL. Emits the event "append" with
+   * the key and the length. The whole value is written again.
+   */
+  append<K = KDefault, V = VDefault>(
+    key: K,
+    suffix: V,
+    options?: EntryOptions<K, V> & SyncOption,
+  ): Promise<number>;
+
+  /**
+   * Runs `callback` in a serializable transaction, commits its writes, and returns its result. If
+   * something that the callback has read has changed, it runs again, so it must be safe to repeat.
+   * If it throws, nothing is written.
+   */
+  transaction<T>(
+    callback: (transaction: Transaction<this, KDefault, VDefault>) => T | Promise<T>,
+    options?: TransactionOptions,
+  ): Promise<T>;
+
+  /**
+   * Moves a database that was opened with `readOnly: true` to the writer's current state. Open
+   * iterators, snapshots and transactions keep their state.
+   */
+  refresh(): Promise<void>;
 
   /** Returns the condition that `key` does not exist. */
   ifAbsent<K = KDefault>(key: K, options?: KeyOptions<K>): Condition;

@@ -40,6 +40,8 @@ export interface TableStats {
 export interface Stats extends Printable {
   levels: LevelStats[];
   tables: TableStats[];
+  /** The large values, which `levels` and `tables` do not include. */
+  values: ValueStats;
   stall_reason: string;
   background_error: string;
   last_seqno: number;
@@ -77,6 +79,29 @@ export interface Stats extends Printable {
   write_amplification: number;
   read_amplification: number;
   space_amplification: number;
+}
+
+export interface ValueTableStats {
+  number: number;
+  bytes: number;
+  live_values: number;
+  live_bytes: number;
+  dead_values: number;
+  dead_bytes: number;
+  smallest_key: string;
+  largest_key: string;
+}
+
+/** Value tables hold the large values, and belong to no level. */
+export interface ValueStats extends Printable {
+  tables: ValueTableStats[];
+  bytes: number;
+  live_bytes: number;
+  dead_bytes: number;
+  bytes_separated: number;
+  collections: number;
+  bytes_read: number;
+  bytes_copied: number;
 }
 
 export interface ChangeStats extends Printable {
