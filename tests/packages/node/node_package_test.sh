@@ -27,6 +27,10 @@ echo "for another platform" > "$work/checkout/bindings/node/prebuilt/beachdb.nod
 # The tests create about a thousand databases, and their syncs would take most of the time.
 [ ! -w /dev/shm ] || export TMPDIR=/dev/shm
 test_package "$work/project"
+# shellcheck source=tests/packages/node/guide_and_keyspaces.sh
+. "$root/tests/packages/node/guide_and_keyspaces.sh"
+test_guide "$work/project"
+test_keyspaces "$work/project" "$prefix/include" "$prefix/$(cached CMAKE_INSTALL_LIBDIR)"
 # Checks that the package still offers what its releases did (tests/packages/released/README.md).
 run_empty node "$root/tests/packages/released/api/node/package.cjs" "$work/project"
 

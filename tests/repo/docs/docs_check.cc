@@ -171,6 +171,8 @@ class Checker {
     if (kTested.contains(language)) return;
     // tests/packages/python/readme_program.sh
     if (language == "python" && page == "docs/guides/python.md") return;
+    // tests/packages/node/guide_and_keyspaces.sh
+    if (language == "js" && page == "docs/guides/node.md") return;
     Complain(page, line,
              fmt::format("no test runs code in '{}': use sh, console or cpp", language));
   }

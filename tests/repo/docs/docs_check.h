@@ -13,7 +13,7 @@
 //      tests compile and run. Only the indentation may differ.
 //   7. Every other block in those pages must be in a language that some test checks (sh, console,
 //      hex, cmake, text), be JSON, or have no language, as diagrams do. The guide to the Python
-//      package may also contain Python.
+//      package may also contain Python, and the guide to the Node.js package JavaScript.
 #pragma once
 
 #include <filesystem>
