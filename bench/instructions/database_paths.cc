@@ -79,8 +79,15 @@ std::shared_ptr<Database> Settled(const Job& job) {
   for (std::uint64_t i = 0; i < kKeys; ++i) state->Put(keys.At(i * 7919 % kKeys));
   std::size_t again = 0;
   const std::vector<fixed::Key> drawn = Draw(keys, kKeys);
-  for (; again < kKeys / 4 || again % 128 != 0 || state->TablesIn(0) != 2; ++again) {
-    state->Put(drawn[again]);
+  while (again < kKeys / 4) state->Put(drawn[again++]);
+  // Stop directly after the flush that writes the second run. The memtable is then almost empty, so
+  // the following puts cannot fill it and add a third run.
+  for (bool flushed_second = false; !flushed_second;) {
+    CHECK(again + kInMemTable < drawn.size());
+    const std::uint64_t before = state->TablesIn(0);
+    state->Put(drawn[again++]);
+    state->world.RunTasks();
+    flushed_second = before == 1 && state->TablesIn(0) == 2;
   }
   for (std::size_t i = 0; i < kInMemTable; ++i) state->Put(drawn[again + i]);
   CHECK(state->TablesIn(0) == 2 && state->TablesIn(kBottom - 1) > 0 &&
