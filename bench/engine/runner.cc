@@ -58,6 +58,7 @@ Status RunHere(const Plan& plan, const Engine& engine, const Workload& workload,
   StoreConfig config = settings.store;
   config.ack = workload.ack;
   config.direct_reads = workload.direct_reads;
+  config.feature = workload.feature;
   config.expected_bytes = settings.keys * (kKeyBytes + settings.value_bytes);
   if (workload.cache_percent != 0) {
     config.cache_bytes =

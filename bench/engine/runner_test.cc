@@ -270,5 +270,17 @@ TEST_F(RunnerTest, TheQuickRunOfEveryPeerHasNoFailure) {
   ExpectAQuickRun(plan.engines, plan.workloads);
 }
 
+TEST_F(RunnerTest, TheFeaturesRunOnEveryEngineThatHasThemAndOnNoOther) {
+  const Plan plan = MakePlan(AllEngines(), {"transfer-4 hot", "transfersync-1", "refresh",
+                                            "keyspaces", "add-4", "append"});
+  const auto outcomes = RunPlan(plan);
+  ASSERT_TRUE(outcomes.ok()) << outcomes.error().ToString();
+  EXPECT_EQ(outcomes->size(), plan.workloads.size() * (RocksDbEngine() ? 2 : 1));
+  for (const Outcome& outcome : *outcomes) {
+    EXPECT_EQ(outcome.error, "") << outcome.engine << " " << outcome.workload;
+    EXPECT_GT(outcome.Count(), 0u) << outcome.engine << " " << outcome.workload;
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::bench::runner_test

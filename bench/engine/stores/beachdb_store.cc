@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -9,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "base/try.h"
 #include "beachdb/db.h"
 #include "bench/engine/stores/store.h"
 
@@ -23,11 +25,18 @@ std::size_t Budget(const StoreConfig& config) {
   return config.cache_bytes + 2 * config.write_buffer_bytes;
 }
 
+WriteOptions WriteOptionsOf(const StoreConfig& config) {
+  return {.durability = config.ack == Ack::kSynced ? Durability::kSync : Durability::kBuffered};
+}
+
+Result<std::uint64_t> GetBalance(Transaction& txn, std::string_view key) {
+  ASSIGN_OR_RETURN(const auto value, txn.Get(key));
+  return DecodeBalance(value.value_or(""));
+}
+
 class BeachDbSession final : public Session {
  public:
-  BeachDbSession(Db& db, const StoreConfig& config) : db_(db) {
-    write_.durability = config.ack == Ack::kSynced ? Durability::kSync : Durability::kBuffered;
-  }
+  BeachDbSession(Db& db, const StoreConfig& config) : db_(db), write_(WriteOptionsOf(config)) {}
 
   Status Put(std::string_view key, std::string_view value) override {
     return db_.Put(key, value, write_);
@@ -101,12 +110,75 @@ class BeachDbSession final : public Session {
     return it.status();
   }
 
+  Status Transfer(std::string_view from, std::string_view to, std::uint64_t amount) override {
+    const auto transfer = [&](Transaction& txn) -> Status {
+      ASSIGN_OR_RETURN(const std::uint64_t source, GetBalance(txn, from));
+      ASSIGN_OR_RETURN(const std::uint64_t target, GetBalance(txn, to));
+      RETURN_IF_ERROR(txn.Put(from, EncodeBalance(source - amount)));
+      return txn.Put(to, EncodeBalance(target + amount));
+    };
+    return db_.Transact(transfer, {.write = write_});
+  }
+
+  Status Add(std::string_view key, std::uint64_t amount) override {
+    RETURN_IF_ERROR(db_.Add(key, static_cast<std::int64_t>(amount), write_));
+    return {};
+  }
+
+  Result<std::uint64_t> GetCounter(std::string_view key) override {
+    ASSIGN_OR_RETURN(const auto value, db_.GetPinned(key));
+    const std::string_view text = value ? value->view() : "0";
+    std::uint64_t counter = 0;
+    const auto parsed = std::from_chars(text.data(), text.data() + text.size(), counter);
+    if (parsed.ec == std::errc() && parsed.ptr == text.data() + text.size()) return counter;
+    return Error(Code::kCorruption, fmt::format("counter {} is not a number", key));
+  }
+
+  Status Append(std::string_view key, std::string_view suffix) override {
+    RETURN_IF_ERROR(db_.Append(key, suffix, write_));
+    return {};
+  }
+
  private:
   Db& db_;
   WriteOptions write_;
   WriteBatch batch_;
   std::vector<WriteBatch> batches_;
 };
+
+class BeachDbKeyspaces final : public KeyspaceSet {
+ public:
+  BeachDbKeyspaces(std::vector<Keyspace> keyspaces, const StoreConfig& config)
+      : keyspaces_(std::move(keyspaces)), write_(WriteOptionsOf(config)) {}
+
+  Status Put(std::size_t keyspace, std::string_view key, std::string_view value) override {
+    return keyspaces_[keyspace].Put(key, value, write_);
+  }
+
+  Result<bool> Get(std::size_t keyspace, std::string_view key, RecordChecker& checker) override {
+    ASSIGN_OR_RETURN(const auto value, keyspaces_[keyspace].GetPinned(key));
+    if (value) checker.Answer(key, value->view());
+    return value.has_value();
+  }
+
+  Status Clear(std::size_t keyspace) override { return keyspaces_[keyspace].Clear(write_); }
+
+ private:
+  std::vector<Keyspace> keyspaces_;
+  WriteOptions write_;
+};
+
+Options OptionsOf(const StoreConfig& config) {
+  Options options;
+  options.memory_budget = Budget(config);
+  options.write_buffer = config.write_buffer_bytes;
+  options.compaction_threads = config.background_jobs > 1 ? config.background_jobs - 1 : 1;
+  options.filter_bits_per_key = config.bloom_bits;
+  options.compression = config.packing == Packing::kLz4 ? Compression::kLz4 : Compression::kNone;
+  options.bottom_compression = options.compression;
+  options.direct_reads = config.direct_reads;
+  return options;
+}
 
 class BeachDbStore final : public Store {
  public:
@@ -136,22 +208,43 @@ class BeachDbStore final : public Store {
   Status Compact() override { return db_.CompactRange(); }
   Status Close() override { return db_.Close(); }
 
+  Status RecordEvents() override {
+    return db_.SetEventListener([this](const Event& event) {
+      std::string name(EventKindName(event.kind));
+      if (event.kind == EventKind::kLog) name = "new WAL file";
+      if (event.kind == EventKind::kStall) name += " for " + event.detail;
+      const std::lock_guard lock(events_mutex_);
+      events_.push_back({std::move(name), event.wall_micros - event.micros, event.wall_micros});
+    });
+  }
+  std::vector<StoreEvent> RecordedEvents() override {
+    const std::lock_guard lock(events_mutex_);
+    return events_;
+  }
+
+  Result<std::unique_ptr<Store>> OpenReader(const std::string& directory) override {
+    ASSIGN_OR_RETURN(Db reader, Db::OpenReadOnly(directory, OptionsOf(config_)));
+    return std::unique_ptr<Store>(std::make_unique<BeachDbStore>(std::move(reader), config_));
+  }
+  Status Refresh() override { return db_.Refresh(); }
+
+  Result<std::unique_ptr<KeyspaceSet>> CreateKeyspaces(std::size_t count) override {
+    std::vector<Keyspace> keyspaces;
+    for (std::size_t i = 0; i < count; ++i) {
+      ASSIGN_OR_RETURN(Keyspace keyspace, db_.GetKeyspace(fmt::format("keyspace{}", i)));
+      keyspaces.push_back(std::move(keyspace));
+    }
+    return std::unique_ptr<KeyspaceSet>(
+        std::make_unique<BeachDbKeyspaces>(std::move(keyspaces), config_));
+  }
+
  private:
+  // The listener uses these two members until db_ is destroyed, so they are declared before it.
+  std::mutex events_mutex_;
+  std::vector<StoreEvent> events_;
   Db db_;
   StoreConfig config_;
 };
-
-Options OptionsOf(const StoreConfig& config) {
-  Options options;
-  options.memory_budget = Budget(config);
-  options.write_buffer = config.write_buffer_bytes;
-  options.compaction_threads = config.background_jobs > 1 ? config.background_jobs - 1 : 1;
-  options.filter_bits_per_key = config.bloom_bits;
-  options.compression = config.packing == Packing::kLz4 ? Compression::kLz4 : Compression::kNone;
-  options.bottom_compression = options.compression;
-  options.direct_reads = config.direct_reads;
-  return options;
-}
 
 Result<std::unique_ptr<Store>> OpenWith(const Options& options, const std::string& directory,
                                         const StoreConfig& config) {
@@ -211,6 +304,7 @@ std::optional<Engine> BeachDbEngine() {
       .describe = Describe,
       .open = Open,
       .can_read_directly = true,
+      .has_features = true,
   };
 }
 

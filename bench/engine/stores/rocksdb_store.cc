@@ -12,12 +12,16 @@
 
 #include <fmt/format.h>
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
+#include <rocksdb/merge_operator.h>
 #include <rocksdb/options.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/statistics.h>
 #include <rocksdb/table.h>
+#include <rocksdb/utilities/optimistic_transaction_db.h>
+#include <rocksdb/utilities/transaction.h>
 #include <rocksdb/version.h>
 #include <rocksdb/write_batch.h>
 
@@ -110,14 +114,88 @@ class RocksDbSession final : public Session {
     return Ours(it->status());
   }
 
+  // Reuses one transaction object. It takes no snapshot, because GetForUpdate alone makes point
+  // reads serializable.
+  Status Transfer(std::string_view from, std::string_view to, std::uint64_t amount) override {
+    auto& db = static_cast<rocksdb::OptimisticTransactionDB&>(db_);
+    for (;;) {
+      txn_.reset(db.BeginTransaction(write_, {}, txn_.release()));
+      ASSIGN_OR_RETURN(const std::uint64_t source, GetBalance(from));
+      ASSIGN_OR_RETURN(const std::uint64_t target, GetBalance(to));
+      RETURN_IF_ERROR(Ours(txn_->Put(ToSlice(from), EncodeBalance(source - amount))));
+      RETURN_IF_ERROR(Ours(txn_->Put(ToSlice(to), EncodeBalance(target + amount))));
+      const rocksdb::Status status = txn_->Commit();
+      if (!status.IsBusy() && !status.IsTryAgain()) return Ours(status);
+    }
+  }
+
+  // The operator uint64add stores a counter in the same format as a balance.
+  Status Add(std::string_view key, std::uint64_t amount) override {
+    return Ours(db_.Merge(write_, ToSlice(key), EncodeBalance(amount)));
+  }
+
+  Result<std::uint64_t> GetCounter(std::string_view key) override {
+    const rocksdb::Status status = db_.Get(read_, ToSlice(key), &number_);
+    if (status.IsNotFound()) return std::uint64_t{0};
+    RETURN_IF_ERROR(Ours(status));
+    return DecodeBalance(number_);
+  }
+
+  Status Append(std::string_view key, std::string_view suffix) override {
+    return Ours(db_.Merge(write_, ToSlice(key), ToSlice(suffix)));
+  }
+
  private:
+  Result<std::uint64_t> GetBalance(std::string_view key) {
+    RETURN_IF_ERROR(Ours(txn_->GetForUpdate(read_, ToSlice(key), &number_)));
+    return DecodeBalance(number_);
+  }
+
   rocksdb::DB& db_;
+  std::unique_ptr<rocksdb::Transaction> txn_;
+  std::string number_;
   rocksdb::WriteOptions write_;
   rocksdb::ReadOptions read_;
   rocksdb::WriteBatch batch_;
   std::array<rocksdb::Slice, 32> slices_;
   std::array<rocksdb::PinnableSlice, 32> pinned_;
   std::array<rocksdb::Status, 32> statuses_;
+};
+
+// Represents each keyspace as a column family.
+class RocksDbKeyspaces final : public KeyspaceSet {
+ public:
+  RocksDbKeyspaces(rocksdb::DB& db, const std::vector<rocksdb::ColumnFamilyHandle*>& families,
+                   const StoreConfig& config)
+      : db_(db), families_(families.begin(), families.end()) {
+    write_.sync = config.ack == Ack::kSynced;
+  }
+
+  Status Put(std::size_t keyspace, std::string_view key, std::string_view value) override {
+    return Ours(db_.Put(write_, families_[keyspace].get(), ToSlice(key), ToSlice(value)));
+  }
+
+  Result<bool> Get(std::size_t keyspace, std::string_view key, RecordChecker& checker) override {
+    pinned_.Reset();
+    const auto status = db_.Get(read_, families_[keyspace].get(), ToSlice(key), &pinned_);
+    if (status.IsNotFound()) return false;
+    RETURN_IF_ERROR(Ours(status));
+    checker.Answer(key, ToView(pinned_));
+    return true;
+  }
+
+  // Uses a range delete. Dropping and recreating the column family would sync the MANIFEST.
+  Status Clear(std::size_t keyspace) override {
+    return Ours(db_.DeleteRange(write_, families_[keyspace].get(), "", after_all_keys_));
+  }
+
+ private:
+  rocksdb::DB& db_;
+  std::vector<std::unique_ptr<rocksdb::ColumnFamilyHandle>> families_;
+  const std::string after_all_keys_ = std::string(kKeyBytes + 1, '\xff');
+  rocksdb::WriteOptions write_;
+  rocksdb::ReadOptions read_;
+  rocksdb::PinnableSlice pinned_;
 };
 
 enum class Layout : std::uint8_t { kPlain, kBlobFiles, kPartitioned };
@@ -135,7 +213,8 @@ rocksdb::Options MakeOptions(const StoreConfig& config, Layout layout) {
   options.level_compaction_dynamic_level_bytes = true;
   options.max_bytes_for_level_base = 4 * config.write_buffer_bytes;
   options.target_file_size_base = 32u << 20;
-  options.recycle_log_file_num = 4;
+  // A secondary instance follows the end of the WAL, and a recycled file has old records there.
+  options.recycle_log_file_num = config.feature == Feature::kLiveReader ? 0 : 4;
   options.max_open_files = -1;
   options.avoid_unnecessary_blocking_io = true;
   options.use_direct_reads = config.direct_reads;
@@ -166,6 +245,21 @@ rocksdb::Options MakeOptions(const StoreConfig& config, Layout layout) {
   }
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
+}
+
+// Opens a secondary instance. Like OpenDb, it works with both kinds of pointer.
+template <typename Db>
+rocksdb::Status OpenSecondary(const rocksdb::Options& options, const std::string& directory,
+                              std::unique_ptr<Db>* db) {
+  const std::string own = directory + "/secondary";
+  if constexpr (requires { Db::OpenAsSecondary(options, directory, own, db); }) {
+    return Db::OpenAsSecondary(options, directory, own, db);
+  } else {
+    Db* bare = nullptr;
+    rocksdb::Status status = Db::OpenAsSecondary(options, directory, own, &bare);
+    db->reset(bare);
+    return status;
+  }
 }
 
 class RocksDbStore final : public Store {
@@ -210,6 +304,27 @@ class RocksDbStore final : public Store {
   Status Compact() override { return Ours(db_->CompactRange({}, nullptr, nullptr)); }
   Status Close() override { return Ours(db_->Close()); }
 
+  Result<std::unique_ptr<Store>> OpenReader(const std::string& directory) override {
+    rocksdb::Options options = MakeOptions(config_, Layout::kPlain);
+    options.info_log_level = rocksdb::WARN_LEVEL;  // Otherwise every refresh writes to the log.
+    options.max_file_opening_threads = 1;          // Otherwise every refresh starts 15 threads.
+    std::unique_ptr<rocksdb::DB> reader;
+    RETURN_IF_ERROR(Ours(OpenSecondary(options, directory, &reader)));
+    return std::unique_ptr<Store>(std::make_unique<RocksDbStore>(std::move(reader), config_));
+  }
+  Status Refresh() override { return Ours(db_->TryCatchUpWithPrimary()); }
+
+  Result<std::unique_ptr<KeyspaceSet>> CreateKeyspaces(std::size_t count) override {
+    std::vector<std::string> names(count);
+    for (std::size_t i = 0; i < count; ++i) names[i] = fmt::format("keyspace{}", i);
+    std::vector<rocksdb::ColumnFamilyHandle*> families;
+    const rocksdb::Status status = db_->CreateColumnFamilies(db_->GetOptions(), names, &families);
+    // The set owns the handles, also those that a failed call has created.
+    auto keyspaces = std::make_unique<RocksDbKeyspaces>(*db_, families, config_);
+    RETURN_IF_ERROR(Ours(status));
+    return std::unique_ptr<KeyspaceSet>(std::move(keyspaces));
+  }
+
  private:
   std::unique_ptr<rocksdb::DB> db_;
   StoreConfig config_;
@@ -230,11 +345,27 @@ rocksdb::Status OpenDb(const rocksdb::Options& options, const std::string& direc
   }
 }
 
+// Selects one of RocksDB's own merge operators if the feature needs one. The operator for appends
+// joins all operands in one pass, whereas "stringappend" copies the value for each of them.
+Status SetMergeOperator(Feature feature, rocksdb::Options& options) {
+  if (feature != Feature::kAdd && feature != Feature::kAppend) return {};
+  const char* name = feature == Feature::kAdd ? "uint64add" : "id=stringappendtest;delimiter=";
+  return Ours(rocksdb::MergeOperator::CreateFromString(rocksdb::ConfigOptions(), name,
+                                                       &options.merge_operator));
+}
+
 template <Layout kLayout>
 Result<std::unique_ptr<Store>> Open(const std::string& directory, const StoreConfig& config) {
+  rocksdb::Options options = MakeOptions(config, kLayout);
+  RETURN_IF_ERROR(SetMergeOperator(config.feature, options));
   std::unique_ptr<rocksdb::DB> db;
-  const rocksdb::Status status = OpenDb(MakeOptions(config, kLayout), directory, &db);
-  if (!status.ok()) return Ours(status).error();
+  if (config.feature == Feature::kTransactions) {
+    std::unique_ptr<rocksdb::OptimisticTransactionDB> optimistic;
+    RETURN_IF_ERROR(Ours(OpenDb(options, directory, &optimistic)));
+    db = std::move(optimistic);
+  } else {
+    RETURN_IF_ERROR(Ours(OpenDb(options, directory, &db)));
+  }
   return std::unique_ptr<Store>(std::make_unique<RocksDbStore>(std::move(db), config));
 }
 
@@ -257,6 +388,7 @@ std::optional<Engine> RocksDbEngine() {
       .describe = Describe,
       .open = Open<Layout::kPlain>,
       .can_read_directly = true,
+      .has_features = true,
   };
 }
 

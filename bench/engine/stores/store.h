@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "bench/engine/stores/store_features.h"
 #include "bench/engine/workloads/records.h"
 
 namespace beachdb::bench {
@@ -40,6 +41,7 @@ struct StoreConfig {
   bool direct_reads = false;         // bypasses the page cache; requires Engine::can_read_directly
   // True if the workload only reads, so that a combined memory budget needs no share for memtables.
   bool only_reads = false;
+  Feature feature = Feature::kNone;  // requires Engine::has_features
 };
 
 struct Record {
@@ -74,6 +76,25 @@ class Session {
   // a new iterator, as an application's query would.
   virtual Status Walk(std::string_view start, std::uint64_t limit, Direction direction,
                       RecordChecker& checker) = 0;
+
+  // The following methods need a store that was opened with their Feature.
+
+  // Moves `amount` between two balances (see EncodeBalance) in a transaction that reads both. It
+  // retries after a conflict.
+  virtual Status Transfer(std::string_view from, std::string_view to, std::uint64_t amount);
+  // Atomically adds to a counter, which is stored in the engine's own format and starts at 0.
+  virtual Status Add(std::string_view key, std::uint64_t amount);
+  virtual Result<std::uint64_t> GetCounter(std::string_view key);
+  // Atomically appends to a value, which starts empty.
+  virtual Status Append(std::string_view key, std::string_view suffix);
+};
+
+// Describes an activity that an engine reports, such as a flush or a write stall. The times are in
+// microseconds since 1970.
+struct StoreEvent {
+  std::string name;
+  std::uint64_t begin_micros = 0;
+  std::uint64_t end_micros = 0;
 };
 
 class Store {
@@ -97,6 +118,19 @@ class Store {
   virtual Status Compact() { return {}; }
   // Closes the store. No session may exist.
   virtual Status Close() = 0;
+
+  // Starts to record events, or does nothing if the engine reports none.
+  virtual Status RecordEvents() { return {}; }
+  // Returns the events since the call of RecordEvents.
+  virtual std::vector<StoreEvent> RecordedEvents() { return {}; }
+
+  // The following methods need a store that was opened with their Feature.
+
+  // Opens a read-only handle to this store, whose directory is `directory`.
+  virtual Result<std::unique_ptr<Store>> OpenReader(const std::string& directory);
+  // Moves a handle from OpenReader to the writer's current state.
+  virtual Status Refresh();
+  virtual Result<std::unique_ptr<KeyspaceSet>> CreateKeyspaces(std::size_t count);
 };
 
 struct Engine {
@@ -109,6 +143,7 @@ struct Engine {
       open;
   bool has_log = true;  // true if the engine replays a WAL when it opens after a crash
   bool can_read_directly = false;
+  bool has_features = false;  // true if the engine has every Feature
 };
 
 // Each of these functions returns nullopt if its engine is not part of this build.

@@ -61,10 +61,41 @@ Group HugeGroup() {
   }};
 }
 
+Group FeaturesGroup() {
+  using enum Feature;
+  Settings defaults;
+  defaults.keys = 100'000;
+  defaults.seconds = 0.5;
+  return {"features", defaults, {"beachdb", "rocksdb"}, {
+      {.name = "transfer-1", .what = "transactions that move an amount between two of --keys accounts, 1 thread",
+       .run = Transfers, .cold = true, .feature = kTransactions},
+      {.name = "transfer-4", .what = "the same with 4 threads",
+       .threads = 4, .run = Transfers, .cold = true, .feature = kTransactions},
+      {.name = "transfer-4 hot", .what = "the same with only 10 accounts",
+       .threads = 4, .run = Transfers, .resize = SizeFewAccounts, .cold = true, .feature = kTransactions},
+      {.name = "transfersync-1", .what = "transfer-1 with synced commits",
+       .ack = Ack::kSynced, .run = Transfers, .cold = true, .feature = kTransactions},
+      {.name = "transfersync-16", .what = "the same with 16 threads",
+       .ack = Ack::kSynced, .threads = 16, .run = Transfers, .cold = true, .feature = kTransactions},
+      {.name = "refresh", .what = "refresh a read-only handle and get a key, with no change and after 10 puts",
+       .run = LiveReader, .cold = true, .feature = kLiveReader},
+      {.name = "keyspaces", .what = "put and get --keys records in 16 keyspaces, then clear 8 of them",
+       .run = SeveralKeyspaces, .cold = true, .feature = kKeyspaces},
+      {.name = "add-1", .what = "--keys atomic adds to --keys / 100 counters, then one get of each; 1 thread",
+       .run = AddToCounters, .resize = SizeTheUpdates, .cold = true, .feature = kAdd},
+      {.name = "add-4", .what = "the same with 4 threads",
+       .threads = 4, .run = AddToCounters, .resize = SizeTheUpdates, .cold = true, .feature = kAdd},
+      {.name = "append", .what = "100 atomic appends of 24 bytes to each of --keys / 100 values, then one get of each",
+       .run = AppendToValues, .resize = SizeTheUpdates, .cold = true, .feature = kAppend},
+  }};
+}
+
 // clang-format on
 
 }  // namespace
 
-std::vector<Group> AllGroups() { return {LargeGroup(), BurstGroup(), HugeGroup()}; }
+std::vector<Group> AllGroups() {
+  return {LargeGroup(), BurstGroup(), HugeGroup(), FeaturesGroup()};
+}
 
 }  // namespace beachdb::bench

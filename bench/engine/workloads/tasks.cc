@@ -16,19 +16,23 @@ namespace {
 
 Row MakeRow(const Task& task, const Histogram& ticks, std::uint64_t operations,
             std::uint64_t written_bytes, double seconds) {
-  const auto micros = [&](std::uint64_t t) { return TicksToNanos(t) * 1e-3; };
   Row row;
   row.name = task.row;
   row.unit = task.unit;
   row.count = operations * task.count_per_operation;
   row.seconds = seconds;
   row.user_bytes = operations * task.bytes_per_operation + written_bytes;
-  row.latency = {micros(ticks.Percentile(50)), micros(ticks.Percentile(99)),
-                 micros(ticks.Percentile(99.9)), micros(ticks.Max())};
+  row.latency = LatencyOf(ticks);
   return row;
 }
 
 }  // namespace
+
+Latency LatencyOf(const Histogram& ticks) {
+  const auto micros = [&](std::uint64_t t) { return TicksToNanos(t) * 1e-3; };
+  return {micros(ticks.Percentile(50)), micros(ticks.Percentile(99)),
+          micros(ticks.Percentile(99.9)), micros(ticks.Max())};
+}
 
 std::uint64_t RecordBytes(const Bench& bench) { return kKeyBytes + bench.settings.value_bytes; }
 

@@ -50,6 +50,9 @@ Result<std::vector<Row>> RunTimes(const Bench& bench, std::uint64_t times, const
 Result<std::vector<Row>> WithPrelude(Result<std::vector<Row>> rows, const char* name,
                                      std::vector<Row> prelude);
 
+// Converts a histogram of durations in ticks.
+Latency LatencyOf(const Histogram& ticks);
+
 // Returns the size of one key and its value, in bytes.
 std::uint64_t RecordBytes(const Bench& bench);
 

@@ -98,6 +98,15 @@ Status LoadOnce(const Site& site);
 Status LoadOnceAndFillPageCache(const Site& site);
 Rows OpenAndRead(const Bench& bench);
 
+// workloads_features.cc
+void SizeFewAccounts(Settings& settings);
+Rows Transfers(const Bench& bench);
+Rows LiveReader(const Bench& bench);
+Rows SeveralKeyspaces(const Bench& bench);
+void SizeTheUpdates(Settings& settings);
+Rows AddToCounters(const Bench& bench);
+Rows AppendToValues(const Bench& bench);
+
 // workloads_check.cc
 Status HoldsAllKeys(const Bench& bench, const std::vector<Row>& rows);
 Status HoldsTheAcknowledged(const Bench& bench, const std::vector<Row>& rows);

@@ -114,16 +114,18 @@ struct Workload {
   Status (*prepare)(const Site& site) = nullptr;
   // Derives this workload's sizes from the settings of the run.
   void (*resize)(Settings& settings) = nullptr;
-  int cache_percent = 0;        // if not 0, sets the cache to this percentage of the data size
-  bool needs_a_log = false;     // skipped for engines without a WAL
-  bool direct_reads = false;    // skipped for engines that cannot bypass the page cache
-  bool busy_neighbour = false;  // another process keeps one CPU busy
-  bool cold = false;            // does not wait for background work before or after the run
-  bool shares_load = false;     // only reads a database that is loaded once for all rounds
+  int cache_percent = 0;             // if not 0, sets the cache to this percentage of the data size
+  bool needs_a_log = false;          // skipped for engines without a WAL
+  bool direct_reads = false;         // skipped for engines that cannot bypass the page cache
+  bool busy_neighbour = false;       // another process keeps one CPU busy
+  bool cold = false;                 // does not wait for background work before or after the run
+  bool shares_load = false;          // only reads a database that is loaded once for all rounds
+  Feature feature = Feature::kNone;  // skipped for engines that lack it
 
   // Returns true if `engine` can run this workload.
   bool IsFor(const Engine& engine) const {
-    return (engine.has_log || !needs_a_log) && (engine.can_read_directly || !direct_reads);
+    return (engine.has_log || !needs_a_log) && (engine.can_read_directly || !direct_reads) &&
+           (engine.has_features || feature == Feature::kNone);
   }
   bool Writes() const {
     return needs == State::kEmpty || needs == State::kDisturbed || needs != leaves;
