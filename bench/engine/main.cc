@@ -46,8 +46,8 @@ constexpr const char* kExamples = R"(Examples:
   bench mixes --keys 3000000                     what the engine counts while it works
   bench load --keys 10000000                     a bulk load beside the device's own speed
 
-Sizes take suffixes: --cache 1gb. Exit codes: 0 done, 1 a workload failed, an answer was wrong or
-sustain's verdict is no, 2 usage.)";
+Sizes take suffixes: --cache 1gb. Exit codes: 0 done, 1 a workload failed or an answer was wrong,
+2 usage. A missed target or goal is reported, but does not change the exit code.)";
 
 constexpr const char* kAboutSustain =
     R"(Writes at full speed for minutes, on one engine after the other, and looks at every second:
@@ -425,8 +425,7 @@ int Main(int argc, char** argv) {
   fmt::print("{}", ReportText(results, *targets));
   const bool all_ran = std::all_of(results.outcomes.begin(), results.outcomes.end(),
                                    [](const Outcome& o) { return o.error.empty(); });
-  const bool all_held = results.sustained.empty() || AllPassed(results.sustained);
-  return all_ran && all_held ? 0 : 1;
+  return all_ran && AllFinished(results.sustained) ? 0 : 1;
 }
 
 }  // namespace

@@ -20,6 +20,7 @@
 #include "bench/engine/process.h"
 #include "bench/engine/pulse.h"
 #include "bench/engine/workloads/lane.h"
+#include "bench/engine/workloads/tasks.h"
 #include "bench/engine/workloads/workload_functions.h"
 
 namespace beachdb::bench {
@@ -30,12 +31,6 @@ constexpr std::uint64_t kHeadRecords = 100;
 constexpr std::uint64_t kMovesPerScan = 100;
 constexpr int kLongestSettle = 900;  // seconds
 
-Latency ToLatency(const Histogram& ticks) {
-  const auto micros = [&](std::uint64_t t) { return TicksToNanos(t) * 1e-3; };
-  return {micros(ticks.Percentile(50)), micros(ticks.Percentile(99)),
-          micros(ticks.Percentile(99.9)), micros(ticks.Max())};
-}
-
 // Records the latency of every operation of one thread, grouped into seconds from `start_ticks` on.
 class Meter {
  public:
@@ -45,6 +40,7 @@ class Meter {
   void Add(std::uint64_t begin, std::uint64_t end) {
     Finish(end);
     second_.Add(end - begin);
+    if (end - begin > slowest_ticks_) NoteSlowest(begin, end);
   }
   // Closes all seconds up to `end`, including those in which no operation completed.
   void Finish(std::uint64_t end) {
@@ -52,17 +48,31 @@ class Meter {
   }
   std::uint64_t count() const { return total_.Count() + second_.Count(); }
 
+  // These return the start of the slowest operation in ticks, and its span on the wall clock.
+  std::uint64_t slowest_begin() const { return slowest_begin_; }
+  const StoreEvent& slowest() const { return slowest_; }
+
   // Returns the completed seconds.
   const std::vector<Second>& seconds() const { return seconds_; }
   Latency Total() {
     total_.Merge(second_);
     second_.Clear();
-    return ToLatency(total_);
+    return LatencyOf(total_);
   }
 
  private:
+  // Reads the wall clock at once, because ticks drift against it during a long run.
+  void NoteSlowest(std::uint64_t begin, std::uint64_t end) {
+    const auto now = std::chrono::system_clock::now().time_since_epoch();
+    slowest_ticks_ = end - begin;
+    slowest_begin_ = begin;
+    slowest_.end_micros = static_cast<std::uint64_t>(now / std::chrono::microseconds(1));
+    slowest_.begin_micros =
+        slowest_.end_micros - static_cast<std::uint64_t>(TicksToNanos(slowest_ticks_) * 1e-3);
+  }
+
   void CloseSecond() {
-    const Latency latency = ToLatency(second_);
+    const Latency latency = LatencyOf(second_);
     seconds_.push_back({second_.Count(), latency.p50, latency.p99, latency.max});
     total_.Merge(second_);
     second_.Clear();
@@ -74,6 +84,9 @@ class Meter {
   Histogram second_;
   Histogram total_;
   std::vector<Second> seconds_;
+  std::uint64_t slowest_ticks_ = 0;
+  std::uint64_t slowest_begin_ = 0;
+  StoreEvent slowest_;
 };
 
 // Limits the rate of operations. Await sleeps until operation `n` is due, but skips sleeps under
@@ -180,6 +193,9 @@ class Run {
     if (plan_.pressure != Pressure::kOverwrite) reads.Finish(deadline);
     writes_ = writes.count();
     outcome_.write = writes.Total();
+    slowest_write_ = writes.slowest();
+    if (writes_ > 0)
+      outcome_.slowest_write_at = TicksToNanos(writes.slowest_begin() - start) * 1e-9;
     outcome_.read = reads.Total();
     outcome_.writes = writes.seconds();
     outcome_.reads = reads.seconds();
@@ -199,6 +215,7 @@ class Run {
     return Answers(checker);
   }
 
+  const StoreEvent& slowest_write() const { return slowest_write_; }
   std::uint64_t RecordBytes() const { return kKeyBytes + plan_.settings.value_bytes; }
   std::uint64_t UserBytes() const {
     return writes_ * (RecordBytes() + (plan_.pressure == Pressure::kQueue ? kKeyBytes : 0));
@@ -299,6 +316,7 @@ class Run {
   SustainOutcome& outcome_;
   const KeySpace keys_;
   std::uint64_t writes_ = 0;
+  StoreEvent slowest_write_;
   std::atomic<bool> failed_{false};
   std::atomic<bool> writing_{true};
   std::atomic<std::uint64_t> done_{0};  // writes so far, for the progress output
@@ -317,8 +335,11 @@ Status RunHere(const SustainPlan& plan, const Engine& engine, const std::string&
   const std::uint64_t sent_before = BytesSentToDevice(plan.directory);
   if (plan.pressure == Pressure::kMixed) RETURN_IF_ERROR(run.ReadIdle());
 
+  RETURN_IF_ERROR(store->RecordEvents());
   RETURN_IF_ERROR(run.Press());
   outcome.settle_seconds = Settle(*store, settings.quiet_ms, kLongestSettle);
+  // A job is reported when it ends, so the events are complete only now.
+  outcome.slowest_write_events = DescribeOverlaps(store->RecordedEvents(), run.slowest_write());
   const std::uint64_t sent = BytesSentToDevice(plan.directory) - sent_before;
   if (run.UserBytes() > 0) {
     outcome.write_amplification = static_cast<double>(sent) / static_cast<double>(run.UserBytes());
@@ -358,6 +379,20 @@ std::string_view PressureName(Pressure pressure) {
       return "queue";
   }
   return "";
+}
+
+std::vector<std::string> DescribeOverlaps(const std::vector<StoreEvent>& events,
+                                          const StoreEvent& write) {
+  const auto offset_ms = [&](std::uint64_t micros) {
+    return (static_cast<double>(micros) - static_cast<double>(write.begin_micros)) * 1e-3;
+  };
+  std::vector<std::string> descriptions;
+  for (const StoreEvent& event : events) {
+    if (event.end_micros < write.begin_micros || event.begin_micros > write.end_micros) continue;
+    descriptions.push_back(fmt::format("{} ({:.1f} to {:.1f} ms)", event.name,
+                                       offset_ms(event.begin_micros), offset_ms(event.end_micros)));
+  }
+  return descriptions;
 }
 
 Result<std::vector<SustainOutcome>> RunSustained(const SustainPlan& plan) {

@@ -51,6 +51,9 @@ struct SustainOutcome {
   std::vector<std::uint64_t> rss_bytes;  // sampled at the end of each second
   std::vector<double> standstills;  // machine pauses in microseconds (pulse.h); empty if unknown
   Latency write;                    // over the whole run
+  double slowest_write_at = 0;      // seconds from the start until the slowest write began
+  // Describes each event of the engine that overlapped the slowest write.
+  std::vector<std::string> slowest_write_events;
   Latency read;
   Latency idle_read;  // for kMixed, the latency of the reader without the writer
   // Bytes sent to the device per user byte, including all resulting background work.
@@ -63,6 +66,10 @@ struct SustainOutcome {
 // Returns one line of JSON whose "type" is "sustain". Per-second values are stored as arrays.
 std::string ToJson(const SustainOutcome& outcome);
 Result<SustainOutcome> SustainOutcomeFromJson(const std::string& text);
+
+// Describes the events that overlap `write`, with their times in milliseconds from its start.
+std::vector<std::string> DescribeOverlaps(const std::vector<StoreEvent>& events,
+                                          const StoreEvent& write);
 
 // Runs the engines in order and prints progress to stderr. An engine's failure is reported in its
 // outcome. The call itself fails only if it cannot start or is interrupted.

@@ -69,6 +69,8 @@ std::string ToJson(const SustainOutcome& outcome) {
                      {"pressure", PressureName(outcome.pressure)},
                      {"error", outcome.error},
                      {"write", ToObject(outcome.write)},
+                     {"slowest_write_at_seconds", outcome.slowest_write_at},
+                     {"slowest_write_events", outcome.slowest_write_events},
                      {"read", ToObject(outcome.read)},
                      {"idle_read", ToObject(outcome.idle_read)},
                      {"write_amplification", outcome.write_amplification},
@@ -95,6 +97,8 @@ Result<SustainOutcome> SustainOutcomeFromJson(const std::string& text) {
                                                                   : Pressure::kOverwrite;
   outcome.error = json.value("error", "");
   outcome.write = LatencyFrom(json, "write");
+  outcome.slowest_write_at = json.value("slowest_write_at_seconds", 0.0);
+  outcome.slowest_write_events = json.value("slowest_write_events", std::vector<std::string>());
   outcome.read = LatencyFrom(json, "read");
   outcome.idle_read = LatencyFrom(json, "idle_read");
   outcome.write_amplification = json.value("write_amplification", 0.0);

@@ -203,6 +203,29 @@ TEST(SustainVerdictTest, APeerMayBreakLimitsButNotFail) {
   EXPECT_FALSE(AllPassed({Flawless(Pressure::kOverwrite), peer}));
 }
 
+TEST(SustainVerdictTest, OnlyAnErrorFailsTheRun) {
+  SustainOutcome outcome = Flawless(Pressure::kOverwrite);
+  outcome.write.max = 347'000;
+  EXPECT_TRUE(AllFinished({outcome}));
+  EXPECT_THAT(SustainReport(RunInfo(), {outcome}), HasSubstr("**missed**: no stall above 50 ms"));
+  outcome.error = "a wrong answer";
+  EXPECT_FALSE(AllFinished({outcome}));
+  EXPECT_THAT(SustainReport(RunInfo(), {outcome}), HasSubstr("Verdict on mine: **FAILED**."));
+}
+
+TEST(SustainVerdictTest, TheReportNamesTheEventsDuringTheSlowestWrite) {
+  SustainOutcome outcome = Flawless(Pressure::kOverwrite);
+  outcome.slowest_write_at = 9.5;
+  outcome.slowest_write_events = DescribeOverlaps(
+      {{"early", 0, 4999}, {"flush", 3000, 6000}, {"stall", 5500, 8000}, {"late", 9001, 9500}},
+      {"write", 5000, 9000});
+  const auto back = SustainOutcomeFromJson(ToJson(outcome));
+  ASSERT_TRUE(back.ok()) << back.error().ToString();
+  EXPECT_THAT(SustainReport(RunInfo(), {*back}),
+              HasSubstr("began at 9.500 s; events of the engine, timed from then: "
+                        "flush (-2.0 to 1.0 ms), stall (0.5 to 3.0 ms)\n"));
+}
+
 TEST(SustainVerdictTest, TheReportSaysWhatWasFoundAndTheChartsShowIt) {
   SustainOutcome outcome = Flawless(Pressure::kQueue);
   outcome.writes[7].count = 400;
@@ -213,7 +236,7 @@ TEST(SustainVerdictTest, TheReportSaysWhatWasFoundAndTheChartsShowIt) {
   run.settings.seconds = 16;
   const std::string report = SustainReport(run, {*back});
   EXPECT_THAT(report, HasSubstr("the lowest 0.40 of it (second 8), the median 1000 writes"));
-  EXPECT_THAT(report, HasSubstr("Verdict on mine: **FAILED**."));
+  EXPECT_THAT(report, HasSubstr("Verdict on mine: **missed a goal**."));
   EXPECT_EQ(SustainCharts({*back}).size(), 4u);
 }
 

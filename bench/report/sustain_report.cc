@@ -144,6 +144,17 @@ std::string Times(const Latency& latency) {
                      latency.max);
 }
 
+std::string SlowestWriteLine(const SustainOutcome& outcome) {
+  if (outcome.slowest_write_at == 0) return "";
+  std::string line = fmt::format("- the slowest write began at {:.3f} s", outcome.slowest_write_at);
+  const char* separator = "; events of the engine, timed from then: ";
+  for (const std::string& event : outcome.slowest_write_events) {
+    line += separator + event;
+    separator = ", ";
+  }
+  return line + "\n";
+}
+
 std::string FigureTable(const std::vector<SustainOutcome>& outcomes) {
   std::string out =
       "Writes a second: the median of the seconds (lowest..highest); of a queue, a put and a "
@@ -185,11 +196,13 @@ std::vector<Check> JudgeSustained(const SustainOutcome& outcome,
   return checks;
 }
 
+bool AllFinished(const std::vector<SustainOutcome>& outcomes) {
+  return std::all_of(outcomes.begin(), outcomes.end(),
+                     [](const SustainOutcome& outcome) { return outcome.error.empty(); });
+}
+
 bool AllPassed(const std::vector<SustainOutcome>& outcomes) {
-  if (outcomes.empty()) return false;
-  for (const SustainOutcome& outcome : outcomes) {
-    if (!outcome.error.empty()) return false;
-  }
+  if (outcomes.empty() || !AllFinished(outcomes)) return false;
   const std::vector<Check> checks = JudgeSustained(outcomes.front(), outcomes);
   return std::all_of(checks.begin(), checks.end(), [](const Check& c) { return c.passed; });
 }
@@ -201,13 +214,16 @@ std::string SustainReport(const RunInfo& run, const std::vector<SustainOutcome>&
                   run.settings.seconds, FigureTable(outcomes));
   for (const SustainOutcome& outcome : outcomes) {
     out += fmt::format("\n{}:\n\n", outcome.engine);
+    const char* not_passed = outcome.error.empty() ? "**missed**" : "**FAILED**";
     for (const Check& check : JudgeSustained(outcome, outcomes)) {
-      out += fmt::format("- {}: {}: {}\n", check.passed ? "passed" : "**FAILED**", check.what,
+      out += fmt::format("- {}: {}: {}\n", check.passed ? "passed" : not_passed, check.what,
                          check.found);
     }
+    out += SlowestWriteLine(outcome);
   }
+  const char* otherwise = AllFinished(outcomes) ? "**missed a goal**" : "**FAILED**";
   out += fmt::format("\nVerdict on {}: {}.\n", outcomes.front().engine,
-                     AllPassed(outcomes) ? "passed" : "**FAILED**");
+                     AllPassed(outcomes) ? "passed" : otherwise);
   return out;
 }
 

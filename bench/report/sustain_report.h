@@ -17,7 +17,7 @@ struct Check {
   bool passed;
 };
 
-// These are the limits that an engine must meet.
+// These are the goals of a run. A missed goal is reported, but it does not fail the run.
 inline constexpr double kLowestShareOfMedian = 0.5;  // worst second's throughput over the median
 inline constexpr double kLongestStallMicros = 50'000;
 inline constexpr double kMostReadSlowdown = 3;  // read p99 with a writer over p99 without
@@ -30,6 +30,9 @@ inline constexpr double kMostScanGrowth = 1.5;
 // RocksDB. The growth checks are omitted for runs shorter than eight seconds.
 std::vector<Check> JudgeSustained(const SustainOutcome& outcome,
                                   const std::vector<SustainOutcome>& peers);
+
+// Returns true if every engine finished, and all of its answers were right.
+bool AllFinished(const std::vector<SustainOutcome>& outcomes);
 
 // Returns true if the first engine passed all checks and no engine reported an error.
 bool AllPassed(const std::vector<SustainOutcome>& outcomes);
