@@ -82,7 +82,7 @@ void SimCluster::RunProcess(int i) {
                           [this, i](LogLevel, std::string_view line) { OnLog(i, line); },
                           [&self] { self.must_end = true; }, [] { return service::ProcessUsage(); },
                           [this, i](const Error& error) { OnFatal(i, error); },
-                          [this, i](const cluster::LogEntry& entry) { OnApplied(i, entry); }, 1,
+                          [this, i](const cluster::LogEntry& entry) { OnApplied(i, entry); },
                           self.version, ttl_clock});
   if (const Status started = self.server->Start(self.access); !started.ok()) {
     OnFatal(i, started.error());
