@@ -38,6 +38,8 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
   // A leader's entries wait to be applied while it runs a script, which is no reason to avoid it.
   if (state.leader == context_.id) delay_.Update(now, state.last_index, state.commit);
   if (leader != nullptr) delay_.Update(now, leader->last_index, shared.applied_index);
+  // The wait for a leader lasts until that leader has committed something.
+  if (!has_leader) delay_.Update(now, state.commit + 1, shared.applied_index);
   syncs_.Update(now, group_.counters(), PeersSyncMicros());
   const bool has_applied_term = has_leader && shared.applied_term == state.term;
   has_caught_up_ = has_caught_up_ || (has_applied_term && backlog_.has_caught_up());

@@ -281,6 +281,21 @@ CLUSTER_TEST(ClusterHealthTest, ARestartedNodeIsNeitherHealthyNorOfferedBeforeIt
   });
 }
 
+CLUSTER_TEST(ClusterHealthTest, AnElectionDoesNotProlongTheReadinessOfANodeThatCannotCommit) {
+  settings.snapshot_rate = 32u << 10;
+  Form(3);
+  const int behind = LeaveAFollowerBehind(*this);
+  const int next = Follower();
+  const std::uint64_t began = NowMs();
+  Crash(Leader());
+  Pass(1800);
+  Start(behind);
+  WaitUntil("the remaining node leads", [&] { return StatusOf(next).role == Role::kLeader; });
+  ASSERT_LT(NowMs() - began, 3000u);
+  WaitUntil("it is not ready", [&] { return !SaysReady(*this, next); });
+  EXPECT_LT(NowMs() - began, 4000u);
+}
+
 // ---- clients ------------------------------------------------------------------------------------
 
 CLUSTER_TEST(ClusterHealthTest, ASoleMemberWhoseDiskHangsIsNotReadyButKeepsItsClients) {
