@@ -13,6 +13,7 @@
 
 #include "base/strings.h"
 #include "beachdb/db.h"
+#include "format/file_names.h"
 #include "tests/engine/damage/allocation_limit.h"
 #include "tests/engine/damage/world.h"
 
@@ -63,9 +64,12 @@ class Reader {
     MultiGet();
     Walk();
     Seek();
+    has_read_all_ = notes_.first_error.empty();
     Verify();
     return notes_.Sum();
   }
+  // Returns true if only Verify has met errors.
+  bool has_read_all() const { return has_read_all_; }
 
  private:
   void Verify() {
@@ -160,6 +164,7 @@ class Reader {
   const Sample& sample_;
   const Model& expected_;
   Notes notes_;
+  bool has_read_all_ = false;
 };
 
 // These identify the current case, which is printed if the process aborts.
@@ -175,8 +180,15 @@ void TellCase(int signal) {
 }
 
 Verdict ReadAndJudge(Db& db, const Sample& sample, const Damage& damage) {
-  Verdict verdict = Reader(db, sample, damage, sample.answers).ReadAll();
+  Reader reader(db, sample, damage, sample.answers);
+  Verdict verdict = reader.ReadAll();
   if (damage.compact && verdict.outcome == Outcome::kDetected) {
+    // A garbage collection discards a corrupt value that no key refers to.
+    const bool hits_dead_value =
+        reader.has_read_all() &&
+        std::ranges::any_of(db.GetValueStats().tables, [&](const auto& table) {
+          return verdict.why.find(TableName(table.number) + ": data block") != std::string::npos;
+        });
     static_cast<void>(db.CompactRange());
     const Verdict again = Reader(db, sample, damage, sample.answers).ReadAll();
     if (again.outcome == Outcome::kWrong) {
@@ -187,7 +199,7 @@ Verdict ReadAndJudge(Db& db, const Sample& sample, const Damage& damage) {
     };
     const bool repairable =
         damage.partitioned && (mentions(": filter ") || mentions(": index block "));
-    if (again.outcome == Outcome::kHarmless && !repairable) {
+    if (again.outcome == Outcome::kHarmless && !repairable && !hits_dead_value) {
       return {Outcome::kWrong, "a compaction has hidden the damage: " + verdict.why};
     }
   }
