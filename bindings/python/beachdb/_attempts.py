@@ -33,11 +33,13 @@ class Attempt:
         if self._transaction is not None:
             raise InvalidArgumentError("the attempt has already been used: take the next one from the loop")
         self._transaction = self._begin()
+        self._transaction._blocks.enter()  # This block is the outermost one, so `with txn` inside it does not commit.
         return self._transaction
 
     def __exit__(self, exception_type: type[BaseException] | None, exception: object, traceback: object) -> bool:
         if self._transaction is None:
             raise InvalidArgumentError("the attempt has not begun: use it in a `with` statement")
+        self._transaction._blocks.leave()
         # This method must not commit. It cannot tell whether `return` or `break` is leaving the block, and it cannot
         # stop them, so the caller would continue after a conflict as if the commit had succeeded.
         unfinished = not self._transaction._reader.ended()

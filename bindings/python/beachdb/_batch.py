@@ -4,6 +4,7 @@ from typing import TYPE_CHECKING, Self
 
 from . import _native
 from ._arguments import BytesLike, Duration, Time, expiry_ms
+from ._blocks import Blocks
 from ._errors import InvalidArgumentError
 from ._ranges import keyspace_prefix, range_deletion
 from ._reader import Snapshot
@@ -15,21 +16,33 @@ if TYPE_CHECKING:
 class Batch:
     """A list of writes that are committed atomically and in order. Create one with Database.batch.
 
-    As a context manager, the batch commits at the end of the block, unless the block raises an exception. The
-    methods whose names start with `require` add preconditions on the state before the batch. If one does not hold,
-    the commit raises ConflictError and writes nothing. A batch holds at most 1,088 MiB.
+    As a context manager, the batch commits at the end of its outermost block, unless that block raises an exception.
+    The methods whose names start with `require` add preconditions on the state before the batch. If one does not
+    hold, the commit raises ConflictError and writes nothing. A batch holds at most 1,088 MiB.
     """
 
-    def __init__(self, connection: _native.Connection, batch: _native.Batch, prefix: bytes, sync: bool) -> None:
+    def __init__(
+        self,
+        connection: _native.Connection,
+        batch: _native.Batch,
+        prefix: bytes,
+        sync: bool,
+        owner_blocks: Blocks | None = None,
+    ) -> None:
         self._connection = connection
         self._batch = batch
         self._prefix = prefix  # of the keyspace, or empty for the whole database
         self._sync = sync
+        self._is_owner = owner_blocks is None
+        self._blocks = owner_blocks or Blocks()
 
     def keyspace(self, keyspace: "str | Keyspace") -> "Batch":
-        """Returns the same batch, but with the keys of `keyspace`. A name works as in Keyspace.keyspace."""
+        """Returns the same batch, but with the keys of `keyspace`. A name works as in Keyspace.keyspace.
+
+        A `with` block on the result has no effect, and is allowed only inside a block on the batch itself.
+        """
         prefix = keyspace_prefix(self._connection, self._prefix, keyspace)
-        return Batch(self._connection, self._batch, prefix, self._sync)
+        return Batch(self._connection, self._batch, prefix, self._sync, self._blocks)
 
     def put(
         self, key: BytesLike, value: BytesLike, *, ttl: Duration | None = None, expires_at: Time | None = None
@@ -82,9 +95,15 @@ class Batch:
         return self._batch.count()
 
     def __enter__(self) -> Self:
+        if self._is_owner:
+            self._blocks.enter()
+        else:
+            self._blocks.require_open("batch")
         return self
 
     def __exit__(self, exception_type: type[BaseException] | None, *details: object) -> None:
+        if not (self._is_owner and self._blocks.leave()):
+            return
         if exception_type is None:
             self.commit()
         else:

@@ -224,11 +224,13 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         An exception from the function rolls the transaction back, and is not retried.
         """
         for attempt in self.attempts(max_attempts=max_attempts, sync=sync):
-            with attempt as transaction, transaction:  # The inner context commits, and the outer one retries.
+            with attempt as transaction:
                 result = function(transaction)
                 if isinstance(result, Coroutine):
                     result.close()
                     raise TypeError("transact cannot await the function: pass a plain function, or use attempts")
+                if not transaction._reader.ended():
+                    transaction.commit()
         return result
 
     # ---- snapshots and estimates ----

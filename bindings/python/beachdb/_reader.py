@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Self, TypeVar, cast, overload
 
 from . import _native
 from ._arguments import UNSIGNED_MAX, BytesLike, unsigned
+from ._blocks import Blocks
 from ._native import Scan
 from ._ranges import keyspace_prefix
 from ._reports import Report
@@ -150,24 +151,39 @@ class Reader(Mapping[bytes, bytes]):
 class Snapshot(Reader):
     """A read-only mapping of the state at the time of Database.snapshot. Values with a TTL still expire.
 
-    A snapshot keeps old versions on disk until it is closed or garbage collected. It is a context manager.
+    A snapshot keeps old versions on disk until it is closed or garbage collected. As a context manager, it is
+    closed at the end of its outermost block.
     """
 
     _reader: _native.Reader
 
+    def __init__(
+        self, connection: _native.Connection, reader: _native.Reader, prefix: bytes, owner_blocks: Blocks | None = None
+    ) -> None:
+        super().__init__(connection, reader, prefix)
+        self._is_owner = owner_blocks is None
+        self._blocks = owner_blocks or Blocks()
+
     def keyspace(self, keyspace: "str | Keyspace") -> "Snapshot":
-        """Returns the same snapshot, but with the keys of `keyspace`. A name works as in Keyspace.keyspace."""
-        return Snapshot(self._connection, self._reader, keyspace_prefix(self._connection, self._prefix, keyspace))
+        """Returns the same snapshot, but with the keys of `keyspace`. A name works as in Keyspace.keyspace.
+
+        A `with` block on the result does not close the snapshot.
+        """
+        prefix = keyspace_prefix(self._connection, self._prefix, keyspace)
+        return Snapshot(self._connection, self._reader, prefix, self._blocks)
 
     def close(self) -> None:
         """Releases the snapshot. Its existing iterators keep working."""
         self._reader.close()
 
     def __enter__(self) -> Self:
+        if self._is_owner:
+            self._blocks.enter()
         return self
 
     def __exit__(self, *exception: object) -> None:
-        self.close()
+        if self._is_owner and self._blocks.leave():
+            self.close()
 
 
 def _limit(limit: int | None) -> int:

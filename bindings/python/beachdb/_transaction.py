@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, NoReturn, Self
 
 from . import _native
 from ._arguments import BytesLike, Duration, Time, expiry_ms, signed, to_bytes
+from ._blocks import Blocks
 from ._errors import InvalidArgumentError
 from ._ranges import keyspace_prefix, range_deletion
 from ._reader import Reader
@@ -21,23 +22,33 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
     has read has changed. Database.transact and Database.attempts retry in that case. A scan reads ahead by at most
     as many records as it has returned, and those records count as read too, unless `limit` excludes them.
 
-    As a context manager, the transaction commits at the end of the block, or rolls back if the block raises an
-    exception. After its end, its methods raise ClosedError, but its existing iterators keep working. Threads may
-    share a transaction, and their calls then run one after another. The writes may total 1,088 MiB.
+    As a context manager, the transaction commits at the end of its outermost block, or rolls back if that block
+    raises an exception. After its end, its methods raise ClosedError, but its existing iterators keep working.
+    Threads may share a transaction, and their calls then run one after another. The writes may total 1,088 MiB.
     """
 
     _reader: _native.Transaction
 
     def __init__(
-        self, connection: _native.Connection, transaction: _native.Transaction, prefix: bytes, sync: bool
+        self,
+        connection: _native.Connection,
+        transaction: _native.Transaction,
+        prefix: bytes,
+        sync: bool,
+        owner_blocks: Blocks | None = None,
     ) -> None:
         super().__init__(connection, transaction, prefix)
         self._sync = sync
+        self._is_owner = owner_blocks is None
+        self._blocks = owner_blocks or Blocks()
 
     def keyspace(self, keyspace: "str | Keyspace") -> "Transaction":
-        """Returns the same transaction, but with the keys of `keyspace`. A name works as in Keyspace.keyspace."""
+        """Returns the same transaction, but with the keys of `keyspace`. A name works as in Keyspace.keyspace.
+
+        A `with` block on the result has no effect, and is allowed only inside a block on the transaction itself.
+        """
         prefix = keyspace_prefix(self._connection, self._prefix, keyspace)
-        return Transaction(self._connection, self._reader, prefix, self._sync)
+        return Transaction(self._connection, self._reader, prefix, self._sync, self._blocks)
 
     def __setitem__(self, key: BytesLike, value: BytesLike) -> None:
         self._reader.put(self._prefix, key, value, 0)
@@ -95,9 +106,15 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         self._reader.rollback()
 
     def __enter__(self) -> Self:
+        if self._is_owner:
+            self._blocks.enter()
+        else:
+            self._blocks.require_open("transaction")
         return self
 
     def __exit__(self, exception_type: type[BaseException] | None, *details: object) -> None:
+        if not (self._is_owner and self._blocks.leave()):
+            return
         if exception_type is not None:
             self.rollback()
         elif not self._reader.ended():

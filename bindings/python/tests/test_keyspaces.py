@@ -1,5 +1,6 @@
 """Tests the parts of keyspaces and of open ranges that the models do not cover."""
 
+import itertools
 import shelve
 
 import beachdb
@@ -67,6 +68,63 @@ class KeyspaceTest(DatabaseTest):
         with shelve.Shelf(self.db.keyspace("shelf")) as shelf:
             shelf["conch"] = 1
         self.assertEqual(list(self.db), [b"!shelf!conch"])
+
+
+class NestedBlockTest(DatabaseTest):
+    """Tests inner blocks on a keyspace of an object, and on the object itself."""
+
+    INNER = (lambda outer: outer.keyspace("j"), lambda outer: outer)
+
+    def test_only_the_outermost_block_commits(self):
+        for begin, inner in itertools.product((self.db.batch, self.db.transaction), self.INNER):
+            self.db.clear()
+            with begin() as outer:
+                with inner(outer) as view:
+                    view[b"a"] = b""
+                self.assertEqual(self.db, {})
+                outer[b"b"] = b""
+            self.assertEqual(len(self.db), 2)
+
+    def test_only_the_outermost_block_discards_the_writes(self):
+        for begin, inner in itertools.product((self.db.batch, self.db.transaction), self.INNER):
+            self.db.clear()
+            with self.assertRaises(ZeroDivisionError), begin() as outer:
+                with inner(outer) as view:
+                    view[b"a"] = b""
+                raise ZeroDivisionError
+            self.assertEqual(self.db, {})
+            with begin() as outer:
+                outer[b"b"] = b""
+                with self.assertRaises(ZeroDivisionError), inner(outer):
+                    raise ZeroDivisionError
+            self.assertEqual(self.db, {b"b": b""})
+
+    def test_only_the_outermost_block_closes_a_snapshot(self):
+        for inner in self.INNER:
+            with self.db.snapshot() as snapshot:
+                with inner(snapshot):
+                    pass
+                self.assertEqual(snapshot, {})
+            self.assertRaises(beachdb.ClosedError, len, snapshot)
+
+    def test_an_inner_block_does_not_commit_an_attempt(self):
+        def write(txn):
+            for inner in self.INNER:
+                with inner(txn) as view:
+                    view[b"a"] = b""
+            self.assertEqual(self.db, {})
+
+        for attempt in self.db.attempts():
+            with attempt as txn:
+                write(txn)
+                txn.rollback()
+        self.db.transact(write)
+        self.assertEqual(list(self.db), [b"!j!a", b"a"])
+
+    def test_a_block_on_a_keyspace_is_refused_if_no_outer_block_would_commit(self):
+        for begin in self.db.batch, self.db.transaction:
+            with self.assertRaisesRegex(beachdb.InvalidArgumentError, "does not commit"), begin().keyspace("j"):
+                pass
 
 
 class OpenRangeTest(DatabaseTest):
