@@ -18,8 +18,8 @@ class Attempt:
     """One attempt of Database.attempts. It is a context manager that begins a transaction and returns it.
 
     The block must call the transaction's `commit` or `rollback`. If the commit conflicts, the rest of the block is
-    skipped, and the loop continues with the next attempt. Any other exception rolls the transaction back and ends
-    the loop.
+    skipped, and the loop continues with the next attempt. The loop also continues if the block catches the
+    ConflictError. Any other exception rolls the transaction back and ends the loop.
     """
 
     def __init__(self, begin: Callable[[], Transaction], number: int, last: bool) -> None:
@@ -49,11 +49,13 @@ class Attempt:
                 "the block of the attempt ended without a commit, so nothing was written: call the transaction's "
                 "commit() or rollback() inside the block"
             )
-        # A ConflictError from any other write is not a reason to run the block again.
-        self._retry = isinstance(exception, ConflictError) and self._transaction._reader.conflicted()
+        # Only a conflict of this commit is a reason to run the block again, even if the block has caught the error.
+        may_retry = exception is None or isinstance(exception, ConflictError)
+        self._retry = may_retry and self._transaction._reader.conflicted()
         if self._retry and self._last:
             self._retry = False
-            raise ConflictError(f"attempt {self.number} conflicted, and max_attempts allows no more: {exception}")
+            reason = "nothing was written" if exception is None else exception
+            raise ConflictError(f"attempt {self.number} conflicted, and max_attempts allows no more: {reason}")
         return self._retry
 
 

@@ -1,5 +1,6 @@
 """Tests transactions, their retries, and the atomic operations add and append."""
 
+import contextlib
 import random
 import sys
 import threading
@@ -116,6 +117,22 @@ class RetryTest(DatabaseTest):
             function = mock.Mock(side_effect=error)
             self.assertRaises(error, self.db.transact, function)
             function.assert_called_once()
+
+    def test_a_conflict_that_the_block_catches_is_retried(self):
+        def write(txn, conflict):
+            number = self.increment(txn, conflict)
+            with contextlib.suppress(beachdb.ConflictError):
+                txn.commit()
+            return number
+
+        for attempt in self.db.attempts():
+            with attempt as txn:
+                write(txn, conflict=attempt.number < 3)
+        self.assertEqual(self.db[b"n"], b"21")
+        conflicts = iter([True, False])
+        self.assertEqual(self.db.transact(lambda txn: write(txn, next(conflicts))), 32)
+        with self.assertRaisesRegex(beachdb.ConflictError, "max_attempts"):
+            self.db.transact(lambda txn: write(txn, conflict=True), max_attempts=2)
 
     def test_a_coroutine_function_is_refused(self):
         async def write(txn):
