@@ -79,6 +79,10 @@ def attempts(begin: Callable[[], Transaction], priority: threading.Lock, max_att
                         "or `break` into the `with` block, after commit(), or use transact()"
                     ) from None
                 raise
+            if attempt._transaction is None:
+                raise InvalidArgumentError(
+                    "the attempt was not used, so nothing was written: put `with attempt as txn:` inside the loop"
+                )
             if not attempt._retry:
                 return
     finally:

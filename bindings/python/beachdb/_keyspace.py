@@ -2,7 +2,7 @@
 
 import functools
 import threading
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Mapping, MutableMapping
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping, MutableMapping
 from typing import TypeVar, overload
 
 from . import _native
@@ -221,7 +221,8 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         """Calls `function` with a new transaction, commits the transaction, and returns the function's result.
 
         After a conflict, it calls the function again, and it raises ConflictError after `max_attempts` conflicts.
-        An exception from the function rolls the transaction back, and is not retried.
+        An exception from the function rolls the transaction back, and is not retried. A function that returns a
+        coroutine or a generator raises TypeError, because that code would run only after the commit.
         """
         for attempt in self.attempts(max_attempts=max_attempts, sync=sync):
             with attempt as transaction:
@@ -229,6 +230,11 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
                 if isinstance(result, Coroutine):
                     result.close()
                     raise TypeError("transact cannot await the function: pass a plain function, or use attempts")
+                if isinstance(result, Generator | AsyncGenerator):
+                    raise TypeError(
+                        "the function returned a generator, which would run only after the commit: pass a function "
+                        "without `yield`, and return a list instead"
+                    )
                 if not transaction._reader.ended():
                     transaction.commit()
         return result

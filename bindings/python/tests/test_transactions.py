@@ -140,6 +140,22 @@ class RetryTest(DatabaseTest):
 
         self.assertRaisesRegex(TypeError, "await", self.db.transact, write)
 
+    def test_a_generator_function_is_refused(self):
+        def write(txn):
+            yield txn.put(b"k", b"v")
+
+        async def write_async(txn):
+            yield txn.put(b"k", b"v")
+
+        for function in write, write_async, lambda txn: (txn.put(b"early", b""), write(txn))[1]:
+            self.assertRaisesRegex(TypeError, "generator", self.db.transact, function)
+        self.assertEqual(self.db, {})
+
+    def test_an_unused_attempt_is_refused(self):
+        with self.assertRaisesRegex(beachdb.InvalidArgumentError, "not used"):
+            for _ in self.db.attempts():
+                pass
+
     def test_a_return_after_an_explicit_commit_is_retried(self):
         def run():
             for attempt in self.db.attempts():
