@@ -11,12 +11,17 @@ if TYPE_CHECKING:
 
 _FIRST_KEY = b"\0"
 _LAST_KEY = b"\xff" * _native.max_key_size
+_NAME_SHOWN = 60  # the number of characters of a keyspace's name that an error message shows
 
 
 def keyspace_prefix(connection: _native.Connection, outer: bytes, keyspace: "str | Keyspace") -> bytes:
     """Returns the prefix of `keyspace`. A name selects a keyspace inside the one with the prefix `outer`."""
     if isinstance(keyspace, str):
-        return outer + connection.keyspace_prefix(keyspace.encode(errors="surrogatepass"))
+        try:
+            return outer + connection.keyspace_prefix(keyspace.encode(errors="surrogatepass"))
+        except InvalidArgumentError as error:
+            shown = repr(keyspace[:_NAME_SHOWN]) + ("..." if len(keyspace) > _NAME_SHOWN else "")
+            raise InvalidArgumentError(f"keyspace {shown}: {error}") from None
     owner = getattr(keyspace, "_connection", None)
     if owner is None:
         raise TypeError(f"keyspace must be a name, which is a str, or a Keyspace, not {type(keyspace).__name__}")

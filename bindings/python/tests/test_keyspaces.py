@@ -27,6 +27,10 @@ class KeyspaceTest(DatabaseTest):
             if handle is not self.db:
                 self.assertRaisesRegex(beachdb.InvalidArgumentError, "another database", handle.keyspace, foreign)
 
+    def test_the_error_for_a_bad_name_shows_the_name(self):
+        self.assertRaisesRegex(beachdb.InvalidArgumentError, "'my users'.*0x20", self.db.keyspace, "my users")
+        self.assertRaisesRegex(beachdb.InvalidArgumentError, r"'n{60}'\.\.\.: .*shorter", self.db.keyspace, "n" * 70000)
+
     def test_clear_writes_one_record_and_spares_the_neighbours(self):
         outside = {b"!a": b"", b'!a"': b"", b"!a#!k": b""}
         self.db.update(outside)
