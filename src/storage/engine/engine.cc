@@ -93,7 +93,7 @@ Status Engine::CheckWritable() const {
   if (read_only_ == nullptr) return OkStatus();
   return Error(Code::kInvalidArgument,
                context_.directory +
-                   " was opened read-only: open it for writing (Db::Open) to change anything");
+                   " was opened read-only: to change it, open it for writing instead");
 }
 
 Result<std::unique_ptr<Engine>> Engine::Open(const std::string& directory, const Options& options) {

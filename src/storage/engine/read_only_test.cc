@@ -75,6 +75,7 @@ class ReadOnlyTest : public testing::Test {
     EXPECT_EQ(status.error().code(), Code::kInvalidArgument);
     EXPECT_NE(status.error().message().find("was opened read-only"), std::string::npos)
         << status.ToString();
+    EXPECT_EQ(status.error().message().find("Db::Open"), std::string::npos) << status.ToString();
   }
 
   const std::string folder_;
@@ -211,6 +212,7 @@ TEST_F(ReadOnlyTest, DamageIsReportedAndNotTriedForEver) {
   const std::string nothing = code_of(world);
   EXPECT_NE(nothing.find("invalid argument"), std::string::npos) << nothing;
   EXPECT_NE(nothing.find("no database"), std::string::npos) << nothing;
+  EXPECT_NE(nothing.find("check the path"), std::string::npos) << nothing;
   EXPECT_FALSE(fs::exists(folder_));
 }
 

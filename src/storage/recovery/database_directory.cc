@@ -104,7 +104,9 @@ Result<std::shared_ptr<FileSystem>> EnterToRead(FileSystem& fs, const std::strin
   if (found.directory != nullptr) {
     RETURN_IF_ERROR(CheckCurrentNotLost(*found.directory, directory));
   }
-  return Error(Code::kInvalidArgument, "there is no database (no CURRENT)");
+  return Error(Code::kInvalidArgument,
+               "there is no database (no CURRENT); check the path, or open it for writing once to "
+               "create it");
 }
 
 }  // namespace beachdb
