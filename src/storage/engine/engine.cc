@@ -397,7 +397,8 @@ Status Engine::CompactRange(std::string_view from, std::string_view to) {
 Status Engine::CheckKey(std::string_view key) {
   if (key.size() >= kMinKeySize && key.size() <= kMaxKeySize) return OkStatus();
   return Error(Code::kInvalidArgument, "key of " + std::to_string(key.size()) +
-                                           " bytes: keys have 1 to " + std::to_string(kMaxKeySize));
+                                           " bytes: keys have 1 to " + std::to_string(kMaxKeySize) +
+                                           ", including any keyspace prefix");
 }
 
 ReadState* Engine::FollowedStateFor(const Snapshot* given, Seqno* snapshot) const {

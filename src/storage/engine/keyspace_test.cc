@@ -67,6 +67,8 @@ TEST_F(KeyspaceTest, ThePrefixCountsTowardsTheKeySize) {
   Must(a.Put(longest, "1"));
   EXPECT_EQ(Must(a.Get(longest)), "1");
   EXPECT_EQ(a.Put(longest + "k", "1").error().code(), Code::kInvalidArgument);
+  EXPECT_NE(a.Put(longest + "k", "1").ToString().find("keyspace prefix"), std::string::npos);
+  EXPECT_NE(a.Get(longest + "k").error().ToString().find("keyspace prefix"), std::string::npos);
   EXPECT_EQ(a.GetKeyspace(longest).error().code(), Code::kInvalidArgument);
   EXPECT_EQ(a.DeleteRange("b", "b").error().code(), Code::kInvalidArgument);
 }

@@ -164,8 +164,9 @@ std::uint32_t CountGuards(std::string_view batch) {
 Status AppendBatchOp(std::string& batch, const BatchOp& op) {
   CHECK(batch.size() >= kBatchHeaderSize && IsKind(op.kind));
   if (op.key.size() < kMinKeySize || op.key.size() > kMaxKeySize) {
-    return Invalid(fmt::format("key size: expected {} to {} bytes, found {}", kMinKeySize,
-                               kMaxKeySize, op.key.size()));
+    return Invalid(
+        fmt::format("key size: expected {} to {} bytes, found {}, including any keyspace prefix",
+                    kMinKeySize, kMaxKeySize, op.key.size()));
   }
   if (op.value.size() > kMaxValueSize) {
     return Invalid(fmt::format("value of key '{}': expected at most {} bytes, found {}",
