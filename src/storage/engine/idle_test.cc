@@ -168,7 +168,7 @@ TEST_F(IdleTest, APauseBehindEveryRunDoesNotRewriteAllOfThemEachTime) {
 TEST_F(IdleTest, AMergeThatFindsNoRoomWaitsForTheNextPause) {
   Run([&] {
     WriteRuns(12);
-    fs_.LimitSpace(100'000);
+    fs_.Inject({.ops = {FileOp::kWrite}, .name = ".sst", .code = Code::kNoSpace});
     EXPECT_EQ(RunsAfter(1000), 12u);
     EXPECT_EQ(db_->GetStats().background_error, "");
     fs_.Heal();

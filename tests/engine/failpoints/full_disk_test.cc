@@ -61,8 +61,9 @@ TEST_F(FullDiskTest, ACompactionThatCannotBePublishedLeavesNoTableBehind) {
     ASSERT_TRUE(db->Put("conch", value).ok());
     ASSERT_TRUE(db->Flush().ok());
   }
-  ASSERT_TRUE(ArmFailpoints("compaction_publish_error=error:enospc:1").ok());
+  ASSERT_TRUE(ArmFailpoints("compaction_publish_error=error:enospc").ok());
   ASSERT_FALSE(db->CompactRange().ok());
+  DisarmFailpoints();
   EXPECT_EQ(TableFiles().size(), db->GetStats().tables.size());
   ASSERT_TRUE(db->CompactRange().ok());
   EXPECT_EQ(*db->Get("conch"), "two");
