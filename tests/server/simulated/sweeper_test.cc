@@ -40,13 +40,11 @@ SIM_TEST(SweeperTest, ASweepChecksAgainAndCoversMoreBodiesThanOneRound) {
   EXPECT_EQ(CountRecords(db(), types::kOwnerPrefix), 594);
 }
 
-SIM_TEST(SweeperTest, LargeStringsUnderFormerNamesDivideASweep) {
+SIM_TEST(SweeperTest, LargeStringsUnderFormerNamesCostASweepNothing) {
   Ask("CONFIG SET inline-elements 0\nSADD a x\nSADD b x");
   const std::string large(3u << 20, 'v');
   Connect().AskWords({"MSET", "a", large, "b", large});
   EXPECT_EQ(Ask("BEACH.SWEEP BODIES 0"), "OK");
-  EXPECT_EQ(service().metrics.bodies_swept, 1u);
-  Pass(3000);
   EXPECT_EQ(service().metrics.bodies_swept, 2u);
 }
 
