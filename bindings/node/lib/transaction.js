@@ -2,6 +2,7 @@
 // explains how they reach the engine.
 "use strict";
 
+const { types } = require("node:util");
 const { Attempt } = require("./attempt.js");
 const { checkInteger, checkSublevel, codedError, invalidArgument } = require("./errors.js");
 const { notOpenError } = require("./status.js");
@@ -195,6 +196,9 @@ async function transact(root, callback, options) {
       abandoned.register(transaction, attempt, transaction);
       try {
         const result = await callback(transaction);
+        if (types.isGeneratorObject(result)) {
+          throw invalidArgument("callback", "an async function, not a generator", callback);
+        }
         conflict = await attempt.commit({ sync });
         if (conflict === undefined) return result;
       } finally {

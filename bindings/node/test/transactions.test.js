@@ -275,6 +275,12 @@ test("an error of the callback or of a write rolls back without a retry", async 
   }
   await assert.rejects(db.transaction(Object("text")), INVALID);
   await assert.rejects(
+    db.transaction(function* (tx) {
+      yield tx.put("a", "1");
+    }),
+    INVALID,
+  );
+  await assert.rejects(
     db.transaction(() => {}, { maxAttempts: 0 }),
     INVALID,
   );
