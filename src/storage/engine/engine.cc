@@ -91,9 +91,9 @@ Error Engine::WhyClosed(const Engine* engine) {
 
 Status Engine::CheckWritable() const {
   if (read_only_ == nullptr) return OkStatus();
-  return Error(Code::kInvalidArgument,
-               context_.directory +
-                   " was opened read-only: to change it, open it for writing instead");
+  return Error(
+      Code::kInvalidArgument,
+      context_.directory + " was opened read-only: to change it, open it for writing instead");
 }
 
 Result<std::unique_ptr<Engine>> Engine::Open(const std::string& directory, const Options& options) {

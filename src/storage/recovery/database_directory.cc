@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "recovery/recovery.h"
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "format/file_names.h"
+#include "recovery/recovery.h"
 
 namespace beachdb {
 namespace {

@@ -6,7 +6,6 @@
 #include <new>
 #include <utility>
 
-#include "tree/output_context.h"
 #include "base/failpoint.h"
 #include "base/out_of_memory.h"
 #include "base/try.h"
@@ -14,6 +13,7 @@
 #include "format/file_names.h"
 #include "kv/batch_format.h"
 #include "kv/sorted_batches.h"
+#include "tree/output_context.h"
 
 namespace beachdb {
 
