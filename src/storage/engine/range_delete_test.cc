@@ -208,6 +208,7 @@ TEST_F(RangeDeleteTest, ExplainAndHistoryNameTheRange) {
   Db db = Open();
   ASSERT_TRUE(db.Put("b", "old").ok());
   ASSERT_TRUE(db.Flush().ok());
+  const Snapshot snapshot = db.GetSnapshot();  // keeps the background from dropping the table
   ASSERT_TRUE(db.DeleteRange("a", "c").ok());
   for (const bool flushed : {false, true}) {
     if (flushed) {
