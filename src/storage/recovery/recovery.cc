@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -192,7 +193,11 @@ Status CheckUnknownTable(EngineContext& context, const FileOwner& owner, const M
   }
   const TableJob& job = (*table)->properties().job;
   if (job.origin != TableOrigin::kFlush) return OkStatus();
-  for (const std::uint64_t log : job.inputs) {
+  // The newest of several WAL files may have been unused, with a name that was not yet durable. A
+  // power cut during the recovery can then have removed it.
+  std::span<const std::uint64_t> durable_logs = job.inputs;
+  if (durable_logs.size() > 1) durable_logs = durable_logs.first(durable_logs.size() - 1);
+  for (const std::uint64_t log : durable_logs) {
     if (log < manifest.state().log_number) continue;
     ASSIGN_OR_RETURN(const bool there, context.fs.Exists(PathOf(context, LogName(log))));
     if (there) continue;
