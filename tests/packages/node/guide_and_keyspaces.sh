@@ -44,7 +44,9 @@ await db.sublevel("orders").put("", "Node");
 await db.sublevel("orders").sublevel("2025").add("n", 40);
 await db.sublevel("order").sublevel("nested").put("a", "cleared");
 await db.close();
-assert.equal(execFileSync(process.argv[2], ["keyspaces"], { encoding: "utf8" }), "Node 42\n");
+// A sanitized program has its own runtime, and must not inherit the one that node has preloaded.
+const options = { encoding: "utf8", env: { ...process.env, LD_PRELOAD: "" } };
+assert.equal(execFileSync(process.argv[2], ["keyspaces"], options), "Node 42\n");
 await db.open();
 const inner = db.sublevel(["orders", "2025"], { keyEncoding: "hex" });
 assert.deepEqual(await inner.iterator().all(), [["6e", "42"], ["ff21", "C++"]]);
