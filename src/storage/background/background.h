@@ -76,6 +76,7 @@ class Background {
   void PrepareLog(std::shared_ptr<LogWriter> current) {
     log_preparer_.Schedule(std::move(current));
   }
+  bool IsPreparingLog() const { return log_preparer_.is_behind(); }
 
   // Waits until fewer than `count` sealed memtables are waiting to be flushed. Returns an error if
   // a flush fails, or if the database is read-only or closing.

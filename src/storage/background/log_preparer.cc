@@ -11,10 +11,14 @@ namespace beachdb {
 void LogPreparer::Schedule(std::shared_ptr<LogWriter> current) {
   if (jobs_.logs == nullptr) return;
   MutexLock lock(mu_);
-  if (jobs_.stop.load() || tasks_ > 1) return;
-  jobs_.executor.Schedule(Lane::kLog,
-                          [this, current = std::move(current)] { PrepareTask(current.get()); });
-  ++tasks_;
+  if (jobs_.stop.load()) return;
+  const bool needs_file = current == nullptr;
+  if (tasks_ < 2) {
+    jobs_.executor.Schedule(Lane::kLog,
+                            [this, current = std::move(current)] { PrepareTask(current.get()); });
+    ++tasks_;
+  }
+  if (needs_file) behind_.store(true, std::memory_order_relaxed);
 }
 
 // A failure is harmless. If the next file is not ready, the writer that needs the file creates it
@@ -35,6 +39,7 @@ void LogPreparer::PrepareTask(LogWriter* current) {
   jobs_.health.EmitMessages();
   MutexLock lock(mu_);
   --tasks_;
+  behind_.store(false, std::memory_order_relaxed);
   ended_.NotifyAll();
 }
 

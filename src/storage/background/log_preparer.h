@@ -3,6 +3,7 @@
 // Thread safety: thread-safe.
 #pragma once
 
+#include <atomic>
 #include <memory>
 
 #include "background/job_context.h"
@@ -19,6 +20,8 @@ class LogPreparer {
   // the last record of the WAL file `current` with zeros, which makes later syncs faster. `current`
   // may be nullptr.
   void Schedule(std::shared_ptr<LogWriter> current) EXCLUDES(mu_);
+  // Returns true from a call of Schedule(nullptr) until a task has ended.
+  bool is_behind() const { return behind_.load(std::memory_order_relaxed); }
   // Waits until no task is queued or running. REQUIRES: JobContext::stop is true.
   void AwaitStopped() EXCLUDES(mu_);
 
@@ -29,6 +32,7 @@ class LogPreparer {
   Mutex mu_;
   CondVar ended_;
   int tasks_ GUARDED_BY(mu_) = 0;
+  std::atomic<bool> behind_{false};  // changes only while mu_ is held
 };
 
 }  // namespace beachdb

@@ -46,6 +46,10 @@ constexpr std::uint64_t kStallEventMin = 10'000'000;
 // Write delays shorter than this many nanoseconds are added up instead of slept one by one.
 constexpr double kPaceMin = 1e6;
 constexpr double kPaceMax = 2e7;  // the longest delay of one commit group, in nanoseconds
+// Once a memtable is this full, each write is delayed while the next WAL file is not ready.
+// Otherwise the write that needs the file would wait for the whole of a slow sync.
+constexpr double kNearlyFull = 0.9;
+constexpr WriteDelay kNextLogDelay{.nanos = kPaceMin, .reason = "next WAL file"};
 
 constexpr std::uint64_t kFlushDeletionsNanos = 1'000'000'000;
 // However little space is left, this many more bytes of deletions may join a memtable. Its table
@@ -132,6 +136,7 @@ Status WritePath::MakeRoom(const Group& group, RoomFor whom) {
     const WriteDelay delay = background_.Delay(static_cast<double>(tree_.waiting()) + fill);
     if (!delay.stop) {
       if (delay.nanos > 0 || delay.nanos_per_byte > 0) Pace(group.bytes, delay);
+      if (fill >= kNearlyFull && background_.IsPreparingLog()) Pace(group.bytes, kNextLogDelay);
       return OkStatus();
     }
     const std::uint64_t started = context_.clock.MonotonicNanos();
