@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "cluster/archive_view.h"
 #include "cluster/cluster_control.h"
 #include "cluster/log_view.h"
 #include "cluster/served_db.h"
@@ -106,6 +107,8 @@ struct Service {
   // The cluster that this server belongs to, or null for a standalone server. It is set before any
   // thread uses the service.
   cluster::ClusterControl* cluster = nullptr;
+  // The continuous backup, or null without the option `archive`. It is set like `cluster`.
+  const ArchiveView* archive = nullptr;
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();

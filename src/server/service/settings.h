@@ -20,7 +20,7 @@ namespace beachdb::service {
 inline constexpr std::uint64_t kPortOff = 65536;
 
 // The values of the option `cluster`.
-enum ClusterMode : std::uint8_t { kClusterOff, kClusterInit, kClusterJoin };
+enum ClusterMode : std::uint8_t { kClusterOff, kClusterInit, kClusterJoin, kClusterAuto };
 
 // The values of all options. The table in settings.cc describes each one.
 struct Settings {
@@ -32,6 +32,7 @@ struct Settings {
 
   RelaxedAtomic insecure;
   std::string password_hash;
+  std::string password_file;
   std::string users_file;
   std::string tls_cert;
   std::string tls_key;
@@ -39,6 +40,8 @@ struct Settings {
 
   RelaxedAtomic cluster;  // the numeric value of a ClusterMode
   std::string cluster_peers;
+  RelaxedAtomic cluster_size = 3;
+  RelaxedAtomic auto_rejoin;
   RelaxedAtomic peer_port = 16379;
   std::string advertise_host;
   std::string peer_secret_file;
@@ -50,6 +53,12 @@ struct Settings {
   std::string sentinel_master_name = "mymaster";
   std::string sentinel_password_hash;
   RelaxedAtomic redis_cluster_mode;
+
+  std::string archive;
+  RelaxedAtomic archive_interval = kSecond;
+  RelaxedAtomic archive_base_interval = 21'600 * kSecond;  // 6 hours
+  RelaxedAtomic archive_keep = 604'800 * kSecond;          // 7 days
+  RelaxedAtomic archive_buffer = 1u << 30;
 
   RelaxedAtomic memory = 256u << 20;
   RelaxedAtomic write_buffer = 32u << 20;
