@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -31,6 +32,10 @@ struct NodeOptions {
   std::uint32_t version = kProtocolVersion;  // the newest version that the node claims to know
   Clock* ttl_clock =
       nullptr;  // the source of the cluster's time; the service's clock if it is null
+  // Decides whether `--cluster auto` may form a new cluster without any data. After kIoError the
+  // node reports the message, waits and asks again. Any other error ends the node. The function may
+  // block briefly, runs on a thread of its own after Start, and may be empty.
+  std::function<Status()> may_start_empty = {};
 };
 
 class ClusterNode final : public LogView, public ClusterControl {
