@@ -463,6 +463,12 @@ class Db {
   // kInvalidArgument for a limit above 0 with LogOwner::kCaller, which has no WAL.
   Status SetChangeRetention(std::uint64_t bytes);
 
+  // Says that no consumer needs the batches up to `position` any more. The database then recycles
+  // or deletes the WAL files that hold only such batches. `position` stays valid, but earlier ones
+  // may not. Does nothing if `position` is older than the oldest retained one. Returns kNotRetained
+  // if it belongs to another history, or if the change feed is off.
+  Status ReleaseChanges(const ChangePosition& position);
+
   // These functions return the oldest retained position, the position after the last acknowledged
   // write, and the position after the last write that `snapshot` sees. They sync the WAL if a crash
   // could still undo the writes before the position. They return kInvalidArgument if the change

@@ -59,6 +59,14 @@ beachdb_error_t* beachdb_set_change_retention(beachdb_t* db, uint64_t bytes) {
   return Guarded([&] { return db->db.SetChangeRetention(bytes); });
 }
 
+beachdb_error_t* beachdb_release_changes(beachdb_t* db, const char* position) {
+  return Guarded([&]() -> Status {
+    ASSIGN_OR_RETURN(const ChangePosition parsed,
+                     ChangePosition::FromString(position != nullptr ? position : ""));
+    return db->db.ReleaseChanges(parsed);
+  });
+}
+
 beachdb_error_t* beachdb_oldest_change_position(beachdb_t* db, char** position) {
   return StorePosition(position, [&] { return db->db.OldestChangePosition(); });
 }

@@ -62,6 +62,12 @@ int main(void) {
   CHECK_OK(beachdb_estimate_range(db, "a", 1, NULL, 0, &bytes, &keys));
   CHECK_THAT(bytes > 0 && keys == 1);
 
+  CHECK_FAILS(beachdb_release_changes(db, "x"), BEACHDB_INVALID_ARGUMENT, "not a position");
+  CHECK_OK(beachdb_latest_change_position(db, &text));
+  CHECK_OK(beachdb_release_changes(db, text));
+  beachdb_bytes_free(text);
+  CHECK_FAILS(beachdb_new_change_feed(db, start, &feed), BEACHDB_NOT_RETAINED, "no longer");
+
   CHECK_OK(beachdb_set_change_retention(db, 0));
   CHECK_OK(beachdb_change_feed_stats_to_string(db, &text));
   CHECK_THAT(strcmp(text, "change feed: off\n") == 0);

@@ -91,6 +91,11 @@ Status Engine::SetChangeRetention(std::uint64_t bytes) {
                                          [this] { return SyncWal(); });
 }
 
+Status Engine::ReleaseChanges(const ChangePosition& position) {
+  RETURN_IF_ERROR(CheckHasWal());
+  return context_.retained_logs.Release(position, *logs_);
+}
+
 Result<ChangePosition> Engine::ChangePositionAt(Seqno seqno) {
   RETURN_IF_ERROR(CheckHasWal());
   RetainedLogs& logs = context_.retained_logs;
@@ -119,6 +124,11 @@ ChangeFeedStats Engine::GetChangeFeedStats() const {
 Status Db::SetChangeRetention(std::uint64_t bytes) {
   if (!Engine::IsOpen(engine_.get())) return Engine::WhyClosed(engine_.get());
   return engine_->SetChangeRetention(bytes);
+}
+
+Status Db::ReleaseChanges(const ChangePosition& position) {
+  if (!Engine::IsOpen(engine_.get())) return Engine::WhyClosed(engine_.get());
+  return engine_->ReleaseChanges(position);
 }
 
 Result<ChangePosition> Db::OldestChangePosition() {

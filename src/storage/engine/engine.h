@@ -91,8 +91,9 @@ class Engine {
   Status Ingest(std::span<const std::string> paths, IngestMode mode);
   Result<PinnedTables> PinTables();
 
-  // The next four methods are defined in change_feed.cc.
+  // The next five methods are defined in change_feed.cc.
   Status SetChangeRetention(std::uint64_t bytes);
+  Status ReleaseChanges(const ChangePosition& position);
   // Makes the visible seqno `seqno` durable, and returns the position after it.
   Result<ChangePosition> ChangePositionAt(Seqno seqno);
   Result<ChangeFeed> NewChangeFeed(const ChangePosition& after);

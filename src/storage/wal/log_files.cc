@@ -104,6 +104,17 @@ void LogFiles::TakeBack(LogWriter& log) {
   if (!KeepForReuse({log.number(), reusable})) Remove(log.number());
 }
 
+void LogFiles::TakeBackRetained(std::uint64_t number) {
+  // The file may be older than this process, so a copy of the directory may share it. If that or
+  // its size is unknown, removing the file is always safe.
+  const Result<bool> shared = fs_.HasOtherNames(PathOf(number));
+  const Result<std::uint64_t> size = fs_.FileSize(PathOf(number));
+  const bool reusable = shared.ok() && !*shared && size.ok();
+  if (!reusable || !KeepForReuse({number, {.written_through = *size, .allocated = *size}})) {
+    Remove(number);
+  }
+}
+
 bool LogFiles::KeepForReuse(const Reusable& log) {
   MutexLock lock(mu_);
   if (log.log.allocated > capacity_ || reusable_.size() >= kReusableMax) return false;

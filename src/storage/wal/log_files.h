@@ -72,6 +72,8 @@ class LogFiles {
   // REQUIRES: all of the log's records are durable in tables, and the MANIFEST marks the log as
   // obsolete (its log_number is higher than this log's number).
   void TakeBack(LogWriter& log);
+  // Works like TakeBack, for the closed and synced log `number` that the change feed has retained.
+  void TakeBackRetained(std::uint64_t number);
 
   // Removes the prepared file and the files kept for recycling. Call it when the database closes.
   void RemoveSpares();

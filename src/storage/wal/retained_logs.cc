@@ -1,6 +1,7 @@
 #include "wal/retained_logs.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <new>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "io/labelled_file.h"
+#include "wal/log_files.h"
 #include "wal/log_writer.h"
 
 namespace beachdb {
@@ -236,6 +238,29 @@ void RetainedLogs::Free(std::uint64_t bytes) {
   if (retained == 0) return;
   ShrinkTo(retained - std::min(retained, bytes));
   SaveOrWarn();
+}
+
+Status RetainedLogs::Release(const ChangePosition& position, LogFiles& files) {
+  MutexLock changing(files_mu_);
+  std::vector<std::uint64_t> obsolete;
+  {
+    MutexLock lock(mu_);
+    if (started() && position.seqno < state_.oldest) return OkStatus();
+    RETURN_IF_ERROR(CheckLocked(position));
+    const auto needed = std::ranges::upper_bound(state_.logs, position.seqno, {}, &LogExtent::last);
+    if (needed == state_.logs.begin()) return OkStatus();
+    const bool is_listed = sealed_ > 0;
+    obsolete = GiveUpBelow(std::prev(needed)->last);
+    if (!is_listed) return OkStatus();
+  }
+  // A crash can leave a recycled file under its old name, so CHANGE_FEED must no longer list it.
+  Status saved = Save();
+  if (!saved.ok()) {
+    Remove(obsolete);
+    return saved;
+  }
+  for (const std::uint64_t number : obsolete) files.TakeBackRetained(number);
+  return OkStatus();
 }
 
 Status RetainedLogs::TurnOff() {

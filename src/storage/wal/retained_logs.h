@@ -19,6 +19,7 @@
 //   the last extent grows            NoteCommit      the commit leader
 //   a log is sealed                  Seal            a flush, before its manifest edit
 //   an obsolete log stays            Keep            a flush or recovery, after its manifest edit
+//   consumed logs are recycled       Release         Db::ReleaseChanges
 //
 // Lock order: files_mu_ is taken before mu_. mu_ is never held during I/O.
 // Thread safety: thread-safe. Load, SealRecovered and Resume run before any other function.
@@ -45,6 +46,7 @@
 
 namespace beachdb {
 
+class LogFiles;
 class LogWriter;
 
 class RetainedLogs {
@@ -84,6 +86,9 @@ class RetainedLogs {
 
   // Deletes the oldest retained logs until `bytes` are freed or none is left.
   void Free(std::uint64_t bytes);
+
+  // Implements Db::ReleaseChanges. It passes the obsolete logs that it gives up to `files`.
+  Status Release(const ChangePosition& position, LogFiles& files);
 
   // Implements Db::SetChangeRetention. To turn the feed on, it calls `sync_wal`, and begins the
   // history `id` after the synced writes.
