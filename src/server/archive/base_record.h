@@ -1,0 +1,89 @@
+// The text object that lists the files of a base. docs/reference/formats/archive.md specifies it.
+//
+//   beachdb-archive-base 1
+//   timeline 9f86d081884c7d65
+//   log 0
+//   number 7
+//   position 1042
+//   time 1767225600000
+//   segment 1040
+//   file <name> <size> <XXH3 of the first 4 KiB> <XXH3 of the file> <folder of its pieces>
+//   end <CRC-32C of the lines above>
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "archive/names.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+// Every piece of a file has this size, except the last one. An empty file has no pieces.
+inline constexpr std::uint64_t kPieceBytes = 8u << 20;
+inline constexpr std::size_t kFileHeadBytes = 4096;
+// A record with larger files is malformed.
+inline constexpr std::uint64_t kBaseFileBytesMax = std::uint64_t{1} << 44;
+
+struct BaseFile {
+  std::string name;  // see IsBaseFileName
+  std::uint64_t size = 0;
+  std::uint64_t head_hash =
+      0;  // of the first kFileHeadBytes, or of the whole file if it is shorter
+  std::uint64_t hash = 0;
+  PieceFolder folder;
+
+  std::uint64_t pieces() const { return (size + kPieceBytes - 1) / kPieceBytes; }
+  // Returns the size of one piece. REQUIRES: piece < pieces().
+  std::uint64_t PieceSize(std::uint64_t piece) const {
+    return piece + 1 < pieces() ? kPieceBytes : size - piece * kPieceBytes;
+  }
+
+  friend bool operator==(const BaseFile&, const BaseFile&) = default;
+};
+
+struct BaseRecord {
+  LogId log;
+  std::uint64_t number = 0;  // at least 1
+  std::uint64_t position = 0;
+  std::uint64_t time_ms = 0;
+  std::uint64_t segment = 0;  // at most `position`
+  // The files are sorted by name, and no folder has a higher number than the record.
+  std::vector<BaseFile> files;
+
+  // Returns the total size of the files.
+  std::uint64_t bytes() const;
+  // Returns the file with this name, or nullptr.
+  const BaseFile* Find(std::string_view name) const;
+
+  friend bool operator==(const BaseRecord&, const BaseRecord&) = default;
+};
+
+// REQUIRES: the record follows the rules beside its fields.
+std::string EncodeBaseRecord(const BaseRecord& record);
+// Returns kCorruption if the text is damaged, and kNotSupported if it has a newer version.
+Result<BaseRecord> DecodeBaseRecord(std::string_view text);
+
+// Computes the two hashes of a file from its consecutive parts. It is not thread-safe.
+class FileHasher {
+ public:
+  FileHasher();
+  ~FileHasher();
+  FileHasher(const FileHasher&) = delete;
+  FileHasher& operator=(const FileHasher&) = delete;
+
+  void Add(std::string_view bytes);
+  // These functions return the values of BaseFile for the bytes so far.
+  std::uint64_t head_hash() const;
+  std::uint64_t hash() const;
+
+ private:
+  struct State;
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace beachdb::archive

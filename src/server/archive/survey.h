@@ -1,0 +1,84 @@
+// Works out which times of a log can be restored, from its base records, its gap events and a few
+// headers of segments. A survey reads no piece and no batch, so only verify.h can tell whether
+// those are intact.
+//
+// The survey finds a gap by its event. Pruning must therefore keep that event for as long as it
+// keeps a base whose position is before the gap's end.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/catalog.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+// A base record without its list of files.
+struct BaseSummary {
+  std::uint64_t number = 0;
+  std::uint64_t position = 0;
+  // The earliest time that can be restored from this base. It is the record's time, unless the
+  // next gap begins before that time.
+  std::uint64_t time_ms = 0;
+  std::uint64_t segment = 0;
+  std::uint64_t files = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t new_bytes = 0;  // the part of `bytes` that was uploaded for this base
+};
+
+// A span of time, including both ends, in which every moment can be restored.
+struct RestorableRange {
+  std::uint64_t from_ms = 0;
+  std::uint64_t to_ms = 0;
+  std::uint64_t first_base = 0;
+  std::uint64_t last_base = 0;
+  // The `after` of the gap that ends the range. A range without one reaches the end of the log.
+  std::optional<std::uint64_t> gap = {};
+
+  friend bool operator==(const RestorableRange&, const RestorableRange&) = default;
+};
+
+struct ObjectProblem {
+  std::string object;   // the name in the store
+  std::string message;  // a complete message, which includes that name
+};
+
+struct LogSurvey {
+  LogDescription description;
+  std::vector<BaseSummary> bases;  // the usable and readable ones, oldest first
+  // The `after` of the head, and the newest header that can be read.
+  std::optional<std::uint64_t> last_segment;
+  std::optional<SegmentHeader> head;
+  std::vector<SegmentHeader> gaps;  // those that end after the oldest base, in the log's order
+  // The ranges are in the log's order. Their times can overlap after a wrong clock.
+  std::vector<RestorableRange> ranges;
+  std::vector<ObjectProblem> problems;
+
+  // Returns the time of the last write or base, or that of the log's creation if it has neither.
+  std::uint64_t end_ms() const;
+};
+
+// Surveys a log, and reads each of its base records for that. Damaged and missing objects are
+// listed in the result. If the description is one of them, the survey infers its fields, and
+// leaves `database` empty. An error comes from the store, or is kNotSupported for a newer format.
+Result<LogSurvey> SurveyLog(const LogCatalog& catalog);
+
+// Surveys all logs, or those of one timeline, in the order of their creation. This includes a log
+// that has lost its description.
+Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
+                                             std::optional<std::uint64_t> timeline = {});
+
+struct EventList {
+  std::vector<LogEvent> events;  // oldest first
+  bool has_older = false;
+};
+
+// Returns the newest `count_max` events. It omits an event that its segment's header does not
+// confirm, and merges the events with the same position and kind into the earliest one.
+Result<EventList> NewestEvents(const LogCatalog& catalog, std::size_t count_max);
+
+}  // namespace beachdb::archive
