@@ -214,8 +214,8 @@ Result<Invocation> ParseInvocation(std::span<const std::string_view> words) {
   return invocation;
 }
 
-Result<Settings> LoadSettings(const Invocation& invocation) {
-  Settings settings;
+Result<Settings> LoadSettings(const Invocation& invocation, const ContainerLimits& limits) {
+  Settings settings = DefaultSettings(limits);
   if (const std::string& path = invocation.config_file; !path.empty()) {
     ASSIGN_OR_RETURN(const toml::table table, ReadToml(path));
     for (const auto& [name, node] : table)
@@ -236,7 +236,7 @@ Result<Settings> LoadSettings(const Invocation& invocation) {
   return settings;
 }
 
-std::vector<std::string> ConfigWarnings(const Settings& settings) {
+std::vector<std::string> ConfigWarnings(const Settings& settings, const ContainerLimits& limits) {
   std::vector<std::string> warnings = ClusterWarnings(settings);
   if (settings.max_value_size > settings.max_request_size) {
     warnings.push_back(
@@ -250,6 +250,8 @@ std::vector<std::string> ConfigWarnings(const Settings& settings) {
         "raise client-memory or lower connection-window",
         FormatBytes(settings.connection_window), FormatBytes(settings.client_memory / 4)));
   }
+  for (std::string& warning : ContainerWarnings(settings, limits))
+    warnings.push_back(std::move(warning));
   WarnOfUnknownVariables(warnings);
   WarnOfRedisFiles(settings.dir, warnings);
   return warnings;

@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/container_limits.h"
 #include "daemon/server.h"
 #include "service/settings.h"
 
@@ -29,13 +30,16 @@ struct Invocation {
 // Parses the command-line arguments that follow the program's name.
 Result<Invocation> ParseInvocation(std::span<const std::string_view> words);
 // Returns the settings that result from the configuration file, the environment and the flags.
-Result<service::Settings> LoadSettings(const Invocation& invocation);
+// `limits` determine the defaults.
+Result<service::Settings> LoadSettings(const Invocation& invocation,
+                                       const ContainerLimits& limits = {});
 // Reads the users and the TLS files that the settings name. Returns an error if the server would
 // accept unauthenticated clients on a non-local address, unless the option `insecure` is set.
 // In a cluster it also calls LoadPeerSecurity.
 Result<Access> LoadAccess(const service::Settings& settings);
 // Returns a warning for each setting that will not have its intended effect, for each unknown
 // BEACHD_ variable, and for each Redis data file in the data directory.
-std::vector<std::string> ConfigWarnings(const service::Settings& settings);
+std::vector<std::string> ConfigWarnings(const service::Settings& settings,
+                                        const ContainerLimits& limits = {});
 
 }  // namespace beachdb::server

@@ -47,13 +47,17 @@ int ExitCodeFor(const Error& error) {
 
 class Daemon {
  public:
-  Daemon(const Invocation& invocation, const service::Settings& settings)
-      : invocation_(invocation), loaded_(settings), settings_(settings) {
-    if (settings_.reactors == 0) settings_.reactors = std::max<std::uint64_t>(Processors() / 3, 1);
+  Daemon(const Invocation& invocation, const ContainerLimits& limits,
+         const service::Settings& settings)
+      : invocation_(invocation), limits_(limits), loaded_(settings), settings_(settings) {
+    const std::uint64_t processors = limits.processors.value_or(Processors().allowed);
+    if (settings_.reactors == 0) settings_.reactors = std::max<std::uint64_t>(processors / 3, 1);
   }
 
   Status Run(const Access& access) {
-    for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
+    if (const std::string line = DescribeLimits(settings_, limits_); !line.empty())
+      logger().Info(line);
+    for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
     // Start the HTTP server before opening the database, so that health probes are answered during
     // a long recovery.
     server_.ReplaceAccess(access);
@@ -129,7 +133,7 @@ class Daemon {
   // in effect.
   Status Reload() {
     using enum service::Setting::Changes;
-    ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_));
+    ASSIGN_OR_RETURN(service::Settings next, LoadSettings(invocation_, limits_));
     if (next.tls_cert.empty() != loaded_.tls_cert.empty())
       return service::InvalidArgument("turning TLS on or off needs a restart");
     std::vector<const service::Setting*> changed;
@@ -159,11 +163,12 @@ class Daemon {
     for (const service::Setting* setting : changed)
       settings_.*setting->number = next.*setting->number;
     loaded_ = next;
-    for (const std::string& warning : ConfigWarnings(settings_)) logger().Warning(warning);
+    for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
     return OkStatus();
   }
 
   const Invocation& invocation_;
+  const ContainerLimits limits_;
   // The settings as last loaded from the flags, the environment and the file.
   service::Settings loaded_;
   service::Settings settings_;  // The settings in effect, including changes made with CONFIG SET.
@@ -200,16 +205,17 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words, std::strin
                                                  : service::HashPassword(password));
     return Print(hash + "\n");
   }
-  ASSIGN_OR_RETURN(const service::Settings settings, LoadSettings(invocation));
+  const ContainerLimits limits = ReadContainerLimits(PosixFileSystem(), Processors());
+  ASSIGN_OR_RETURN(const service::Settings settings, LoadSettings(invocation, limits));
   ASSIGN_OR_RETURN(const Access access, LoadAccess(settings));
   if (invocation.action == kCheckConfig) {
-    for (const std::string& warning : ConfigWarnings(settings))
+    for (const std::string& warning : ConfigWarnings(settings, limits))
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
     return Print(SettingsAsToml(settings));
   }
 
   PrepareProcess();
-  Daemon daemon(invocation, settings);
+  Daemon daemon(invocation, limits, settings);
   const Status ran = daemon.Run(access);
   if (ran.ok()) return 0;
   const std::string remedy =

@@ -8,6 +8,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstddef>
@@ -65,9 +66,11 @@ Signal AwaitSignal(std::uint64_t nanos) {
 
 void SignalStop() { ::kill(::getpid(), SIGTERM); }
 
-std::uint64_t Processors() {
+ProcessorCounts Processors() {
+  const auto online = static_cast<std::uint64_t>(std::max(::sysconf(_SC_NPROCESSORS_ONLN), 1L));
   cpu_set_t allowed;
-  return ::sched_getaffinity(0, sizeof allowed, &allowed) == 0 ? CPU_COUNT(&allowed) : 1;
+  if (::sched_getaffinity(0, sizeof allowed, &allowed) != 0) return {online, online};
+  return {online, static_cast<std::uint64_t>(CPU_COUNT(&allowed))};
 }
 
 service::ProcessUsage UsageOfProcess() {

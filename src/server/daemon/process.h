@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/container_limits.h"
 #include "service/service.h"
 
 namespace beachdb::server {
@@ -19,7 +20,7 @@ enum class Signal : std::uint8_t { kNone, kStop, kReload };
 Signal AwaitSignal(std::uint64_t nanos);
 void SignalStop();
 
-std::uint64_t Processors();
+ProcessorCounts Processors();
 service::ProcessUsage UsageOfProcess();
 // Sends a state such as "READY=1" to systemd, as sd_notify(3) does. Does nothing if NOTIFY_SOCKET
 // is not set.

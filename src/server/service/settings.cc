@@ -122,7 +122,8 @@ constexpr Setting kSettings[] = {
            "slots."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
          "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
-         "and filters. The data on disk may be much larger."),
+         "and filters. The data on disk may be much larger. "
+         "In a container with a memory limit, the default is a quarter of that limit."),
     Size("write-buffer", &Settings::write_buffer, 64 * kKiB, kTiB, kAtStart,
          "Amount of the engine's memory that holds new writes (memtables). The engine uses at "
          "most a quarter of the option memory for them."),
@@ -133,20 +134,23 @@ constexpr Setting kSettings[] = {
           "Number of threads that run compactions."),
     Count("reactors", &Settings::reactors, 0, 256, kAtStart,
           "Number of event loop threads that serve connections. The value 0 means a third of the "
-          "available processors, and at least one."),
+          "available processors, and at least one. A container's CPU quota limits that number."),
     Count("read-threads", &Settings::read_threads, 1, 256, kAtStart,
           "Number of threads for reads that must wait for the disk. Half as many additional "
-          "threads run scans."),
+          "threads run scans. "
+          "The default is at most four for each processor that a container may use."),
     Count("max-connections", &Settings::max_connections, 1, 10'000'000, kAnyTime,
           "Maximum number of client connections; the server rejects further ones. The effective "
           "limit is lower if the open file limit is low, because the server reserves a quarter "
           "of the file descriptors for the database and up to 1,024 for HTTP."),
     Size("client-memory", &Settings::client_memory, kMiB, kTiB, kAnyTime,
          "Memory limit for the requests, replies, transactions, subscriptions and open scans of "
-         "all clients together. A large request that does not fit gets the error TRYAGAIN."),
+         "all clients together. A large request that does not fit gets the error TRYAGAIN. "
+         "The default is at most a quarter of a container's memory limit."),
     Size("connection-window", &Settings::connection_window, 16 * kKiB, kGiB, kAnyTime,
          "Maximum size of the replies that one client has not read yet. At this limit the server "
-         "pauses the connection (backpressure), or closes it if the client is a subscriber."),
+         "pauses the connection (backpressure), or closes it if the client is a subscriber. "
+         "The default is at most a sixteenth of a container's memory limit."),
     Size("max-value-size", &Settings::max_value_size, kKiB, 512 * kMiB, kAnyTime,
          "Maximum size of a value."),
     Size("max-request-size", &Settings::max_request_size, 16 * kKiB, kGiB, kAnyTime,

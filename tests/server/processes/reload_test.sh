@@ -14,7 +14,7 @@ cli() { redis-cli -h 127.0.0.1 -p "$port" --no-auth-warning "$@"; }
 option() { for name in "$@"; do cli CONFIG GET "$name" | tail -n 1; done; }
 outcome() { grep reloaded log | tail -n 1; }
 
-printf '%s\n' 'deadline = "1m"' 'scan-timeout = "1m"' 'idle-timeout = "1h"' > c.toml
+printf '%s\n' 'deadline = "1m"' 'scan-timeout = "1m"' 'idle-timeout = "1h"' 'memory = "256mb"' > c.toml
 BEACHD_MAX_CONNECTIONS=50 start_beachd log --config c.toml --dir db --stall-timeout 9m
 check "CONFIG SET" OK cli CONFIG SET deadline 2m scan-timeout 2m
 
@@ -58,6 +58,12 @@ for action in --help -h --man --version --check-config; do
   check "$action reports a failed write" "*cannot write*<exit 4>" to_full_device "$action"
 done
 check "none of them creates a database" "" test ! -e unused
+if [ "$(getconf _NPROCESSORS_ONLN)" -gt 1 ]; then
+  on_one_processor() { taskset --cpu-list "$(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status)" "$@"; }
+  check "a default follows the affinity" '*read-threads = "4"*' on_one_processor beachd --check-config
+  check "an explicit value wins, with a warning" '*reactors is 2, but*1 processor:*reactors = "2"*' \
+    on_one_processor beachd --check-config --reactors 2
+fi
 check "an empty password" "*the password is empty <exit 2>" beachd --hash-password <<< ""
 check "an absent file" "*absent.toml*<exit 2>" serve --dir unused --config absent.toml
 

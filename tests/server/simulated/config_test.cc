@@ -172,6 +172,21 @@ TEST_F(ConfigTest, OnlyAVariableWithAValueOverridesTheFile) {
   }
 }
 
+TEST_F(ConfigTest, EverySourceOverridesTheDefaultsOfAContainer) {
+  const std::string file = Write("c.toml", "memory = '256mb'");
+  const Variable variable("BEACHD_CLIENT_MEMORY", "1gb");
+  const server::ContainerLimits limits = {.memory_bytes = 256u << 20, .processors = 1};
+  const Words words = {"--config", file, "--read-threads=8"};
+  const Result<Settings> settings = server::LoadSettings(*server::ParseInvocation(words), limits);
+  ASSERT_TRUE(settings.ok());
+  std::string values;
+  for (const char* name : {"memory", "client-memory", "read-threads", "connection-window"})
+    values += (*service::FindSetting(name))->Get(*settings) + " ";
+  EXPECT_EQ(values, "256mb 1gb 8 16mb ");
+  EXPECT_THAT(server::ConfigWarnings(*settings, limits),
+              testing::Contains(HasSubstr("exceed the container's memory limit")));
+}
+
 TEST_F(ConfigTest, AWarningAppearsExactlyWhenSomethingHasNoEffect) {
   const auto warnings = [&](Words words) {
     words.insert(words.end(), {"--dir", directory_});
