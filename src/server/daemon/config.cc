@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "daemon/cluster_config.h"
+#include "service/auth/password_file.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
@@ -173,6 +174,37 @@ Result<std::vector<service::User>> ReadUsers(const std::string& path) {
   return users;
 }
 
+Result<std::string> HashOfPasswordFile(const std::string& path, service::Users* current) {
+  ASSIGN_OR_RETURN(const std::string password, service::ReadPasswordFile(PosixFileSystem(), path));
+  const service::UserRef same = current != nullptr ? current->Verify("default", password) : nullptr;
+  if (same != nullptr && !same->password_hash.empty()) return same->password_hash;
+  return service::HashPassword(password);
+}
+
+// Adds the user "default" to `users` if password-hash or password-file is set.
+Status AddDefaultUser(const Settings& settings, service::Users* current,
+                      std::vector<service::User>& users) {
+  const bool has_file = !settings.password_file.empty();
+  if (!has_file && settings.password_hash.empty()) return OkStatus();
+  const auto conflict = [has_file](const std::string& other) {
+    return InvalidArgument(
+        fmt::format("both {} and {} define the user 'default': remove one of them",
+                    has_file ? "password-file" : "password-hash", other));
+  };
+  if (has_file && !settings.password_hash.empty()) return conflict("password-hash");
+  std::string hash = settings.password_hash;
+  if (has_file) {
+    ASSIGN_OR_RETURN(
+        hash, HashOfPasswordFile(settings.password_file, current).WithContext("password-file: "));
+  }
+  RETURN_IF_ERROR(service::CheckPasswordHash(hash));
+  if (std::any_of(users.begin(), users.end(),
+                  [](const auto& user) { return user.name == "default"; }))
+    return conflict(settings.users_file);
+  users.push_back({.name = "default", .password_hash = hash, .admin = true});
+  return OkStatus();
+}
+
 std::optional<Invocation::Action> ActionOf(std::string_view word) {
   using enum Invocation::Action;
   if (word == "--help" || word == "-h") return kHelp;
@@ -257,21 +289,12 @@ std::vector<std::string> ConfigWarnings(const Settings& settings, const Containe
   return warnings;
 }
 
-Result<Access> LoadAccess(const Settings& settings) {
+Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
   Access access;
   if (!settings.users_file.empty()) {
     ASSIGN_OR_RETURN(access.users, ReadUsers(settings.users_file));
   }
-  if (!settings.password_hash.empty()) {
-    RETURN_IF_ERROR(service::CheckPasswordHash(settings.password_hash));
-    if (std::any_of(access.users.begin(), access.users.end(),
-                    [](const auto& user) { return user.name == "default"; })) {
-      return InvalidArgument("both password-hash and " + settings.users_file +
-                             " define the user 'default': remove one of them");
-    }
-    access.users.push_back(
-        {.name = "default", .password_hash = settings.password_hash, .admin = true});
-  }
+  RETURN_IF_ERROR(AddDefaultUser(settings, current, access.users));
   if (!(settings.tls_cert + settings.tls_key + settings.tls_client_ca).empty()) {
     if (settings.tls_cert.empty() || settings.tls_key.empty())
       return InvalidArgument("TLS needs both tls-cert and tls-key");
@@ -291,8 +314,8 @@ Result<Access> LoadAccess(const Settings& settings) {
     if (net::Address{host}.IsLocal()) continue;
     return InvalidArgument(
         "refusing to listen without authentication: on " + host +
-        " anybody could read and delete everything; set password-hash, users-file or "
-        "tls-client-ca, or pass --insecure");
+        " anybody could read and delete everything; set password-file, password-hash, "
+        "users-file or tls-client-ca, or pass --insecure");
   }
   return access;
 }

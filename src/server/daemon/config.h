@@ -35,8 +35,9 @@ Result<service::Settings> LoadSettings(const Invocation& invocation,
                                        const ContainerLimits& limits = {});
 // Reads the users and the TLS files that the settings name. Returns an error if the server would
 // accept unauthenticated clients on a non-local address, unless the option `insecure` is set.
-// In a cluster it also calls LoadPeerSecurity.
-Result<Access> LoadAccess(const service::Settings& settings);
+// In a cluster it also calls LoadPeerSecurity. A reload passes the `current` users, so that an
+// unchanged password-file keeps its hash. A new salt would end the login of every client.
+Result<Access> LoadAccess(const service::Settings& settings, service::Users* current = nullptr);
 // Returns a warning for each setting that will not have its intended effect, for each unknown
 // BEACHD_ variable, and for each Redis data file in the data directory.
 std::vector<std::string> ConfigWarnings(const service::Settings& settings,

@@ -147,7 +147,7 @@ class Daemon {
           fmt::format("{} stays {} until a restart", setting.name, setting.Get(loaded_)));
       RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));
     }
-    ASSIGN_OR_RETURN(const Access access, LoadAccess(next));
+    ASSIGN_OR_RETURN(const Access access, LoadAccess(next, &server_.service().users));
     // Refuse a reload that removes all users. That would turn authentication off, and every
     // connected client would become an admin.
     if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {

@@ -70,6 +70,9 @@ constexpr Setting kSettings[] = {
     Text("password-hash", "HASH", &Settings::password_hash, kByReload,
          "Password hash of the user 'default', who is an admin. Create the hash with beachd "
          "--hash-password."),
+    Text("password-file", "FILE", &Settings::password_file, kByReload,
+         "File whose only line is the password of the user 'default', such as a secret of "
+         "Kubernetes or Compose. Use it instead of password-hash."),
     Text("users-file", "FILE", &Settings::users_file, kByReload,
          "TOML file that defines users and their access control lists (ACLs): the key prefixes "
          "that each user may read and write."),
@@ -282,8 +285,9 @@ std::string DescribeAcceptedValues(const Setting& setting) {
 // Hints for the error "no such option". Each entry maps a name that users are likely to try, such
 // as a Redis option, to advice on what to use instead.
 constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
-    {"requirepass", "use password-hash, with the output of beachd --hash-password"},
-    {"password", "use password-hash, with the output of beachd --hash-password"},
+    {"requirepass",
+     "use password-hash, with the output of beachd --hash-password, or password-file"},
+    {"password", "use password-hash, with the output of beachd --hash-password, or password-file"},
     {"aclfile", "use users-file"},
     {"maxmemory", "use memory, which limits the cache; the data may be larger"},
     {"maxmemory-policy", "beachd keeps all keys on disk and evicts none"},

@@ -71,6 +71,7 @@ std::string ConnectionOptions(const Common& common) {
   };
   add("connect", common.server);
   if (client.user != ClientOptions().user) add("user", client.user);
+  add("password-file", common.password_file);
   if (client.tls) options += "--tls ";
   add("tls-ca", client.tls_ca);
   add("tls-cert", client.tls_cert);

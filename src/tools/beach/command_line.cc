@@ -95,6 +95,12 @@ void AddServerOptions(CLI::App& app, Common& common) {
   app.add_option("--user", client.user, "the user name; the password is read from BEACH_PASSWORD")
       ->option_text("NAME")
       ->needs(server);
+  app.add_option(
+         "--password-file", common.password_file,
+         "a file with the password; overrides BEACH_PASSWORD, which overrides the file that "
+         "BEACH_PASSWORD_FILE names")
+      ->option_text("FILE")
+      ->needs(server);
   app.add_flag("--tls", client.tls, "connect with TLS")->needs(server);
   app.add_option("--tls-ca", client.tls_ca, "the CA certificate that verifies the server")
       ->option_text("FILE")

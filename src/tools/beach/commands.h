@@ -36,6 +36,7 @@ struct Common {
   // or remote.
   std::string server;
   ClientOptions client;
+  std::string password_file;
   Remote* remote = nullptr;  // the connection to `server`, or nullptr
 };
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <cstdlib>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,6 +13,7 @@
 #include "rdb/reader.h"
 #include "rdb_keys/write_keyspace.h"
 #include "service/keyspace.h"
+#include "tools/beach/remote.h"
 #include "tools/migrate/replica_link.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
@@ -39,17 +39,16 @@ bool WarnOfAmbiguousLength(std::uint64_t database, std::string_view key, types::
 
 // Returns a connection on which the node at `address` has begun to send a snapshot.
 Result<ReplicaLink> RequestNodeSnapshot(const Common& common, std::string_view address) {
-  RedisSource node{.address = std::string(address),
-                   .user = "",
-                   .tls = common.client.tls || common.server.starts_with("rediss://"),
-                   .tls_ca = common.client.tls_ca,
-                   .tls_cert = common.client.tls_cert,
-                   .tls_key = common.client.tls_key,
-                   .product = "beachd",
-                   .password_variable = "BEACH_PASSWORD"};
+  ASSIGN_OR_RETURN(const std::string password, ServerPassword(common));
   // Like Client, the connection logs in only if it has a password.
-  const char* const password = std::getenv(node.password_variable);
-  if (password != nullptr && *password != '\0') node.user = common.client.user;
+  const RedisSource node{.address = std::string(address),
+                         .user = password.empty() ? "" : common.client.user,
+                         .tls = common.client.tls || common.server.starts_with("rediss://"),
+                         .tls_ca = common.client.tls_ca,
+                         .tls_cert = common.client.tls_cert,
+                         .tls_key = common.client.tls_key,
+                         .product = "beachd",
+                         .password = password};
   ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(node));
   ReplicaLink link(std::move(connection));
   RETURN_IF_ERROR(link.StartSnapshotOnly());

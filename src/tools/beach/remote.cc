@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "io/read_only_file.h"
+#include "service/auth/password_file.h"
 #include "service/keyspace.h"
 
 namespace beachdb::tools {
@@ -89,7 +90,7 @@ Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common, std::uint3
   ClientOptions options = common.client;
   options.deadline_ms = deadline_ms;
   options.tls = options.tls || !options.tls_ca.empty() || !options.tls_cert.empty();
-  if (const char* password = std::getenv("BEACH_PASSWORD")) options.password = password;
+  ASSIGN_OR_RETURN(options.password, ServerPassword(common));
   std::string address = common.server;
   for (const std::string_view scheme : {"redis://", "rediss://"}) {
     if (!address.starts_with(scheme)) continue;
@@ -111,7 +112,8 @@ Result<std::unique_ptr<Remote>> Remote::Connect(const Common& common, std::uint3
   }
   const Error& error = client.error();
   if (error.message().starts_with("NOAUTH"))
-    return Error(error.code(), "the server requires a password: set BEACH_PASSWORD");
+    return Error(error.code(),
+                 "the server requires a password: use --password-file or set BEACH_PASSWORD");
   const bool no_beachd = error.code() == Code::kBusy || error.code() == Code::kNotSupported;
   return no_beachd ? Error(Code::kIoError, error.message()) : error;
 }
@@ -125,6 +127,20 @@ Result<Answer> Remote::Ask(const Client::Words& words) {
 Result<std::string> Remote::AskText(const Client::Words& words) {
   ASSIGN_OR_RETURN(Answer answer, Ask(words));
   return std::move(answer.bytes).value_or("");
+}
+
+Result<std::string> ServerPassword(const Common& common) {
+  const auto variable = [](const char* name) {
+    const char* const value = std::getenv(name);
+    return std::string(value != nullptr ? value : "");
+  };
+  std::string path = common.password_file;
+  if (path.empty()) {
+    std::string password = variable("BEACH_PASSWORD");
+    path = variable("BEACH_PASSWORD_FILE");
+    if (!password.empty() || path.empty()) return password;
+  }
+  return service::ReadPasswordFile(PosixFileSystem(), path).WithContext("the password file: ");
 }
 
 FileSystem& FilesOf(const Common& common) {

@@ -18,9 +18,8 @@ namespace beachdb::tools {
 
 class Remote {
  public:
-  // Connects to the server and logs in. The password is taken from the environment variable
-  // BEACH_PASSWORD rather than from an option, because other users can read a process's command
-  // line. `deadline_ms` is the timeout of each request, as in ClientOptions.
+  // Connects to the server and logs in with ServerPassword. `deadline_ms` is the timeout of each
+  // request, as in ClientOptions.
   static Result<std::unique_ptr<Remote>> Connect(const Common& common,
                                                  std::uint32_t deadline_ms = 0);
 
@@ -38,6 +37,10 @@ class Remote {
   std::unique_ptr<FileSystem> files_;
 };
 
+// Returns the password for the server, or an empty string. It comes from the first of
+// --password-file, BEACH_PASSWORD and BEACH_PASSWORD_FILE that is set. No option takes the password
+// itself, because other users can read a process's command line.
+Result<std::string> ServerPassword(const Common& common);
 // Returns the file system that holds the database: the server's, or the local one.
 FileSystem& FilesOf(const Common& common);
 // Returns the numbers of the logical databases that hold keys.

@@ -42,7 +42,8 @@ Result<RedisConnection> RedisConnection::Connect(const RedisSource& source) {
   RedisConnection connection(fmt::format("{} at {}", source.product, address.ToString()),
                              *std::move(stream));
 
-  const char* const password = std::getenv(source.password_variable);
+  const char* const password =
+      source.password ? source.password->c_str() : std::getenv("BEACH_SOURCE_PASSWORD");
   Client::Words login = {"AUTH"};
   if (!source.user.empty()) login.emplace_back(source.user);
   login.emplace_back(password != nullptr ? password : "");

@@ -2,6 +2,7 @@
 // or the beachd whose snapshot `beach export` fetches.
 #pragma once
 
+#include <optional>
 #include <string>
 
 namespace beachdb::tools {
@@ -13,8 +14,8 @@ struct RedisSource {
   std::string tls_ca;
   std::string tls_cert;
   std::string tls_key;
-  const char* product = "Redis";  // the name of the server in messages
-  const char* password_variable = "BEACH_SOURCE_PASSWORD";
+  const char* product = "Redis";             // the name of the server in messages
+  std::optional<std::string> password = {};  // If it is unset, BEACH_SOURCE_PASSWORD is used.
 };
 
 }  // namespace beachdb::tools

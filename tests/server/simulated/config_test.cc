@@ -251,6 +251,15 @@ TEST_F(ConfigTest, AUsersFileGrantsExactlyWhatItSays) {
   }
 }
 
+TEST_F(ConfigTest, NodesWithOnePasswordFileReportTheSameUsers) {
+  const Settings settings = {.password_file = Write("password", "pw\n")};
+  service::Users first, second;
+  first.Replace(server::LoadAccess(settings)->users);
+  second.Replace(server::LoadAccess(settings)->users);
+  EXPECT_NE(first.Find("default")->password_hash, second.Find("default")->password_hash);
+  EXPECT_EQ(first.digest(), second.digest());
+}
+
 // LoadAccess only compares the names of the hosts. It opens no socket.
 TEST_F(ConfigTest, EveryHostMustBeLocalUnlessClientsAuthenticateOrInsecureIsSet) {
   const std::string hash = *service::HashPassword("pw", 2), users = Write("u.toml", "[a]");
