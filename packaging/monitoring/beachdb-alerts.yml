@@ -5,8 +5,7 @@
 # your workload and disk.
 #
 # The severity "critical" means that clients get errors, "warning" announces a problem, and "info"
-# needs no action if the event was planned. beachd does not report free disk space, so monitor the
-# file system of the data directory separately.
+# needs no action if the event was planned.
 groups:
   - name: beachdb-server
     rules:
@@ -114,6 +113,44 @@ groups:
           summary: The server {{ $labels.instance }} stalls writes {{ $value | humanizePercentage }} of the time.
           cause: Flushes or compactions cannot keep up with the writes.
           remedy: Raise compaction-threads or write-buffer, or use a faster disk.
+
+      - alert: BeachDBDiskSpaceLow
+        # Compactions need space in proportion to the data, and the logs need a fixed amount.
+        expr: beachd_disk_free_bytes < 256 * 1024 * 1024 or beachd_disk_free_bytes < beachd_table_bytes / 4
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} has only {{ $value | humanize1024 }}B of free space.
+          cause: The data has grown, or other files fill the disk. On a full disk, the server rejects writes.
+          remedy: Enlarge the volume, or delete keys or other files.
+
+      - alert: BeachDBDiskFillsUp
+        expr: predict_linear(beachd_disk_free_bytes[1h], 4 * 3600) < 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} will be full within four hours.
+          cause: The free space has shrunk steadily for half an hour.
+          remedy: Enlarge the volume, or find the client or the program that writes so much.
+
+      - alert: BeachDBCompactionsFail
+        # The range bridges the retries that succeed, and the duration ignores a single failure.
+        expr: max_over_time(beachd_compaction_failing[5m]) == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Flushes or compactions keep failing on {{ $labels.instance }}.
+          cause: The disk is full or failing, or a table file is damaged. Writes may stall, and space is not reclaimed.
+          remedy: Read `messages` in /status, which has the error. Free some space, or run `beach verify`.
+
+      - alert: BeachDBBackupOverdue
+        # The metric is 0 until the first backup of a process, so the range bridges restarts.
+        expr: time() - (max_over_time(beachd_last_backup_timestamp_seconds[7d]) > 0) > 26 * 3600
+        labels: {severity: warning}
+        annotations:
+          summary: The last backup of {{ $labels.instance }} was {{ $value | humanizeDuration }} ago.
+          cause: The job that runs `beach backup create` has stopped, or its backups fail.
+          remedy: Run the backup by hand, and read its error. If you back up less often than daily, change this rule.
 
       - alert: BeachDBWriteLatencyHigh
         # The second condition ignores a nearly idle server, where one slow request sets the percentile.

@@ -137,6 +137,7 @@ Status Backup(Call& call) {
   ASSIGN_OR_RETURN(const std::string repository, AbsolutePathArgument(call));
   ASSIGN_OR_RETURN(const BackupInfo made, CreateBackup(*call.db(), repository,
                                                        {.environment = &call.service.environment}));
+  call.service.metrics.last_backup = call.service.clock.WallMicros() / 1'000'000;
   return Call::Replied(call.reply.Text(made.ToJson()));
 }
 

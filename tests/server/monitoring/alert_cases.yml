@@ -167,6 +167,71 @@ tests:
           - {labels: '{alertname="BeachDBWritesStalled", severity="warning", instance="a"}', value: 1}
       - {eval_time: 31m, expr: *firing, exp_samples: []}
 
+  - name: BeachDBDiskSpaceLow
+    # The instance "a" is below the fixed threshold, and "c" is below the share of its tables.
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_disk_free_bytes{instance="a"}', values: 268435455x10 268435456}
+      - {series: 'beachd_disk_free_bytes{instance="b"}', values: 1000000000x11}
+      - {series: 'beachd_table_bytes{instance="b"}', values: 4000000000x11}
+      - {series: 'beachd_disk_free_bytes{instance="c"}', values: 999999999x10 1000000000}
+      - {series: 'beachd_table_bytes{instance="c"}', values: 4000000000x11}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing, exp_samples: []}
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBDiskSpaceLow", severity="warning", instance="a"}', value: 1}
+          - {labels: '{alertname="BeachDBDiskSpaceLow", severity="warning", instance="c"}', value: 1}
+      - {eval_time: 11m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBDiskFillsUp
+    # The disk of "a" has room for 200 minutes, and is then enlarged. That of "b" has room for 400.
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_disk_free_bytes{instance="a"}', values: 20000000000-100000000x40 90000000000x10}
+      - {series: 'beachd_disk_free_bytes{instance="b"}', values: 40000000000-100000000x50}
+    promql_expr_test:
+      - {eval_time: 30m, expr: *firing, exp_samples: []}
+      - eval_time: 31m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBDiskFillsUp", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 50m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBCompactionsFail
+    # Some retries of "a" succeed, and "b" fails only once.
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_compaction_failing{instance="a"}', values: 1 1 0 1 0 0 1 1 1 1 1 0x10}
+      - {series: 'beachd_compaction_failing{instance="b"}', values: 0 0 0 0 0 0 1 0x14}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing, exp_samples: []}
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBCompactionsFail", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 17m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBBackupOverdue
+    # The instance "a" restarts after its backup, "b" makes another one, and "c" never makes any.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x1565}
+      - {series: 'beachd_last_backup_timestamp_seconds{instance="a"}', values: 0 60 0x1560 93780x2}
+      - {series: 'beachd_last_backup_timestamp_seconds{instance="b"}', values: 0 60x1439 86460x124}
+      - {series: 'beachd_last_backup_timestamp_seconds{instance="c"}', values: 0x1565}
+    promql_expr_test:
+      - {eval_time: 1561m, expr: *firing, exp_samples: []}
+      - eval_time: 1562m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBBackupOverdue", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 1563m, expr: *firing, exp_samples: []}
+
   - name: BeachDBWriteLatencyHigh
     # On "a", 2% of the requests are slow, and on "b" 0.5%. On the nearly idle "c", all are slow.
     interval: 1m

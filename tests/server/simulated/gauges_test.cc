@@ -153,6 +153,31 @@ SIM_TEST(GaugesTest, AMessageAppearsExactlyWhileItsLimitIsReached) {
   EXPECT_THAT(service::StatusJson(service()), StartsWith("{\"ready\":false"));
 }
 
+SIM_TEST(GaugesTest, TheFreeSpaceIsThatOfTheDataDirectory) {
+  fs.LimitSpace(700'000'000);
+  EXPECT_EQ(Series(*this, "disk_free_bytes"), 700'000'000);
+}
+
+SIM_TEST(GaugesTest, OnlyACompletedBackupCounts) {
+  Pass(5000);
+  EXPECT_THAT(Ask("BEACH.BACKUP /db"), StartsWith("-"));
+  EXPECT_EQ(Series(*this, "last_backup_timestamp_seconds"), 0);
+  Ask("BEACH.BACKUP /backups");
+  const std::uint64_t made = world.clock().WallMicros() / 1'000'000;
+  Pass(5000);
+  EXPECT_NEAR(Series(*this, "last_backup_timestamp_seconds"), made, 1);
+}
+
+SIM_TEST(GaugesTest, AFailingFlushShowsUntilItsRetrySucceeds) {
+  Ask("SET a 1");
+  fs.Inject({.ops = {FileOp::kWrite}, .name = ".sst"});
+  EXPECT_FALSE(db().Flush().ok());
+  EXPECT_EQ(Series(*this, "compaction_failing"), 1);
+  fs.Heal();
+  Pass(20'000);
+  EXPECT_EQ(Series(*this, "compaction_failing"), 0);
+}
+
 SIM_TEST(GaugesTest, InfoShowsExactlyTheRequestedSections) {
   const std::string usual = "Server Clients Memory Persistence Stats Replication CPU Engine ";
   const std::pair<std::string, std::string> rows[] = {

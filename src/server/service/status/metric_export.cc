@@ -85,6 +85,21 @@ void AddCertificateExpiry(const Service& service, Exposition& out) {
   add("peer-ca", service.metrics.peer_ca_expiry);
 }
 
+// Adds the free disk space. It is not among the metrics of CollectMetrics, because it may be
+// unknown and because an event loop must not wait for the file system.
+void AddFreeDiskSpace(const Service& service, Exposition& out) {
+  out.Begin("disk_free_bytes",
+            "Free space that the server can use on the file system of the data directory, in "
+            "bytes. It has no sample if the file system does not report its size.");
+  const Result<std::uint64_t> bytes = service.db.fs().FreeSpace(service.settings.dir);
+  if (bytes.ok() && *bytes != UINT64_MAX) out.Add("", static_cast<double>(*bytes));
+}
+
+// Returns whether a flush or compaction has failed, and the engine will retry it.
+bool IsBackgroundWorkFailing(const Service& service, const Stats& stats) {
+  return !stats.background_error.empty() && service.health.halted().ok();
+}
+
 // Adds the metrics of a cluster that have labels.
 void AddClusterFamilies(const cluster::ClusterStatus& status, const Metrics& metrics,
                         Exposition& out) {
@@ -172,6 +187,10 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "use, in bytes.");
   add("client_memory_max", "client_memory_max_bytes", service.settings.client_memory,
       "Memory limit for all clients together (the option client-memory), in bytes.");
+  section = "Persistence";
+  add("last_backup_time", "last_backup_timestamp_seconds", m.last_backup,
+      "Time at which this process last completed BEACH.BACKUP, in seconds since 1970, or 0 if it "
+      "has made no backup.");
   section = "Stats";
   add("total_connections_received", "connections_accepted_total", m.connections_accepted,
       "Number of client connections that the server accepted, not counting HTTP.");
@@ -259,6 +278,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Bytes that garbage collections of value tables have written.");
   add("compaction_debt_bytes", "compaction_debt_bytes", stats.pending_compaction_bytes,
       "Estimated amount of data that is waiting for compaction, in bytes.");
+  add("compaction_failing", "compaction_failing", IsBackgroundWorkFailing(service, stats),
+      "1 while a failed flush or compaction waits to be retried, and 0 otherwise.");
   add("write_stalls", "write_stalls_total", stats.stalls,
       "Number of times that the engine stalled writes because flushes or compactions could not "
       "keep up.");
@@ -281,7 +302,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
 
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
   std::vector<std::string> messages = service.health.Messages();
-  if (!stats.background_error.empty() && service.health.halted().ok()) {
+  if (IsBackgroundWorkFailing(service, stats)) {
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
@@ -357,6 +378,7 @@ std::string MetricsText(Service& service) {
            &LevelStats::bytes);
   AddLatencies(service.metrics, out);
   AddCertificateExpiry(service, out);
+  AddFreeDiskSpace(service, out);
   if (service.cluster != nullptr)
     AddClusterFamilies(*service.cluster->status(), service.metrics, out);
   return out.text();
