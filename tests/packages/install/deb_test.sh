@@ -65,7 +65,7 @@ check "of the packages only sst_dump's own keeps rocksdb-tools away" "beachdb-ss
     [ -z "$conflicts" ] || echo "$name: $conflicts"
   done)"
 check "whoever installs the programs gets it, too, but for those who have the other one" \
-  "beachdb-sst-dump | rocksdb-tools" "$(field beachdb-tools Recommends)"
+  "beachdb-sst-dump | rocksdb-tools, ca-certificates" "$(field beachdb-tools Recommends)"
 check "the library needs the libraries that it is linked to" yes \
   "$(field "$library" Depends | grep -q 'liblz4-1' && echo yes)"
 for file in beachdb beachdb-static; do
