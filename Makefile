@@ -283,6 +283,17 @@ job-queues: job-queue-libraries ## four job queues through ten failovers, beside
 	@scripts/build release beachd
 	@scripts/check/job-queue-failover $(ARGS)
 
+.PHONY: object-store-tools
+object-store-tools: ## install SeaweedFS, which object-store tests
+	@$(if $(WEED),,scripts/setup/install-conda-packages seaweedfs seaweedfs)
+
+.PHONY: object-store
+object-store: object-store-tools ## the S3 client against SeaweedFS, behind a proxy that injects faults; ARGS=options
+	@scripts/setup/install-packages test
+	@scripts/setup/install-rust
+	@scripts/build --configure -DBEACHDB_TESTS=ON release tests_tools_object_store
+	@python3 -B tests/tools/object_store/contract.py build/release/tests_tools_object_store $(ARGS)
+
 .PHONY: python-package
 python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels
 	@scripts/setup/install-packages test
