@@ -141,6 +141,9 @@ static constexpr CommandDoc kDocs[] = {
     {"beach.sweep", "beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, and indexed keys that have expired. The server runs it by itself.", {}, {}, "O(1), for at most 256 bodies or 512 keys"},
     {"beach.checkpoint", "beach", 0, "Makes a consistent copy of the database in a directory.", {}, {}, "O(f) for f files that it can link, and O(b) for b bytes that it must copy"},
     {"beach.backup", "beach", 0, "Adds a backup to a repository.", {}, {}, "O(b) for b bytes that the repository lacks"},
+    {"beach.download", "beach", 0, "Opens a checkpoint that this connection can read, and lists its files.", {}, {}, "O(f) for f files, and O(b) for b bytes in the memtable"},
+    {"beach.piece", "beach", 0, "Reads up to 1 MiB of a file of this connection's download.", {}, {}, "O(size)"},
+    {"beach.release", "beach", 0, "Ends this connection's download.", {}, {}, kConstant},
     {"beach.verify", "beach", 0, "Checks the files of the database for corruption.", {}, {}, "O(b) for b bytes in the database"},
     {"beach.cluster", "beach", 0, "Reports the state of the cluster and changes its members.", {}, {}, "O(n) for n members"},
 };

@@ -13,7 +13,7 @@ const CommandTable& BuiltinCommands() {
           ConnectionCommands,    ClientCommands,       ServerCommands,      InfoCommands,
           IntrospectionCommands, SlowLogCommands,      EngineCommands,      SweepCommands,
           ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,      BitCommands,
-          FollowCommands,        RdbCommands,          AclCommands}) {
+          FollowCommands,        RdbCommands,          AclCommands,         DownloadCommands}) {
       for (const CommandSpec& spec : part()) all.push_back(spec);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,

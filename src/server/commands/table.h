@@ -33,6 +33,7 @@ std::span<const CommandSpec> InfoCommands();
 std::span<const CommandSpec> IntrospectionCommands();
 std::span<const CommandSpec> SlowLogCommands();
 std::span<const CommandSpec> EngineCommands();
+std::span<const CommandSpec> DownloadCommands();
 std::span<const CommandSpec> SweepCommands();
 std::span<const CommandSpec> FollowCommands();
 std::span<const CommandSpec> ClusterAdminCommands();

@@ -12,6 +12,7 @@
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
 #include "service/notify/key_events.h"
+#include "service/session/downloads.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/follow_guard.h"
 #include "service/write/sequencer.h"
@@ -85,6 +86,7 @@ Status Server::Start(const Access& access) {
     ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
   }
   RETURN_IF_ERROR(OpenDatabase());
+  service_.downloads->RemoveLeftovers();
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -222,6 +224,7 @@ void Server::StopThreads() {
     if (workers) workers->Stop();
   }
   for (auto& workers : workers_) workers.reset();
+  service_.downloads->RemoveAll();
   if (node_ != nullptr) node_->Close();
   unbounded_workers_.reset();
   reactors_.clear();

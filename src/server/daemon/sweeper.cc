@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "commands/keys/sweep.h"
 #include "service/notify/key_events.h"
+#include "service/session/downloads.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"
@@ -27,7 +28,9 @@ std::uint64_t Sweeper::Tick(std::uint64_t now) {
   last_round_at_ = now;
   const bool leads =
       service_.cluster == nullptr || service_.cluster->status()->role == cluster::Role::kLeader;
-  if (leads && thread_.idle()) thread_.Post([this] { RunRound(); });
+  if (!thread_.idle()) return now + interval;
+  if (service_.downloads->EndStalled()) thread_.Post([this] { service_.downloads->RemoveEnded(); });
+  if (leads) thread_.Post([this] { RunRound(); });
   return now + interval;
 }
 

@@ -7,6 +7,8 @@
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
 // for example during a failover, needs no handling: a later round finds the same work again.
 //
+// On every node, its thread also removes the checkpoints of ended downloads (downloads.h).
+//
 // Thread safety: one thread calls Tick.
 #pragma once
 

@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "service/notify/monitors.h"
 #include "service/notify/tracking.h"
+#include "service/session/downloads.h"
 
 namespace beachdb::service {
 namespace {
@@ -45,6 +46,7 @@ Service::Service(const CommandTable& command_table, Settings& server_settings,
       logger(sink),
       tracking(std::make_unique<Tracking>(*this)),
       monitors(std::make_unique<Monitors>(*this)),
+      downloads(std::make_unique<Downloads>(*this)),
       db(environment.file_system(), settings.dir, EngineOptions(settings, environment, sink),
          [this](Db& opened) { return Attach(*this, opened); }) {
   users.Replace({});

@@ -32,6 +32,7 @@
 
 namespace beachdb::service {
 
+class Downloads;
 class Monitors;
 class Tracking;
 
@@ -131,6 +132,7 @@ struct Service {
   RelaxedAtomic message_gaps;
   const std::unique_ptr<Tracking> tracking;
   const std::unique_ptr<Monitors> monitors;
+  const std::unique_ptr<Downloads> downloads;
   Pause pause;
   Watches watches;
   Waiters waiters{memory};

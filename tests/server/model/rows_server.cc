@@ -81,6 +81,10 @@ Family ServerFamily() {
       {"BEACH.VERIFY DEEP?", kPattern, R"(.*"problems" \[\].)"},
       {"BEACH.CHECKPOINT <path>", kPattern, kOk},
       {"BEACH.BACKUP <path>", kPattern, R"(".*\{.+\}")"},
+      // The clients keep their downloads open, so the server may reach its limit.
+      {"BEACH.DOWNLOAD", kPattern, R"(.*"files" .*"CURRENT".*|-TRYAGAIN.*)"},
+      {"BEACH.PIECE CURRENT 0 8", kPattern, R"("MANIFEST"|-ERR.*)"},
+      {"BEACH.RELEASE SAVED?", kPattern, ":[01]"},
   };
   family.rights = {
       {"MULTI"},
@@ -197,6 +201,9 @@ Family ServerFamily() {
       {"BEACH.COMPACT", Need::kAdmin},
       {"BEACH.CHECKPOINT relative", Need::kAdmin},
       {"BEACH.BACKUP relative", Need::kAdmin},
+      {"BEACH.DOWNLOAD", Need::kAdmin},
+      {"BEACH.PIECE CURRENT 0 8", Need::kAdmin},
+      {"BEACH.RELEASE", Need::kAdmin},
       {"BEACH.VERIFY", Need::kAdmin},
 
       {"BEACH.CLUSTER STATUS", Need::kAdmin},

@@ -33,7 +33,8 @@ const std::map<Cost, std::string> kRows = {
      "MULTI;GET big;EXEC|BEACH.WRITE <big>|BITOP NOT a big|BITPOS big 1|BITFIELD big SET u8 0 1|"
      "BITFIELD_RO big GET u8 0|LCS big k1|PFADD a <big>|PFCOUNT big|PFMERGE a big|"
      "SPUBLISH c <big>|MULTI;KEYS k*x;EXEC|MULTI;SCAN 0 MATCH k*x COUNT 99999;EXEC|"
-     "MULTI;DBSIZE;EXEC|PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l"},
+     "MULTI;DBSIZE;EXEC|PUBLISH c <big>|PING <big>|ECHO <big>|BEACH.EXPLAIN RANGE k l|"
+     "BEACH.PIECE CURRENT 0 9999999"},
     {Cost::kSliced,
      "KEYS k*x|SCAN 0 MATCH k*x COUNT 99999|DBSIZE|BEACH.RANGE k l|BEACH.COUNT k l|"
      "BEACH.OPEN k l;BEACH.NEXT 1 99999|PUBSUB CHANNELS <pattern>"},
@@ -47,12 +48,12 @@ const std::map<Cost, std::string> kRows = {
      "BGSAVE|LASTSAVE|WAIT 0 0|WAITAOF 0 0 0|ROLE|READONLY|READWRITE|FUNCTION LIST|SHUTDOWN|"
      "COMMAND|SLOWLOG GET|LATENCY DOCTOR|BEACH.HISTORY k1|BEACH.STATS|BEACH.FILES|"
      "CLUSTER SLOTS|ASKING|SSUBSCRIBE c|SUNSUBSCRIBE|MONITOR|ACL WHOAMI|BEACH.STORED 1 k1|"
-     "MODULE LIST|ACL CAT read|"
+     "MODULE LIST|ACL CAT read|BEACH.RELEASE|"
      // SYNC reads its snapshot on a thread of its own.
      "REPLCONF capa eof rdb-only 1;SYNC|REPLCONF capa eof|PSYNC ? -1|"
      // These run in the pool for maintenance, which only administrators can use.
      "BEACH.FLUSH|BEACH.COMPACT a b|BEACH.CHECKPOINT x|BEACH.BACKUP x|BEACH.VERIFY x|"
-     "BEACH.CLUSTER STATUS"}};
+     "BEACH.DOWNLOAD|BEACH.CLUSTER STATUS"}};
 
 std::vector<std::string> Split(const std::string& text, char separator) {
   std::vector<std::string> parts;

@@ -12,6 +12,7 @@
 #include "service/notify/client_tracking.h"
 #include "service/notify/key_events.h"
 #include "service/notify/monitors.h"
+#include "service/session/downloads.h"
 #include "service/time_units.h"
 #include "service/write/watches.h"
 
@@ -97,6 +98,7 @@ void Session::Reset() {
   transaction_.Reset();
   authenticator_.LogOut();
   scans_.reset();
+  service_.downloads->End(id_);
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
   buffered = false;
   SetStaleReads(false);

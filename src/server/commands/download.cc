@@ -1,0 +1,67 @@
+// Implements the commands with which `beach backup create` copies a checkpoint of the server to the
+// client's machine. service/session/downloads.h keeps the checkpoints.
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "base/try.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "service/session/downloads.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::uint64_t kDownloadPieceMax = 1u << 20;  // bytes
+
+Status OpenDownload(Call& call) {
+  ASSIGN_OR_RETURN(const std::vector<Downloads::FileSize> files,
+                   call.service.downloads->Open(call.pipeline.connection, *call.db()));
+  // The time is read after the checkpoint was made, so no write in the checkpoint is later.
+  const std::uint64_t time_ms = call.service.clock.WallMicros() / 1000;
+  call.reply.Map(2).Bytes("time-ms").Integer(static_cast<std::int64_t>(time_ms));
+  call.reply.Bytes("files").Array(2 * files.size());
+  for (const Downloads::FileSize& file : files)
+    call.reply.Bytes(file.name).Integer(static_cast<std::int64_t>(file.bytes));
+  return OkStatus();
+}
+
+Status ReadDownloadPiece(Call& call) {
+  ASSIGN_OR_RETURN(const std::int64_t offset, call.Integer(2));
+  ASSIGN_OR_RETURN(const std::int64_t wanted, call.Integer(3));
+  if (offset < 0 || wanted < 0)
+    return InvalidArgument("the offset and the size must not be negative");
+  const std::uint64_t size = std::min({static_cast<std::uint64_t>(wanted), kDownloadPieceMax,
+                                       std::uint64_t{call.service.settings.max_request_size} / 2});
+  ASSIGN_OR_RETURN(std::string* const bytes, call.NewBuffer(size));
+  bytes->resize(size);
+  ASSIGN_OR_RETURN(const std::size_t got,
+                   call.service.downloads->Read(call.pipeline.connection, call.args[1],
+                                                static_cast<std::uint64_t>(offset), *bytes));
+  return Call::Replied(call.reply.Bytes({bytes->data(), got}));
+}
+
+Status ReleaseDownload(Call& call) {
+  const bool is_saved = call.Is(1, "saved");
+  if (call.args.size() > (is_saved ? 2 : 1)) return SyntaxError();
+  const bool was_open = call.service.downloads->End(call.pipeline.connection);
+  if (was_open && is_saved)
+    call.service.metrics.last_backup = call.service.clock.WallMicros() / 1'000'000;
+  return call.ReplyInteger(was_open ? 1 : 0);
+}
+
+}  // namespace
+
+std::span<const CommandSpec> DownloadCommands() {
+  using enum Route;
+  // The pieces do not use the pool for maintenance, in which they could wait for a compaction.
+  static constexpr CommandSpec kCommands[] = {
+      {"beach.download", 1, kMaintenance, kNoKey, OpenDownload, "", kAdmin | kCopiesData},
+      {"beach.piece", 4, kScan, kNoKey, ReadDownloadPiece, "name offset size", kAdmin | kThisNode},
+      {"beach.release", -1, kScan, kNoKey, ReleaseDownload, "[SAVED]", kAdmin | kThisNode},
+  };
+  return kCommands;
+}
+
+}  // namespace beachdb::service
