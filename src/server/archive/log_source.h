@@ -23,6 +23,24 @@ struct Point {
   friend bool operator==(Point, Point) = default;
 };
 
+// Returns the history of a cluster's log entry. `payload_hash` is nullopt if only the term is
+// known.
+inline std::uint64_t ClusterHistory(std::uint64_t term, std::optional<std::uint64_t> payload_hash) {
+  const auto low = static_cast<std::uint32_t>(payload_hash.value_or(0));
+  return (term << 32) | (payload_hash && low == 0 ? 1u : low);
+}
+
+// Returns the term that the history of a cluster holds.
+inline std::uint64_t TermOfHistory(std::uint64_t history) { return history >> 32; }
+
+// Returns whether two histories of one position match. Those of a standalone server must be equal.
+// In a cluster, an unknown hash matches every hash of its term.
+inline bool SameHistory(bool is_cluster, std::uint64_t a, std::uint64_t b) {
+  if (a == b) return true;
+  return is_cluster && TermOfHistory(a) == TermOfHistory(b) &&
+         (static_cast<std::uint32_t>(a) == 0 || static_cast<std::uint32_t>(b) == 0);
+}
+
 struct TimedBatch {
   std::uint64_t position = 0;
   std::uint64_t time_ms = 0;  // by the system clock
@@ -41,7 +59,7 @@ struct SourceRead {
   enum class Outcome : std::uint8_t {
     kRead,
     kNotYet,        // This node has not reached the point, but may still do so.
-    kNotRetained,   // The batches after the point are gone from this server.
+    kNotRetained,   // The batches after the point are gone. The point itself may be unchecked.
     kOtherHistory,  // The point is not in this server's history.
   };
 
@@ -62,14 +80,19 @@ class LogSource {
   // Returns true on a standalone server, and on a node that believes it is the leader.
   virtual bool leads() = 0;
 
-  // Returns the point after the latest batch that is durable, committed and applied.
+  // Returns the point after the latest batch that is durable, committed and applied. Its position
+  // is above 0.
   virtual Result<Point> Latest() = 0;
-  // Reads the committed batches after `after`, until they exceed `bytes_max` or none is left.
+  // Reads the committed batches after `after`, until they exceed `bytes_max` or none is left. A
+  // read may end earlier, but must advance if it can, even with a `bytes_max` of 1. It checks
+  // `after` even if nothing follows. Two threads call this function, each with its own points.
   virtual Result<SourceRead> Read(Point after, std::size_t bytes_max) = 0;
-  // Says that the batches up to `point` are archived and need not be kept any longer.
+  // Says that the batches up to `point` are archived and need not be kept any longer. A later
+  // Read may still start at `point`. Before the first call, the source keeps all that it can.
   virtual void Release(Point point) = 0;
 
-  // Creates a checkpoint in `directory`, and returns the position of its last batch.
+  // Creates a checkpoint in `directory`, which does not exist, and returns the position of its last
+  // batch. ReadCheckpointSummary in checkpoint_files.h reads that from the checkpoint itself.
   virtual Result<std::uint64_t> Checkpoint(const std::string& directory) = 0;
 };
 

@@ -1,0 +1,53 @@
+// Keeps the continuous backup of one server: it uploads segments and bases, and prunes old ones.
+//
+//   Archiver archiver(source, store, environment, network, logger, options);
+//   RETURN_IF_ERROR(archiver.Start());  // before the server accepts writes
+//   ...
+//   archiver.Stop();  // after the last write, while the source still works
+//
+// Thread safety: any thread may call status(). Only the owner calls the other methods.
+//
+// Lifetime: all arguments of the constructor but the options must outlive the archiver. Stop and
+// the destructor cancel the store, so nothing else may use it afterwards.
+//
+// Errors: the archiver retries every failure without end. It logs a problem once, shows it in the
+// status while it lasts, and logs its end.
+#pragma once
+
+#include <memory>
+
+#include "archive/archiver_options.h"
+#include "archive/log_source.h"
+#include "base/logger.h"
+#include "beachdb/result.h"
+#include "cluster/archive_view.h"
+#include "io/environment.h"
+#include "net/network.h"
+#include "objects/object_store.h"
+
+namespace beachdb::archive {
+
+class Archiver final : public ArchiveView {
+ public:
+  Archiver(LogSource& source, objects::ObjectStore& store, Environment& environment,
+           net::Network& network, const Logger& logger, ArchiverOptions options);
+  // Cancels the requests and joins the threads. It waits only for running calls of the source.
+  ~Archiver() override;
+  Archiver(const Archiver&) = delete;
+  Archiver& operator=(const Archiver&) = delete;
+
+  // Starts the threads, and does not wait for the store. It calls identity() of the source, and
+  // also Latest() if the source has an identity. It fails only if a thread cannot be started.
+  Status Start();
+  // Tries for up to three seconds to archive the writes so far, on a follower too, and then ends
+  // the threads. It logs a warning if writes are left. It may be called again, or without Start.
+  void Stop();
+
+  ArchiveStatus status() const override;
+
+ private:
+  struct Parts;
+  std::unique_ptr<Parts> parts_;
+};
+
+}  // namespace beachdb::archive
