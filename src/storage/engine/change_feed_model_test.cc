@@ -1,5 +1,5 @@
 // Compares the change feed with a list of all committed batches, under random writes, flushes, bulk
-// loads, restarts, power cuts and changes of the limit. BEACHDB_SEED selects the run.
+// loads, restarts, power cuts, releases and changes of the limit. BEACHDB_SEED selects the run.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -153,8 +153,10 @@ TEST_F(ChangeFeedModelTest, TheFeedDeliversEveryBatchOnceOrSaysWhyItCannot) {
     const std::uint64_t dice = random_.Uniform(100);
     if (dice < 42) {
       Write();
-    } else if (dice < 88) {
+    } else if (dice < 85) {
       Consume();
+    } else if (dice < 88) {
+      ASSERT_EQ(db_->ReleaseChanges(position_).ToString(), "ok");
     } else if (dice < 90) {
       feed_.reset();
     } else if (dice < 94) {
@@ -172,6 +174,32 @@ TEST_F(ChangeFeedModelTest, TheFeedDeliversEveryBatchOnceOrSaysWhyItCannot) {
   EXPECT_TRUE(db_->Verify()->problems.empty());
   EXPECT_GT(delivered_, 50);
   EXPECT_GT(restarts_, 0);
+}
+
+TEST_F(ChangeFeedModelTest, APowerCutWhileAReleasedFileIsRecycledLeavesTheFeedIntact) {
+  Open();
+  SetLimit(kAmple);
+  ASSERT_TRUE(db_->Put("a", "1").ok() && db_->Flush().ok());
+  position_ = *db_->LatestChangePosition();
+  const std::uint64_t first = disk_->Mark();
+  ASSERT_TRUE(db_->ReleaseChanges(position_).ok());
+  ASSERT_TRUE(db_->Put("b", "2").ok() && db_->Flush().ok());
+  const std::uint64_t last = disk_->Mark();
+  db_.reset();
+  world_.reset();
+
+  const DiskJournal journal = disk_->TakeJournal();
+  DiskHistory history(journal);
+  for (std::uint64_t event = first; event <= last && !HasFailure(); ++event) {
+    SCOPED_TRACE("cut at " + std::to_string(event));
+    history.AdvanceTo(event);
+    disk_.emplace(history.Cut(kCutPolicies[event % kCutPolicies.size()], event));
+    ASSERT_NO_FATAL_FAILURE(Open());
+    EXPECT_TRUE(db_->Verify()->problems.empty());
+    EXPECT_EQ(FirstAfter(*db_, position_), LastSeqno() == 1 ? "none" : "put b=2;");
+    db_.reset();
+    world_.reset();
+  }
 }
 
 }  // namespace

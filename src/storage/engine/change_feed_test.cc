@@ -111,6 +111,23 @@ TEST_F(ChangeFeedTest, TheStatisticsMatchTheFilesAndTurningOffRemovesThem) {
   EXPECT_FALSE(std::filesystem::exists(directory_ + "/CHANGE_FEED"));
 }
 
+TEST_F(ChangeFeedTest, AReleaseGivesUpOnlyTheFilesBeforeThePosition) {
+  const ChangePosition start = RetainOneBatch();
+  Db db = Open();
+  ASSERT_TRUE(db.Put("b", "2").ok());
+  const ChangePosition middle = *db.LatestChangePosition();
+  ASSERT_TRUE(db.Put("c", "3").ok() && db.Flush().ok());
+  ASSERT_EQ(db.GetChangeFeedStats().retained_files, 2u);
+
+  ASSERT_EQ(db.ReleaseChanges(middle).ToString(), "ok");
+  EXPECT_EQ(db.GetChangeFeedStats().retained_files, 1u);
+  EXPECT_EQ(FirstAfter(db, middle), "put c=3;");
+  EXPECT_PRED2(Says, FirstAfter(db, start), "no longer retained");
+  EXPECT_EQ(db.ReleaseChanges(start).ToString(), "ok");
+  EXPECT_EQ(CodeOf(db.ReleaseChanges({middle.history + 1, 3})), Code::kNotRetained);
+  EXPECT_EQ(FirstAfter(db, middle), "put c=3;");
+}
+
 TEST_F(ChangeFeedTest, WritesWithoutAWalAreAGap) {
   const ChangePosition start = RetainOneBatch();
   {
@@ -210,6 +227,26 @@ TEST_F(ChangeFeedFaultTest, AFailedSyncOfAFlushedLogLeavesAGapButFailsNoWrite) {
   EXPECT_EQ(db.Put("c", "3").ToString(), "ok");
   EXPECT_EQ(*db.Get("b"), "2");
   EXPECT_PRED2(Says, FirstAfter(db, start), "not retained");
+}
+
+TEST_F(ChangeFeedFaultTest, ReleasedFilesAreRecycled) {
+  Db db = OpenSimulated();
+  TurnOn(db);
+  const auto write_and_release = [&db] {
+    ASSERT_TRUE(db.Put("a", "1").ok() && db.Flush().ok());
+    ASSERT_TRUE(db.ReleaseChanges(*db.LatestChangePosition()).ok());
+  };
+  for (int i = 0; i < 3; ++i) write_and_release();
+  fs_.StartRecording();
+  for (int i = 0; i < 5; ++i) write_and_release();
+  int recycled = 0;
+  for (const FileCall& call : fs_.StopRecording()) {
+    if (!call.path.ends_with(".wal")) continue;
+    EXPECT_NE(call.op, FileOp::kRemove) << call.ToString();
+    recycled += call.op == FileOp::kRename ? 1 : 0;
+  }
+  EXPECT_GE(recycled, 4);
+  EXPECT_EQ(db.GetChangeFeedStats().retained_files, 0u);
 }
 
 TEST_F(ChangeFeedFaultTest, RetentionDoesNotKeepDeletionsFromFreeingAFullDisk) {
