@@ -193,6 +193,11 @@ class FileSystem {
       const std::string& /*directory*/) {
     return std::optional<std::uint64_t>();
   }
+  // Returns the inode number of a file or directory, which a copy does not share. The default
+  // returns 0, which means that the file system cannot tell.
+  [[nodiscard]] virtual Result<std::uint64_t> InodeOf(const std::string& /*path*/) {
+    return std::uint64_t{0};
+  }
   // Creates the directory and any missing parents. Succeeds if the directory already exists.
   [[nodiscard]] virtual Status CreateDirectory(const std::string& path) = 0;
   // Removes an empty directory. The default returns kNotSupported.

@@ -154,6 +154,12 @@ class RealFileSystem final : public FileSystem {
                          static_cast<std::uint64_t>(info.st_ctim.tv_nsec));
   }
 
+  Result<std::uint64_t> InodeOf(const std::string& path) override {
+    struct stat info {};
+    if (Stat(path, info, 0) != 0) return PosixError("stat " + path, errno);
+    return std::uint64_t{info.st_ino};
+  }
+
   Status CreateDirectory(const std::string& path) override {
     for (std::size_t slash = path.find('/', 1); slash != std::string::npos;
          slash = path.find('/', slash + 1)) {
