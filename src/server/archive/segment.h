@@ -41,10 +41,10 @@ inline constexpr std::size_t kSegmentBodyBytesMax = 1536u << 20;
 enum class SegmentKind : std::uint8_t { kBatches = 0, kGap = 1 };
 
 struct SegmentHeader {
-  LogId log;
+  LogId log = {};
   SegmentKind kind = SegmentKind::kBatches;
-  Point after;
-  Point last;
+  Point after = {};
+  Point last = {};
   std::uint64_t previous_time_ms = 0;
   std::uint64_t last_time_ms = 0;  // Only that of a gap may be before `previous_time_ms`.
   bool compressed = false;

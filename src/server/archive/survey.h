@@ -73,7 +73,7 @@ Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
                                              std::optional<std::uint64_t> timeline = {});
 
 struct EventList {
-  std::vector<LogEvent> events;  // oldest first
+  std::vector<LogEvent> events;  // in the order of the log
   bool has_older = false;
 };
 

@@ -1,0 +1,234 @@
+#include "archive/survey.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <set>
+#include <tuple>
+#include <utility>
+
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+// A survey gives up looking for a readable head after this many damaged segments.
+constexpr int kDamagedHeadsMax = 16;
+
+// Returns the object that was read. A damaged one becomes nullopt and a problem of the survey.
+template <typename Object>
+Result<std::optional<Object>> NoteIfDamaged(Result<std::optional<Object>> read, std::string name,
+                                            LogSurvey& survey) {
+  if (read.ok() || read.error().code() != Code::kCorruption) return read;
+  const auto is_same = [&](const ObjectProblem& problem) { return problem.object == name; };
+  if (std::none_of(survey.problems.begin(), survey.problems.end(), is_same))
+    survey.problems.push_back({std::move(name), read.error().message()});
+  return std::optional<Object>();
+}
+
+BaseSummary SummaryOfBase(const BaseRecord& record) {
+  BaseSummary summary{.number = record.number,
+                      .position = record.position,
+                      .time_ms = record.time_ms,
+                      .segment = record.segment,
+                      .files = record.files.size(),
+                      .bytes = record.bytes()};
+  for (const BaseFile& file : record.files) {
+    if (file.folder.number == record.number) summary.new_bytes += file.size;
+  }
+  return summary;
+}
+
+Status SurveyBases(const LogCatalog& catalog, LogSurvey& survey) {
+  ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog.ListBases());
+  if (!numbers.ignored.empty()) {
+    const std::string name = BaseName(catalog.log(), numbers.usable.front() - 1);
+    survey.problems.push_back({name, name + ": it is missing, so the bases before it are ignored"});
+  }
+  for (const std::uint64_t number : numbers.usable) {
+    ASSIGN_OR_RETURN(
+        const std::optional<BaseRecord> record,
+        NoteIfDamaged(catalog.ReadBase(number), BaseName(catalog.log(), number), survey));
+    if (record) survey.bases.push_back(SummaryOfBase(*record));
+  }
+  return OkStatus();
+}
+
+Status SurveyHead(const LogCatalog& catalog, LogSurvey& survey) {
+  const std::uint64_t from = survey.bases.empty() ? 0 : survey.bases.back().segment;
+  ASSIGN_OR_RETURN(survey.last_segment, catalog.LastSegment(from));
+  if (!survey.last_segment && from > 0) {
+    ASSIGN_OR_RETURN(survey.last_segment, catalog.LastSegment(0));
+  }
+  std::optional<std::uint64_t> after = survey.last_segment;
+  for (int tries = 0; after && tries < kDamagedHeadsMax; ++tries) {
+    ASSIGN_OR_RETURN(survey.head, NoteIfDamaged(catalog.ReadHeader(*after),
+                                                SegmentName(catalog.log(), *after), survey));
+    if (survey.head || *after == 0) break;
+    ASSIGN_OR_RETURN(after, catalog.LastSegment(0, *after - 1));
+  }
+  return OkStatus();
+}
+
+Status SurveyGaps(const LogCatalog& catalog, LogSurvey& survey) {
+  if (survey.bases.empty() || !survey.last_segment) return OkStatus();
+  std::set<std::uint64_t> starts;
+  if (survey.head && survey.head->is_gap()) starts.insert(survey.head->after.position);
+  ObjectLister lister = catalog.Events();
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+    if (!object) break;
+    const std::optional<LogEvent> event = ParseEventName(catalog.log(), object->name);
+    if (event && event->kind == LogEventKind::kGap) starts.insert(event->position);
+  }
+  const BaseSummary& oldest = survey.bases.front();
+  for (const std::uint64_t after : starts) {
+    if (after < oldest.segment || after > *survey.last_segment) continue;
+    ASSIGN_OR_RETURN(
+        const std::optional<SegmentHeader> header,
+        NoteIfDamaged(catalog.ReadHeader(after), SegmentName(catalog.log(), after), survey));
+    if (header && header->is_gap() && header->last.position > oldest.position)
+      survey.gaps.push_back(*header);
+  }
+  return OkStatus();
+}
+
+// Groups the bases by the gap at which a restore from them must stop.
+void SurveyRanges(LogSurvey& survey) {
+  auto gap = survey.gaps.begin();
+  for (BaseSummary& base : survey.bases) {
+    while (gap != survey.gaps.end() && gap->last.position <= base.position) ++gap;
+    std::optional<std::uint64_t> stop;
+    std::uint64_t to_ms = survey.head ? survey.head->last_time_ms : 0;
+    if (gap != survey.gaps.end()) {
+      stop = gap->after.position;
+      to_ms = gap->previous_time_ms;
+      // The base holds no batch of the gap, so none of its batches is later than that.
+      base.time_ms = std::min(base.time_ms, to_ms);
+    }
+    if (survey.ranges.empty() || survey.ranges.back().gap != stop)
+      survey.ranges.push_back({base.time_ms, to_ms, base.number, base.number, stop});
+    RestorableRange& range = survey.ranges.back();
+    range.from_ms = std::min(range.from_ms, base.time_ms);
+    range.to_ms = std::max(range.to_ms, base.time_ms);
+    range.last_base = base.number;
+  }
+}
+
+Status SurveyDescription(const LogCatalog& catalog, LogSurvey& survey) {
+  const std::string name = DescriptionName(catalog.log());
+  const std::size_t problems = survey.problems.size();
+  ASSIGN_OR_RETURN(std::optional<LogDescription> description,
+                   NoteIfDamaged(catalog.ReadDescription(), name, survey));
+  if (description) {
+    survey.description = *std::move(description);
+    return OkStatus();
+  }
+  if (survey.problems.size() == problems)
+    survey.problems.push_back({name, name + ": it is missing"});
+  // The rule for a cluster's histories also accepts every intact chain of a server.
+  survey.description = {catalog.log(),
+                        survey.last_segment ? SourceKind::kCluster : SourceKind::kBackups, "",
+                        survey.bases.empty() ? 0 : survey.bases.front().time_ms};
+  return OkStatus();
+}
+
+// Adds the logs that have a folder to `logs`. It skips the rest of each folder after its first
+// page.
+Status FindLogFolders(objects::ObjectStore& store, std::set<LogId>& logs) {
+  constexpr std::size_t kPageNames = 100;
+  for (std::string after;;) {
+    ASSIGN_OR_RETURN(const std::vector<objects::ObjectInfo> page,
+                     store.List("", after, kPageNames));
+    for (const objects::ObjectInfo& object : page) {
+      const std::string_view name = object.name;
+      const std::optional<LogId> log = ParseLogText(name.substr(0, name.find('/')));
+      if (log && IsObjectOfLog(*log, name)) logs.insert(*log);
+    }
+    if (page.size() < kPageNames) return OkStatus();
+    const std::string& last = page.back().name;
+    const std::size_t slash = last.find('/');
+    // "0" is the character after "/".
+    after = slash == std::string::npos ? last : last.substr(0, slash) + "0";
+  }
+}
+
+// Returns whether the log has the segment for which the event was created. If the segment is
+// damaged, the event is all that an operator has, so it counts as confirmed.
+Result<bool> IsEventConfirmed(const LogCatalog& catalog, const LogEvent& event) {
+  const bool is_gap = event.kind == LogEventKind::kGap;
+  const Result<std::optional<SegmentHeader>> read =
+      is_gap ? catalog.ReadHeader(event.position) : catalog.Covering(event.position);
+  if (!read.ok() && read.error().code() == Code::kCorruption) return true;
+  if (!read.ok()) return read.error();
+  const std::optional<SegmentHeader>& header = *read;
+  if (!header || header->is_gap() != is_gap) return false;
+  if (is_gap) return event.time_ms == header->previous_time_ms;
+  return event.time_ms >= header->previous_time_ms && event.time_ms <= header->last_time_ms;
+}
+
+}  // namespace
+
+std::uint64_t LogSurvey::end_ms() const {
+  if (!head && bases.empty()) return description.created_ms;
+  return std::max(head ? head->last_time_ms : 0, bases.empty() ? 0 : bases.back().time_ms);
+}
+
+Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {
+  LogSurvey survey;
+  // A base is recorded after its segments, so this order finds no base beyond the head.
+  RETURN_IF_ERROR(SurveyBases(catalog, survey));
+  RETURN_IF_ERROR(SurveyHead(catalog, survey));
+  RETURN_IF_ERROR(SurveyGaps(catalog, survey));
+  RETURN_IF_ERROR(SurveyDescription(catalog, survey));
+  SurveyRanges(survey);
+  return survey;
+}
+
+Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
+                                             std::optional<std::uint64_t> timeline) {
+  ASSIGN_OR_RETURN(const std::vector<LogId> described, ListLogs(store));
+  std::set<LogId> logs(described.begin(), described.end());
+  RETURN_IF_ERROR(FindLogFolders(store, logs));
+  std::vector<LogSurvey> surveys;
+  for (const LogId log : logs) {
+    if (timeline && log.timeline != *timeline) continue;
+    ASSIGN_OR_RETURN(LogSurvey survey, SurveyLog(LogCatalog(store, log)));
+    surveys.push_back(std::move(survey));
+  }
+  std::sort(surveys.begin(), surveys.end(), [](const LogSurvey& a, const LogSurvey& b) {
+    return std::tie(a.description.created_ms, a.description.id) <
+           std::tie(b.description.created_ms, b.description.id);
+  });
+  return surveys;
+}
+
+Result<EventList> NewestEvents(const LogCatalog& catalog, std::size_t count_max) {
+  // The listing keeps more events than it needs, because some may be unconfirmed or duplicates.
+  const std::size_t kept_max = std::min<std::size_t>(count_max, SIZE_MAX / 8) * 4 + 16;
+  EventList list;
+  std::deque<LogEvent> kept;
+  ObjectLister lister = catalog.Events();
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+    if (!object) break;
+    if (const auto event = ParseEventName(catalog.log(), object->name)) kept.push_back(*event);
+    if (kept.size() <= kept_max) continue;
+    kept.pop_front();
+    list.has_older = true;
+  }
+  std::map<std::pair<std::uint64_t, std::string>, LogEvent> merged;
+  for (auto event = kept.rbegin(); event != kept.rend(); ++event) {
+    const std::pair<std::uint64_t, std::string> key(event->position, EventKindText(*event));
+    if (merged.size() == count_max && !merged.contains(key)) {
+      list.has_older = true;
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool confirmed, IsEventConfirmed(catalog, *event));
+    if (confirmed) merged[key] = *event;
+  }
+  for (const auto& entry : merged) list.events.push_back(entry.second);
+  return list;
+}
+
+}  // namespace beachdb::archive
