@@ -12,7 +12,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "types/member_records.h"
+#include "types/body_size.h"
 
 namespace beachdb::service {
 namespace {
@@ -161,41 +161,6 @@ Result<std::string_view> EncodingOf(const Value& value) {
                                                         : "hashtable");
 }
 
-// Estimates the size of a body with long names, which are not in the records of their members.
-Result<std::uint64_t> EstimateFromNames(const types::Collection& collection) {
-  constexpr std::uint64_t kSampledNames = 16, kSampledBytes = 1u << 20;
-  std::uint64_t samples = 0, bytes = 0;
-  RETURN_IF_ERROR(
-      types::VisitMembers(collection, [&](std::string_view name, std::string_view value) {
-        bytes += name.size() + value.size();
-        return ++samples < kSampledNames && bytes < kSampledBytes;
-      }));
-  return bytes / std::max<std::uint64_t>(samples, 1) * collection.metadata.count;
-}
-
-// Estimates the size of a collection's body from its first records and its number of elements.
-Result<std::uint64_t> EstimateBodySize(Call& call, const Value& value) {
-  constexpr std::uint64_t kSamples = 16;
-  ASSIGN_OR_RETURN(const types::Collection collection, OpenAny(call, call.args[2], value));
-  if (!collection.has_body()) return std::uint64_t{0};
-  if (collection.metadata.has(types::kLongNames)) return EstimateFromNames(collection);
-  const types::Type type = collection.metadata.type;
-  if (type == types::Type::kString) return collection.metadata.count;
-  const types::Part part = type == types::Type::kList     ? types::Part::kListElements
-                           : type == types::Type::kStream ? types::Part::kStreamEntries
-                                                          : types::Part::kMembers;
-  std::uint64_t samples = 0, bytes = 0;
-  RETURN_IF_ERROR(call.records().Scan(collection.KeyOf(part), collection.EndOf(part),
-                                      ScanOrder::kForward,
-                                      [&](const types::Record& record) -> Result<bool> {
-                                        bytes += record.key.size() + record.value.size();
-                                        return ++samples < kSamples;
-                                      }));
-  const std::uint64_t records_per_element = type == types::Type::kSortedSet ? 2 : 1;
-  return bytes * collection.metadata.count * records_per_element /
-         std::max<std::uint64_t>(samples, 1);
-}
-
 Status Object(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "idletime" || subcommand == "freq")
@@ -234,8 +199,11 @@ Status Memory(Call& call) {
   }
   ASSIGN_OR_RETURN(const Found value, call.Inspect(2));
   if (!value) return call.ReplyValue({});
-  ASSIGN_OR_RETURN(const std::uint64_t body_bytes,
-                   value->is_metadata ? EstimateBodySize(call, *value) : std::uint64_t{0});
+  std::uint64_t body_bytes = 0;
+  if (value->is_metadata) {
+    ASSIGN_OR_RETURN(const types::Collection collection, OpenAny(call, call.args[2], *value));
+    ASSIGN_OR_RETURN(body_bytes, types::EstimateBodySize(collection));
+  }
   return call.ReplyInteger(
       static_cast<std::int64_t>(call.args[2].size() + value->size() + body_bytes));
 }
