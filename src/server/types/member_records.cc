@@ -90,7 +90,8 @@ std::string JoinMemberKey(const Collection& collection, std::uint64_t hash, std:
 // Visits the members of one generation with hashes in [first, last]. Returns false if the visitor
 // has stopped.
 Result<bool> VisitGeneration(const Collection& collection, std::uint32_t generation,
-                             std::uint64_t first, std::uint64_t last, const HashedVisitor& visit) {
+                             std::uint64_t first, std::uint64_t last, const HashedVisitor& visit,
+                             ScanOrder order = ScanOrder::kForward) {
   const std::string from = KeyOfHash(collection, generation, first);
   const std::size_t hash_offset = from.size() - sizeof first;
   std::string to = KeyOfHash(collection, generation, last + 1);
@@ -99,8 +100,8 @@ Result<bool> VisitGeneration(const Collection& collection, std::uint32_t generat
     ++to.back();
   }
   bool wants_more = true;
-  RETURN_IF_ERROR(collection.records().Scan(
-      from, to, ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
+  RETURN_IF_ERROR(
+      collection.records().Scan(from, to, order, [&](const Record& record) -> Result<bool> {
         if (record.key.size() < from.size()) return collection.Damaged("a member's key is short");
         ASSIGN_OR_RETURN(wants_more, visit(ReadBigEndian(record.key.substr(hash_offset)),
                                            record.key.substr(from.size()), record.value));
@@ -271,6 +272,33 @@ Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cu
         return true;
       }));
   return next;
+}
+
+// The cursor is an exclusive upper bound, and 0 wraps around to the end.
+Result<std::uint64_t> ScanMembersBackward(const Collection& collection, std::uint64_t cursor,
+                                          std::uint64_t count, const MemberVisitor& visit) {
+  if (cursor > UINT64_MAX >> kBitsBelowCursor) return std::uint64_t{0};
+  RETURN_IF_ERROR(CheckMemberState(collection));
+  const Generations generations = Generations::Of(collection.metadata);
+  const std::uint64_t unmoved = generations.first_unmoved_hash();
+  std::uint64_t visited = 0;
+  const HashedVisitor take = [&](std::uint64_t hash, std::string_view name,
+                                 std::string_view value) -> Result<bool> {
+    // Members with the same cursor must be in the same page.
+    if (visited >= count && hash >> kBitsBelowCursor != cursor) return false;
+    cursor = hash >> kBitsBelowCursor;
+    ++visited;
+    RETURN_IF_ERROR(VisitWithName(collection, {hash, name}, value, visit));
+    return true;
+  };
+  for (std::uint64_t last = (cursor << kBitsBelowCursor) - 1;; last = unmoved - 1) {
+    const std::uint64_t first = last >= unmoved ? unmoved : 0;
+    ASSIGN_OR_RETURN(const bool wants_more,
+                     VisitGeneration(collection, generations.OfHash(first), first, last, take,
+                                     ScanOrder::kReverse));
+    if (!wants_more) return cursor;
+    if (first == 0) return std::uint64_t{0};
+  }
 }
 
 Status VisitRandomMembers(const Collection& collection, std::uint64_t expected,

@@ -46,6 +46,10 @@ Status VisitMembers(const Collection& collection, const MemberVisitor& visit);
 // error.
 Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cursor,
                                   std::uint64_t count, const MemberVisitor& visit);
+// Works like ScanMembers in the opposite order. The cursors of the two functions differ.
+// REQUIRES: count > 0.
+Result<std::uint64_t> ScanMembersBackward(const Collection& collection, std::uint64_t cursor,
+                                          std::uint64_t count, const MemberVisitor& visit);
 
 // Visits the members in a random range of hashes that holds `expected` members on average. Every
 // member is equally likely to be in the range. REQUIRES: 0 < expected < the number of members.

@@ -160,11 +160,12 @@ Result<StreamGroup> StreamGroup::Create(Stream& stream, std::string_view name) {
   return group;
 }
 
-Status StreamGroup::VisitAll(Stream& stream, const Visitor& visit) {
+Status StreamGroup::VisitAll(Stream& stream, const Visitor& visit, std::string_view from) {
   if (stream.group_count_ == 0) return OkStatus();
   const std::string prefix = GroupKey(stream.collection_, "");
   return stream.collection_.records().Scan(
-      prefix, AfterSection(prefix), ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
+      std::string(prefix).append(from), AfterSection(prefix), ScanOrder::kForward,
+      [&](const Record& record) -> Result<bool> {
         StreamGroup group(stream, record.key.substr(prefix.size()));
         RETURN_IF_ERROR(group.Decode(record.value));
         return visit(group);
@@ -230,11 +231,12 @@ Status StreamGroup::RemoveConsumer(StreamConsumer& consumer) {
   return OkStatus();
 }
 
-Status StreamGroup::VisitConsumers(const ConsumerVisitor& visit) const {
+Status StreamGroup::VisitConsumers(const ConsumerVisitor& visit, std::string_view from) const {
   if (consumer_count_ == 0) return OkStatus();
   const std::string prefix = KeyOf(Section::kConsumers);
   return collection().records().Scan(
-      prefix, AfterSection(prefix), ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
+      std::string(prefix).append(from), AfterSection(prefix), ScanOrder::kForward,
+      [&](const Record& record) -> Result<bool> {
         ASSIGN_OR_RETURN(
             const StreamConsumer consumer,
             DecodeConsumer(collection(), record.key.substr(prefix.size()), record.value));

@@ -60,8 +60,8 @@ class StreamGroup {
   static Result<std::optional<StreamGroup>> Find(Stream& stream, std::string_view name);
   // Returns a new group, which Save then stores. REQUIRES: the stream has no group of this name.
   static Result<StreamGroup> Create(Stream& stream, std::string_view name);
-  // Visits the groups in the order of their names.
-  static Status VisitAll(Stream& stream, const Visitor& visit);
+  // Visits the groups in the order of their names, starting at the name `from`.
+  static Status VisitAll(Stream& stream, const Visitor& visit, std::string_view from = {});
   // Deletes a bounded number of abandoned records, saves the stream, and schedules the next step.
   static Status CleanUp(Stream& stream);
 
@@ -83,8 +83,8 @@ class StreamGroup {
   Result<StreamConsumer*> FindOrAddConsumer(std::string_view name, std::uint64_t seen_at_ms);
   // Removes and destroys a consumer that FindConsumer has returned, with its pending entries.
   Status RemoveConsumer(StreamConsumer& consumer);
-  // Visits the saved consumers in the order of their names.
-  Status VisitConsumers(const ConsumerVisitor& visit) const;
+  // Visits the saved consumers in the order of their names, starting at the name `from`.
+  Status VisitConsumers(const ConsumerVisitor& visit, std::string_view from = {}) const;
 
   Result<std::optional<PendingEntry>> FindPending(StreamId id) const;
   // Visit the pending entries of the group or of one consumer. The visitor may assign or
