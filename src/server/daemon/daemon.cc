@@ -89,6 +89,7 @@ class Daemon {
     Notify("READY=1");
     for (Signal signal{}; (signal = AwaitSignal(kReleaseInterval)) != Signal::kStop;) {
       ReleaseFreeMemory(AccountedMemory());
+      if (!page.empty()) site_.RecordSample();
       if (signal != Signal::kReload) continue;
       const Status reloaded = Reload();
       reloaded.ok() ? logger().Info("reloaded")

@@ -191,13 +191,14 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
 }
 
 HttpResponse Inspect(service::Service& service, const service::User& user,
-                     const HttpRequest& request) {
+                     const HttpRequest& request, const inspector::SampleLog* samples) {
   const inspector::Subject subject{.fs = service.db.fs(),
                                    .clock = service.clock,
                                    .started = service.started,
                                    .directory = service.db.path(),
                                    .db = service.db.Current(),
-                                   .service = &service};
+                                   .service = &service,
+                                   .samples = samples};
   HttpResponse response = inspector::Respond(subject, user, request);
   response.charge = std::make_shared<service::Charge>(service.memory);
   const Status charged = response.charge->Grow(response.body.size());
@@ -242,7 +243,8 @@ std::optional<HttpResponse> ServerSite::CheckLogin(const HttpRequest& request) {
   return HttpError(401, kLoginNeeded);
 }
 
-HttpResponse Respond(service::Service& service, const HttpRequest& request) {
+HttpResponse Respond(service::Service& service, const HttpRequest& request,
+                     const inspector::SampleLog* samples) {
   if (std::optional<HttpResponse> response = RespondWithoutLogin(service, request))
     return *std::move(response);
   const std::string& path = request.path;
@@ -250,7 +252,8 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request) {
   if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
   if (path.starts_with(inspector::kApiPath)) {
     const service::User* const user = reader.user();
-    return user != nullptr ? Inspect(service, *user, request) : HttpError(401, kLoginNeeded);
+    return user != nullptr ? Inspect(service, *user, request, samples)
+                           : HttpError(401, kLoginNeeded);
   }
   if (path == "/metrics")
     return {200, MetricsText(service), "text/plain; version=0.0.4; charset=utf-8"};

@@ -9,12 +9,14 @@
 
 #include "http/http_message.h"
 #include "http/http_site.h"
+#include "inspector/sample_log.h"
 #include "service/service.h"
 
 namespace beachdb::server {
 
 // Returns the response to any request. It may wait for a password hash and for the disk.
-HttpResponse Respond(service::Service& service, const HttpRequest& request);
+HttpResponse Respond(service::Service& service, const HttpRequest& request,
+                     const inspector::SampleLog* samples = nullptr);
 
 // The site that beachd serves. The functions are described in http_site.h.
 class ServerSite final : public HttpSite {
@@ -28,10 +30,16 @@ class ServerSite final : public HttpSite {
   HttpWork WorkOf(const HttpRequest& request) const override;
   void AddHeaders(const HttpRequest& request, HttpResponse& response) const override;
   std::optional<HttpResponse> CheckLogin(const HttpRequest& request) override;
-  HttpResponse Serve(const HttpRequest& request) override { return Respond(service_, request); }
+  HttpResponse Serve(const HttpRequest& request) override {
+    return Respond(service_, request, &samples_);
+  }
+
+  // Extends the history of the inspector's charts. See SampleLog::Record.
+  void RecordSample() { samples_.Record(service_); }
 
  private:
   service::Service& service_;
+  inspector::SampleLog samples_;
 };
 
 }  // namespace beachdb::server

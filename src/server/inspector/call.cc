@@ -47,10 +47,28 @@ Result<std::uint64_t> Call::Number(const std::string& name,
   return *number;
 }
 
+Result<std::uint64_t> Call::Count(const std::string& name, std::uint64_t otherwise,
+                                  std::uint64_t most) const {
+  ASSIGN_OR_RETURN(const std::uint64_t count, Number(name, otherwise));
+  if (count >= 1 && count <= most) return count;
+  return service::InvalidArgument(fmt::format("{}: expected a number from 1 to {}", name, most));
+}
+
 Result<std::uint64_t> Call::Limit(std::uint64_t otherwise, std::uint64_t most) const {
-  ASSIGN_OR_RETURN(const std::uint64_t limit, Number("limit", otherwise));
-  if (limit >= 1 && limit <= most) return limit;
-  return service::InvalidArgument(fmt::format("limit: expected a number from 1 to {}", most));
+  return Count("limit", otherwise, most);
+}
+
+Result<ScanBudget> Call::Budget() const {
+  ASSIGN_OR_RETURN(const std::uint64_t items,
+                   Count("examine", ScanBudget::kItemsMax, ScanBudget::kItemsMax));
+  return ScanBudget(subject_.clock, items);
+}
+
+Result<ScanOrder> Call::Order() const {
+  const std::string_view text = Text("reverse");
+  if (text == "1" || text == "true") return ScanOrder::kReverse;
+  if (text.empty() || text == "0" || text == "false") return ScanOrder::kForward;
+  return service::InvalidArgument("reverse: expected 0 or 1");
 }
 
 Result<LogicalDb> Call::Database() const {

@@ -14,6 +14,7 @@
 #include "beachdb/db.h"
 #include "beachdb/result.h"
 #include "http/http_message.h"
+#include "inspector/scan_budget.h"
 #include "inspector/subject.h"
 #include "service/auth/users.h"
 
@@ -22,8 +23,12 @@ namespace beachdb::inspector {
 using Reply = Result<server::HttpResponse>;
 
 inline server::HttpResponse JsonReply(std::string json) { return {200, std::move(json) + "\n"}; }
-// Returns the JSON for a time of expiry, which is null for a key without a TTL.
-inline std::string ExpiryJson(std::uint64_t ms) { return ms == 0 ? "null" : std::to_string(ms); }
+// Returns the JSON for a time in which 0 means none, such as the expiry of a key without a TTL.
+inline std::string TimeOrNull(std::uint64_t ms) { return ms == 0 ? "null" : std::to_string(ms); }
+template <typename Number>
+std::string NumberOrNull(std::optional<Number> number) {
+  return number ? std::to_string(*number) : "null";
+}
 
 // The number of a logical database, or nullopt for the keys as the engine stores them.
 using LogicalDb = std::optional<int>;
@@ -54,12 +59,20 @@ class Call {
                                std::optional<std::uint64_t> otherwise = std::nullopt) const;
   // Returns the parameter "limit", which must be between 1 and `most`.
   Result<std::uint64_t> Limit(std::uint64_t otherwise, std::uint64_t most) const;
+  // Returns a budget for as many items as the parameter "examine" allows.
+  Result<ScanBudget> Budget() const;
+  // Returns the order that the parameter "reverse" selects.
+  Result<ScanOrder> Order() const;
   // Returns the parameter "db", if the user may use that database.
   Result<LogicalDb> Database() const;
   // Returns the parameter "key", if the user may read that key.
   Result<RequestedKey> Key() const;
 
  private:
+  // Returns a parameter that must be between 1 and `most`.
+  Result<std::uint64_t> Count(const std::string& name, std::uint64_t otherwise,
+                              std::uint64_t most) const;
+
   const Subject& subject_;
   const service::User& user_;
   const server::HttpRequest& request_;

@@ -1,6 +1,8 @@
-// Implements the route `overview`: a verdict on the health of the database, and its counters.
+// Implements the route `overview`: a verdict on the health of the database, its counters, and the
+// state of its archive.
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -170,14 +172,66 @@ std::string MemoryJson(const service::Service& running, const Stats& stats) {
       .Text();
 }
 
+std::string ArchiveJson(const Call& call) {
+  const service::Service* const running = call.subject().service;
+  if (running == nullptr || running->archive == nullptr) return "null";
+  const ArchiveStatus status = running->archive->status();
+  return JsonObject()
+      .Raw("url", call.user().admin ? JsonText(status.url) : "null")
+      .Raw("problem", status.problem.empty() ? "null" : JsonText(status.problem))
+      .Add("timeline", fmt::format("{:016x}", status.timeline))
+      .Add("position", status.position)
+      .Raw("restorable_from_ms", TimeOrNull(status.restorable_from_ms))
+      .Raw("restorable_to_ms", TimeOrNull(status.restorable_to_ms))
+      .Raw("oldest_unarchived_ms", TimeOrNull(status.oldest_unarchived_ms))
+      .Raw("last_base_ms", TimeOrNull(status.last_base_ms))
+      .Add("uploads_base", status.uploads_base)
+      .Add("segments", status.segments)
+      .Add("bases", status.bases)
+      .Add("gaps", status.gaps)
+      .Add("uploaded_bytes", status.uploaded_bytes)
+      .Add("requests", status.requests)
+      .Add("failures", status.failures)
+      .Text();
+}
+
+std::uint64_t TableBytes(const Stats& stats, const ValueStats& values) {
+  std::uint64_t bytes = values.bytes;
+  for (const TableStats& table : stats.tables) bytes += table.bytes;
+  return bytes;
+}
+
 }  // namespace
+
+std::uint64_t UptimeMs(Clock& clock, std::uint64_t started) {
+  return (clock.MonotonicNanos() - started) / service::kMillisecond;
+}
+
+std::string SampleJson(service::Service& running) {
+  const std::shared_ptr<Db> db = running.db.Current();
+  const Stats stats = db->GetStats();
+  JsonObject disk, engine;
+  disk.Add("table_bytes", TableBytes(stats, db->GetValueStats()));
+  engine.Add("last_seqno", stats.last_seqno)
+      .Add("compaction_debt_bytes", stats.pending_compaction_bytes);
+  return JsonObject()
+      .Add("now_ms", running.clock.WallMicros() / 1000)
+      .Add("uptime_ms", UptimeMs(running.clock, running.started))
+      .Raw("disk", disk.Text())
+      .Raw("engine", engine.Text())
+      .Raw("counters", CountersJson(running, stats))
+      .Add("connections", std::uint64_t{running.metrics.connections})
+      .Add("blocked", std::uint64_t{running.waiters.blocked_clients})
+      .Raw("latency", LatencyJson(running.metrics))
+      .Raw("memory", MemoryJson(running, stats))
+      .Text();
+}
 
 Reply OverviewView(const Call& call) {
   const Subject& subject = call.subject();
   const Stats stats = subject.db.ok() ? call.db().GetStats() : Stats();
   const ValueStats values = subject.db.ok() ? call.db().GetValueStats() : ValueStats();
-  std::uint64_t table_bytes = values.bytes;
-  for (const TableStats& table : stats.tables) table_bytes += table.bytes;
+  const std::uint64_t table_bytes = TableBytes(stats, values);
   // The overview must answer even if the disk does not, so an error counts as unknown free space.
   const Result<std::uint64_t> measured = subject.fs.FreeSpace(subject.directory);
   const std::uint64_t free_bytes = measured.ok() ? *measured : UINT64_MAX;
@@ -187,7 +241,7 @@ Reply OverviewView(const Call& call) {
 
   JsonObject json;
   json.Add("now_ms", subject.clock.WallMicros() / 1000)
-      .Add("uptime_ms", (subject.clock.MonotonicNanos() - subject.started) / service::kMillisecond);
+      .Add("uptime_ms", UptimeMs(subject.clock, subject.started));
   AddVerdict(FindProblems(subject, stats, free_bytes, table_bytes), json);
   service::Service* const running = subject.service;
   json.Raw("disk", disk.Text())
@@ -196,8 +250,10 @@ Reply OverviewView(const Call& call) {
       .Raw("counters", running != nullptr ? CountersJson(*running, stats) : "null")
       .Add("stall_reason", stats.stall_reason)
       .Add("connections", running != nullptr ? std::uint64_t{running->metrics.connections} : 0)
+      .Add("blocked", running != nullptr ? std::uint64_t{running->waiters.blocked_clients} : 0)
       .Raw("latency", running != nullptr ? LatencyJson(running->metrics) : "null")
-      .Raw("memory", running != nullptr ? MemoryJson(*running, stats) : "null");
+      .Raw("memory", running != nullptr ? MemoryJson(*running, stats) : "null")
+      .Raw("archive", ArchiveJson(call));
   return JsonReply(json.Text());
 }
 

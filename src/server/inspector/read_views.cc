@@ -100,7 +100,7 @@ std::string VersionJson(const KeyVersion& version) {
       .Add("seqno", version.seqno)
       .Add("kind", VersionKindName(version.kind))
       .Add("value_bytes", version.value_bytes)
-      .Raw("expires_at_ms", ExpiryJson(std::min(version.expires_at, UINT64_MAX / 1000) * 1000))
+      .Raw("expires_at_ms", TimeOrNull(std::min(version.expires_at, UINT64_MAX / 1000) * 1000))
       .Raw("level", in_table ? std::to_string(version.level) : "null")
       .Raw("table", in_table ? std::to_string(version.table) : "null")
       .Text();

@@ -26,25 +26,34 @@ struct InspectorRoute {
   Needs needs;
   HttpWork work;
   Reply (*view)(const Call&);
-  std::array<std::string_view, 5> parameters = {};
+  std::array<std::string_view, 7> parameters = {};
 };
 
 // clang-format off
 constexpr InspectorRoute kInspectorRoutes[] = {
-    {"session",  Needs::kUser,    HttpWork::kMonitor, SessionView},
-    {"overview", Needs::kUser,    HttpWork::kMonitor, OverviewView},
-    {"cluster",  Needs::kUser,    HttpWork::kMonitor, ClusterView},
-    {"slowlog",  Needs::kAdmin,   HttpWork::kMonitor, SlowLogView, {"after"}},
-    {"tree",     Needs::kAllKeys, HttpWork::kInspect, TreeView,    {"version"}},
-    {"events",   Needs::kAllKeys, HttpWork::kInspect, EventsView,  {"cursor"}},
-    {"table",    Needs::kAllKeys, HttpWork::kInspect, TableView,   {"number"}},
-    {"blocks",   Needs::kAdmin,   HttpWork::kInspect, BlocksView,  {"number", "cursor", "limit"}},
-    {"entries",  Needs::kAdmin,   HttpWork::kInspect, EntriesView, {"number", "block", "cursor", "limit"}},
-    {"bytes",    Needs::kAdmin,   HttpWork::kInspect, BytesView,   {"number", "part", "cursor", "limit"}},
-    {"keys",     Needs::kUser,    HttpWork::kInspect, KeysView,    {"db", "prefix", "delimiter", "cursor", "limit"}},
-    {"value",    Needs::kUser,    HttpWork::kInspect, ValueView,   {"db", "key", "cursor", "limit"}},
-    {"history",  Needs::kUser,    HttpWork::kInspect, HistoryView, {"db", "key"}},
-    {"explain",  Needs::kAllKeys, HttpWork::kInspect, ExplainView, {"db", "key"}},
+    {"session",   Needs::kUser,    HttpWork::kMonitor, SessionView},
+    {"overview",  Needs::kUser,    HttpWork::kMonitor, OverviewView},
+    {"samples",   Needs::kUser,    HttpWork::kMonitor, SamplesView},
+    {"cluster",   Needs::kUser,    HttpWork::kMonitor, ClusterView},
+    {"commands",  Needs::kUser,    HttpWork::kMonitor, CommandsView},
+    {"clients",   Needs::kAdmin,   HttpWork::kMonitor, ClientsView,   {"state", "text", "cursor", "limit", "examine"}},
+    {"slowlog",   Needs::kAdmin,   HttpWork::kMonitor, SlowLogView,   {"after"}},
+    {"tree",      Needs::kAllKeys, HttpWork::kInspect, TreeView,      {"version"}},
+    {"events",    Needs::kAllKeys, HttpWork::kInspect, EventsView,    {"cursor"}},
+    {"table",     Needs::kAllKeys, HttpWork::kInspect, TableView,     {"number"}},
+    {"blocks",    Needs::kAdmin,   HttpWork::kInspect, BlocksView,    {"number", "cursor", "limit"}},
+    {"entries",   Needs::kAdmin,   HttpWork::kInspect, EntriesView,   {"number", "block", "cursor", "limit"}},
+    {"bytes",     Needs::kAdmin,   HttpWork::kInspect, BytesView,     {"number", "part", "cursor", "limit"}},
+    {"databases", Needs::kUser,    HttpWork::kInspect, DatabasesView, {"examine"}},
+    {"keys",      Needs::kUser,    HttpWork::kInspect, KeysView,      {"db", "prefix", "delimiter", "cursor", "limit"}},
+    {"search",    Needs::kUser,    HttpWork::kInspect, SearchView,    {"db", "prefix", "pattern", "type", "cursor", "limit", "examine"}},
+    {"usage",     Needs::kUser,    HttpWork::kInspect, UsageView,     {"db", "prefix", "delimiter", "sample", "cursor", "limit", "examine"}},
+    {"value",     Needs::kUser,    HttpWork::kInspect, ValueView,     {"db", "key", "reverse", "cursor", "limit"}},
+    {"groups",    Needs::kUser,    HttpWork::kInspect, GroupsView,    {"db", "key", "cursor", "limit"}},
+    {"consumers", Needs::kUser,    HttpWork::kInspect, ConsumersView, {"db", "key", "group", "cursor", "limit"}},
+    {"pending",   Needs::kUser,    HttpWork::kInspect, PendingView,   {"db", "key", "group", "reverse", "cursor", "limit"}},
+    {"history",   Needs::kUser,    HttpWork::kInspect, HistoryView,   {"db", "key"}},
+    {"explain",   Needs::kAllKeys, HttpWork::kInspect, ExplainView,   {"db", "key"}},
 };
 // clang-format on
 

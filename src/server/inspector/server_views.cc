@@ -8,6 +8,7 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "cluster/cluster_control.h"
+#include "inspector/key_scanner.h"
 #include "inspector/views.h"
 #include "service/service.h"
 #include "service/status/cluster_report.h"
@@ -33,10 +34,9 @@ bool HasServerKeys(const Db& db) {
 }
 
 std::vector<std::string> DatabaseNames(const Call& call) {
-  const Subject& subject = call.subject();
-  const bool is_server = subject.service != nullptr;
+  const bool is_server = call.subject().service != nullptr;
   std::vector<std::string> names;
-  if (is_server || (subject.db.ok() && HasServerKeys(call.db()))) {
+  if (HasLogicalDatabases(call)) {
     for (int i = 0; i < service::kDatabases; ++i) names.push_back(std::to_string(i));
   }
   if (call.user().admin) names.insert(is_server ? names.end() : names.begin(), "raw");
@@ -44,6 +44,11 @@ std::vector<std::string> DatabaseNames(const Call& call) {
 }
 
 }  // namespace
+
+bool HasLogicalDatabases(const Call& call) {
+  const Subject& subject = call.subject();
+  return subject.service != nullptr || (subject.db.ok() && HasServerKeys(call.db()));
+}
 
 Reply SessionView(const Call& call) {
   const service::Service* const running = call.subject().service;

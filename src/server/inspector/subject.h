@@ -18,6 +18,8 @@ struct Service;
 
 namespace beachdb::inspector {
 
+class SampleLog;
+
 struct Subject {
   FileSystem& fs;
   Clock& clock;
@@ -25,6 +27,7 @@ struct Subject {
   std::string directory;  // the directory that holds the files of `db`
   Result<std::shared_ptr<Db>> db;       // the database, or the reason why it cannot be opened
   service::Service* service = nullptr;  // nullptr for `beach inspect`
+  const SampleLog* samples = nullptr;   // nullptr if the program records none
 
   // Only `beach inspect` sets these two fields. They describe the process that has the database
   // open, if there is one, and the error of its background work.

@@ -16,6 +16,7 @@
 #include "service/errors.h"
 #include "types/hash/member_table.h"
 #include "types/list/list.h"
+#include "types/member_records.h"
 #include "types/snapshot_records.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
@@ -43,84 +44,120 @@ struct RowPage {
     rows.Add(JsonArray(cells));
     return !rows.full();
   }
-  // Sets `next` for a collection of `size` elements, if this page began at the index `first`.
-  void ContinueByIndex(std::uint64_t first, std::uint64_t size) {
-    if (first + rows.size() < size) next = std::to_string(first + rows.size());
-  }
 
   JsonPage rows;
   std::vector<std::string> cut = {};
   std::optional<std::string> next = {};
 };
 
-Status AddMembers(const types::Collection& collection, std::uint64_t cursor, std::uint64_t limit,
-                  RowPage& page) {
-  const types::MemberTable members(collection);
-  const auto add = [&](std::string_view name, std::string_view value) -> Result<bool> {
+// The `count` indexes from `begin` on, which one page of a list or sorted set visits in `order`.
+// The cursor of such a page is the index of its first row.
+struct IndexSpan {
+  static Result<IndexSpan> Of(const Call& call, ScanOrder direction, std::uint64_t limit,
+                              std::uint64_t size) {
+    const bool forward = direction == ScanOrder::kForward;
+    ASSIGN_OR_RETURN(const std::uint64_t cursor, call.Number("cursor", forward ? 0 : size));
+    const std::uint64_t available =
+        forward ? size - std::min(cursor, size) : std::min(cursor + 1, size);
+    const std::uint64_t shown = std::min(limit, available);
+    return IndexSpan{forward ? size - available : available - shown, shown, available, direction};
+  }
+  std::uint64_t IndexOfRow(std::uint64_t row) const {
+    return order == ScanOrder::kForward ? begin + row : begin + count - 1 - row;
+  }
+  void SetNext(RowPage& page) const {
+    if (page.rows.size() < remaining) page.next = std::to_string(IndexOfRow(page.rows.size()));
+  }
+
+  std::uint64_t begin;
+  std::uint64_t count;
+  std::uint64_t remaining;  // the elements of this page and of all later pages
+  ScanOrder order;
+};
+
+// Adds all members of a hash or set that is packed into its metadata.
+Status AddPackedMembers(const types::Collection& collection, ScanOrder order,
+                        const types::MemberVisitor& add) {
+  std::vector<types::Member> members;
+  RETURN_IF_ERROR(
+      types::MemberTable(collection).VisitPairs([&](std::string_view name, std::string_view value) {
+        members.push_back({std::string(name), std::string(value)});
+        return true;
+      }));
+  if (order == ScanOrder::kReverse) std::reverse(members.begin(), members.end());
+  for (const types::Member& member : members) RETURN_IF_ERROR(add(member.name, member.value));
+  return OkStatus();
+}
+
+Status AddMembers(const types::Collection& collection, ScanOrder order, std::uint64_t cursor,
+                  std::uint64_t limit, RowPage& page) {
+  const types::MemberVisitor add = [&](std::string_view name, std::string_view value) {
     collection.metadata.type == types::Type::kSet ? page.Add({name}) : page.Add({name, value});
     return true;
   };
+  if (!collection.has_body()) return AddPackedMembers(collection, order, add);
+  const auto scan = order == ScanOrder::kForward ? types::ScanMembers : types::ScanMembersBackward;
   do {
     ASSIGN_OR_RETURN(
-        cursor, members.Scan(cursor, std::min(kMembersPerStep, limit - page.rows.size()), add));
+        cursor, scan(collection, cursor, std::min(kMembersPerStep, limit - page.rows.size()), add));
   } while (cursor != 0 && !page.rows.full());
   if (cursor != 0) page.next = std::to_string(cursor);
   return OkStatus();
 }
 
-Status AddElements(const types::Collection& collection, std::uint64_t first, std::uint64_t limit,
-                   RowPage& page) {
-  const types::List list(collection);
-  if (first >= list.size()) return OkStatus();
-  RETURN_IF_ERROR(list.Visit({first, std::min(limit, list.size() - first)}, types::ListEnd::kLeft,
-                             [&](std::string_view element) -> Result<bool> {
-                               return page.Add({std::to_string(first + page.rows.size()), element});
-                             }));
-  page.ContinueByIndex(first, list.size());
-  return OkStatus();
-}
-
-Status AddScores(types::Collection& collection, std::uint64_t first, std::uint64_t limit,
-                 RowPage& page) {
-  types::SortedSet set(collection);
-  if (first >= set.size()) return OkStatus();
-  RETURN_IF_ERROR(set.VisitRanks({first, std::min(first + limit, set.size())}, ScanOrder::kForward,
-                                 [&](std::string_view member, double score) -> Result<bool> {
-                                   return page.Add({member, fmt::format("{}", score)});
-                                 }));
-  page.ContinueByIndex(first, set.size());
-  return OkStatus();
-}
-
-Status AddStreamEntries(const types::Collection& collection, std::string_view cursor,
-                        RowPage& page) {
-  const std::optional<types::StreamId> from =
-      cursor.empty() ? types::kMinStreamId : types::ParseRowId(cursor);
-  if (!from) return service::InvalidArgument("cursor: expected the ID of a stream entry");
-  ASSIGN_OR_RETURN(const types::Stream stream, types::Stream::Open(collection));
-  return stream.Visit(
-      {.from = *from}, ScanOrder::kForward, [&](const types::StreamEntry& entry) -> Result<bool> {
-        const std::string id = types::RowText(entry.id);
-        if (page.rows.full()) {
-          page.next = id;
-          return false;
-        }
-        const auto shown = entry.fields.first(std::min(entry.fields.size(), kStreamStringsMax));
-        std::vector<std::string_view> row = {id};
-        row.insert(row.end(), shown.begin(), shown.end());
-        page.Add(row);
-        return true;
+Status AddElements(const types::Collection& collection, const IndexSpan& span, RowPage& page) {
+  const types::ListEnd from =
+      span.order == ScanOrder::kForward ? types::ListEnd::kLeft : types::ListEnd::kRight;
+  return types::List(collection)
+      .Visit({span.begin, span.count}, from, [&](std::string_view element) -> Result<bool> {
+        return page.Add({std::to_string(span.IndexOfRow(page.rows.size())), element});
       });
+}
+
+Status AddScores(types::Collection& collection, const IndexSpan& span, RowPage& page) {
+  types::SortedSet set(collection);
+  return set.VisitRanks({span.begin, span.begin + span.count}, span.order,
+                        [&](std::string_view member, double score) -> Result<bool> {
+                          return page.Add({member, fmt::format("{}", score)});
+                        });
+}
+
+Status AddStreamEntries(const types::Collection& collection, types::StreamRange range,
+                        ScanOrder order, RowPage& page) {
+  ASSIGN_OR_RETURN(const types::Stream stream, types::Stream::Open(collection));
+  return stream.Visit(range, order, [&](const types::StreamEntry& entry) -> Result<bool> {
+    const std::string id = types::RowText(entry.id);
+    if (page.rows.full()) {
+      page.next = id;
+      return false;
+    }
+    const auto shown = entry.fields.first(std::min(entry.fields.size(), kStreamStringsMax));
+    std::vector<std::string_view> row = {id};
+    row.insert(row.end(), shown.begin(), shown.end());
+    page.Add(row);
+    return true;
+  });
 }
 
 Status AddRows(const Call& call, types::Collection& collection, std::uint64_t limit,
                RowPage& page) {
   const types::Type type = collection.metadata.type;
-  if (type == types::Type::kStream) return AddStreamEntries(collection, call.Text("cursor"), page);
-  ASSIGN_OR_RETURN(const std::uint64_t cursor, call.Number("cursor", 0));
-  if (type == types::Type::kList) return AddElements(collection, cursor, limit, page);
-  if (type == types::Type::kSortedSet) return AddScores(collection, cursor, limit, page);
-  return AddMembers(collection, cursor, limit, page);
+  ASSIGN_OR_RETURN(const ScanOrder order, call.Order());
+  if (type == types::Type::kStream) {
+    ASSIGN_OR_RETURN(const types::StreamRange range, StreamRangeOf(call, order));
+    return AddStreamEntries(collection, range, order, page);
+  }
+  if (type == types::Type::kHash || type == types::Type::kSet) {
+    ASSIGN_OR_RETURN(const std::uint64_t cursor, call.Number("cursor", 0));
+    return AddMembers(collection, order, cursor, limit, page);
+  }
+  ASSIGN_OR_RETURN(const IndexSpan span,
+                   IndexSpan::Of(call, order, limit, collection.metadata.count));
+  if (span.count == 0) return OkStatus();
+  RETURN_IF_ERROR(type == types::Type::kList ? AddElements(collection, span, page)
+                                             : AddScores(collection, span, page));
+  span.SetNext(page);
+  return OkStatus();
 }
 
 Status AddCollection(const Call& call, types::Collection& collection, JsonObject& json) {
@@ -154,6 +191,15 @@ Status AddString(const Call& call, const types::String& string, JsonObject& json
 
 }  // namespace
 
+Result<types::StreamRange> StreamRangeOf(const Call& call, ScanOrder order) {
+  types::StreamRange range;
+  if (call.Text("cursor").empty()) return range;
+  const std::optional<types::StreamId> id = types::ParseRowId(call.Text("cursor"));
+  if (!id) return service::InvalidArgument("cursor: expected the ID of a stream entry");
+  (order == ScanOrder::kForward ? range.from : range.to) = *id;
+  return range;
+}
+
 Reply ValueView(const Call& call) {
   ASSIGN_OR_RETURN(const RequestedKey key, call.Key());
   types::SnapshotRecords records(call.db());
@@ -163,7 +209,7 @@ Reply ValueView(const Call& call) {
   if (!lookup.value) return server::HttpError(404, "no such key");
   const std::string_view value = lookup.value->view();
   JsonObject json;
-  json.Add("key", key.name).Raw("expires_at_ms", ExpiryJson(lookup.expires_at_ms));
+  json.Add("key", key.name).Raw("expires_at_ms", TimeOrNull(lookup.expires_at_ms));
   const types::Record stored{key.stored, value, lookup.expires_at_ms,
                              lookup.marked() && types::DecodeMetadata(value).ok()};
   if (!types::IsString(stored)) {

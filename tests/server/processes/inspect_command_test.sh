@@ -40,6 +40,10 @@ check "its entries" '"spiral"' api "entries?number=$number&block=0" '.entries[].
 check "its bytes" '"checksum*' api "bytes?number=$number&part=0" '.lines[-1].meaning'
 check "a read" '"value"' api "explain?key=conch" .answer
 check "the events" '"manual" "manual"' api events '.events[].reason // empty'
+check "a search" '"conch"' api "search?pattern=*nc*&type=string" '.items[].key'
+check "the sizes" '\[2,16,true\]' api usage '.ungrouped | [.keys, .bytes, .bytes_exact]'
+check "no archive" null api overview .archive
+for route in samples clients commands; do check "no $route" 404 status "${url}api/$route"; done
 check "no slow log" 404 status "${url}api/slowlog"
 check "a foreign host name" 403 status -H "Host: example.org" "${url}api/keys"
 check "no other method" 405 status -X POST "${url}api/keys"
@@ -59,6 +63,7 @@ check "the writer" '"pid * (beachd) *' api overview .writer
 check "an empty database" '\[\]' api keys .items
 beach --connect "127.0.0.1:$port" --select 3 put tide low
 check "a write that is only in the WAL" "" eventually "value?db=3&key=tide" '.value == "low"'
+check "the number of keys" '\["3",1,true\]' api databases '.databases[3] | [.db, .keys, .exact]'
 check "the server's databases" 17 api session '.databases | length'
 check "the server names its own page" "*the inspector is at http://*/inspector/*" cat log
 check "not through --connect" "*HTTP port*<exit 2>" beach --connect "127.0.0.1:$port" inspect

@@ -31,11 +31,21 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
   sim.Ask(
       "CONFIG SET slow-request 0\nMSET price:a 1 secret hidden shop:a 2\nBEACH.FLUSH\nSET secret "
       "again");
+  sim.Ask("XADD log 1-1 a b\nXGROUP CREATE log g 0\nXREADGROUP GROUP g c STREAMS log >");
   const std::string table = "?number=" + std::to_string(sim.db().GetStats().tables.at(0).number);
   return {{"session", {"", "shop"}},
           {"overview", {"", "shop"}},
           {"cluster", {"", "shop"}},
+          {"samples", {"", "shop"}},
+          {"commands", {"", "shop"}},
+          {"clients", {"", "root"}},
+          {"databases", {"", "shop"}},
           {"keys", {"", "shop"}},
+          {"search", {"?pattern=*&examine=1", "shop"}},
+          {"usage", {"?delimiter=e", "shop"}},
+          {"groups", {"?key=log", "reader"}},
+          {"consumers", {"?key=log&group=g", "reader"}},
+          {"pending", {"?key=log&group=g", "reader"}},
           {"value", {"?key=secret", "reader"}},
           {"history", {"?key=secret", "reader"}},
           {"explain", {"?key=shop:a", "reader"}},
@@ -134,6 +144,9 @@ SIM_TEST(InspectorAccessTest, EveryRouteAndEveryFieldIsDocumented) {
   const std::string manual(std::istreambuf_iterator<char>(file), {});
   const auto requests = FillAndListRequests(*this);
   InspectorClient get(*this);
+  get.http.site.RecordSample();
+  RespClient listed = Connect();
+  listed.Ask("PING");
   const std::string heading = "\n## `/inspector/api/";
   EXPECT_EQ(Occurrences(manual, heading), std::ssize(inspector::RouteNames()));
   for (const std::string_view name : inspector::RouteNames()) {
