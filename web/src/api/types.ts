@@ -32,9 +32,43 @@ export interface Counters {
   slow_requests: number;
 }
 
-export interface Overview {
+export interface Archive {
+  url: string | null;
+  problem: string | null;
+  timeline: string;
+  restorable_from_ms: number | null;
+  restorable_to_ms: number | null;
+  oldest_unarchived_ms: number | null;
+  last_base_ms: number | null;
+  uploads_base: boolean;
+  gaps: number;
+  uploaded_bytes: number;
+  requests: number;
+  failures: number;
+}
+
+/** Holds the fields that the overview shares with the samples that the server keeps. */
+export interface Reading {
   now_ms: number;
   uptime_ms: number;
+  disk: { table_bytes: number };
+  engine: { last_seqno: number; compaction_debt_bytes: number } | null;
+  counters: Counters | null;
+  connections?: number | null;
+  blocked?: number;
+  latency: { bounds_micros: number[]; counts: Record<string, number[]> } | null;
+  memory: {
+    budget_bytes: number;
+    memtable_bytes: number;
+    index_bytes: number;
+    cache_bytes: number;
+    client_bytes: number;
+    client_budget_bytes: number;
+    resident_bytes: number;
+  } | null;
+}
+
+export interface Overview extends Reading {
   verdict: Verdict;
   problems: Verdict[];
   disk: { free_bytes: number | null; table_bytes: number };
@@ -46,19 +80,41 @@ export interface Overview {
     memtables_waiting: number;
   } | null;
   writer: string | null;
-  counters: Counters | null;
   stall_reason?: string | null;
-  connections?: number | null;
-  latency: { bounds_micros: number[]; counts: Record<string, number[]> } | null;
-  memory: {
-    budget_bytes: number;
-    memtable_bytes: number;
-    index_bytes: number;
-    cache_bytes: number;
-    client_bytes: number;
-    client_budget_bytes: number;
-    resident_bytes: number;
-  } | null;
+  archive?: Archive | null;
+}
+
+/** Says how far a request with bounded work has come. */
+export interface Progress {
+  next: string | null;
+  stopped: string | null;
+  examined: number;
+}
+
+export interface Client {
+  id: number;
+  address: string;
+  name: string;
+  user: string;
+  library: string;
+  library_version: string;
+  db: number;
+  state: string;
+  paused: boolean;
+  command: string | null;
+  age_ms: number;
+  idle_ms: number;
+  subscriptions: number;
+  unsent_bytes: number;
+  memory_bytes: number;
+}
+
+export interface CommandCost {
+  name: string;
+  calls: number;
+  micros: number;
+  failed: number;
+  rejected: number;
 }
 
 export interface SlowRequest {
@@ -196,6 +252,40 @@ export interface Value {
   next: string | null;
 }
 
+export interface Tally {
+  keys: number;
+  bytes: number;
+  keys_exact: boolean;
+  bytes_exact: boolean;
+}
+
+export interface PrefixTally extends Tally {
+  prefix: string;
+  continues: boolean;
+}
+
+export interface Group {
+  name: string;
+  consumers: number;
+  pending: number;
+  last_delivered_id: string;
+  lag: number | null;
+}
+
+export interface Consumer {
+  name: string;
+  pending: number;
+  idle_ms: number;
+  inactive_ms: number | null;
+}
+
+export interface PendingEntry {
+  id: string;
+  consumer: string;
+  idle_ms: number;
+  deliveries: number;
+}
+
 export interface Step {
   place: string;
   finding: string;
@@ -278,6 +368,9 @@ export interface Cluster {
 export interface Replies {
   session: Session;
   overview: Overview;
+  samples: { samples: Reading[] };
+  clients: Progress & { clients: Client[] };
+  commands: { uptime_ms: number; commands: CommandCost[] };
   slowlog: { threshold_micros: number; entries: SlowRequest[] };
   tree: Tree;
   table: Table;
@@ -285,7 +378,13 @@ export interface Replies {
   entries: { problem: string | null; next: string | null; entries: Entry[] };
   bytes: { problem: string | null; next: string | null; lines: ByteLine[] };
   keys: { next: string | null; items: (KeySummary | { prefix: string })[] };
+  search: Progress & { items: KeySummary[] };
+  databases: { databases: { db: string; keys: number; exact: boolean }[] };
+  usage: Progress & { items: PrefixTally[]; ungrouped: Tally; rest: Tally | null };
   value: Value;
+  groups: { total: number; next: string | null; groups: Group[] };
+  consumers: { total: number; next: string | null; consumers: Consumer[] };
+  pending: { total: number; next: string | null; entries: PendingEntry[] };
   explain: Explanation;
   history: { total: number; versions: Version[] };
   cluster: Cluster;

@@ -4,6 +4,7 @@ const circle = (x: number, y: number, r: number) =>
 
 const PATHS = {
   alert: "M12 4 21.5 20H2.5ZM12 10v4M12 17v.1",
+  bars: "M4 6h16M4 12h10M4 18h5",
   check: "M5 12.5l4.5 4.5L19 7.5",
   clock: `${circle(12, 12, 8.5)}M12 7.5V12l3 2`,
   exit: "M10 4H5v16h5M10 12h10M16 8l4 4-4 4",
@@ -18,6 +19,7 @@ const PATHS = {
   minus: "M6 12h12",
   moon: "M19.5 14.5A8 8 0 1 1 9.5 4.5a7.2 7.2 0 0 0 10 10Z",
   nodes: `${circle(12, 6, 2.7)}${circle(5.5, 18, 2.7)}${circle(18.5, 18, 2.7)}M10.5 8.5 7 15.5M13.5 8.5l3.5 7M8.5 18h7`,
+  plug: "M9 3v5M15 3v5M6 8h12v3a6 6 0 0 1-12 0ZM12 17v4",
   plus: "M6 12h12M12 6v12",
   pulse: "M3 12h4l3-7 4 14 3-7h4",
   refresh: "M19 14a7.3 7.3 0 1 1-.6-5.5M19.5 4v5h-5",

@@ -1,20 +1,41 @@
 import { useState } from "preact/hooks";
-import type { Parameters } from "../api/client";
+import { get, type Parameters } from "../api/client";
 import type { Replies } from "../api/types";
 import type { Paging } from "../components/pager";
-import { type Query, useReply } from "./use-query";
+import { type Query, useQuery } from "./use-query";
 
-type PagedRoute = "keys" | "value" | "entries" | "bytes";
+type PagedRoute =
+  "keys" | "value" | "entries" | "bytes" | "groups" | "consumers" | "pending" | "clients";
+
+export type PagedQuery<T> = Query<T> & { paging: Paging };
 
 /** Requests one page of a route at a time, so that the size of the data does not matter. */
 export function usePages<Route extends PagedRoute>(
   route: Route,
   parameters: Parameters,
-): Query<Replies[Route]> & { paging: Paging } {
-  const key = JSON.stringify(parameters);
+  intervalMs?: number,
+): PagedQuery<Replies[Route]> {
+  return usePagedQuery<Replies[Route]>(
+    JSON.stringify([route, parameters]),
+    (cursor) => get(route, { ...parameters, cursor }),
+    intervalMs === undefined ? undefined : () => intervalMs,
+  );
+}
+
+/** Works like useQuery for each page. `load` also gets the cursor at which the page starts. */
+export function usePagedQuery<T extends { next: string | null }>(
+  key: string,
+  load: (cursor: string | undefined, previous: T | undefined) => Promise<T>,
+  interval?: (data: T) => number | null,
+): PagedQuery<T> {
   const [state, setState] = useState({ key, cursors: [] as string[] });
   const cursors = state.key === key ? state.cursors : [];
-  const query = useReply(route, { ...parameters, cursor: cursors.at(-1) });
+  const cursor = cursors.at(-1);
+  const query = useQuery<T>(
+    JSON.stringify([key, cursor]),
+    (previous) => load(cursor, previous),
+    interval,
+  );
   const next = query.data?.next ?? null;
   const paging: Paging = {
     label: `Page ${cursors.length + 1}`,

@@ -43,6 +43,16 @@ export function duration(micros: number): string {
   return `${Math.floor(hours / 24)} d ${hours % 24} h`;
 }
 
+/** Formats a length of time that was measured in milliseconds. */
+export function elapsed(ms: number): string {
+  return duration(ms * 1000);
+}
+
+/** Formats a count with all its digits if it is exact, and otherwise marks it as an estimate. */
+export function amount(value: number, exact: boolean): string {
+  return exact ? integer(value) : `about ${compact(value)}`;
+}
+
 /** Formats a number with its noun, as in "1 entry" and "2,000 entries". */
 export function count(value: number, noun: string, plural = `${noun}s`): string {
   return `${integer(value)} ${value === 1 ? noun : plural}`;
@@ -61,6 +71,11 @@ export function moment(ms: number): string {
   const date = new Date(ms);
   if (Number.isNaN(date.getTime())) return "unknown";
   return date.toDateString() === new Date().toDateString() ? clock(ms) : DATE.format(ms);
+}
+
+/** Formats a time to the second, as `beach backup restore --at` accepts it. */
+export function utc(ms: number): string {
+  return new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
 }
 
 /** Turns an identifier such as `range_deleted` into a label such as "Range deleted". */

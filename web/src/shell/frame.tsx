@@ -7,11 +7,13 @@ import { type Query, useQuery } from "../hooks/use-query";
 import { useStore } from "../hooks/use-store";
 import { clock } from "../lib/format";
 import { href, type Route } from "../lib/route";
+import { ClientsView } from "../views/clients/clients-view";
 import { ClusterView } from "../views/cluster/cluster-view";
+import { CommandsView } from "../views/commands/commands-view";
 import { EventsView } from "../views/events/events-view";
 import { KeysView } from "../views/keys/keys-view";
 import { OverviewView } from "../views/overview/overview-view";
-import { extend, type Timeline } from "../views/overview/timeline";
+import { catchUp, extend, follows, type Timeline } from "../views/overview/timeline";
 import { TableView } from "../views/table/table-view";
 import { TreeView } from "../views/tree/tree-view";
 import { navigate, route } from "./browser";
@@ -22,21 +24,28 @@ const OVERVIEW_MS = 2000;
 // The other views need the overview only for the health indicator and to keep the charts filled.
 const BACKGROUND_MS = 5000;
 
+/** Adds the present to the timeline. The server's samples fill the time that the page has missed. */
+async function loadTimeline(previous: Timeline | undefined): Promise<Timeline> {
+  const latest = await get("overview");
+  const hasSamples = latest.counters !== null;
+  if (!hasSamples || (previous && follows(previous.latest, latest))) return extend(previous, latest);
+  // The health matters more than the history, so a failure here only leaves a gap in the charts.
+  const { samples } = await get("samples").catch(() => ({ samples: [] }));
+  return catchUp(previous, samples, latest);
+}
+
 /** Surrounds the current view with the navigation and the state of the connection. */
 export function Frame({ session, logOut }: { session: Session; logOut: (() => void) | null }) {
   const current = useStore(route);
   const lost = useStore(lostSince);
   const main = useRef<HTMLElement>(null);
   const section = current.view === "table" ? "tree" : current.view;
-  const timeline = useQuery<Timeline>(
-    "overview",
-    async (previous) => extend(previous, await get("overview")),
-    ({ samples }) => {
-      if (section !== "overview") return BACKGROUND_MS;
-      // Rates need two samples, so the second one follows sooner.
-      return samples.length < 2 ? OVERVIEW_MS / 4 : OVERVIEW_MS;
-    },
-  );
+  const live = section === "overview" || section === "clients";
+  const timeline = useQuery<Timeline>("overview", loadTimeline, ({ samples }) => {
+    if (!live) return BACKGROUND_MS;
+    // Rates need two samples, so the second one follows sooner.
+    return samples.length < 2 ? OVERVIEW_MS / 4 : OVERVIEW_MS;
+  });
 
   const page = `${current.view} ${current.parameters.number ?? ""}`;
   const shownPage = useRef(page);
@@ -47,7 +56,7 @@ export function Frame({ session, logOut }: { session: Session; logOut: (() => vo
     shownPage.current = page;
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
-    if (section === "overview") timeline.refresh();
+    if (live) timeline.refresh();
   }, [page]);
 
   useLayoutEffect(() => {
@@ -112,6 +121,10 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
       return <ClusterView />;
     case "events":
       return <EventsView parameters={route.parameters} />;
+    case "clients":
+      return <ClientsView parameters={route.parameters} timeline={timeline} />;
+    case "commands":
+      return <CommandsView parameters={route.parameters} />;
     default:
       return (
         <Empty icon="search" title="This view does not exist">

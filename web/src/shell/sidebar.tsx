@@ -11,6 +11,8 @@ export const SECTIONS: { view: string; title: string; icon: IconName }[] = [
   { view: "keys", title: "Keys", icon: "key" },
   { view: "cluster", title: "Cluster", icon: "nodes" },
   { view: "events", title: "Events", icon: "list" },
+  { view: "clients", title: "Clients", icon: "plug" },
+  { view: "commands", title: "Commands", icon: "bars" },
 ];
 
 const MODES: Record<string, string> = {

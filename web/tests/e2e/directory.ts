@@ -23,6 +23,14 @@ export async function directoryTests(scenario: Scenario): Promise<void> {
     await tab.open(url);
     await tab.sees("Directory, read-only");
     await tab.sees(/The database is open in .*beachd/);
+    await tab.sees(/Keys400/);
+    await tab.go("clients");
+    await tab.sees("A directory has no clients");
+    await tab.go("commands");
+    await tab.sees("A directory runs no commands");
+    await tab.go("keys?pattern=*399");
+    await tab.sees("value-of-399", tab.region("Key list"));
+    await tab.sees("user:400", tab.region("Sizes"));
     await tab.go("cluster");
     await tab.sees("A directory has no cluster status");
     await tab.go("tree");

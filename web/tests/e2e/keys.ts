@@ -48,7 +48,7 @@ export async function keyTests(scenario: Scenario): Promise<void> {
   await scenario("keys are browsed by prefix, page by page", async (tab) => {
     await tab.open(server.url, "keys");
     const list = tab.region("Key list");
-    await tab.link("user:").press("Enter");
+    await list.getByRole("link", { name: "user:", exact: true }).press("Enter");
     await tab.sees("value-of-49", list);
     await tab.page.keyboard.press("ArrowDown");
     await tab.page.keyboard.press("Enter");

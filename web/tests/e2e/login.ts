@@ -48,11 +48,15 @@ export async function loginTests(scenario: Scenario): Promise<void> {
     await tab.page.reload();
     await logIn(tab, "shop");
     await tab.sees("cart:1", tab.region("Key list"));
+    await tab.sees(/Keys1Size/, tab.region("Sizes"));
+    await tab.go("keys?pattern=*:1");
+    await tab.sees("1 match in 1 key.", tab.region("Key list"));
     assert.doesNotMatch(await tab.page.locator("body").innerText(), /salary/);
     for (const [view, refusal] of Object.entries({
       overview: "Only an admin may see the slow log",
       tree: "may see the LSM tree",
       events: "may see the events",
+      clients: "may see the list of clients",
       "keys?key=cart:1&show=path": "may see the path of a read",
     })) {
       await tab.go(view);

@@ -8,11 +8,13 @@ import { connectionTests } from "./connection";
 import { directoryTests } from "./directory";
 import { keyTests } from "./keys";
 import { loginTests } from "./login";
+import { onCallTests } from "./on-call";
 import { treeTests } from "./tree";
 
 const GROUPS = {
   tree: treeTests,
   keys: keyTests,
+  oncall: onCallTests,
   login: loginTests,
   directory: directoryTests,
   cluster: clusterTests,

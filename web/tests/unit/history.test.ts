@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Counters, Overview } from "../../src/api/types";
 import { leaderChanges } from "../../src/views/cluster/elections";
-import { extend, quantile, type Timeline } from "../../src/views/overview/timeline";
+import { catchUp, extend, quantile, type Timeline } from "../../src/views/overview/timeline";
 
 function reply(nowSeconds: number, uptimeSeconds: number, reads: number): Overview {
   return {
@@ -52,6 +52,17 @@ test("a restart or a long pause leaves a gap instead of a wrong rate", () => {
 test("samples are dropped when they are old, or when the clock is set back", () => {
   assert.equal(samplesOf(reply(100, 10, 0), reply(800, 710, 0)).length, 1);
   assert.equal(samplesOf(reply(100, 10, 0), reply(50, 12, 0)).length, 1);
+});
+
+test("the server's samples fill the time before the page opened, and while it was hidden", () => {
+  const recorded = [0, 4, 8, 12, 16, 20].map((s) => reply(100 + s, 10 + s, s * 5));
+  const readsOf = ({ samples }: Timeline) => samples.map(({ reads }) => reads);
+  assert.deepEqual(readsOf(catchUp(undefined, recorded, reply(110, 20, 50))), [undefined, 5, 5, 5]);
+
+  const opened = extend(undefined, reply(102, 12, 10));
+  const shown = catchUp(opened, recorded, reply(120.25, 30.25, 101.25));
+  assert.deepEqual(readsOf(shown), [undefined, 5, 5, 5, 5, 5]);
+  assert.equal(shown.latest.uptime_ms, 30_250);
 });
 
 test("only a change to another leader is a failover", () => {

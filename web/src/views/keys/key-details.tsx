@@ -44,7 +44,7 @@ export function KeyDetails({ place, name }: { place: Place; name: string }) {
           ["versions", "Versions"],
         ]}
       />
-      {show === "value" && <ValueView db={db} name={name} />}
+      {show === "value" && <ValueView key={`${db} ${name}`} place={place} name={name} />}
       {show === "versions" && <Versions db={db} name={name} />}
       {show === "path" &&
         (reads_all ? (

@@ -7,6 +7,8 @@ interface ValueType {
   /** The singular and the plural of one element. A string has no elements. */
   element?: [string, string];
   columns: string[];
+  /** The titles of the forward and the reverse order. */
+  ends?: [string, string];
 }
 
 const TYPES: Record<string, ValueType> = {
@@ -17,6 +19,7 @@ const TYPES: Record<string, ValueType> = {
     tone: "ok",
     element: ["element", "elements"],
     columns: ["Index", "Element"],
+    ends: ["From the left", "From the right"],
   },
   set: { title: "set", tone: "violet", element: ["member", "members"], columns: ["Member"] },
   zset: {
@@ -24,19 +27,27 @@ const TYPES: Record<string, ValueType> = {
     tone: "sand",
     element: ["member", "members"],
     columns: ["Member", "Score"],
+    ends: ["Lowest score first", "Highest score first"],
   },
   stream: {
     title: "stream",
     tone: "error",
     element: ["entry", "entries"],
     columns: ["ID", "Fields"],
+    ends: ["Oldest first", "Newest first"],
   },
 };
+
+export const TYPE_NAMES = Object.keys(TYPES);
 
 export function valueType(type: string): ValueType {
   return (
     TYPES[type] ?? { title: type, tone: "neutral", element: ["element", "elements"], columns: [] }
   );
+}
+
+export function endsOf(type: string): [string, string] {
+  return valueType(type).ends ?? ["From the start", "From the end"];
 }
 
 export function valueSize(type: string, size: number): string {

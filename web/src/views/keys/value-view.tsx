@@ -1,4 +1,4 @@
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { Value } from "../../api/types";
 import { Choice } from "../../components/controls";
 import { EscapedText } from "../../components/escaped-text";
@@ -10,8 +10,10 @@ import { useStore } from "../../hooks/use-store";
 import { hexDump, toBytes, toText } from "../../lib/escaped";
 import { bytes, moment } from "../../lib/format";
 import { indentJson } from "../../lib/json";
-import { narrow } from "../../shell/browser";
-import { TypeBadge, valueSize, valueType } from "./value-type";
+import { narrow, replaceRoute } from "../../shell/browser";
+import { linkTo, type Place } from "./place";
+import { StreamGroups } from "./stream-groups";
+import { endsOf, TypeBadge, valueSize, valueType } from "./value-type";
 
 function StringValue({ escaped }: { escaped: string }) {
   const [choice, setChoice] = useState("");
@@ -93,8 +95,43 @@ function Collection({ value }: { value: Value }) {
   );
 }
 
-export function ValueView({ db, name }: { db: string; name: string }) {
-  const query = usePages("value", { db, key: name });
+function Summary({ value, place }: { value: Value; place: Place }) {
+  const [start, end] = endsOf(value.type);
+  return (
+    <>
+      <p class="actions">
+        <TypeBadge type={value.type} />
+        <span>{valueSize(value.type, value.size)}</span>
+        <span class="muted">
+          {value.expires_at_ms === null ? "No TTL" : `Expires at ${moment(value.expires_at_ms)}`}
+        </span>
+      </p>
+      {value.type === "stream" && (
+        <>
+          <StreamGroups place={place} />
+          <h3>Entries</h3>
+        </>
+      )}
+      {value.rows !== undefined && value.size > 1 && (
+        <Choice
+          label="Order"
+          current={place.reverse ? "end" : "start"}
+          choose={(id) => replaceRoute(linkTo(place, { reverse: id === "end" }))}
+          options={[
+            ["start", start],
+            ["end", end],
+          ]}
+        />
+      )}
+    </>
+  );
+}
+
+export function ValueView({ place, name }: { place: Place; name: string }) {
+  const query = usePages("value", { db: place.db, key: name, reverse: place.reverse ? 1 : 0 });
+  // The summary stays while another page loads, so that its controls keep the keyboard focus.
+  const latest = useRef<Value>();
+  latest.current = query.data ?? latest.current;
   if (query.error?.status === 404) {
     return (
       <Empty icon="search" title="This key does not exist">
@@ -104,25 +141,15 @@ export function ValueView({ db, name }: { db: string; name: string }) {
   }
   return (
     <>
+      {latest.current && <Summary value={latest.current} place={place} />}
       <Loaded query={query}>
-        {(value) => (
-          <>
-            <p class="actions">
-              <TypeBadge type={value.type} />
-              <span>{valueSize(value.type, value.size)}</span>
-              <span class="muted">
-                {value.expires_at_ms === null
-                  ? "No TTL"
-                  : `Expires at ${moment(value.expires_at_ms)}`}
-              </span>
-            </p>
-            {value.value === undefined ? (
-              <Collection value={value} />
-            ) : (
-              <StringValue escaped={value.value} />
-            )}
-          </>
-        )}
+        {(value) =>
+          value.value === undefined ? (
+            <Collection value={value} />
+          ) : (
+            <StringValue escaped={value.value} />
+          )
+        }
       </Loaded>
       <Pager paging={query.paging} />
     </>

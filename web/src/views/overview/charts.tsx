@@ -90,7 +90,7 @@ export function Charts({ timeline }: { timeline: Timeline }) {
         )}
       {chart(
         "Disk space",
-        "Size of all tables",
+        engine ? `Size of ${count(engine.tables, "table")}` : "Size of all tables",
         [line("Tables", "tableBytes", "info")],
         size,
         disk.free_bytes === null

@@ -2,18 +2,31 @@ import type { Overview } from "../../api/types";
 import { type Fact, Facts, Headline, PageHeader } from "../../components/layout";
 import { Message } from "../../components/message";
 import { Loaded, Notice } from "../../components/states";
+import { useKeyCounts } from "../../hooks/use-key-counts";
 import type { Query } from "../../hooks/use-query";
-import { bytes, compact, duration, integer, percent, sentence } from "../../lib/format";
+import { amount, bytes, compact, duration, integer, percent, sentence } from "../../lib/format";
 import { useSession } from "../../shell/session";
+import { ArchiveCard } from "./archive-card";
 import { Charts } from "./charts";
 import { SlowLog } from "./slow-log";
 import type { Timeline } from "./timeline";
 
-function figures({ engine, disk, counters, connections, uptime_ms }: Overview): Fact[] {
+const KEY_COUNT_MS = 30_000;
+
+function KeyCount() {
+  const databases = useKeyCounts(KEY_COUNT_MS).data?.databases;
+  if (!databases) return <>–</>;
+  const keys = databases.reduce((sum, database) => sum + database.keys, 0);
+  const exact = databases.every((database) => database.exact);
+  return <>{amount(keys, exact)}</>;
+}
+
+function figures(overview: Overview, readsAll: boolean): Fact[] {
+  const { engine, disk, counters, connections, uptime_ms } = overview;
   const shared: Fact[] = [
+    [readsAll ? "Keys" : "Keys that you may read", <KeyCount />],
     ["Stored entries", engine ? compact(engine.entries) : "–"],
     ["Size of the tables", bytes(disk.table_bytes)],
-    ["Tables", engine ? integer(engine.tables) : "–"],
   ];
   if (!counters) return [...shared, ["Sequence number", engine ? integer(engine.last_seqno) : "–"]];
   const lookups = counters.cache_hits + counters.cache_misses;
@@ -52,7 +65,7 @@ function Health({ overview }: { overview: Overview }) {
 }
 
 export function OverviewView({ timeline }: { timeline: Query<Timeline> }) {
-  const directoryMode = useSession().mode === "directory";
+  const { mode, reads_all } = useSession();
   return (
     <>
       <PageHeader title="Overview" />
@@ -60,9 +73,9 @@ export function OverviewView({ timeline }: { timeline: Query<Timeline> }) {
         {(data) => (
           <>
             <Health overview={data.latest} />
-            <Facts kind="stats" facts={figures(data.latest)} />
+            <Facts kind="stats" facts={figures(data.latest, reads_all)} />
             <Charts timeline={data} />
-            {directoryMode ? (
+            {mode === "directory" ? (
               <Notice tone="info" title="This page reads the files of a directory">
                 {data.latest.writer === null
                   ? "No process has the database open."
@@ -70,7 +83,10 @@ export function OverviewView({ timeline }: { timeline: Query<Timeline> }) {
                 Latency, memory, write stalls and the slow log are available only from beachd.
               </Notice>
             ) : (
-              <SlowLog />
+              <>
+                <ArchiveCard overview={data.latest} />
+                <SlowLog />
+              </>
             )}
           </>
         )}

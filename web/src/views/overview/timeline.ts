@@ -1,9 +1,11 @@
-// Turns successive replies of the route `overview` into the samples that the charts draw.
-import type { Overview } from "../../api/types";
+// Turns the replies of the routes `overview` and `samples` into the samples that the charts draw.
+import type { Overview, Reading } from "../../api/types";
 
 const WINDOW_MS = 10 * 60_000;
 // A longer pause means that the tab was hidden or the server was unreachable.
 const GAP_MS = 15_000;
+// A rate over a shorter time would be noise.
+const RATE_SPAN_MIN_MS = 500;
 
 /** Holds the values at one time. A missing value leaves a gap in its chart. */
 export interface Sample {
@@ -21,10 +23,12 @@ export interface Sample {
   memoryBudget?: number;
   tableBytes?: number;
   debtBytes?: number;
+  connections?: number;
+  blocked?: number;
 }
 
-export interface Timeline {
-  latest: Overview;
+export interface Timeline<Latest extends Reading = Overview> {
+  latest: Latest;
   samples: Sample[];
 }
 
@@ -44,7 +48,7 @@ export function quantile(bounds: number[], counts: number[], fraction: number): 
   return undefined;
 }
 
-function gauges({ now_ms, memory, disk, engine }: Overview): Sample {
+function gauges({ now_ms, memory, disk, engine, connections, blocked }: Reading): Sample {
   return {
     timeMs: now_ms,
     engineMemory: memory
@@ -53,10 +57,12 @@ function gauges({ now_ms, memory, disk, engine }: Overview): Sample {
     memoryBudget: memory?.budget_bytes,
     tableBytes: disk.table_bytes,
     debtBytes: engine?.compaction_debt_bytes,
+    connections: connections ?? undefined,
+    blocked,
   };
 }
 
-function rates(before: Overview, after: Overview): Partial<Sample> {
+function rates(before: Reading, after: Reading): Partial<Sample> {
   const seconds = (after.uptime_ms - before.uptime_ms) / 1000;
   // The engine's counters restart when a snapshot replaces the database of a cluster node.
   const rate = (from?: number, to?: number) =>
@@ -80,8 +86,17 @@ function rates(before: Overview, after: Overview): Partial<Sample> {
   };
 }
 
+/** Returns whether two readings come from the same process, without a long pause between them. */
+export function follows(before: Reading, after: Reading): boolean {
+  const elapsed = after.uptime_ms - before.uptime_ms;
+  return elapsed > 0 && elapsed < GAP_MS;
+}
+
 /** Returns the timeline with one more reply, and without the samples that have become too old. */
-export function extend(timeline: Timeline | undefined, latest: Overview): Timeline {
+export function extend<Latest extends Reading>(
+  timeline: Timeline<Reading> | undefined,
+  latest: Latest,
+): Timeline<Latest> {
   const now = latest.now_ms;
   // The second condition keeps the times in order if the server's clock was set back.
   const kept = (timeline?.samples ?? []).filter(
@@ -90,9 +105,23 @@ export function extend(timeline: Timeline | undefined, latest: Overview): Timeli
   const last = kept.at(-1);
   if (!timeline || !last) return { latest, samples: [gauges(latest)] };
 
-  const elapsed = latest.uptime_ms - timeline.latest.uptime_ms;
-  if (elapsed > 0 && elapsed < GAP_MS && now - last.timeMs < GAP_MS) {
+  if (follows(timeline.latest, latest) && now - last.timeMs < GAP_MS) {
     return { latest, samples: [...kept, { ...gauges(latest), ...rates(timeline.latest, latest) }] };
   }
   return { latest, samples: [...kept, { timeMs: (last.timeMs + now) / 2 }, gauges(latest)] };
+}
+
+/** Works like extend, but first adds the recorded readings that the timeline has missed. */
+export function catchUp(
+  timeline: Timeline | undefined,
+  recorded: Reading[],
+  latest: Overview,
+): Timeline {
+  const after = timeline ? timeline.latest.now_ms + RATE_SPAN_MIN_MS : 0;
+  let filled: Timeline<Reading> | undefined = timeline;
+  for (const reading of recorded) {
+    if (reading.now_ms > after && reading.uptime_ms < latest.uptime_ms - RATE_SPAN_MIN_MS)
+      filled = extend(filled, reading);
+  }
+  return extend(filled, latest);
 }
