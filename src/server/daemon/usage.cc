@@ -23,7 +23,7 @@ constexpr std::string_view kRules =
 (BEACHD_HTTP_PORT=8379) or a line in the configuration file (http-port = 8379).
 A flag overrides the variable, and the variable overrides the file. Defaults are
 shown in brackets. A SIZE is a number of bytes or has the unit kb, mb, gb or tb
-(powers of 1024). A TIME has the unit us, ms, s, m or h.
+(powers of 1024). A TIME has the unit us, ms, s, m, h or d.
 
 Options marked (live) can be changed at run time with CONFIG SET. SIGHUP reloads
 the options marked (live) or (SIGHUP), the users and the TLS certificates. All

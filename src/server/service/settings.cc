@@ -21,7 +21,8 @@ using Type = Setting::Type;
 using enum Setting::Changes;
 
 constexpr std::uint64_t kKiB = 1u << 10, kMiB = 1u << 20, kGiB = 1u << 30, kTiB = kGiB << 10;
-constexpr std::uint64_t kHour = 3600 * kSecond;
+constexpr std::uint64_t kHour = 3600 * kSecond, kDay = 24 * kHour;
+constexpr std::uint64_t kLongDurationMax = 3650 * kDay;
 
 constexpr Setting Text(const char* name, const char* form, std::string Settings::*text,
                        Setting::Changes changes, const char* help) {
@@ -45,6 +46,11 @@ constexpr Setting Size(const char* name, RelaxedAtomic Settings::*number, std::u
 constexpr Setting Duration(const char* name, RelaxedAtomic Settings::*number, std::uint64_t min,
                            const char* help, Setting::Changes changes = kAnyTime) {
   return {name, "TIME", Type::kDuration, changes, nullptr, number, min, 1000 * kHour, help};
+}
+// Only these durations are printed in days.
+constexpr Setting LongDuration(const char* name, RelaxedAtomic Settings::*number, std::uint64_t min,
+                               const char* help) {
+  return {name, "TIME", Type::kDuration, kAnyTime, nullptr, number, min, kLongDurationMax, help};
 }
 
 // The table of all options. Their defaults are in struct Settings. Run `make reference` after
@@ -123,6 +129,20 @@ constexpr Setting kSettings[] = {
     Choice("redis-cluster-mode", "no|yes", &Settings::redis_cluster_mode, kAtStart,
            "Makes a node of a cluster answer clients of Redis Cluster, as one shard that has all "
            "slots."),
+    Text("archive", "URL", &Settings::archive, kAtStart,
+         "Keeps a continuous backup at this address, which is s3://bucket/prefix or a directory. "
+         "All nodes of a cluster need the same value."),
+    Duration("archive-interval", &Settings::archive_interval, 10 * kMillisecond,
+             "Time between two uploads of the latest writes to the archive."),
+    LongDuration("archive-base-interval", &Settings::archive_base_interval, kSecond,
+                 "Time between two base backups in the archive. A restore replays the writes "
+                 "since the base before its time."),
+    LongDuration("archive-keep", &Settings::archive_keep, kHour,
+                 "Time for which the archive can restore every moment. Older data is deleted "
+                 "from it."),
+    Size("archive-buffer", &Settings::archive_buffer, 2 * kMiB, kTiB, kAnyTime,
+         "Maximum size of the log that the server keeps on disk while the archive is "
+         "unreachable. Beyond it, the archive gets a gap and then a new base."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
          "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
          "and filters. The data on disk may be much larger. "
@@ -214,8 +234,8 @@ constexpr Unit kSizeUnits[] = {
     {"tb", kTiB},  {"gb", kGiB},  {"mb", kMiB},  {"kb", kKiB},  {"", 1},     {"b", 1},
     {"tib", kTiB}, {"gib", kGiB}, {"mib", kMiB}, {"kib", kKiB}, {"g", kGiB}, {"m", kMiB},
     {"k", kKiB},   {"ti", kTiB},  {"gi", kGiB},  {"mi", kMiB},  {"ki", kKiB}};
-constexpr Unit kTimeUnits[] = {
-    {"h", kHour}, {"m", 60 * kSecond}, {"s", kSecond}, {"ms", kMillisecond}, {"us", 1000}};
+constexpr Unit kTimeUnits[] = {{"h", kHour},         {"m", 60 * kSecond}, {"s", kSecond},
+                               {"ms", kMillisecond}, {"us", 1000},        {"d", kDay}};
 constexpr Unit kNoUnit[] = {{"", 1}};
 
 std::span<const Unit> UnitsOf(Type type) {
@@ -238,6 +258,8 @@ std::string FormatSettingValue(const Setting& setting, std::uint64_t number) {
   if (setting.type == Type::kEvents) return FormatEventClasses(number);
   if (setting.type == Type::kChoice) return std::string(ChoicesOf(setting.form)[number]);
   if (setting.type == Type::kPort && number == kPortOff) return "off";
+  if (setting.max == kLongDurationMax && number > 0 && number % kDay == 0)
+    return fmt::format("{}d", number / kDay);
   for (const Unit& unit : UnitsOf(setting.type)) {
     if (number > 0 && number % unit.factor == 0)
       return fmt::format("{}{}", number / unit.factor, unit.name);
@@ -275,7 +297,7 @@ std::string DescribeAcceptedValues(const Setting& setting) {
   if (setting.type == Type::kEvents) return "event classes from the letters KEg$lshzxetdmnA";
   if (setting.type == Type::kChoice) return fmt::format("one of {}", setting.form);
   if (setting.type == Type::kPort) return "a port number from 0 to 65535, or off";
-  const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m or h)" : "";
+  const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m, h or d)" : "";
   if (setting.type == Type::kSize) units = " with an optional unit (kb, mb, gb or tb)";
   return fmt::format("a whole number{} from {} to {}", units,
                      FormatSettingValue(setting, setting.min),
