@@ -102,6 +102,19 @@ Result<double> LiveFraction(const Db& db, const KeyRange& stored,
   return fractions.empty() ? 1.0 : fractions[fractions.size() / 2];
 }
 
+// Estimates the stored values of a database whose batches have time stamps. The stamps are
+// tombstones that delete nothing, so only the tombstones of the tables inside `stored` count.
+Result<double> ValuesAmongStamps(const Db& db, const KeyRange& stored,
+                                 const std::vector<const TableStats*>& tables) {
+  ASSIGN_OR_RETURN(const RangeEstimate estimate, db.EstimateRange(stored.from, stored.to));
+  auto values = static_cast<double>(estimate.keys);
+  for (const TableStats* table : tables) {
+    if (table->smallest_key >= stored.from && table->largest_key < stored.to)
+      values -= static_cast<double>(table->tombstones);
+  }
+  return values;
+}
+
 }  // namespace
 
 void KeyCount::Add(const Iterator& entry, std::uint64_t now_ms) {
@@ -148,8 +161,12 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
     }
   }
   ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));
-  return std::max(static_cast<std::uint64_t>(std::max((own + shared / sharers) * live, 0.0)),
-                  counted + 1);
+  double values = own + shared / sharers;
+  // The server turns the change feed on exactly if it writes time stamps.
+  if (db.GetChangeFeedStats().retention_bytes > 0) {
+    ASSIGN_OR_RETURN(values, ValuesAmongStamps(db, stored, tables));
+  }
+  return std::max(static_cast<std::uint64_t>(std::max(values * live, 0.0)), counted + 1);
 }
 
 Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock& clock,

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "cluster/time_stamp.h"
 #include "service/errors.h"
 #include "service/notify/tracking.h"
 
@@ -201,13 +202,20 @@ void Proposal::BuildBatch() {
   // Building the batch cannot fail, because the server's size limits are lower than those of a
   // WriteBatch.
   CHECK(built.ok());
+  writes_in_batch_ = batch.count();
+}
+
+void Proposal::AddTimeStamp() {
+  if (batch.empty()) return;
+  const Status added = batch.Delete(TimeStampKey(service_.clock.WallMicros() / 1000));
+  CHECK(added.ok());
 }
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {
   for (const Change& change : writes.changes()) {
     if (change.what == Change::What::kSync) service_.last_save = service_.log.NowMs() / 1000;
   }
-  service_.metrics.NoteCommitted(batch.count(), sync);
+  service_.metrics.NoteCommitted(writes_in_batch_, sync);
   service_.metrics.turns.Add();
   writes.RunCommitHooks();
   InvalidateCaches();

@@ -59,6 +59,8 @@ class Proposal {
   void Park(PipelineRef pipeline);
 
   void BuildBatch();  // Appends the writes to `batch`.
+  // Appends the system time to `batch` for the archive, unless the batch is empty.
+  void AddTimeStamp();
 
   // Finishes a proposal whose batch is committed and applied. It runs the commands' side effects,
   // delivers their pub/sub messages, and appends the pipelines to `answered`.
@@ -93,6 +95,7 @@ class Proposal {
   // alive because the evaluator's list of keys to prefetch points into them.
   std::vector<PipelineRef> skipped_;
   std::size_t changes_shown_to_waiters_ = 0;
+  std::uint32_t writes_in_batch_ = 0;  // The time stamp does not count.
   // The waiters that have finished during the current slice. Their slices follow that slice.
   std::vector<std::pair<PipelineSlice, Effect>> served_;
 };

@@ -46,6 +46,7 @@ void Sequencer::Begin(FairQueue& waiting) {
 
 void Sequencer::Propose(Proposal& proposal) {
   proposal.BuildBatch();
+  if (service_.archive != nullptr) proposal.AddTimeStamp();
   log_.Propose(proposal.batch);
 }
 
