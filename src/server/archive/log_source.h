@@ -43,8 +43,10 @@ inline bool SameHistory(bool is_cluster, std::uint64_t a, std::uint64_t b) {
 
 struct TimedBatch {
   std::uint64_t position = 0;
-  std::uint64_t time_ms = 0;  // by the system clock
-  std::string bytes;          // as WriteBatch::bytes returns them
+  // The time by the system clock. It is 0 for a batch without a time stamp, which must then get the
+  // time of the batch before it.
+  std::uint64_t time_ms = 0;
+  std::string bytes;  // as WriteBatch::bytes returns them
 
   friend bool operator==(const TimedBatch&, const TimedBatch&) = default;
 };
