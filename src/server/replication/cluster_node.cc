@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "replication/first_start.h"
+#include "replication/raft_log_source.h"
 #include "replication/raft_loop.h"
 #include "replication/replicated_sequencer.h"
 #include "service/errors.h"
@@ -49,9 +50,16 @@ Status ClusterNode::Start(NodeCallbacks callbacks) {
   context_->callbacks = std::move(callbacks);
   shared_.sequencer_inbox.SetWake(context_->callbacks.wake_sequencer);
   RETURN_IF_ERROR(sequencer_->Start());
-  ASSIGN_OR_RETURN(thread_, context_->network.Start("beachd-raft", [this] { loop_->Run(); }));
+  archive_source_ = std::make_unique<RaftLogSource>(*context_);
+  const auto run_loop = [this] {
+    loop_->Run();
+    archive_source_->Cancel();
+  };
+  ASSIGN_OR_RETURN(thread_, context_->network.Start("beachd-raft", run_loop));
   return OkStatus();
 }
+
+archive::LogSource& ClusterNode::archive_source() { return *archive_source_; }
 
 bool ClusterNode::Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered) {
   return sequencer_->Step(waiting, answered);

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/log_source.h"
 #include "base/mutex.h"
 #include "cluster/cluster_control.h"
 #include "cluster/log_view.h"
@@ -20,6 +21,7 @@
 
 namespace beachdb::cluster {
 
+class RaftLogSource;
 class RaftLoop;
 class ReplicatedSequencer;
 
@@ -51,6 +53,9 @@ class ClusterNode final : public LogView, public ClusterControl {
   // Runs one step of the sequencer, on the sequencer's thread.
   bool Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered);
 
+  // Returns the committed writes for the archive. REQUIRES: Start has succeeded.
+  archive::LogSource& archive_source();
+
   // Stops this node from campaigning. If it leads, waits briefly for another node to take over.
   void HandOver();
   // Makes all current and later calls of Administer fail.
@@ -79,6 +84,7 @@ class ClusterNode final : public LogView, public ClusterControl {
   Clock& clock_;
   SharedState shared_;
   std::optional<NodeContext> context_;
+  std::unique_ptr<RaftLogSource> archive_source_;
   std::unique_ptr<RaftLoop> loop_;
   std::unique_ptr<ReplicatedSequencer> sequencer_;
   std::unique_ptr<net::Thread> thread_;

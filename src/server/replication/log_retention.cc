@@ -3,13 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "archive/source_support.h"
+
 namespace beachdb::cluster {
 
-// Counts at least 512 bytes per entry, which bounds the memory for the outline of the log.
 std::uint64_t LogRetention::SizeAfter(std::uint64_t index) const {
   const RaftLog& log = group_.log();
   index = std::clamp(index, log.base().index, log.last_index());
-  return std::max(log.BytesAfter(index), (log.last_index() - index) * 512);
+  return std::max(log.BytesAfter(index), (log.last_index() - index) * kEntryBytesMin);
 }
 
 std::uint64_t LogRetention::IndexNeededBy(NodeId member, std::optional<std::uint64_t> held_index) {
@@ -31,12 +32,34 @@ std::uint64_t LogRetention::IndexNeededBy(NodeId member, std::optional<std::uint
   return applied >= base && lag <= limit ? applied : UINT64_MAX;
 }
 
+std::uint64_t LogRetention::IndexNeededByArchive() const {
+  if (context_.service.archive == nullptr) return UINT64_MAX;
+  const SharedState& shared = context_.shared;
+  const RaftLog& log = group_.log();
+  const std::uint64_t limit = archive::UnarchivedBytesMax(
+      context_.service.settings.archive_buffer,
+      {shared.free_bytes, log.BytesAfter(log.base().index), shared.reserve_bytes});
+  // The last archived entry stays, because it proves that the archive has this log's history.
+  // Beyond the limit the newest entries stay, because another node may have archived the others.
+  std::uint64_t low = std::max<std::uint64_t>(shared.archived_index, log.base().index + 1) - 1;
+  for (std::uint64_t high = log.last_index(); low < high;) {
+    const std::uint64_t middle = low + (high - low) / 2;
+    if (SizeAfter(middle) > limit) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
 void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {
   const std::uint64_t size_max = context_.service.settings.raft_log_size;
   const std::uint64_t durable = context_.service.db.Current()->DurableIndex();
   const Membership& members = group_.members();
   std::erase_if(meters_, [&](const auto& meter) { return members.Find(meter.first) == nullptr; });
-  std::uint64_t through = std::min(durable, held_index.value_or(UINT64_MAX));
+  std::uint64_t through =
+      std::min({durable, held_index.value_or(UINT64_MAX), IndexNeededByArchive()});
   for (const Member& member : members.members)
     through = std::min(through, IndexNeededBy(member.id, held_index));
   group_.DropLogThrough(context_.shared.low_on_space ? durable : through);

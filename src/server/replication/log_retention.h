@@ -1,7 +1,8 @@
 // Bounds the Raft log, and watches the free disk space. An entry is dropped once the database has
 // it in a synced table and every member has applied it. For a member that does not answer, the log
 // grows to the option raft-log-size. For a live member it grows to kLiveFactor times that size. It
-// grows further only for a member that gets on with a snapshot, or whose lag shrinks.
+// grows further only for a member that gets on with a snapshot, or whose lag shrinks. For the
+// archive, the log grows to the option archive-buffer, if the disk has enough free space.
 //
 // Only the Raft loop uses this class.
 #pragma once
@@ -21,6 +22,8 @@ namespace beachdb::cluster {
 class LogRetention {
  public:
   static constexpr std::uint64_t kLiveFactor = 8;
+  // Each entry counts with at least this size, which bounds the memory for the outline of the log.
+  static constexpr std::uint64_t kEntryBytesMin = 512;
 
   LogRetention(const NodeContext& context, RaftGroup& group, const PeerTable& peers,
                TaskThread& housekeeping)
@@ -37,6 +40,8 @@ class LogRetention {
   std::uint64_t SizeAfter(std::uint64_t index) const;
   // Returns the index after which the log is kept for a member, or UINT64_MAX.
   std::uint64_t IndexNeededBy(NodeId member, std::optional<std::uint64_t> held_index);
+  // Returns the index after which the log is kept for the archive, or UINT64_MAX.
+  std::uint64_t IndexNeededByArchive() const;
   void DoSlowWork(bool flush);
 
   const NodeContext& context_;

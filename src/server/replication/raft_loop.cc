@@ -42,6 +42,7 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
       retention(loop.context_, *group, *loop.peers_, housekeeping),
       snapshots(loop.context_, *group, *loop.peers_, housekeeping, loop.Self(), loop.security_),
       time(loop.context_, *group, *loop.peers_, housekeeping),
+      slices(loop.context_, *group),
       monitor(loop.context_, *group, *loop.peers_, snapshots),
       housekeeping(loop.context_.network) {}
 
@@ -247,6 +248,7 @@ void RaftLoop::Iterate(LoopInput input) {
   parts_->time.Advance();
   parts_->reads.Advance();
   parts_->snapshots.Advance();
+  parts_->slices.Advance(input.slices);
   if (group.leadership() == status_.leadership()) return;
   periodic_at_ = 0;  // The next iteration reports the new condition.
   PublishStatus();

@@ -22,6 +22,7 @@
 #include "replication/health_monitor.h"
 #include "replication/join_requests.h"
 #include "replication/log_retention.h"
+#include "replication/log_slices.h"
 #include "replication/membership_changes.h"
 #include "replication/message_relay.h"
 #include "replication/node_status.h"
@@ -62,6 +63,7 @@ class RaftLoop final : private PeerHandler {
     LogRetention retention;
     SnapshotExchange snapshots;
     TimeKeeper time;
+    LogSlices slices;
     HealthMonitor monitor;
     TaskThread housekeeping;  // is declared last, because its tasks use the other parts
   };

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -83,10 +84,32 @@ struct AdminCall {
   std::function<void(Result<std::string>)> finish;
 };
 
+// Consecutive applied entries of the Raft log, for the archive.
+struct LogSlice {
+  struct TimedEntry {
+    LogEntry entry;
+    std::uint64_t system_ms = 0;  // the entry's time by this node's system clock
+  };
+
+  LogPosition base;  // of the log
+  std::uint64_t applied_index = 0;
+  // The list is empty if the first entry that was requested is dropped, or is not applied yet.
+  std::vector<TimedEntry> entries = {};
+};
+
+struct SliceRequest {
+  static constexpr std::uint64_t kLatest = UINT64_MAX;  // stands for the last applied entry
+
+  std::uint64_t first = 0;
+  std::size_t bytes_max = 0;  // The slice ends at the latest with the entry that exceeds this size.
+  std::function<void(LogSlice)> finish;
+};
+
 struct LoopInput {
   std::vector<ProposedEntry> proposals;
   std::vector<OutgoingMessage> messages;
   std::vector<AdminCall> calls;
+  std::vector<SliceRequest> slices;
 };
 
 struct PeerEvent {
@@ -137,6 +160,7 @@ struct SharedState {
   Inbox<SequencerInput> sequencer_inbox;
   Barriers barriers;
   std::atomic<std::uint64_t> wanted_time_ms{0};  // Reads wait for an entry with at least this time.
+  std::atomic<std::uint64_t> archived_index{0};  // The archive has the entries up to this index.
 
   // The sequencer writes these fields.
   std::atomic<std::uint64_t> applied_index{0};

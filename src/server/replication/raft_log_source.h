@@ -1,0 +1,51 @@
+// The LogSource of a cluster's node. The Raft loop owns the log, so the source asks it for slices
+// (log_slices.h), and decodes and hashes their entries on the caller's thread. LogRetention keeps
+// the entries that the archive has not released.
+//
+// The source holds no database and no file, so a snapshot may replace both at any time.
+//
+// Thread safety: thread-safe.
+// Errors: after Cancel, the functions that need the loop return kShutDown.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "archive/log_source.h"
+#include "base/mutex.h"
+#include "replication/shared_state.h"
+
+namespace beachdb::cluster {
+
+class RaftLogSource final : public archive::LogSource {
+ public:
+  explicit RaftLogSource(const NodeContext& context) : context_(context) {}
+
+  // Ends all current and later waits for the loop. The loop's thread calls this when it ends.
+  void Cancel() EXCLUDES(mu_);
+
+  std::optional<archive::SourceIdentity> identity() override EXCLUDES(mu_);
+  Status StartNewTimeline() override;
+  bool leads() override { return context_.shared.status.Get()->role == Role::kLeader; }
+  Result<archive::Point> Latest() override EXCLUDES(mu_);
+  Result<archive::SourceRead> Read(archive::Point after, std::size_t bytes_max) override
+      EXCLUDES(mu_);
+  void Release(archive::Point point) override { context_.shared.archived_index = point.position; }
+  Result<std::uint64_t> Checkpoint(const std::string& directory) override;
+
+ private:
+  Result<LogSlice> Fetch(std::uint64_t first, std::size_t bytes_max) EXCLUDES(mu_);
+  // Returns the UUID, which a snapshot does not change, or an empty string if it cannot be read.
+  std::string DatabaseUuid() EXCLUDES(mu_);
+
+  const NodeContext& context_;
+  Mutex mu_;
+  CondVar answered_;
+  bool cancelled_ GUARDED_BY(mu_) = false;
+  std::string database_ GUARDED_BY(mu_);
+  bool reported_unreadable_ GUARDED_BY(mu_) = false;
+};
+
+}  // namespace beachdb::cluster
