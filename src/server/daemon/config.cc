@@ -12,6 +12,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "daemon/archive_config.h"
 #include "daemon/cluster_config.h"
 #include "service/auth/password_file.h"
 #include "service/errors.h"
@@ -284,6 +285,7 @@ std::vector<std::string> ConfigWarnings(const Settings& settings, const Containe
   }
   for (std::string& warning : ContainerWarnings(settings, limits))
     warnings.push_back(std::move(warning));
+  for (std::string& warning : ArchiveWarnings(settings)) warnings.push_back(std::move(warning));
   WarnOfUnknownVariables(warnings);
   WarnOfRedisFiles(settings.dir, warnings);
   return warnings;

@@ -14,6 +14,7 @@
 
 #include "base/try.h"
 #include "cluster/local_commit_log.h"
+#include "daemon/archive_config.h"
 #include "daemon/config.h"
 #include "daemon/http_routes.h"
 #include "daemon/log_writer.h"
@@ -209,6 +210,7 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words, std::strin
   const ContainerLimits limits = ReadContainerLimits(PosixFileSystem(), Processors());
   ASSIGN_OR_RETURN(const service::Settings settings, LoadSettings(invocation, limits));
   ASSIGN_OR_RETURN(const Access access, LoadAccess(settings));
+  RETURN_IF_ERROR(CheckArchiveSettings(settings));
   if (invocation.action == kCheckConfig) {
     for (const std::string& warning : ConfigWarnings(settings, limits))
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());

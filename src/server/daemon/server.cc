@@ -67,6 +67,9 @@ Server::Server(service::Settings& settings, ServerContext context)
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
                context_.sink) {
   service_.cluster = node_.get();
+  if (!settings.archive.empty())
+    archive_ = std::make_unique<ServerArchive>(service_, context_.network, context_.open_store);
+  service_.archive = archive_.get();
 }
 
 Server::~Server() {
@@ -87,6 +90,7 @@ Status Server::Start(const Access& access) {
   }
   RETURN_IF_ERROR(OpenDatabase());
   service_.downloads->RemoveLeftovers();
+  RemoveArchiveLeftovers(service_);
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -97,6 +101,7 @@ Status Server::Start(const Access& access) {
       reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::OnAccept, this)));
   RETURN_IF_ERROR(StartWorkers());
   RETURN_IF_ERROR(StartCommitting());
+  RETURN_IF_ERROR(StartArchive());
   RETURN_IF_ERROR(StartSweeper());
   rdb_sender_ = std::make_unique<RdbSender>(service_, network);
   for (const auto& reactor : reactors_) {
@@ -113,6 +118,7 @@ Status Server::OpenDatabase() {
     ASSIGN_OR_RETURN(const auto identity,
                      cluster::ReadNodeIdentity(service_.db.fs(), settings.dir));
     if (!identity) {
+      if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart());
       RETURN_IF_ERROR(service_.db.Open());
       RETURN_IF_ERROR(service::LoadFollowState(service_));
       return service::LoadKeyEventState(service_);
@@ -134,6 +140,7 @@ Status Server::OpenDatabase() {
     options.security = peer_security_;
   }
   ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
+  if (archive_ != nullptr) options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
   return node_->Open(service_, context_.network, std::move(options));
 }
 
@@ -174,6 +181,12 @@ Status Server::StartCommitting() {
   return OkStatus();
 }
 
+Status Server::StartArchive() {
+  if (archive_ == nullptr) return OkStatus();
+  return node_ != nullptr ? archive_->StartWith(node_->archive_source())
+                          : archive_->StartStandalone();
+}
+
 Status Server::StartSweeper() {
   sweeper_.emplace(service_, context_.network, [this](service::PipelineRef pipeline) {
     WorkersFor(service::Route::kWrite).Add({&pipeline, 1});
@@ -204,7 +217,7 @@ void Server::ReplaceAccess(const Access& access) {
   metrics.peer_ca_expiry = peers.tls_server ? peers.tls_server->AuthorityExpiry() : 0;
 }
 
-void Server::StopThreads() {
+void Server::StopThreads(const std::function<void()>& after_clients) {
   if (node_ != nullptr) node_->CancelAdministration();
   // The first reactor accepts all connections, so it stops first. Otherwise it could hand a
   // connection to a reactor that has already exited.
@@ -216,6 +229,8 @@ void Server::StopThreads() {
   threads_.clear();
   rdb_sender_.reset();
   sweeper_.reset();
+  after_clients();
+  if (archive_ != nullptr) archive_->Stop();
   context_.log.OnProgress([] {});
   // The node's threads wake the workers, and the sequencer's thread uses the node.
   if (node_ != nullptr) node_->StopThreads();
@@ -234,7 +249,10 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   service_.health.BeginStopping();
   service_.clock.SleepNanos(service_.settings.drain_time);
   if (node_ != nullptr) node_->HandOver();
-  StopThreads();
+  // The upload follows the handover, so that a slow store does not keep this node the leader.
+  StopThreads([this] {
+    if (archive_ != nullptr) archive_->UploadRest();
+  });
   before_closing();
   const std::shared_ptr<Db> db = service_.db.Current();
   // Sync the WAL explicitly. Close normally makes all writes durable by flushing the memtables, but

@@ -22,6 +22,7 @@
 
 #include "cluster/commit_log.h"
 #include "daemon/reactor.h"
+#include "daemon/server_archive.h"
 #include "daemon/sweeper.h"
 #include "daemon/workers.h"
 #include "net/network.h"
@@ -53,7 +54,8 @@ struct ServerContext {
   std::function<void(const cluster::LogEntry&)> on_applied = {};
   // Lets tests run a node that presents itself to its peers as an older release.
   std::uint32_t peer_version = cluster::kProtocolVersion;
-  Clock* ttl_clock = nullptr;  // Lets tests control the cluster's time apart from all timeouts.
+  Clock* ttl_clock = nullptr;   // Lets tests control the cluster's time apart from all timeouts.
+  StoreOpener open_store = {};  // Lets tests supply the store of the option `archive`.
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.
@@ -84,8 +86,8 @@ class Server final : private service::Host {
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
   // for drain-time. A cluster's leader then hands over to another node. The server then refuses new
-  // requests, finishes the running ones, and syncs and closes the database. `before_closing` runs
-  // just before the sync, and must stop all other users of the database.
+  // requests, finishes the running ones, uploads them to the archive, and syncs and closes the
+  // database. `before_closing` runs just before the sync, and must stop all other users of it.
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }
@@ -107,17 +109,20 @@ class Server final : private service::Host {
   Status OpenDatabase() EXCLUDES(mu_);
   Status StartWorkers();
   Status StartCommitting();
+  Status StartArchive();
   Status StartSweeper();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
   void Submit(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
-  void StopThreads();
+  // `after_clients` runs when the last client has its reply, and the commit path still works.
+  void StopThreads(const std::function<void()>& after_clients = [] {});
   Reactor& ReactorOf(std::uint64_t connection) { return *reactors_[connection % reactors_.size()]; }
   Workers& WorkersFor(service::Route route) { return *workers_[static_cast<std::size_t>(route)]; }
 
   const ServerContext context_;
   const std::unique_ptr<cluster::ClusterNode> node_;  // null on a standalone server
   service::Service service_;
+  std::unique_ptr<ServerArchive> archive_;  // null without the option `archive`
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   // The node's transport and channels use copies of these contexts, which share their certificates.

@@ -1,0 +1,177 @@
+#include "daemon/server_archive.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/admission.h"
+#include "archive/archiver.h"
+#include "archive/feed_source.h"
+#include "base/try.h"
+#include "cluster/data_directory.h"
+#include "format/file_names.h"
+#include "objects/open_store.h"
+#include "service/errors.h"
+#include "service/time_units.h"
+
+namespace beachdb::server {
+namespace {
+
+std::string ArchiveCheckpointPath(const service::Settings& settings) {
+  return JoinPath(settings.dir, "archive-base.tmp");
+}
+
+}  // namespace
+
+ServerArchive::ServerArchive(service::Service& service, net::Network& network,
+                             StoreOpener open_store)
+    : service_(service), network_(network), open_store_(std::move(open_store)) {
+  idle_status_.url = service.settings.archive;
+  if (open_store_) return;
+  open_store_ = [this] {
+    return objects::OpenStore(service_.settings.archive, service_.environment);
+  };
+}
+
+ServerArchive::~ServerArchive() { Stop(); }
+
+// ---- starting -----------------------------------------------------------------------------------
+
+Status ServerArchive::AskAboutEmptyStart() const {
+  constexpr std::uint64_t kTimeoutSeconds = 4;
+  // Only a cancellation ends a request early, and it lasts, so the check needs a client of its own.
+  ASSIGN_OR_RETURN(const auto store, open_store_());
+  Status verdict;
+  std::atomic<bool> finished{false};
+  const auto ask = [&] {
+    verdict = archive::MayStartEmpty(*store);
+    finished = true;
+  };
+  ASSIGN_OR_RETURN(auto thread, network_.Start("beachd-probe", ask));
+  Clock& clock = service_.clock;
+  const std::uint64_t deadline = clock.MonotonicNanos() + kTimeoutSeconds * service::kSecond;
+  while (!finished && clock.MonotonicNanos() < deadline)
+    clock.SleepNanos(5 * service::kMillisecond);
+  store->Cancel();
+  thread.reset();
+
+  if (verdict.ok() || verdict.error().code() != Code::kShutDown) return verdict;
+  return Error(Code::kIoError,
+               fmt::format("{} has not answered within {} s", store->url(), kTimeoutSeconds));
+}
+
+Status ServerArchive::CheckEmptyStart() const {
+  Status verdict = AskAboutEmptyStart();
+  if (verdict.ok() || verdict.error().code() != Code::kConflict) return verdict;
+  return service::InvalidArgument(verdict.error().message());
+}
+
+Status ServerArchive::CheckStandaloneStart() const {
+  FileSystem& fs = service_.db.fs();
+  const std::string& directory = service_.settings.dir;
+  ASSIGN_OR_RETURN(const std::string engine, EnginePath(fs, directory));
+  ASSIGN_OR_RETURN(const bool has_database, fs.Exists(JoinPath(engine, kCurrentName)));
+  if (has_database) return OkStatus();
+  const Status verdict = AskAboutEmptyStart();
+  if (verdict.ok()) return OkStatus();
+  if (verdict.error().code() == Code::kConflict)
+    return service::InvalidArgument(directory + " holds no database: " + verdict.error().message());
+  service_.logger.Warning("creating a database without knowing whether the archive holds data: " +
+                          verdict.error().message());
+  return OkStatus();
+}
+
+Status ServerArchive::StartStandalone() {
+  feed_ = std::make_unique<archive::FeedSource>(service_.db, service_.settings.dir,
+                                                service_.environment, service_.logger);
+  MaintainFeed();
+  const auto keep_maintaining = [this] {
+    for (;;) {
+      feed_timer_->AwaitWake(200 * service::kMillisecond);
+      if (stopping_) return;
+      MaintainFeed();
+    }
+  };
+  ASSIGN_OR_RETURN(feed_timer_, network_.NewPoller());
+  ASSIGN_OR_RETURN(feed_thread_, network_.Start("beachd-feed", keep_maintaining));
+  return StartWith(*feed_);
+}
+
+void ServerArchive::MaintainFeed() {
+  const service::Settings& settings = service_.settings;
+  // The memtables need space both in the WAL and in tables.
+  const std::uint64_t reserve =
+      2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4);
+  const Status outcome = feed_->Maintain(settings.archive_buffer, reserve);
+  const std::string problem =
+      outcome.ok() ? "" : "cannot keep the writes for the archive: " + outcome.error().message();
+  MutexLock lock(mu_);
+  if (std::exchange(feed_problem_, problem).empty() && !problem.empty())
+    service_.logger.Warning(problem);
+}
+
+Status ServerArchive::StartWith(archive::LogSource& source) {
+  const service::Settings& settings = service_.settings;
+  archive::ArchiverOptions options;
+  options.schedule = [&settings] {
+    return archive::ArchiveSchedule{settings.archive_interval, settings.archive_base_interval,
+                                    settings.archive_keep};
+  };
+  options.checkpoint_folder = ArchiveCheckpointPath(settings);
+  ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));
+  auto archiver = std::make_unique<archive::Archiver>(
+      source, *store_, service_.environment, network_, service_.logger, std::move(options));
+  RETURN_IF_ERROR(archiver->Start());
+  MutexLock lock(mu_);
+  archiver_ = std::move(archiver);
+  return OkStatus();
+}
+
+// ---- stopping -----------------------------------------------------------------------------------
+
+void ServerArchive::UploadRest() {
+  archive::Archiver* archiver = nullptr;
+  {
+    MutexLock lock(mu_);
+    archiver = archiver_.get();
+  }
+  if (archiver != nullptr) archiver->Stop();
+}
+
+void ServerArchive::Stop() {
+  std::unique_ptr<archive::Archiver> archiver;
+  {
+    MutexLock lock(mu_);
+    if (archiver_ != nullptr) idle_status_ = archiver_->status();
+    archiver = std::move(archiver_);
+  }
+  archiver.reset();
+  stopping_ = true;
+  if (feed_thread_ != nullptr) feed_timer_->Wake();
+  feed_thread_.reset();
+  feed_.reset();
+}
+
+// ---- the status, and servers without an archive -------------------------------------------------
+
+ArchiveStatus ServerArchive::status() const {
+  MutexLock lock(mu_);
+  ArchiveStatus current = archiver_ != nullptr ? archiver_->status() : idle_status_;
+  if (current.problem.empty()) current.problem = feed_problem_;
+  return current;
+}
+
+void RemoveArchiveLeftovers(service::Service& service) {
+  const service::Settings& settings = service.settings;
+  Status removed;
+  if (settings.archive.empty() || settings.cluster != service::kClusterOff)
+    removed = archive::RetireFeedSource(service.db, settings.dir);
+  if (removed.ok() && settings.archive.empty())
+    removed = RemoveTree(service.db.fs(), ArchiveCheckpointPath(settings));
+  if (!removed.ok())
+    service.logger.Warning("cannot remove the files of an archive: " + removed.error().message());
+}
+
+}  // namespace beachdb::server

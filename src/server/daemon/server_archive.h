@@ -1,0 +1,81 @@
+// The continuous backup of one server. It opens the store, gives the archiver its source and its
+// options, and keeps the unarchived WAL files of a standalone server within their limit.
+//
+// One thread calls the functions in the order of their declarations. Any thread may call status and
+// CheckEmptyStart at any time.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "archive/log_source.h"
+#include "base/mutex.h"
+#include "cluster/archive_view.h"
+#include "net/network.h"
+#include "objects/object_store.h"
+#include "service/service.h"
+
+namespace beachdb::archive {
+class Archiver;
+class FeedSource;
+}  // namespace beachdb::archive
+
+namespace beachdb::server {
+
+// Returns a new client of the archive's store. It must be thread-safe.
+using StoreOpener = std::function<Result<std::unique_ptr<objects::ObjectStore>>()>;
+
+class ServerArchive final : public ArchiveView {
+ public:
+  // If `open_store` is empty, the store is the one that the option `archive` names.
+  ServerArchive(service::Service& service, net::Network& network, StoreOpener open_store);
+  ~ServerArchive() override;
+
+  // Returns kInvalidArgument, with the restore command, if the archive holds data. Returns the
+  // errors of the store, and kIoError if it has not answered within a few seconds.
+  Status CheckEmptyStart() const;
+  // Returns an error if a standalone server would create a database although the archive holds
+  // data. If the store cannot tell, it only logs a warning.
+  Status CheckStandaloneStart() const;
+
+  // These functions do not wait for the store. REQUIRES: the database is open.
+  Status StartStandalone();
+  Status StartWith(archive::LogSource& source) EXCLUDES(mu_);
+
+  // Tries for a few seconds to archive the remaining writes, and ends the archiver's threads.
+  void UploadRest() EXCLUDES(mu_);
+  // Ends all threads without another upload, and releases the database. It may be called again.
+  void Stop() EXCLUDES(mu_);
+
+  ArchiveStatus status() const override EXCLUDES(mu_);
+
+ private:
+  // Works like archive::MayStartEmpty, but with a timeout.
+  Status AskAboutEmptyStart() const;
+  void MaintainFeed() EXCLUDES(mu_);
+
+  service::Service& service_;
+  net::Network& network_;
+  StoreOpener open_store_;
+  std::unique_ptr<objects::ObjectStore> store_;
+
+  // Only a standalone server has these parts. They have their own thread, because the disk fills
+  // up just while the archiver waits for the store.
+  std::unique_ptr<archive::FeedSource> feed_;
+  std::unique_ptr<net::Poller> feed_timer_;
+  std::unique_ptr<net::Thread> feed_thread_;
+  std::atomic<bool> stopping_{false};
+
+  mutable Mutex mu_;
+  std::unique_ptr<archive::Archiver> archiver_ GUARDED_BY(mu_);
+  ArchiveStatus idle_status_ GUARDED_BY(mu_);  // is the status while there is no archiver
+  std::string feed_problem_ GUARDED_BY(mu_);
+};
+
+// Frees the disk space that an earlier process has used for an archive and that this one does not
+// need. A failure is only logged. REQUIRES: the database is open.
+void RemoveArchiveLeftovers(service::Service& service);
+
+}  // namespace beachdb::server
