@@ -7,6 +7,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/status/archive_report.h"
 #include "service/status/cluster_report.h"
 
 namespace beachdb::service {
@@ -49,7 +50,8 @@ Status AdministerCluster(Call& call) {
     if (call.args.size() > (json ? 3 : 2)) return SyntaxError();
     const auto status = control->status();
     return Call::Replied(
-        call.reply.Text(json ? ClusterStatusJson(*status) : ClusterStatusText(*status)));
+        call.reply.Text(json ? WithArchiveJson(call.service, ClusterStatusJson(*status))
+                             : WithArchiveText(call.service, ClusterStatusText(*status))));
   }
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));
   request.is_abandoned = [&pipeline = call.pipeline] {

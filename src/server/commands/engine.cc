@@ -15,6 +15,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/status/archive_report.h"
 #include "types/checker.h"
 #include "types/description.h"
 #include "types/metadata.h"
@@ -101,8 +102,11 @@ Status History(Call& call) {
 
 Status EngineStats(Call& call) {
   if (call.args.size() > (call.Is(1, "json") ? 2 : 1)) return SyntaxError();
-  const auto format = call.Is(1, "json") ? cluster::StatsJson : cluster::StatsText;
-  return Call::Replied(call.reply.Text(format(call.db()->GetStats(), call.db()->GetValueStats())));
+  const Stats stats = call.db()->GetStats();
+  const ValueStats values = call.db()->GetValueStats();
+  return Call::Replied(call.reply.Text(
+      call.Is(1, "json") ? WithArchiveJson(call.service, cluster::StatsJson(stats, values))
+                         : WithArchiveText(call.service, cluster::StatsText(stats, values))));
 }
 
 Status FlushMemTable(Call& call) {

@@ -10,6 +10,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/notify/tracking.h"
+#include "service/status/archive_report.h"
 #include "service/status/cluster_report.h"
 #include "service/status/metric_export.h"
 #include "service/time_units.h"
@@ -123,7 +124,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
         service.settings.port % kPortOff, service.clock.WallMicros(),
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
-  if (section == "Persistence") return PersistenceLines(service, stats);
+  if (section == "Persistence") return PersistenceLines(service, stats) + ArchiveInfoLines(service);
   if (section == "Stats") {
     const Tracking::Counts tracked = service.tracking->counts();
     return RateLines(service) +

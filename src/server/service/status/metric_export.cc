@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/json_object.h"
+#include "service/status/archive_report.h"
 #include "service/status/cluster_diagnosis.h"
 #include "service/status/cluster_metrics.h"
 #include "service/status/cluster_report.h"
@@ -297,6 +298,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Bytes written to table files per byte of user data, since the database was opened.");
   // clang-format on
   if (service.cluster != nullptr) CollectClusterMetrics(*service.cluster->status(), all);
+  CollectArchiveMetrics(service, all);
   return all;
 }
 
@@ -320,6 +322,7 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     for (std::string& problem : DiagnoseCluster(*service.cluster->status()).problems)
       messages.push_back(std::move(problem));
   }
+  AddArchiveMessage(service, messages);
   return messages;
 }
 
@@ -400,7 +403,7 @@ std::string StatusJson(Service& service) {
       .Raw("figures", metrics.Text());
   if (service.cluster != nullptr)
     status.Raw("cluster", ClusterStatusJson(*service.cluster->status()));
-  return status.Text();
+  return WithArchiveJson(service, status.Text());
 }
 
 }  // namespace beachdb::service

@@ -53,7 +53,8 @@ void ResetInfoCounters(Service& service);
 // Returns the body of /metrics, in version 0.0.4 of the Prometheus text format.
 std::string MetricsText(Service& service);
 // Returns the body of /status, which holds the readiness, the operator messages, the version and
-// the metrics. In a cluster it also holds the object of ClusterStatusJson.
+// the metrics. In a cluster it also holds the object of ClusterStatusJson, and with an archive that
+// of WithArchiveJson.
 std::string StatusJson(Service& service);
 
 }  // namespace beachdb::service

@@ -1,0 +1,130 @@
+#include "service/status/archive_report.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <ctime>
+
+#include <fmt/chrono.h>
+#include <fmt/format.h>
+
+#include "base/json_object.h"
+#include "base/strings.h"
+#include "service/time_units.h"
+
+namespace beachdb::service {
+namespace {
+
+constexpr std::size_t kArchiveTextBytesMax = 1000;
+
+std::uint64_t ArchiveLagMs(const Service& service, const ArchiveStatus& status) {
+  if (status.oldest_unarchived_ms == 0) return 0;
+  const std::uint64_t now_ms = service.clock.WallMicros() / 1000;
+  return now_ms - std::min(now_ms, status.oldest_unarchived_ms);
+}
+
+std::string ArchiveTimeText(std::uint64_t time_ms) {
+  // The times come from the store, and the formatting throws an exception for an absurd one.
+  constexpr std::uint64_t kSecondsMax = 253'402'300'799;  // the end of the year 9999
+  const auto seconds = static_cast<std::time_t>(std::min(time_ms / 1000, kSecondsMax));
+  return fmt::format("{:%FT%T}Z", fmt::gmtime(seconds));
+}
+
+std::string ArchiveTimelineText(const ArchiveStatus& status) {
+  return status.timeline == 0 ? "none" : fmt::format("{:016x}", status.timeline);
+}
+
+}  // namespace
+
+void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& all) {
+  if (service.archive == nullptr) return;
+  const ArchiveStatus status = service.archive->status();
+  const auto add = [&](const char* name, const char* metric, auto value, const char* help) {
+    all.push_back({"Persistence", name, metric, static_cast<double>(value), help});
+  };
+  // clang-format off
+  add("archive_failing", "archive_failing", !status.problem.empty(),
+      "1 while the archive has a problem that /status describes, and 0 otherwise.");
+  add("archive_lag_seconds", "archive_lag_seconds",
+      static_cast<double>(ArchiveLagMs(service, status)) / 1000,
+      "Age of the oldest write that is not known to be archived, in seconds, or 0 if there is "
+      "none.");
+  add("archive_position", "archive_position", status.position,
+      "Position of the last archived batch. It is a sequence number, or a Raft index in a "
+      "cluster.");
+  add("archive_restorable_from_time", "archive_restorable_from_timestamp_seconds",
+      status.restorable_from_ms / 1000,
+      "Start of the latest range of time that can be restored, in seconds since 1970, or 0.");
+  add("archive_restorable_to_time", "archive_restorable_to_timestamp_seconds",
+      status.restorable_to_ms / 1000,
+      "End of the latest range of time that can be restored, in seconds since 1970, or 0.");
+  add("archive_last_base_time", "archive_last_base_timestamp_seconds", status.last_base_ms / 1000,
+      "Time of the newest base in the archive, in seconds since 1970, or 0.");
+  add("archive_base_interval_seconds", "archive_base_interval_seconds",
+      service.settings.archive_base_interval / kSecond,
+      "Time between two bases (the option archive-base-interval), in seconds.");
+  add("archive_base_in_progress", "archive_base_in_progress", status.uploads_base,
+      "1 while this server uploads a base, and 0 otherwise.");
+  add("archive_segments", "archive_segments_total", status.segments,
+      "Number of segments of writes that this server added to the archive.");
+  add("archive_bases", "archive_bases_total", status.bases,
+      "Number of bases that this server added to the archive.");
+  add("archive_gaps", "archive_gaps_total", status.gaps,
+      "Number of gaps that this server recorded. A gap is a time that cannot be restored.");
+  add("archive_uploaded_bytes", "archive_uploaded_bytes_total", status.uploaded_bytes,
+      "Bytes that this server uploaded to the archive.");
+  add("archive_requests", "archive_requests_total", status.requests,
+      "Number of requests that this server sent to the archive's store, including retries.");
+  add("archive_failures", "archive_failures_total", status.failures,
+      "Number of times that a step of the archive failed and had to be repeated.");
+  // clang-format on
+}
+
+void AddArchiveMessage(const Service& service, std::vector<std::string>& messages) {
+  if (service.archive == nullptr) return;
+  const std::string problem = service.archive->status().problem;
+  if (!problem.empty()) messages.push_back("archive: " + problem);
+}
+
+std::string ArchiveInfoLines(const Service& service) {
+  if (service.archive == nullptr) return "";
+  const ArchiveStatus status = service.archive->status();
+  return fmt::format("archive_url:{}\r\narchive_timeline:{}\r\n",
+                     EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status));
+}
+
+std::string WithArchiveText(const Service& service, std::string text) {
+  if (service.archive == nullptr) return text;
+  const ArchiveStatus status = service.archive->status();
+  const std::string range =
+      status.restorable_from_ms == 0
+          ? "no restorable time is known"
+          : fmt::format("restorable from {} to {}", ArchiveTimeText(status.restorable_from_ms),
+                        ArchiveTimeText(status.restorable_to_ms));
+  if (!text.ends_with('\n')) text += '\n';
+  text += fmt::format("archive: {}, timeline {}, {}, lag {:.1f} s{}\n",
+                      EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status),
+                      range, static_cast<double>(ArchiveLagMs(service, status)) / 1000,
+                      status.uploads_base ? ", uploading a base" : "");
+  if (!status.problem.empty())
+    text += "archive problem: " + EscapeBytes(status.problem, kArchiveTextBytesMax) + "\n";
+  return text;
+}
+
+std::string WithArchiveJson(const Service& service, std::string json) {
+  if (service.archive == nullptr) return json;
+  const ArchiveStatus status = service.archive->status();
+  JsonObject object;
+  object.Add("url", status.url)
+      .Raw("timeline", status.timeline == 0 ? "null" : JsonQuote(ArchiveTimelineText(status)))
+      .Raw("problem", status.problem.empty() ? "null" : JsonText(status.problem))
+      .Add("position", status.position)
+      .Add("lag_ms", ArchiveLagMs(service, status))
+      .Add("restorable_from_ms", status.restorable_from_ms)
+      .Add("restorable_to_ms", status.restorable_to_ms)
+      .Add("last_base_ms", status.last_base_ms)
+      .Add("base_in_progress", status.uploads_base);
+  json.insert(json.size() - 1, R"(,"archive":)" + object.Text());
+  return json;
+}
+
+}  // namespace beachdb::service

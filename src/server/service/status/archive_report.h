@@ -1,0 +1,25 @@
+// Formats the state of the archive for the metrics, INFO, /status, BEACH.STATS and BEACH.CLUSTER
+// STATUS. Without the option `archive`, each function adds nothing.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "service/service.h"
+#include "service/status/metric_export.h"
+
+namespace beachdb::service {
+
+// Appends the current value of each of the archive's metrics to `all`.
+void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& all);
+// Appends the archive's problem to `messages`, if it has one.
+void AddArchiveMessage(const Service& service, std::vector<std::string>& messages);
+
+// Returns the fields of INFO's Persistence section that are not numbers, and so are not metrics.
+std::string ArchiveInfoLines(const Service& service);
+// Returns the report `text` with a line about the archive, and one about its problem.
+std::string WithArchiveText(const Service& service, std::string text);
+// Returns the JSON object `json`, which must have a field, with the additional field "archive".
+std::string WithArchiveJson(const Service& service, std::string json);
+
+}  // namespace beachdb::service
