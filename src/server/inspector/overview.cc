@@ -172,20 +172,20 @@ std::string MemoryJson(const service::Service& running, const Stats& stats) {
       .Text();
 }
 
-std::string ArchiveJson(const Call& call) {
-  const service::Service* const running = call.subject().service;
+std::string ArchiveJson(const service::Service* running) {
   if (running == nullptr || running->archive == nullptr) return "null";
   const ArchiveStatus status = running->archive->status();
   return JsonObject()
-      .Raw("url", call.user().admin ? JsonText(status.url) : "null")
+      .Add("url", status.url)
       .Raw("problem", status.problem.empty() ? "null" : JsonText(status.problem))
-      .Add("timeline", fmt::format("{:016x}", status.timeline))
+      .Raw("timeline",
+           status.timeline == 0 ? "null" : JsonQuote(fmt::format("{:016x}", status.timeline)))
       .Add("position", status.position)
       .Raw("restorable_from_ms", TimeOrNull(status.restorable_from_ms))
       .Raw("restorable_to_ms", TimeOrNull(status.restorable_to_ms))
       .Raw("oldest_unarchived_ms", TimeOrNull(status.oldest_unarchived_ms))
       .Raw("last_base_ms", TimeOrNull(status.last_base_ms))
-      .Add("uploads_base", status.uploads_base)
+      .Add("base_in_progress", status.uploads_base)
       .Add("segments", status.segments)
       .Add("bases", status.bases)
       .Add("gaps", status.gaps)
@@ -253,7 +253,7 @@ Reply OverviewView(const Call& call) {
       .Add("blocked", running != nullptr ? std::uint64_t{running->waiters.blocked_clients} : 0)
       .Raw("latency", running != nullptr ? LatencyJson(running->metrics) : "null")
       .Raw("memory", running != nullptr ? MemoryJson(*running, stats) : "null")
-      .Raw("archive", ArchiveJson(call));
+      .Raw("archive", ArchiveJson(running));
   return JsonReply(json.Text());
 }
 

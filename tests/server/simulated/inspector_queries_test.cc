@@ -519,8 +519,8 @@ struct FixedArchive final : ArchiveView {
   ArchiveStatus fixed;
 };
 
-SIM_TEST(InspectorQueriesTest, TheOverviewHasTheRangeOfTheArchiveAndOnlyAnAdminSeesItsUrl) {
-  Visitor visitor(*this);
+SIM_TEST(InspectorQueriesTest, TheOverviewHasTheRangeAndTheProblemOfTheArchive) {
+  const Visitor visitor(*this);
   EXPECT_TRUE(visitor.Get("overview").at("archive").is_null());
   FixedArchive archive;
   archive.fixed.url = "s3://bucket/shop";
@@ -535,9 +535,9 @@ SIM_TEST(InspectorQueriesTest, TheOverviewHasTheRangeOfTheArchiveAndOnlyAnAdminS
         .at(0);
   };
   EXPECT_EQ(shown(), R"("s3://bucket/shop" "00000000000000ab" 1000 9000 null null)");
-  visitor.user.admin = false;
+  archive.fixed.timeline = 0;
   archive.fixed.problem = "the store does not answer";
-  EXPECT_EQ(shown(), R"(null "00000000000000ab" 1000 9000 null "the store does not answer")");
+  EXPECT_EQ(shown(), R"("s3://bucket/shop" null 1000 9000 null "the store does not answer")");
   service().archive = nullptr;
 }
 

@@ -33,17 +33,16 @@ export interface Counters {
 }
 
 export interface Archive {
-  url: string | null;
+  url: string;
   problem: string | null;
-  timeline: string;
+  timeline: string | null;
   restorable_from_ms: number | null;
   restorable_to_ms: number | null;
   oldest_unarchived_ms: number | null;
   last_base_ms: number | null;
-  uploads_base: boolean;
+  base_in_progress: boolean;
   gaps: number;
   uploaded_bytes: number;
-  requests: number;
   failures: number;
 }
 

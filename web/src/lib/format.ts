@@ -75,7 +75,9 @@ export function moment(ms: number): string {
 
 /** Formats a time to the second, as `beach backup restore --at` accepts it. */
 export function utc(ms: number): string {
-  return new Date(ms).toISOString().replace(/\.\d+Z$/, "Z");
+  const date = new Date(ms);
+  if (Number.isNaN(date.getTime())) return "unknown";
+  return date.toISOString().replace(/\.\d+Z$/, "Z");
 }
 
 /** Turns an identifier such as `range_deleted` into a label such as "Range deleted". */

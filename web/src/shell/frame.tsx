@@ -24,7 +24,7 @@ const OVERVIEW_MS = 2000;
 // The other views need the overview only for the health indicator and to keep the charts filled.
 const BACKGROUND_MS = 5000;
 
-/** Adds the present to the timeline. The server's samples fill the time that the page has missed. */
+/** Extends the timeline. The server's samples fill the time that the page has missed. */
 async function loadTimeline(previous: Timeline | undefined): Promise<Timeline> {
   const latest = await get("overview");
   const hasSamples = latest.counters !== null;

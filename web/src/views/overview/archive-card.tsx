@@ -16,11 +16,11 @@ function factsOf(archive: Archive, nowMs: number): Fact[] {
       "Oldest unarchived write",
       oldest === null ? "None" : `${elapsed(Math.max(nowMs - oldest, 1))} ago`,
     ],
-    ["Latest base backup", archive.uploads_base ? `${base}; uploading one now` : base],
-    ["Timeline", <span class="mono">{archive.timeline}</span>],
+    ["Latest base backup", archive.base_in_progress ? `${base}; uploading one now` : base],
+    ["Timeline", <span class="mono">{archive.timeline ?? "–"}</span>],
     ["Gaps since the start", integer(archive.gaps)],
     ["Uploaded since the start", bytes(archive.uploaded_bytes)],
-    ["Failed requests", `${integer(archive.failures)} of ${integer(archive.requests)}`],
+    ["Failures since the start", integer(archive.failures)],
   ];
 }
 
@@ -36,7 +36,7 @@ export function ArchiveCard({ overview: { archive, now_ms } }: { overview: Overv
     );
   }
   return (
-    <Card title="Archive" subtitle={archive.url !== null && <EscapedText text={archive.url} />}>
+    <Card title="Archive" subtitle={<EscapedText text={archive.url} />}>
       {archive.problem !== null && (
         <Notice tone="warning" title="The archive makes no progress">
           <Message text={sentence(archive.problem)} />
