@@ -279,3 +279,45 @@ groups:
             A member is missing, behind or low on disk space, or its data, clock, configuration or version differs from
             that of the other members.
           remedy: Run `beach cluster status`, which names each problem and its remedy.
+
+  - name: beachdb-archive
+    rules:
+      - alert: BeachDBArchiveLags
+        expr: beachd_archive_lag_seconds > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} lacks the writes of the last {{ $value | humanizeDuration }}.
+          cause: The store is unreachable, refuses the uploads, or is slower than the writes.
+          remedy: Read `messages` in /status, and repair the store before the writes exceed archive-buffer.
+
+      - alert: BeachDBArchiveFails
+        expr: beachd_archive_failing == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} has a problem.
+          cause: The store fails or belongs to another database, or the server cannot make a base.
+          remedy: Read `messages` in /status, which names the problem and its remedy.
+
+      - alert: BeachDBArchiveGap
+        expr: increase(beachd_archive_gaps_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} has a new gap, whose time cannot be restored.
+          cause: The store was away for longer than archive-buffer lasts, the disk was nearly full, or a clock was wrong.
+          remedy: >-
+            Check with `beach backup list` that a new base follows the gap. Raise archive-buffer, or free disk space.
+
+      - alert: BeachDBArchiveBaseOverdue
+        # An idle server makes no base, so the rule compares the base with the last archived write.
+        expr: >-
+          beachd_archive_last_base_timestamp_seconds == 0
+          or beachd_archive_restorable_to_timestamp_seconds - beachd_archive_last_base_timestamp_seconds
+          > 2 * beachd_archive_base_interval_seconds
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} has no recent base.
+          cause: The uploads of the bases fail or are too slow. Restores take longer, and nothing is pruned.
+          remedy: Read `messages` in /status. Free disk space, or run `beach verify` if a table is damaged.

@@ -438,3 +438,67 @@ tests:
         exp_samples:
           - {labels: '{alertname="BeachDBClusterUnhealthy", severity="warning", job="beachd"}', value: 1}
       - {eval_time: 11m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBArchiveLags
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_archive_lag_seconds{instance="a"}', values: 1 61 121 0}
+      - {series: 'beachd_archive_lag_seconds{instance="b"}', values: 60x3}
+    promql_expr_test:
+      - {eval_time: 1m, expr: *firing, exp_samples: []}
+      - eval_time: 2m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBArchiveLags", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 3m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBArchiveFails
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_archive_failing{instance="a"}', values: 1x10 0}
+      - {series: 'beachd_archive_failing{instance="b"}', values: 1x4 0 1x5}
+    promql_expr_test:
+      - {eval_time: 9m, expr: *firing, exp_samples: []}
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBArchiveFails", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 11m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBArchiveGap
+    # The counter of "b" is reset by a restart.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x70}
+      - {series: 'beachd_archive_gaps_total{instance="a"}', values: 0x2 1x67}
+      - {series: 'beachd_archive_gaps_total{instance="b"}', values: 2x2 0x67}
+    promql_expr_test:
+      - {eval_time: 2m, expr: *firing, exp_samples: []}
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBArchiveGap", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 65m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBArchiveBaseOverdue
+    # The server "b" is idle, and "c" has never made a base.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x121}
+      - {series: 'beachd_archive_last_base_timestamp_seconds{instance="a"}', values: 1000x120 9000}
+      - {series: 'beachd_archive_restorable_to_timestamp_seconds{instance="a"}', values: 9000x121}
+      - {series: 'beachd_archive_base_interval_seconds{instance="a"}', values: 3600x121}
+      - {series: 'beachd_archive_last_base_timestamp_seconds{instance="b"}', values: 1x121}
+      - {series: 'beachd_archive_restorable_to_timestamp_seconds{instance="b"}', values: 2x121}
+      - {series: 'beachd_archive_base_interval_seconds{instance="b"}', values: 60x121}
+      - {series: 'beachd_archive_last_base_timestamp_seconds{instance="c"}', values: 0x120 9000}
+    promql_expr_test:
+      - {eval_time: 119m, expr: *firing, exp_samples: []}
+      - eval_time: 120m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBArchiveBaseOverdue", severity="warning", instance="a"}', value: 1}
+          - {labels: '{alertname="BeachDBArchiveBaseOverdue", severity="warning", instance="c"}', value: 1}
+      - {eval_time: 121m, expr: *firing, exp_samples: []}

@@ -15,7 +15,7 @@ scrape() {
   printf '%s\n' 'SET key text' 'INCR key' BEACH.FLUSH 'GET key' | redis-cli -p "$1" > /dev/null
   curl --silent --show-error --fail "http://127.0.0.1:$2/metrics"
 }
-start_beachd log --dir standalone
+start_beachd log --dir standalone --archive standalone-archive
 scrape "$port" "$http_port" > standalone.txt
 stop_beachd KILL || true
 
@@ -23,7 +23,7 @@ stop_beachd KILL || true
 # the long election timeout keeps it the leader on a busy machine.
 first_port=$(free_first_port 4)
 use_cluster cluster "$first_port"
-start_node 1 init --election-timeout 10s --http-port "$(node_port 4)"
+start_node 1 init --election-timeout 10s --http-port "$(node_port 4)" --archive "$work/cluster-archive"
 for node in 2 3; do start_node "$node" join --election-timeout 10s; done
 await_voters 1 2 3
 scrape "$(node_port 1)" "$(node_port 4)" > cluster.txt

@@ -280,7 +280,17 @@ std::vector<MetricFamily> ParseMetricFamilies(const std::string& text) {
   return families;
 }
 
+// Makes a server export the metrics of the archive.
+void AddEmptyArchive(service::Service& service) {
+  struct EmptyArchive final : ArchiveView {
+    ArchiveStatus status() const override { return {}; }
+  };
+  static const EmptyArchive kArchive;
+  service.archive = &kArchive;
+}
+
 FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
+  AddEmptyArchive(service());
   // One command succeeds, one fails and one table is written, so that every label has a sample.
   Ask("SET a x\nINCR a");
   ASSERT_TRUE(db().Flush().ok());
@@ -304,6 +314,7 @@ FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
 }
 
 FAKE_CLUSTER_TEST(ReferenceTest, TheSuggestedAlertsUseOnlyMetricsThatExist) {
+  AddEmptyArchive(service());
   std::set<std::string> names;
   for (const MetricFamily& family : ParseMetricFamilies(service::MetricsText(service()))) {
     names.insert(family.name);
