@@ -104,7 +104,7 @@ std::unique_ptr<Handshake> Admission::OnReady(std::uint64_t tag, Instant now) {
     // This node may have joined a cluster or gained a link while it waited for the arbiter.
     const Status status = CheckPeer(handshake, now);
     if (status.ok()) {
-      targets_.OnReached(pending.target, handshake.peer().node);
+      targets_.OnReached(pending.target, handshake.peer());
       return std::move(pending_.extract(found).mapped().handshake);
     }
     handshake.Refuse(status.error().message());
@@ -173,7 +173,7 @@ void Admission::ReportFailure(Pending& pending) {
   pending.is_reported = true;
   const std::uint64_t target = std::exchange(pending.target, 0);
   if (handshake.failure() == Handshake::Failure::kRedundant) {
-    targets_.OnReached(target, handshake.peer().node);
+    targets_.OnReached(target, handshake.peer());
   } else if (handshake.is_dialler()) {
     targets_.OnFailed(target, handshake.reason());
   } else if (handshake.failure() == Handshake::Failure::kRefused) {

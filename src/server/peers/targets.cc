@@ -68,6 +68,23 @@ bool Targets::HasTried(const std::string& address) const {
   });
 }
 
+std::string Targets::WhyUnanswered(const std::string& address) const {
+  constexpr const char* kPending = "it has not answered yet";
+  // The name of one node may also have addresses on which that node does not listen.
+  for (const auto& [node, link] : links_) {
+    if (link->is_open() && link->peer().address == address) return {};
+  }
+  bool is_target = false;
+  for (const State& state : states_) {
+    if (state.target.address != address) continue;
+    is_target = true;
+    if (state.is_name ? state.was_tried && state.error.empty() : IsAnswered(state)) continue;
+    const std::string reason = state.error.empty() ? kPending : state.error;
+    return state.ip.empty() ? reason : fmt::format("{} ({})", reason, state.ip);
+  }
+  return is_target ? "" : kPending;
+}
+
 Status Targets::StartAttempt(Connector& connector, const State& state) {
   ASSIGN_OR_RETURN(const net::Address address, net::Address::Parse(state.target.address, 0));
   return state.is_name ? connector.LookUp(state.number, address)
@@ -118,12 +135,14 @@ void Targets::OnLookedUp(std::uint64_t number, const std::vector<std::string>& i
   }
 }
 
-void Targets::OnReached(std::uint64_t number, NodeId node) {
+void Targets::OnReached(std::uint64_t number, const PeerIdentity& peer) {
+  const NodeId node = peer.node;
   State* const state = Find(number);
   if (state == nullptr) return;
   state->is_dialling = false;
   state->was_tried = true;
   state->found = node;
+  state->found_process = peer.process;
   state->error.clear();
   if (state->target.node == 0 || state->target.node == node) return;
   state->due_at += kWrongNodeDelayNanos;
@@ -134,8 +153,10 @@ void Targets::OnReached(std::uint64_t number, NodeId node) {
 
 void Targets::OnLinkUp(const PeerIdentity& peer) {
   for (State& state : states_) {
-    if (!state.is_name && state.ip.empty() && state.target.address == peer.address)
+    if (!state.is_name && state.ip.empty() && state.target.address == peer.address) {
       state.found = peer.node;
+      state.found_process = peer.process;
+    }
     if (IsSatisfied(state)) state.error.clear();
   }
 }
@@ -156,8 +177,14 @@ Targets::State* Targets::Find(std::uint64_t number) {
   return nullptr;
 }
 
+bool Targets::IsAnswered(const State& state) const {
+  const Link* const link = FindOpen(links_, state.found);
+  return state.found == self_ || (link != nullptr && link->peer().process == state.found_process);
+}
+
 bool Targets::IsSatisfied(const State& state) const {
-  const NodeId node = state.target.node != 0 ? state.target.node : state.found;
+  const NodeId node = state.target.node;
+  if (node == 0) return IsAnswered(state);
   return node == self_ || FindOpen(links_, node) != nullptr;
 }
 

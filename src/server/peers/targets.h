@@ -31,6 +31,7 @@ class Targets {
   void Set(std::vector<Transport::Target> targets);
   std::string ErrorOf(const std::string& address) const;
   bool HasTried(const std::string& address) const;
+  std::string WhyUnanswered(const std::string& address) const;
 
   // Starts the attempts that are due. Returns when the next one is due, or UINT64_MAX.
   std::uint64_t Dial(Connector& connector, std::uint64_t now);
@@ -39,7 +40,7 @@ class Targets {
   // Ends an attempt that has looked up a name.
   void OnLookedUp(std::uint64_t number, const std::vector<std::string>& ips);
   // Ends an attempt that has found an acceptable node, which may be this process.
-  void OnReached(std::uint64_t number, NodeId node);
+  void OnReached(std::uint64_t number, const PeerIdentity& peer);
 
   void OnLinkUp(const PeerIdentity& peer);
   void OnLinkDown(NodeId node, std::uint64_t link_age);
@@ -54,6 +55,8 @@ class Targets {
     std::string ip = {};   // one address of the target's name, if a lookup has created this state
     bool was_tried = false;
     NodeId found = 0;  // the node that was last found at the address
+    // The process of `found`. The node's next process may run at another address.
+    std::uint64_t found_process = 0;
     bool is_dialling = false;
     std::uint64_t due_at = 0;
     std::uint64_t retry_nanos = kRetryNanosMin;
@@ -66,6 +69,8 @@ class Targets {
   }
   static Status StartAttempt(Connector& connector, const State& state);
   std::string ErrorOfName(const State& name) const;
+  // Returns whether the process that was last found at the address is this one or is linked.
+  bool IsAnswered(const State& state) const;
   bool IsSatisfied(const State& state) const;
   void SetError(State& state, const std::string& reason);
 

@@ -194,6 +194,10 @@ bool Transport::HasTried(const std::string& address) const {
   return impl_->targets().HasTried(address);
 }
 
+std::string Transport::WhyUnanswered(const std::string& address) const {
+  return impl_->targets().WhyUnanswered(address);
+}
+
 std::size_t Transport::Queued(NodeId peer) const {
   const peers::Link* const link = impl_->LinkTo(peer);
   return link != nullptr ? link->queued() : 0;

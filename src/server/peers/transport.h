@@ -82,6 +82,9 @@ class Transport {
   // Returns whether each IP address of the target at `address` has answered or failed at least
   // once.
   bool HasTried(const std::string& address) const;
+  // Returns an empty string if every IP address of the target at `address` leads to this node or to
+  // a linked one, or if a linked node advertises `address`. Otherwise it returns the reason.
+  std::string WhyUnanswered(const std::string& address) const;
   // Returns the size of the messages to `peer` that the socket has not taken yet.
   std::size_t Queued(NodeId peer) const;
 
