@@ -1,5 +1,6 @@
 #include "raft_store/member_directory.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/try.h"
@@ -66,15 +67,27 @@ Status WriteNodeIdentity(FileSystem& fs, const std::string& directory,
 
 Result<NodeIdentity> InitCluster(const std::string& directory, const Options& options,
                                  const Addresses& addresses, std::uint32_t version) {
+  return FoundCluster(directory, options, {{Member{0, true, addresses}}, version});
+}
+
+Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& options,
+                                  Membership members) {
   Environment& environment = *options.environment;
+  const std::uint32_t version = members.version;
+  const bool has_peers = members.members.size() > 1;
   ASSIGN_OR_RETURN(Db db, OpenStandalone(directory, options));
   ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
-  const NodeIdentity identity{
-      .node = RandomId(environment), .cluster = RandomId(environment), .version = version};
-  // Standalone data has followed the system clock, and an expired key must not reappear.
+  NodeId& self = members.members.front().id;
+  if (self == 0) self = RandomId(environment);
+  const NodeIdentity identity{.node = self,
+                              .cluster = RandomId(environment),
+                              .awaits_peers = has_peers,
+                              .version = version};
+  // Standalone data has followed the system clock, and an expired key must not reappear. A sole
+  // voter adds the age of a member's backup when it starts, which empty voters cannot confirm.
+  const std::uint64_t wall_ms = environment.clock().WallMicros() / 1000;
   const std::uint64_t time_ms =
-      old.cluster != 0 ? old.time_ms : environment.clock().WallMicros() / 1000;
-  const Membership members{{Member{identity.node, true, addresses}}, version};
+      old.cluster != 0 && !has_peers ? old.time_ms : std::max(old.time_ms, wall_ms);
   ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
   // A leader of the first version would not delete the key.
   const bool has_no_ttl = !has_keys && old.cluster == 0 && version > kFirstVersion;
@@ -86,7 +99,8 @@ Result<NodeIdentity> InitCluster(const std::string& directory, const Options& op
   return identity;
 }
 
-Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options) {
+Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options,
+                                   NodeId node) {
   Environment& environment = *options.environment;
   FileSystem& fs = environment.file_system();
   ASSIGN_OR_RETURN(Db db, OpenStandalone(directory, options));
@@ -106,9 +120,20 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
     RETURN_IF_ERROR(unused.Close());
     RETURN_IF_ERROR(ReplaceFileDurably(fs, directory, kEngineName, EncodeEngineFile(folder)));
   }
-  const NodeIdentity identity{.node = RandomId(environment)};
+  const NodeIdentity identity{.node = node != 0 ? node : RandomId(environment)};
   RETURN_IF_ERROR(BecomeMember(fs, directory, db, identity));
   return identity;
+}
+
+Result<bool> HoldsKeys(const std::string& directory, const Options& options) {
+  FileSystem& fs = options.environment->file_system();
+  ASSIGN_OR_RETURN(const std::string path, EnginePath(fs, directory));
+  ASSIGN_OR_RETURN(const bool has_database, fs.Exists(JoinPath(path, kCurrentName)));
+  if (!has_database) return false;
+  Options standalone = options;
+  standalone.log_owner = LogOwner::kDatabase;
+  ASSIGN_OR_RETURN(const Db db, Db::OpenReadOnly(path, standalone));
+  return HasUserKeys(db);
 }
 
 }  // namespace beachdb::cluster

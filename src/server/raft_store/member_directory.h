@@ -24,12 +24,21 @@ struct NodeIdentity {
   // this node's address, or 0. The cluster removes that member once this node has become a voter.
   NodeId replaces = 0;
   bool diverged = false;  // A comparison has shown that the data differs from the majority's.
-  // The node has started an empty cluster, and serves no clients until another node has joined.
+  // The node has started a cluster, and serves no clients until its peers have joined.
   bool awaits_peers = false;
   // The oldest build that may open the directory. It is at least the cluster version of the data.
   std::uint32_t version = kFirstVersion;
   bool damaged = false;  // The node has found corruption, and verifies its database when it starts.
+  // The node has joined with `--cluster auto`, and may still take the place of a silent member.
+  bool newcomer = false;
 };
+
+// Returns whether the node has created a cluster of several voters, and has not yet seen enough
+// nodes join. `members` and `applied` are those of its database.
+inline bool IsFounding(const NodeIdentity& identity, const Membership& members,
+                       LogPosition applied) {
+  return identity.awaits_peers && members.members.size() > 1 && applied.term == 1;
+}
 
 inline std::string RaftDirectory(const std::string& directory) { return directory + "/raft"; }
 
@@ -49,9 +58,19 @@ Result<NodeIdentity> InitCluster(const std::string& directory, const Options& op
                                  const Addresses& addresses,
                                  std::uint32_t version = kProtocolVersion);
 
-// Makes `directory` that of a new node that will join a cluster. Returns kInvalidArgument if the
-// directory holds a database with any key, because joining would discard it.
+// Works like InitCluster for a cluster that has `members` from the start. The first of them is this
+// node, which gets a random ID if its ID is 0. If there are others, IsFounding holds afterwards.
+Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& options,
+                                  Membership members);
+
+// Makes `directory` that of a new node that will join a cluster. Its ID is `node`, or a random one
+// if that is 0. Returns kInvalidArgument if the directory holds a database with any key, because
+// joining would discard it. REQUIRES: the directory is not a member's.
+Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options,
+                                   NodeId node = 0);
+
+// Returns whether `directory` holds a database with any key, and changes nothing.
 // REQUIRES: the directory is not a member's.
-Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options);
+Result<bool> HoldsKeys(const std::string& directory, const Options& options);
 
 }  // namespace beachdb::cluster

@@ -17,6 +17,7 @@
 #include "format/member_files.h"
 #include "io/environment.h"
 #include "raft_store/raft_log.h"
+#include "raft_store/set_aside.h"
 #include "raft_store/vote_file.h"
 
 namespace beachdb::cluster {
@@ -98,21 +99,26 @@ class StoppedMember {
     RETURN_IF_ERROR(db.Flush());
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(MoveDatabaseToTop());
-    RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kLockName)));
-    RETURN_IF_ERROR(FinishStep());
-    RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kNodeName)));
-    RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kMemberLockName)));
-    return FinishStep();
+    return RemoveMemberFiles();
   }
 
-  Result<Rejoined> Rejoin() {
+  Status Withdraw() {
+    if (node_.identity.cluster != 0) return Refusal("this node already belongs to a cluster");
+    RETURN_IF_ERROR(RemoveTree(fs_, RaftDirectory(directory_)));
+    return RemoveMemberFiles();
+  }
+
+  // `confirmed_id` is the ID that RejoinAs has been given, or 0.
+  Result<Rejoined> Rejoin(NodeId confirmed_id) {
     RETURN_IF_ERROR(CheckNoOtherIsUnfinished(Unfinished::kRejoin));
     NodeIdentity& old = node_.identity;
     if (node_.unfinished == Unfinished::kNone) {
       const MemberReport report = Report();
       const bool voter = report.members.IsVoter(old.node);
       // Without the log, the stored members may predate the promotion of a learner.
-      if (report.log.ok() ? voter && report.members.voters() == 1 : IsOnlyMember(report.members)) {
+      const bool is_alone =
+          report.log.ok() ? voter && report.members.voters() == 1 : IsOnlyMember(report.members);
+      if (is_alone && confirmed_id == 0) {
         return Refusal(
             "this node is the only voter, so there is no cluster that it could join: run beach "
             "cluster recover, or restore a backup");
@@ -121,7 +127,7 @@ class StoppedMember {
       if (old.replaces == 0 || voter) old.replaces = old.node;
       RETURN_IF_ERROR(Begin(Unfinished::kRejoin));
     }
-    const std::string aside = PathOf("old-" + IdText(old.node));
+    const std::string aside = PathOf(OldCopyName(old.node));
     ASSIGN_OR_RETURN(std::vector<std::string> names, fs_.List(directory_));
     std::erase_if(names, [this](const std::string& name) {
       return !IsEngineFile(name) && !IsEngineFolderName(name) && name != kEngineName &&
@@ -131,7 +137,8 @@ class StoppedMember {
     RETURN_IF_ERROR(FinishStep());
     for (const std::string& name : names) RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
     RETURN_IF_ERROR(FinishStep());
-    const NodeIdentity identity{RandomId(environment_), old.cluster, old.replaces};
+    const NodeIdentity identity{confirmed_id != 0 ? confirmed_id : RandomId(environment_),
+                                old.cluster, old.replaces};
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
     return Rejoined{identity, aside};
   }
@@ -176,6 +183,14 @@ class StoppedMember {
     return SyncStep("offline_step_sync", [&] { return fs_.SyncDirectory(directory_); });
   }
 
+  Status RemoveMemberFiles() const {
+    RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kLockName)));
+    RETURN_IF_ERROR(FinishStep());
+    RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kNodeName)));
+    RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kMemberLockName)));
+    return FinishStep();
+  }
+
   // Returns nullptr if there is no log.
   Result<std::unique_ptr<RaftLog>> OpenLog() const {
     ASSIGN_OR_RETURN(const bool exists, fs_.Exists(RaftDirectory(directory_)));
@@ -195,7 +210,8 @@ class StoppedMember {
 
   Status ReportLog(MemberReport& report) const {
     ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog());
-    report.log_lost = HasStoredItsTerm(report.applied);
+    report.log_lost = HasStoredItsTerm(report.applied) &&
+                      !IsFounding(node_.identity, report.applied.members, report.applied.position);
     if (log == nullptr) return OkStatus();
     ASSIGN_OR_RETURN(const std::unique_ptr<VoteFile> vote,
                      VoteFile::Open(fs_, RaftDirectory(directory_), {node_.identity.cluster}));
@@ -335,7 +351,17 @@ Status Leave(const std::string& directory, const Options& options) {
 
 Result<Rejoined> Rejoin(const std::string& directory, const Options& options) {
   ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
-  return member.Rejoin();
+  return member.Rejoin(0);
+}
+
+Result<Rejoined> RejoinAs(const std::string& directory, const Options& options, NodeId node) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.Rejoin(node);
+}
+
+Status Withdraw(const std::string& directory, const Options& options) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.Withdraw();
 }
 
 }  // namespace beachdb::cluster

@@ -64,5 +64,12 @@ struct Rejoined {
 // that it joins its cluster again in place of its former self. It refuses if the node is known to
 // be the only voter.
 Result<Rejoined> Rejoin(const std::string& directory, const Options& options);
+// Works like Rejoin, but makes `node` the new ID, and does not judge by the stored members.
+// REQUIRES: the leader has confirmed that the other voters have a quorum.
+Result<Rejoined> RejoinAs(const std::string& directory, const Options& options, NodeId node);
+
+// Turns the directory of a node without a cluster back into one that is not a member's. After a
+// crash the call can be repeated. It refuses if NODE names a cluster.
+Status Withdraw(const std::string& directory, const Options& options);
 
 }  // namespace beachdb::cluster

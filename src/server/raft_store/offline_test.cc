@@ -183,6 +183,32 @@ TEST(MemberDirectoryTest, AJoiningNodeDoesNotKeepThePositionOfAnEmptyDatabase) {
   EXPECT_EQ(m.State().position.index, 0u);
 }
 
+TEST(MemberDirectoryTest, ANodeThatHasStoredItsIdCanStillFoundAClusterAcrossPowerCuts) {
+  Machine machine;
+  EXPECT_FALSE(*HoldsKeys("/d", machine.options()));
+  ASSERT_EQ(PrepareToJoin("/d", machine.options(), 7)->node, 7u);
+  const Membership members{{{7, true, {"d:1", "d:2"}}, {8, true, {"e:1", "e:2"}}},
+                           kProtocolVersion};
+  CutPowerDuring(
+      machine,
+      [&](Machine& m) {
+        if (IdentityOn(m).node != 0 && !Withdraw("/d", m.options()).ok()) return false;
+        return FoundCluster("/d", m.options(), members).ok();
+      },
+      [](Machine& m) {
+        const NodeIdentity identity = IdentityOn(m);
+        if (identity.node != 0) {
+          EXPECT_EQ(m.State().cluster, identity.cluster);
+        }
+        return identity.cluster != 0;
+      },
+      [&](Machine& m) {
+        EXPECT_EQ(m.State().members, members);
+        EXPECT_TRUE(IsFounding(IdentityOn(m), members, m.State().position));
+        EXPECT_TRUE(IsRefused(Withdraw("/d", m.options()), "already belongs to a cluster"));
+      });
+}
+
 TEST(MemberDirectoryTest, TheLibraryReadsAMembersDirectoryButDoesNotWriteToIt) {
   for (const bool in_subfolder : {false, true}) {
     Machine m;
