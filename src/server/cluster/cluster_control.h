@@ -126,6 +126,7 @@ struct ClusterStatus {
   std::vector<std::string> problems;
   ClusterCounters counters;
   std::vector<LeaderChange> recent_leaders;  // the latest 32 changes, oldest first
+  bool in_lobby = false;  // The node has not opened its directory, and `problems` say why.
 };
 
 struct AdminRequest {

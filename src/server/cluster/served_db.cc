@@ -18,6 +18,22 @@ Status ServedDb::Open() {
   return Serve(std::move(path), OkStatus);
 }
 
+Status ServedDb::OpenPlaceholder() {
+  ASSIGN_OR_RETURN(Db opened, Db::OpenInMemory({.memory_budget = 4u << 20,
+                                                .write_buffer = 64u << 10,
+                                                .log = options_.log,
+                                                .environment = options_.environment}));
+  auto db = std::make_shared<Db>(std::move(opened));
+  {
+    MutexLock lock(mu_);
+    db_.swap(db);
+    path_ = directory_;
+  }
+  db.reset();  // The old database closes while the directory is still locked.
+  member_lock_.reset();
+  return OkStatus();
+}
+
 Status ServedDb::Replace(const std::string& folder) {
   return Serve(directory_ + "/" + folder, [&] {
     return ReplaceFileDurably(fs_, directory_, kEngineName, EncodeEngineFile(folder));

@@ -33,6 +33,9 @@ class ServedDb {
 
   // In a member's directory, Open also takes the lock that excludes the offline tools.
   Status Open();
+  // Releases the data directory, and serves an empty database in memory until the next Open.
+  // REQUIRES: no other thread uses the current database.
+  Status OpenPlaceholder() EXCLUDES(mu_);
   // Switches to the database in the subdirectory `folder` of the data directory. The switch is
   // durable, so it survives a crash. The caller must remove the files of the old database.
   Status Replace(const std::string& folder);

@@ -43,7 +43,7 @@ Status AdministerCluster(Call& call) {
   cluster::ClusterControl* const control = call.service.cluster;
   if (control == nullptr) {
     return InvalidArgument(
-        "this server is not a node of a cluster: start it with --cluster init or --cluster join");
+        "this server is not a node of a cluster: start it with --cluster auto, init or join");
   }
   if (subcommand == "status") {
     const bool json = call.Is(2, "json");

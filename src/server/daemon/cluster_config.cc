@@ -33,7 +33,8 @@ constexpr std::size_t kPeerSecretFileBytesMax = 4096;
 constexpr std::string_view kClusterOptions[] = {
     "cluster-peers", "peer-port",          "advertise-host",       "peer-secret-file",
     "peer-ca",       "election-timeout",   "raft-log-size",        "snapshot-rate",
-    "sentinel-port", "redis-cluster-mode", "sentinel-master-name", "sentinel-password-hash"};
+    "sentinel-port", "redis-cluster-mode", "sentinel-master-name", "sentinel-password-hash",
+    "cluster-size",  "auto-rejoin"};
 
 bool IsWildcardHost(std::string_view host) {
   return host == "*" || host.find_first_not_of("0.:") == std::string_view::npos;
@@ -105,7 +106,8 @@ std::vector<std::string> IgnoredOptionWarnings(const Settings& settings) {
     const service::Setting& setting = **service::FindSetting(name);
     if (setting.Get(settings) == setting.Get(defaults)) continue;
     warnings.push_back(fmt::format(
-        "{} is ignored, because this is a standalone server: set cluster to init or join", name));
+        "{} is ignored, because this is a standalone server: set cluster to auto, init or join",
+        name));
   }
   return warnings;
 }
@@ -172,7 +174,12 @@ Status CheckClusterSettings(const Settings& settings) {
   if (settings.cluster == service::kClusterOff) return OkStatus();
   RETURN_IF_ERROR(CheckClusterPorts(settings));
   RETURN_IF_ERROR(AdvertisedHost(settings));
-  RETURN_IF_ERROR(ClusterPeers(settings));
+  ASSIGN_OR_RETURN(const std::vector<std::string> peers, ClusterPeers(settings));
+  if (peers.empty() && settings.cluster == service::kClusterAuto && settings.cluster_size > 1)
+    return InvalidArgument(
+        "--cluster auto needs cluster-peers: list all nodes, or one name for them");
+  if (peers.empty() && settings.auto_rejoin != 0)
+    return InvalidArgument("auto-rejoin needs cluster-peers, to find the other members");
   // The message +switch-master separates the name from the addresses with a space.
   const std::string& name = settings.sentinel_master_name;
   if (name.empty() || name != EscapeBytes(name) || name.find(' ') != std::string::npos) {

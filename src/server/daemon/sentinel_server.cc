@@ -33,7 +33,8 @@ Status SentinelServer::Start(std::vector<std::unique_ptr<net::Listener>> listene
                              std::optional<net::TlsContext> tls) {
   if (listeners.empty()) return OkStatus();
   if (service_.cluster == nullptr)
-    return service::InvalidArgument("sentinel-port needs a cluster: set cluster to init or join");
+    return service::InvalidArgument(
+        "sentinel-port needs a cluster: set cluster to auto, init or join");
   listeners_ = std::move(listeners);
   tls_ = std::move(tls);
   ReplacePassword(service_.settings.sentinel_password_hash);

@@ -6,7 +6,11 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "raft_store/node_file.h"
+#include "replication/auto_rejoin.h"
 #include "replication/first_start.h"
+#include "replication/forming.h"
+#include "replication/lobby.h"
 #include "replication/raft_log_source.h"
 #include "replication/raft_loop.h"
 #include "replication/replicated_sequencer.h"
@@ -22,7 +26,33 @@ ClusterNode::ClusterNode(Clock& clock) : clock_(clock) {
 ClusterNode::~ClusterNode() = default;
 
 Status ClusterNode::Open(service::Service& service, net::Network& network, NodeOptions options) {
-  ASSIGN_OR_RETURN(NodeIdentity identity, EstablishIdentity(service, network, options));
+  options_ = std::move(options);
+  ASSIGN_OR_RETURN(const std::optional<NodeIdentity> stored,
+                   ResumeDirectory(service, options_.engine));
+  if (service.settings.cluster == service::kClusterAuto && (!stored || stored->cluster == 0))
+    return OpenToForm(service, network, stored);
+  ASSIGN_OR_RETURN(const NodeIdentity identity, EstablishIdentity(service, network, options_));
+  CreateContext(service, network, identity.node);
+  Result<AppliedState> applied = OpenMember(identity);
+  if (!applied.ok()) {
+    const bool rejoins = applied.error().code() == Code::kCorruption &&
+                         service.settings.auto_rejoin != 0 && identity.cluster != 0;
+    return rejoins ? OpenToRejoin(identity, applied.error()) : applied.error();
+  }
+  sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, *std::move(applied));
+  return OkStatus();
+}
+
+void ClusterNode::CreateContext(service::Service& service, net::Network& network, NodeId id) {
+  context_.emplace(
+      NodeContext{service, network, options_.ttl_clock != nullptr ? *options_.ttl_clock : clock_,
+                  shared_, id, service.environment.Seed(), options_.addresses, options_.version});
+  node_status_.emplace(*context_);
+}
+
+Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
+  service::Service& service = context_->service;
+  RETURN_IF_ERROR(CheckDamageNote(service));
   RETURN_IF_ERROR(service.db.Open());
   RETURN_IF_ERROR(RemoveOldEngines(service.db.fs(), service.settings.dir, service.db.path()));
   ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*service.db.Current()));
@@ -32,27 +62,78 @@ Status ClusterNode::Open(service::Service& service, net::Network& network, NodeO
         fmt::format("{} belongs to the cluster {}, but its database to the cluster {}",
                     service.settings.dir, IdText(identity.cluster), IdText(applied.cluster)));
   }
-  context_.emplace(NodeContext{
-      service, network, options.ttl_clock != nullptr ? *options.ttl_clock : clock_, shared_,
-      identity.node, service.environment.Seed(), options.addresses, options.version});
   service.logger.Info(fmt::format("this is node {}, with the peer address {}",
-                                  IdText(identity.node), options.addresses.peer));
+                                  IdText(identity.node), options_.addresses.peer));
   RETURN_IF_ERROR(RecheckDamage(service, identity));
-  RETURN_IF_ERROR(DecideToAwaitPeers(*context_, applied, options.peers, identity));
-  loop_ = std::make_unique<RaftLoop>(*context_, identity, std::move(options.security),
-                                     std::move(options.peers));
-  RETURN_IF_ERROR(loop_->Open(std::move(options.listeners), applied));
-  sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, std::move(applied));
+  RETURN_IF_ERROR(DecideToAwaitPeers(*context_, applied, options_.peers, identity));
+  loop_ = std::make_unique<RaftLoop>(*context_, *node_status_, identity, options_.security,
+                                     options_.peers);
+  RETURN_IF_ERROR(loop_->Open(LendListeners(options_), applied));
+  return applied;
+}
+
+Status ClusterNode::OpenLobby(LobbyWait wait) {
+  lobby_wait_ = std::move(wait);
+  RETURN_IF_ERROR(context_->service.db.OpenPlaceholder());
+  sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, AppliedState());
   return OkStatus();
 }
 
+Status ClusterNode::OpenToForm(service::Service& service, net::Network& network,
+                               const std::optional<NodeIdentity>& stored) {
+  Holding holding = Holding::kId;
+  if (!stored) {
+    // A directory that cannot be created should fail the start now, and not after the wait.
+    RETURN_IF_ERROR(service.db.fs().CreateDirectory(service.settings.dir));
+    ASSIGN_OR_RETURN(const bool has_keys, HoldsKeys(service.settings.dir, options_.engine));
+    holding = has_keys ? Holding::kKeys : Holding::kNothing;
+  }
+  CreateContext(service, network, stored ? stored->node : RandomId(service.environment));
+  return OpenLobby(
+      [this, holding] { return FormOrJoin(*context_, *node_status_, options_, holding); });
+}
+
+Status ClusterNode::OpenToRejoin(const NodeIdentity& old, const Error& damage) {
+  service::Service& service = context_->service;
+  loop_.reset();
+  // The health of a process never recovers, so it would blame the new data for the old damage.
+  if (!service.health.damage().ok() || !service.health.halted().ok())
+    return LeaveDamageNote(service, damage);
+  service.logger.Log(LogLevel::kError,
+                     "this node is damaged, and asks to rejoin: " + damage.message());
+  CreateContext(service, context_->network, RandomId(service.environment));
+  return OpenLobby([this, old, damage] {
+    return RejoinWhenGranted(*context_, *node_status_, options_, old, damage);
+  });
+}
+
+Status ClusterNode::PassLobby() {
+  ASSIGN_OR_RETURN(const NodeIdentity identity, lobby_wait_());
+  ASSIGN_OR_RETURN(AppliedState applied, OpenMember(identity));
+  InstalledSnapshot opened{context_->service.db.Current(), std::move(applied)};
+  shared_.sequencer_inbox.Post([&](SequencerInput& input) { input.installed = std::move(opened); });
+  return OkStatus();
+}
+
+void ClusterNode::Run() {
+  const Status passed = lobby_wait_ ? PassLobby() : OkStatus();
+  if (passed.ok()) return loop_->Run();
+  if (!shared_.stopping) context_->Fail(passed.error());
+}
+
 Status ClusterNode::Start(NodeCallbacks callbacks) {
+  service::Service& service = context_->service;
+  if (service.settings.auto_rejoin != 0 && callbacks.on_fatal) {
+    callbacks.on_fatal = [&service, end = callbacks.on_fatal](const Error& cause) {
+      end(cause.code() == Code::kCorruption ? LeaveDamageNote(service, cause) : cause);
+    };
+  }
   context_->callbacks = std::move(callbacks);
   shared_.sequencer_inbox.SetWake(context_->callbacks.wake_sequencer);
   RETURN_IF_ERROR(sequencer_->Start());
   archive_source_ = std::make_unique<RaftLogSource>(*context_);
   const auto run_loop = [this] {
-    loop_->Run();
+    Run();
     archive_source_->Cancel();
   };
   ASSIGN_OR_RETURN(thread_, context_->network.Start("beachd-raft", run_loop));
@@ -99,6 +180,7 @@ void ClusterNode::StopThreads() {
 void ClusterNode::Close() {
   sequencer_.reset();
   loop_.reset();
+  options_.listeners.clear();
   shared_.sequencer_inbox
       .Take();  // This releases the database of a snapshot that was just installed.
 }

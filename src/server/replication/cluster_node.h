@@ -16,6 +16,7 @@
 #include "cluster/log_view.h"
 #include "peers/peer_identity.h"
 #include "raft_store/member_directory.h"
+#include "replication/node_status.h"
 #include "replication/shared_state.h"
 #include "service/limits/fair_queue.h"
 
@@ -46,7 +47,8 @@ class ClusterNode final : public LogView, public ClusterControl {
   ~ClusterNode() override;
 
   // Opens the database and the Raft log. A directory that is not a member's first starts a cluster
-  // or prepares to join one, as the option `cluster` says.
+  // or prepares to join one, as the option `cluster` says. If the node must hear from its peers
+  // first, it opens only an empty database in memory, and does the rest after Start (see lobby.h).
   Status Open(service::Service& service, net::Network& network, NodeOptions options);
   Status Start(NodeCallbacks callbacks);
 
@@ -81,9 +83,25 @@ class ClusterNode final : public LogView, public ClusterControl {
   void ShareCursor(std::uint64_t cursor, const std::string& key) override;
 
  private:
+  using LobbyWait = std::function<Result<NodeIdentity>()>;
+
+  void CreateContext(service::Service& service, net::Network& network, NodeId id);
+  // Opens the database and creates the Raft loop. Returns the state of the database.
+  Result<AppliedState> OpenMember(NodeIdentity identity);
+  // Prepares the node to call `wait` before it opens its directory.
+  Status OpenLobby(LobbyWait wait);
+  Status OpenToForm(service::Service& service, net::Network& network,
+                    const std::optional<NodeIdentity>& stored);
+  Status OpenToRejoin(const NodeIdentity& old, const Error& damage);
+  Status PassLobby();
+  void Run();
+
   Clock& clock_;
   SharedState shared_;
+  NodeOptions options_;
   std::optional<NodeContext> context_;
+  std::optional<NodeStatus> node_status_;
+  LobbyWait lobby_wait_;  // is empty if Open has opened the directory
   std::unique_ptr<RaftLogSource> archive_source_;
   std::unique_ptr<RaftLoop> loop_;
   std::unique_ptr<ReplicatedSequencer> sequencer_;

@@ -8,6 +8,8 @@
 
 #include "base/try.h"
 #include "peers/transport.h"
+#include "raft_store/offline.h"
+#include "replication/auto_rejoin.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -67,6 +69,7 @@ Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& ap
 
 Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
                           const std::vector<std::string>& peers, NodeIdentity& identity) {
+  if (IsFounding(identity, applied.members, applied.position)) return OkStatus();
   const auto is_other = [&](const std::string& peer) { return peer != context.addresses.peer; };
   bool awaits = std::any_of(peers.begin(), peers.end(), is_other);
   if (awaits && !identity.awaits_peers) {
@@ -86,6 +89,20 @@ Status RecheckDamage(service::Service& service, NodeIdentity& identity) {
   }
   identity.damaged = false;
   return WriteNodeIdentity(service.db.fs(), service.settings.dir, identity);
+}
+
+Result<std::optional<NodeIdentity>> ResumeDirectory(service::Service& service,
+                                                    const Options& engine) {
+  FileSystem& fs = service.db.fs();
+  const std::string& directory = service.settings.dir;
+  RETURN_IF_ERROR(ResumeRejoin(service, engine));
+  ASSIGN_OR_RETURN(std::optional<NodeIdentity> identity, ReadNodeIdentity(fs, directory));
+  if (!identity || identity->cluster != 0) return identity;
+  // A node stores its cluster before it creates a log, so this log is that of a former cluster.
+  ASSIGN_OR_RETURN(const bool has_log, fs.Exists(RaftDirectory(directory)));
+  if (!has_log) return identity;
+  RETURN_IF_ERROR(Withdraw(directory, engine));
+  return std::optional<NodeIdentity>();
 }
 
 Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,

@@ -1,6 +1,7 @@
 // Decides what a data directory becomes when a node first starts in it.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -9,8 +10,13 @@
 
 namespace beachdb::cluster {
 
+// Completes what an earlier process has begun in the directory: a rejoin, or the withdrawal from a
+// cluster that has no data. Returns the identity that the directory has afterwards, if any.
+Result<std::optional<NodeIdentity>> ResumeDirectory(service::Service& service,
+                                                    const Options& engine);
+
 // Returns the identity of the member that owns the data directory. A directory that is not a
-// member's starts a new cluster or prepares to join one.
+// member's starts a new cluster or prepares to join one. forming.h does that for `--cluster auto`.
 //
 // A wiped first node still has `init` in its configuration, and must not come back as a second,
 // empty cluster. It therefore joins if any node of cluster-peers already belongs to a cluster.

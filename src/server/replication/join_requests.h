@@ -4,9 +4,12 @@
 // Only the Raft loop uses this class.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <utility>
+#include <vector>
 
+#include "peers/transport.h"
 #include "replication/membership_changes.h"
 #include "replication/peer_table.h"
 #include "replication/raft_group.h"
@@ -16,9 +19,16 @@ namespace beachdb::cluster {
 
 class JoinRequests {
  public:
-  JoinRequests(const NodeContext& context, StoredIdentity& identity, const RaftGroup& group,
-               PeerTable& peers, MembershipChanges& changes)
-      : context_(context), identity_(identity), group_(group), peers_(peers), changes_(changes) {}
+  JoinRequests(const NodeContext& context, StoredIdentity& identity, const Transport& transport,
+               const RaftGroup& group, PeerTable& peers, MembershipChanges& changes,
+               const std::vector<std::string>& seeds)
+      : context_(context),
+        identity_(identity),
+        transport_(transport),
+        group_(group),
+        peers_(peers),
+        changes_(changes),
+        seeds_(seeds) {}
 
   // Repeats the request while it is needed. The loop calls this ten times per second.
   void Advance();
@@ -29,12 +39,20 @@ class JoinRequests {
 
  private:
   void AdoptPredecessor();
+  // Returns the silent member whose place this node has taken, or nullptr.
+  const Member* FindPredecessor() const;
+  // Returns whether a silent member at this node's address has lost its directory, as opposed to
+  // having moved.
+  bool TrustsOwnAddress() const;
 
   const NodeContext& context_;
   StoredIdentity& identity_;
+  const Transport& transport_;
   const RaftGroup& group_;
   PeerTable& peers_;
   MembershipChanges& changes_;
+  const std::vector<std::string>& seeds_;
+  const std::uint64_t started_at_ = context_.Now();
   std::string refusal_;
 };
 

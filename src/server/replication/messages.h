@@ -238,13 +238,49 @@ struct CommitNotice {
   static void Fields(auto& self, auto& visit) { visit(self.term, self.index); }
 };
 
+// The state of a node that waits to form a cluster (see forming.h).
+struct FormingState {
+  std::uint64_t size = 0;  // the node's option cluster-size
+  bool has_keys = false;
+  Addresses addresses;
+  // The sorted IDs of the nodes that would form the cluster. It is empty while one is missing.
+  std::vector<NodeId> view = {};
+  bool ready = false;  // The founder of `view` may create the cluster.
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.size, self.has_keys, self.addresses, self.view, self.ready);
+  }
+};
+
+// Asks the leader whether the damaged member `node` may discard its data (see auto_rejoin.h).
+struct RejoinRequest {
+  NodeId node = 0;
+  // The term and the index of the latest reply, or 0.
+  std::uint64_t term = 0;
+  std::uint64_t index = 0;
+
+  static void Fields(auto& self, auto& visit) { visit(self.node, self.term, self.index); }
+};
+
+struct RejoinReply {
+  std::uint64_t term = 0;
+  std::uint64_t index = 0;  // an entry that did not exist when the first request arrived
+  bool granted = false;
+  std::string obstacle = {};  // why the request is not granted
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.term, self.index, self.granted, self.obstacle);
+  }
+};
+
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
 // A ForwardResult with no commands means that the leader had no
 // memory for the forward.
-using PeerMessage = std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply,
-                                 JoinRequest, ChangeRequest, ChangeRefusal, NotMember, SharedCursor,
-                                 Forward, ForwardResult, Fence, FenceReply, EndWatches, WaitBegun,
-                                 EndWait, HealthReport, TimeRequest, WatchesBegun, CommitNotice>;
+using PeerMessage =
+    std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
+                 ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
+                 Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
+                 WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

@@ -85,7 +85,9 @@ Status RaftGroup::OpenFiles(GroupId group) {
   // Only the first node of a new cluster has an applied state without ever having stored its term.
   const std::uint64_t term = std::max(passed_.term, *log_->TermAt(log_->last_index()));
   if (vote_->vote().term < term) {
-    if (members_.members.size() > 1 || log_->last_index() > passed_.index)
+    const bool is_first =
+        members_.members.size() <= 1 || IsFounding(identity_.get(), members_, passed_);
+    if (!is_first || log_->last_index() > passed_.index)
       return LostData(context_, "the stored term and vote are older than the node's data");
     RETURN_IF_ERROR(vote_->Store({term, 0}));
   }

@@ -37,7 +37,9 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
       pacing(loop.context_, *group, *loop.peers_),
       reads(loop.context_, *group, *loop.peers_),
       changes(loop.context_, *group, *loop.peers_),
-      join(loop.context_, loop.identity_, *group, *loop.peers_, changes),
+      join(loop.context_, loop.identity_, *loop.transport_, *group, *loop.peers_, changes,
+           loop.seeds_),
+      forming(loop.context_, loop.identity_, *loop.transport_, *group, *loop.peers_, loop.seeds_),
       admin(loop.context_, *loop.transport_, *group, *loop.peers_, changes),
       retention(loop.context_, *group, *loop.peers_, housekeeping),
       snapshots(loop.context_, *group, *loop.peers_, housekeeping, loop.Self(), loop.security_),
@@ -46,12 +48,13 @@ RaftLoop::Parts::Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group)
       monitor(loop.context_, *group, *loop.peers_, snapshots),
       housekeeping(loop.context_.network) {}
 
-RaftLoop::RaftLoop(const NodeContext& context, NodeIdentity identity, PeerSecurity security,
-                   std::vector<std::string> seeds)
+RaftLoop::RaftLoop(const NodeContext& context, NodeStatus& status, NodeIdentity identity,
+                   PeerSecurity security, std::vector<std::string> seeds)
     : context_(context),
       identity_(context, identity),
       security_(std::move(security)),
-      seeds_(std::move(seeds)) {}
+      seeds_(std::move(seeds)),
+      status_(status) {}
 
 RaftLoop::~RaftLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
 
@@ -169,6 +172,10 @@ void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
   } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
     if (refusal->number == 0) parts.join.OnRefusal(refusal->reason);
     parts.admin.OnRefusal(*refusal);
+  } else if (const auto* rejoin = std::get_if<RejoinRequest>(&message)) {
+    if (parts.group->leads()) peers_->Send(from, AnswerRejoin(*parts.group, *peers_, *rejoin));
+  } else if (const auto* permit = std::get_if<RejoinReply>(&message)) {
+    rejoin_.OnReply(*permit);
   } else if (const auto* not_member = std::get_if<NotMember>(&message)) {
     not_member_at_ = not_member->index;
   } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
@@ -280,6 +287,8 @@ void RaftLoop::DoPeriodicWork() {
     peers_->ForgetStrangers(group.members());
 
     parts_->join.Advance();
+    parts_->forming.Advance();
+    if (WantsToRejoin()) AskToRejoin();
     parts_->admin.Advance(RoleOf(group, context_.id, not_member_at_) == Role::kRemoved);
     parts_->changes.Advance();
     parts_->relay.Sweep();
@@ -297,7 +306,8 @@ void RaftLoop::UpdateHealth() {
   RaftGroup& group = *parts_->group;
   HealthMonitor& monitor = parts_->monitor;
   // A replay of the log may pass both the addition and the removal of a member at once.
-  if (group.members().members.size() > 1 || !group.removed().empty())
+  const bool is_founding = parts_->forming.is_founding();
+  if (!is_founding && (group.members().members.size() > 1 || !group.removed().empty()))
     identity_.Set(&NodeIdentity::awaits_peers, false);
   shared.low_on_space =
       parts_->retention.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
@@ -309,8 +319,8 @@ void RaftLoop::UpdateHealth() {
   status_.SetCondition(health_.condition, monitor.keeps_up());
   health_.ready = shared.ready;
   health_.has_live_readers = parts_->pacing.HasLiveReaders();
-  group.core().SetCampaign(monitor.may_campaign() ? Core::Campaign::kAllowed
-                                                  : Core::Campaign::kForbidden);
+  group.core().SetCampaign(monitor.may_campaign() && !is_founding ? Core::Campaign::kAllowed
+                                                                  : Core::Campaign::kForbidden);
   if (previous != Condition::kEngineHangs || health_.condition == previous) return;
   for (const Member& member : group.members().members)
     peer_events_.push_back({PeerEvent::What::kRecovered, member.id});
@@ -379,11 +389,32 @@ void RaftLoop::CheckChecksums() {
     return;
   service::Service& service = context_.service;
   context_.shared.diverged = true;
-  service.logger.Log(LogLevel::kError,
-                     fmt::format("this node's data differs from that of the majority at entry {}; "
-                                 "stop it and run: beach cluster rejoin {}",
-                                 own.index, service.settings.dir));
+  const std::string remedy = service.settings.auto_rejoin != 0
+                                 ? "it will rejoin by itself"
+                                 : "stop it and run: beach cluster rejoin " + service.settings.dir;
+  service.logger.Log(
+      LogLevel::kError,
+      fmt::format("this node's data differs from that of the majority at entry {}; {}", own.index,
+                  remedy));
   identity_.Set(&NodeIdentity::diverged, true);
+}
+
+// The node asks only once its own reports show the damage (see auto_rejoin.h).
+bool RaftLoop::WantsToRejoin() const {
+  const SharedState& shared = context_.shared;
+  return context_.service.settings.auto_rejoin != 0 && !shared.handing_over &&
+         (health_.is_damaged || shared.diverged);
+}
+
+void RaftLoop::AskToRejoin() {
+  if (rejoin_.granted()) {
+    const Status damage = context_.service.health.damage();
+    return context_.Fail({Code::kCorruption, damage.ok() ? "its data differs from the majority's"
+                                                         : damage.error().message()});
+  }
+  const NodeId leader = parts_->group->state().leader;
+  if (leader != context_.id && peers_->VersionOf(leader) > kFirstVersion)
+    peers_->Send(leader, rejoin_.request());
 }
 
 void RaftLoop::PublishStatus() {
@@ -415,8 +446,11 @@ void RaftLoop::PublishStatus() {
     add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());
     if (!parts_->join.refusal().empty())
       status.problems.push_back("The leader refuses: " + parts_->join.refusal());
+    if (WantsToRejoin()) status.problems.push_back(rejoin_.Describe());
   }
-  if (identity_.get().awaits_peers) {
+  if (parts_ != nullptr && parts_->forming.is_founding()) {
+    status.problems.push_back(parts_->forming.Describe());
+  } else if (identity_.get().awaits_peers) {
     status.problems.emplace_back(
         "This node has started a new, empty cluster, and serves no clients until one of "
         "cluster-peers joins. If those nodes already have a cluster, stop this node, empty its "

@@ -18,7 +18,9 @@
 
 #include "peers/transport.h"
 #include "replication/admin_calls.h"
+#include "replication/auto_rejoin.h"
 #include "replication/commit_pacing.h"
+#include "replication/forming_watch.h"
 #include "replication/health_monitor.h"
 #include "replication/join_requests.h"
 #include "replication/log_retention.h"
@@ -39,8 +41,8 @@ namespace beachdb::cluster {
 class RaftLoop final : private PeerHandler {
  public:
   // `seeds` are the peer addresses of the option cluster-peers.
-  RaftLoop(const NodeContext& context, NodeIdentity identity, PeerSecurity security,
-           std::vector<std::string> seeds);
+  RaftLoop(const NodeContext& context, NodeStatus& status, NodeIdentity identity,
+           PeerSecurity security, std::vector<std::string> seeds);
   ~RaftLoop() override;
 
   Status Open(std::vector<std::unique_ptr<net::Listener>> listeners, const AppliedState& applied);
@@ -59,6 +61,7 @@ class RaftLoop final : private PeerHandler {
     ReadRounds reads;
     MembershipChanges changes;
     JoinRequests join;
+    FormingWatch forming;
     AdminCalls admin;
     LogRetention retention;
     SnapshotExchange snapshots;
@@ -86,6 +89,8 @@ class RaftLoop final : private PeerHandler {
   void UpdateHealth();
   void UpdateTargets();
   void CheckChecksums();
+  bool WantsToRejoin() const;
+  void AskToRejoin();
   void PublishStatus();
 
   const NodeContext& context_;
@@ -95,7 +100,8 @@ class RaftLoop final : private PeerHandler {
   std::unique_ptr<Transport> transport_;
   std::optional<PeerTable> peers_;
   std::unique_ptr<Parts> parts_;
-  NodeStatus status_{context_};
+  NodeStatus& status_;
+  RejoinPermit rejoin_{context_, context_.id};
   NodeHealth health_;
 
   std::uint64_t now_ = 0;  // when the current iteration began to handle input

@@ -90,14 +90,22 @@ constexpr Setting kSettings[] = {
     Text("tls-client-ca", "FILE", &Settings::tls_client_ca, kByReload,
          "PEM file with CA certificates for mutual TLS. When this option is set, each client "
          "must present a certificate that one of these CAs has signed."),
-    Choice("cluster", "off|init|join", &Settings::cluster, kAtStart,
-           "Runs the server as a node of a cluster. With init, a directory that belongs to no "
-           "cluster starts a new one and keeps its data. With join, an empty directory joins the "
-           "cluster of cluster-peers. A directory that is already a member's accepts either value."),
+    Choice("cluster", "off|init|join|auto", &Settings::cluster, kAtStart,
+           "Runs the server as a node of a cluster. With auto, the node joins the cluster of "
+           "cluster-peers, or forms one with them when all are present. With init, it starts a new "
+           "cluster and keeps its data. With join, an empty directory only joins. A directory that "
+           "is already a member's accepts all three values."),
     Text("cluster-peers", "ADDRESSES", &Settings::cluster_peers, kAtStart,
          "Peer addresses (host:port) of other nodes, separated by commas. A node uses them to join "
          "a cluster, and to find the members again if their addresses have changed. It tries every "
          "IP address of a name."),
+    Count("cluster-size", &Settings::cluster_size, 1, 15, kAtStart,
+          "Number of nodes that --cluster auto expects. A new cluster forms only when that many "
+          "are present, and a new node replaces the silent members once that many are alive."),
+    Choice("auto-rejoin", "no|yes", &Settings::auto_rejoin, kAtStart,
+           "Lets a damaged node set its data aside and join its cluster again, once the other "
+           "members have a quorum without it. A running node exits for that, so it needs a "
+           "supervisor that restarts it."),
     Port("peer-port", &Settings::peer_port,
          "TCP port for the other nodes of a cluster. A standalone server does not open it."),
     Text("advertise-host", "HOST", &Settings::advertise_host, kAtStart,

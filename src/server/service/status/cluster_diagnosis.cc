@@ -78,6 +78,7 @@ class ClusterDiagnoser {
 
   // Returns whether this node is a member. Otherwise its view of the other nodes is incomplete.
   bool CheckOwnRole() {
+    if (status_.in_lobby) return false;
     if (status_.role == cluster::Role::kJoining) {
       Add("This node has not joined a cluster yet. Check that cluster-peers names a running "
           "member, or run `beach --connect MEMBER cluster add ADDRESS` with a member's client "
