@@ -78,7 +78,7 @@ void SimCluster::RunProcess(int i) {
   LocalCommitLog standalone_log(self.machine.clock());
   self.server.emplace(own_settings,
                       server::ServerContext{
-                          self.machine, self.machine.network(), standalone_log,
+                          self.machine, *self.network, standalone_log,
                           [this, i](LogLevel, std::string_view line) { OnLog(i, line); },
                           [&self] { self.must_end = true; }, [] { return service::ProcessUsage(); },
                           [this, i](const Error& error) { OnFatal(i, error); },
@@ -163,7 +163,8 @@ void SimCluster::Wipe(int i) {
   Crash(i);
   Note(fmt::format("wiping node {}", i));
   machine(i).ReplaceDisk();
-  node(i).settings.cluster = service::kClusterJoin;
+  if (node(i).settings.cluster != service::kClusterAuto)
+    node(i).settings.cluster = service::kClusterJoin;
 }
 
 void SimCluster::Partition(const std::vector<int>& side) {

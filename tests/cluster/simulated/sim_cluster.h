@@ -50,6 +50,7 @@ struct SimNode {
   SimMachine machine;
   service::Settings settings;  // Changes take effect at the next start.
   server::Access access;
+  net::Network* network = &machine.network();  // A fixture may put name resolution in front of it.
   std::uint32_t version = cluster::kProtocolVersion;  // that its next process claims to know
   bool may_fail = false;       // Lets the process end with an error without failing the test.
   std::optional<Error> error;  // why the latest process has failed to start or has ended by itself
