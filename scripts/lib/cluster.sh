@@ -83,8 +83,8 @@ process_runs() {
   [[ $state != Z ]] || ((threads > 1))
 }
 
-# start_node N init|join|off [OPTION...]: starts a node, and does not wait for it to be ready. The
-# node looks for its cluster at the peer ports of nodes 1 to 3.
+# start_node N auto|init|join|off [OPTION...]: starts a node, and does not wait for it to be ready.
+# The node looks for its cluster at the peer ports of nodes 1 to 3.
 start_node() {
   local node=$1 pid peers=()
   [ "$2" = off ] || peers=(--cluster-peers
