@@ -90,7 +90,7 @@ Status Server::Start(const Access& access) {
   }
   RETURN_IF_ERROR(OpenDatabase());
   service_.downloads->RemoveLeftovers();
-  RemoveArchiveLeftovers(service_);
+  if (node_ == nullptr) RemoveArchiveLeftovers(service_);
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -141,6 +141,7 @@ Status Server::OpenDatabase() {
   }
   ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
   if (archive_ != nullptr) options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
+  options.on_database_open = [this] { RemoveArchiveLeftovers(service_); };
   return node_->Open(service_, context_.network, std::move(options));
 }
 

@@ -52,7 +52,7 @@ Status ServerArchive::AskAboutEmptyStart() const {
   ASSIGN_OR_RETURN(auto thread, network_.Start("beachd-probe", ask));
   Clock& clock = service_.clock;
   const std::uint64_t deadline = clock.MonotonicNanos() + kTimeoutSeconds * service::kSecond;
-  while (!finished && clock.MonotonicNanos() < deadline)
+  while (!finished && !stopping_ && clock.MonotonicNanos() < deadline)
     clock.SleepNanos(5 * service::kMillisecond);
   store->Cancel();
   thread.reset();

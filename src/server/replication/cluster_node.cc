@@ -69,6 +69,7 @@ Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
   loop_ = std::make_unique<RaftLoop>(*context_, *node_status_, identity, options_.security,
                                      options_.peers);
   RETURN_IF_ERROR(loop_->Open(LendListeners(options_), applied));
+  if (options_.on_database_open) options_.on_database_open();
   return applied;
 }
 

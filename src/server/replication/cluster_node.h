@@ -39,6 +39,8 @@ struct NodeOptions {
   // node reports the message, waits and asks again. Any other error ends the node. The function may
   // block briefly, runs on a thread of its own after Start, and may be empty.
   std::function<Status()> may_start_empty = {};
+  // Is called once the member's own database is open, which may be after Start. It may be empty.
+  std::function<void()> on_database_open = {};
 };
 
 class ClusterNode final : public LogView, public ClusterControl {

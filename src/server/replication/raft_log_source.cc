@@ -61,7 +61,9 @@ void RaftLogSource::Cancel() {
 std::optional<archive::SourceIdentity> RaftLogSource::identity() {
   const SharedState& shared = context_.shared;
   const std::shared_ptr<const ClusterStatus> status = shared.status.Get();
-  if (!shared.has_data || status->applied_index == 0 || AwaitsItsPeers(*status))
+  // Until a new cluster has committed an entry, its nodes may still give it up and form another.
+  if (!shared.has_data || status->applied_index == 0 || shared.applied_term < 2 ||
+      AwaitsItsPeers(*status))
     return std::nullopt;
   std::string database = DatabaseUuid();
   if (database.empty()) return std::nullopt;
