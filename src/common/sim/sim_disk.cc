@@ -391,6 +391,14 @@ Status SimDisk::RemoveDirectory(const std::string& path) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, List(path));
   if (!names.empty()) return Refused("remove directory", path, "it is not empty");
   MutexLock lock(mu_);
+  // Another thread may have added an entry since the listing.
+  const std::string inside = path + "/";
+  const auto file = files_.lower_bound(inside);
+  const auto folder = directories_.lower_bound(inside);
+  if ((file != files_.end() && file->first.starts_with(inside)) ||
+      (folder != directories_.end() && folder->starts_with(inside))) {
+    return Refused("remove directory", path, "it is not empty");
+  }
   Note({.op = DiskOp::kRemove, .path = path});
   directories_.erase(path);
   return OkStatus();
