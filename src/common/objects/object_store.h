@@ -1,5 +1,5 @@
 // The interface to a store of immutable objects, such as a bucket or a directory. Names are
-// relative to the store's prefix, and use "/" as the separator.
+// relative to the store's prefix, and use "/" as the separator. object_names.h has their rules.
 //
 // Thread safety: thread-safe. Every call blocks, and retries a temporary failure a few times.
 //

@@ -266,6 +266,7 @@ Result<std::vector<objects::ObjectInfo>> SimStore::List(const std::string& folde
     const auto& all = bucket_.objects_;
     for (auto at = after < folder ? all.lower_bound(folder) : all.upper_bound(after);
          at != all.end() && at->first.starts_with(folder) && listed.size() < count_max; ++at) {
+      if (!objects::CheckObjectName(at->first).ok()) continue;
       listed.push_back({.name = at->first, .size = at->second.size()});
     }
   }
