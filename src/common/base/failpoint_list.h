@@ -265,6 +265,24 @@ inline constexpr FailpointInfo kFailpoints[] = {
     {"close_after_flush", FailpointKind::kCrash, "storage/engine/engine.cc",
      "all data is flushed to tables, but the logs are not yet removed"},
 
+    // Failpoints in the object store in a directory.
+    {"object_root_sync", FailpointKind::kSync, "common/objects/directory_store.cc",
+     "the directory of an object store, and its parents, survive a power cut"},
+    {"object_write", FailpointKind::kStep, "common/objects/directory_store.cc",
+     "an object is written to a temporary file"},
+    {"object_file_sync", FailpointKind::kSync, "common/objects/directory_store.cc",
+     "an object's contents are durable before it gets its name"},
+    {"object_link", FailpointKind::kStep, "common/objects/directory_store.cc",
+     "an object gets its name, unless that name exists"},
+    {"object_folder_sync", FailpointKind::kSync, "common/objects/directory_store.cc",
+     "an object's name and folders are durable before a caller learns that it exists"},
+    {"object_temporary_remove", FailpointKind::kStep, "common/objects/directory_store.cc",
+     "a temporary file of an object store is removed"},
+    {"object_remove", FailpointKind::kStep, "common/objects/directory_store.cc",
+     "an object is deleted"},
+    {"object_remove_sync", FailpointKind::kSync, "common/objects/directory_store.cc",
+     "an object's deletion is durable before the next one begins"},
+
     // Failpoints in the Raft log and the vote file of a cluster member.
     {"raft_parent_sync", FailpointKind::kSync, "server/raft_store/raft_files.cc",
      "the directory raft/ itself survives a power cut"},
