@@ -1,0 +1,24 @@
+// Fuzzes the parsers for the XML replies of S3, and the message that an error reply becomes.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "base/check.h"
+#include "objects/s3_failure.h"
+#include "objects/s3_xml.h"
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  using namespace beachdb::objects;
+  const std::string_view xml(reinterpret_cast<const char*>(data), size);
+  if (const auto page = ParseListPage(xml); page.ok()) {
+    for (const ObjectInfo& object : page->objects) CHECK(!object.name.empty());
+  }
+  const AwsCredentials credentials{.access_key_id = "KEYID", .secret_access_key = "SECRETKEY"};
+  const S3Failure failure =
+      ExplainReply({.status = 400, .body = std::string(xml)}, "us-east-1", credentials);
+  const std::string& message = failure.error.message();
+  CHECK(message.find("SECRETKEY") == std::string::npos);
+  CHECK(message.find('\n') == std::string::npos);
+  return 0;
+}

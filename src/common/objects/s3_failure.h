@@ -1,0 +1,30 @@
+// Interprets an unexpected reply of S3: the error code, the remedy, and whether to retry.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "beachdb/result.h"
+#include "objects/aws_settings.h"
+#include "objects/http_client.h"
+
+namespace beachdb::objects {
+
+enum class Retry : std::uint8_t {
+  kNever,
+  kSoon,
+  kSlowly,              // The store has asked for fewer requests.
+  kWithNewCredentials,  // A retry helps only if the credentials have been replaced.
+};
+
+struct S3Failure {
+  Error error;
+  Retry retry = Retry::kNever;
+};
+
+// Explains the reply to a request that was signed for `region` with `credentials`. The message
+// never holds the credentials, although a store may repeat them in its reply.
+S3Failure ExplainReply(const HttpReply& reply, const std::string& region,
+                       const AwsCredentials& credentials);
+
+}  // namespace beachdb::objects

@@ -1,0 +1,248 @@
+#include "objects/s3_store.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <openssl/evp.h>
+
+#include "base/base64.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "objects/ascii.h"
+#include "objects/object_names.h"
+#include "objects/s3_address.h"
+#include "objects/s3_requests.h"
+#include "objects/s3_xml.h"
+
+namespace beachdb::objects {
+namespace {
+
+constexpr std::size_t kPageKeysMax = 1000;
+// A page of 1,000 keys of 1,024 escaped bytes needs about half of this size.
+constexpr std::size_t kPageBytesMax = 8u << 20;
+// This header holds the SHA-256 of an empty body.
+constexpr char kNoPayload[] =
+    "x-amz-content-sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+
+// Returns the header Content-MD5, which the signature covers. It is the only checksum that all
+// stores verify, and a bucket with Object Lock demands a checksum.
+Result<std::string> ChecksumHeader(std::string_view bytes) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
+  std::size_t size = 0;
+  // The property "-fips" allows MD5 on a system that otherwise uses only FIPS algorithms.
+  if (EVP_Q_digest(nullptr, "MD5", "-fips", bytes.data(), bytes.size(), digest.data(), &size) !=
+      1) {
+    return Error(
+        Code::kInvalidArgument,
+        "OpenSSL provides no MD5 for the checksum of an upload: enable its default provider");
+  }
+  return "Content-MD5: " + Base64Encode({reinterpret_cast<const char*>(digest.data()), size});
+}
+
+bool IsNoSuchKey(const HttpReply& reply) {
+  return reply.status == 404 && ParseErrorDocument(reply.body).code == "NoSuchKey";
+}
+
+// Checks that a reply with the status 206 holds the first `wanted` bytes, or else the whole object.
+Status CheckRange(const HttpReply& reply, std::size_t wanted) {
+  const std::string_view range = reply.Header("content-range");
+  const std::size_t size = reply.body.size();
+  const std::string start = fmt::format("bytes 0-{}/", size - 1);
+  if (range.starts_with(start) && !reply.is_cut_off &&
+      (size == wanted || WholeNumber(range.substr(start.size())) == size)) {
+    return OkStatus();
+  }
+  return Error(Code::kIoError, fmt::format("expected the first {} bytes, but got {} bytes as '{}'",
+                                           wanted, size, EscapeBytes(range)));
+}
+
+bool HasPlus(std::string_view text) { return text.find('+') != std::string_view::npos; }
+
+// Changes `query` so that it asks for the page after `page`.
+Status AdvanceQuery(const ListPage& page, ListQuery& query) {
+  const std::string& token = page.continuation_token;
+  const bool has_token = !token.empty() && token != query.continuation_token;
+  if (!has_token && page.objects.empty()) {
+    return Error(Code::kIoError, "the listing is incomplete, but the store does not continue it");
+  }
+  // The last key can replace a token that has a "+", which some versions of libcurl cannot sign.
+  const bool use_token =
+      has_token && (!HasPlus(token) || page.objects.empty() || HasPlus(page.objects.back().name));
+  query.continuation_token = use_token ? token : std::string();
+  query.start_after = use_token ? std::string() : page.objects.back().name;
+  query.keys_max = kPageKeysMax;
+  return OkStatus();
+}
+
+class S3Store final : public ObjectStore {
+ public:
+  S3Store(S3Location location, BucketUrl bucket, const HttpOptions& options,
+          const AwsVariables& variables, const AwsCredentials& credentials,
+          Environment& environment)
+      : location_(std::move(location)),
+        bucket_(std::move(bucket)),
+        requests_(options, variables, credentials, environment) {}
+
+  Result<Creation> Create(const std::string& name, std::string_view bytes) override {
+    RETURN_IF_ERROR(CheckObjectName(name));
+    RETURN_IF_ERROR(CheckObjectSize(name, bytes.size()));
+    ASSIGN_OR_RETURN(const std::string checksum, ChecksumHeader(bytes));
+    const HttpRequest request{
+        .method = "PUT",
+        .url = UrlOf(name),
+        .headers = {checksum, "Content-Type: application/octet-stream", "If-None-Match: *",
+                    "x-amz-content-sha256: UNSIGNED-PAYLOAD"},
+        .body = bytes};
+    Creation creation = Creation::kCreated;
+    const Status sent = requests_.Send(request, [&](const HttpReply& reply) -> Result<bool> {
+      if (reply.status == 412) creation = Creation::kExists;
+      return reply.status == 200 || reply.status == 412;
+    });
+    if (!sent.ok()) return InContext("creating", name, sent.error());
+    return creation;
+  }
+
+  Result<std::optional<std::string>> Read(const std::string& name, std::size_t bytes_max) override {
+    RETURN_IF_ERROR(CheckObjectName(name));
+    const bool whole = bytes_max > kObjectBytesMax;
+    // A range cannot be empty.
+    const std::size_t wanted = std::clamp<std::size_t>(bytes_max, 1, kObjectBytesMax);
+    HttpRequest request{
+        .method = "GET", .url = UrlOf(name), .headers = {kNoPayload}, .reply_bytes_max = wanted};
+    if (!whole) request.headers.push_back(fmt::format("Range: bytes=0-{}", wanted - 1));
+    std::optional<std::string> bytes;
+    const Status sent = requests_.Send(request, [&](HttpReply& reply) -> Result<bool> {
+      if (reply.status == 416 && !whole) {  // Only an empty object has no first byte.
+        bytes.emplace();
+        return true;
+      }
+      if (reply.status != 200 && reply.status != 206) return IsNoSuchKey(reply);
+      if (reply.status == 206) RETURN_IF_ERROR(CheckRange(reply, wanted));
+      // A store may ignore the range, and the rest of the object is then cut off on purpose.
+      if (whole && reply.is_cut_off) RETURN_IF_ERROR(CheckObjectSize(name, wanted + 1));
+      if (reply.body.size() > bytes_max) reply.body.resize(bytes_max);
+      bytes = std::move(reply.body);
+      return true;
+    });
+    if (!sent.ok()) return InContext("reading", name, sent.error());
+    return bytes;
+  }
+
+  Result<std::vector<ObjectInfo>> List(const std::string& folder, const std::string& after,
+                                       std::size_t count_max) override {
+    RETURN_IF_ERROR(CheckFolderName(folder));
+    std::vector<ObjectInfo> found;
+    const Status listed = ListPages(folder, after, count_max, found);
+    if (!listed.ok()) return InContext("listing", folder, listed.error());
+    return found;
+  }
+
+  Status Delete(const std::string& name) override {
+    RETURN_IF_ERROR(CheckObjectName(name));
+    const HttpRequest request{.method = "DELETE", .url = UrlOf(name), .headers = {kNoPayload}};
+    const Status sent = requests_.Send(request, [](const HttpReply& reply) -> Result<bool> {
+      return reply.status == 204 || reply.status == 200 || IsNoSuchKey(reply);
+    });
+    if (!sent.ok()) return InContext("deleting", name, sent.error());
+    return OkStatus();
+  }
+
+  void Cancel() override { requests_.Cancel(); }
+  std::string url() const override {
+    std::string text = fmt::format("s3://{}/{}", location_.bucket, location_.prefix);
+    text.pop_back();  // the final slash
+    return text;
+  }
+  std::uint64_t requests() const override { return requests_.attempts(); }
+
+ private:
+  std::string UrlOf(const std::string& name) const {
+    return ObjectUrl(bucket_, location_.prefix + name);
+  }
+
+  Error InContext(std::string_view action, std::string_view name, const Error& error) const {
+    return error.WithContext(fmt::format("{} {}/{} at {}: ", action, url(), name, bucket_.text));
+  }
+
+  Result<ListPage> FetchPage(const ListQuery& query) {
+    const HttpRequest request{.method = "GET",
+                              .url = ListUrl(bucket_, query),
+                              .headers = {kNoPayload},
+                              .reply_bytes_max = kPageBytesMax};
+    ListPage page;
+    const Status sent = requests_.Send(request, [&](const HttpReply& reply) -> Result<bool> {
+      if (reply.status != 200) return false;
+      if (reply.is_cut_off) {
+        return Error(Code::kIoError, "the page exceeds the limit of " + FormatBytes(kPageBytesMax));
+      }
+      ASSIGN_OR_RETURN(page,
+                       ParseListPage(reply.body).WithContext("the reply is not a listing of S3: "));
+      return true;
+    });
+    if (!sent.ok()) return sent.error();
+    return page;
+  }
+
+  Status ListPages(const std::string& folder, const std::string& after, std::size_t count_max,
+                   std::vector<ObjectInfo>& found) {
+    RETURN_IF_ERROR(requests_.CheckRunning());
+    // Stores disagree about a start outside the prefix, so none is sent.
+    if (count_max == 0 || (after > folder && !after.starts_with(folder))) return OkStatus();
+    ListQuery query{.prefix = location_.prefix + folder,
+                    .keys_max = std::min(count_max, kPageKeysMax)};
+    // An earlier start only returns keys that are dropped below.
+    const std::string start = after.substr(0, after.find('+'));
+    if (start > folder) query.start_after = location_.prefix + start;
+    for (std::string previous;;) {
+      ASSIGN_OR_RETURN(const ListPage page, FetchPage(query));
+      for (const ObjectInfo& object : page.objects) {
+        if (object.name <= previous || !object.name.starts_with(query.prefix)) {
+          return Error(Code::kInvalidArgument,
+                       fmt::format("the store must list the keys of a prefix in ascending order, "
+                                   "but it listed '{}' after '{}'",
+                                   EscapeBytes(object.name, 200), EscapeBytes(previous, 200)));
+        }
+        previous = object.name;
+        std::string name = object.name.substr(location_.prefix.size());
+        if (name <= after || !CheckObjectName(name).ok()) continue;
+        found.push_back({.name = std::move(name), .size = object.size});
+        if (found.size() == count_max) return OkStatus();
+      }
+      if (!page.is_truncated) return OkStatus();
+      RETURN_IF_ERROR(AdvanceQuery(page, query));
+    }
+  }
+
+  const S3Location location_;
+  const BucketUrl bucket_;
+  S3Requests requests_;
+};
+
+}  // namespace
+
+Result<std::unique_ptr<ObjectStore>> OpenS3Store(std::string_view url,
+                                                 const AwsVariables& variables,
+                                                 Environment& environment,
+                                                 const HttpTimeouts& timeouts) {
+  ASSIGN_OR_RETURN(S3Location location, ParseS3Url(url));
+  ASSIGN_OR_RETURN(const AwsSettings settings,
+                   LoadAwsSettings(variables, environment.file_system()));
+  ASSIGN_OR_RETURN(BucketUrl bucket, MakeBucketUrl(location.bucket, settings));
+  // A proxy would look for a loopback address on its own machine.
+  const HttpOptions options{.region = settings.region,
+                            .ca_bundle = settings.ca_bundle,
+                            .use_proxy = !bucket.is_loopback,
+                            .timeouts = timeouts};
+  return std::unique_ptr<ObjectStore>(
+      std::make_unique<S3Store>(std::move(location), std::move(bucket), options, variables,
+                                settings.credentials, environment));
+}
+
+}  // namespace beachdb::objects
