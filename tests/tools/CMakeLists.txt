@@ -2,6 +2,7 @@
 beachdb_suite(cli LINKS tools NEEDS ${programs} recovery_example)
 beachdb_suite(golden LINKS tools SOURCES cli/program.cc NEEDS ${BEACHDB_TOOL_PROGRAMS})
 beachdb_suite(kaitai LINKS tools SOURCES cli/program.cc NEEDS ${BEACHDB_TOOL_PROGRAMS})
+beachdb_suite(object_store LINKS objects net TIERS release asan tsan)
 
 if(BEACHDB_IMPORTED_ENGINES)
   add_executable(import_samples importer/samples/main.cc)
