@@ -39,6 +39,8 @@ done
 check "the shared library has the version" "libbeachdb.so.$version" "$(readlink "$libdir/libbeachdb.so.0.1")"
 check "npm has the version" "$version $version" \
   "$(cd "$root/bindings/node" && node -p '`${require("./package.json").version} ${require("./package-lock.json").version}`')"
+check "the chart has the version" "$version $version" \
+  "$(sed -nE 's/^(version|appVersion): //p' "$root/packaging/chart/Chart.yaml" | xargs)"
 check "the changelog starts with the version" "$version" \
   "$(grep -m 1 -oP '^## \K[0-9.]+' "$root/CHANGELOG.md")"
 

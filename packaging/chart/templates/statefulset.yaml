@@ -1,0 +1,168 @@
+{{- $name := include "beachdb.name" . }}
+{{- $peers := include "beachdb.peers" . }}
+{{- $scheme := empty .Values.tls.secret | ternary "HTTP" "HTTPS" }}
+{{- if and (or .Values.restore.at .Values.restore.timeline) (not .Values.restore.url) }}
+{{- fail "restore.at and restore.timeline need restore.url" }}
+{{- end }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "beachdb.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ $name }}-headless
+  replicas: {{ .Values.replicas }}
+  # No pod is ready before the cluster has formed, so all must start at once. An update still
+  # replaces one pod at a time.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  minReadySeconds: 5
+  selector:
+    matchLabels: {{- include "beachdb.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "beachdb.selector" . | nindent 8 }}
+        {{- with .Values.podLabels }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- with .Values.image.pullSecrets }}
+      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- range $field := list "nodeSelector" "tolerations" "topologySpreadConstraints" }}
+      {{- with index $.Values $field }}
+      {{ $field }}: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- end }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      affinity:
+        {{- with .Values.nodeAffinity }}
+        nodeAffinity: {{- toYaml . | nindent 10 }}
+        {{- end }}
+        podAntiAffinity:
+          {{- if eq .Values.antiAffinity "required" }}
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "beachdb.selector" . | nindent 18 }}
+          {{- end }}
+          preferredDuringSchedulingIgnoredDuringExecution:
+            {{- range $key := list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: {{ $key }}
+                labelSelector:
+                  matchLabels: {{- include "beachdb.selector" $ | nindent 20 }}
+            {{- end }}
+      {{- if .Values.restore.url }}
+      initContainers:
+        - name: restore
+          {{- include "beachdb.container" . | nindent 10 }}
+          command:
+            - sh
+            - -c
+            - {{ .Files.Get "files/restore.sh" | toJson }}
+          env:
+            {{- include "beachdb.env" . | nindent 12 }}
+            - name: RESTORE_URL
+              value: {{ quote .Values.restore.url }}
+            - name: RESTORE_AT
+              value: {{ .Values.restore.at | default "" | quote }}
+            - name: RESTORE_TIMELINE
+              value: {{ .Values.restore.timeline | default "" | quote }}
+            - name: REPLICAS
+              value: "{{ .Values.replicas }}"
+            - name: PEERS
+              value: {{ $peers }}
+            {{- if .Values.tls.secret }}
+            - {name: TLS_FOLDER, value: /etc/beachdb/tls}
+            {{- end }}
+      {{- end }}
+      containers:
+        - name: beachd
+          {{- include "beachdb.container" . | nindent 10 }}
+          args:
+            - --cluster
+            - auto
+            - --cluster-peers
+            - {{ $peers }}
+            - --cluster-size
+            - "{{ .Values.replicas }}"
+            - --auto-rejoin
+            - {{ .Values.autoRejoin | ternary "yes" "no" | quote }}
+            {{- with .Values.archive.url }}
+            - --archive
+            - {{ quote . }}
+            {{- end }}
+          env:
+            {{- include "beachdb.env" . | nindent 12 }}
+            - {name: BEACHD_ADVERTISE_HOST, value: "$(POD_NAME).{{ $peers }}"}
+            - {name: BEACHD_PASSWORD_FILE, value: /etc/beachdb/password/password}
+            - {name: BEACHD_PEER_SECRET_FILE, value: /etc/beachdb/peer/peer-secret}
+            {{- if .Values.tls.secret }}
+            - {name: BEACHD_TLS_CERT, value: /etc/beachdb/tls/tls.crt}
+            - {name: BEACHD_TLS_KEY, value: /etc/beachdb/tls/tls.key}
+            - {name: BEACHD_PEER_CA, value: /etc/beachdb/tls/ca.crt}
+            {{- end }}
+            {{- include "beachdb.options" . | trim | nindent 12 }}
+          ports:
+            - {name: client, containerPort: 6379}
+            - {name: http, containerPort: 8379}
+            - {name: peer, containerPort: 16379}
+          # /health also answers during a long recovery, so the pod needs no startup probe.
+          livenessProbe:
+            httpGet: {path: /health, port: http, scheme: "{{ $scheme }}"}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /ready, port: http, scheme: "{{ $scheme }}"}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        # The mode 288 is 0440, which lets the group fsGroup read the files.
+        - name: password
+          secret:
+            secretName: {{ include "beachdb.passwordSecret" . | quote }}
+            defaultMode: 288
+            items: [{key: password, path: password}]
+        - name: peer
+          secret:
+            secretName: {{ include "beachdb.peerSecret" . | quote }}
+            defaultMode: 288
+            items: [{key: peer-secret, path: peer-secret}]
+        {{- with .Values.tls.secret }}
+        - name: tls
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 288
+        {{- end }}
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ quote .Values.persistence.size }}

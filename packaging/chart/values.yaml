@@ -1,0 +1,97 @@
+# docs/operations/containers.md explains how to install and operate the chart.
+
+image:
+  # Required. BeachDB publishes no image, so build packaging/container/Containerfile and push it.
+  repository: ""
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The number of nodes. Three survive the loss of one, and five the loss of two.
+replicas: 3
+# A damaged node sets its data aside and fetches a copy from the others.
+autoRejoin: true
+
+# The server's defaults for memory and threads follow these limits.
+resources:
+  requests: {cpu: 500m, memory: 1Gi}
+  limits: {memory: 1Gi}
+
+# Kubernetes does not allow changing these values in an existing release.
+persistence:
+  size: 10Gi
+  # The default is the cluster's default class.
+  storageClass: ""
+
+# Each value names an existing Secret. If it is empty, the chart generates one, and keeps it across
+# upgrades and after an uninstall. Tools that only render the chart, such as Argo CD, need existing ones.
+secrets:
+  # The key "password" holds the password of the user "default".
+  password: ""
+  # The key "peer-secret" holds at least 16 bytes, with which the nodes authenticate each other.
+  peer: ""
+
+tls:
+  # The name of a Secret with tls.crt, tls.key and ca.crt. It turns TLS on for clients and between nodes.
+  secret: ""
+
+archive:
+  # An address such as s3://bucket/prefix turns the continuous backup on.
+  url: ""
+
+# A new release starts from this archive. Remove these values when the cluster runs.
+restore:
+  url: ""
+  # A time such as "2026-01-31T09:30:00Z". The default is the latest state.
+  at: ""
+  # The timeline's ID, as beach backup list shows it. It is needed only if several timelines fit.
+  timeline: ""
+
+# The object store of archive.url and restore.url.
+objectStore:
+  # The name of a Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  secret: ""
+  region: ""
+  # The address of a store other than Amazon S3.
+  endpoint: ""
+
+# Further options of beachd, such as {archive-keep: 30d, log-format: json}. Write sizes with a unit.
+options:
+  # A pod keeps serving for this long after SIGTERM, while Kubernetes removes it from the Service.
+  drain-time: 5s
+
+service:
+  type: ClusterIP
+  port: 6379
+  annotations: {}
+
+# "required" never puts two nodes on one machine. Use "preferred" for a test on fewer machines.
+antiAffinity: required
+nodeAffinity: {}
+nodeSelector: {}
+tolerations: []
+topologySpreadConstraints: []
+priorityClassName: ""
+
+clusterDomain: cluster.local
+terminationGracePeriodSeconds: 60
+podAnnotations: {}
+podLabels: {}
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+
+# These lists provide further files and variables, such as a users-file or AWS_CA_BUNDLE.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
