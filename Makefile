@@ -294,6 +294,13 @@ object-store: object-store-tools ## the S3 client against SeaweedFS, behind a pr
 	@scripts/build --configure -DBEACHDB_TESTS=ON release tests_tools_object_store
 	@python3 -B tests/tools/object_store/contract.py build/release/tests_tools_object_store $(ARGS)
 
+.PHONY: deployment
+deployment: object-store-tools ## build the image, and run the chart and the Compose file; PREFIX= skips the compilation
+	@scripts/setup/install-packages --only buildah mmdebstrap binutils iproute2 openssl curl
+	@$(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
+	@$(if $(COMPOSE),,scripts/setup/install-conda-packages compose docker-compose)
+	@scripts/check/check-deployment $(if $(PREFIX),--prefix $(PREFIX)) $(ARGS)
+
 .PHONY: python-package
 python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels
 	@scripts/setup/install-packages test
