@@ -71,6 +71,12 @@ class Node:
         if self._process is not None and self._process.poll() is not None:
             raise BenchError(f"{self.directory.name} exited with code {self._process.returncode}")
 
+    @property
+    def pid(self) -> int:
+        if self._process is None:
+            raise BenchError(f"{self.directory.name} is not running")
+        return self._process.pid
+
     def log_tail(self) -> str:
         return "\n".join(self._log.read_text(errors="replace").splitlines()[-10:])
 
@@ -84,9 +90,7 @@ class Node:
     def memory_bytes(self, field: str) -> int:
         """Returns a size from the status file of the running process, such as VmRSS or VmHWM."""
         self.check()
-        if self._process is None:
-            raise BenchError(f"{self.directory.name} is not running")
-        status = Path(f"/proc/{self._process.pid}/status").read_text()
+        status = Path(f"/proc/{self.pid}/status").read_text()
         return int(status.partition(f"\n{field}:")[2].split()[0]) * 1024
 
 
