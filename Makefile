@@ -216,6 +216,13 @@ bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARG
 	@scripts/build release beachd
 	@scripts/bench/bench-types $(ARGS)
 
+.PHONY: bench-archive
+bench-archive: object-store-tools ## the archive's cost, requests, restore rate and memory: 35 minutes; ARGS=sections and options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@scripts/build release beach beachd bench_load
+	@scripts/bench/bench-archive $(ARGS)
+
 .PHONY: bench-python
 bench-python: ## the Python package beside rocksdict, plyvel, lmdb and sqlite3; ARGS=options
 	@scripts/setup/install-packages test
@@ -300,6 +307,14 @@ deployment: object-store-tools ## build the image, and run the chart and the Com
 	@$(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
 	@$(if $(COMPOSE),,scripts/setup/install-conda-packages compose docker-compose)
 	@scripts/check/check-deployment $(if $(PREFIX),--prefix $(PREFIX)) $(ARGS)
+
+.PHONY: archive-drill
+archive-drill: object-store-tools ## three nodes with an archive through failures and restores: 6 minutes; ARGS=options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
+	@scripts/build release beach beachd
+	@scripts/check/archive-drill $(ARGS)
 
 .PHONY: python-package
 python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels

@@ -30,6 +30,8 @@ async function retry(action) {
 }
 
 async function produce(add) {
+  // The drill for the archive needs the time of each acknowledgement.
+  const times = fs.openSync(`${recordFile}.times`, 'a');
   let next = 0;
   let limit = 0;
   const lane = async () => {
@@ -39,6 +41,7 @@ async function produce(add) {
       if (next < limit) {
         const number = next++;
         await retry(() => add(number));
+        fs.writeSync(times, `${number} ${Date.now()}\n`);
         record(number);
       }
       await pause;
