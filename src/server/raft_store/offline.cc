@@ -102,7 +102,7 @@ class StoppedMember {
     return RemoveMemberFiles();
   }
 
-  Status Withdraw() {
+  Status Withdraw() const {
     if (node_.identity.cluster != 0) return Refusal("this node already belongs to a cluster");
     RETURN_IF_ERROR(RemoveTree(fs_, RaftDirectory(directory_)));
     return RemoveMemberFiles();

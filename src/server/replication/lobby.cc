@@ -113,7 +113,7 @@ Status Lobby::Wait(Condition condition, std::vector<std::string> reasons) {
 
   for (auto& [node, peer] : peers_) peer.rejoin.reset();
   const std::uint64_t deadline = context_.Now() + kLobbyRoundNanos;
-  for (std::uint64_t now = context_.Now(); now < deadline; now = context_.Now())
+  for (std::uint64_t now = context_.Now(); now < deadline && !shared.stopping; now = context_.Now())
     transport_->Poll(deadline - now);
   // A peer's cluster changes when it joins one.
   for (auto& [node, peer] : peers_) {
