@@ -336,6 +336,25 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "the new names of moved files are durable before the old names are removed"},
     {"offline_step_sync", FailpointKind::kSync, "server/raft_store/offline.cc",
      "one step of recover, leave or rejoin is durable before the next one begins"},
+
+    // Failpoints in a restore from an archive.
+    {"archive_restore_parent_sync", FailpointKind::kSync,
+     "server/archive/restore/restore_target.cc",
+     "the name of the directory of a restore from an archive survives a power cut"},
+    {"archive_restore_marker_sync", FailpointKind::kSync,
+     "server/archive/restore/restore_target.cc",
+     "RESTORING.tmp is durable before a restore from an archive writes any data"},
+    {"archive_restore_file_sync", FailpointKind::kSync, "server/archive/restore/restore.cc",
+     "a downloaded file of a base is durable before the restore completes"},
+    {"archive_restore_link", FailpointKind::kStep, "server/archive/restore/restore_target.cc",
+     "a file of the restored database is linked into the target directory"},
+    {"archive_restore_link_sync", FailpointKind::kSync, "server/archive/restore/restore_target.cc",
+     "the names of the restored files are durable before CURRENT appears"},
+    {"archive_restore_rename", FailpointKind::kStep, "server/archive/restore/restore_target.cc",
+     "CURRENT is renamed into place, which completes a restore from an archive"},
+    {"archive_restore_rename_sync", FailpointKind::kSync,
+     "server/archive/restore/restore_target.cc",
+     "CURRENT is durable before the restore reports success"},
 };
 // clang-format on
 

@@ -1,0 +1,225 @@
+#include "archive/restore/restore.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/catalog.h"
+#include "archive/restore/base_reader.h"
+#include "archive/restore/restore_target.h"
+#include "archive/restore/segment_chain.h"
+#include "archive/restore/time_text.h"
+#include "base/failpoint.h"
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "cluster/data_directory.h"
+#include "format/file_names.h"
+#include "io/environment.h"
+#include "raft_store/applied_state.h"
+
+namespace beachdb::archive {
+namespace {
+
+// Archived batches are combined into writes of about this size.
+constexpr std::size_t kReplayWriteBytes = 1u << 20;
+
+Status RemoveClusterState(Db& db) {
+  // A database that only the library has used may have its own keys under the prefix.
+  ASSIGN_OR_RETURN(const cluster::AppliedState state, cluster::ReadAppliedState(db));
+  if (state.cluster == 0) return OkStatus();
+  std::string state_end(cluster::kStatePrefix);
+  ++state_end.back();
+  return db.DeleteRange(cluster::kStatePrefix, state_end);
+}
+
+class Restorer {
+ public:
+  Restorer(objects::ObjectStore& store, const RestorePlan& plan, const RestoreOptions& options)
+      : catalog_(store, plan.survey.description.id),
+        plan_(plan),
+        options_(options),
+        fs_(options.database.environment->file_system()),
+        until_ms_(plan.until_ms.value_or(UINT64_MAX)) {
+    report_.time_ms = plan.base.time_ms;
+    report_.position = plan.base.position;
+  }
+
+  Result<RestoreReport> Run(const std::string& directory) {
+    ASSIGN_OR_RETURN(const BaseRecord record, ReadRecord());
+    RestoreTarget target(fs_, directory);
+    RETURN_IF_ERROR(target.Begin(record.bytes() + kRestoreSpareBytes));
+    RETURN_IF_ERROR(Download(record, target.work()));
+    RETURN_IF_ERROR(Complete(target.work()));
+    RETURN_IF_ERROR(target.Publish());
+    if (plan_.replays && plan_.until_ms) report_.time_ms = *plan_.until_ms;
+    return report_;
+  }
+
+ private:
+  void Show(const RestoreProgress& progress) const {
+    if (options_.progress) options_.progress(progress);
+  }
+
+  Result<BaseRecord> ReadRecord() const {
+    const std::string name = BaseName(catalog_.log(), plan_.base.number);
+    ASSIGN_OR_RETURN(std::optional<BaseRecord> record, catalog_.ReadBase(plan_.base.number));
+    if (!record) return Error(Code::kCorruption, name + ": it is missing");
+    for (const BaseFile& file : record->files) {
+      if (IsEngineFile(file.name)) continue;
+      return Error(Code::kCorruption,
+                   fmt::format("{}: it lists {}, which is no file of a database", name, file.name));
+    }
+    if (record->Find(kCurrentName) == nullptr)
+      return Error(Code::kCorruption, name + ": it lists no file CURRENT");
+    return *std::move(record);
+  }
+
+  Status Download(const BaseRecord& record, const std::string& folder) {
+    BaseReader reader(catalog_, *options_.network, record.files);
+    for (const BaseFile& file : record.files) {
+      ASSIGN_OR_RETURN(const std::unique_ptr<File> out,
+                       fs_.Open(JoinPath(folder, file.name), OpenMode::kCreate));
+      const auto write = [&](std::uint64_t offset, std::string_view bytes) -> Status {
+        RETURN_IF_ERROR(out->WriteAt(offset, bytes));
+        report_.bytes += bytes.size();
+        Show({RestoreProgress::Stage::kReadBase, report_.bytes, report_.bytes, plan_.base.bytes});
+        return out->StartWriteback(offset, bytes.size());
+      };
+      ASSIGN_OR_RETURN(const std::vector<ObjectProblem> problems, reader.ReadNextFile(write));
+      if (!problems.empty()) {
+        return Error(Code::kCorruption,
+                     fmt::format("{}; base {} needs it: choose another base with --id and --at, "
+                                 "and run beach backup verify to find all damage",
+                                 problems.front().message, record.number));
+      }
+      // FAILPOINT: archive_restore_file_sync
+      RETURN_IF_ERROR(SyncStep("archive_restore_file_sync", [&] { return out->Sync(); }));
+    }
+    return OkStatus();
+  }
+
+  // Opens the downloaded base without a WAL, brings it to the planned state, and closes it.
+  Status Complete(const std::string& folder) {
+    Options options = options_.database;
+    options.create_if_missing = false;
+    options.log_owner = LogOwner::kCaller;
+    ASSIGN_OR_RETURN(Db db, Db::Open(folder, options));
+    const Status changed = Change(db);
+    const Status closed = db.Close();
+    return changed.ok() ? closed : changed;
+  }
+
+  Status Change(Db& db) {
+    // Nothing expires at the time 0, so no compaction drops a key. The clock of the program that
+    // opens the database decides that later.
+    RETURN_IF_ERROR(db.SetClockMs([] { return std::uint64_t{0}; }));
+    if (plan_.replays) RETURN_IF_ERROR(Replay(db));
+    RETURN_IF_ERROR(RemoveClusterState(db));
+    return db.Flush();
+  }
+
+  Status Replay(Db& db) {
+    SegmentChain chain(catalog_, *options_.network, plan_.survey, plan_.base);
+    const std::uint64_t span_ms = std::min(until_ms_, plan_.range.to_ms) - plan_.base.time_ms;
+    for (;;) {
+      ASSIGN_OR_RETURN(std::optional<ChainLink> link, chain.Next());
+      if (!link) break;
+      if (link->problem) return BrokenChain(*link);
+      if (link->gap) {
+        RETURN_IF_ERROR(StopAtGap(*link->gap));
+        break;
+      }
+      RETURN_IF_ERROR(Apply(*link->segment, link->after, db));
+      Show({RestoreProgress::Stage::kReadSegments, chain.bytes(),
+            report_.time_ms - plan_.base.time_ms, span_ms});
+      if (link->segment->header().last_time_ms > until_ms_) break;
+    }
+    report_.bytes += chain.bytes();
+    return WritePending(db);
+  }
+
+  // Applies the batches of a segment that come after the position `after` and are not too late.
+  Status Apply(SegmentDecoder& segment, std::uint64_t after, Db& db) {
+    for (BatchView batch; segment.Next(batch);) {
+      if (batch.position <= after) continue;
+      if (batch.time_ms > until_ms_) break;
+      ASSIGN_OR_RETURN(WriteBatch writes, DecodeArchivedBatch(segment.header(), batch));
+      if (pending_.bytes().size() + batch.bytes.size() > kReplayWriteBytes)
+        RETURN_IF_ERROR(WritePending(db));
+      if (pending_.empty()) {
+        pending_ = std::move(writes);
+      } else {
+        RETURN_IF_ERROR(pending_.Append(writes));
+      }
+      ++report_.batches;
+      report_.position = batch.position;
+      report_.time_ms = std::max(report_.time_ms, batch.time_ms);
+    }
+    return OkStatus();
+  }
+
+  Status WritePending(Db& db) {
+    if (pending_.empty()) return OkStatus();
+    RETURN_IF_ERROR(db.Write(pending_));
+    pending_.Clear();
+    return OkStatus();
+  }
+
+  Status StopAtGap(const SegmentHeader& gap) {
+    const std::string begin = TimeText(gap.previous_time_ms);
+    if (!plan_.until_ms) {
+      report_.time_ms = std::min(report_.time_ms, gap.previous_time_ms);
+      report_.warnings.push_back(
+          fmt::format("the writes after {} are lost, because the archive has a gap there and no "
+                      "later base",
+                      begin));
+    } else if (*plan_.until_ms > gap.previous_time_ms) {
+      // The plan knows every gap that has its event.
+      return Error(Code::kInvalidArgument,
+                   fmt::format("{} is inside the gap that begins after {}: restore that time, or "
+                               "the time of a later base",
+                               TimeText(*plan_.until_ms), begin));
+    }
+    return OkStatus();
+  }
+
+  Error BrokenChain(const ChainLink& link) const {
+    // The unreadable batches may have the same time as the last readable one.
+    const std::string remedy = link.previous_time_ms > plan_.base.time_ms
+                                   ? "--at " + TimeText(link.previous_time_ms - 1)
+                                   : fmt::format("--id {} and no --at", plan_.base.number);
+    return {Code::kCorruption,
+            fmt::format("{}; restore the state before it with {}, and run beach backup verify to "
+                        "find all damage",
+                        link.problem->message, remedy)};
+  }
+
+  const LogCatalog catalog_;
+  const RestorePlan& plan_;
+  const RestoreOptions& options_;
+  FileSystem& fs_;
+  const std::uint64_t until_ms_;
+  WriteBatch pending_;
+  RestoreReport report_;
+};
+
+}  // namespace
+
+Result<RestoreReport> RestoreFromArchive(objects::ObjectStore& store, const RestorePlan& plan,
+                                         const std::string& directory,
+                                         const RestoreOptions& options) {
+  Result<RestoreReport> report = Restorer(store, plan, options).Run(directory);
+  if (report.ok() || report.error().code() != Code::kCorruption) return report;
+  const auto record = store.Read(BaseName(plan.survey.description.id, plan.base.number), 1);
+  if (!record.ok() || record->has_value()) return report;
+  return Error(Code::kInvalidArgument,
+               fmt::format("base {} was pruned while it was being restored: restore a later time",
+                           plan.base.number));
+}
+
+}  // namespace beachdb::archive

@@ -1,0 +1,259 @@
+#include "archive/restore/restore_plan.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/restore/time_text.h"
+#include "base/check.h"
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+using Candidates = std::vector<const LogSurvey*>;
+
+// A message lists at most this many ranges, the newest ones.
+constexpr std::size_t kRangesInMessageMax = 8;
+
+Error RefusedRestore(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }
+
+bool HoldsBackups(const LogSurvey* log) { return log->description.source == SourceKind::kBackups; }
+
+std::uint64_t TimelineOfLog(const LogSurvey* log) { return log->description.id.timeline; }
+
+std::uint64_t BeginOfLog(const LogSurvey* log) {
+  const std::uint64_t created_ms = log->description.created_ms;
+  return log->ranges.empty() ? created_ms : std::min(created_ms, log->ranges.front().from_ms);
+}
+
+// Returns the problem of the newest damaged or missing record in [from, to], or nullptr.
+const ObjectProblem* FindLostRecord(const LogSurvey& log, std::uint64_t from, std::uint64_t to) {
+  const ObjectProblem* found = nullptr;
+  for (const ObjectProblem& problem : log.problems) {
+    const std::optional<std::uint64_t> number = ParseBaseName(log.description.id, problem.object);
+    if (number && *number >= from && *number <= to) found = &problem;
+  }
+  return found;
+}
+
+const BaseSummary* FindBaseSummary(const LogSurvey& log, std::uint64_t number) {
+  for (const BaseSummary& base : log.bases) {
+    if (base.number == number) return &base;
+  }
+  return nullptr;
+}
+
+std::string RangesText(const LogSurvey& log) {
+  const std::size_t omitted = log.ranges.size() - std::min(log.ranges.size(), kRangesInMessageMax);
+  std::vector<std::string> texts;
+  if (omitted > 0) texts.emplace_back("...");
+  for (std::size_t i = omitted; i < log.ranges.size(); ++i) {
+    const RestorableRange& range = log.ranges[i];
+    texts.push_back(fmt::format("{} to {}", TimeText(range.from_ms), TimeText(range.to_ms)));
+  }
+  return texts.empty() ? "nothing" : fmt::format("{}", fmt::join(texts, ", "));
+}
+
+std::string CandidatesText(const Candidates& logs) {
+  std::vector<std::string> texts;
+  for (const LogSurvey* log : logs) {
+    texts.push_back(fmt::format("timeline {} ({}) can restore {}", TimelineText(TimelineOfLog(log)),
+                                SourceKindName(log->description.source), RangesText(*log)));
+  }
+  return fmt::format("{}", fmt::join(texts, "; "));
+}
+
+Error SeveralTimelinesFit(const Candidates& logs) {
+  return RefusedRestore("several timelines fit: choose one with --timeline; " +
+                        CandidatesText(logs));
+}
+
+// Returns the logs that the request does not rule out, in the order of their creation.
+Result<Candidates> FindCandidates(std::span<const LogSurvey> logs, const RestoreRequest& request) {
+  Candidates found;
+  for (const LogSurvey& log : logs) {
+    if (!request.timeline || TimelineOfLog(&log) == *request.timeline) found.push_back(&log);
+  }
+  if (found.empty() && request.timeline) {
+    return RefusedRestore(fmt::format("the archive has no timeline {}: see beach backup list",
+                                      TimelineText(*request.timeline)));
+  }
+  // A log whose records are damaged still counts, so that no other timeline silently replaces it.
+  std::erase_if(found, [](const LogSurvey* log) {
+    return log->bases.empty() && FindLostRecord(*log, 1, UINT64_MAX) == nullptr;
+  });
+  if (found.empty()) {
+    return RefusedRestore(
+        "nothing can be restored, because there is no base yet: check the address, or wait until "
+        "the server has uploaded its first base");
+  }
+  if (const std::optional<std::uint64_t> number = request.base) {
+    std::erase_if(found, [&](const LogSurvey* log) {
+      return FindBaseSummary(*log, *number) == nullptr &&
+             FindLostRecord(*log, *number, *number) == nullptr;
+    });
+    if (found.empty()) {
+      return RefusedRestore(
+          fmt::format("there is no base or backup {}: see beach backup list", *number));
+    }
+  } else if (!std::all_of(found.begin(), found.end(), HoldsBackups)) {
+    std::erase_if(found, HoldsBackups);
+  }
+  return found;
+}
+
+// Returns the log whose timeline fits the request. The other logs of that timeline are no rivals.
+Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& request) {
+  const auto is_one_timeline = [](const Candidates& some) {
+    return std::all_of(some.begin(), some.end(), [&](const LogSurvey* log) {
+      return TimelineOfLog(log) == TimelineOfLog(some.front());
+    });
+  };
+  if (is_one_timeline(logs)) return logs.front();
+  // Logs of backups belong to different databases, so neither one continues another.
+  if ((request.base && !request.time_ms) || std::any_of(logs.begin(), logs.end(), HoldsBackups))
+    return SeveralTimelinesFit(logs);
+  if (const std::optional<std::uint64_t> time_ms = request.time_ms) {
+    const Candidates all = logs;
+    std::erase_if(logs, [&](const LogSurvey* log) { return BeginOfLog(log) > *time_ms; });
+    if (logs.empty()) {
+      return RefusedRestore(
+          fmt::format("{} is before the first base: {}", TimeText(*time_ms), CandidatesText(all)));
+    }
+    Candidates active = logs;
+    std::erase_if(active, [&](const LogSurvey* log) { return log->end_ms() < *time_ms; });
+    if (!is_one_timeline(active)) return SeveralTimelinesFit(active);
+    if (!active.empty()) return active.front();
+  }
+  const LogSurvey* const newest = logs.back();
+  std::erase_if(logs, [&](const LogSurvey* log) {
+    return log != newest && log->end_ms() <= BeginOfLog(newest);
+  });
+  if (!is_one_timeline(logs)) return SeveralTimelinesFit(logs);
+  return newest;
+}
+
+bool RangeReaches(const RestorableRange& range, std::uint64_t time_ms) {
+  return time_ms >= range.from_ms && (time_ms <= range.to_ms || !range.gap);
+}
+
+Error UnreachableTime(const LogSurvey& log, std::uint64_t time_ms, std::string_view reason) {
+  return RefusedRestore(
+      fmt::format("{} is {}: {}", TimeText(time_ms), reason, CandidatesText({&log})));
+}
+
+Result<BaseSummary> ChooseBaseForTime(const LogSurvey& log, std::uint64_t time_ms) {
+  for (auto base = log.bases.rbegin(); base != log.bases.rend(); ++base) {
+    if (base->time_ms <= time_ms && RangeReaches(RangeOfBase(log, *base), time_ms)) return *base;
+  }
+  if (const ObjectProblem* lost = FindLostRecord(log, 1, UINT64_MAX)) {
+    return Error(Code::kCorruption, fmt::format("{}; no other base reaches {}: {}", lost->message,
+                                                TimeText(time_ms), CandidatesText({&log})));
+  }
+  return UnreachableTime(
+      log, time_ms,
+      time_ms < log.ranges.front().from_ms ? "before the first base" : "inside a gap");
+}
+
+Result<BaseSummary> ChooseBase(const LogSurvey& log, const RestoreRequest& request) {
+  if (request.base) {
+    const BaseSummary* const base = FindBaseSummary(log, *request.base);
+    if (base == nullptr)
+      return Error(Code::kCorruption, FindLostRecord(log, *request.base, *request.base)->message);
+    if (request.time_ms && *request.time_ms < base->time_ms) {
+      return RefusedRestore(fmt::format("{} is before base {}, whose time is {}",
+                                        TimeText(*request.time_ms), base->number,
+                                        TimeText(base->time_ms)));
+    }
+    if (request.time_ms && !RangeReaches(RangeOfBase(log, *base), *request.time_ms))
+      return UnreachableTime(log, *request.time_ms, "beyond a gap that follows this base");
+    return *base;
+  }
+  if (request.time_ms) return ChooseBaseForTime(log, *request.time_ms);
+  // An older base may replace a damaged one only if it leads to the same state.
+  const std::uint64_t newest = log.bases.empty() ? 0 : log.bases.back().number;
+  const ObjectProblem* const lost = FindLostRecord(log, newest + 1, UINT64_MAX);
+  if (lost != nullptr && (log.bases.empty() || HoldsBackups(&log) || log.ranges.back().gap)) {
+    return Error(Code::kCorruption, fmt::format("{}; choose an earlier state with --at or --id: {}",
+                                                lost->message, CandidatesText({&log})));
+  }
+  return log.bases.back();
+}
+
+std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const RestorePlan& plan,
+                                        const RestoreRequest& request) {
+  std::vector<std::string> warnings;
+  if (request.base) return warnings;
+  for (const RestorableRange& other : plan.survey.ranges) {
+    if (!plan.until_ms || other == plan.range || *plan.until_ms < other.from_ms ||
+        *plan.until_ms >= other.to_ms) {
+      continue;
+    }
+    warnings.push_back(fmt::format(
+        "the server's clock has passed this time twice: to restore the other state, add "
+        "--id with one of the bases {} to {}",
+        other.first_base, other.last_base));
+  }
+  for (const LogSurvey& log : logs) {
+    const std::uint64_t created_ms = log.description.created_ms;
+    if (request.timeline || !log.bases.empty() || HoldsBackups(&log) ||
+        created_ms <= plan.survey.description.created_ms ||
+        created_ms > plan.until_ms.value_or(UINT64_MAX)) {
+      continue;
+    }
+    warnings.push_back(
+        fmt::format("the newer timeline {} began at {}, but it has no base and cannot be restored",
+                    TimelineText(TimelineOfLog(&log)), TimeText(created_ms)));
+  }
+  return warnings;
+}
+
+}  // namespace
+
+const RestorableRange& RangeOfBase(const LogSurvey& survey, const BaseSummary& base) {
+  const auto range =
+      std::partition_point(survey.ranges.begin(), survey.ranges.end(),
+                           [&](const RestorableRange& one) { return one.last_base < base.number; });
+  CHECK(range != survey.ranges.end());
+  return *range;
+}
+
+Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRequest& request,
+                                std::uint64_t now_ms) {
+  ASSIGN_OR_RETURN(const Candidates candidates, FindCandidates(logs, request));
+  // The archive's clock may be ahead of this machine's, so a time that it has reached is past.
+  const auto has_reached = [&](const LogSurvey* log) {
+    return std::any_of(log->ranges.begin(), log->ranges.end(), [&](const RestorableRange& range) {
+      return range.to_ms >= *request.time_ms;
+    });
+  };
+  if (request.time_ms && *request.time_ms > now_ms &&
+      std::none_of(candidates.begin(), candidates.end(), has_reached)) {
+    return RefusedRestore(fmt::format("{} is in the future (it is now {}): {}",
+                                      TimeText(*request.time_ms), TimeText(now_ms),
+                                      CandidatesText(candidates)));
+  }
+  ASSIGN_OR_RETURN(const LogSurvey* const chosen, ChooseLog(candidates, request));
+  const auto log_count = std::count_if(logs.begin(), logs.end(), [&](const LogSurvey& log) {
+    return TimelineOfLog(&log) == TimelineOfLog(chosen);
+  });
+  if (log_count > 1) {
+    return Error(Code::kNotSupported,
+                 fmt::format("timeline {} has {} logs, but this build restores only a timeline "
+                             "with one log: use a newer build",
+                             TimelineText(TimelineOfLog(chosen)), log_count));
+  }
+  RestorePlan plan;
+  ASSIGN_OR_RETURN(plan.base, ChooseBase(*chosen, request));
+  plan.survey = *chosen;
+  plan.range = RangeOfBase(*chosen, plan.base);
+  plan.replays = !HoldsBackups(chosen) && (request.time_ms || !request.base);
+  plan.until_ms = request.time_ms;
+  plan.warnings = WarningsOfPlan(logs, plan, request);
+  return plan;
+}
+
+}  // namespace beachdb::archive

@@ -1,0 +1,41 @@
+// Chooses the timeline and the base for a restore, by the rules in the section "Restoring" of
+// docs/reference/formats/archive.md. It works on surveys, and sends no request.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "archive/survey.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+struct RestoreRequest {
+  // Without a time, the request is for the latest state, or for the state of `base` itself.
+  std::optional<std::uint64_t> time_ms = {};
+  std::optional<std::uint64_t> timeline = {};
+  std::optional<std::uint64_t> base = {};
+};
+
+struct RestorePlan {
+  LogSurvey survey;
+  BaseSummary base;
+  RestorableRange range;  // the one that has the base
+  bool replays = false;   // whether the restore applies the batches after the base
+  std::optional<std::uint64_t> until_ms;
+  std::vector<std::string> warnings;
+};
+
+// Returns the plan for a request. `logs` is the result of SurveyArchive. Returns kInvalidArgument,
+// with the choices that exist, if the request fits no state or several. Returns kCorruption if it
+// needs a damaged record, and kNotSupported for a timeline with several logs.
+Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRequest& request,
+                                std::uint64_t now_ms);
+
+// Returns the range that has the base. REQUIRES: the base is one of the survey's.
+const RestorableRange& RangeOfBase(const LogSurvey& survey, const BaseSummary& base);
+
+}  // namespace beachdb::archive
