@@ -1,0 +1,149 @@
+#include "archive/restore/removal.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/catalog.h"
+#include "archive/restore/request_window.h"
+#include "archive/restore/time_text.h"
+#include "base/check.h"
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+class ObjectRemover {
+ public:
+  ObjectRemover(objects::ObjectStore& store, const RemovalOptions& options)
+      : store_(store), options_(options), window_(*options.network) {}
+
+  const Removal& removal() const { return removal_; }
+
+  // Removes the records below `end`, one after the other, so that no number is left out.
+  Status RemoveRecords(LogId log, std::uint64_t end) {
+    ObjectLister lister(store_, BasesFolder(log));
+    for (;;) {
+      ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+      if (!object) return OkStatus();
+      const std::optional<std::uint64_t> number = ParseBaseName(log, object->name);
+      if (!number || *number >= end) continue;
+      RETURN_IF_ERROR(store_.Delete(object->name));
+      removal_.bases.push_back(*number);
+      Count(*object);
+    }
+  }
+
+  // Removes the chosen objects of a folder in parallel, and returns when they are gone.
+  Status RemoveFrom(const std::string& folder,
+                    const std::function<bool(const std::string&)>& is_chosen) {
+    ObjectLister lister(store_, folder);
+    for (;;) {
+      ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+      if (!object) break;
+      if (!is_chosen(object->name)) continue;
+      if (!window_.Accepts(0)) RETURN_IF_ERROR(window_.Take());
+      const auto request = [store = &store_, name = object->name]() -> RequestWindow::Reply {
+        RETURN_IF_ERROR(store->Delete(name));
+        return std::optional<std::string>();
+      };
+      RETURN_IF_ERROR(window_.Add(0, request));
+      Count(*object);
+    }
+    while (!window_.empty()) RETURN_IF_ERROR(window_.Take());
+    return OkStatus();
+  }
+
+ private:
+  void Count(const objects::ObjectInfo& object) {
+    ++removal_.objects;
+    removal_.bytes += object.size;
+    if (options_.progress) options_.progress(removal_);
+  }
+
+  objects::ObjectStore& store_;
+  const RemovalOptions& options_;
+  RequestWindow window_;
+  Removal removal_;
+};
+
+Status CheckHasEnded(const LogSurvey& log, std::span<const LogSurvey> logs, std::uint64_t now_ms) {
+  const LogDescription& own = log.description;
+  const auto replaces_it = [&](const LogSurvey& other) {
+    return other.description.id.timeline != own.id.timeline && !other.bases.empty() &&
+           other.description.created_ms > own.created_ms &&
+           (other.description.source != SourceKind::kBackups || own.source == SourceKind::kBackups);
+  };
+  if (std::none_of(logs.begin(), logs.end(), replaces_it)) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("timeline {} cannot be removed, because no newer timeline has a base",
+                             TimelineText(own.id.timeline)));
+  }
+  if (now_ms - std::min(now_ms, log.end_ms()) >= kEndedTimelineMs) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               fmt::format("timeline {} was written at {}, and may still be in use: stop its "
+                           "server, and try again one hour after that time",
+                           TimelineText(own.id.timeline), TimeText(log.end_ms())));
+}
+
+}  // namespace
+
+Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogSurvey> logs,
+                               std::uint64_t timeline, std::uint64_t now_ms,
+                               const RemovalOptions& options) {
+  std::vector<LogId> ids;
+  for (const LogSurvey& log : logs) {
+    if (log.description.id.timeline != timeline) continue;
+    RETURN_IF_ERROR(CheckHasEnded(log, logs, now_ms));
+    ids.push_back(log.description.id);
+  }
+  if (ids.empty()) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("the archive has no timeline {}: see beach backup list",
+                             TimelineText(timeline)));
+  }
+  ObjectRemover remover(store, options);
+  for (const LogId id : ids) RETURN_IF_ERROR(remover.RemoveRecords(id, UINT64_MAX));
+  for (const LogId id : ids) {
+    const auto is_of_log = [&](const std::string& name) { return IsObjectOfLog(id, name); };
+    RETURN_IF_ERROR(remover.RemoveFrom(LogFolder(id), is_of_log));
+    const auto describes_log = [&](const std::string& name) { return name == DescriptionName(id); };
+    RETURN_IF_ERROR(remover.RemoveFrom(std::string(kLogsFolder), describes_log));
+  }
+  return remover.removal();
+}
+
+Result<Removal> RemoveOldBackups(objects::ObjectStore& store, LogId log, std::uint64_t keep,
+                                 const RemovalOptions& options) {
+  CHECK(keep > 0);
+  const LogCatalog catalog(store, log);
+  ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog.ListBases());
+  if (numbers.usable.empty()) return Removal();
+  const std::uint64_t newest = numbers.usable.back();
+  const std::uint64_t kept = std::min<std::uint64_t>(keep, numbers.usable.size());
+  std::set<std::pair<PieceFolder, std::string>> needed;
+  for (std::uint64_t age = 0; age < kept; ++age) {
+    ASSIGN_OR_RETURN(const std::optional<BaseRecord> record,
+                     catalog.ReadBase(newest - age).WithContext("nothing is removed: "));
+    if (!record)
+      return Error(Code::kBusy, "another process is pruning these backups: try again later");
+    for (const BaseFile& file : record->files) needed.emplace(file.folder, file.name);
+  }
+  ObjectRemover remover(store, options);
+  RETURN_IF_ERROR(remover.RemoveRecords(log, newest - kept + 1));
+  // A backup that is being created uses the newest one's pieces, and a folder with a higher number.
+  const auto is_unused = [&](const std::string& name) {
+    const std::optional<PieceId> piece = ParsePieceName(log, name);
+    return piece && piece->folder.number <= newest &&
+           !needed.contains(std::pair(piece->folder, piece->file));
+  };
+  RETURN_IF_ERROR(remover.RemoveFrom(PiecesFolder(log), is_unused));
+  return remover.removal();
+}
+
+}  // namespace beachdb::archive

@@ -1,0 +1,75 @@
+// Proves that an archive can be restored. It reads and checks the objects that restores need, and
+// makes a trial restore whose database it verifies. It changes nothing in the archive, and ignores
+// the objects that a server prunes meanwhile.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "archive/names.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/restore_plan.h"
+#include "archive/survey.h"
+#include "beachdb/db.h"
+#include "beachdb/result.h"
+#include "objects/object_store.h"
+
+namespace beachdb::archive {
+
+struct ArchiveCheck {
+  RestoreOptions restore;
+  // The one restore to check. Without it, the check reads the objects of all restorable ranges,
+  // and makes a trial restore of the latest state of each timeline.
+  std::optional<RestoreRequest> only = {};
+  // Each trial restore uses, and then removes, a new subdirectory of this directory. If the name is
+  // empty, there is no trial restore.
+  std::string scratch = {};
+  // An optional further check of the restored database, which returns the problems that it finds.
+  std::function<Result<std::vector<std::string>>(const Db&)> check_database = {};
+};
+
+struct TimeSpan {
+  static constexpr std::uint64_t kNoEnd = UINT64_MAX;
+
+  std::uint64_t from_ms = 0;
+  std::uint64_t to_ms = 0;  // included; kNoEnd if the span includes the latest state
+
+  friend bool operator==(const TimeSpan&, const TimeSpan&) = default;
+};
+
+struct ArchiveProblem {
+  std::string object;  // empty for a problem of a trial restore
+  std::string message;
+  // The span that holds the times whose restore fails, or nullopt if every restore still works.
+  std::optional<TimeSpan> affects;
+};
+
+struct TrialRestore {
+  LogId log;
+  std::uint64_t base = 0;
+  std::uint64_t time_ms = 0;
+  std::uint64_t entries = 0;  // in the verified tables
+};
+
+struct ArchiveCheckReport {
+  // These fields count what was checked apart from the trial restores.
+  std::uint64_t bases = 0;
+  std::uint64_t files = 0;
+  std::uint64_t segments = 0;
+  std::uint64_t bytes = 0;
+  std::vector<TrialRestore> restores;  // those that succeeded
+  std::vector<ArchiveProblem> problems;
+  std::vector<std::string> warnings;
+};
+
+// Checks `logs`, which is the result of SurveyArchive, and returns the damage in the report. An
+// error means that the check could not run, or that PlanRestore refuses `check.only`.
+Result<ArchiveCheckReport> VerifyArchive(objects::ObjectStore& store,
+                                         std::span<const LogSurvey> logs,
+                                         const ArchiveCheck& check);
+
+}  // namespace beachdb::archive
