@@ -28,6 +28,8 @@ foreach(name backup_record batch export file_header key load_input log manifest 
   beachdb_fuzz_target(${name} tools)
 endforeach()
 beachdb_fuzz_target(api engine sim)
+beachdb_fuzz_target(archive_segment archive)
+beachdb_fuzz_target(archive_text archive)
 beachdb_fuzz_target(aws_profile objects sim)
 beachdb_fuzz_target(database engine sim)
 beachdb_fuzz_target(frame protocol)

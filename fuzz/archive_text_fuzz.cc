@@ -1,0 +1,53 @@
+// Fuzzes the parsers of an archive's text objects, names and times. Each input is tried unchanged
+// and with a valid checksum line appended. An accepted object or name must encode to the same
+// bytes.
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "archive/base_record.h"
+#include "archive/log_description.h"
+#include "archive/names.h"
+#include "archive/restore/time_text.h"
+#include "archive/text_object.h"
+#include "base/check.h"
+
+namespace beachdb::archive {
+namespace {
+
+void TryObject(std::string_view text) {
+  if (const auto record = DecodeBaseRecord(text); record.ok())
+    CHECK(EncodeBaseRecord(*record) == text);
+  if (const auto description = DecodeLogDescription(text); description.ok())
+    CHECK(EncodeLogDescription(*description) == text);
+}
+
+void TryName(std::string_view name) {
+  constexpr LogId kLog{0x9f86d081884c7d65, 0};
+  if (const auto id = ParseDescriptionName(name)) CHECK(DescriptionName(*id) == name);
+  if (const auto after = ParseSegmentName(kLog, name)) CHECK(SegmentName(kLog, *after) == name);
+  if (const auto number = ParseBaseName(kLog, name)) CHECK(BaseName(kLog, *number) == name);
+  if (const auto event = ParseEventName(kLog, name)) CHECK(EventName(kLog, *event) == name);
+  if (const auto id = ParsePieceName(kLog, name))
+    CHECK(PieceName(kLog, id->folder, id->file, id->piece) == name);
+}
+
+void TryTime(std::string_view text) {
+  const Result<std::uint64_t> ms = ParseTimeText(text);
+  if (!ms.ok()) return;
+  const Result<std::uint64_t> again = ParseTimeText(TimeText(*ms));
+  CHECK(again.ok() && *again == *ms);
+}
+
+}  // namespace
+}  // namespace beachdb::archive
+
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  const std::string_view bytes(reinterpret_cast<const char*>(data), size);
+  beachdb::archive::TryObject(bytes);
+  beachdb::archive::TryObject(beachdb::archive::EndTextObject(std::string(bytes)));
+  beachdb::archive::TryName(bytes);
+  beachdb::archive::TryTime(bytes);
+  return 0;
+}

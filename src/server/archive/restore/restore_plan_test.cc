@@ -1,0 +1,137 @@
+// Tests the choice of a timeline and a base, and the syntax of times.
+#include "archive/restore/restore_plan.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "archive/restore/time_text.h"
+
+namespace beachdb::archive::restore_plan_test {
+namespace {
+
+using testing::HasSubstr;
+using Spans = std::vector<std::pair<std::uint64_t, std::uint64_t>>;
+
+// Returns a log with one base at the start of each span. A gap follows every span but the last.
+LogSurvey LogWith(std::uint64_t timeline, std::uint64_t created_ms, const Spans& spans,
+                  SourceKind source = SourceKind::kServer) {
+  LogSurvey survey;
+  survey.description = {{timeline, 0}, source, "", created_ms};
+  for (const auto& span : spans) {
+    const std::uint64_t number = survey.bases.size() + 1;
+    if (number > 1) survey.ranges.back().gap = number;
+    survey.bases.push_back({.number = number, .position = number, .time_ms = span.first});
+    survey.ranges.push_back({span.first, span.second, number, number, std::nullopt});
+    survey.head = SegmentHeader{.last_time_ms = span.second};
+  }
+  return survey;
+}
+
+// Returns "<timeline>/<base>" and the warnings, or the error.
+std::string Choice(const std::vector<LogSurvey>& logs, const RestoreRequest& request) {
+  const Result<RestorePlan> plan = PlanRestore(logs, request, 1000);
+  if (!plan.ok()) return plan.error().ToString();
+  std::string text = std::to_string(plan->survey.description.id.timeline) + "/" +
+                     std::to_string(plan->base.number);
+  for (const std::string& warning : plan->warnings) text += " " + warning;
+  return text;
+}
+
+TEST(RestorePlanTest, ATimeOutsideTheRangesIsRefusedWithThem) {
+  const std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 200}, {300, 400}})};
+  EXPECT_EQ(Choice(logs, {}), "1/2");
+  EXPECT_EQ(Choice(logs, {.time_ms = 200}), "1/1");
+  EXPECT_EQ(Choice(logs, {.time_ms = 1000}), "1/2");
+  EXPECT_THAT(Choice(logs, {.time_ms = 99}), HasSubstr("before the first base"));
+  EXPECT_THAT(Choice(logs, {.time_ms = 201}), HasSubstr("inside a gap"));
+  EXPECT_THAT(Choice(logs, {.time_ms = 201}), HasSubstr(TimeText(300) + " to " + TimeText(400)));
+  EXPECT_THAT(Choice(logs, {.time_ms = 1001}), HasSubstr("in the future"));
+  EXPECT_THAT(Choice(logs, {.time_ms = 350, .base = 1}), HasSubstr("beyond a gap"));
+  EXPECT_THAT(Choice(logs, {.time_ms = 150, .base = 2}), HasSubstr("before base 2"));
+  EXPECT_THAT(Choice(logs, {.base = 3}), HasSubstr("no base or backup 3"));
+  EXPECT_THAT(Choice(logs, {.timeline = 2}), HasSubstr("no timeline"));
+  EXPECT_THAT(Choice({LogWith(1, 90, {})}, {}), HasSubstr("no base yet"));
+  EXPECT_EQ(Choice({LogWith(1, 90, {{100, 2000}})}, {.time_ms = 1500}), "1/1");
+  EXPECT_THAT(Choice({LogWith(1, 90, {{100, 9000}, {300, 400}})}, {.time_ms = 500}),
+              HasSubstr("1/2 the server's clock has passed this time twice"));
+}
+
+TEST(RestorePlanTest, OnlyOneTimelineMayFit) {
+  const LogSurvey original = LogWith(1, 90, {{100, 200}});
+  const std::vector<LogSurvey> handed_over = {original, LogWith(2, 300, {{310, 400}, {500, 600}})};
+  EXPECT_EQ(Choice(handed_over, {}), "2/2");
+  EXPECT_EQ(Choice(handed_over, {.time_ms = 150}), "1/1");
+  EXPECT_EQ(Choice(handed_over, {.time_ms = 250}), "1/1");
+  EXPECT_EQ(Choice(handed_over, {.time_ms = 700}), "2/2");
+  EXPECT_THAT(Choice(handed_over, {.time_ms = 450}), HasSubstr("inside a gap"));
+  EXPECT_THAT(Choice(handed_over, {.time_ms = 50}), HasSubstr("before the first base"));
+  EXPECT_THAT(Choice(handed_over, {.base = 1}), HasSubstr("several timelines"));
+
+  const std::vector<LogSurvey> forked = {original, LogWith(2, 140, {{150, 160}})};
+  EXPECT_THAT(Choice(forked, {}), HasSubstr("timeline 0000000000000002 (server) can restore"));
+  EXPECT_THAT(Choice(forked, {.time_ms = 155}), HasSubstr("several timelines"));
+  EXPECT_THAT(Choice(forked, {.time_ms = 300}), HasSubstr("several timelines"));
+  EXPECT_EQ(Choice(forked, {.time_ms = 180}), "1/1");
+  EXPECT_EQ(Choice(forked, {.timeline = 2}), "2/1");
+  EXPECT_THAT(Choice({original, LogWith(2, 300, {})}, {}), HasSubstr("1/1 the newer timeline"));
+}
+
+TEST(RestorePlanTest, BackupsAreTheLastChoice) {
+  const LogSurvey backups = LogWith(3, 500, {{500, 500}}, SourceKind::kBackups);
+  EXPECT_EQ(Choice({backups}, {}), "3/1");
+  EXPECT_EQ(Choice({LogWith(1, 90, {{100, 200}}), backups}, {}), "1/1");
+  EXPECT_THAT(Choice({LogWith(4, 90, {{100, 100}}, SourceKind::kBackups), backups}, {}),
+              HasSubstr("several timelines"));
+}
+
+TEST(RestorePlanTest, ADamagedRecordNeverSilentlyLeadsToAnOlderState) {
+  LogSurvey damaged = LogWith(2, 300, {});
+  damaged.problems.push_back({BaseName({2, 0}, 1), "it is damaged"});
+  EXPECT_THAT(Choice({LogWith(1, 90, {{100, 200}}), damaged}, {}), HasSubstr("corruption"));
+  LogSurvey older = LogWith(2, 90, {{100, 200}});
+  older.problems.push_back({BaseName({2, 0}, 2), "it is damaged"});
+  EXPECT_EQ(Choice({older}, {}), "2/1");
+  older.ranges.back().gap = 7;
+  EXPECT_THAT(Choice({older}, {}), HasSubstr("corruption"));
+  EXPECT_THAT(Choice({older}, {.base = 2}), HasSubstr("corruption"));
+}
+
+TEST(RestorePlanTest, ATimelineWithSeveralLogsIsNotSupported) {
+  std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 200}}), LogWith(1, 90, {{100, 200}})};
+  logs[1].description.id.log = 1;
+  EXPECT_THAT(Choice(logs, {}), HasSubstr("has 2 logs"));
+  EXPECT_EQ(PlanRestore(logs, {}, 1000).error().code(), Code::kNotSupported);
+}
+
+TEST(TimeTextTest, EachFormNamesTheSameMoment) {
+  constexpr std::uint64_t kMs = 1'769'851'800'000;
+  EXPECT_EQ(TimeText(kMs + 7), "2026-01-31T09:30:00.007Z");
+  const std::pair<const char*, std::uint64_t> kTimes[] = {
+      {"2026-01-31T09:30:00Z", kMs},
+      {"2026-01-31t09:30:00z", kMs},
+      {"2026-01-31 09:30:00", kMs},
+      {"2026-01-31T10:30:00.25+01:00", kMs + 250},
+      {"2026-01-30 23:00:00.0019-10:30", kMs + 1},
+      {"@1769851800", kMs},
+      {"@1769851800.5", kMs + 500},
+      {"1970-01-01T00:00:00Z", 0}};
+  for (const auto& entry : kTimes) {
+    const Result<std::uint64_t> ms = ParseTimeText(entry.first);
+    EXPECT_TRUE(ms.ok() && *ms == entry.second) << entry.first;
+  }
+  for (const char* text :
+       {"", "@", "@-1", "@1769851800000", "1769851800", "2026-01-31", "2026-02-29T00:00:00Z",
+        "2026-01-31T24:00:00Z", "2026-01-31T09:30:00.Z", "2026-01-31T09:30:00+1", "yesterday",
+        "2026-01-31T09:30:00Z ", "1970-01-01T00:00:00+00:01"}) {
+    EXPECT_FALSE(ParseTimeText(text).ok()) << text;
+  }
+}
+
+}  // namespace
+}  // namespace beachdb::archive::restore_plan_test
