@@ -15,6 +15,7 @@
 #include "file_views/event_file.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
+#include "tools/beach/backup_archive.h"
 #include "tools/beach/database.h"
 #include "tools/cli/progress.h"
 
@@ -76,6 +77,8 @@ Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Con
 }
 
 Outcome ListBackups(const Common& common, const BackupArguments& arguments, Console& console) {
+  ASSIGN_OR_RETURN(const bool is_archive, NamesArchive(arguments));
+  if (is_archive) return ListArchive(common, arguments, console);
   ASSIGN_OR_RETURN(const BackupList list, beachdb::ListBackups(arguments.repository));
   const ExitCode code = list.problems.empty() ? kExitDone : kExitNotFound;
   if (common.json) {
@@ -94,6 +97,8 @@ Outcome ListBackups(const Common& common, const BackupArguments& arguments, Cons
 }
 
 Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Console& console) {
+  ASSIGN_OR_RETURN(const bool is_archive, NamesArchive(arguments));
+  if (is_archive) return VerifyArchive(common, arguments, console);
   const auto report = [&] {
     Progress progress(console, "verifying", "MiB");
     return beachdb::VerifyBackups(arguments.repository, arguments.id, OptionsWith(progress));
@@ -118,6 +123,8 @@ Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Co
 }
 
 Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Console& console) {
+  ASSIGN_OR_RETURN(const bool is_archive, NamesArchive(arguments));
+  if (is_archive) return RestoreArchive(common, arguments, console);
   // ID 0 means the newest backup. Look up its real ID before restoring, because another backup may
   // be added during the restore.
   std::uint64_t id = arguments.id;
@@ -140,6 +147,10 @@ Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Co
 }
 
 Outcome PruneBackups(const Common& common, const BackupArguments& arguments, Console& console) {
+  ASSIGN_OR_RETURN(const bool is_archive, NamesArchive(arguments));
+  if (is_archive) return PruneArchive(common, arguments, console);
+  if (arguments.keep == 0)
+    return Error(Code::kInvalidArgument, "--keep is required; see beach backup prune --help");
   ASSIGN_OR_RETURN(const PruneReport report,
                    beachdb::PruneBackups(arguments.repository, arguments.keep));
   if (common.json) {

@@ -142,6 +142,13 @@ struct BackupArguments {
   std::uint64_t id = 0;
   std::string directory;   // the directory into which the backup is restored
   std::uint64_t keep = 0;  // the number of backups that `backup prune` keeps
+  // The remaining fields apply only to an archive.
+  std::optional<std::string> at;  // the time to restore or to verify, as the user wrote it
+  std::optional<std::uint64_t> timeline;
+  std::optional<std::uint64_t> events;  // the number of events that `backup list` shows
+  bool latest = false;                  // verify only the restore of the latest state
+  bool no_restore = false;              // verify without a trial restore
+  std::string temp_directory;           // the place of the trial restore
 };
 
 struct VerifyArguments {

@@ -1,0 +1,143 @@
+// Tests `beach backup` on an archive in a directory: its output, JSON, exit codes and bad input.
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <nlohmann/json.hpp>
+
+#include "archive/restore/model_test_util.h"
+#include "archive/restore/restore_target.h"
+#include "archive/restore/time_text.h"
+#include "objects/open_store.h"
+#include "sim/fault_environment.h"
+#include "tests/tools/cli/program.h"
+
+namespace beachdb::backup_archive_test {
+namespace {
+
+using testing::HasSubstr;
+using Words = std::vector<std::string>;
+
+class BeachArchiveTest : public testing::Test {
+ protected:
+  // Runs `beach backup COMMAND ARCHIVE WORDS...`.
+  ProgramResult Backup(const std::string& command, Words words = {}) const {
+    words.insert(words.begin(), {"backup", command, place});
+    return RunProgram("beach", words);
+  }
+  nlohmann::json JsonOf(const std::string& command, Words words = {}) const {
+    words.emplace_back("--json");
+    return nlohmann::json::parse(Backup(command, words).out);
+  }
+  void ExpectRefusal(int code, const std::string& text, const std::string& command,
+                     const Words& words) const {
+    const ProgramResult result = Backup(command, words);
+    EXPECT_EQ(result.exit_code, code) << result.err;
+    EXPECT_THAT(result.err, HasSubstr(text));
+    EXPECT_EQ(result.out, "");
+  }
+  bool TargetHolds(const archive::ModelState& state) const {
+    return archive::StateOfDatabase(SystemEnvironment(), target) == state;
+  }
+
+  TestFolder folder;
+  std::string place = folder.Path("archive");
+  const std::string target = folder.Path("target");
+  const std::unique_ptr<objects::ObjectStore> store =
+      objects::OpenStore(place, SystemEnvironment()).value();
+  archive::ModelLog model{
+      SystemEnvironment(), *store, folder.Path("db"), {0xa1, 0}, archive::SourceKind::kCluster};
+};
+
+TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestored) {
+  model.Commit(10);
+  const archive::ModelState before = model.state();
+  model.FlushAll();
+  model.Commit(1);
+  model.Upload();
+  const nlohmann::json listed = JsonOf("list")["logs"][0];
+  EXPECT_EQ(listed["timeline"], "00000000000000a1");
+  EXPECT_EQ(listed["ranges"][0]["to_ms"], model.now_ms());
+  EXPECT_EQ(listed["events"][0]["kind"], "flushall");
+  const std::string at = listed["events"][0]["before"];
+  EXPECT_THAT(Backup("list").out, HasSubstr("--at " + at));
+
+  const ProgramResult restored = Backup("restore", {target, "--at", at});
+  EXPECT_EQ(restored.exit_code, 0) << restored.err;
+  EXPECT_THAT(restored.out, HasSubstr("as of " + at));
+  EXPECT_TRUE(TargetHolds(before));
+  ExpectRefusal(2, "already holds a database", "restore", {target});
+  std::filesystem::remove_all(target);
+  EXPECT_THAT(Backup("restore", {target, "--at", "now"}).out,
+              HasSubstr("the archive ends at " + archive::TimeText(model.now_ms())));
+  EXPECT_TRUE(TargetHolds(model.state()));
+}
+
+TEST_F(BeachArchiveTest, DamageIsNamedAndAFailedRestoreIsNotADatabase) {
+  model.Commit(3);
+  model.Upload();
+  const std::string scratch = folder.Path("scratch");
+  std::filesystem::create_directory(scratch);
+  const nlohmann::json sound = JsonOf("verify", {"--temp-dir", scratch});
+  EXPECT_EQ(sound["ok"], true) << sound;
+  EXPECT_EQ(sound["restores"].size(), 1u);
+  EXPECT_TRUE(std::filesystem::is_empty(scratch));
+
+  const std::string name = SegmentName(model.id(), model.segments().back().after.position);
+  std::filesystem::resize_file(place + "/" + name, archive::kSegmentHeaderBytes + 1);
+  const ProgramResult damaged = Backup("verify", {"--latest", "--no-restore"});
+  EXPECT_EQ(damaged.exit_code, 1);
+  EXPECT_THAT(damaged.out, HasSubstr("damaged: " + name));
+  EXPECT_THAT(damaged.out, HasSubstr("it affects restores from"));
+  ExpectRefusal(3, name, "restore", {target});
+  EXPECT_THAT(RunProgram("beach", {"--db", target, "put", "a", "b"}).err, HasSubstr("RESTORING"));
+  EXPECT_EQ(JsonOf("restore", {target, "--id", "1"})["commits"], 0);
+}
+
+TEST_F(BeachArchiveTest, AnEndInAGapGivesAWarningAndAnEndedTimelineIsRemoved) {
+  model.Gap();
+  EXPECT_THAT(Backup("list").out, HasSubstr("to the next base"));
+  EXPECT_THAT(Backup("restore", {target}).err, HasSubstr("warning: the writes after"));
+  ExpectRefusal(2, "no newer timeline", "prune", {"--timeline", "00000000000000a1"});
+  const archive::ModelLog next(SystemEnvironment(), *store, folder.Path("next"), {0xb2, 0},
+                               archive::SourceKind::kServer, model.now_ms() + 1);
+  EXPECT_THAT(Backup("prune", {"--timeline", "00000000000000a1"}).out,
+              HasSubstr("removed timeline 00000000000000a1"));
+  EXPECT_EQ(JsonOf("list")["logs"].size(), 1u);
+}
+
+TEST_F(BeachArchiveTest, BadInputIsRefusedWithItsRemedy) {
+  ExpectRefusal(2, "is not a time", "restore", {target, "--at", "yesterday"});
+  ExpectRefusal(2, "in the future", "restore", {target, "--at", "2999-01-01 00:00:00"});
+  ExpectRefusal(2, "before the first base", "restore", {target, "--at", "@1"});
+  ExpectRefusal(2, "16 hex digits", "restore", {target, "--timeline", "a1"});
+  ExpectRefusal(2, "has no timeline", "list", {"--timeline", "00000000000000ff"});
+  ExpectRefusal(2, "--keep or --timeline", "prune", {});
+  ExpectRefusal(2, "archive-keep", "prune", {"--keep", "1"});
+  EXPECT_FALSE(std::filesystem::exists(target));
+  place = folder.Path("repository");
+  ExpectRefusal(2, "holds no archive", "restore", {target, "--at", "now"});
+  const std::string base = folder.Path("db-base-1");
+  ASSERT_EQ(RunProgram("beach", {"--db", base, "backup", "create", place}).exit_code, 0);
+  ExpectRefusal(2, "--at needs an archive", "restore", {target, "--at", "now"});
+}
+
+// The simulated disk cannot rename a file into another directory.
+TEST_F(BeachArchiveTest, ATargetWithoutHardLinksWorks) {
+  FaultEnvironment world;
+  world.faults().Inject({.ops = {FileOp::kLink},
+                         .name = "",
+                         .code = Code::kNotSupported,
+                         .then = [](const FileCall&) {}});
+  archive::RestoreTarget restore(world.file_system(), target);
+  ASSERT_TRUE(restore.Begin(0).ok());
+  ASSERT_TRUE(Db::Open(restore.work())->Put("conch", "spiral").ok());
+  ASSERT_TRUE(restore.Publish().ok());
+  EXPECT_TRUE(TargetHolds({{"conch", "spiral"}}));
+}
+
+}  // namespace
+}  // namespace beachdb::backup_archive_test
