@@ -59,6 +59,7 @@ std::string RangesText(const LogSurvey& log) {
 
 std::string CandidatesText(const Candidates& logs) {
   std::vector<std::string> texts;
+  texts.reserve(logs.size());
   for (const LogSurvey* log : logs) {
     texts.push_back(fmt::format("timeline {} ({}) can restore {}", TimelineText(TimelineOfLog(log)),
                                 SourceKindName(log->description.source), RangesText(*log)));
