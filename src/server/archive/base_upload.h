@@ -36,7 +36,7 @@ struct UploadProgress {
   std::uint64_t total_bytes = 0;     // the size of the checkpoint
   std::uint64_t reused_bytes = 0;    // in tables that the store already had
   std::uint64_t uploaded_bytes = 0;  // in pieces that the store has confirmed
-  std::uint64_t uploaded_files = 0;  // the files whose pieces are all confirmed
+  std::uint64_t uploaded_files = 0;  // the files that were sent and not reused
 };
 
 // The fields of a base's record that the caller chooses. The format page defines them.

@@ -1,0 +1,186 @@
+#include "archive/base_upload.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/piece_sender.h"
+#include "base/crc32c.h"
+#include "base/strings.h"
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+Result<std::vector<CheckpointFile>> ListFilesToUpload(CheckpointFiles& files) {
+  ASSIGN_OR_RETURN(std::vector<CheckpointFile> listed, files.List());
+  std::sort(listed.begin(), listed.end(),
+            [](const CheckpointFile& a, const CheckpointFile& b) { return a.name < b.name; });
+  for (std::size_t i = 0; i < listed.size(); ++i) {
+    const CheckpointFile& file = listed[i];
+    if (!IsBaseFileName(file.name) || file.size > kBaseFileBytesMax ||
+        (i > 0 && file.name == listed[i - 1].name)) {
+      return Error(Code::kCorruption, fmt::format("the checkpoint lists the impossible file '{}'",
+                                                  EscapeBytes(file.name)));
+    }
+  }
+  return listed;
+}
+
+// Returns whether the checkpoint's file with the name and size of `stored` begins like it.
+Result<bool> BeginsLikeStored(CheckpointFiles& files, const BaseFile& stored) {
+  std::string head(std::min<std::uint64_t>(stored.size, kFileHeadBytes), '\0');
+  RETURN_IF_ERROR(files.Read(stored.name, 0, head));
+  FileHasher hasher;
+  hasher.Add(head);
+  return hasher.head_hash() == stored.head_hash;
+}
+
+}  // namespace
+
+BaseUpload::BaseUpload(objects::ObjectStore& store, LogId log, Environment& environment,
+                       net::Network& network)
+    : catalog_(store, log), environment_(environment), network_(network) {}
+
+Status BaseUpload::Upload(CheckpointFiles& files, const Observer& observer) {
+  progress_ = {};
+  files_.clear();
+  ASSIGN_OR_RETURN(const CheckpointSummary summary, ReadCheckpointSummary(files));
+  RETURN_IF_ERROR(ReadPrevious());
+  std::erase_if(sent_, [&](const auto& entry) { return !summary.tables.contains(entry.first); });
+
+  PieceSender sender(catalog_.store(), network_, kPiecesInFlight);
+  const Status read = UploadFiles(files, summary, sender, observer);
+  const Status sent = sender.Finish();
+  progress_.uploaded_bytes = sender.confirmed_bytes();
+  return read.ok() ? sent : read;
+}
+
+Status BaseUpload::ReadPrevious() {
+  previous_.reset();
+  ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog_.ListBases());
+  const std::uint64_t newest = numbers.usable.empty() ? 0 : numbers.usable.back();
+  // Once a base has this number, pruning may delete the pieces that it does not list.
+  if (folder_.number != newest + 1) sent_.clear();
+  folder_ = {newest + 1, environment_.Seed()};
+  if (newest == 0) return OkStatus();
+  Result<std::optional<BaseRecord>> record = catalog_.ReadBase(newest);
+  // A damaged record must not stop the backups. The next base is then a complete one.
+  if (!record.ok() && record.error().code() == Code::kCorruption) return OkStatus();
+  ASSIGN_OR_RETURN(previous_, std::move(record));
+  return OkStatus();
+}
+
+Result<BaseUpload::FilesByName> BaseUpload::FindReusable(const CheckpointSummary& summary) const {
+  FilesByName tables = sent_;
+  if (previous_) {
+    for (const BaseFile& file : previous_->files) tables.emplace(file.name, file);
+  }
+  std::erase_if(tables, [&](const auto& entry) {
+    const auto table = summary.tables.find(entry.first);
+    return table == summary.tables.end() || table->second.size != entry.second.size;
+  });
+  if (tables.empty()) return tables;
+
+  std::map<std::string, std::uint64_t> pieces;
+  ObjectLister lister(catalog_.store(), PiecesFolder(catalog_.log()));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+    if (!object) break;
+    const std::optional<PieceId> id = ParsePieceName(catalog_.log(), object->name);
+    const auto table = id ? tables.find(id->file) : tables.end();
+    if (table == tables.end()) continue;
+    const BaseFile& file = table->second;
+    if (id->folder == file.folder && id->piece < file.pieces() &&
+        object->size == file.PieceSize(id->piece))
+      ++pieces[file.name];
+  }
+  std::erase_if(tables,
+                [&](const auto& entry) { return pieces[entry.first] != entry.second.pieces(); });
+  return tables;
+}
+
+Status BaseUpload::UploadFiles(CheckpointFiles& files, const CheckpointSummary& summary,
+                               PieceSender& sender, const Observer& observer) {
+  ASSIGN_OR_RETURN(const std::vector<CheckpointFile> listed, ListFilesToUpload(files));
+  for (const CheckpointFile& file : listed) progress_.total_bytes += file.size;
+  ASSIGN_OR_RETURN(const FilesByName reusable, FindReusable(summary));
+  for (const CheckpointFile& file : listed) {
+    if (const auto stored = reusable.find(file.name); stored != reusable.end()) {
+      RETURN_IF_ERROR(Observe(sender, observer));
+      ASSIGN_OR_RETURN(const bool is_same, BeginsLikeStored(files, stored->second));
+      if (is_same) {
+        files_.push_back(stored->second);
+        progress_.reused_bytes += file.size;
+        continue;
+      }
+    }
+    const auto found = summary.tables.find(file.name);
+    const CheckpointSummary::Table* table =
+        found == summary.tables.end() ? nullptr : &found->second;
+    ASSIGN_OR_RETURN(const BaseFile sent, SendFile(files, file, table, sender, observer));
+    if (table != nullptr) sent_[file.name] = sent;
+    files_.push_back(sent);
+    ++progress_.uploaded_files;
+  }
+  return OkStatus();
+}
+
+Result<BaseFile> BaseUpload::SendFile(CheckpointFiles& files, const CheckpointFile& file,
+                                      const CheckpointSummary::Table* table, PieceSender& sender,
+                                      const Observer& observer) {
+  BaseFile stored{.name = file.name, .size = file.size, .folder = folder_};
+  FileHasher hasher;
+  std::uint32_t checksum = 0;
+  for (std::uint64_t piece = 0; piece < stored.pieces(); ++piece) {
+    RETURN_IF_ERROR(Observe(sender, observer));
+    std::string bytes(stored.PieceSize(piece), '\0');
+    RETURN_IF_ERROR(files.Read(file.name, piece * kPieceBytes, bytes));
+    hasher.Add(bytes);
+    checksum = crc32c::Extend(checksum, bytes);
+    if (table != nullptr && piece + 1 == stored.pieces() && checksum != table->checksum) {
+      return Error(Code::kCorruption,
+                   fmt::format("the table {} is damaged: its checksum is {:08x}, but the MANIFEST "
+                               "records {:08x}: run `beach verify` on the database",
+                               file.name, checksum, table->checksum));
+    }
+    RETURN_IF_ERROR(
+        sender.Send(PieceName(catalog_.log(), folder_, file.name, piece), std::move(bytes)));
+  }
+  stored.head_hash = hasher.head_hash();
+  stored.hash = hasher.hash();
+  return stored;
+}
+
+Status BaseUpload::Observe(const PieceSender& sender, const Observer& observer) {
+  progress_.uploaded_bytes = sender.confirmed_bytes();
+  return observer ? observer(progress_) : OkStatus();
+}
+
+Result<BaseRecord> BaseUpload::Record(const BasePlace& place) {
+  BaseRecord record{.log = catalog_.log(),
+                    .number = folder_.number,
+                    .position = place.position,
+                    .time_ms = place.time_ms,
+                    .segment = place.segment,
+                    .files = files_};
+  // The condition alone is not enough, because the name is free again once it has been pruned.
+  ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog_.ListBases());
+  const std::uint64_t newest = numbers.usable.empty() ? 0 : numbers.usable.back();
+  if (newest + 1 == record.number) {
+    ASSIGN_OR_RETURN(
+        const objects::Creation creation,
+        catalog_.store().Create(BaseName(record.log, record.number), EncodeBaseRecord(record)));
+    if (creation == objects::Creation::kCreated) return record;
+  }
+  // The record may be this writer's own, if a reply was lost.
+  ASSIGN_OR_RETURN(const std::optional<BaseRecord> stored, catalog_.ReadBase(record.number));
+  if (stored == record) return record;
+  return Error(Code::kConflict,
+               fmt::format("another writer has changed the bases of {} during the upload of base "
+                           "{}: try again",
+                           LogText(record.log), record.number));
+}
+
+}  // namespace beachdb::archive
