@@ -1,0 +1,40 @@
+// Deletes the old bases of a log, and the objects that no base needs. "Pruning" in
+// docs/reference/formats/archive.md states the rules, and why they need no lock.
+//
+// Thread safety: not thread-safe, but any number of processes may prune one log at once.
+//
+// Limits: the memory is that of the names of the files that the bases list.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+#include "archive/catalog.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+// One round of pruning, which follows a new base.
+class Pruner {
+ public:
+  static constexpr std::size_t kRecordsMax = 2;
+
+  // The round keeps what a restore to any time after `now_ms` - `keep_ms` needs.
+  Pruner(const LogCatalog& catalog, std::uint64_t now_ms, std::uint64_t keep_ms)
+      : catalog_(catalog), now_ms_(now_ms), keep_ms_(keep_ms) {}
+
+  // Runs the round. After an error, another call continues it. A round deletes at most kRecordsMax
+  // records, however often it is continued, and leaves their objects to the next round.
+  Status Run();
+
+ private:
+  const LogCatalog catalog_;
+  const std::uint64_t now_ms_;
+  const std::uint64_t keep_ms_;
+  // The records that are still to be deleted. It is set once the other objects are done.
+  std::optional<std::deque<std::uint64_t>> expired_;
+};
+
+}  // namespace beachdb::archive
