@@ -60,8 +60,10 @@ struct SourceIdentity {
 struct SourceRead {
   enum class Outcome : std::uint8_t {
     kRead,
-    kNotYet,        // This node has not reached the point, but may still do so.
-    kNotRetained,   // The batches after the point are gone. The point itself may be unchecked.
+    kNotYet,  // This node has not reached the point, but may still do so.
+    // The batches after the point are gone. A standalone server must know that the point is its
+    // own.
+    kNotRetained,
     kOtherHistory,  // The point is not in this server's history.
   };
 

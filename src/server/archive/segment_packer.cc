@@ -1,0 +1,135 @@
+#include "archive/segment_packer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/batch_events.h"
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+constexpr std::size_t kPackerReadBytes = 1u << 20;
+constexpr std::size_t kPackerPeekBytes = 16u << 10;
+// The nodes keep the log that a segment without writes spans, until it has this size.
+constexpr std::uint64_t kIdleSpanBytes = 1u << 20;
+
+}  // namespace
+
+SegmentPacker::SegmentPacker(LogSource& source, const SourceIdentity& identity,
+                             const SegmentHeader& head, std::size_t segment_bytes)
+    : source_(source),
+      is_cluster_(identity.is_cluster),
+      log_(head.log),
+      segment_bytes_(segment_bytes),
+      read_bytes_(kPackerReadBytes),
+      after_(head.last),
+      previous_time_ms_(head.last_time_ms),
+      builder_(log_, after_, previous_time_ms_) {
+  StartDraft();
+}
+
+void SegmentPacker::StartDraft() {
+  builder_ = SegmentBuilder(log_, after_, previous_time_ms_);
+  last_ = after_;
+  last_time_ms_ = previous_time_ms_;
+  log_bytes_ = 0;
+  first_write_.reset();
+  events_.clear();
+  meets_wrong_time_ = false;
+  meets_lost_batches_ = false;
+}
+
+std::size_t SegmentPacker::size() const {
+  return std::max<std::size_t>(builder_.body_bytes(), log_bytes_);
+}
+
+bool SegmentPacker::is_full() const {
+  return size() >= segment_bytes_ || meets_wrong_time_ || meets_lost_batches_;
+}
+
+bool SegmentPacker::is_due() const {
+  // A new leader may have received the entries after the head as a snapshot. If the other nodes
+  // did not archive them after the election, it would have to record a gap.
+  const bool has_election =
+      is_cluster_ && TermOfHistory(last_.history) != TermOfHistory(after_.history);
+  return first_write_ || has_election || log_bytes_ >= kIdleSpanBytes || is_full();
+}
+
+Result<SourceRead::Outcome> SegmentPacker::Read(Extent extent) {
+  using enum SourceRead::Outcome;
+  // The reads stop at this point, because a busy server always has more batches.
+  ASSIGN_OR_RETURN(const Point latest, source_.Latest());
+  while (!is_in_history_ || last_.position < latest.position) {
+    if (is_full() || (extent == Extent::kUntilDue && is_due())) break;
+    const std::size_t limit =
+        std::min({read_bytes_, segment_bytes_ - size(),
+                  extent == Extent::kUntilDue ? kPackerPeekBytes : kPackerReadBytes});
+    ASSIGN_OR_RETURN(const SourceRead read, source_.Read(last_, limit));
+    if (read.outcome == kNotRetained && first_write_) {
+      meets_lost_batches_ = true;
+      break;
+    }
+    is_in_history_ = read.outcome == kRead;
+    if (!is_in_history_) {
+      StartDraft();
+      return read.outcome;
+    }
+    if (read.last.position <= last_.position) break;
+    const std::size_t wrong = FindWrongTime(read.batches);
+    if (wrong == read.batches.size()) {
+      RETURN_IF_ERROR(Add(read));
+    } else if (wrong == 0 || limit == 1) {
+      meets_wrong_time_ = true;
+    } else {
+      // Only the end of a read has a history, so shorter reads must find the last good batch.
+      read_bytes_ = limit / 2;
+    }
+  }
+  return kRead;
+}
+
+std::size_t SegmentPacker::FindWrongTime(const std::vector<TimedBatch>& batches) const {
+  std::uint64_t time_ms = last_time_ms_;
+  for (std::size_t i = 0; i < batches.size(); ++i) {
+    if (batches[i].time_ms != 0 && batches[i].time_ms + kClockStepMs < time_ms) return i;
+    time_ms = std::max(time_ms, batches[i].time_ms);
+  }
+  return batches.size();
+}
+
+Status SegmentPacker::Add(const SourceRead& read) {
+  for (const TimedBatch& batch : read.batches) {
+    const Result<std::vector<LogEvent>> events = EventsOfBatch(batch.bytes);
+    if (!events.ok()) {
+      StartDraft();
+      return events.error().WithContext(fmt::format("the batch at position {}: ", batch.position));
+    }
+    last_time_ms_ = builder_.Add(batch.position, batch.time_ms, batch.bytes);
+    if (!first_write_)
+      first_write_ = WriteMark{batch.position, batch.time_ms != 0 ? batch.time_ms : last_time_ms_};
+    for (const LogEvent& event : *events) {
+      const auto is_same = [&](const LogEvent& known) {
+        return known.kind == event.kind && known.database == event.database;
+      };
+      if (std::none_of(events_.begin(), events_.end(), is_same))
+        events_.push_back({last_time_ms_, batch.position, event.kind, event.database});
+    }
+  }
+  last_ = read.last;
+  log_bytes_ += read.log_bytes;
+  return OkStatus();
+}
+
+PackedSegment SegmentPacker::Take() {
+  const bool was_full = is_full();
+  PackedSegment segment{std::move(builder_).Finish(last_), events_, first_write_, was_full};
+  after_ = last_;
+  previous_time_ms_ = last_time_ms_;
+  StartDraft();
+  return segment;
+}
+
+}  // namespace beachdb::archive

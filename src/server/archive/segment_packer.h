@@ -1,0 +1,91 @@
+// Reads the batches after a segment from the source, and packs them into the following segments.
+// The batches that have been read but not yet taken are called the draft.
+//
+// Thread safety: not thread-safe.
+//
+// Limits: the draft exceeds `segment_bytes` by at most one batch.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "archive/log_source.h"
+#include "archive/names.h"
+#include "archive/segment.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+// A time that steps back by more than this shows that a clock was wrong.
+inline constexpr std::uint64_t kClockStepMs = 60'000;
+
+// The position and the time of a batch with writes.
+struct WriteMark {
+  std::uint64_t position = 0;
+  std::uint64_t time_ms = 0;
+};
+
+struct PackedSegment {
+  EncodedSegment encoded;
+  std::vector<LogEvent> events = {};
+  std::optional<WriteMark> first_write = {};
+  bool is_full = false;  // More batches are probably waiting.
+};
+
+class SegmentPacker {
+ public:
+  enum class Extent : std::uint8_t {
+    kAll,       // Reads until the draft is full, or no batch is left.
+    kUntilDue,  // Also stops as soon as the draft is due, which is all that a follower must know.
+  };
+
+  // Starts with an empty draft after `head`. The source must outlive the packer.
+  SegmentPacker(LogSource& source, const SourceIdentity& identity, const SegmentHeader& head,
+                std::size_t segment_bytes);
+
+  // Extends the draft. kRead means that the draft continues the head in this server's history.
+  // After any other outcome, the draft is empty. After an error, the call may be repeated.
+  Result<SourceRead::Outcome> Read(Extent extent);
+
+  // Returns the draft as a segment, and starts an empty draft after it.
+  // REQUIRES: the draft has advanced.
+  PackedSegment Take();
+
+  // Returns whether the draft is worth a request.
+  bool is_due() const;
+  // Returns whether the draft cannot grow any more.
+  bool is_full() const;
+  // Returns whether the time of the next batch is too early, so that only a gap can follow.
+  bool meets_wrong_time() const { return meets_wrong_time_; }
+  Point last() const { return last_; }
+  const std::optional<WriteMark>& first_write() const { return first_write_; }
+
+ private:
+  void StartDraft();
+  std::size_t size() const;
+  // Returns the index of the first batch whose time is too early, or the number of batches.
+  std::size_t FindWrongTime(const std::vector<TimedBatch>& batches) const;
+  Status Add(const SourceRead& read);
+
+  LogSource& source_;
+  const bool is_cluster_;
+  const LogId log_;
+  const std::size_t segment_bytes_;
+  std::size_t read_bytes_;      // the limit of one read
+  bool is_in_history_ = false;  // The source has accepted `after_`.
+
+  Point after_;
+  std::uint64_t previous_time_ms_;
+  SegmentBuilder builder_;
+  Point last_;
+  std::uint64_t last_time_ms_ = 0;
+  std::uint64_t log_bytes_ = 0;
+  std::optional<WriteMark> first_write_;
+  std::vector<LogEvent> events_;
+  bool meets_wrong_time_ = false;
+  bool meets_lost_batches_ = false;
+};
+
+}  // namespace beachdb::archive

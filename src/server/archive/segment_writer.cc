@@ -1,0 +1,409 @@
+#include "archive/segment_writer.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/admission.h"
+#include "base/try.h"
+
+namespace beachdb::archive {
+namespace {
+
+constexpr std::uint64_t kHeadAgeMaxMs = 60'000;
+constexpr std::uint64_t kHeadPollNanos = 10 * kOneSecondNanos;
+constexpr int kPollsBeforeTakeover = 1;
+// A node that has the batches needs a pause after a failure and two polls to take over.
+constexpr int kPollsBeforeGap = 6;
+static_assert(kPollsBeforeGap * kHeadPollNanos > kStoreBackoffMaxNanos + 2 * kHeadPollNanos);
+constexpr std::uint64_t kLeaderBehindNanosMax = 60 * kOneSecondNanos;
+constexpr std::uint64_t kIdentityPollNanos = kOneSecondNanos / 10;
+constexpr std::uint64_t kSegmentBackoffMinNanos = kOneSecondNanos / 10;
+// The pause after an error that only an operator can end.
+constexpr std::uint64_t kRefusalPauseNanos = 10 * kOneSecondNanos;
+
+constexpr std::string_view kGapOfLostBatches =
+    "the server no longer has the next writes: check the store, or raise archive-buffer";
+constexpr std::string_view kGapOfWrongClock =
+    "the time of the writes has stepped back by more than a minute: check the clocks";
+
+}  // namespace
+
+SegmentWriter::SegmentWriter(const WriterContext& context, SourceIdentity identity)
+    : context_(context),
+      identity_(std::move(identity)),
+      catalog_(context.store, {identity_.timeline, 0}) {
+  context_.state.Update([&](WriterFacts& facts) {
+    facts.log = LogFacts();
+    facts.log.id = catalog_.log();
+  });
+}
+
+Result<std::uint64_t> SegmentWriter::Step() {
+  const WriterFacts facts = context_.state.facts();
+  is_stopping_ = facts.is_stopping;
+  wanted_position_ = facts.log.wanted_position;
+  interval_nanos_ = context_.options.schedule().interval_nanos;
+  const bool has_led = std::exchange(leads_, context_.source.leads());
+  // A follower's head is usually some seconds old.
+  if (leads_ && !has_led) knows_head_ = false;
+  if (leads_) has_taken_over_ = false;
+  next_step_nanos_ = context_.Nanos() + std::min(interval_nanos_, kOneSecondNanos);
+
+  const Status stepped = TryStep();
+  Publish();
+  if (stepped.ok()) return next_step_nanos_;
+  knows_head_ = false;
+  poll_nanos_.reset();
+  return stepped.error();
+}
+
+Status SegmentWriter::TryStep() {
+  if (!is_registered_) RETURN_IF_ERROR(Register());
+  if (!knows_head_) RETURN_IF_ERROR(ReadHead());
+  if (ready_.empty()) RETURN_IF_ERROR(Prepare());
+  if (ready_.empty()) return OkStatus();
+  // The next step reads the source at once, and so finds a backlog and the oldest write in it.
+  next_step_nanos_ = 0;
+  return Upload();
+}
+
+// ---- the head -----------------------------------------------------------------------------------
+
+Status SegmentWriter::Register() {
+  RETURN_IF_ERROR(RegisterLog(
+      context_.store, {.id = catalog_.log(),
+                       .source = identity_.is_cluster ? SourceKind::kCluster : SourceKind::kServer,
+                       .database = identity_.database,
+                       .created_ms = context_.WallMs()}));
+  is_registered_ = true;
+  context_.state.Update([](WriterFacts& facts) { ++facts.log.outside_changes; });
+  return OkStatus();
+}
+
+Result<std::optional<SegmentHeader>> SegmentWriter::FindHead() const {
+  std::uint64_t from = head_ ? head_->after.position : 0;
+  if (!head_) {
+    // The record only shortens the search, so its damage does not matter here.
+    const Result<std::optional<BaseRecord>> base = catalog_.NewestBase();
+    if (!base.ok() && base.error().code() != Code::kCorruption) return base.error();
+    if (base.ok() && *base) from = (*base)->segment;
+  }
+  Result<std::optional<SegmentHeader>> head = catalog_.Head(from);
+  if (head.ok() && !*head && from > 0) head = catalog_.Head(0);
+  if (head.ok() || head.error().code() != Code::kCorruption) return head;
+  return Error(Code::kCorruption,
+               head.error().message() + ": delete that object, or use another prefix");
+}
+
+Status SegmentWriter::ReadHead() {
+  const std::uint64_t nanos = context_.Nanos();
+  const std::uint64_t time_ms = context_.WallMs();
+  ASSIGN_OR_RETURN(const std::optional<SegmentHeader> head, FindHead());
+  if (head_ && !head) {
+    // Someone has emptied the archive, and probably removed the description too.
+    is_registered_ = false;
+    RETURN_IF_ERROR(Register());
+  }
+  knows_head_ = true;
+  head_read_nanos_ = nanos;
+  head_read_ms_ = time_ms;
+  if (!ready_.empty() && head == ready_.front().encoded.header) {
+    Advance();
+  } else if (head != head_) {
+    Adopt(head);
+  }
+  return OkStatus();
+}
+
+bool SegmentWriter::IsHeadOld() const {
+  // The monotonic clock stands still while a machine is suspended.
+  return context_.Nanos() - head_read_nanos_ >= kHeadAgeMaxMs * 1'000'000 ||
+         context_.WallMs() >= head_read_ms_ + kHeadAgeMaxMs;
+}
+
+void SegmentWriter::Advance() {
+  const SegmentHeader head = ready_.front().encoded.header;
+  const std::uint64_t bytes = ready_.front().encoded.bytes.size();
+  ready_.pop_front();
+  head_ = head;
+  poll_nanos_.reset();
+  still_polls_ = 0;
+  const std::uint64_t earliest_ms =
+      head.after.position == 0 ? head.last_time_ms : head.previous_time_ms;
+  context_.state.Update([&](WriterFacts& facts) {
+    ++facts.segments;
+    facts.uploaded_bytes += bytes;
+    if (!head.is_gap()) return;
+    if (head.after.position > 0) ++facts.gaps;
+    if (!facts.log.needs_base())
+      facts.log.gap_time_ms = facts.lag.oldest ? facts.lag.oldest->time_ms : earliest_ms;
+    facts.log.gap_end = head.last.position;
+  });
+  AcceptHead();
+  if (!head.is_gap()) return;
+  packer_.emplace(context_.source, identity_, head, context_.options.segment_bytes);
+  if (head.after.position > 0) {
+    context_.logger.Warning(fmt::format(
+        "the archive has a gap from position {} to {}, and needs a new base, because {}",
+        head.after.position, head.last.position, gap_cause_));
+  }
+}
+
+void SegmentWriter::Adopt(const std::optional<SegmentHeader>& head) {
+  head_ = head;
+  head_is_own_ = false;
+  ready_.clear();
+  packer_.reset();
+  if (head) {
+    packer_.emplace(context_.source, identity_, *head, context_.options.segment_bytes);
+  } else {
+    head_was_foreign_ = false;
+  }
+  // A leader that has lost a race tries again at once, so that it wins the next one.
+  upload_nanos_.reset();
+  has_taken_over_ = false;
+  poll_nanos_.reset();
+  still_polls_ = 0;
+  context_.state.Update([](WriterFacts& facts) { ++facts.log.outside_changes; });
+}
+
+void SegmentWriter::AcceptHead() {
+  head_is_own_ = true;
+  head_was_foreign_ = false;
+  behind_nanos_.reset();
+  context_.source.Release(head_->last);
+}
+
+void SegmentWriter::Publish() const {
+  bool wakes_bases = false;
+  context_.state.Update([&](WriterFacts& facts) {
+    LogFacts& log = facts.log;
+    const bool has_moved = log.head != head_ || log.head_is_own != head_is_own_;
+    log.head = head_;
+    log.head_is_own = head_is_own_;
+    log.is_writer = leads_ || has_taken_over_;
+    log.ExtendRange();
+    wakes_bases =
+        has_moved && (log.wanted_position != 0 || log.base_position == 0 || log.needs_base());
+  });
+  if (wakes_bases) context_.state.Wake(WriterThread::kBases);
+}
+
+void SegmentWriter::SetLag(std::optional<WriteMark> oldest, std::optional<Point> scanned) const {
+  const LagFacts lag{oldest, scanned, context_.Nanos()};
+  context_.state.Update([&](WriterFacts& facts) { facts.lag = lag; });
+}
+
+// ---- choosing the next segment ------------------------------------------------------------------
+
+Status SegmentWriter::Prepare() {
+  using enum SourceRead::Outcome;
+  if (!packer_) {
+    ASSIGN_OR_RETURN(const bool may_write, MayWrite());
+    return may_write ? PrepareGap({}) : OkStatus();
+  }
+  ASSIGN_OR_RETURN(
+      const SourceRead::Outcome outcome,
+      packer_->Read(writes() ? SegmentPacker::Extent::kAll : SegmentPacker::Extent::kUntilDue));
+  if (outcome == kRead) return PrepareSegment();
+  if (!identity_.is_cluster)
+    return outcome == kNotRetained ? PrepareGap(kGapOfLostBatches) : LeaveTimeline();
+  if (outcome == kOtherHistory) {
+    head_is_own_ = false;
+    head_was_foreign_ = true;
+  }
+  // A foreign head must not be followed by a gap when the log no longer reaches back to it.
+  if (head_was_foreign_) return ForeignHead();
+  return outcome == kNotYet ? AwaitOwnLog() : AwaitBatchesOfOthers();
+}
+
+Status SegmentWriter::PrepareSegment() {
+  if (!head_is_own_) AcceptHead();
+  SetLag(packer_->first_write(), packer_->last());
+  const std::uint64_t head = head_->last.position;
+  const bool is_wanted = head < wanted_position_ && wanted_position_ <= packer_->last().position;
+  if (!packer_->is_due() && !is_wanted) return OkStatus();
+
+  const bool has_read_all = writes();
+  ASSIGN_OR_RETURN(const bool may_write, MayWrite());
+  if (!may_write) return OkStatus();
+  if (!has_read_all) {
+    next_step_nanos_ = 0;
+    return OkStatus();
+  }
+  if (packer_->meets_wrong_time() && !packer_->first_write()) return PrepareGap(kGapOfWrongClock);
+  const std::uint64_t due_nanos = upload_nanos_ ? *upload_nanos_ + interval_nanos_ : 0;
+  if (context_.Nanos() < due_nanos && !packer_->is_full() && !is_wanted && !is_stopping_) {
+    next_step_nanos_ = std::min(next_step_nanos_, due_nanos);
+    return OkStatus();
+  }
+  upload_nanos_ = context_.Nanos();
+  ready_.push_back(packer_->Take());
+  return OkStatus();
+}
+
+Status SegmentWriter::PrepareGap(std::string_view cause) {
+  // The clock is read first, so that no batch after the gap is earlier than the gap's end.
+  const std::uint64_t now_ms = context_.WallMs();
+  ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
+  const Point after = head_ ? head_->last : Point();
+  if (latest.position <= after.position) return OkStatus();
+  const std::uint64_t previous_ms = head_ ? head_->last_time_ms : 0;
+  const std::uint64_t end_ms =
+      now_ms + kClockStepMs < previous_ms ? now_ms : std::max(now_ms, previous_ms);
+  PackedSegment gap{EncodeGap(catalog_.log(), after, latest, previous_ms, end_ms)};
+  if (head_) gap.events.push_back({previous_ms, after.position, LogEventKind::kGap});
+  gap_cause_ = cause;
+  ready_.push_back(std::move(gap));
+  return OkStatus();
+}
+
+Status SegmentWriter::AwaitBatchesOfOthers() {
+  behind_nanos_.reset();
+  std::optional<WriteMark> oldest = context_.state.facts().lag.oldest;
+  if (oldest && oldest->position <= head_->last.position) {
+    oldest.reset();
+    SetLag({}, {});
+  }
+  // A node that has joined an idle cluster lacks only entries without writes. The others see no
+  // reason to archive those, so it must not conclude that they are gone.
+  if (!oldest && !leads_) return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_stuck, HeadStandsStill(kPollsBeforeGap));
+  if (!is_stuck) return OkStatus();
+  has_taken_over_ = !leads_;
+  return PrepareGap(kGapOfLostBatches);
+}
+
+Status SegmentWriter::AwaitOwnLog() {
+  if (!leads_) {
+    behind_nanos_.reset();
+    SetLag({}, head_->last);
+    return OkStatus();
+  }
+  if (!behind_nanos_) behind_nanos_ = context_.Nanos();
+  if (context_.Nanos() - *behind_nanos_ < kLeaderBehindNanosMax) return OkStatus();
+  return ForeignHead();
+}
+
+Status SegmentWriter::LeaveTimeline() const {
+  RETURN_IF_ERROR(context_.source.StartNewTimeline());
+  context_.logger.Warning(fmt::format(
+      "this server starts a new timeline in the archive, because it cannot continue the "
+      "timeline {} after position {}: its directory is a copy, or it no longer has the writes "
+      "after that point",
+      TimelineText(timeline()), head_->last.position));
+  context_.state.Wake(WriterThread::kSegments);
+  return OkStatus();
+}
+
+Result<bool> SegmentWriter::HeadStandsStill(int polls) {
+  if (still_polls_ >= polls) return true;
+  const std::uint64_t period = std::max(kHeadPollNanos, 2 * interval_nanos_);
+  if (!poll_nanos_) poll_nanos_ = context_.Nanos() + period;
+  if (context_.Nanos() < *poll_nanos_) return false;
+  poll_nanos_.reset();
+  const std::optional<SegmentHeader> before = head_;
+  RETURN_IF_ERROR(ReadHead());
+  if (head_ == before) ++still_polls_;
+  next_step_nanos_ = 0;
+  return false;
+}
+
+Result<bool> SegmentWriter::MayWrite() {
+  if (writes()) return true;
+  ASSIGN_OR_RETURN(has_taken_over_, HeadStandsStill(kPollsBeforeTakeover));
+  if (has_taken_over_)
+    context_.logger.Info("this follower takes over the archive, whose head has not moved");
+  return has_taken_over_;
+}
+
+Error SegmentWriter::ForeignHead() const {
+  return {
+      Code::kConflict,
+      fmt::format("the timeline {} in {} ends at position {}, which is not in this cluster's "
+                  "log, so the nodes run from old copies of their directories: give the cluster "
+                  "another prefix",
+                  TimelineText(timeline()), context_.store.url(), head_->last.position)};
+}
+
+// ---- uploading ----------------------------------------------------------------------------------
+
+Status SegmentWriter::Upload() {
+  if (ready_.front().first_write) SetLag(ready_.front().first_write, {});
+  if (IsHeadOld()) {
+    // This notices an archive that was emptied, although the latest segments are there.
+    ASSIGN_OR_RETURN(const std::optional<LogDescription> description, catalog_.ReadDescription());
+    is_registered_ = description.has_value();
+    if (!is_registered_) RETURN_IF_ERROR(Register());
+    const std::optional<SegmentHeader> before = head_;
+    RETURN_IF_ERROR(ReadHead());
+    if (head_ != before) return OkStatus();
+  }
+  ASSIGN_OR_RETURN(const objects::Creation creation, CreateWhilePacking());
+  // After a long pause, the name may have been free only because it was pruned.
+  if (creation == objects::Creation::kCreated && !IsHeadOld()) {
+    Advance();
+    return OkStatus();
+  }
+  const std::optional<SegmentHeader> before = head_;
+  const std::uint64_t after = ready_.front().encoded.header.after.position;
+  RETURN_IF_ERROR(ReadHead());
+  if (head_ != before) return OkStatus();
+  return Error(Code::kIoError, SegmentName(catalog_.log(), after) +
+                                   ": the store has this object, but does not list it");
+}
+
+Result<objects::Creation> SegmentWriter::Create(const PackedSegment& segment) const {
+  for (const LogEvent& event : segment.events)
+    RETURN_IF_ERROR(context_.store.Create(EventName(catalog_.log(), event), {}));
+  return context_.store.Create(SegmentName(catalog_.log(), segment.encoded.header.after.position),
+                               segment.encoded.bytes);
+}
+
+Result<objects::Creation> SegmentWriter::CreateWhilePacking() {
+  if (!ready_.front().is_full || ready_.size() > 1) return Create(ready_.front());
+  std::optional<PackedSegment> next;
+  const auto pack = [&] {
+    // If this read fails, Prepare repeats it and handles the outcome.
+    const Result<SourceRead::Outcome> read = packer_->Read(SegmentPacker::Extent::kAll);
+    if (read.ok() && packer_->is_full() && packer_->first_write()) next = packer_->Take();
+  };
+  ASSIGN_OR_RETURN(std::unique_ptr<net::Thread> thread,
+                   context_.network.Start("archive-pack", pack));
+  Result<objects::Creation> creation = Create(ready_.front());
+  thread.reset();
+  if (next) ready_.push_back(*std::move(next));
+  return creation;
+}
+
+void RunSegmentWriter(const WriterContext& context) {
+  std::optional<SegmentWriter> writer;
+  GrowingPause backoff(kSegmentBackoffMinNanos, kStoreBackoffMaxNanos);
+  while (!context.state.exits()) {
+    const std::optional<SourceIdentity> identity = context.source.identity();
+    if (!identity) {
+      context.state.Update([](WriterFacts& facts) { facts.log.is_writer = false; });
+      context.state.SleepUntil(WriterThread::kSegments, context.Nanos() + kIdentityPollNanos);
+      continue;
+    }
+    if (!writer || writer->timeline() != identity->timeline) writer.emplace(context, *identity);
+    const Result<std::uint64_t> next = writer->Step();
+    if (next.ok()) {
+      backoff.Reset();
+      context.state.Report(WriterTask::kSegments, OkStatus());
+      context.state.SleepUntil(WriterThread::kSegments, *next);
+      continue;
+    }
+    context.state.Report(WriterTask::kSegments, next.error());
+    const Code code = next.error().code();
+    const bool is_refusal = code == Code::kConflict || code == Code::kNotSupported;
+    context.state.SleepUntil(WriterThread::kSegments,
+                             context.Nanos() + (is_refusal ? kRefusalPauseNanos : backoff.Next()));
+  }
+}
+
+}  // namespace beachdb::archive

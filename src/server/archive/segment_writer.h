@@ -1,0 +1,111 @@
+// Appends the segments to one log, and decides when a node takes over, records a gap or leaves its
+// timeline. "Who may write" in docs/reference/formats/archive.md states the rules.
+//
+// Invariants:
+//   1. A segment is created only if the head was last read less than a minute ago.
+//   2. The source releases only the batches up to a head that is in its own history.
+//   3. A segment whose creation has been attempted stays unchanged until the head moves. The writer
+//      therefore recognises it after a lost reply, however late the request takes effect.
+//
+// What the source says about the head decides the next step:
+//
+//   Outcome         Standalone server                  Node of a cluster
+//   kRead           PrepareSegment                     the same, but a follower first waits
+//   kNotRetained    PrepareGap                         AwaitBatchesOfOthers, and then PrepareGap
+//   kNotYet         LeaveTimeline                      AwaitOwnLog
+//   kOtherHistory   LeaveTimeline                      reports a foreign head
+//
+// Thread safety: not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string_view>
+
+#include "archive/catalog.h"
+#include "archive/segment_packer.h"
+#include "archive/writer_state.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+class SegmentWriter {
+ public:
+  SegmentWriter(const WriterContext& context, SourceIdentity identity);
+
+  // Does what is due now, and returns the monotonic time of the next step. After an error, the
+  // caller should pause, and then call it again.
+  Result<std::uint64_t> Step();
+
+  std::uint64_t timeline() const { return identity_.timeline; }
+
+ private:
+  Status TryStep();
+  // A follower that stops writes too, because it may have been the leader a moment ago.
+  bool writes() const { return leads_ || has_taken_over_ || (is_stopping_ && head_); }
+
+  Status Register();
+  Result<std::optional<SegmentHeader>> FindHead() const;
+  // Reads the head, and calls Advance or Adopt if it has moved.
+  Status ReadHead();
+  bool IsHeadOld() const;
+  // Makes the first of the ready segments the head.
+  void Advance();
+  // Drops everything that was prepared, and continues after a head that someone else has written.
+  void Adopt(const std::optional<SegmentHeader>& head);
+  void AcceptHead();
+  void Publish() const;
+  void SetLag(std::optional<WriteMark> oldest, std::optional<Point> scanned) const;
+
+  // These functions may add a segment to `ready_`.
+  Status Prepare();
+  Status PrepareSegment();
+  Status PrepareGap(std::string_view cause);
+  Status AwaitBatchesOfOthers();
+  Status AwaitOwnLog();
+  Status LeaveTimeline() const;
+  // Polls the head when that is due, and returns whether `polls` polls have found it unchanged.
+  Result<bool> HeadStandsStill(int polls);
+  // Returns whether this node may write now. A follower takes over if the head stands still.
+  Result<bool> MayWrite();
+  Error ForeignHead() const;
+
+  Status Upload();
+  Result<objects::Creation> Create(const PackedSegment& segment) const;
+  Result<objects::Creation> CreateWhilePacking();
+
+  const WriterContext& context_;
+  const SourceIdentity identity_;
+  const LogCatalog catalog_;
+
+  // These fields are set at the start of each step.
+  std::uint64_t interval_nanos_ = 0;
+  bool leads_ = false;
+  bool is_stopping_ = false;
+  std::uint64_t wanted_position_ = 0;
+  std::uint64_t next_step_nanos_ = 0;
+
+  bool is_registered_ = false;
+  bool knows_head_ = false;  // false at first, and after a failure
+  std::optional<SegmentHeader> head_;
+  bool head_is_own_ = false;
+  bool head_was_foreign_ = false;  // stays true until a head is accepted
+  std::uint64_t head_read_nanos_ = 0;
+  std::uint64_t head_read_ms_ = 0;
+
+  std::deque<PackedSegment> ready_;            // up to two segments that follow the head
+  std::optional<SegmentPacker> packer_;        // follows them; unset if the log has no segment
+  std::string_view gap_cause_;                 // of the gap in `ready_`
+  std::optional<std::uint64_t> upload_nanos_;  // when the latest upload began
+
+  bool has_taken_over_ = false;
+  std::optional<std::uint64_t> poll_nanos_;  // when the next poll is due
+  int still_polls_ = 0;
+  std::optional<std::uint64_t> behind_nanos_;  // since when the head is ahead of the leader's log
+};
+
+// Runs a SegmentWriter for each timeline of the source, until the archiver exits.
+void RunSegmentWriter(const WriterContext& context);
+
+}  // namespace beachdb::archive

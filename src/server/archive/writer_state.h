@@ -1,0 +1,160 @@
+// The state that the three threads of an Archiver share, and their way to sleep.
+//
+// Thread safety: thread-safe. The lock is never held during a call of the source, the store or the
+// logger.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "archive/archiver_options.h"
+#include "archive/log_source.h"
+#include "archive/segment.h"
+#include "archive/segment_packer.h"
+#include "base/logger.h"
+#include "base/mutex.h"
+#include "beachdb/result.h"
+#include "io/environment.h"
+#include "net/network.h"
+#include "objects/object_store.h"
+
+namespace beachdb::archive {
+
+inline constexpr std::uint64_t kOneSecondNanos = 1'000'000'000;
+// The longest pause after a failure of the store. A node that waits for the others relies on it.
+inline constexpr std::uint64_t kStoreBackoffMaxNanos = 5 * kOneSecondNanos;
+
+// Holds what the archiver knows about its current log. A new timeline resets all of it.
+struct LogFacts {
+  // The thread of the segments sets these fields.
+  std::optional<LogId> id;
+  std::optional<SegmentHeader> head;
+  bool head_is_own = false;           // The head is in this server's history.
+  bool is_writer = false;             // The server leads, or has taken over.
+  std::uint64_t outside_changes = 0;  // how often someone else has changed the log
+
+  // The thread of the bases sets these fields, and the other one also does at a gap.
+  std::uint64_t wanted_position = 0;  // A base waits until the head has reached this position.
+  std::uint64_t gap_end = 0;          // the `last` of the latest gap
+  std::uint64_t gap_time_ms = 0;      // the time of the first write that no base has made up for
+  std::uint64_t base_position = 0;
+  std::uint64_t base_time_ms = 0;
+  std::uint64_t restorable_from_ms = 0;
+  std::uint64_t restorable_to_ms = 0;
+
+  // Returns whether this server may make a base. One that knows only an old head would make a base
+  // that is of no use.
+  bool makes_bases() const {
+    return is_writer && head_is_own && head->last.position >= std::max(gap_end, base_position);
+  }
+  // Returns whether the latest writes cannot be restored until there is a new base.
+  bool needs_base() const { return gap_end > base_position; }
+  // Moves the end of the restorable range to the head, unless a gap is in between.
+  void ExtendRange() {
+    if (head && !head->is_gap() && restorable_from_ms != 0 && !needs_base())
+      restorable_to_ms = std::max(restorable_to_ms, head->last_time_ms);
+  }
+};
+
+// Holds what the archiver knows about the writes that are not archived.
+struct LagFacts {
+  std::optional<WriteMark> oldest;
+  // If there is no such write, none exists up to this point.
+  std::optional<Point> scanned;
+  // When the thread of the segments last set these fields, by the monotonic clock, or 0.
+  std::uint64_t set_nanos = 0;
+};
+
+struct WriterFacts {
+  LogFacts log;
+  LagFacts lag;
+  bool is_stopping = false;  // Every node uploads its writes at once.
+  bool uploads_base = false;
+  std::uint64_t segments = 0;
+  std::uint64_t bases = 0;
+  std::uint64_t gaps = 0;
+  std::uint64_t uploaded_bytes = 0;
+  std::uint64_t failures = 0;
+};
+
+enum class WriterThread : std::uint8_t { kSegments, kBases, kLag, kOwner };
+// The tasks that can have a problem, from the most to the least urgent.
+enum class WriterTask : std::uint8_t { kSegments, kBases, kLag, kPruning };
+
+class WriterState {
+ public:
+  WriterState(net::Network& network, const Logger& logger) : network_(network), logger_(logger) {}
+
+  // Prepares Sleep and Wake. The owner calls it once, before it starts the threads.
+  Status Open();
+
+  WriterFacts facts() const EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return facts_;
+  }
+  // Calls `change(WriterFacts&)` with the lock held.
+  template <typename Function>
+  void Update(const Function& change) EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    change(facts_);
+  }
+
+  // Sleeps until the monotonic time `nanos`, or until Wake or Exit. A Wake before the call ends it.
+  void SleepUntil(WriterThread thread, std::uint64_t nanos) EXCLUDES(mu_);
+  void Wake(WriterThread thread) EXCLUDES(mu_);
+  // Tells all threads to return.
+  void Exit() EXCLUDES(mu_);
+  bool exits() const EXCLUDES(mu_);
+
+  // Records the latest outcome of a task. It logs a failure unless the task's previous outcome had
+  // the same code, and logs the first success after a failure. It does nothing after Exit.
+  void Report(WriterTask task, const Status& outcome) EXCLUDES(mu_);
+  // Returns the most urgent problem, or an empty string.
+  std::string problem() const EXCLUDES(mu_);
+
+ private:
+  net::Network& network_;
+  const Logger& logger_;
+  std::array<std::unique_ptr<net::Poller>, 4> pollers_;  // by thread; constant after Open
+
+  mutable Mutex mu_;
+  WriterFacts facts_ GUARDED_BY(mu_);
+  std::array<bool, 4> woken_ GUARDED_BY(mu_){};
+  std::array<Status, 4> outcomes_ GUARDED_BY(mu_);  // by task
+  bool exits_ GUARDED_BY(mu_) = false;
+};
+
+// Bundles everything that the threads of an Archiver use.
+struct WriterContext {
+  LogSource& source;
+  objects::ObjectStore& store;
+  Environment& environment;
+  net::Network& network;
+  const Logger& logger;
+  const ArchiverOptions& options;
+  WriterState& state;
+
+  std::uint64_t Nanos() const { return network.clock().MonotonicNanos(); }
+  std::uint64_t WallMs() const { return environment.clock().WallMicros() / 1000; }
+};
+
+// Computes pauses that double from one failure to the next.
+class GrowingPause {
+ public:
+  GrowingPause(std::uint64_t first_nanos, std::uint64_t nanos_max)
+      : first_nanos_(first_nanos), nanos_max_(nanos_max) {}
+
+  std::uint64_t Next() { return nanos_ = std::clamp(2 * nanos_, first_nanos_, nanos_max_); }
+  void Reset() { nanos_ = 0; }
+
+ private:
+  std::uint64_t first_nanos_;
+  std::uint64_t nanos_max_;
+  std::uint64_t nanos_ = 0;
+};
+
+}  // namespace beachdb::archive
