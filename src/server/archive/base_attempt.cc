@@ -1,0 +1,151 @@
+#include "archive/base_attempt.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "archive/checkpoint_files.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "cluster/data_directory.h"
+
+namespace beachdb::archive {
+namespace {
+
+constexpr std::uint64_t kBaseStallNanos = 120 * kOneSecondNanos;
+// Space is low when half of what was free at the checkpoint is gone, and less than this is left.
+constexpr std::uint64_t kAmpleFreeBytes = std::uint64_t{4} << 30;
+
+}  // namespace
+
+Result<BaseRecord> BaseAttempt::Run() {
+  FileSystem& fs = context_.environment.file_system();
+  RETURN_IF_ERROR(RemoveTree(fs, context_.options.checkpoint_folder));
+  context_.state.Update([](WriterFacts& facts) { facts.uploads_base = true; });
+  Result<BaseRecord> base = MakeBase();
+  if (const Status removed = RemoveTree(fs, context_.options.checkpoint_folder); !removed.ok())
+    context_.logger.Warning("removing the archive's checkpoint: " + removed.error().message());
+  context_.state.Update([](WriterFacts& facts) {
+    facts.uploads_base = false;
+    facts.log.wanted_position = 0;
+  });
+  return base;
+}
+
+Result<BaseRecord> BaseAttempt::MakeBase() {
+  FileSystem& fs = context_.environment.file_system();
+  const std::string& folder = context_.options.checkpoint_folder;
+  BasePlace place;
+  ASSIGN_OR_RETURN(place.position, context_.source.Checkpoint(folder));
+  place.time_ms = context_.WallMs();
+  // The record makes its time restorable, so the writes up to that time must be archived first.
+  ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, fs.FreeSpace(folder));
+  free_bytes_min_ = std::min(free_bytes / 2, kAmpleFreeBytes);
+  progress_nanos_ = context_.Nanos();
+
+  RETURN_IF_ERROR(AwaitHead(std::max(place.position, latest.position)));
+  RETURN_IF_ERROR(Retry([&] { return PlaceInLog(place); }));
+  LocalCheckpoint files(fs, folder);
+  RETURN_IF_ERROR(Retry([&] { return UploadOnce(files); }));
+  const std::optional<BaseRecord>& previous = upload_.previous();
+  if (previous && (previous->position > place.position || previous->segment > place.segment)) {
+    return Error(Code::kConflict,
+                 fmt::format("base {} at position {} has overtaken the checkpoint at position {}",
+                             previous->number, previous->position, place.position));
+  }
+  BaseRecord record;
+  RETURN_IF_ERROR(Retry([&]() -> Status {
+    ASSIGN_OR_RETURN(record, upload_.Record(place));
+    return OkStatus();
+  }));
+  return record;
+}
+
+Status BaseAttempt::CheckMayContinue() const {
+  if (context_.state.exits()) return Error(Code::kConflict, "the server is stopping");
+  const LogFacts log = context_.state.facts().log;
+  if (log.id != catalog_.log() || !log.is_writer)
+    return Error(Code::kConflict, "this server no longer writes to the log");
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, context_.environment.file_system().FreeSpace(
+                                                       context_.options.checkpoint_folder));
+  if (free_bytes >= free_bytes_min_) return OkStatus();
+  return Error(Code::kNoSpace,
+               fmt::format("the checkpoint was dropped, because only {} of disk space was left: "
+                           "enlarge the disk, or use a faster store",
+                           FormatBytes(free_bytes)));
+}
+
+bool BaseAttempt::IsStalled() const {
+  return context_.Nanos() - progress_nanos_ >= kBaseStallNanos;
+}
+
+Status BaseAttempt::AwaitHead(std::uint64_t position) {
+  context_.state.Update([&](WriterFacts& facts) { facts.log.wanted_position = position; });
+  context_.state.Wake(WriterThread::kSegments);
+  for (std::uint64_t reached = 0;;) {
+    RETURN_IF_ERROR(CheckMayContinue());
+    const LogFacts log = context_.state.facts().log;
+    if (log.id == catalog_.log() && log.head_is_own && log.head->last.position > reached) {
+      reached = log.head->last.position;
+      progress_nanos_ = context_.Nanos();
+      if (reached >= position) break;
+    }
+    if (IsStalled()) {
+      return Error(Code::kIoError,
+                   fmt::format("the segments have not reached position {} in time", position));
+    }
+    context_.state.SleepUntil(WriterThread::kBases, context_.Nanos() + kOneSecondNanos);
+  }
+  context_.state.Update([](WriterFacts& facts) { facts.log.wanted_position = 0; });
+  return OkStatus();
+}
+
+Status BaseAttempt::PlaceInLog(BasePlace& place) const {
+  ASSIGN_OR_RETURN(const std::optional<SegmentHeader> covering, catalog_.Covering(place.position));
+  if (!covering) {
+    return Error(Code::kBusy, fmt::format("the segment for position {} has been deleted: the next "
+                                          "write lets the server continue",
+                                          place.position));
+  }
+  if (covering->is_gap() && covering->last.position > place.position)
+    return Error(Code::kConflict, "the checkpoint is inside a gap");
+  place.segment = covering->after.position;
+  place.time_ms = std::max(place.time_ms, covering->last_time_ms);
+  return OkStatus();
+}
+
+Status BaseAttempt::UploadOnce(CheckpointFiles& files) {
+  counted_bytes_ = 0;
+  Status uploaded = upload_.Upload(files, [&](const UploadProgress& progress) {
+    if (NoteProgress(progress)) context_.state.Report(WriterTask::kBases, OkStatus());
+    return CheckMayContinue();
+  });
+  NoteProgress(upload_.progress());
+  return uploaded;
+}
+
+bool BaseAttempt::NoteProgress(const UploadProgress& progress) {
+  const std::uint64_t new_bytes = progress.uploaded_bytes - counted_bytes_;
+  counted_bytes_ = progress.uploaded_bytes;
+  context_.state.Update([&](WriterFacts& facts) { facts.uploaded_bytes += new_bytes; });
+  const std::uint64_t stored_bytes = progress.reused_bytes + progress.uploaded_bytes;
+  if (stored_bytes <= furthest_bytes_) return false;
+  furthest_bytes_ = stored_bytes;
+  progress_nanos_ = context_.Nanos();
+  return new_bytes >= kPieceBytes;
+}
+
+Status BaseAttempt::Retry(const std::function<Status()>& step) {
+  for (GrowingPause backoff(kOneSecondNanos / 4, kStoreBackoffMaxNanos);;) {
+    Status outcome = step();
+    if (outcome.ok() || outcome.error().code() != Code::kIoError || IsStalled()) return outcome;
+    context_.state.Report(WriterTask::kBases, outcome);
+    context_.state.SleepUntil(WriterThread::kBases, context_.Nanos() + backoff.Next());
+    RETURN_IF_ERROR(CheckMayContinue());
+  }
+}
+
+}  // namespace beachdb::archive

@@ -1,0 +1,55 @@
+// One attempt of a server to make a base: it creates a checkpoint, waits until the segments cover
+// it, uploads it and records it. "Bases" in docs/reference/formats/archive.md states the steps.
+//
+// A checkpoint keeps the tables that compactions replace. The attempt therefore ends when free
+// space runs low, or when it has made no progress for two minutes. Until then, it retries the
+// failures of the store.
+//
+// Thread safety: only the thread of the bases may use the class.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+
+#include "archive/base_upload.h"
+#include "archive/catalog.h"
+#include "archive/writer_state.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+class BaseAttempt {
+ public:
+  // `upload` outlives the attempt, so that the next one can reuse the uploaded tables.
+  BaseAttempt(const WriterContext& context, const LogCatalog& catalog, BaseUpload& upload)
+      : context_(context), catalog_(catalog), upload_(upload) {}
+
+  // Makes the base, removes the checkpoint, and returns the record. kConflict is no failure: the
+  // node has stopped writing, another one was first, or a gap has swallowed the checkpoint.
+  Result<BaseRecord> Run();
+
+ private:
+  Result<BaseRecord> MakeBase();
+  // Returns an error if the attempt must end.
+  Status CheckMayContinue() const;
+  bool IsStalled() const;
+  Status AwaitHead(std::uint64_t position);
+  // Completes `place` from the segment that covers its position.
+  Status PlaceInLog(BasePlace& place) const;
+  Status UploadOnce(CheckpointFiles& files);
+  // Updates the counters, and returns whether a whole new piece shows that the store works.
+  bool NoteProgress(const UploadProgress& progress);
+  // Repeats `step` after each kIoError, until the attempt must end.
+  Status Retry(const std::function<Status()>& step);
+
+  const WriterContext& context_;
+  const LogCatalog& catalog_;
+  BaseUpload& upload_;
+
+  std::uint64_t free_bytes_min_ = 0;
+  std::uint64_t progress_nanos_ = 0;  // when the attempt last got further
+  std::uint64_t furthest_bytes_ = 0;  // the largest part of the checkpoint that was in the store
+  std::uint64_t counted_bytes_ = 0;   // the part of the current upload that the status includes
+};
+
+}  // namespace beachdb::archive

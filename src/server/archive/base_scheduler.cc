@@ -1,0 +1,195 @@
+#include "archive/base_scheduler.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "archive/base_attempt.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "cluster/data_directory.h"
+
+namespace beachdb::archive {
+namespace {
+
+// Every attempt flushes the memtable, so lasting failures need long pauses.
+constexpr std::uint64_t kBaseBackoffMaxNanos = 300 * kOneSecondNanos;
+// A damaged table stays damaged, and each attempt leaves some of its pieces in the store.
+constexpr std::uint64_t kDamagePauseNanos = 3600 * kOneSecondNanos;
+constexpr std::uint64_t kSurveySoonNanos = 10 * kOneSecondNanos;
+constexpr std::uint64_t kSurveyWhileDueNanos = 60 * kOneSecondNanos;
+constexpr std::uint64_t kSurveyRarelyNanos = 600 * kOneSecondNanos;
+// Entries without writes, such as messages of pub/sub, fill segments that only a base can replace.
+constexpr std::uint64_t kIdlePositionsMax = 1'000'000;
+
+}  // namespace
+
+BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
+    : context_(context),
+      catalog_(context.store, log),
+      upload_(context.store, log, context.environment, context.network),
+      survey_backoff_(kOneSecondNanos, kStoreBackoffMaxNanos),
+      base_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos),
+      prune_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos) {}
+
+void BaseScheduler::Step() {
+  // A new gap shows that the store works again, and makes a base urgent.
+  if (failed_gap_end_ && *failed_gap_end_ != context_.state.facts().log.gap_end) {
+    failed_gap_end_.reset();
+    retry_nanos_ = 0;
+  }
+  if (context_.Nanos() >= retry_nanos_) context_.state.Report(WriterTask::kBases, KeepBases());
+  if (pruner_ && context_.Nanos() >= prune_retry_nanos_) Prune();
+}
+
+Status BaseScheduler::KeepBases() {
+  LogFacts facts = context_.state.facts().log;
+  if (facts.id != log() || !facts.head) return OkStatus();
+  const bool surveys = IsSurveyDue(facts);
+  seen_changes_ = facts.outside_changes;
+  if (!surveys) return OkStatus();
+  survey_nanos_.reset();
+  if (Status surveyed = Survey(); !surveyed.ok()) {
+    retry_nanos_ = context_.Nanos() + survey_backoff_.Next();
+    return surveyed;
+  }
+  survey_backoff_.Reset();
+  survey_nanos_ = context_.Nanos();
+  surveyed_changes_ = facts.outside_changes;
+
+  facts = context_.state.facts().log;
+  if (facts.id != log() || !facts.makes_bases() || !IsBaseDue(facts)) return OkStatus();
+  failed_gap_end_.reset();
+  Status made = MakeBase();
+  if (made.ok()) {
+    // If each base is overtaken by a gap, the store is too slow, and more bases would not help.
+    if (context_.state.facts().log.needs_base()) {
+      retry_nanos_ = context_.Nanos() + base_backoff_.Next();
+    } else {
+      base_backoff_.Reset();
+    }
+    return made;
+  }
+  failed_gap_end_ = facts.gap_end;
+  const Code code = made.error().code();
+  const std::uint64_t damage_pause =
+      std::min(kDamagePauseNanos, context_.options.schedule().base_interval_nanos);
+  retry_nanos_ =
+      context_.Nanos() + (code == Code::kCorruption ? damage_pause : base_backoff_.Next());
+  if (code != Code::kConflict) return made;
+  context_.logger.Info("the archive has given up a base backup: " + made.error().message());
+  return OkStatus();
+}
+
+bool BaseScheduler::IsBaseDue(const LogFacts& facts) const {
+  if (facts.needs_base()) return true;
+  const SegmentHeader& head = *facts.head;
+  const std::uint64_t now_ms = context_.WallMs();
+  // A base that a wrong clock has dated in the future would delay all further bases.
+  if (facts.makes_bases() &&
+      facts.base_time_ms > std::max(now_ms, head.last_time_ms) + kClockStepMs)
+    return true;
+  const bool has_changed = head.last.position > facts.base_position &&
+                           (head.last_time_ms > facts.base_time_ms ||
+                            head.last.position - facts.base_position > kIdlePositionsMax);
+  const std::uint64_t interval_ms = context_.options.schedule().base_interval_nanos / 1'000'000;
+  return has_changed && now_ms >= facts.base_time_ms + interval_ms;
+}
+
+bool BaseScheduler::IsSurveyDue(const LogFacts& facts) const {
+  if (!survey_nanos_) return true;
+  const std::uint64_t age = context_.Nanos() - *survey_nanos_;
+  // Another writer may have made the base that seems due, or may have recorded a gap.
+  if (facts.makes_bases())
+    return IsBaseDue(facts) ||
+           (facts.outside_changes != surveyed_changes_ && age >= kSurveySoonNanos);
+  // The other nodes only keep their status up to date.
+  if (IsBaseDue(facts))
+    return age >= (facts.base_position == 0 ? kSurveySoonNanos : kSurveyWhileDueNanos);
+  return facts.outside_changes != seen_changes_ && age >= kSurveyRarelyNanos;
+}
+
+Status BaseScheduler::Survey() {
+  ASSIGN_OR_RETURN(const LogSurvey survey, SurveyLog(catalog_));
+  const std::string damage = survey.problems.empty() ? "" : survey.problems.front().message;
+  if (!damage.empty() && damage != logged_damage_)
+    context_.logger.Warning("the archive is damaged: " + damage + ": run `beach backup verify`");
+  logged_damage_ = damage;
+  PublishSurvey(survey);
+  return OkStatus();
+}
+
+void BaseScheduler::PublishSurvey(const LogSurvey& survey) const {
+  const BaseSummary base = survey.bases.empty() ? BaseSummary() : survey.bases.back();
+  const RestorableRange range = survey.ranges.empty() ? RestorableRange() : survey.ranges.back();
+  // Every log starts with a gap.
+  const std::uint64_t gap_end = survey.gaps.empty() ? 1 : survey.gaps.back().last.position;
+  const std::uint64_t gap_time_ms = range.gap ? range.to_ms : survey.description.created_ms;
+  context_.state.Update([&](WriterFacts& all) {
+    LogFacts& facts = all.log;
+    if (facts.id != log()) return;
+    if (!facts.needs_base()) facts.gap_time_ms = gap_time_ms;
+    // The thread of the segments may have recorded a gap since the survey began.
+    facts.gap_end = std::max(facts.gap_end, gap_end);
+    facts.base_position = base.position;
+    facts.base_time_ms = base.time_ms;
+    facts.restorable_from_ms = range.from_ms;
+    facts.restorable_to_ms = range.to_ms;
+    facts.ExtendRange();
+  });
+}
+
+Status BaseScheduler::MakeBase() {
+  ASSIGN_OR_RETURN(const BaseRecord base, BaseAttempt(context_, catalog_, upload_).Run());
+  context_.state.Update([&](WriterFacts& all) {
+    ++all.bases;
+    LogFacts& facts = all.log;
+    if (facts.id != log()) return;
+    if (facts.needs_base() && base.position >= facts.gap_end)
+      facts.restorable_from_ms = facts.restorable_to_ms = base.time_ms;
+    facts.base_position = base.position;
+    facts.base_time_ms = base.time_ms;
+    if (!facts.needs_base())
+      facts.restorable_to_ms = std::max(facts.restorable_to_ms, base.time_ms);
+    facts.ExtendRange();
+  });
+  context_.logger.Info(fmt::format(
+      "the archive has base {} at position {}: uploaded {} of {}", base.number, base.position,
+      FormatBytes(upload_.progress().uploaded_bytes), FormatBytes(base.bytes())));
+  pruner_.emplace(catalog_, context_.WallMs(), context_.options.schedule().keep_nanos / 1'000'000);
+  prune_retry_nanos_ = 0;
+  return OkStatus();
+}
+
+void BaseScheduler::Prune() {
+  const Status pruned = pruner_->Run();
+  context_.state.Report(WriterTask::kPruning, pruned);
+  if (!pruned.ok()) {
+    prune_retry_nanos_ = context_.Nanos() + prune_backoff_.Next();
+    return;
+  }
+  pruner_.reset();
+  prune_backoff_.Reset();
+  survey_nanos_.reset();  // The restorable range may start later now.
+  context_.state.Wake(WriterThread::kBases);
+}
+
+void RunBaseScheduler(const WriterContext& context) {
+  const Status removed =
+      RemoveTree(context.environment.file_system(), context.options.checkpoint_folder);
+  if (!removed.ok())
+    context.logger.Warning("removing the archive's old checkpoint: " + removed.error().message());
+  std::optional<BaseScheduler> scheduler;
+  while (!context.state.exits()) {
+    if (const std::optional<LogId> log = context.state.facts().log.id) {
+      if (!scheduler || scheduler->log() != *log) {
+        scheduler.emplace(context, *log);
+        context.state.Report(WriterTask::kPruning, OkStatus());
+      }
+      scheduler->Step();
+    }
+    context.state.SleepUntil(WriterThread::kBases, context.Nanos() + kOneSecondNanos);
+  }
+}
+
+}  // namespace beachdb::archive

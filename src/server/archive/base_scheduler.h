@@ -1,0 +1,62 @@
+// Decides when a log gets a new base, makes it, and prunes the log afterwards. The schedule follows
+// from the newest record in the store, so it survives restarts and failovers.
+//
+// Thread safety: not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "archive/base_upload.h"
+#include "archive/catalog.h"
+#include "archive/pruning.h"
+#include "archive/survey.h"
+#include "archive/writer_state.h"
+#include "beachdb/result.h"
+
+namespace beachdb::archive {
+
+class BaseScheduler {
+ public:
+  BaseScheduler(const WriterContext& context, LogId log);
+
+  // Does what is due now, and reports the outcome. It sends no request if nothing is due.
+  void Step();
+
+  LogId log() const { return catalog_.log(); }
+
+ private:
+  bool IsBaseDue(const LogFacts& facts) const;
+  bool IsSurveyDue(const LogFacts& facts) const;
+  // Reads the bases and gaps of the log, and publishes them.
+  Status Survey();
+  void PublishSurvey(const LogSurvey& survey) const;
+  Status KeepBases();
+  Status MakeBase();
+  void Prune();
+
+  const WriterContext& context_;
+  const LogCatalog catalog_;
+  BaseUpload upload_;
+
+  std::optional<std::uint64_t> survey_nanos_;  // unset if a survey is needed
+  std::uint64_t surveyed_changes_ = 0;         // LogFacts::outside_changes at the latest survey
+  std::uint64_t seen_changes_ = 0;             // and at the latest step
+  std::string logged_damage_;
+
+  GrowingPause survey_backoff_;
+  GrowingPause base_backoff_;
+  std::uint64_t retry_nanos_ = 0;
+  std::optional<std::uint64_t> failed_gap_end_;  // LogFacts::gap_end at the latest failed attempt
+
+  std::optional<Pruner> pruner_;  // set until the round after the latest base is complete
+  GrowingPause prune_backoff_;
+  std::uint64_t prune_retry_nanos_ = 0;
+};
+
+// Removes the checkpoint of an earlier process, and then runs a BaseScheduler for each log of the
+// archiver, until it exits.
+void RunBaseScheduler(const WriterContext& context);
+
+}  // namespace beachdb::archive
