@@ -1,0 +1,279 @@
+#include "archive/archiver.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "archive/admission.h"
+#include "archive/model_site_test_util.h"
+#include "tests/support/test_world.h"
+
+namespace beachdb::archive::model::archiver_test {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+
+// Runs `body` on a site whose nodes are not started, and whose store has no faults.
+void OnSite(Shape shape, const std::function<void(ModelSite&, ModelNode&)>& body) {
+  ModelSite site(SeedFromEnvironment(1), shape);
+  site.schedule.base_interval_nanos = 600 * kSecond;
+  site.Run([&] {
+    site.SetFaults({.latency_nanos = 20'000'000});
+    body(site, site.leader().node);
+  });
+}
+
+void StartAndSettle(ModelSite& site) {
+  site.StartAll();
+  site.Pass(3, Load::kIdle);
+}
+
+bool HasCheckpoint(ModelNode& node) { return *node.machine.disk().Exists(kCheckpointFolder); }
+
+TEST(ArchiverTest, WriteIsArchivedAfterLittleMoreThanOneInterval) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    const std::uint64_t requests = site.bucket.requests();
+    std::vector<std::uint64_t> positions;
+    for (std::size_t tenth = 0; tenth < 200; ++tenth) {
+      site.Commit(site.leader(), {{ChangeKind::kPut, "key", "value"}});
+      positions.push_back(node.log->last());
+      site.Sleep(kSecond / 10);
+      if (tenth >= 10) {
+        EXPECT_GE(node.archiver->status().position, positions[tenth - 10]);
+      }
+    }
+    EXPECT_LE(site.bucket.requests() - requests, 21u) << "one request per interval";
+  });
+}
+
+TEST(ArchiverTest, BacklogIsUploadedWithoutPauses) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    for (int i = 0; i < 100; ++i)
+      site.Commit(site.leader(), {{ChangeKind::kPut, "key", std::string(300, 'v')}});
+    site.Pass(3, Load::kIdle);
+    EXPECT_GT(node.archiver->status().segments, 20u);
+    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, 0u);
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, StatusShowsTheOldestWriteWhileTheStoreHasNeverAnswered) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    site.SetOutage(StoreOutage::kHangs);
+    StartAndSettle(site);
+    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, 0u);
+    site.WriteAtRandom(site.leader());
+    const std::uint64_t written_ms = node.log->entries.back().time_ms;
+    site.Pass(3);
+    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, written_ms);
+    site.Pass(100);
+    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, written_ms);
+    EXPECT_THAT(node.archiver->status().problem, HasSubstr("timed out"));
+
+    site.SetOutage(StoreOutage::kNone);
+    site.Pass(10, Load::kIdle);
+    const ArchiveStatus status = node.archiver->status();
+    EXPECT_EQ(status.problem, "");
+    EXPECT_EQ(status.oldest_unarchived_ms, 0u);
+    EXPECT_EQ(status.restorable_from_ms, status.last_base_ms);
+    EXPECT_GT(status.failures, 1u);
+    EXPECT_EQ(node.CountLines("cannot store new writes"), 1u);
+    EXPECT_EQ(node.CountLines("can store new writes again"), 1u);
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, StopUploadsTheLastWritesEvenOnAFollower) {
+  OnSite(Shape::kCluster, [](ModelSite& site, ModelNode& /*leader*/) {
+    StartAndSettle(site);
+    site.Pass(12, Load::kIdle);
+    ModelSite::SetOutage(site.leader(), StoreOutage::kRefuses);
+    site.WriteAtRandom(site.leader());
+    const std::uint64_t began = site.Nanos();
+    site.Follower().node.archiver->Stop();
+    EXPECT_LT(site.Nanos() - began, kSecond);
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, HangingStoreDelaysStopBrieflyAndTheDestructorNotAtAll) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    site.SetOutage(StoreOutage::kHangs);
+    site.WriteAtRandom(site.leader());
+    std::uint64_t began = site.Nanos();
+    node.archiver->Stop();
+    EXPECT_LT(site.Nanos() - began, 4 * kSecond);
+    EXPECT_EQ(node.CountLines("may lack the latest writes"), 1u);
+
+    site.Start(site.leader());
+    site.Pass(2);
+    began = site.Nanos();
+    node.archiver.reset();
+    EXPECT_LT(site.Nanos() - began, kSecond / 10);
+  });
+}
+
+TEST(ArchiverTest, ScheduleOfTheBasesSurvivesRestartsAndSkipsIdleTimes) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
+    site.schedule.base_interval_nanos = 50 * kSecond;
+    for (int start = 0; start < 6; ++start) {
+      site.StartAll();
+      site.Pass(10);
+    }
+    site.WriteAtRandom(site.leader());
+    EXPECT_EQ(site.Survey().bases.size(), 2u);
+    site.Pass(200, Load::kIdle);
+    EXPECT_EQ(site.Survey().bases.size(), 3u);
+  });
+}
+
+TEST(ArchiverTest, SegmentHasOneEventOfEachKind) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    const Operation flush{ChangeKind::kDeleteRange, std::string(1, '\0'), "\xff\xff"};
+    const Operation range{ChangeKind::kDeleteRange, "a", "b"};
+    for (const Operation& operation : {range, flush, range, flush})
+      site.Commit(site.leader(), {operation});
+    site.Pass(2, Load::kIdle);
+    const auto name = [&](std::uint64_t position, LogEventKind kind) {
+      return EventName(node.log_id(), {node.log->At(position).time_ms, position, kind});
+    };
+    EXPECT_THAT(site.bucket.Names(EventsFolder(node.log_id())),
+                ElementsAre(name(2, LogEventKind::kRangeDelete), name(3, LogEventKind::kFlushDb)));
+  });
+}
+
+TEST(ArchiverTest, WrongClockMakesAGapAfterTheLastGoodWrite) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    for (int i = 0; i < 5; ++i) site.WriteAtRandom(site.leader());
+    const std::uint64_t last_good = node.log->last();
+    site.SetClockError(-3'600'000);
+    for (int i = 0; i < 5; ++i) site.WriteAtRandom(site.leader());
+    site.Pass(5, Load::kIdle);
+    const LogSurvey survey = site.Survey();
+    ASSERT_EQ(survey.gaps.size(), 1u);
+    EXPECT_EQ(survey.gaps.front().after.position, last_good);
+    EXPECT_EQ(node.archiver->status().gaps, 1u);
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, BatchWithoutATimeMakesNoGap) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    site.WriteAtRandom(site.leader());
+    node.log->entries.back().time_ms = 0;
+    site.Pass(2, Load::kIdle);
+    EXPECT_EQ(node.archiver->status().gaps, 0u);
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, CheckpointIsDroppedWhenItsUploadStallsOrSpaceRunsLow) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    bool fails = true;
+    site.StartAll();
+    node.store->BeforeRequest([&](const StoreRequest& request) -> Status {
+      if (!fails || !ParsePieceName(node.log_id(), request.name)) return OkStatus();
+      return Error(Code::kIoError, "no pieces today");
+    });
+    site.Pass(5, Load::kIdle);
+    EXPECT_TRUE(HasCheckpoint(node));
+    EXPECT_NE(node.archiver->status().oldest_unarchived_ms, 0u) << "nothing can be restored yet";
+    const std::uint64_t began = site.Nanos();
+    while (HasCheckpoint(node) && site.Nanos() - began < 200 * kSecond) site.Sleep(kSecond / 4);
+    EXPECT_LT(site.Nanos() - began, 130 * kSecond);
+
+    site.Pass(5, Load::kIdle);
+    EXPECT_TRUE(HasCheckpoint(node));
+    node.machine.faults().LimitSpace(std::uint64_t{1} << 30);
+    site.Pass(6, Load::kIdle);
+    EXPECT_EQ(node.CountLines("checkpoint was dropped"), 1u);
+
+    fails = false;
+    site.Pass(15, Load::kIdle);
+    EXPECT_EQ(node.archiver->status().problem, "");
+    EXPECT_FALSE(HasCheckpoint(node));
+    site.CheckNothingIsMissing();
+    ModelSite::Kill(site.leader());
+  });
+}
+
+TEST(ArchiverTest, OldCheckpointIsRemovedAtTheStartEvenWithoutAStore) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    ASSERT_TRUE(node.Checkpoint(kCheckpointFolder).ok());
+    site.SetOutage(StoreOutage::kHangs);
+    StartAndSettle(site);
+    EXPECT_FALSE(HasCheckpoint(node));
+  });
+}
+
+TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
+    StartAndSettle(site);
+    for (const std::string& name : site.bucket.Names()) site.bucket.Remove(name);
+    site.Pass(90);
+    site.Pass(3, Load::kIdle);
+    EXPECT_TRUE(site.Survey().problems.empty());
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, ClusterFromOldCopiesNeverAppendsToTheTimeline) {
+  OnSite(Shape::kCluster, [](ModelSite& site, ModelNode& leader) {
+    StartAndSettle(site);
+    site.Pass(20);
+    for (SiteNode& one : site.nodes) ModelSite::Kill(one);
+    const Contents before = site.bucket.Objects();
+    leader.log->entries.resize(1);
+    for (SiteNode& one : site.nodes) one.node.floor = one.node.applied = 1;
+    site.StartAll();
+    site.Elect(site.leader());
+    site.Pass(65, Load::kIdle);
+    EXPECT_THAT(leader.archiver->status().problem, HasSubstr("another prefix"));
+    // The log passes the head, and then no longer reaches back to it.
+    site.Pass(100);
+    site.buffer_entries = 3;
+    site.Pass(100);
+    EXPECT_THAT(leader.archiver->status().problem, HasSubstr("another prefix"));
+    EXPECT_EQ(site.bucket.Objects(), before);
+  });
+}
+
+TEST(ArchiverTest, StoreWithoutConditionalWritesIsRefused) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    site.bucket.IgnoreConditions();
+    StartAndSettle(site);
+    EXPECT_THAT(node.archiver->status().problem, HasSubstr("conditional writes"));
+    EXPECT_THAT(site.bucket.Names(), ElementsAre(DescriptionName(node.log_id())));
+  });
+}
+
+TEST(ArchiverTest, EmptyServerMayStartUntilTheArchiveHasABase) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    SimStore store(site.bucket, node.machine);
+    EXPECT_EQ(MayStartEmpty(store).ToString(), "ok");
+    const LogDescription abandoned{
+        {7, 0}, SourceKind::kServer, "00000000-0000-4000-8000-000000000000", 1};
+    EXPECT_EQ(RegisterLog(store, abandoned).ToString(), "ok");
+    EXPECT_EQ(MayStartEmpty(store).ToString(), "ok");
+    StartAndSettle(site);
+    const Status refused = MayStartEmpty(store);
+    ASSERT_FALSE(refused.ok());
+    EXPECT_EQ(refused.error().code(), Code::kConflict);
+    EXPECT_THAT(refused.error().message(), HasSubstr("beach backup restore sim://bucket DIR"));
+  });
+}
+
+}  // namespace
+}  // namespace beachdb::archive::model::archiver_test
