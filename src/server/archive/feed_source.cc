@@ -138,6 +138,7 @@ bool FeedSource::IsOwn(Point point) {
 Result<Point> FeedSource::Latest() {
   ASSIGN_OR_RETURN(const ChangePosition position, db_->LatestChangePosition());
   NoteOwn(PointOfFeed(position));
+  durable_position_ = position.seqno;
   return PointOfFeed(position);
 }
 
@@ -147,11 +148,15 @@ Status FeedSource::ReadFeed(std::size_t bytes_max, SourceRead& read) {
     ASSIGN_OR_RETURN(feed_, db_->NewChangeFeed(FeedPositionOf(read.last)));
     NoteOwn(read.last);
   }
-  // The feed syncs the WAL for each buffered write that it reaches. With an end that is durable
-  // already, the writers wait for at most one sync.
-  ASSIGN_OR_RETURN(const Point end, Latest());
+  // The feed would sync the WAL for each buffered write that it reaches, and the writers would wait
+  // for every such sync. The read therefore ends at a position that is durable already.
+  std::uint64_t end = durable_position_;
+  if (end <= read.last.position) {
+    ASSIGN_OR_RETURN(const Point latest, Latest());
+    end = latest.position;
+  }
   WriteBatch scratch;
-  while (read.last.position < end.position && read.log_bytes <= bytes_max) {
+  while (read.last.position < end && read.log_bytes <= bytes_max) {
     ASSIGN_OR_RETURN(const bool found, feed_->Next());
     if (!found) break;
     RETURN_IF_ERROR(AddFeedBatch(*feed_, scratch, read));

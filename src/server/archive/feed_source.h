@@ -9,6 +9,7 @@
 // Lifetime: the database must be open, and cannot be closed while the source exists.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -70,6 +71,8 @@ class FeedSource final : public LogSource {
   // A new feed must search a WAL file for its position, so the latest one stays open.
   Mutex feed_mu_;
   std::optional<ChangeFeed> feed_ GUARDED_BY(feed_mu_);
+
+  std::atomic<std::uint64_t> durable_position_{0};  // a recent result of Latest
 
   Mutex mu_;  // It is never held during I/O.
   std::optional<SourceIdentity> identity_ GUARDED_BY(mu_);

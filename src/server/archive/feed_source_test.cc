@@ -96,6 +96,17 @@ TEST_F(FeedSourceTest, ABufferedWriteIsDurableOnceItIsRead) {
   EXPECT_EQ(OutcomeAfter(head), Outcome::kRead);
 }
 
+TEST_F(FeedSourceTest, ReadingABacklogBesideABufferedWriterTakesOneSync) {
+  Point at = *source_->Latest();
+  for (int i = 0; i < 10; ++i) Commit(BatchBuilder().Put("a", "1"), 1);
+  const std::uint64_t syncs = db().GetStats().wal_syncs;
+  for (int i = 0; i < 10; ++i) {
+    at = source_->Read(at, 1)->last;
+    Commit(BatchBuilder().Put("a", "2"), 2);
+  }
+  EXPECT_EQ(db().GetStats().wal_syncs, syncs + 1);
+}
+
 TEST_F(FeedSourceTest, AReleasedHeadAndTheTimelineSurviveARestart) {
   const std::uint64_t timeline = source_->identity()->timeline;
   const Point head = CommitAndFlush();

@@ -106,7 +106,7 @@ void ServerArchive::MaintainFeed() {
       2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4);
   const Status outcome = feed_->Maintain(settings.archive_buffer, reserve);
   const std::string problem =
-      outcome.ok() ? "" : "cannot keep the writes for the archive: " + outcome.error().message();
+      outcome.ok() ? "" : "the archive cannot retain the WAL: " + outcome.error().message();
   MutexLock lock(mu_);
   if (std::exchange(feed_problem_, problem).empty() && !problem.empty())
     service_.logger.Warning(problem);

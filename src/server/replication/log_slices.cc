@@ -39,18 +39,20 @@ Result<LogSlice> LogSlices::Read(const SliceRequest& request) {
   slice.applied_index = std::max<std::uint64_t>(context_.shared.applied_index, slice.base.index);
   const std::uint64_t first =
       request.first == SliceRequest::kLatest ? slice.applied_index : request.first;
-  if (first <= slice.base.index) return slice;
+  if (first < slice.base.index) return slice;
 
   const std::uint64_t deadline = context_.Now() + kNanosMax;
   std::size_t bytes = 0;
-  for (std::uint64_t index = first; index <= slice.applied_index; ++index) {
+  for (std::uint64_t index = std::max(first, slice.base.index + 1); index <= slice.applied_index;
+       ++index) {
     ASSIGN_OR_RETURN(LogEntry entry, log.Read(index));
-    bytes += entry.payload->size();
+    // The caller knows the requested entry already, so a slice always goes beyond it.
+    const bool is_new = index > first;
+    bytes += is_new ? entry.payload->size() : 0;
     const std::uint64_t system_ms = offsets_.SystemMsOf(TimeOf(entry));
     slice.entries.push_back({std::move(entry), system_ms});
-    if (bytes > std::min(request.bytes_max, kBytesMax) || slice.entries.size() == kEntriesMax ||
-        context_.Now() >= deadline)
-      break;
+    const bool is_full = bytes >= kBytesMax || slice.entries.size() >= kEntriesMax;
+    if (is_new && (is_full || context_.Now() >= deadline)) break;
   }
   return slice;
 }

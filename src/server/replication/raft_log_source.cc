@@ -19,17 +19,19 @@ archive::Point PointOfEntry(const LogEntry& entry) {
   return {entry.index, archive::ClusterHistory(entry.term, crc32c::Value(*entry.payload))};
 }
 
-// Returns the point of the first entry of `slice`, or else that of the log's base.
-archive::Point FirstPointOf(const LogSlice& slice) {
-  if (!slice.entries.empty()) return PointOfEntry(slice.entries.front().entry);
-  return {slice.base.index, archive::ClusterHistory(slice.base.term, std::nullopt)};
+// REQUIRES: `index` is that of the log's base, or of an entry of `slice`.
+archive::Point PointInSlice(const LogSlice& slice, std::uint64_t index) {
+  if (index == slice.base.index)
+    return {index, archive::ClusterHistory(slice.base.term, std::nullopt)};
+  return PointOfEntry(slice.entries[index - slice.entries.front().entry.index].entry);
 }
 
 // Appends the entries of `slice` that follow `read.last`, until they exceed `bytes_max`.
 Status AddSliceTo(const LogSlice& slice, std::size_t bytes_max, archive::SourceRead& read) {
   const LogEntry* last = nullptr;
   for (const auto& [entry, system_ms] : slice.entries) {
-    if (entry.index <= read.last.position || read.log_bytes > bytes_max) continue;
+    if (read.log_bytes > bytes_max) break;
+    if (entry.index <= read.last.position) continue;
     last = &entry;
     read.log_bytes += std::max<std::uint64_t>(entry.payload->size(), LogRetention::kEntryBytesMin);
     if (entry.kind != EntryKind::kData) continue;
@@ -87,55 +89,59 @@ Status RaftLogSource::StartNewTimeline() {
   return Error(Code::kNotSupported, "the timeline of a cluster is its ID, which does not change");
 }
 
-Result<LogSlice> RaftLogSource::Fetch(std::uint64_t first, std::size_t bytes_max) {
+Result<RaftLogSource::SliceRef> RaftLogSource::Fetch(std::uint64_t first) {
   // The loop answers only once it has a log.
   if (context_.shared.applied_index == 0) return service::TryAgain("this node has no data yet");
-  const auto answer = std::make_shared<std::optional<LogSlice>>();
+  const auto answer = std::make_shared<SliceRef>();
   const auto finish = [this, answer](LogSlice slice) {
     MutexLock lock(mu_);
-    *answer = std::move(slice);
+    *answer = std::make_shared<const LogSlice>(std::move(slice));
     answered_.NotifyAll();
   };
   const Error stopping(Code::kShutDown, "the node is stopping");
   if (MutexLock lock(mu_); cancelled_) return stopping;
   context_.shared.loop_inbox.Post([&](LoopInput& input) {
-    input.slices.push_back({first, bytes_max, finish});
+    input.slices.push_back({first, finish});
   });
   MutexLock lock(mu_);
-  while (!answer->has_value() && !cancelled_) context_.network.Wait(mu_, answered_);
-  if (!answer->has_value()) return stopping;
-  return std::move(**answer);
+  while (*answer == nullptr && !cancelled_) context_.network.Wait(mu_, answered_);
+  if (*answer == nullptr) return stopping;
+  return *answer;
+}
+
+Result<RaftLogSource::SliceRef> RaftLogSource::SliceAround(std::uint64_t index) {
+  if (MutexLock lock(mu_); unfinished_ != nullptr &&
+                           unfinished_->entries.front().entry.index <= index &&
+                           index < unfinished_->entries.back().entry.index)
+    return unfinished_;
+  return Fetch(index);
 }
 
 Result<archive::Point> RaftLogSource::Latest() {
-  ASSIGN_OR_RETURN(const LogSlice slice, Fetch(SliceRequest::kLatest, 0));
-  return FirstPointOf(slice);
+  ASSIGN_OR_RETURN(const SliceRef slice, Fetch(SliceRequest::kLatest));
+  return PointInSlice(*slice, slice->applied_index);
 }
 
 Result<archive::SourceRead> RaftLogSource::Read(archive::Point after, std::size_t bytes_max) {
   using Outcome = archive::SourceRead::Outcome;
   archive::SourceRead read{.last = after};
-  // The first slice starts with the entry at `after`, which proves the history.
-  ASSIGN_OR_RETURN(LogSlice slice, Fetch(after.position, bytes_max));
-  const std::uint64_t end = slice.applied_index;
-  if (after.position > end) {
+  ASSIGN_OR_RETURN(const SliceRef slice, SliceAround(after.position));
+  if (after.position > slice->applied_index) {
     read.outcome = Outcome::kNotYet;
-  } else if (after.position < slice.base.index) {
+  } else if (after.position < slice->base.index) {
     read.outcome = Outcome::kNotRetained;
-  } else if (!archive::SameHistory(true, FirstPointOf(slice).history, after.history)) {
+  } else if (!archive::SameHistory(true, PointInSlice(*slice, after.position).history,
+                                   after.history)) {
     read.outcome = Outcome::kOtherHistory;
   }
   if (read.outcome != Outcome::kRead) return read;
 
-  for (;;) {
-    RETURN_IF_ERROR(AddSliceTo(slice, bytes_max, read));
-    if (read.last.position >= end || read.log_bytes > bytes_max) return read;
-    ASSIGN_OR_RETURN(slice, Fetch(read.last.position + 1, bytes_max - read.log_bytes));
-    if (!slice.entries.empty()) continue;
-    // The entries were dropped, or were replaced by a snapshot, between the two slices.
-    if (read.last == after) read.outcome = Outcome::kNotRetained;
-    return read;
-  }
+  RETURN_IF_ERROR(AddSliceTo(*slice, bytes_max, read));
+  const bool has_more =
+      !slice->entries.empty() && slice->entries.back().entry.index > read.last.position;
+  MutexLock lock(mu_);
+  unfinished_ = has_more ? slice : nullptr;
+  return read;
 }
 
 Result<std::uint64_t> RaftLogSource::Checkpoint(const std::string& directory) {

@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -36,7 +37,12 @@ class RaftLogSource final : public archive::LogSource {
   Result<std::uint64_t> Checkpoint(const std::string& directory) override;
 
  private:
-  Result<LogSlice> Fetch(std::uint64_t first, std::size_t bytes_max) EXCLUDES(mu_);
+  using SliceRef = std::shared_ptr<const LogSlice>;
+
+  // Asks the loop for a slice, and waits for it.
+  Result<SliceRef> Fetch(std::uint64_t first) EXCLUDES(mu_);
+  // Works like Fetch, but may return an earlier slice that has the entry `index` and a later one.
+  Result<SliceRef> SliceAround(std::uint64_t index) EXCLUDES(mu_);
   // Returns the UUID, which a snapshot does not change, or an empty string if it cannot be read.
   std::string DatabaseUuid() EXCLUDES(mu_);
 
@@ -44,6 +50,9 @@ class RaftLogSource final : public archive::LogSource {
   Mutex mu_;
   CondVar answered_;
   bool cancelled_ GUARDED_BY(mu_) = false;
+  // The slice that the latest read has not used up. Each request may wait for a sync of the loop,
+  // so short reads could not otherwise keep up with a busy leader.
+  SliceRef unfinished_ GUARDED_BY(mu_);
   std::string database_ GUARDED_BY(mu_);
   bool reported_unreadable_ GUARDED_BY(mu_) = false;
 };

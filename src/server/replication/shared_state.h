@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -93,7 +92,8 @@ struct LogSlice {
 
   LogPosition base;  // of the log
   std::uint64_t applied_index = 0;
-  // The list is empty if the first entry that was requested is dropped, or is not applied yet.
+  // The list starts with the requested entry, or with the next one if that is the base. It is empty
+  // if the requested entry is before the base, or is not applied yet.
   std::vector<TimedEntry> entries = {};
 };
 
@@ -101,7 +101,6 @@ struct SliceRequest {
   static constexpr std::uint64_t kLatest = UINT64_MAX;  // stands for the last applied entry
 
   std::uint64_t first = 0;
-  std::size_t bytes_max = 0;  // The slice ends at the latest with the entry that exceeds this size.
   std::function<void(LogSlice)> finish;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <ctime>
+#include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -81,8 +82,8 @@ void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& 
 
 void AddArchiveMessage(const Service& service, std::vector<std::string>& messages) {
   if (service.archive == nullptr) return;
-  const std::string problem = service.archive->status().problem;
-  if (!problem.empty()) messages.push_back("archive: " + problem);
+  std::string problem = service.archive->status().problem;
+  if (!problem.empty()) messages.push_back(std::move(problem));
 }
 
 std::string ArchiveInfoLines(const Service& service) {
@@ -106,7 +107,7 @@ std::string WithArchiveText(const Service& service, std::string text) {
                       range, static_cast<double>(ArchiveLagMs(service, status)) / 1000,
                       status.uploads_base ? ", uploading a base" : "");
   if (!status.problem.empty())
-    text += "archive problem: " + EscapeBytes(status.problem, kArchiveTextBytesMax) + "\n";
+    text += "problem: " + EscapeBytes(status.problem, kArchiveTextBytesMax) + "\n";
   return text;
 }
 
