@@ -17,6 +17,7 @@
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
 #include "tools/beach/database.h"
+#include "tools/beach/upload_backup.h"
 #include "tools/cli/progress.h"
 
 namespace beachdb::tools {
@@ -46,6 +47,7 @@ void PrintProblems(const std::vector<std::string>& problems, Console& console) {
 }  // namespace
 
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console) {
+  ASSIGN_OR_RETURN(const bool is_uploaded, IsUploadedBackup(common, arguments));
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
   if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
     return Error(
@@ -55,6 +57,11 @@ Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Con
   }
   ASSIGN_OR_RETURN(DatabaseUse db, std::move(opened));
   const auto make = [&]() -> Result<std::string> {
+    if (is_uploaded) {
+      ASSIGN_OR_RETURN(const BackupInfo sent,
+                       UploadBackup(common, db, arguments.repository, console));
+      return sent.ToJson();
+    }
     if (common.remote != nullptr)
       return common.remote->AskText({"BEACH.BACKUP", arguments.repository});
     Progress progress(console, "copying", "MiB");

@@ -142,6 +142,7 @@ struct BackupArguments {
   std::uint64_t id = 0;
   std::string directory;   // the directory into which the backup is restored
   std::uint64_t keep = 0;  // the number of backups that `backup prune` keeps
+  bool download = false;   // `backup create` stores the server's backup on this machine
   // The remaining fields apply only to an archive.
   std::optional<std::string> at;  // the time to restore or to verify, as the user wrote it
   std::optional<std::uint64_t> timeline;

@@ -75,6 +75,26 @@ CLI::Option* AddAtOption(CLI::App& command, BackupArguments& backup, const char*
   return command.add_option_function<std::string>("--at", take, about)->type_name("TIME");
 }
 
+void AddBackupCreate(CLI::App& parent, CommandLine& line) {
+  CLI::App& command = *AddCommand(
+      parent, "create", "add a backup, copying only files that earlier backups lack",
+      "  beach --db shells backup create /mnt/backups/shells\n"
+      "  beach --db shells backup create s3://backups/shells\n"
+      "  beach --connect db1:6379 backup create backups --download\n\n"
+      "The first backup creates the repository. This command opens the database for writing. If a\n"
+      "beachd has it open, use --connect. Any other program that has it open must make the backup\n"
+      "itself, with CreateBackup or beachdb_create_backup.\n\n"
+      "With --connect, a path is on the server's machine unless you add --download. For a bucket,\n"
+      "beach uses its own credentials, and the server needs none.");
+  command
+      .add_option("REPOSITORY", line.backup.repository,
+                  "the directory that holds the backups, on any file system, or s3://bucket/prefix")
+      ->required();
+  command.add_flag("--download", line.backup.download,
+                   "store the server's backup in a directory of this machine; requires --connect");
+  AddBackupCommand(command, line, true, CreateBackup);
+}
+
 void AddBackupList(CLI::App& parent, CommandLine& line) {
   CLI::App& command = AddBackupReader(
       parent, line, "list", "list the backups, or the times that an archive can restore",
@@ -175,21 +195,7 @@ void AddBackup(CLI::App& app, CommandLine& line) {
       "The commands also work on an archive, which beachd --archive keeps in a bucket or a\n"
       "directory. A bucket's endpoint and credentials come from the AWS variables and files.");
   command->require_subcommand(1);
-  BackupArguments& backup = line.backup;
-  const auto add = [&](const char* name, const char* what, const char* examples) {
-    CLI::App* sub = AddCommand(*command, name, what, examples);
-    sub->add_option("REPOSITORY", backup.repository,
-                    "the directory that holds the backups, on any file system")
-        ->required();
-    return sub;
-  };
-  CLI::App* create = add(
-      "create", "add a backup, copying only files that earlier backups lack",
-      "  beach --db shells backup create /mnt/backups/shells\n\n"
-      "The first backup creates the repository. This command opens the database for writing. If a\n"
-      "beachd has it open, use --connect. Any other program that has it open must make the backup\n"
-      "itself, with CreateBackup or beachdb_create_backup.");
-  AddBackupCommand(*create, line, true, CreateBackup);
+  AddBackupCreate(*command, line);
   AddBackupList(*command, line);
   AddBackupVerify(*command, line);
   AddBackupRestore(*command, line);

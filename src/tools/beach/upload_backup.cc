@@ -1,0 +1,137 @@
+#include "tools/beach/upload_backup.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "archive/admission.h"
+#include "archive/base_upload.h"
+#include "archive/names.h"
+#include "base/try.h"
+#include "format/file_names.h"
+#include "io/environment.h"
+#include "net/network.h"
+#include "objects/object_names.h"
+#include "objects/open_store.h"
+#include "tools/beach/pinned_checkpoint.h"
+#include "tools/beach/server_checkpoint.h"
+#include "tools/cli/progress.h"
+#include "tools/inspect/closed_database.h"
+
+namespace beachdb::tools {
+namespace {
+
+// Returns whether the directory has the description of a log. Many other directories also have a
+// subdirectory with that name.
+Result<bool> HoldsLogDescription(const std::string& directory) {
+  FileSystem& fs = PosixFileSystem();
+  const std::string folder = JoinPath(directory, archive::kLogsFolder);
+  // If the directory cannot be read, the backup that follows reports why.
+  if (const Result<bool> exists = fs.Exists(folder); !exists.ok() || !*exists) return false;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
+  return std::any_of(names.begin(), names.end(), [](const std::string& name) {
+    return archive::ParseLogText(name).has_value();
+  });
+}
+
+// Refuses to start an archive among other files, such as those of a repository or a database.
+Status CheckMayBecomeArchive(const std::string& directory) {
+  FileSystem& fs = PosixFileSystem();
+  if (!CheckMayBeDirectory(directory).ok())
+    return Error(Code::kInvalidArgument, directory + " is not a directory: name one");
+  ASSIGN_OR_RETURN(const bool exists, fs.Exists(directory));
+  if (!exists) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
+  for (const std::string& name : names) {
+    // An interrupted first backup may have left the first two names.
+    if (name == objects::kTemporaryFolder || name + "/" == archive::kLogsFolder ||
+        name == "lost+found")
+      continue;
+    return Error(Code::kInvalidArgument,
+                 fmt::format("{} is neither empty ({}) nor a directory of downloaded backups: name "
+                             "a directory that does not exist yet",
+                             directory, name));
+  }
+  return OkStatus();
+}
+
+// `time_ms` is a time at or after the last write of the checkpoint.
+Result<BackupInfo> UploadCheckpoint(archive::CheckpointFiles& files, std::uint64_t time_ms,
+                                    objects::ObjectStore& store, const Console& console) {
+  ASSIGN_OR_RETURN(const archive::CheckpointSummary summary, archive::ReadCheckpointSummary(files));
+  const archive::LogDescription log{.id = {archive::TimelineOfBackups(summary.database), 0},
+                                    .source = archive::SourceKind::kBackups,
+                                    .database = summary.database,
+                                    .created_ms = time_ms};
+  RETURN_IF_ERROR(archive::RegisterLog(store, log));
+
+  archive::BaseUpload upload(store, log.id, SystemEnvironment(), net::PosixNetwork());
+  Progress progress(console, "copying", Progress::kBytes);
+  const auto show = [&progress](const archive::UploadProgress& done) {
+    progress.Show(done.uploaded_bytes, done.uploaded_bytes + done.reused_bytes, done.total_bytes);
+    return OkStatus();
+  };
+  RETURN_IF_ERROR(upload.Upload(files, show).WithContext("no backup was created: "));
+  const Result<archive::BaseRecord> base =
+      upload.Record({.position = summary.last_seqno, .time_ms = time_ms});
+  if (!base.ok() && base.error().code() == Code::kConflict) {
+    return Error(Code::kBusy, "another process has added a backup of this database to " +
+                                  store.url() + " meanwhile: run the command again");
+  }
+  if (!base.ok()) return base.error();
+  return BackupInfo{.id = base->number,
+                    .created_micros = base->time_ms * 1000,
+                    .database = summary.database,
+                    .last_seqno = summary.last_seqno,
+                    .durable_index = summary.applied_index,
+                    .files = base->files.size(),
+                    .bytes = base->bytes(),
+                    .new_files = upload.progress().uploaded_files,
+                    .new_bytes = upload.progress().uploaded_bytes};
+}
+
+Result<BackupInfo> UploadServerBackup(Client& client, objects::ObjectStore& store,
+                                      const Console& console) {
+  ServerCheckpoint checkpoint(client);
+  RETURN_IF_ERROR(checkpoint.Open());
+  ASSIGN_OR_RETURN(BackupInfo made,
+                   UploadCheckpoint(checkpoint, checkpoint.time_ms(), store, console));
+  if (const Status reported = checkpoint.ReportSaved(); !reported.ok()) {
+    Say("beach", "note: the backup is complete, but the server's metrics may not show it: " +
+                     reported.error().message());
+  }
+  return made;
+}
+
+}  // namespace
+
+Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& arguments) {
+  if (arguments.download && common.remote == nullptr) {
+    return Error(Code::kInvalidArgument,
+                 "--download requires --connect: with --db, the backup is already written here");
+  }
+  const std::string& address = arguments.repository;
+  // OpenStore explains a mistyped URL, such as "s3:/bucket".
+  if (objects::IsUrl(address) || address.starts_with("s3:")) return true;
+  if (common.remote != nullptr && !arguments.download) return false;
+  ASSIGN_OR_RETURN(const bool is_archive, HoldsLogDescription(address));
+  if (!is_archive && arguments.download) RETURN_IF_ERROR(CheckMayBecomeArchive(address));
+  return is_archive || arguments.download;
+}
+
+Result<BackupInfo> UploadBackup(const Common& common, DatabaseUse& db, const std::string& address,
+                                const Console& console) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<objects::ObjectStore> store,
+                   objects::OpenStore(address, SystemEnvironment()));
+  if (common.remote != nullptr) return UploadServerBackup(common.remote->client(), *store, console);
+  ASSIGN_OR_RETURN(PinnedTables pinned, PinnedTables::Of(db.local()));
+  const std::uint64_t time_ms = pinned.clock().WallMicros() / 1000;
+  PinnedCheckpoint checkpoint(std::move(pinned));
+  return UploadCheckpoint(checkpoint, time_ms, *store, console);
+}
+
+}  // namespace beachdb::tools
