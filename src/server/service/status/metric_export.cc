@@ -190,8 +190,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Memory limit for all clients together (the option client-memory), in bytes.");
   section = "Persistence";
   add("last_backup_time", "last_backup_timestamp_seconds", m.last_backup,
-      "Time at which this process last completed BEACH.BACKUP, in seconds since 1970, or 0 if it "
-      "has made no backup.");
+      "Time at which this process last completed BEACH.BACKUP or the download of a backup, in "
+      "seconds since 1970, or 0 if it has made no backup.");
   section = "Stats";
   add("total_connections_received", "connections_accepted_total", m.connections_accepted,
       "Number of client connections that the server accepted, not counting HTTP.");

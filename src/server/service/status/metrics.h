@@ -77,7 +77,7 @@ struct Metrics {
   // When the first certificate in the file of each option expires, in seconds since 1970. The value
   // is 0 if the option is not in use.
   RelaxedAtomic tls_cert_expiry, tls_client_ca_expiry, peer_ca_expiry;
-  // When this process last completed BEACH.BACKUP, in seconds since 1970, or 0.
+  // When this process last completed BEACH.BACKUP or a download, in seconds since 1970, or 0.
   RelaxedAtomic last_backup;
   Rates rates;
   StatsBaseline baseline;
