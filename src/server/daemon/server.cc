@@ -18,6 +18,15 @@
 #include "service/write/sequencer.h"
 
 namespace beachdb::server {
+namespace {
+
+// REQUIRES: the database is open, so that no other process uses the directory.
+void RemoveLeftoverCheckpoints(service::Service& service) {
+  service.downloads->RemoveLeftovers();
+  RemoveArchiveLeftovers(service);
+}
+
+}  // namespace
 
 std::vector<std::string> HostsOf(const service::Settings& settings) {
   std::string list = settings.bind;
@@ -89,8 +98,7 @@ Status Server::Start(const Access& access) {
     ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
   }
   RETURN_IF_ERROR(OpenDatabase());
-  service_.downloads->RemoveLeftovers();
-  if (node_ == nullptr) RemoveArchiveLeftovers(service_);
+  if (node_ == nullptr) RemoveLeftoverCheckpoints(service_);
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -141,7 +149,7 @@ Status Server::OpenDatabase() {
   }
   ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
   if (archive_ != nullptr) options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
-  options.on_database_open = [this] { RemoveArchiveLeftovers(service_); };
+  options.on_database_open = [this] { RemoveLeftoverCheckpoints(service_); };
   return node_->Open(service_, context_.network, std::move(options));
 }
 

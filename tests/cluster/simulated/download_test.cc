@@ -7,6 +7,12 @@
 namespace beachdb::cluster_test {
 namespace {
 
+bool HasDownload(SimCluster& sim, int i) {
+  const std::vector<std::string> names =
+      *sim.machine(i).file_system().List(sim.node(i).settings.dir);
+  return testing::Value(names, testing::Contains(StartsWith("backup-download-")));
+}
+
 CLUSTER_TEST(ClusterDownloadTest, AFollowerWaitsForTheWritesThatWereAcknowledgedBefore) {
   Form(3);
   RespClient client = Connect(1);
@@ -23,10 +29,17 @@ CLUSTER_TEST(ClusterDownloadTest, AFollowerWaitsForTheWritesThatWereAcknowledged
   Pass(5000);
   EXPECT_EQ(client.Ask("BEACH.PIECE CURRENT 0 8\nBEACH.RELEASE SAVED"), "\"MANIFEST\", 1");
   EXPECT_THAT(Ask(1, "BEACH.DOWNLOAD"), StartsWith("-TRYAGAIN"));
-  WaitUntil("the follower has removed the checkpoint", [&] {
-    const std::vector<std::string> names = *machine(1).file_system().List(node(1).settings.dir);
-    return !testing::Value(names, testing::Contains(StartsWith("backup-download-")));
-  });
+  WaitUntil("the follower has removed the checkpoint", [&] { return !HasDownload(*this, 1); });
+}
+
+CLUSTER_TEST(ClusterDownloadTest, ANodeRemovesTheCheckpointThatACrashHasLeft) {
+  Form(3);
+  RespClient client = Connect(1);
+  EXPECT_THAT(client.Ask("BEACH.DOWNLOAD"), HasSubstr("CURRENT"));
+  EXPECT_TRUE(HasDownload(*this, 1));
+  Crash(1);
+  Start(1);
+  EXPECT_FALSE(HasDownload(*this, 1));
 }
 
 }  // namespace

@@ -39,11 +39,13 @@ Result<std::string> Downloads::Reserve(std::uint64_t connection) {
         fmt::format("{} clients are already downloading a backup; retry when one has finished",
                     kCheckpointsMax));
   }
-  // The ID of the process keeps the name apart from a leftover that could not be removed.
-  std::string folder = fmt::format("{}/{}{:016x}-{}", service_.settings.dir, kFolderPrefix,
-                                   service_.run_id, ++opened_);
+  std::string folder = fmt::format("{}/{}{}", service_.settings.dir, OwnPrefix(), ++opened_);
   by_folder_.emplace(folder, Download{.connection = connection});
   return folder;
+}
+
+std::string Downloads::OwnPrefix() const {
+  return fmt::format("{}{:016x}-", kFolderPrefix, service_.run_id);
 }
 
 bool Downloads::IsConnected(std::uint64_t connection) const {
@@ -144,7 +146,7 @@ void Downloads::RemoveAll() {
   RemoveEnded();
 }
 
-void Downloads::RemoveLeftovers() {
+void Downloads::RemoveLeftovers() const {
   const std::string& directory = service_.settings.dir;
   const Result<std::vector<std::string>> names = service_.db.fs().List(directory);
   if (!names.ok()) {
@@ -152,7 +154,8 @@ void Downloads::RemoveLeftovers() {
                                    names.error().message());
   }
   for (const std::string& name : *names) {
-    if (name.starts_with(kFolderPrefix)) RemoveFolder(fmt::format("{}/{}", directory, name));
+    if (name.starts_with(kFolderPrefix) && !name.starts_with(OwnPrefix()))
+      RemoveFolder(fmt::format("{}/{}", directory, name));
   }
 }
 

@@ -53,8 +53,7 @@ class Downloads {
   // Removes the checkpoints of the ended downloads. A failure is logged.
   void RemoveEnded() EXCLUDES(mu_);
   // Removes the checkpoints that an earlier process has left. A failure is logged.
-  // REQUIRES: the database is open, and no download is.
-  void RemoveLeftovers();
+  void RemoveLeftovers() const;
   // Ends all downloads and removes their checkpoints. REQUIRES: no command is running.
   void RemoveAll() EXCLUDES(mu_);
 
@@ -72,6 +71,8 @@ class Downloads {
   Result<std::vector<FileSize>> CreateCheckpoint(Db& db, const std::string& folder) const;
   Result<std::string> PathOf(std::uint64_t connection, std::string_view name) EXCLUDES(mu_);
   bool IsConnected(std::uint64_t connection) const;
+  // Returns the start of the names of this process's folders.
+  std::string OwnPrefix() const;
   void RemoveFolder(const std::string& folder) const;
 
   Service& service_;
