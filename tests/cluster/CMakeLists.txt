@@ -1,4 +1,5 @@
 # Defines the suites of the cluster. cmake/Tests.cmake explains the arguments.
+beachdb_suite(archive LINKS daemon client SOURCES simulated/sim_cluster.cc)
 beachdb_suite(clients NEEDS beachd beach TIERS release asan tsan)
 beachdb_suite(processes NEEDS beachd TIERS release asan tsan)
 beachdb_suite(scripts NEEDS ${programs})

@@ -152,6 +152,9 @@ class SimCluster {
   SimLan::Host& clients = lan.AddHost(world.clock());
   service::Settings settings;  // the initial settings of the nodes that are added from now on
   Clock* ttl_clock = nullptr;  // see ServerContext
+  // Returns a client of the archive's store for a node. It is needed only with the option
+  // `archive`.
+  std::function<Result<std::unique_ptr<objects::ObjectStore>>(int node)> open_store;
 
  private:
   struct TimedOut {};

@@ -1,0 +1,62 @@
+#!/bin/bash
+# Tests the options of the archive, and a real server whose archive is a directory.
+# shellcheck source=tests/support/checks.sh
+. "$(dirname "$0")/../../support/checks.sh"
+
+check "hours and days" '*archive-base-interval = "36h" archive-keep = "2d"*' \
+  beachd --archive backup --archive-base-interval 36h --archive-keep 48h --check-config
+check "a released duration keeps its unit" '*idle-timeout = "24h"*' beachd --idle-timeout 1d --check-config
+check "too short a history" "*archive-keep: expected*from 1h to 3650d*<exit 2>" beachd --archive-keep 59m --check-config
+check "an option without an archive" "*warning: archive-keep is ignored*" beachd --archive-keep 1d --check-config
+check "a small buffer" "*warning: archive-buffer is 2*raise it*" beachd --archive backup --archive-buffer 2mb --check-config
+mkdir inner && ln -s inner link
+for address in inner inner/backup ./other/../inner/backup link/backup; do
+  check "the archive $address is inside the data directory" "*inside the data directory*<exit 2>" \
+    beachd --dir inner --archive "$address" --check-config
+done
+check "a neighbour with a longer name" "dir = *" beachd --dir inner --archive inner-backup --check-config
+check "the check creates nothing" "inner link" ls
+
+timeline() { redis-cli -p "$port" INFO persistence | sed -n 's/^archive_timeline:\([0-9a-f]*\).*/\1/p'; }
+start_beachd log --dir db --archive backup
+await_line log 'has base 1'
+first=$(timeline)
+check "the status" '*"messages":?"all is well"?*"archive":{"url":"*backup","timeline":"'"$first"'","problem":null,*' \
+  curl --silent "http://127.0.0.1:$http_port/status"
+check "beach stats" "*archive: *backup, timeline $first, restorable from 2*" beach --connect "127.0.0.1:$port" stats
+lint_metrics() { curl --silent --fail "http://127.0.0.1:$http_port/metrics" | promtool check metrics; }
+check "promtool accepts the metrics" "" lint_metrics
+
+# The keys are made up, and no file of the user is read. The endpoint is this test's own server,
+# which counts its connections.
+unset "${!AWS_@}"
+export AWS_SHARED_CREDENTIALS_FILE=$work/none AWS_CONFIG_FILE=$work/none AWS_ENDPOINT_URL=http://127.0.0.1:$port
+connections() { redis-cli -p "$port" INFO stats | sed -n 's/^total_connections_received:\([0-9]*\).*/\1/p'; }
+before=$(connections)
+check "a bucket without credentials" "beachd: archive: *AWS_ACCESS_KEY_ID*<exit 2>" beachd --archive s3://tidepool/shop --check-config
+check "a bucket with credentials" '*archive = "s3://tidepool/shop"*' \
+  env AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret beachd --archive s3://tidepool/shop --check-config
+check "another kind of address" "beachd: archive: *<exit 2>" beachd --archive ftp://tidepool/shop --check-config
+check "the checks send no request" "$((before + 1))" connections
+
+check "a write" OK redis-cli -p "$port" SET conch spiral
+stop_beachd
+
+beach --db db put offline write
+cp -a db copy
+start_beachd log --dir db --archive backup
+check "a last write" OK redis-cli -p "$port" SET last write
+stop_beachd
+check "the restore" "restored timeline $first *" beach backup restore backup restored
+check_same "it equals the database, with the offline write" beach --db db scan == beach --db restored scan
+
+start_beachd log --dir copy --archive backup
+await_line log 'has base 1'
+check "a copy starts a new timeline" "*new timeline $(timeline), because copy is a copy*" cat log
+stop_beachd
+
+check "an empty server refuses to start" "*beach backup restore *backup*<exit 2>" \
+  timeout 60 beachd --dir empty --archive backup --bind 127.0.0.1 --port 0 --http-port off
+check "and leaves its directory ready for the restore" "restored *" beach backup restore backup empty --timeline "$first"
+
+[ "$failures" -eq 0 ]
