@@ -1,9 +1,11 @@
 // Checks how nodes with `--cluster auto` form a cluster, refuse to form one, and replace a member.
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "raft_store/offline.h"
+#include "sim/sim_store.h"
 #include "tests/cluster/simulated/auto_cluster.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 
@@ -183,6 +185,29 @@ AUTO_CLUSTER_TEST(FormingTest, TheOthersFormAgainIfTheFounderIsWipedBeforeItShar
   Heal();
   FormAndWrite(*this);
   EXPECT_NE(StatusOf(0).cluster, lost);
+}
+
+TEST(FormingTest, EmptyNodesWaitForTheArchiveAndStillStopAtOnce) {
+  SimBucket bucket;
+  AutoCluster sim;
+  sim.settings.archive = "sim://bucket";
+  sim.open_store = [&](int i) {
+    return std::unique_ptr<objects::ObjectStore>(
+        std::make_unique<SimStore>(bucket, sim.machine(i)));
+  };
+  sim.Run([&] {
+    bucket.SetOutage(StoreOutage::kHangs);
+    sim.AddMachines(3);
+    sim.StartAll();
+    sim.AwaitStatus(0, "holds no data: sim://bucket has not answered");
+    sim.Pass(1500);  // The next request hangs now.
+    const std::uint64_t began_ms = sim.NowMs();
+    sim.Stop(0);
+    EXPECT_LT(sim.NowMs() - began_ms, 1000u);
+    for (int i = 0; i < 3; ++i) EXPECT_THAT(sim.NamesIn(i), testing::IsEmpty());
+    bucket.SetOutage(StoreOutage::kNone);
+    FormAndWrite(sim);
+  });
 }
 
 CLUSTER_TEST(FormingTest, AnEmptyNodeJoinsAClusterOfTheFirstVersion) {
