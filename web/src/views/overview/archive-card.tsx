@@ -43,6 +43,10 @@ export function ArchiveCard({ overview: { archive, now_ms } }: { overview: Overv
         </Notice>
       )}
       <Facts facts={factsOf(archive, now_ms)} />
+      <p class="muted small">
+        The range ends at the last archived write, so its end is old on an idle server.{" "}
+        <code>beach backup list</code> also shows earlier ranges and the times of flushes.
+      </p>
     </Card>
   );
 }
