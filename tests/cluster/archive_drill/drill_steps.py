@@ -111,7 +111,11 @@ class Drill:
         made = self._archive.run("create", "--connect", self._cluster.follower().address)
         timeline = self._archive.logs("backups")[0]["timeline"]
         stored = self._restore("--timeline", timeline, "--id", str(made["id"]))
-        return f"A backup from a follower holds all {self._check_has_jobs(stored, start_ms - 1):,} earlier jobs."
+        count = self._check_has_jobs(stored, start_ms - 1)
+        made = self._archive.run("create", "--db", str(Standalone.data_directory(self._restored_server())))
+        if self._restore("--timeline", timeline, "--id", str(made["id"])) != stored:
+            raise BenchError("a backup of the closed, restored database has other jobs than that database")
+        return f"A backup from a follower holds all {count:,} earlier jobs, and so does a backup of its restore."
 
     def _undo_flush(self) -> str:
         self._work()
@@ -216,10 +220,14 @@ class Drill:
             raise BenchError(f"beach backup list should show only the flush, but shows {events[-10:]}")
         return events[0]
 
+    def _restored_server(self) -> Path:
+        """Returns the folder of the server of the latest restore."""
+        return self._directory / f"restore-{self._restores}"
+
     def _restore(self, *arguments: str) -> dict[int, int]:
         """Restores the archive, serves the result with a standalone server, and returns its jobs."""
         self._restores += 1
-        directory = self._directory / f"restore-{self._restores}"
+        directory = self._restored_server()
         report = self._archive.run("restore", str(Standalone.data_directory(directory)), *arguments)
         if report["warnings"]:
             raise BenchError(f"the restore warns: {report['warnings']}")

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Tests the backups that `beach backup create` stores in the format of an archive. The drill in
-# tests/cluster/archive_drill makes one in a bucket.
+# tests/cluster/archive_drill makes two in a bucket.
 # shellcheck source=tests/support/checks.sh
 . "$(dirname "$0")/../../support/checks.sh"
 start_beachd log --dir served
