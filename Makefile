@@ -12,7 +12,7 @@ RUN_TESTS = -j $(TEST_JOBS) $(CTEST_ARGS)
 
 PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \
             bench bench_load
-INSTALLED := beachdb_archive beachdb_shared beachdb_client_archive said
+INSTALLED := beachdb_static beachdb_shared beachdb_client_archive said
 NEWEST_PEERS := redis-server valkey-server
 
 # Builds a program with the newest RocksDB and LMDB, or with those in the folder ENGINES.

@@ -39,16 +39,16 @@ foreach(layer IN LISTS BEACHDB_BELOW_engine ITEMS engine backup c)
 endforeach()
 list(REMOVE_DUPLICATES library_packages)
 
-add_library(beachdb_archive STATIC ${library_objects})
+add_library(beachdb_static STATIC ${library_objects})
 add_library(beachdb_shared SHARED ${library_objects})
 add_library(beachdb::shared ALIAS beachdb_shared)
-foreach(library archive shared)
+foreach(library static shared)
   set_target_properties(beachdb_${library} PROPERTIES OUTPUT_NAME beachdb LINKER_LANGUAGE CXX)
   target_include_directories(beachdb_${library} INTERFACE
     $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
     $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 endforeach()
-set_target_properties(beachdb_archive PROPERTIES EXPORT_NAME beachdb)
+set_target_properties(beachdb_static PROPERTIES EXPORT_NAME beachdb)
 set(export_map "${PROJECT_BINARY_DIR}/libbeachdb.map")
 add_custom_command(OUTPUT "${export_map}"
   COMMAND ${CMAKE_COMMAND} -D "OUT=${export_map}" -D "HEADERS=${api_headers}"
@@ -69,10 +69,10 @@ foreach(package IN LISTS library_packages)
   target_link_libraries(beachdb_shared PRIVATE beachdb_pkg_${package})
   cmake_path(GET BEACHDB_${package}_LIBRARY STEM name)
   string(REGEX REPLACE "^lib" "-l" name "${name}")
-  target_link_libraries(beachdb_archive INTERFACE ${name})
+  target_link_libraries(beachdb_static INTERFACE ${name})
   string(APPEND beachdb_system_libraries " ${name}")
 endforeach()
-target_link_libraries(beachdb_archive INTERFACE Threads::Threads)
+target_link_libraries(beachdb_static INTERFACE Threads::Threads)
 target_link_libraries(beachdb_shared PRIVATE Threads::Threads)
 
 # The library installs a signal handler and starts threads, so it must never be unloaded.
@@ -92,7 +92,7 @@ endif()
 
 install(TARGETS beachdb_shared EXPORT beachdb
   LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT runtime NAMELINK_COMPONENT dev)
-install(TARGETS beachdb_archive EXPORT beachdb
+install(TARGETS beachdb_static EXPORT beachdb
   ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
 install(FILES ${api_headers} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/beachdb COMPONENT dev)
 function(beachdb_install_debug_symbols target folder)
@@ -108,7 +108,7 @@ if(BEACHDB_PROGRAMS)
     $<TARGET_OBJECTS:beachdb_net> $<TARGET_OBJECTS:beachdb_protocol> $<TARGET_OBJECTS:beachdb_text>)
   set_target_properties(beachdb_client_archive PROPERTIES
     OUTPUT_NAME beachdb-client EXPORT_NAME client LINKER_LANGUAGE CXX)
-  target_link_libraries(beachdb_client_archive INTERFACE beachdb_archive -lssl -lcrypto)
+  target_link_libraries(beachdb_client_archive INTERFACE beachdb_static -lssl -lcrypto)
   install(TARGETS beachdb_client_archive EXPORT beachdb
     ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT dev)
   list(APPEND pkg_configs beachdb-client)
