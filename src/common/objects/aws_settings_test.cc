@@ -109,6 +109,14 @@ TEST(AwsSettingsTest, VariablesCanNameTheFiles) {
   EXPECT_EQ(settings->ca_bundle, "/home/.aws/config");
 }
 
+TEST(AwsSettingsTest, TheNullDeviceCountsAsAnEmptyFile) {
+  const AwsVariables variables = {{"AWS_SHARED_CREDENTIALS_FILE", "/dev/null"},
+                                  {"AWS_CONFIG_FILE", "/dev/null"},
+                                  {"AWS_ACCESS_KEY_ID", "ID"},
+                                  {"AWS_SECRET_ACCESS_KEY", "SECRET"}};
+  EXPECT_EQ(Outcome(LoadAwsSettings(variables, PosixFileSystem())), "ok");
+}
+
 TEST(AwsSettingsTest, AForbiddenHomeDirectoryDoesNotHideTheVariables) {
   SimDisk disk;
   FaultFileSystem fs(disk);
