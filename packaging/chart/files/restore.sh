@@ -5,6 +5,8 @@
 # fetch the data from the other pods. The script therefore restores only after every other pod has
 # answered that it belongs to no cluster. Those pods cannot form one without this pod.
 set -eu
+# The first process of a container ignores SIGTERM unless it has a handler.
+trap 'exit 143' TERM
 
 skip() {
   echo "not restoring: $1"

@@ -178,6 +178,7 @@ def restore(release: Release, at: str, lost: Load) -> None:
         release.wait_until("it has asked them twice", lambda: first.log.read_text().count("waiting for") >= 4)
         names = sorted(path.name for path in release.volume(0).rglob("*"))
         check("it waits for them, and restores nothing", names, ["db", "lost+found"])
+        check("SIGTERM ends that wait", release.stop(0, 60), 143)
         release.create_missing()
     watch.load.stop()
     release.kill(release.pods)
