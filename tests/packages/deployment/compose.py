@@ -25,7 +25,8 @@ class ComposeProject(Deployment):
             (self._folder / "secrets" / name).write_text(secrets.token_hex(32) + "\n")
         file = shutil.copy(ROOT / "packaging/container/compose.yaml", self._folder)
         # The command `config` needs no Docker engine. The environment holds none of the user's AWS variables.
-        environment = {"HOME": str(self._folder), "PATH": os.environ["PATH"]}
+        no_engine = f"unix://{self._folder}/absent"
+        environment = {"HOME": str(self._folder), "PATH": os.environ["PATH"], "DOCKER_HOST": no_engine}
         self._project: Json = json.loads(run(COMPOSE, "--file", file, "config", "--format", "json", env=environment))
         self._names = sorted(self._project["services"])
         super().__init__(host, len(self._names))
