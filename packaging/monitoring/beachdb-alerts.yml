@@ -150,7 +150,9 @@ groups:
         annotations:
           summary: The last backup of {{ $labels.instance }} was {{ $value | humanizeDuration }} ago.
           cause: The job that runs `beach backup create` has stopped, or its backups fail.
-          remedy: Run the backup by hand, and read its error. If you back up less often than daily, change this rule.
+          remedy: >-
+            Run the backup by hand, and read its error. Change this rule if you back up less often than daily,
+            or not always the same node of a cluster.
 
       - alert: BeachDBWriteLatencyHigh
         # The second condition ignores a nearly idle server, where one slow request sets the percentile.
