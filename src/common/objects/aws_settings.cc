@@ -96,8 +96,6 @@ class SettingsLoader {
   Result<SharedFile> ReadShared(const char* variable, const std::string& usual_path) {
     const std::string named = FirstOf(variables_, {variable});
     SharedFile file{.path = ExpandHome(named.empty() ? usual_path : named)};
-    // This is the usual way to turn a file off, but the file system refuses to open a device.
-    if (file.path == "/dev/null") return file;
     const Result<bool> exists = fs_.Exists(file.path);
     // A service or a container often may not enter the home directory that it has inherited.
     if (exists.ok() ? !*exists : named.empty()) return file;
