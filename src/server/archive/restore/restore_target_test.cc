@@ -41,9 +41,10 @@ std::string FaultAfterInterruption(RestoreSite& site, const ModelState& wanted) 
     std::vector<std::string> names;
     if (fs.Exists(kTarget).value()) names = fs.List(kTarget).value();
     std::erase(names, "LOCK");
-    if (!names.empty() && (Db::Open(kTarget, options).ok() ||
-                           cluster::InitCluster(kTarget, options, {"a:1", "a:2"}).ok() ||
-                           cluster::PrepareToJoin(kTarget, options).ok())) {
+    if (!names.empty() &&
+        (Db::Open(kTarget, options).ok() || cluster::HoldsKeys(kTarget, options).ok() ||
+         cluster::InitCluster(kTarget, options, {"a:1", "a:2"}).ok() ||
+         cluster::PrepareToJoin(kTarget, options).ok())) {
       return "an unfinished restore was opened";
     }
     const Result<RestoreReport> again = site.Restore({}, kTarget);
