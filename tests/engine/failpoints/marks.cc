@@ -38,6 +38,7 @@ constexpr struct {
     {"server/snapshots/download.cc", "fs_.RemoveFile("},     // the file is fetched again
     {"server/raft_store/offline.cc", "fs_.RemoveFile("},     // offline_step_sync follows
     {"server/raft_store/offline.cc", "fs_.Rename("},
+    {"server/archive/timeline_file.cc", "fs.RemoveFile("},  // the file may return
 };
 
 std::string Trimmed(const std::string& text) {
