@@ -32,8 +32,7 @@ inline constexpr std::uint64_t kBaseFileBytesMax = std::uint64_t{1} << 44;
 struct BaseFile {
   std::string name;  // see IsBaseFileName
   std::uint64_t size = 0;
-  std::uint64_t head_hash =
-      0;  // of the first kFileHeadBytes, or of the whole file if it is shorter
+  std::uint64_t head_hash = 0;  // of at most the first kFileHeadBytes
   std::uint64_t hash = 0;
   PieceFolder folder;
 

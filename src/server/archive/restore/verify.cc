@@ -88,8 +88,8 @@ class ArchiveVerifier {
     }
     if (timelines.empty())
       Note({"", "nothing can be restored, because there is no readable base"}, std::nullopt);
+    if (check_.scratch.empty()) return std::move(report_);
     for (const std::uint64_t timeline : timelines) {
-      if (check_.scratch.empty()) break;
       const Result<RestorePlan> plan = PlanRestore(logs, {.timeline = timeline}, now_ms);
       if (plan.ok()) {
         RETURN_IF_ERROR(Try(*plan));
@@ -132,10 +132,10 @@ class ArchiveVerifier {
     // A base shares files only with the base before it.
     CheckedFiles checked;
     for (const BaseSummary& base : log.bases) RETURN_IF_ERROR(CheckBase(log, base, checked));
+    const bool has_segments = log.description.source != SourceKind::kBackups;
     for (const BaseSummary& base : log.bases) {
-      if (log.description.source == SourceKind::kBackups) break;
-      if (base.number != RangeOfBase(log, base).first_base) continue;
-      RETURN_IF_ERROR(CheckChain(log, base, UINT64_MAX));
+      if (has_segments && base.number == RangeOfBase(log, base).first_base)
+        RETURN_IF_ERROR(CheckChain(log, base, UINT64_MAX));
     }
     for (const ObjectProblem& problem : log.problems) {
       const std::optional<std::uint64_t> number = ParseBaseName(log.description.id, problem.object);
