@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -79,7 +80,11 @@ Archiver::~Archiver() { parts_->JoinThreads(); }
 Status Archiver::Start() {
   const WriterContext& context = parts_->context;
   RETURN_IF_ERROR(context.state.Open());
-  context.state.Report(WriterTask::kLag, LookForLag(context));
+  // This marks the point before a standalone server's first write. A cluster writes whether or not
+  // this node has started, and its source would wait for the Raft loop.
+  if (const std::optional<SourceIdentity> identity = context.source.identity();
+      identity && !identity->is_cluster)
+    context.state.Report(WriterTask::kLag, LookForLag(context));
   const std::pair<const char*, void (*)(const WriterContext&)> bodies[] = {
       {"archive", RunSegmentWriter},
       {"archive-bases", RunBaseScheduler},

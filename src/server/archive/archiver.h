@@ -36,11 +36,12 @@ class Archiver final : public ArchiveView {
   Archiver(const Archiver&) = delete;
   Archiver& operator=(const Archiver&) = delete;
 
-  // Starts the threads, and does not wait for the store. It calls identity() of the source, and
-  // also Latest() if the source has an identity. It fails only if a thread cannot be started.
+  // Starts the threads, and waits neither for the store nor for the log of a cluster. It fails only
+  // if a thread cannot be started.
   Status Start();
   // Tries for up to three seconds to archive the writes so far, on a follower too, and then ends
   // the threads. It logs a warning if writes are left. It may be called again, or without Start.
+  // The limit applies to the store. Like the rest of a shutdown, Stop waits for a stalled disk.
   void Stop();
 
   ArchiveStatus status() const override;
