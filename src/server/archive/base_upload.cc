@@ -54,7 +54,23 @@ Status BaseUpload::Upload(CheckpointFiles& files, const Observer& observer) {
   const Status read = UploadFiles(files, summary, sender, observer);
   const Status sent = sender.Finish();
   progress_.uploaded_bytes = sender.confirmed_bytes();
+  if (!sent.ok() && sent.error().code() == Code::kNoSpace)
+    RETURN_IF_ERROR(DeleteUnrecordedPieces());
   return read.ok() ? sent : read;
+}
+
+Status BaseUpload::DeleteUnrecordedPieces() {
+  sent_.clear();
+  ObjectLister lister(catalog_.store(), PiecesFolder(catalog_.log()));
+  for (;;) {
+    ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
+    if (!object) break;
+    const std::optional<PieceId> id = ParsePieceName(catalog_.log(), object->name);
+    if (id && unrecorded_.contains(id->folder))
+      RETURN_IF_ERROR(catalog_.store().Delete(object->name));
+  }
+  unrecorded_.clear();
+  return OkStatus();
 }
 
 Status BaseUpload::ReadPrevious() {
@@ -64,6 +80,7 @@ Status BaseUpload::ReadPrevious() {
   // Once a base has this number, pruning may delete the pieces that it does not list.
   if (folder_.number != newest + 1) sent_.clear();
   folder_ = {newest + 1, environment_.Seed()};
+  unrecorded_.insert(folder_);
   if (newest == 0) return OkStatus();
   Result<std::optional<BaseRecord>> record = catalog_.ReadBase(newest);
   // A damaged record must not stop the backups. The next base is then a complete one.
@@ -165,6 +182,8 @@ Result<BaseRecord> BaseUpload::Record(const BasePlace& place) {
                     .time_ms = place.time_ms,
                     .segment = place.segment,
                     .files = files_};
+  // Even a request that fails can create the record, which then needs the pieces.
+  unrecorded_.clear();
   // The condition alone is not enough, because the name is free again once it has been pruned.
   ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog_.ListBases());
   const std::uint64_t newest = numbers.usable.empty() ? 0 : numbers.usable.back();

@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -58,7 +59,8 @@ class BaseUpload {
   // Uploads the files, except the tables that the newest base already has. Returns kCorruption if a
   // table differs from its checksum in the MANIFEST, and kNotSupported if the newest base has a
   // newer format. After any error, the call may be repeated with the same or a later checkpoint. It
-  // then also skips the tables that this object has uploaded.
+  // then also skips the tables that this object has uploaded. If the store is full, the call
+  // deletes those tables instead, so that they leave the space to the segments.
   Status Upload(CheckpointFiles& files, const Observer& observer = {});
 
   // Creates the record, which makes the uploaded files a base, and returns it. Returns kConflict if
@@ -75,6 +77,7 @@ class BaseUpload {
   using FilesByName = std::map<std::string, BaseFile>;
 
   Status ReadPrevious();
+  Status DeleteUnrecordedPieces();
   // Returns the tables of the previous base and of earlier attempts whose pieces all exist.
   Result<FilesByName> FindReusable(const CheckpointSummary& summary) const;
   Status UploadFiles(CheckpointFiles& files, const CheckpointSummary& summary, PieceSender& sender,
@@ -93,7 +96,8 @@ class BaseUpload {
   PieceFolder folder_;  // of the latest attempt
   // The tables that were sent for the base `folder_.number`. Some of their pieces may be missing.
   FilesByName sent_;
-  std::vector<BaseFile> files_;  // of the latest attempt, sorted by name
+  std::set<PieceFolder> unrecorded_;  // the attempts since the latest call of Record
+  std::vector<BaseFile> files_;       // of the latest attempt, sorted by name
   UploadProgress progress_;
 };
 

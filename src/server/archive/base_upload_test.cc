@@ -146,6 +146,23 @@ TEST_F(BaseUploadTest, NextAttemptReusesItsTablesUnlessAnotherWriterHasMadeABase
   });
 }
 
+TEST_F(BaseUploadTest, FullStoreLosesOnlyThePiecesThatNoRecordCanList) {
+  Simulate([&] {
+    Grow();
+    BaseUpload upload = NewUpload();
+    MakeBase(upload);
+    Grow();
+    ASSERT_TRUE(NewUpload().Upload(*files_).ok());
+    const auto before = bucket_.Objects();
+    ASSERT_TRUE(upload.Upload(*files_).ok());
+    bucket_.SetOutage(StoreOutage::kFull);
+    EXPECT_THAT(upload.Upload(*files_).ToString(), HasSubstr("is full"));
+    EXPECT_TRUE(bucket_.Objects() == before);
+    bucket_.SetOutage(StoreOutage::kNone);
+    EXPECT_EQ(MakeBase(upload).number, 2u);
+  });
+}
+
 TEST_F(BaseUploadTest, RecordSucceedsAfterALostReply) {
   Simulate([&] {
     Grow();
