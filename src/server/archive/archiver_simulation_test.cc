@@ -195,8 +195,14 @@ void CheckHistoryIsBounded(ModelSite& site) {
   EXPECT_LE(manifests, survey.bases.size() + 4);
 }
 
+// An idle site makes one more base, prunes all others as they expire, and then sends no request.
 void CheckIdleSiteIsSilent(ModelSite& site) {
-  site.Pass(110, Load::kIdle);
+  site.Pass((site.schedule.keep_nanos + 4 * site.schedule.base_interval_nanos) / kSecond,
+            Load::kIdle);
+  const LogSurvey survey = site.Survey();
+  ASSERT_EQ(survey.bases.size(), 1u);
+  EXPECT_EQ(site.bucket.Names(SegmentsFolder(survey.description.id)).front(),
+            SegmentName(survey.description.id, survey.bases.front().segment));
   const std::uint64_t requests = site.bucket.requests();
   site.Pass(130, Load::kIdle);
   EXPECT_EQ(site.bucket.requests(), requests);
@@ -264,11 +270,12 @@ TEST(ArchiverCampaignTest, ClusterSurvivesEveryFault) {
 
 // ---- a crash at each request --------------------------------------------------------------------
 
-// Takes a server from its first start to the pruning of objects, and returns its requests.
-std::vector<StoreOp> RunCrashStory(std::uint64_t seed, std::optional<Moment> moment,
-                                   std::uint64_t request) {
+// Takes a server from its first start to the pruning of objects, and counts its requests.
+std::uint64_t RunCrashStory(std::uint64_t seed, std::optional<Moment> moment,
+                            std::uint64_t request) {
   ModelSite site(seed, Shape::kServer);
   site.schedule = {kSecond, 3 * kSecond, 2 * kSecond};
+  std::uint64_t requests = 0;
   site.Run([&] {
     SiteNode& server = site.leader();
     server.crash = moment;
@@ -280,31 +287,29 @@ std::vector<StoreOp> RunCrashStory(std::uint64_t seed, std::optional<Moment> mom
       site.Pass(1, Load::kIdle);
       if (site.hazards["crashes"] != crashes) site.CheckRestores();
     }
-    // The last second may have ended with a crash or a new start.
+    // The last base and its pruning may crash too, and the server then needs time to start again.
+    site.Pass(3, Load::kIdle);
     server.crash.reset();
+    requests = site.bucket.requests();
     site.Pass(3, Load::kIdle);
     site.CheckNothingIsMissing();
     EXPECT_TRUE(server.node.earlier_timelines.empty());
   });
   EXPECT_EQ(site.hazards["gaps"], 0u);
   EXPECT_TRUE(moment || site.hazards["pruned_pieces"] > 0);
-  return site.requests;
+  return requests;
 }
 
-// A crash after a change leaves a new state in the bucket, so those all run. A campaign also runs
-// all the other moments, and a normal run takes a sample of them.
+// Only a build with a sanitizer takes a sample of the moments.
 TEST(ArchiverCampaignTest, CrashBeforeOrAfterAnyRequestLosesNothing) {
-  const std::uint64_t stride = CampaignSeeds::IsCampaign() ? 1 : SampleSize(13, 37);
+  const std::uint64_t stride = CampaignSeeds::IsCampaign() ? 1 : SampleSize(1, 37);
   std::uint64_t crashes = 0;
   CampaignSeeds seeds(1);
   while (const std::optional<std::uint64_t> seed = seeds.Next()) {
-    const std::vector<StoreOp> requests = RunCrashStory(*seed, std::nullopt, 0);
-    for (std::uint64_t point = 0; point < 2 * requests.size(); ++point) {
+    const std::uint64_t requests = RunCrashStory(*seed, std::nullopt, 0);
+    for (std::uint64_t point = 0; point < 2 * requests; point += stride) {
       const std::uint64_t request = point / 2;
       const bool is_after = point % 2 == 1;
-      const bool follows_change = is_after && (requests[request] == StoreOp::kCreate ||
-                                               requests[request] == StoreOp::kDelete);
-      if (point % (follows_change ? SampleSize(1, stride) : stride) != 0) continue;
       SCOPED_TRACE(fmt::format("BEACHDB_SEED={}, {} request {}", *seed,
                                is_after ? "after" : "before", request));
       RunCrashStory(*seed, is_after ? Moment::kAfter : Moment::kBefore, request);

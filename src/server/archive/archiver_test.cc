@@ -124,7 +124,7 @@ TEST(ArchiverTest, HangingStoreDelaysStopBrieflyAndTheDestructorNotAtAll) {
 
 TEST(ArchiverTest, ScheduleOfTheBasesSurvivesRestartsAndSkipsIdleTimes) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
-    site.schedule.base_interval_nanos = 50 * kSecond;
+    site.schedule = {kSecond, 50 * kSecond, 3600 * kSecond};
     for (int start = 0; start < 6; ++start) {
       site.StartAll();
       site.Pass(10);
@@ -133,6 +133,68 @@ TEST(ArchiverTest, ScheduleOfTheBasesSurvivesRestartsAndSkipsIdleTimes) {
     EXPECT_EQ(site.Survey().bases.size(), 2u);
     site.Pass(200, Load::kIdle);
     EXPECT_EQ(site.Survey().bases.size(), 3u);
+  });
+}
+
+TEST(ArchiverTest, FullStoreRecoversOnceBasesExpireEvenAfterARestart) {
+  for (const bool restarts : {false, true}) {
+    SCOPED_TRACE(restarts ? "with a restart" : "without a restart");
+    OnSite(Shape::kServer, [&](ModelSite& site, ModelNode& node) {
+      site.schedule = {kSecond, 10 * kSecond, 3600 * kSecond};
+      site.StartAll();
+      site.Pass(80);
+      site.schedule.base_interval_nanos = 3600 * kSecond;
+      site.Pass(3, Load::kIdle);
+      const Contents before = site.bucket.Objects();
+      site.bucket_bytes_max = site.bucket.bytes();
+      if (restarts) site.StartAll();
+      site.Pass(30);
+      EXPECT_THAT(node.archiver->status().problem, HasSubstr("is full"));
+      EXPECT_TRUE(site.bucket.Objects() == before) << "nothing has expired yet";
+
+      site.schedule.keep_nanos = 30 * kSecond;
+      site.Pass(40);
+      site.Pass(30, Load::kIdle);
+      EXPECT_EQ(node.archiver->status().problem, "");
+      EXPECT_EQ(site.hazards["gaps"], 0u);
+      site.CheckNothingIsMissing();
+    });
+  }
+}
+
+TEST(ArchiverTest, BaseThatDoesNotFitLeavesTheSpaceToTheSegments) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    std::string noise;
+    while (noise.size() < 20'000) noise += std::to_string(site.random.Next());
+    site.Commit(site.leader(), {{ChangeKind::kPut, "large", noise}});
+    site.Pass(3, Load::kIdle);
+    site.bucket_bytes_max = site.bucket.bytes() + 8000;
+    site.schedule.base_interval_nanos = 5 * kSecond;
+    site.Pass(20);
+    site.Pass(3, Load::kIdle);
+    EXPECT_THAT(node.archiver->status().problem, HasSubstr("cannot make a base"));
+    EXPECT_EQ(site.Survey().bases.size(), 1u);
+    site.CheckNothingIsMissing();
+  });
+}
+
+TEST(ArchiverTest, ObjectsOfAnExpiredBaseRemainForOneIntervalEvenIfABaseFollows) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    site.schedule = {kSecond, 20 * kSecond, 60 * kSecond};
+    StartAndSettle(site);
+    const std::string piece = site.bucket.Names(PiecesFolder(node.log_id())).front();
+    const std::string record = BaseName(node.log_id(), 1);
+    site.WriteAtRandom(site.leader());
+    for (int i = 0; i < 100 && site.bucket.Get(record); ++i) site.Pass(1, Load::kIdle);
+    EXPECT_FALSE(site.bucket.Get(record).has_value());
+    site.WriteAtRandom(site.leader());
+    site.Pass(17, Load::kIdle);
+    EXPECT_EQ(node.archiver->status().bases, 3u);
+    EXPECT_TRUE(site.bucket.Get(SegmentName(node.log_id(), 0)).has_value());
+    EXPECT_TRUE(site.bucket.Get(piece).has_value());
+    site.Pass(6, Load::kIdle);
+    EXPECT_FALSE(site.bucket.Get(SegmentName(node.log_id(), 0)).has_value());
   });
 }
 

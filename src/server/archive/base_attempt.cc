@@ -93,6 +93,9 @@ Status BaseAttempt::AwaitHead(std::uint64_t position) {
       progress_nanos_ = context_.Nanos();
       if (reached >= position) break;
     }
+    // Only this thread can prune, so it must not wait for a store that is full.
+    if (context_.state.LacksSpace(WriterTask::kSegments))
+      return Error(Code::kConflict, "the store has no space for the segments");
     if (IsStalled()) {
       return Error(Code::kIoError,
                    fmt::format("the segments have not reached position {} in time", position));

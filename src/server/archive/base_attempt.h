@@ -25,7 +25,8 @@ class BaseAttempt {
       : context_(context), catalog_(catalog), upload_(upload) {}
 
   // Makes the base, removes the checkpoint, and returns the record. kConflict is no failure: the
-  // node has stopped writing, another one was first, or a gap has swallowed the checkpoint.
+  // node has stopped writing, another one was first, the checkpoint is inside a gap, or the store
+  // is too full for the segments.
   Result<BaseRecord> Run();
 
  private:

@@ -1,6 +1,7 @@
 #include "archive/base_scheduler.h"
 
 #include <algorithm>
+#include <cstddef>
 
 #include <fmt/format.h>
 
@@ -19,6 +20,8 @@ constexpr std::uint64_t kDamagePauseNanos = 3600 * kOneSecondNanos;
 constexpr std::uint64_t kSurveySoonNanos = 10 * kOneSecondNanos;
 constexpr std::uint64_t kSurveyWhileDueNanos = 60 * kOneSecondNanos;
 constexpr std::uint64_t kSurveyRarelyNanos = 600 * kOneSecondNanos;
+// The pause between two rounds of pruning while the store is full.
+constexpr std::uint64_t kUrgentPruningNanos = 10 * kOneSecondNanos;
 // Entries without writes, such as messages of pub/sub, fill segments that only a base can replace.
 constexpr std::uint64_t kIdlePositionsMax = 1'000'000;
 
@@ -30,6 +33,7 @@ BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
       upload_(context.store, log, context.environment, context.network),
       survey_backoff_(kOneSecondNanos, kStoreBackoffMaxNanos),
       base_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos),
+      round_nanos_(context.Nanos()),
       prune_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos) {}
 
 void BaseScheduler::Step() {
@@ -39,13 +43,16 @@ void BaseScheduler::Step() {
     retry_nanos_ = 0;
   }
   if (context_.Nanos() >= retry_nanos_) context_.state.Report(WriterTask::kBases, KeepBases());
+  if (!pruner_) PlanPruning();
   if (pruner_ && context_.Nanos() >= prune_retry_nanos_) Prune();
 }
 
 Status BaseScheduler::KeepBases() {
   LogFacts facts = context_.state.facts().log;
   if (facts.id != log() || !facts.head) return OkStatus();
-  const bool surveys = IsSurveyDue(facts);
+  // A base needs the segments, and must not take the space that pruning frees for them.
+  const bool is_full = context_.state.LacksSpace(WriterTask::kSegments);
+  const bool surveys = is_full ? !survey_nanos_ : IsSurveyDue(facts);
   seen_changes_ = facts.outside_changes;
   if (!surveys) return OkStatus();
   survey_nanos_.reset();
@@ -58,7 +65,7 @@ Status BaseScheduler::KeepBases() {
   surveyed_changes_ = facts.outside_changes;
 
   facts = context_.state.facts().log;
-  if (facts.id != log() || !facts.makes_bases() || !IsBaseDue(facts)) return OkStatus();
+  if (is_full || facts.id != log() || !facts.makes_bases() || !IsBaseDue(facts)) return OkStatus();
   failed_gap_end_.reset();
   Status made = MakeBase();
   if (made.ok()) {
@@ -115,6 +122,9 @@ Status BaseScheduler::Survey() {
   if (!damage.empty() && damage != logged_damage_)
     context_.logger.Warning("the archive is damaged: " + damage + ": run `beach backup verify`");
   logged_damage_ = damage;
+  successor_ms_.reset();
+  for (std::size_t i = 1; i < survey.bases.size(); ++i)
+    successor_ms_ = std::min(successor_ms_.value_or(UINT64_MAX), survey.bases[i].time_ms);
   PublishSurvey(survey);
   return OkStatus();
 }
@@ -156,9 +166,34 @@ Status BaseScheduler::MakeBase() {
   context_.logger.Info(fmt::format(
       "the archive has base {} at position {}: uploaded {} of {}", base.number, base.position,
       FormatBytes(upload_.progress().uploaded_bytes), FormatBytes(base.bytes())));
-  pruner_.emplace(catalog_, context_.WallMs(), context_.options.schedule().keep_nanos / 1'000'000);
-  prune_retry_nanos_ = 0;
+  has_new_base_ = true;
   return OkStatus();
+}
+
+void BaseScheduler::PlanPruning() {
+  const LogFacts facts = context_.state.facts().log;
+  if (!facts.is_writer) {
+    // Another node may have deleted a record just now.
+    round_nanos_ = context_.Nanos();
+    has_pruned_ = false;
+    may_have_garbage_ = true;
+  }
+  if (facts.id != log() || !facts.makes_bases()) return;
+  const ArchiveSchedule schedule = context_.options.schedule();
+  const std::uint64_t now_ms = context_.WallMs();
+  const std::uint64_t keep_ms = schedule.keep_nanos / 1'000'000;
+  const bool has_expired = successor_ms_ && *successor_ms_ + keep_ms <= now_ms;
+  if (!has_new_base_ && !may_have_garbage_ && !has_expired) return;
+
+  std::uint64_t pause = schedule.base_interval_nanos;
+  if (context_.state.LacksSpace(WriterTask::kSegments) ||
+      context_.state.LacksSpace(WriterTask::kBases))
+    pause = std::min(pause, kUrgentPruningNanos);
+  // A server that restarts more often than it makes bases would otherwise never prune.
+  if (has_new_base_ && !has_pruned_) pause = 0;
+  if (context_.Nanos() - round_nanos_ < pause) return;
+  has_new_base_ = false;
+  pruner_.emplace(catalog_, now_ms, keep_ms);
 }
 
 void BaseScheduler::Prune() {
@@ -168,6 +203,9 @@ void BaseScheduler::Prune() {
     prune_retry_nanos_ = context_.Nanos() + prune_backoff_.Next();
     return;
   }
+  may_have_garbage_ = pruner_->leaves_objects();
+  has_pruned_ = true;
+  round_nanos_ = context_.Nanos();
   pruner_.reset();
   prune_backoff_.Reset();
   survey_nanos_.reset();  // The restorable range may start later now.

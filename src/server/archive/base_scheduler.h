@@ -1,5 +1,5 @@
-// Decides when a log gets a new base, makes it, and prunes the log afterwards. The schedule follows
-// from the newest record in the store, so it survives restarts and failovers.
+// Decides when a log gets a new base and when it is pruned, and does both. The schedule of the
+// bases follows from the newest record in the store, so it survives restarts and failovers.
 //
 // Thread safety: not thread-safe.
 #pragma once
@@ -34,6 +34,8 @@ class BaseScheduler {
   void PublishSurvey(const LogSurvey& survey) const;
   Status KeepBases();
   Status MakeBase();
+  // Starts a round of pruning if one is due.
+  void PlanPruning();
   void Prune();
 
   const WriterContext& context_;
@@ -50,7 +52,14 @@ class BaseScheduler {
   std::uint64_t retry_nanos_ = 0;
   std::optional<std::uint64_t> failed_gap_end_;  // LogFacts::gap_end at the latest failed attempt
 
-  std::optional<Pruner> pruner_;  // set until the round after the latest base is complete
+  std::optional<Pruner> pruner_;  // set until the round is complete
+  // When the latest round ended. Before the first one, it is when this server became the writer.
+  std::uint64_t round_nanos_;
+  bool has_pruned_ = false;       // A round has ended since then.
+  bool has_new_base_ = false;     // This server has made a base since the latest round.
+  bool may_have_garbage_ = true;  // The log may have objects that no record needs.
+  // The earliest time of a base that has a predecessor, which expires `archive-keep` later.
+  std::optional<std::uint64_t> successor_ms_;
   GrowingPause prune_backoff_;
   std::uint64_t prune_retry_nanos_ = 0;
 };

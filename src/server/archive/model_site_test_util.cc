@@ -256,11 +256,13 @@ Status ModelSite::Before(SiteNode& one, const StoreRequest& request) {
                 std::any_of(node.earlier_timelines.begin(), node.earlier_timelines.end(), owns))
         << "property 1: " << request.name;
   }
-  return CrashIfPlanned(one, Moment::kBefore);
+  RETURN_IF_ERROR(CrashIfPlanned(one, Moment::kBefore));
+  if (request.op == StoreOp::kCreate && bucket_bytes_max != 0 && bucket.bytes() >= bucket_bytes_max)
+    return Error(Code::kNoSpace, "the bucket is full");
+  return OkStatus();
 }
 
 Status ModelSite::After(SiteNode& one, const StoreRequest& request) {
-  requests.push_back(request.op);
   if (request.op == StoreOp::kCreate) NoteCreation(one, request.name);
   if (request.op == StoreOp::kDelete) NoteDeletion(one, request.name);
   const bool changes = request.op == StoreOp::kCreate || request.op == StoreOp::kDelete;

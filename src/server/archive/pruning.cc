@@ -109,6 +109,7 @@ Status Pruner::Run() {
     expired_.emplace();
     for (std::size_t i = 0; i < kRecordsMax && IsBaseOld(*needs, i + 1, now_ms_, keep_ms_); ++i)
       expired_->push_back(needs->bases[i].number);
+    leaves_objects_ = !expired_->empty();
   }
   for (; !expired_->empty(); expired_->pop_front())
     RETURN_IF_ERROR(catalog_.store().Delete(BaseName(catalog_.log(), expired_->front())));

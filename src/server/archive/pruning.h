@@ -16,7 +16,7 @@
 
 namespace beachdb::archive {
 
-// One round of pruning, which follows a new base.
+// One round of pruning.
 class Pruner {
  public:
   static constexpr std::size_t kRecordsMax = 2;
@@ -28,6 +28,8 @@ class Pruner {
   // Runs the round. After an error, another call continues it. A round deletes at most kRecordsMax
   // records, however often it is continued, and leaves their objects to the next round.
   Status Run();
+  // Returns whether the round has left objects to the next one.
+  bool leaves_objects() const { return leaves_objects_; }
 
  private:
   const LogCatalog catalog_;
@@ -35,6 +37,7 @@ class Pruner {
   const std::uint64_t keep_ms_;
   // The records that are still to be deleted. It is set once the other objects are done.
   std::optional<std::deque<std::uint64_t>> expired_;
+  bool leaves_objects_ = false;
 };
 
 }  // namespace beachdb::archive

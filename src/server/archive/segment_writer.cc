@@ -62,7 +62,12 @@ Result<std::uint64_t> SegmentWriter::Step() {
 }
 
 Status SegmentWriter::TryStep() {
-  if (!is_registered_) RETURN_IF_ERROR(Register());
+  if (const Status registered = is_registered_ ? OkStatus() : Register(); !registered.ok()) {
+    // A full store also refuses the test of conditional writes. Pruning frees space, but only in a
+    // log whose head is known to be this server's own.
+    if (registered.error().code() == Code::kNoSpace) RETURN_IF_ERROR(ExamineHead());
+    return registered;
+  }
   if (!knows_head_) RETURN_IF_ERROR(ReadHead());
   if (ready_.empty()) RETURN_IF_ERROR(Prepare());
   if (ready_.empty()) return OkStatus();
@@ -81,6 +86,15 @@ Status SegmentWriter::Register() {
                        .created_ms = context_.WallMs()}));
   is_registered_ = true;
   context_.state.Update([](WriterFacts& facts) { ++facts.log.outside_changes; });
+  return OkStatus();
+}
+
+Status SegmentWriter::ExamineHead() {
+  RETURN_IF_ERROR(ReadHead());
+  if (!packer_ || head_is_own_) return OkStatus();
+  ASSIGN_OR_RETURN(const SourceRead::Outcome outcome,
+                   packer_->Read(SegmentPacker::Extent::kUntilDue));
+  if (outcome == SourceRead::Outcome::kRead) AcceptHead();
   return OkStatus();
 }
 

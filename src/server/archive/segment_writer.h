@@ -46,6 +46,8 @@ class SegmentWriter {
   bool writes() const { return leads_ || has_taken_over_ || (is_stopping_ && head_); }
 
   Status Register();
+  // Finds out whether the head is this server's own, without writing anything.
+  Status ExamineHead();
   Result<std::optional<SegmentHeader>> FindHead() const;
   // Reads the head, and calls Advance or Adopt if it has moved.
   Status ReadHead();

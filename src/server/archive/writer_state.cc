@@ -90,4 +90,10 @@ std::string WriterState::problem() const {
   return {};
 }
 
+bool WriterState::LacksSpace(WriterTask task) const {
+  MutexLock lock(mu_);
+  const Status& outcome = outcomes_[static_cast<std::size_t>(task)];
+  return !outcome.ok() && outcome.error().code() == Code::kNoSpace;
+}
+
 }  // namespace beachdb::archive

@@ -115,6 +115,8 @@ class WriterState {
   void Report(WriterTask task, const Status& outcome) EXCLUDES(mu_);
   // Returns the most urgent problem, or an empty string.
   std::string problem() const EXCLUDES(mu_);
+  // Returns whether the latest outcome of a task is kNoSpace.
+  bool LacksSpace(WriterTask task) const EXCLUDES(mu_);
 
  private:
   net::Network& network_;
