@@ -17,13 +17,14 @@
 namespace beachdb::server {
 namespace {
 
-// Returns the absolute path without symbolic links, with a final slash. It need not exist.
+// Returns the absolute path without symbolic links, with a final slash. It need not exist. A broken
+// mount must not keep the server from starting, so links that cannot be read stay in the path.
 Result<std::string> ResolvedFolder(const std::string& path) {
   std::error_code failure;
-  std::filesystem::path resolved = std::filesystem::absolute(path, failure);
-  if (!failure) resolved = std::filesystem::weakly_canonical(resolved, failure);
+  const std::filesystem::path absolute = std::filesystem::absolute(path, failure);
   if (failure) return service::InvalidArgument("cannot resolve " + path + ": " + failure.message());
-  return (resolved / "").string();
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, failure);
+  return ((failure ? absolute.lexically_normal() : resolved) / "").string();
 }
 
 Status CheckArchiveAddress(const service::Settings& settings) {

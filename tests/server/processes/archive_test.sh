@@ -16,6 +16,8 @@ for address in inner inner/backup ./other/../inner/backup link/backup; do
 done
 check "a neighbour with a longer name" "dir = *" beachd --dir inner --archive inner-backup --check-config
 check "the check creates nothing" "inner link" ls
+ln -s loop loop
+check "a directory that cannot be read does not prevent a start" "dir = *" beachd --archive loop/backup --check-config
 
 timeline() { redis-cli -p "$port" INFO persistence | sed -n 's/^archive_timeline:\([0-9a-f]*\).*/\1/p'; }
 start_beachd log --dir db --archive backup
