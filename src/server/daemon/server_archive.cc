@@ -84,6 +84,7 @@ Status ServerArchive::CheckStandaloneStart() const {
 }
 
 Status ServerArchive::StartStandalone() {
+  service_.key_counts.ExpectTimeStamps();
   feed_ = std::make_unique<archive::FeedSource>(service_.db, service_.settings.dir,
                                                 service_.environment, service_.logger);
   MaintainFeed();

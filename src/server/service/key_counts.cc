@@ -162,8 +162,7 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   }
   ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));
   double values = own + shared / sharers;
-  // The server turns the change feed on exactly if it writes time stamps.
-  if (db.GetChangeFeedStats().retention_bytes > 0) {
+  if (has_time_stamps_) {
     ASSIGN_OR_RETURN(values, ValuesAmongStamps(db, stored, tables));
   }
   return std::max(static_cast<std::uint64_t>(std::max(values * live, 0.0)), counted + 1);

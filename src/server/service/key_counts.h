@@ -38,6 +38,8 @@ class KeyCounts {
   // Returns an estimate of the number of keys in a database that is known to have more than
   // `counted` keys.
   Result<std::uint64_t> Estimate(const Db& db, int database, std::uint64_t counted) EXCLUDES(mu_);
+  // Tells the estimates that each batch ends with a time stamp (see cluster/time_stamp.h).
+  void ExpectTimeStamps() { has_time_stamps_ = true; }
 
  private:
   struct CachedCount {
@@ -47,6 +49,7 @@ class KeyCounts {
   };
 
   std::atomic<bool> counting_{false};
+  std::atomic<bool> has_time_stamps_{false};
   Mutex mu_;
   std::array<std::optional<CachedCount>, kDatabases> cached_ GUARDED_BY(mu_);
 };
