@@ -129,18 +129,13 @@ Result<bool> HoldsKeys(const std::string& directory, const Options& options) {
   FileSystem& fs = options.environment->file_system();
   ASSIGN_OR_RETURN(const std::string path, EnginePath(fs, directory));
   ASSIGN_OR_RETURN(const bool has_database, fs.Exists(JoinPath(path, kCurrentName)));
-  if (!has_database) {
-    ASSIGN_OR_RETURN(const bool is_restoring, fs.Exists(JoinPath(path, kRestoringName)));
-    if (!is_restoring) return false;
-    // The other nodes would form an empty cluster if this one called itself empty.
-    return Error(Code::kCorruption, path + " holds an unfinished restore (" +
-                                        std::string(kRestoringName) +
-                                        "): restore again, or empty the directory");
-  }
   Options standalone = options;
   standalone.log_owner = LogOwner::kDatabase;
-  ASSIGN_OR_RETURN(const Db db, Db::OpenReadOnly(path, standalone));
-  return HasUserKeys(db);
+  const Result<Db> db = Db::OpenReadOnly(path, standalone);
+  if (db.ok()) return HasUserKeys(*db);
+  // Without CURRENT, the engine still reports an unfinished restore or stray tables as corruption.
+  if (!has_database && db.error().code() == Code::kInvalidArgument) return false;
+  return db.error();
 }
 
 }  // namespace beachdb::cluster

@@ -69,7 +69,8 @@ Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& o
 Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options,
                                    NodeId node = 0);
 
-// Returns whether `directory` holds a database with any key, and changes nothing.
+// Returns whether `directory` holds a database with any key, and changes nothing. Returns
+// kCorruption if it holds only part of a database, as after an unfinished restore.
 // REQUIRES: the directory is not a member's.
 Result<bool> HoldsKeys(const std::string& directory, const Options& options);
 

@@ -183,6 +183,20 @@ TEST(MemberDirectoryTest, AJoiningNodeDoesNotKeepThePositionOfAnEmptyDatabase) {
   EXPECT_EQ(m.State().position.index, 0u);
 }
 
+TEST(MemberDirectoryTest, PartOfADatabaseDoesNotCountAsAnEmptyDirectory) {
+  Machine m;
+  ASSERT_TRUE(m.disk.CreateDirectory("/d").ok());
+  EXPECT_FALSE(*HoldsKeys("/d", m.options()));
+  ASSERT_TRUE(m.disk.WriteFileSynced("/d/RESTORING.tmp", "").ok());
+  EXPECT_TRUE(IsRefused(HoldsKeys("/d", m.options()), "restore again"));
+  ASSERT_TRUE(m.disk.RemoveFile("/d/RESTORING.tmp").ok());
+
+  ASSERT_TRUE(Db::Open("/d", m.options())->Put("old", "1").ok());
+  EXPECT_TRUE(*HoldsKeys("/d", m.options()));
+  ASSERT_TRUE(m.disk.RemoveFile("/d/CURRENT").ok());
+  EXPECT_TRUE(IsRefused(HoldsKeys("/d", m.options()), "CURRENT is missing"));
+}
+
 TEST(MemberDirectoryTest, ANodeThatHasStoredItsIdCanStillFoundAClusterAcrossPowerCuts) {
   Machine machine;
   EXPECT_FALSE(*HoldsKeys("/d", machine.options()));
