@@ -190,8 +190,10 @@ class Forming {
 
   Result<NodeIdentity> Found() {
     Membership members{{Member{context_.id, true, context_.addresses}}, context_.version};
-    for (const auto& [node, peer] : lobby_.peers())
+    for (const auto& [node, peer] : lobby_.peers()) {
       members.members.push_back({node, true, peer.forming->addresses});
+      members.version = std::min(members.version, peer.identity.version);
+    }
     if (holding_ == Holding::kId) RETURN_IF_ERROR(Withdraw(directory_, options_.engine));
     ASSIGN_OR_RETURN(const NodeIdentity identity,
                      FoundCluster(directory_, options_.engine, std::move(members)));

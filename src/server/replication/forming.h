@@ -3,13 +3,11 @@
 //
 //   1. If a linked node belongs to a cluster, this node joins that cluster or waits for its leader.
 //   2. The node's view is the set of itself and all linked nodes. It has a view only if every
-//   address
-//      of cluster-peers answers, and at least cluster-size nodes wait with the same cluster-size.
+//      address of cluster-peers answers, and at least cluster-size nodes wait with that same size.
 //   3. When all nodes of the view announce the same view, and may start without data, each of them
 //      stores its ID and announces that it is ready.
 //   4. The founder, which is the node with keys or else the one with the lowest ID, creates a
-//   cluster
-//      in which all nodes of the view are voters. forming_watch.h continues from there.
+//      cluster in which all nodes of the view are voters. forming_watch.h continues from there.
 //
 // Invariants:
 //   1. A node without a view creates nothing, so an unreachable node prevents a new cluster.
