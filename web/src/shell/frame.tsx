@@ -28,7 +28,8 @@ const BACKGROUND_MS = 5000;
 async function loadTimeline(previous: Timeline | undefined): Promise<Timeline> {
   const latest = await get("overview");
   const hasSamples = latest.counters !== null;
-  if (!hasSamples || (previous && follows(previous.latest, latest))) return extend(previous, latest);
+  if (!hasSamples || (previous && follows(previous.latest, latest)))
+    return extend(previous, latest);
   // The health matters more than the history, so a failure here only leaves a gap in the charts.
   const { samples } = await get("samples").catch(() => ({ samples: [] }));
   return catchUp(previous, samples, latest);

@@ -69,7 +69,13 @@ export async function onCallTests(scenario: Scenario): Promise<void> {
     const groups = tab.region("Consumer groups");
     await tab.sees(/shell-3.*shell-1/, tab.region("Key details"));
     await groups.getByRole("link").click();
-    assert.deepEqual(await groups.getByRole("cell").allInnerTexts(), [MARKUP, "1", "2", "1", "2-1"]);
+    assert.deepEqual(await groups.getByRole("cell").allInnerTexts(), [
+      MARKUP,
+      "1",
+      "2",
+      "1",
+      "2-1",
+    ]);
     await tab.sees(MARKUP, tab.region("Consumers"));
     const pending = tab.region("Pending entries");
     await tab.sees(/>1-1.*>2-1/, pending);
@@ -103,25 +109,28 @@ export async function onCallTests(scenario: Scenario): Promise<void> {
     assert.doesNotMatch(await tab.region("Command costs").innerText(), /XADD/);
   });
 
-  await scenario("the overview has the keys, the archive and the past when it opens", async (tab) => {
-    await tab.open(server.url);
-    await tab.sees(/Keys10,125/);
-    await tab.sees(/Restorable to\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/, tab.region("Archive"));
+  await scenario(
+    "the overview has the keys, the archive and the past when it opens",
+    async (tab) => {
+      await tab.open(server.url);
+      await tab.sees(/Keys10,125/);
+      await tab.sees(/Restorable to\d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ/, tab.region("Archive"));
 
-    // A sample that is less than half a second old is not used, so the test waits for two.
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
-    for (let recorded = 0; recorded < 2; await setTimeout(POLL_MS, null, { signal })) {
-      const reply = await tab.page.request.get(`${server.url}api/samples`);
-      recorded = ((await reply.json()) as { samples: unknown[] }).samples.length;
-    }
-    // The page gets only one overview, so a rate can only stem from the server's samples.
-    await tab.leave();
-    let overviews = 0;
-    await tab.page.route(/api\/overview/, async (route) => {
-      if (overviews++ === 0) await route.continue();
-    });
-    await tab.open(server.url);
-    await tab.sees(/All\s*\d/, tab.region("Throughput"));
-    await tab.leave();
-  });
+      // A sample that is less than half a second old is not used, so the test waits for two.
+      const signal = AbortSignal.timeout(TIMEOUT_MS);
+      for (let recorded = 0; recorded < 2; await setTimeout(POLL_MS, null, { signal })) {
+        const reply = await tab.page.request.get(`${server.url}api/samples`);
+        recorded = ((await reply.json()) as { samples: unknown[] }).samples.length;
+      }
+      // The page gets only one overview, so a rate can only stem from the server's samples.
+      await tab.leave();
+      let overviews = 0;
+      await tab.page.route(/api\/overview/, async (route) => {
+        if (overviews++ === 0) await route.continue();
+      });
+      await tab.open(server.url);
+      await tab.sees(/All\s*\d/, tab.region("Throughput"));
+      await tab.leave();
+    },
+  );
 }

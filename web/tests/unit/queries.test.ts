@@ -114,12 +114,7 @@ test("recent costs cover at most a minute, and nothing from before a restart", (
 test("commands are sorted by the chosen cost", () => {
   const costs = costsSince(undefined, totals(1, 100));
   const firstBy = (order: string) => sortCosts(costs, order)[0]?.name;
-  assert.deepEqual(["", "average", "calls", "errors"].map(firstBy), [
-    "get",
-    "keys",
-    "get",
-    "get",
-  ]);
+  assert.deepEqual(["", "average", "calls", "errors"].map(firstBy), ["get", "keys", "get", "get"]);
 });
 
 test("an estimate says so, and a time for a restore has whole seconds", () => {

@@ -18,7 +18,10 @@ export const DEFAULT_DELIMITER = ":";
 
 /** Returns the link to `place` with some changes. */
 export function linkTo(place: Place, change: Partial<Place>): string {
-  const { db, prefix, delimiter, pattern, type, key, show, reverse, group } = { ...place, ...change };
+  const { db, prefix, delimiter, pattern, type, key, show, reverse, group } = {
+    ...place,
+    ...change,
+  };
   return href("keys", {
     db,
     prefix: prefix || undefined,

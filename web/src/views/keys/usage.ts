@@ -32,9 +32,14 @@ export function totalOf({ prefixes, smaller, ungrouped, rest }: Usage): Tally {
 }
 
 /** Returns the usage with the page that follows it. */
-export function addUsage(usage: Usage | undefined, page: Replies["usage"], most = PREFIXES_MAX): Usage {
+export function addUsage(
+  usage: Usage | undefined,
+  page: Replies["usage"],
+  most = PREFIXES_MAX,
+): Usage {
   const byPrefix = new Map<string, PrefixTally>();
-  for (const item of usage?.prefixes ?? []) byPrefix.set(item.prefix, { ...item, continues: false });
+  for (const item of usage?.prefixes ?? [])
+    byPrefix.set(item.prefix, { ...item, continues: false });
   for (const item of page.items)
     byPrefix.set(item.prefix, { ...item, ...sum([item, byPrefix.get(item.prefix) ?? NOTHING]) });
   const sorted = [...byPrefix.values()].sort((a, b) => b.bytes - a.bytes);
