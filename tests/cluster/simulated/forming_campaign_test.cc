@@ -162,7 +162,8 @@ class FormingRun : public AutoCluster {
   }
 
   void NoteServing(const ClusterStatus& status) {
-    if (status.cluster == 0) return;  // The node has just ended.
+    // The node has just ended, or has become ready and is about to publish its new status.
+    if (status.members.empty()) return;
     if (serving_ == 0) {
       serving_ = status.cluster;
       EXPECT_GE(std::ssize(status.members), voters_);
