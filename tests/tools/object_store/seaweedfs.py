@@ -16,6 +16,7 @@ ROOT = Path(__file__).resolve().parents[3]
 WEED = Path(os.environ.get("WEED") or ROOT / "build/conda/seaweedfs/bin/weed")
 SERVICES = ("master", "volume", "filer", "s3")
 START_SECONDS_MAX = 120
+ADMIN_KEY = "TESTADMIN"
 # Only recent versions have these options. They turn off further listeners, and make a missing bucket an error.
 RECENT_OPTIONS = {"s3.port.iceberg": "0", "s3.port.lance": "0", "s3.autoCreateBucket": "false"}
 
@@ -67,12 +68,13 @@ class SeaweedFS:
 
     def start(self) -> None:
         """Starts the process, and returns when the bucket accepts objects."""
-        identity = {
-            "name": "test",
-            "credentials": [{"accessKey": self.access_key, "secretKey": self.secret_key}],
-            "actions": ["Admin", "Read", "List", "Write"],
-        }
-        (self.directory / "identities.json").write_text(json.dumps({"identities": [identity]}))
+        # The tests get no right to create buckets, because an upload would then create a missing one.
+        users = [("test", self.access_key, ["Read", "List", "Write"]), ("admin", ADMIN_KEY, ["Admin"])]
+        identities = [
+            {"name": name, "credentials": [{"accessKey": key, "secretKey": self.secret_key}], "actions": actions}
+            for name, key, actions in users
+        ]
+        (self.directory / "identities.json").write_text(json.dumps({"identities": identities}))
         with (self.directory / "log").open("ab") as log:
             process = subprocess.Popen(
                 [str(WEED), "server", *self._options()],
@@ -134,6 +136,8 @@ class SeaweedFS:
         while not (
             self._request("PUT", self.bucket) in (200, 409)
             and self._request("PUT", probe, "ready") == 200
+            # A new store accepts one upload, and then stalls the next ones until it is about 15 seconds old.
+            and self._request("PUT", probe, "ready") == 200
             and self._request("DELETE", probe) == 204
         ):
             if process.poll() is not None or time.monotonic() > deadline:
@@ -143,7 +147,7 @@ class SeaweedFS:
     def _request(self, method: str, path: str, body: str = "") -> int:
         """Sends a signed request with the program curl. Returns the status, or 0 if there is no reply."""
         command = ["curl", "--disable", "--silent", "--noproxy", "*", "--max-time", "20", "--request", method]
-        command += ["--aws-sigv4", f"aws:amz:{REGION}:s3", "--user", f"{self.access_key}:{self.secret_key}"]
+        command += ["--aws-sigv4", f"aws:amz:{REGION}:s3", "--user", f"{ADMIN_KEY}:{self.secret_key}"]
         command += ["--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
         if body:
             command += ["--header", "Content-Type: text/plain", "--data-binary", body]
