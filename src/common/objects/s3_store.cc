@@ -25,6 +25,9 @@ namespace beachdb::objects {
 namespace {
 
 constexpr std::size_t kPageKeysMax = 1000;
+// A listing asks for this many more keys than it needs. SeaweedFS counts the empty folders of
+// deleted objects against the limit, and can then report an incomplete listing as complete.
+constexpr std::size_t kSpareKeys = 100;
 // A page of 1,000 keys of 1,024 escaped bytes needs about half of this size.
 constexpr std::size_t kPageBytesMax = 8u << 20;
 // This header holds the SHA-256 of an empty body.
@@ -196,7 +199,7 @@ class S3Store final : public ObjectStore {
     // Stores disagree about a start outside the prefix, so none is sent.
     if (count_max == 0 || (after > folder && !after.starts_with(folder))) return OkStatus();
     ListQuery query{.prefix = location_.prefix + folder,
-                    .keys_max = std::min(count_max, kPageKeysMax)};
+                    .keys_max = std::min(count_max, kPageKeysMax - kSpareKeys) + kSpareKeys};
     // An earlier start only returns keys that are dropped below.
     const std::string start = after.substr(0, after.find('+'));
     if (start > folder) query.start_after = location_.prefix + start;
@@ -206,7 +209,8 @@ class S3Store final : public ObjectStore {
         if (object.name <= previous || !object.name.starts_with(query.prefix)) {
           return Error(Code::kInvalidArgument,
                        fmt::format("the store must list the keys of a prefix in ascending order, "
-                                   "but it listed '{}' after '{}'",
+                                   "but it listed '{}' after '{}': move other files out of the "
+                                   "prefix",
                                    EscapeBytes(object.name, 200), EscapeBytes(previous, 200)));
         }
         previous = object.name;

@@ -58,6 +58,10 @@ class ContractTest : public testing::TestWithParam<std::string> {
   static bool LosesReplies() {
     return GetParam() == "Bucket" && std::getenv("BEACHDB_TEST_LOSES_REPLIES") != nullptr;
   }
+  // Returns whether the store is SeaweedFS, which departs from S3 in three ways. It reads a folder
+  // as an empty object, skips a folder whose own name is `after`, and lists "d/f" before "d-1/f".
+  // The archive reads no folder, starts no listing at one, and has no such pair of folders.
+  static bool HasRealFolders() { return GetParam() == "Bucket"; }
 
   void Put(const std::string& name, const std::string& bytes) {
     const Result<Creation> creation = store_->Create(name, bytes);
@@ -97,7 +101,8 @@ TEST_P(ContractTest, AnObjectIsCreatedOnceAndCanBeCreatedAgainAfterItsDeletion) 
   ASSERT_EQ(Outcome(second), "ok");
   EXPECT_EQ(*second, Creation::kExists);
   EXPECT_EQ(Get("log/a"), "first");
-  EXPECT_EQ(Get("log"), "(missing)") << "a folder is not an object";
+  const std::string folder = Get("log");
+  EXPECT_TRUE(folder == "(missing)" || (HasRealFolders() && folder.empty())) << folder;
   EXPECT_EQ(Get("log/a/b"), "(missing)");
   EXPECT_EQ(Outcome(store().Delete("log/a")), "ok");
   EXPECT_EQ(Get("log/a"), "(missing)");
@@ -161,6 +166,15 @@ TEST_P(ContractTest, AListingContinuesOverManyPages) {
   EXPECT_EQ(Listed("log/", names[4], names.size() - 10), Names(names.begin() + 5, names.end() - 5));
 }
 
+TEST_P(ContractTest, TheFoldersOfDeletedObjectsDoNotEndAListing) {
+  for (const char* name : {"a/x", "b/x", "c/x", "d/x", "e/x"}) {
+    Put(name, "");
+    ASSERT_EQ(Outcome(store().Delete(name)), "ok");
+  }
+  Put("z/x", "");
+  EXPECT_EQ(Listed("", "", 1), Names{"z/x"});
+}
+
 // Returns a name of one to three parts, which is never also a folder. With `dashes`, some names
 // sort between a folder's own name and the names inside it, as "d-1/f" does for "d" and "d/f".
 std::string RandomName(Random& random, bool dashes) {
@@ -177,8 +191,7 @@ TEST_P(ContractTest, RandomCallsAgreeWithAMap) {
   const std::uint64_t seed = SeedFromEnvironment(1);
   SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", seed));
   Random random(seed);
-  // SeaweedFS lists "d/f" before "d-1/f". The archive has no such pair of folders.
-  const bool dashes = GetParam() != "Bucket";
+  const bool dashes = !HasRealFolders();
   std::map<std::string, std::string> model;
   for (int step = 0; step < 150; ++step) {
     const std::string name = RandomName(random, dashes);
@@ -192,7 +205,11 @@ TEST_P(ContractTest, RandomCallsAgreeWithAMap) {
 
     const std::string other = RandomName(random, dashes);
     const std::string folder = random.OneIn(2) ? "" : other.substr(0, other.rfind('/') + 1);
-    const std::string after = RandomName(random, dashes).substr(0, random.Uniform(9));
+    std::string after = RandomName(random, dashes);
+    std::size_t size = random.Uniform(9);
+    if (HasRealFolders() && size < after.size() && after[size] == '/') ++size;
+    after = after.substr(0, size);
+    if (HasRealFolders() && after.ends_with('d')) after += '/';  // the start of "d0"
     const std::size_t count = random.Uniform(30);
     Names expected;
     for (auto at = model.upper_bound(after); at != model.end() && expected.size() < count; ++at) {

@@ -117,7 +117,7 @@ TEST_F(S3StoreTest, OpeningSendsNothingAndAllRequestsShareOneConnection) {
   ASSERT_THAT(requests, SizeIs(5));
   EXPECT_EQ(requests[0].Header("expect"), "") << "a small upload needs one round trip";
   EXPECT_EQ(requests[2].Header("range"), "bytes=0-3");
-  EXPECT_THAT(requests[3].target, HasSubstr("max-keys=5&prefix=p%2F&start-after=p%2Fa"));
+  EXPECT_THAT(requests[3].target, HasSubstr("max-keys=105&prefix=p%2F&start-after=p%2Fa"));
 }
 
 TEST_F(S3StoreTest, TheBucketCanBeInTheHostName) {
