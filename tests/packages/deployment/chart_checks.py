@@ -5,7 +5,7 @@ from steps import ROOT, Failure, Json, check
 
 TOLERATION = {"key": "database", "operator": "Exists"}
 SPREAD = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}
-NODE_AFFINITY = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}
+NODE_AFFINITY: Json = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}
 EVERY_VALUE: Json = {
     "image": {"repository": "mine/beachdb", "tag": "7", "pullSecrets": [{"name": "registry"}]},
     "replicas": 5,
@@ -102,8 +102,8 @@ def refusal_of(helm: Helm, release: str, values: Json) -> str:
 
 
 def check_chart(helm: Helm) -> None:
-    for values in ({}, EVERY_VALUE):
-        helm.lint(values)
+    helm.lint({})
+    helm.lint(EVERY_VALUE)
     print(f"ok: Helm {helm.run('version', '--short').strip()} finds no problem in the chart")
     check_defaults(helm)
     check_secrets(helm)

@@ -22,10 +22,10 @@ check "a directory that cannot be read does not prevent a start" "dir = *" beach
 timeline() { redis-cli -p "$port" INFO persistence | sed -n 's/^archive_timeline:\([0-9a-f]*\).*/\1/p'; }
 start_beachd log --dir db --archive backup
 await_line log 'has base 1'
-first=$(timeline)
-check "the status" '*"messages":?"all is well"?*"archive":{"url":"*backup","timeline":"'"$first"'","problem":null,*' \
+original=$(timeline)
+check "the status" '*"messages":?"all is well"?*"archive":{"url":"*backup","timeline":"'"$original"'","problem":null,*' \
   curl --silent "http://127.0.0.1:$http_port/status"
-check "beach stats" "*archive: *backup, timeline $first, restorable from 2*" beach --connect "127.0.0.1:$port" stats
+check "beach stats" "*archive: *backup, timeline $original, restorable from 2*" beach --connect "127.0.0.1:$port" stats
 lint_metrics() { curl --silent --fail "http://127.0.0.1:$http_port/metrics" | promtool check metrics; }
 check "promtool accepts the metrics" "" lint_metrics
 
@@ -49,7 +49,7 @@ cp -a db copy
 start_beachd log --dir db --archive backup
 check "a last write" OK redis-cli -p "$port" SET last write
 stop_beachd
-check "the restore" "restored timeline $first *" beach backup restore backup restored
+check "the restore" "restored timeline $original *" beach backup restore backup restored
 check_same "it equals the database, with the offline write" beach --db db scan == beach --db restored scan
 
 start_beachd log --dir copy --archive backup
@@ -59,6 +59,6 @@ stop_beachd
 
 check "an empty server refuses to start" "*beach backup restore *backup*<exit 2>" \
   timeout 60 beachd --dir empty --archive backup --bind 127.0.0.1 --port 0 --http-port off
-check "and leaves its directory ready for the restore" "restored *" beach backup restore backup empty --timeline "$first"
+check "and leaves its directory ready for the restore" "restored *" beach backup restore backup empty --timeline "$original"
 
 [ "$failures" -eq 0 ]
