@@ -36,7 +36,7 @@ export async function onCallTests(scenario: Scenario): Promise<void> {
     await tab.sees("No key matches", list);
 
     await tab.go("keys?pattern=user:*");
-    await tab.sees("Choose Next to search on from", list);
+    await tab.sees("Choose Next to continue from", list);
     await list.getByRole("button", { name: "Next" }).click();
     await tab.sees(/value-of-49.*Page 2/, list);
   });

@@ -56,8 +56,6 @@ function ClientRow({ client }: { client: Client }) {
           {[name && client.address, `${library} ${version}`.trim()].filter(Boolean).join(" · ")}
         </div>
       </td>
-      <td>{client.user || "–"}</td>
-      <td class="number">{client.db}</td>
       <td>
         <Badge tone={TONES[client.state]}>{client.paused ? "Paused" : label(client.state)}</Badge>
         {subscriptions > 0 && <div class="muted small">{count(subscriptions, "subscription")}</div>}
@@ -65,6 +63,8 @@ function ClientRow({ client }: { client: Client }) {
       <td class="mono">{client.command?.replace("|", " ").toUpperCase() ?? "–"}</td>
       <td class="number">{elapsed(client.idle_ms)}</td>
       <td class="number">{elapsed(client.age_ms)}</td>
+      <td>{client.user || "–"}</td>
+      <td class="number">{client.db}</td>
       <td class="number">
         {bytes(client.memory_bytes)}
         {unsent > 0 && <div class="muted small">{bytes(unsent)} unread</div>}
@@ -80,12 +80,12 @@ function ClientTable({ clients }: { clients: Client[] }) {
         <tr>
           <th class="number">ID</th>
           <th>Client</th>
-          <th>User</th>
-          <th class="number">Database</th>
           <th>State</th>
           <th>Latest command</th>
           <th class="number">Idle</th>
           <th class="number">Connected</th>
+          <th>User</th>
+          <th class="number">Database</th>
           <th class="number">Memory</th>
         </tr>
       </thead>

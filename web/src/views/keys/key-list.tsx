@@ -125,7 +125,7 @@ function SearchProgress({ matches }: { matches: Matches }) {
       {searchesOn(matches) && "Searching…"}
       {next !== null && !searchesOn(matches) && (
         <>
-          Choose Next to search on from
+          Choose Next to continue from
           <span class="one-line">
             <EscapedText text={next} />
           </span>

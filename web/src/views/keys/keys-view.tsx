@@ -57,41 +57,43 @@ function Toolbar({ place, reload: reloadPanes }: { place: Place; reload: () => v
       <button class="button" type="button" onClick={() => go({ key: text })}>
         Open as key
       </button>
-      <select
-        aria-label="Database"
-        value={place.db}
-        onChange={(event) => go({ db: event.currentTarget.value, key: undefined })}
-      >
-        {databases.map((db) => (
-          <option key={db} value={db}>
-            {titleOf(db)}
-          </option>
-        ))}
-      </select>
-      <select
-        aria-label="Type"
-        value={place.type}
-        onChange={(event) => go({ type: event.currentTarget.value })}
-      >
-        <option value="">All types</option>
-        {TYPE_NAMES.map((type) => (
-          <option key={type} value={type}>
-            Only {valueType(type).title} keys
-          </option>
-        ))}
-      </select>
-      <select
-        aria-label="Grouping"
-        value={place.delimiter}
-        onChange={(event) => go({ delimiter: event.currentTarget.value })}
-      >
-        {[...new Set([...DELIMITERS, place.delimiter])].map((delimiter) => (
-          <option key={delimiter} value={delimiter}>
-            {delimiter ? `Group by ${delimiter}` : "No groups"}
-          </option>
-        ))}
-      </select>
-      <IconButton icon="refresh" label="Reload" onClick={reload} />
+      <div class="actions key-filters">
+        <select
+          aria-label="Database"
+          value={place.db}
+          onChange={(event) => go({ db: event.currentTarget.value, key: undefined })}
+        >
+          {databases.map((db) => (
+            <option key={db} value={db}>
+              {titleOf(db)}
+            </option>
+          ))}
+        </select>
+        <select
+          aria-label="Type"
+          value={place.type}
+          onChange={(event) => go({ type: event.currentTarget.value })}
+        >
+          <option value="">All types</option>
+          {TYPE_NAMES.map((type) => (
+            <option key={type} value={type}>
+              Only {valueType(type).title} keys
+            </option>
+          ))}
+        </select>
+        <select
+          aria-label="Grouping"
+          value={place.delimiter}
+          onChange={(event) => go({ delimiter: event.currentTarget.value })}
+        >
+          {[...new Set([...DELIMITERS, place.delimiter])].map((delimiter) => (
+            <option key={delimiter} value={delimiter}>
+              {delimiter ? `Group by ${delimiter}` : "No groups"}
+            </option>
+          ))}
+        </select>
+        <IconButton icon="refresh" label="Reload" onClick={reload} />
+      </div>
     </form>
   );
 }

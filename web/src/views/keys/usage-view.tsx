@@ -14,7 +14,11 @@ import { addUsage, totalOf, type Usage } from "./usage";
 
 // The pause leaves time for the server's other requests, which share one thread with the count.
 const COUNT_PAUSE_MS = 200;
-const ACTIONS = { estimate: "Count all keys", counting: "Stop counting", stopped: "Count on" };
+const ACTIONS = {
+  estimate: "Count all keys",
+  counting: "Stop counting",
+  stopped: "Continue counting",
+};
 
 type Row = Tally & { title: ComponentChildren; continues?: boolean };
 

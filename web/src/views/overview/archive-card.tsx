@@ -3,11 +3,11 @@ import { EscapedText } from "../../components/escaped-text";
 import { Card, type Fact, Facts } from "../../components/layout";
 import { Message } from "../../components/message";
 import { Notice } from "../../components/states";
-import { bytes, elapsed, integer, moment, sentence, utc } from "../../lib/format";
+import { bytes, elapsed, integer, sentence, utc } from "../../lib/format";
 
 function factsOf(archive: Archive, nowMs: number): Fact[] {
   const { restorable_from_ms: from, restorable_to_ms: to, oldest_unarchived_ms: oldest } = archive;
-  const base = archive.last_base_ms === null ? "None yet" : moment(archive.last_base_ms);
+  const base = archive.last_base_ms === null ? "None yet" : utc(archive.last_base_ms);
   return [
     // A restore names a whole second, and the first second of the range may be incomplete.
     ["Restorable from", from === null ? "–" : utc(Math.min(from + 999, to ?? from))],
