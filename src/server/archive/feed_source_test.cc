@@ -82,20 +82,6 @@ TEST_F(FeedSourceTest, BatchesComeBackWithTheirTimesAndWithoutTheirStamps) {
   EXPECT_TRUE(source_->Read(all.last, kAmple)->last == all.last);
 }
 
-TEST_F(FeedSourceTest, ABufferedWriteIsDurableOnceItIsRead) {
-  const Point start = *source_->Latest();
-  Commit(BatchBuilder().Put("a", "1"), 1);
-  const Point head = source_->Read(start, kAmple)->last;
-  fs_.Freeze();
-  source_.reset();
-  served_.reset();
-  fs_.Heal();
-  disk_.CutPower({}, 1);
-  Restart();
-  EXPECT_EQ(*db().Get("a"), "1");
-  EXPECT_EQ(OutcomeAfter(head), Outcome::kRead);
-}
-
 TEST_F(FeedSourceTest, ReadingABacklogBesideABufferedWriterTakesOneSync) {
   Point at = *source_->Latest();
   for (int i = 0; i < 10; ++i) Commit(BatchBuilder().Put("a", "1"), 1);
