@@ -128,7 +128,9 @@ TEST_P(ContractTest, AReadReturnsTheFirstBytesOfAnObjectOfAnySize) {
           << wanted << " of " << size << ": " << got.substr(0, 300);
     }
     EXPECT_THAT(*store().List("", "", 10), testing::Contains(ObjectInfo{name, size}));
-    EXPECT_EQ(*store().Create(name, bytes), Creation::kExists);
+    const Result<Creation> again = store().Create(name, bytes);
+    ASSERT_EQ(Outcome(again), "ok");
+    EXPECT_EQ(*again, Creation::kExists);
   }
   EXPECT_EQ(Get("other", 0), "(missing)");
 }

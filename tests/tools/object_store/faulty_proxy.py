@@ -174,7 +174,10 @@ class ProxyConnection(http.server.BaseHTTPRequestHandler):
         for name, value in self.headers.items():
             if name.lower() not in HEADERS_OF_ONE_HOP:
                 self.store.putheader(name, value)
-        self.store.endheaders(body)
+        self.store.endheaders()
+        # The store may refuse a large upload and close before its end. Its reply can still be read.
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError):
+            self.store.send(body)
         response = self.store.getresponse()
         reply = encode_reply(response.status, response.getheaders(), response.read())
         if body and response.status >= 300:
