@@ -287,14 +287,16 @@ std::uint64_t RunCrashStory(std::uint64_t seed, std::optional<Moment> moment,
       site.Pass(1, Load::kIdle);
       if (site.hazards["crashes"] != crashes) site.CheckRestores();
     }
-    // The last base and its pruning may crash too, and the server then needs time to start again.
     site.Pass(3, Load::kIdle);
-    server.crash.reset();
     requests = site.bucket.requests();
+    // The last request may still be running. After its crash, the server needs time to start again.
+    site.Pass(1, Load::kIdle);
+    server.crash.reset();
     site.Pass(3, Load::kIdle);
     site.CheckNothingIsMissing();
     EXPECT_TRUE(server.node.earlier_timelines.empty());
   });
+  EXPECT_EQ(site.hazards["crashes"], moment ? 1u : 0u);
   EXPECT_EQ(site.hazards["gaps"], 0u);
   EXPECT_TRUE(moment || site.hazards["pruned_pieces"] > 0);
   return requests;
