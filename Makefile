@@ -217,7 +217,7 @@ bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARG
 	@scripts/bench/bench-types $(ARGS)
 
 .PHONY: bench-archive
-bench-archive: object-store-tools ## the archive's cost, requests, restore rate and memory: 35 minutes; ARGS=sections and options
+bench-archive: object-store-tools ## the archive's cost, requests, restore rate and memory: 20 minutes or more; ARGS=sections and options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@scripts/build release beach beachd bench_load
@@ -309,7 +309,7 @@ deployment: object-store-tools ## build the image, and run the chart and the Com
 	@scripts/check/check-deployment $(if $(PREFIX),--prefix $(PREFIX)) $(ARGS)
 
 .PHONY: archive-drill
-archive-drill: object-store-tools ## three nodes with an archive through failures and restores: 6 minutes; ARGS=options
+archive-drill: object-store-tools ## three nodes with an archive through failures and restores: several minutes; ARGS=options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)

@@ -16,7 +16,7 @@ SYSTEMS = ["standalone", "cluster"]
 ENVIRONMENT = """environment:
   BEACHDB_BIN_DIR  the folder of beachd, beach and bench_load (bin)
   WEED             the program of SeaweedFS (the one that `make bench-archive` installs into build)
-  DIR              the folder for the data, which needs about 50 times --mb (build)"""
+  DIR              the folder for the data, with space for several copies of the larger database (build)"""
 
 
 @dataclass(frozen=True)
