@@ -7,6 +7,7 @@
 #include "archive/survey.h"
 #include "service/status/metric_export.h"
 #include "tests/cluster/archive/archive_sim.h"
+#include "tests/cluster/simulated/scenario_steps.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -175,12 +176,14 @@ ARCHIVE_TEST(ServerArchiveTest, AStampedDeletionWorksOnAFullDisk) {
   blob_bytes = 50'000;
   StartServer();
   WriteSteps(0, 10);
-  ASSERT_EQ(Ask(0, "SET filler x"), "OK");
+  RespClient filler = Connect(0);
+  ASSERT_EQ(filler.Ask("SELECT 5\nSET first x"), "OK, OK");
   machine(0).faults().LimitSpace(0);
-  WaitUntil("the disk is full", [this] {
-    return Connect(0).AskWords({"SET", "filler", std::string(50'000, 'x')}) != "OK";
-  });
-  EXPECT_EQ(Ask(0, "DEL filler"), "1");
+  std::string reply = "OK";
+  for (std::uint64_t i = 0; i < 200 && reply == "OK"; ++i)
+    reply = filler.AskWords({"SET", std::to_string(i), RandomLetters(50'000, i)});
+  ASSERT_THAT(reply, StartsWith("-"));
+  EXPECT_EQ(filler.Ask("DEL first"), "1");
   machine(0).faults().Heal();
   WaitUntil("writes work again", [this] { return TryStep(0); });
   AwaitArchived(0);
