@@ -102,7 +102,7 @@ TEST_F(ConfigTest, EachUnitHasItsFactorAndMalformedValuesAreRejected) {
       {"log-level", "=warning", {"Warning"}},
       // The last size would wrap around to 1 TiB if the multiplication overflowed.
       {"memory", "expected", {"", "gb", "-1gb", "+1gb", "1.5gb", "1  gb", "1gbs", "16777217tb"}},
-      {"idle-timeout", "expected", {"5", "5d", "1m30s", "18446744073709551616us"}},
+      {"idle-timeout", "expected", {"5", "5w", "1m30s", "18446744073709551616us"}},
       {"port", "expected", {"65536", "1k", "no"}},
       {"reactors", "expected", {"off", "1b"}},
       {"log-level", "expected", {"1", "true", "warn", "debug|info"}}};
