@@ -127,6 +127,8 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
 
 Result<bool> HoldsKeys(const std::string& directory, const Options& options) {
   FileSystem& fs = options.environment->file_system();
+  ASSIGN_OR_RETURN(const bool exists, fs.Exists(directory));
+  if (!exists) return false;
   ASSIGN_OR_RETURN(const std::string path, EnginePath(fs, directory));
   ASSIGN_OR_RETURN(const bool has_database, fs.Exists(JoinPath(path, kCurrentName)));
   Options standalone = options;
