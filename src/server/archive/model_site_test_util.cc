@@ -329,7 +329,7 @@ void ModelSite::CheckGap(const SiteNode& writer, const SegmentHeader& gap) {
   }
 }
 
-void ModelSite::CheckRecords(LogId log) {
+void ModelSite::CheckRecords(LogId log) const {
   const Contents objects = bucket.Objects();
   for (const auto& object : objects) {
     if (!ParseBaseName(log, object.first)) continue;

@@ -116,7 +116,7 @@ class ModelSite {
   void NoteCreation(const SiteNode& one, const std::string& name);
   void NoteDeletion(const SiteNode& one, const std::string& name);
   void CheckGap(const SiteNode& writer, const SegmentHeader& gap);
-  void CheckRecords(LogId log);
+  void CheckRecords(LogId log) const;
   void CheckRelease(const ModelNode& node, Point point) const;
 
   void CheckRandomRestore(const Contents& objects);
