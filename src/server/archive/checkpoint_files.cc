@@ -48,7 +48,8 @@ Result<ManifestState> ReadCheckpointManifest(CheckpointFiles& files, const Check
   const std::string name = ManifestName(number);
   ASSIGN_OR_RETURN(const std::string bytes, ReadCheckpointMetadata(files, sizes, name));
   const std::shared_ptr<FileSystem> memory = MakeHeapFileSystem();
-  RETURN_IF_ERROR(memory->WriteFileSynced(name, bytes));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> copy, memory->Open(name, OpenMode::kCreate));
+  RETURN_IF_ERROR(copy->WriteAt(0, bytes));
   ASSIGN_OR_RETURN(LoadedManifest loaded, LoadManifestFile(*memory, name, {database, number}));
   if (!loaded.torn.empty()) return Error(Code::kCorruption, loaded.torn);
   return std::move(loaded.state);
