@@ -40,7 +40,7 @@ TEST(CompactRangeTest, ItEndsWhileOthersWriteOnWhateverTheRange) {
           ASSERT_TRUE(put.ok()) << put.ToString();
         }
       });
-      while (writes < 3000) SimScheduler::Yield();
+      world.scheduler().SleepUntil(UINT64_MAX - 1, [&] { return writes >= 3000; });
       for (int i = 0; i < 3; ++i) {
         const Status compacted = everything ? db.CompactRange() : db.CompactRange("zz", "zzz");
         ASSERT_TRUE(compacted.ok()) << compacted.ToString();
