@@ -75,6 +75,10 @@ class StandaloneRun final : public ModelRun {
       const bool keeps_order =
           spec != nullptr && spec->writes() && spec->timeout == service::Timeout::kNone;
       sent.push_back(keeps_order ? std::vector{one} : Transaction());
+      // The sequencer would put off a large request, and run the next client's first.
+      const auto is_large = [](const Drawn& command) { return command.ours.size() > 100; };
+      std::erase_if(sent.back(), is_large);
+      if (sent.back().empty()) sent.back().push_back(ForBoth({"PING"}));
       Send(client, sent.back());
       sim_.Pass(5);
     }
