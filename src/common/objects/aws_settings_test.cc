@@ -122,9 +122,9 @@ TEST(AwsSettingsTest, AForbiddenHomeDirectoryDoesNotHideTheVariables) {
   FaultFileSystem fs(disk);
   fs.Inject({.ops = {FileOp::kExists, FileOp::kOpen}});
   AwsVariables variables = {
-      {"HOME", "/root"}, {"AWS_ACCESS_KEY_ID", "ID"}, {"AWS_SECRET_ACCESS_KEY", "SECRET"}};
+      {"HOME", "/locked"}, {"AWS_ACCESS_KEY_ID", "ID"}, {"AWS_SECRET_ACCESS_KEY", "SECRET"}};
   EXPECT_EQ(Outcome(LoadAwsSettings(variables, fs)), "ok");
-  variables["AWS_CONFIG_FILE"] = "/root/config";
+  variables["AWS_CONFIG_FILE"] = "/locked/config";
   EXPECT_THAT(Outcome(LoadAwsSettings(variables, fs)), testing::HasSubstr("AWS_CONFIG_FILE"));
 }
 

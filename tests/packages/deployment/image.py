@@ -89,11 +89,11 @@ def package_volumes() -> list[str]:
     vendor = ["cargo", "vendor", "--frozen", "--respect-source-config", "--manifest-path", str(manifest)]
     run(*vendor, cargo / "crates", env=environment)
     (cargo / "config.toml").write_text(
-        '[source.crates-io]\nreplace-with = "vendored"\n[source.vendored]\ndirectory = "/root/.cargo/crates"\n'
+        '[source.crates-io]\nreplace-with = "vendored"\n[source.vendored]\ndirectory = "/.cargo/crates"\n'
     )
     shutil.rmtree(web, ignore_errors=True)
     shutil.copytree(ROOT / "build/web-packages", web, symlinks=True)
-    return ["--volume", f"{cargo}:/root/.cargo", "--volume", f"{web}:/source/build/web-packages"]
+    return ["--volume", f"{cargo}:/.cargo", "--volume", f"{web}:/source/build/web-packages"]
 
 
 def build(programs: Path | None) -> Image:
