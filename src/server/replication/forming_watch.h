@@ -4,8 +4,8 @@
 // founder does so only after cluster-size nodes have stored the cluster's ID. A node stores one ID,
 // so of two clusters that have been founded with a node in common, at most one ever serves.
 //
-// If the founder loses its disk before another node has the data, nobody can ever lead. The other
-// nodes then give the cluster up, and form a new one.
+// If the founder loses its disk before another node has the data, no node can become the leader.
+// The other nodes then give the cluster up, and form a new one.
 //
 // Only the Raft loop uses this class.
 #pragma once
