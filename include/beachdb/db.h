@@ -33,6 +33,7 @@
 // progress) may fork, but must not return in the child.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
@@ -525,6 +526,28 @@ class Db {
   // Works like SetClock, but the function returns milliseconds. With a clock in seconds, TTLs in
   // milliseconds are compared with the start of the current second.
   Status SetClockMs(std::function<std::uint64_t()> milliseconds);
+
+  // Replaces Options::memory_budget until the database is closed. The call also works on a
+  // read-only handle. Returns kInvalidArgument and changes nothing if `bytes` is below 4 MiB.
+  //
+  // These limits follow the new budget, in both directions:
+  //   - The block cache gets the memory that the other users of the budget leave.
+  //   - The indexes and filters of open tables get half of the budget. If they stop fitting, or fit
+  //     again, the tables are reopened with partitioned or with resident indexes.
+  //   - The memory that flushed memtables leave for reuse is at most a quarter of the budget.
+  //   - Bulk loads that start after the call size their buffers by it (see bulk_load.h).
+  //
+  // Options::write_buffer stays as it was at Open, including its reduction to a quarter of the
+  // budget at that time. So do the sizes of memtables, WAL files, levels and the disk reserve. Keep
+  // the budget at four times the write buffer or more. A smaller one is accepted, but the memtables
+  // may then leave nothing for the block cache, or exceed the budget.
+  //
+  // After a reduction, the call evicts the excess before it returns, in a time that grows with the
+  // size of the cache. Reads and writes continue, but no blocks enter the cache meanwhile. Evicted
+  // memory is freed as soon as no read, iterator or pinned value uses it. It returns to the system,
+  // except for what malloc keeps, and for huge pages that still hold other blocks. All databases
+  // of the process reuse the free space in those pages.
+  Status SetMemoryBudget(std::size_t bytes);
 
   // Syncs the WAL, which makes every write that was acknowledged before this call durable. With
   // LogOwner::kCaller there is no WAL, so this method calls Flush instead.

@@ -122,7 +122,7 @@ struct Stats {
   std::uint64_t memtables_waiting = 0;   // full memtables that have not been flushed yet
   std::uint64_t table_memory_bytes = 0;  // memory used by the indexes and filters of open tables
   std::uint64_t block_cache_bytes = 0;
-  std::uint64_t memory_budget = 0;
+  std::uint64_t memory_budget = 0;  // from the options, or from the last Db::SetMemoryBudget
   std::uint64_t snapshots = 0;
   // The sequence number of the oldest snapshot, or 0 if there are no snapshots.
   std::uint64_t oldest_snapshot_seqno = 0;

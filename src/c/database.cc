@@ -143,6 +143,10 @@ beachdb_error_t* beachdb_write_many(beachdb_t* db, size_t count,
   });
 }
 
+beachdb_error_t* beachdb_set_memory_budget(beachdb_t* db, size_t bytes) {
+  return Guarded([&] { return db->db.SetMemoryBudget(bytes); });
+}
+
 beachdb_error_t* beachdb_sync_wal(beachdb_t* db) {
   return Guarded([&] { return db->db.SyncWal(); });
 }

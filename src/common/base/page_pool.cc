@@ -41,13 +41,19 @@ bool PagePool::HasKept(std::size_t size) {
   return FindLocked(size) != kept_.end();
 }
 
+void PagePool::SetKeepMax(std::size_t bytes) {
+  keep_max_.store(bytes);
+  ShrinkTo(bytes);
+}
+
 // The old chunks are freed first, so that the owner is not charged for more than keep_max_ bytes.
 void PagePool::GiveBack(std::span<char> chunk) {
   bool is_kept = false;
-  if (chunk.size() <= keep_max_) {
-    ShrinkTo(keep_max_ - chunk.size());
+  if (const std::size_t most = keep_max_.load(); chunk.size() <= most) {
+    ShrinkTo(most - chunk.size());
     MutexLock lock(mu_);
-    is_kept = kept_bytes_ + chunk.size() <= keep_max_;  // another thread may have filled the pool
+    // Another thread may have filled the pool, or lowered its limit.
+    is_kept = kept_bytes_ + chunk.size() <= keep_max_.load();
     if (is_kept) {
       kept_.push_back(chunk);
       kept_bytes_ += chunk.size();

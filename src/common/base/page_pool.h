@@ -8,6 +8,7 @@
 // its chunks.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -38,6 +39,8 @@ class PagePool {
   // Returns whether Take(size) would reuse a chunk. Another thread may take the chunk before the
   // caller does.
   bool HasKept(std::size_t size);
+  // Replaces the constructor's `keep_max`, and returns the chunks beyond it to the system.
+  void SetKeepMax(std::size_t bytes);
 
  private:
   using Chunks = std::vector<std::span<char>>;
@@ -48,7 +51,7 @@ class PagePool {
   // Returns the oldest chunks to the system until at most `bytes` are kept.
   void ShrinkTo(std::size_t bytes) EXCLUDES(mu_);
 
-  const std::size_t keep_max_;
+  std::atomic<std::size_t> keep_max_;
   const std::function<void(std::int64_t)> kept_changed_;
   Mutex mu_;
   Chunks kept_ GUARDED_BY(mu_);  // oldest first

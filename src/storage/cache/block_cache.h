@@ -18,7 +18,7 @@
 //
 // The cache also tracks the memory budget of the whole database. Memtables, iterators, and the
 // indexes and Bloom filters of open tables report their memory use through Charge. Cached blocks
-// may use the rest of the budget.
+// may use the rest of the budget. SetBudget changes the budget while the cache is in use.
 //
 // This class is thread-safe. A hit writes only to per-thread counters and to the block's "used"
 // bit, and it skips that bit if the bit is already set. Insert and Evict hold a mutex for a few
@@ -30,9 +30,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <span>
 #include <utility>
+#include <vector>
 
 #include "base/counter.h"
 #include "base/mutex.h"
@@ -131,7 +131,8 @@ class BlockCache {
   // The first call allocates the hash table, and charges it to the budget.
   std::uint64_t ReserveKeys(std::uint32_t count) EXCLUDES(mu_, keys_mu_);
   // These functions work like Peek and Insert, for a key from ReserveKeys.
-  CachedBlock* PeekHashed(std::uint64_t key) const { return hashed_->Find(key); }
+  // REQUIRES, for PeekHashed: the caller holds an EpochGuard, even if it does not use the block.
+  CachedBlock* PeekHashed(std::uint64_t key) const { return hashed()->Find(key); }
   BlockRef InsertHashed(std::uint64_t key, BlockRef block, CachePriority priority) EXCLUDES(mu_);
 
   // Counts `bytes` of memory that is used outside the cache, such as for memtables and indexes,
@@ -139,7 +140,13 @@ class BlockCache {
   // until the total memory use fits the budget again.
   void Charge(std::int64_t bytes) EXCLUDES(mu_);
 
-  std::size_t budget() const { return budget_; }
+  // Replaces the budget, evicts the blocks that no longer fit, and resizes the hash table. It
+  // releases the mutex between short steps, except to compact a ring that is mostly empty. Until
+  // the call returns, inserts return their block without caching it, and Charge leaves the eviction
+  // to this call. REQUIRES: no other call of SetBudget is running.
+  void SetBudget(std::size_t bytes) EXCLUDES(mu_, keys_mu_);
+
+  std::size_t budget() const { return budget_.load(std::memory_order_relaxed); }
   // Returns the memory used by cached blocks, including their headers.
   std::size_t block_bytes() const { return block_bytes_.load(std::memory_order_relaxed); }
   // Returns the number of bytes that memtables, indexes and other users outside the cache have
@@ -156,20 +163,32 @@ class BlockCache {
     std::size_t bytes = 0;
   };
 
+  // The position of a block that SetBudget may evict. The block may be gone by then.
+  struct Candidate {
+    std::uintptr_t address;
+    std::uint32_t frame;
+    CachePriority priority;
+  };
+  class Resizing;
+
+  HashedSlots* hashed() const { return hashed_.load(std::memory_order_acquire); }
+  std::vector<Candidate> ListCandidates() EXCLUDES(mu_);
+  void EvictByAddress(std::int64_t coming_charge) EXCLUDES(mu_);
+  void Rehash(std::size_t buckets) EXCLUDES(mu_);
   std::size_t RoomForBlocks() const;
-  bool IsTooLarge(const BlockRef& block) const;
+  bool Refuses(const BlockRef& block) const REQUIRES(mu_);
   bool Link(Slot& slot, CachedBlock* block, CachePriority priority, Victims& victims) REQUIRES(mu_);
   HashedSlots::Entry& FreeEntryFor(std::uint64_t key, Victims& victims) REQUIRES(mu_);
   std::size_t CountBlocks() const REQUIRES(mu_);
   ClockRing& NextRing() REQUIRES(mu_);
   void EvictUntilFits(std::size_t more, Victims& victims) REQUIRES(mu_);
   CachedBlock* PickVictim() REQUIRES(mu_);
-  ClockRing& RingOf(const CachedBlock& block) REQUIRES(mu_);
+  ClockRing& RingOf(CachePriority priority) REQUIRES(mu_);
   void Unlink(CachedBlock* block, Victims& victims) REQUIRES(mu_);
   static void FreeAll(CachedBlock* first);
   static void RetireAll(const Victims& victims);
 
-  const std::size_t budget_;
+  std::atomic<std::size_t> budget_;
   std::function<void()> on_growth_ = [] {};
   std::atomic<std::int64_t> charged_{0};
   std::atomic<std::size_t> block_bytes_{0};  // written only while holding mu_
@@ -181,12 +200,13 @@ class BlockCache {
   ClockRing probation_ GUARDED_BY(mu_);
   ClockRing parts_ GUARDED_BY(mu_);          // the parts of indexes and filters
   std::uint64_t steps_ GUARDED_BY(mu_) = 0;  // counts the steps of eviction, to age the parts
+  bool resizing_ GUARDED_BY(mu_) = false;    // true while SetBudget runs
 
   Mutex keys_mu_;  // taken before mu_
   std::uint64_t next_key_ GUARDED_BY(keys_mu_) = 0;
-  // The first call of ReserveKeys sets this pointer. Any holder of a key may read it without a
-  // lock.
-  std::unique_ptr<HashedSlots> hashed_;
+  // The cache owns this hash table. The first call of ReserveKeys creates it, and SetBudget
+  // replaces and retires it. Any holder of a key may use it under an EpochGuard or under mu_.
+  std::atomic<HashedSlots*> hashed_{nullptr};
 
   mutable Counter hits_;
   mutable Counter misses_;

@@ -1,6 +1,7 @@
 #include "cache/clock_ring.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/check.h"
 
@@ -43,6 +44,16 @@ CachedBlock* ClockRing::Advance() {
     if (hand_ < frames_.size()) __builtin_prefetch(frames_[hand_]);
     if (block != nullptr) return block;
   }
+}
+
+void ClockRing::Compact() {
+  if (free_.size() <= count()) return;
+  // Allocate first, so that no block has moved if the allocation throws.
+  ClockRing dense;
+  dense.free_.reserve(count());
+  dense.frames_.reserve(count());
+  while (dense.count() < count()) dense.Add(Advance());
+  *this = std::move(dense);
 }
 
 }  // namespace beachdb

@@ -7,12 +7,13 @@
 // one.
 //
 // This class is not thread-safe, so the cache's mutex guards it. The array can have up to 2^32
-// frames and never shrinks. Its memory use is 12 to 24 bytes per block, based on the largest number
-// of blocks that it has ever held.
+// frames, and only Compact shrinks it. Its memory use is 12 to 24 bytes per block, based on the
+// largest number of blocks that it has held since then.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <vector>
 
 #include "cache/cached_block.h"
@@ -27,7 +28,11 @@ class ClockRing {
   // Advances the CLOCK cursor (hand_) to the next block and returns that block. Returns nullptr if
   // the ring is empty.
   CachedBlock* Advance();
+  // Drops the free frames if they are the majority, so that Advance need not skip them. The blocks
+  // move to other frames, but the hand visits them in the same order.
+  void Compact();
 
+  std::span<CachedBlock* const> frames() const { return frames_; }  // a free frame is nullptr
   std::size_t count() const { return frames_.size() - free_.size(); }
   std::size_t bytes() const { return bytes_; }  // total size of the blocks, including headers
 

@@ -1,6 +1,6 @@
 // A fixed-size hash table of pointers to cached blocks. It serves the tables that do not keep their
 // own array with one pointer per block, because such arrays grow with the database. The size of
-// this hash table depends only on the memory budget.
+// this hash table depends only on the memory budget, so the cache replaces it when that changes.
 //
 // A key maps to one bucket of four entries, which fills one CPU cache line. If all four entries are
 // in use, an insertion evicts one of their blocks.
@@ -33,8 +33,8 @@ class HashedSlots {
   // REQUIRES: `buckets` is between 1 and 2^32.
   explicit HashedSlots(std::size_t buckets) : buckets_(buckets) {}
 
-  // Returns the block that is stored under `key`, or nullptr. Without an EpochGuard, the result is
-  // only a hint.
+  // Returns the block that is stored under `key`, or nullptr.
+  // REQUIRES: the caller holds an EpochGuard or the block cache's mutex.
   CachedBlock* Find(std::uint64_t key) const {
     for (const Entry& entry : buckets_[IndexOf(key)].entries) {
       CachedBlock* const block = entry.slot.load(std::memory_order_acquire);
@@ -48,7 +48,6 @@ class HashedSlots {
 
   Bucket& BucketOf(std::uint64_t key) { return buckets_[IndexOf(key)]; }
   std::span<Bucket> buckets() { return buckets_; }
-  std::size_t memory_usage() const { return buckets_.size() * sizeof(Bucket); }
 
  private:
   // Uses Fibonacci hashing, which spreads the consecutive keys of one table evenly.

@@ -246,6 +246,11 @@ Result<std::vector<KeyVersion>> Db::History(std::string_view key) const {
   return engine_->History(key);
 }
 
+Status Db::SetMemoryBudget(std::size_t bytes) {
+  if (!IsOpen(engine_)) return WhyClosed(engine_);
+  return engine_->SetMemoryBudget(bytes);
+}
+
 Status Db::SyncWal() {
   if (!IsOpen(engine_)) return WhyClosed(engine_);
   return engine_->SyncWal();

@@ -38,12 +38,16 @@ Status OutOfRange(std::string_view option, std::string_view want) {
                "Options::" + std::string(option) + " must be " + std::string(want));
 }
 
+Status CheckMemoryBudget(std::size_t bytes) {
+  return bytes < kBudgetMin ? OutOfRange("memory_budget", "at least 4 MiB") : OkStatus();
+}
+
 Environment& WorldOf(const Options& options) {
   return options.environment != nullptr ? *options.environment : SystemEnvironment();
 }
 
 Options Clamped(Options options) {
-  options.write_buffer = std::min(options.write_buffer, options.memory_budget / 4);
+  options.write_buffer = WriteBufferWithin(options, options.memory_budget);
   return options;
 }
 
@@ -60,7 +64,7 @@ Error WithSuspect(const Error& error, const std::string& torn_manifest) {
 // ---- opening and closing ------------------------------------------------------------------------
 
 Status Engine::CheckOptions(const Options& options) {
-  if (options.memory_budget < kBudgetMin) return OutOfRange("memory_budget", "at least 4 MiB");
+  RETURN_IF_ERROR(CheckMemoryBudget(options.memory_budget));
   if (options.write_buffer < kWriteBufferMin) return OutOfRange("write_buffer", "at least 64 KiB");
   if (options.block_size < kBlockSizeMin || options.block_size > kBlockSizeMax) {
     return OutOfRange("block_size", "256 bytes to 16 MiB");
@@ -154,7 +158,7 @@ Status Engine::Start() {
     });
   };
   tables_ = std::make_unique<TableCache>(fs, context_.directory, context_.database, context_.blocks,
-                                         options.memory_budget / 2, remove,
+                                         TableMemoryMax(options.memory_budget), remove,
                                          options.direct_reads ? IoMode::kDirect : IoMode::kBuffered,
                                          context_.logger, *executor_, options);
   tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
@@ -254,6 +258,16 @@ Engine::~Engine() {
   logs_.reset();
   executor_.reset();
   tables_.reset();
+}
+
+Status Engine::SetMemoryBudget(std::size_t bytes) {
+  RETURN_IF_ERROR(CheckMemoryBudget(bytes));
+  MutexLock lock(budget_mu_);
+  context_.memtable_pages.SetKeepMax(WriteBufferWithin(context_.options, bytes));
+  tables_->SetMemoryMax(TableMemoryMax(bytes));
+  // The block cache comes last, so that it can keep the memory that the others have just released.
+  context_.blocks.SetBudget(bytes);
+  return OkStatus();
 }
 
 Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {

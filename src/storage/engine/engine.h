@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "background/background.h"
+#include "base/mutex.h"
 #include "beachdb/db.h"
 #include "engine/follower.h"
 #include "engine/integrity_check.h"
@@ -127,6 +128,8 @@ class Engine {
     context_.idle.RemindIn(IdleTimer::kReminderNanos);
   }
 
+  Status SetMemoryBudget(std::size_t bytes) EXCLUDES(budget_mu_);
+
   std::uint64_t applied_index() const {
     return write_path_ == nullptr ? follower_->applied_index() : write_path_->applied_index();
   }
@@ -193,6 +196,8 @@ class Engine {
   std::unique_ptr<Follower> follower_;  // nullptr if the database is writable
   std::unique_ptr<Background> background_;
   std::unique_ptr<WritePath> write_path_;
+  // This mutex serializes SetMemoryBudget, and is taken before all other locks.
+  Mutex budget_mu_;
   bool in_memory_ = false;  // set once, during open
 };
 

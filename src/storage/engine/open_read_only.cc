@@ -214,10 +214,10 @@ Status Engine::StartReadOnly() {
     });
   };
   // The I/O mode passed here has no effect, because HoldTables opens the files.
-  tables_ =
-      std::make_unique<TableCache>(files, context_.directory, context_.database, context_.blocks,
-                                   context_.options.memory_budget / 2, release, IoMode::kBuffered,
-                                   context_.logger, *executor_, context_.options);
+  tables_ = std::make_unique<TableCache>(
+      files, context_.directory, context_.database, context_.blocks,
+      TableMemoryMax(context_.options.memory_budget), release, IoMode::kBuffered, context_.logger,
+      *executor_, context_.options);
   tree_ = std::make_unique<LsmTree>(std::move(manifest), *tables_);
   tree_->Start({}, NewMemTable(context_, MemTableBytes(context_.options)), 0);
   follower_ = std::make_unique<Follower>(context_, files, *executor_, *tables_, *tree_);

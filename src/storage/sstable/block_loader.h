@@ -88,6 +88,7 @@ class BlockLoader {
     return LookupHashed(i);
   }
   // Works like Lookup, but does not mark the block as recently used or update the cache statistics.
+  // REQUIRES: if the index is partitioned, the caller holds an EpochGuard even to test the result.
   CachedBlock* Peek(std::uint32_t i) const {
     if (slots_ != nullptr) [[likely]]
       return BlockCache::Peek(slots_[i]);

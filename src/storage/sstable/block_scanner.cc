@@ -142,6 +142,7 @@ std::uint32_t BlockScanner::EndOfPiece(const BlockPlace& place, ScanStep step,
   const std::uint32_t last = back ? index_.first() : index_.last();
   std::uint32_t end = place.number;
   std::size_t gap = 0;
+  const EpochGuard guard;
   for (std::uint32_t next = end; next != last && gap <= kLargestGap;) {
     next = back ? next - 1 : next + 1;
     const BlockHandle handle = index_.place(next).handle;

@@ -104,7 +104,7 @@ struct EngineContext {
 
   const HomeProcess home;
   const std::string directory;
-  const Options options;
+  const Options options;  // as at Open; the current memory budget is blocks.budget()
   Environment& environment;
   const std::shared_ptr<FileSystem> view;
   FileSystem& fs;       // for all paths inside `directory`

@@ -13,6 +13,14 @@ namespace beachdb {
 
 inline constexpr std::size_t kMemTableMin = 64u << 10;
 
+// Returns Options::write_buffer, reduced to its largest share of a memory budget of `budget` bytes.
+inline std::size_t WriteBufferWithin(const Options& options, std::size_t budget) {
+  return std::min(options.write_buffer, budget / 4);
+}
+
+// Returns the share of a memory budget that the indexes and filters of open tables may use.
+inline std::size_t TableMemoryMax(std::size_t budget) { return budget / 2; }
+
 // Returns the size in bytes at which a memtable is full, which is half of Options::write_buffer.
 // Compared with using the whole buffer, flushes are half as large and twice as frequent. Memory is
 // therefore freed sooner, and disk writes are spread more evenly.

@@ -68,10 +68,7 @@ Result<std::shared_ptr<Table>> TableSlot::Open() {
   // If the open tables exceed their memory limit, close idle tables. This must happen after mu_ is
   // released, because CloseIfIdle skips any table whose mutex is held. The table that was just
   // opened may be the only one that can be closed.
-  if (cache_.memory_usage() > cache_.memory_max_) {
-    const std::size_t goal = cache_.memory_max_ - cache_.memory_max_ / 16;
-    cache_.CloseIdleWhile([&](std::size_t) { return cache_.memory_usage() > goal; });
-  }
+  cache_.CloseExcess();
   return opened;
 }
 
@@ -168,6 +165,12 @@ TableRef TableCache::SlotOf(const FileRef& file) {
   return slot;
 }
 
+void TableCache::SetMemoryMax(std::size_t bytes) {
+  memory_max_.store(bytes);
+  ChooseForm();
+  CloseExcess();
+}
+
 Result<std::shared_ptr<Table>> TableCache::OpenTable(const FileMetadata& file) {
   const std::string path = JoinPath(directory_, TableName(file.number));
   const std::size_t files_max = fs_.OpenFilesMax();
@@ -199,12 +202,20 @@ std::size_t TableCache::GuessResidentMemory(const FileMetadata& file) const {
 // database near the limit does not change its form after every compaction.
 void TableCache::ChooseForm() {
   IndexForm before = form_.load(std::memory_order_relaxed);
-  const std::size_t limit = memory_max_ - (before == IndexForm::kPartitioned ? memory_max_ / 8 : 0);
+  const std::size_t most = memory_max_.load();
+  const std::size_t limit = most - (before == IndexForm::kPartitioned ? most / 8 : 0);
   const std::int64_t need = resident_need_.load(std::memory_order_relaxed);
   const bool fits = std::cmp_less_equal(need, limit) && !PartRules::Current().always;
   const IndexForm form = fits ? IndexForm::kResident : IndexForm::kPartitioned;
   if (form == before || !form_.compare_exchange_strong(before, form)) return;
   for (const TableRef& slot : AllSlots()) slot->CloseUnless(form);
+}
+
+void TableCache::CloseExcess() {
+  const std::size_t most = memory_max_.load();
+  if (memory_usage() <= most) return;
+  const std::size_t goal = most - most / 16;
+  CloseIdleWhile([&](std::size_t) { return memory_usage() > goal; });
 }
 
 std::vector<TableRef> TableCache::AllSlots() {

@@ -147,6 +147,10 @@ class TableCache {
   // share the same entry for as long as it exists.
   TableRef SlotOf(const FileRef& file);
 
+  // Replaces the constructor's `memory_max`, and closes the tables that no longer fit or that must
+  // change their form.
+  void SetMemoryMax(std::size_t bytes);
+
   std::size_t memory_usage() const { return memory_.load(std::memory_order_relaxed); }
   std::size_t open_tables() const { return open_.load(std::memory_order_relaxed); }
   // Closes up to `count` tables that have not been used recently. Returns how many it closed.
@@ -168,6 +172,8 @@ class TableCache {
   // Updates form_, and closes the open tables if it changes. The caller must not hold the mutex of
   // a TableSlot.
   void ChooseForm();
+  // Closes idle tables if the open tables exceed memory_max_.
+  void CloseExcess();
   // Returns all slots in circular order, starting after the table that was closed last.
   std::vector<TableRef> AllSlots();
   void NoteFallback(const File& file);
@@ -181,7 +187,7 @@ class TableCache {
   const std::string directory_;
   const DatabaseId database_;
   BlockCache& blocks_;
-  const std::size_t memory_max_;
+  std::atomic<std::size_t> memory_max_;
   const std::function<void(const FileMetadata&)> remove_;
   const IoMode io_;
   const Logger& log_;

@@ -225,7 +225,7 @@ BulkTables::BulkTables(EngineContext& context, Executor& executor, LsmTree& tree
                        ReserveManager& reserve)
     : alive_(context),
       executor_(executor),
-      piece_bytes_(std::min(context.options.table_size, context.options.memory_budget / 8)),
+      piece_bytes_(std::min(context.options.table_size, context.blocks.budget() / 8)),
       builder_(std::make_shared<PieceBuilder>(context, executor, tree, reserve)),
       made_(context) {}
 
