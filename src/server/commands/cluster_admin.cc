@@ -50,8 +50,8 @@ Status AdministerCluster(Call& call) {
     if (call.args.size() > (json ? 3 : 2)) return SyntaxError();
     const auto status = control->status();
     return Call::Replied(
-        call.reply.Text(json ? WithArchiveJson(call.service, ClusterStatusJson(*status))
-                             : WithArchiveText(call.service, ClusterStatusText(*status))));
+        call.reply.Text(json ? WithArchiveJson(call.shard(), ClusterStatusJson(*status))
+                             : WithArchiveText(call.shard(), ClusterStatusText(*status))));
   }
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));
   request.is_abandoned = [&pipeline = call.pipeline] {

@@ -28,10 +28,10 @@ Result<Answer> CommandRunner::RunAdmitted(Pipeline& pipeline) {
       service_.clock.MonotonicNanos();
   while (!pipeline.done()) {
     RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
-    if (HasReachedAwaitedTime(service_.log, pipeline)) {
-      Evaluator(service_, {}).RunSome(pipeline, pipeline.replies);
+    if (HasReachedAwaitedTime(pipeline)) {
+      Evaluator(*pipeline.shard, {}).RunSome(pipeline, pipeline.replies);
     } else {
-      RETURN_IF_ERROR(service_.log.Available());
+      RETURN_IF_ERROR(pipeline.shard->log.Available());
       service_.clock.SleepNanos(kMillisecond);
     }
   }

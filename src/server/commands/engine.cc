@@ -105,8 +105,8 @@ Status EngineStats(Call& call) {
   const Stats stats = call.db()->GetStats();
   const ValueStats values = call.db()->GetValueStats();
   return Call::Replied(call.reply.Text(
-      call.Is(1, "json") ? WithArchiveJson(call.service, cluster::StatsJson(stats, values))
-                         : WithArchiveText(call.service, cluster::StatsText(stats, values))));
+      call.Is(1, "json") ? WithArchiveJson(call.shard(), cluster::StatsJson(stats, values))
+                         : WithArchiveText(call.shard(), cluster::StatsText(stats, values))));
 }
 
 Status FlushMemTable(Call& call) {
@@ -156,7 +156,7 @@ Status VerifyFiles(Call& call) {
     ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
     report.problems = std::move(collections.problems);
   } else {
-    call.service.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
+    call.shard().health.NoteRead(Error(Code::kCorruption, report.problems.front()));
   }
   call.reply.Map(5).Bytes("files").Integer(report.files).Bytes("bytes").Integer(report.bytes);
   call.reply.Bytes("blocks").Integer(report.blocks).Bytes("entries").Integer(report.entries);
@@ -177,9 +177,9 @@ bool IsEngineFile(std::string_view name) {
 }
 
 Status Files(Call& call) {
-  FileSystem& fs = call.service.db.fs();
+  FileSystem& fs = call.shard().db.fs();
   if (call.args.size() == 1) {
-    ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(call.service.db.path()));
+    ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(call.shard().db.path()));
     std::erase_if(names, [](const std::string& name) { return !IsEngineFile(name); });
     call.reply.Array(names.size());
     for (const std::string& name : names) call.reply.Bytes(name);
@@ -188,7 +188,7 @@ Status Files(Call& call) {
   if (!IsEngineFile(call.args[1]))
     return InvalidArgument(
         "not the name of a database file: BEACH.FILES without arguments lists them");
-  ASSIGN_OR_RETURN(const auto file, fs.Open(call.service.db.path().append("/").append(call.args[1]),
+  ASSIGN_OR_RETURN(const auto file, fs.Open(call.shard().db.path().append("/").append(call.args[1]),
                                             OpenMode::kRead));
   if (call.args.size() == 2) {
     ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());

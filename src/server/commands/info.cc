@@ -24,7 +24,7 @@ namespace {
 std::string KeyspaceLines(const Call& call) {
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
-    const Result<KeyCount> count = call.service.key_counts.Of(
+    const Result<KeyCount> count = call.shard().key_counts.Of(
         *call.db(), database,
         call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
         call.service.clock, call.now_ms(), call.work());
@@ -91,14 +91,16 @@ std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& basel
 // Returns the Persistence section of INFO, using Redis's field names. The aof_* fields describe the
 // WAL, and the rdb_* fields describe the SSTables.
 std::string PersistenceLines(const Service& service, const Stats& stats) {
-  const bool tables_work = stats.background_error.empty() && service.health.halted().ok();
+  const Shard& shard = service.shard();
+  const bool tables_work = stats.background_error.empty() && shard.health.halted().ok();
   return fmt::format(
       "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:{}\r\n"
       "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:{}\r\n"
       "aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"
-      "aof_last_write_status:{}\r\n",
+      "aof_last_write_status:{}\r\n{}",
       std::uint64_t{service.metrics.changes_since_sync}, std::uint64_t{service.last_save},
-      tables_work ? "ok" : "err", service.health.writes_work() ? "ok" : "err");
+      tables_work ? "ok" : "err", shard.health.writes_work() ? "ok" : "err",
+      ArchiveInfoLines(shard));
 }
 
 std::string RateLines(const Service& service) {
@@ -124,7 +126,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
         service.settings.port % kPortOff, service.clock.WallMicros(),
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
-  if (section == "Persistence") return PersistenceLines(service, stats) + ArchiveInfoLines(service);
+  if (section == "Persistence") return PersistenceLines(service, stats);
   if (section == "Stats") {
     const Tracking::Counts tracked = service.tracking->counts();
     return RateLines(service) +

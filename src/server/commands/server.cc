@@ -24,7 +24,8 @@ namespace {
 
 // Returns the Redis configuration options that tools commonly query with CONFIG GET. Each has the
 // value that best describes how beachd behaves. Clients can change only a few of them.
-std::map<std::string, std::string> RedisOptions(const Service& service) {
+std::map<std::string, std::string> RedisOptions(const Shard& shard) {
+  const Service& service = shard.service;
   const std::uint64_t largest_value =
       std::min<std::uint64_t>(service.settings.max_value_size, service.settings.max_request_size);
   std::map<std::string, std::string> options = {
@@ -39,7 +40,7 @@ std::map<std::string, std::string> RedisOptions(const Service& service) {
       {"maxmemory", "0"},
       {"maxmemory-policy", "noeviction"},
       {"maxclients", std::to_string(service.ConnectionsMax())},
-      {"notify-keyspace-events", FormatEventClasses(service.settings.keyspace_events)},
+      {"notify-keyspace-events", FormatEventClasses(shard.keyspace_events)},
       {"proto-max-bulk-len", std::to_string(largest_value)},
       {"slowlog-log-slower-than", std::to_string(service.settings.slow_request / 1000)},
       {"slowlog-max-len", std::to_string(SlowLog::kEntriesMax)},
@@ -63,11 +64,12 @@ Status ConfigGet(Call& call) {
           "the patterns are too long: the limit is 2 KiB in all; use CONFIG GET *");
     patterns.push_back(protocol::Lower(pattern));
   }
-  std::map<std::string, std::string> options = RedisOptions(call.service);
+  std::map<std::string, std::string> options = RedisOptions(call.shard());
   for (const Setting& setting : AllSettings()) {
     // Show beachd's own options only to admins. Never show secrets or the paths of secret files.
     if (!call.user().admin || setting.is_confidential()) continue;
-    options[setting.name] = setting.Get(call.service.settings);
+    // This keeps the shard's value of notify-keyspace-events.
+    options.emplace(setting.name, setting.Get(call.service.settings));
   }
   std::erase_if(options, [&](const auto& option) {
     return std::none_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
@@ -91,7 +93,7 @@ std::pair<std::string, std::string> InOwnTerms(std::string_view name, std::strin
 
 // Runs CONFIG SET. Either all of the given options change, or none does.
 Status ConfigSet(Call& call) {
-  auto fixed = RedisOptions(call.service);
+  auto fixed = RedisOptions(call.shard());
   fixed.erase(std::string(kEventsOption));
   Settings tried;
   std::vector<const Setting*> changed;
@@ -123,7 +125,7 @@ Status ConfigSet(Call& call) {
     RETURN_IF_ERROR(call.Put(kEventsOptionKey, {setting->Get(tried)}));
   }
   for (const Setting* setting : changed) {
-    RelaxedAtomic& in_force = call.service.settings.*setting->number;
+    RelaxedAtomic& in_force = call.shard().ValueInForce(*setting);
     call.OnRollback([&in_force, before = in_force] { in_force = before; });
     in_force = tried.*setting->number;
     call.AfterCommit(
@@ -173,15 +175,15 @@ Status CheckWaitTimeout(const Call& call) {
 }
 
 // Returns the number of other nodes that have all acknowledged writes on disk.
-std::uint64_t DurableReplicas(const Service& service) {
-  return service.cluster == nullptr ? 0 : service.cluster->status()->durable_replicas;
+std::uint64_t DurableReplicas(const Shard& shard) {
+  return shard.group == nullptr ? 0 : shard.group->status()->durable_replicas;
 }
 
 // Runs WAIT. The reply comes at once, because a write is acknowledged only when a majority has it.
 Status WaitForReplicas(Call& call) {
   RETURN_IF_ERROR(call.Integer(1));
   RETURN_IF_ERROR(CheckWaitTimeout(call));
-  return call.ReplyInteger(DurableReplicas(call.service));
+  return call.ReplyInteger(DurableReplicas(call.shard()));
 }
 
 Status WaitForLog(Call& call) {
@@ -190,7 +192,7 @@ Status WaitForLog(Call& call) {
   if (protocol::ParseInteger(call.args[2]).value_or(-1) < 0)
     return InvalidArgument("value is out of range, must be positive");
   RETURN_IF_ERROR(CheckWaitTimeout(call));
-  call.reply.Array(2).Integer(1).Integer(DurableReplicas(call.service));
+  call.reply.Array(2).Integer(1).Integer(DurableReplicas(call.shard()));
   return call.Write({Change::What::kSync});
 }
 

@@ -244,8 +244,8 @@ void Connection::SetPausedUntil(std::uint64_t until) {
   const bool was_paused = std::exchange(paused_until_, until) != 0;
   if (was_paused == (until != 0)) return;
   session_.activity().paused = was_paused ? 0 : 1;
-  if (was_paused) return service_.waiters.blocked_clients.Subtract();
-  service_.waiters.blocked_clients.Add();
+  if (was_paused) return service_.blocked_clients.Subtract();
+  service_.blocked_clients.Add();
 }
 
 bool Connection::Dispatch() {
@@ -261,19 +261,19 @@ bool Connection::Dispatch() {
     return true;
   }
   if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
+  LogView& log = pipeline.shard->log;
   const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads_latest;
   if (service_.cluster != nullptr && (needs_leader || pipeline.reads_data)) {
-    const Status available =
-        needs_leader ? service_.log.Available() : service_.log.AvailableForStaleReads();
+    const Status available = needs_leader ? log.Available() : log.AvailableForStaleReads();
     if (!available.ok()) {
       closes_when_answered_ = true;
       return refuse(available.error());
     }
   }
   if (pipeline.route != Route::kWrite && pipeline.reads_latest) {
-    if (!loop_.barrier && !barrier_) loop_.barrier = service_.log.RequestBarrier();
+    if (!loop_.barrier && !barrier_) loop_.barrier = log.RequestBarrier();
     if (!barrier_) barrier_ = {*loop_.barrier, service::Later(loop_.now, pipeline.timeout)};
-    if (!service_.log.HasPassed(barrier_->number)) {
+    if (!log.HasPassed(barrier_->number)) {
       if (loop_.now < barrier_->deadline) return false;
       service_.metrics.deadlines_passed.Add(pipeline.commands().size() - pipeline.next);
       return refuse(service::TryAgain("the deadline has passed"));
@@ -289,7 +289,8 @@ bool Connection::Dispatch() {
     pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
     std::string& out = out_.tail();
     const std::size_t replied = out.size();
-    const bool ran = service::Evaluator(service_, {.session = &session_}).RunSome(pipeline, out);
+    const bool ran =
+        service::Evaluator(*pipeline.shard, {.session = &session_}).RunSome(pipeline, out);
     if (pipeline.silent) out.resize(replied);
     pipeline.Account();
     if (ran) {

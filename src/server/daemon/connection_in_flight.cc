@@ -59,7 +59,7 @@ bool Connection::ResubmitAfterTime() {
   bool waits = false;
   for (InFlight& submitted : in_flight_) {
     if (!submitted.awaits_time) continue;
-    submitted.awaits_time = !HasReachedAwaitedTime(service_.log, *submitted.pipeline);
+    submitted.awaits_time = !HasReachedAwaitedTime(*submitted.pipeline);
     waits = waits || submitted.awaits_time;
     if (submitted.awaits_time) continue;
     submitted.pipeline->Send();
@@ -72,8 +72,9 @@ void Connection::EndWait(InFlight& submitted, service::WaitEnd why) {
   if (!std::exchange(submitted.waits_until, std::nullopt)) return;
   session_.activity().waits.Subtract();
   submitted.deadline = std::min(submitted.deadline, Later(loop_.now, submitted.pipeline->timeout));
-  service_.waiters.Interrupt(submitted.pipeline, why);
-  service_.host.WakeSequencer();
+  service::Shard& shard = *submitted.pipeline->shard;
+  shard.waiters.Interrupt(submitted.pipeline, why);
+  service_.host.WakeSequencer(shard);
 }
 
 void Connection::EndWaits(service::WaitEnd why) {
@@ -138,12 +139,10 @@ std::uint64_t Connection::due() const {
 }
 
 bool Connection::AnswerTimedOut() {
-  const Status available = in_flight_.empty() ? OkStatus() : service_.log.Available();
-  for (InFlight& submitted : in_flight_) {
+  const auto answer_if_late = [&](InFlight& submitted) {
+    const Status available = submitted.pipeline->shard->log.Available();
     if (loop_.stopping_since || !available.ok()) EndWait(submitted, service::WaitEnd::kStopping);
     if (submitted.waits_until <= loop_.now) EndWait(submitted, service::WaitEnd::kTimeout);
-  }
-  const auto answer_if_late = [&](const InFlight& submitted) {
     const bool hopeless =
         !available.ok() && (submitted.pipeline->route == Route::kWrite || submitted.awaits_time);
     if (submitted.deadline > loop_.now && !hopeless) return false;
@@ -159,7 +158,10 @@ bool Connection::AnswerTimedOut() {
     service_.metrics.deadlines_passed.Add(submitted.pipeline->commands().size() - submitted.from);
     return true;
   };
-  return std::erase_if(in_flight_, answer_if_late) > 0;
+  const std::size_t count = in_flight_.size();
+  for (auto submitted = in_flight_.begin(); submitted != in_flight_.end();)
+    submitted = answer_if_late(*submitted) ? in_flight_.erase(submitted) : submitted + 1;
+  return in_flight_.size() < count;
 }
 
 }  // namespace beachdb::server

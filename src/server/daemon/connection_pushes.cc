@@ -109,14 +109,14 @@ bool Connection::SendInvalidations() {
 bool Connection::SweepTracking() {
   // A node that has lost its cluster does not learn of writes, so the client must not trust its
   // cache. The client's next read then gets an error that sends it to another node.
-  if (!service_.log.Available().ok())
+  if (!service_.shard().log.Available().ok())
     service_.tracking->InvalidateAllFor(*session_.tracking->tracker());
   return invalidations_due_ <= loop_.now;
 }
 
 bool Connection::MissesMessages() const {
   return !session_.subscriptions().empty() &&
-         (message_gaps_ != service_.message_gaps || !service_.log.Available().ok());
+         (message_gaps_ != service_.message_gaps || !service_.shard().log.Available().ok());
 }
 
 void Connection::SendMonitorLines() {

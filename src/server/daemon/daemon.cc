@@ -112,7 +112,7 @@ class Daemon {
   static constexpr std::uint64_t kReleaseInterval = 2 * service::kSecond;
 
   std::uint64_t AccountedMemory() {
-    const Stats stats = server_.service().db.Current()->GetStats();
+    const Stats stats = server_.service().shard().db.Current()->GetStats();
     return stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes +
            server_.service().memory.used();
   }
@@ -163,7 +163,7 @@ class Daemon {
     server_.ReplaceAccess(access);
     sentinel_.ReplacePassword(next.sentinel_password_hash);
     for (const service::Setting* setting : changed)
-      settings_.*setting->number = next.*setting->number;
+      server_.service().shard().ValueInForce(*setting) = next.*setting->number;
     loaded_ = next;
     for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
     return OkStatus();

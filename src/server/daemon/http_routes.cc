@@ -72,7 +72,7 @@ class HttpReader {
     session_.Admit({{"GET", key}}, pipeline);
     if (pipeline.lookups() == 0)
       return runner_.RunAdmitted(pipeline).error();  // The session has refused the command.
-    const std::shared_ptr<Db> db = service_.db.Current();
+    const std::shared_ptr<Db> db = pipeline.shard->db.Current();
     KeyLookup lookup;
     lookup.key = pipeline.Lookup(0);
     types::SnapshotRecords records(*db);
@@ -139,9 +139,9 @@ class HttpReader {
       if (std::count(parameters.begin(), parameters.end(), name) == 0)
         return service::InvalidArgument("no such parameter: " + name);
     }
-    for (const std::uint64_t barrier = service_.log.RequestBarrier();
-         !service_.log.HasPassed(barrier);) {
-      RETURN_IF_ERROR(service_.log.Available());
+    LogView& log = service_.shard().log;
+    for (const std::uint64_t barrier = log.RequestBarrier(); !log.HasPassed(barrier);) {
+      RETURN_IF_ERROR(log.Available());
       RETURN_IF_ERROR(service::CheckDeadline(service_, deadline_));
       service_.clock.SleepNanos(service::kMillisecond);
     }
@@ -192,11 +192,12 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
 
 HttpResponse Inspect(service::Service& service, const service::User& user,
                      const HttpRequest& request, const inspector::SampleLog* samples) {
-  const inspector::Subject subject{.fs = service.db.fs(),
+  const ServedDb& db = service.shard().db;
+  const inspector::Subject subject{.fs = db.fs(),
                                    .clock = service.clock,
                                    .started = service.started,
-                                   .directory = service.db.path(),
-                                   .db = service.db.Current(),
+                                   .directory = db.path(),
+                                   .db = db.Current(),
                                    .service = &service,
                                    .samples = samples};
   HttpResponse response = inspector::Respond(subject, user, request);

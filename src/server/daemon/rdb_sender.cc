@@ -25,7 +25,8 @@ void RdbTransfer::Cancel() {
 }
 
 Status RdbTransfer::WriteFile() {
-  const std::shared_ptr<Db> db = service_.db.Current();
+  const ServedDb& served = service_.shard().db;
+  const std::shared_ptr<Db> db = served.Current();
   types::SnapshotRecords records(*db);
   Random random(service_.environment.Seed());
   std::string mark;
@@ -33,7 +34,7 @@ Status RdbTransfer::WriteFile() {
   RETURN_IF_ERROR(Offer("$EOF:" + mark + "\r\n"));
   service::Charge charge(service_.memory);
   RETURN_IF_ERROR(rdb_keys::WriteKeyspace(records, [&](std::string_view bytes) -> Status {
-    if (service_.db.Current() != db)
+    if (served.Current() != db)
       return Error(Code::kBusy, "this node has replaced its database with a snapshot of a peer");
     // A large value is held twice: by the engine's iterator, and by the writer.
     if (2 * bytes.size() > charge.bytes()) charge.Set(2 * bytes.size());

@@ -167,7 +167,10 @@ void Reactor::DeliverSlice() {
 
 void Reactor::Sweep() {
   // The status of a cluster reports the difference with its own remedy.
-  if (service_.cluster == nullptr) service_.health.NoteClockLead(service_.log.ClockLeadMs());
+  if (service_.cluster == nullptr) {
+    service::Shard& shard = service_.shard();
+    shard.health.NoteClockLead(shard.log.ClockLeadMs());
+  }
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
   sweep_at_ = loop_.now + std::clamp(loop_.stopping_since ? 0 : timeout / 4, kSweepIntervalMin,

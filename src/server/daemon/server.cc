@@ -21,9 +21,9 @@ namespace beachdb::server {
 namespace {
 
 // REQUIRES: the database is open, so that no other process uses the directory.
-void RemoveLeftoverCheckpoints(service::Service& service) {
-  service.downloads->RemoveLeftovers();
-  RemoveArchiveLeftovers(service);
+void RemoveLeftoverCheckpoints(service::Shard& shard) {
+  shard.service.downloads->RemoveLeftovers();
+  RemoveArchiveLeftovers(shard);
 }
 
 }  // namespace
@@ -76,9 +76,10 @@ Server::Server(service::Settings& settings, ServerContext context)
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
                context_.sink) {
   service_.cluster = node_.get();
+  shard_.group = node_.get();
   if (!settings.archive.empty())
-    archive_ = std::make_unique<ServerArchive>(service_, context_.network, context_.open_store);
-  service_.archive = archive_.get();
+    archive_ = std::make_unique<ServerArchive>(shard_, context_.network, context_.open_store);
+  shard_.archive = archive_.get();
 }
 
 Server::~Server() {
@@ -98,7 +99,7 @@ Status Server::Start(const Access& access) {
     ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
   }
   RETURN_IF_ERROR(OpenDatabase());
-  if (node_ == nullptr) RemoveLeftoverCheckpoints(service_);
+  if (node_ == nullptr) RemoveLeftoverCheckpoints(shard_);
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
@@ -124,12 +125,12 @@ Status Server::OpenDatabase() {
   service::Settings& settings = service_.settings;
   if (node_ == nullptr) {
     ASSIGN_OR_RETURN(const auto identity,
-                     cluster::ReadNodeIdentity(service_.db.fs(), settings.dir));
+                     cluster::ReadNodeIdentity(shard_.db.fs(), shard_.directory));
     if (!identity) {
       if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart());
-      RETURN_IF_ERROR(service_.db.Open());
-      RETURN_IF_ERROR(service::LoadFollowState(service_));
-      return service::LoadKeyEventState(service_);
+      RETURN_IF_ERROR(shard_.db.Open());
+      RETURN_IF_ERROR(service::LoadFollowState(shard_));
+      return service::LoadKeyEventState(shard_);
     }
     return service::InvalidArgument(
         settings.dir +
@@ -149,8 +150,8 @@ Status Server::OpenDatabase() {
   }
   ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
   if (archive_ != nullptr) options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
-  options.on_database_open = [this] { RemoveLeftoverCheckpoints(service_); };
-  return node_->Open(service_, context_.network, std::move(options));
+  options.on_database_open = [this] { RemoveLeftoverCheckpoints(shard_); };
+  return node_->Open(shard_, context_.network, std::move(options));
 }
 
 Status Server::StartWorkers() {
@@ -186,7 +187,7 @@ Status Server::StartCommitting() {
     wake_reactors();
   });
   RETURN_IF_ERROR(sequencer.StartSequencer(std::bind_front(
-      &service::Sequencer::Step, std::make_shared<service::Sequencer>(service_, context_.log))));
+      &service::Sequencer::Step, std::make_shared<service::Sequencer>(shard_, context_.log))));
   return OkStatus();
 }
 
@@ -197,7 +198,7 @@ Status Server::StartArchive() {
 }
 
 Status Server::StartSweeper() {
-  sweeper_.emplace(service_, context_.network, [this](service::PipelineRef pipeline) {
+  sweeper_.emplace(shard_, context_.network, [this](service::PipelineRef pipeline) {
     WorkersFor(service::Route::kWrite).Add({&pipeline, 1});
   });
   reactors_.front()->SetTimer(std::bind_front(&Sweeper::Tick, &*sweeper_));
@@ -255,7 +256,7 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
 }
 
 Status Server::Stop(const std::function<void()>& before_closing) {
-  service_.health.BeginStopping();
+  service_.stopping = true;
   service_.clock.SleepNanos(service_.settings.drain_time);
   if (node_ != nullptr) node_->HandOver();
   // The upload follows the handover, so that a slow store does not keep this node the leader.
@@ -263,7 +264,7 @@ Status Server::Stop(const std::function<void()>& before_closing) {
     if (archive_ != nullptr) archive_->UploadRest();
   });
   before_closing();
-  const std::shared_ptr<Db> db = service_.db.Current();
+  const std::shared_ptr<Db> db = shard_.db.Current();
   // Sync the WAL explicitly. Close normally makes all writes durable by flushing the memtables, but
   // it cannot flush when the disk is full.
   const Status synced = db->SyncWal();

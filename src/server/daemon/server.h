@@ -102,7 +102,9 @@ class Server final : private service::Host {
   void Prefetch(service::PipelineRef pipeline) override {
     WorkersFor(service::Route::kRead).Add({&pipeline, 1});
   }
-  void WakeSequencer() override { WorkersFor(service::Route::kWrite).Wake(); }
+  void WakeSequencer(service::Shard& /*shard*/) override {
+    WorkersFor(service::Route::kWrite).Wake();
+  }
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
 
@@ -122,6 +124,7 @@ class Server final : private service::Host {
   const ServerContext context_;
   const std::unique_ptr<cluster::ClusterNode> node_;  // null on a standalone server
   service::Service service_;
+  service::Shard& shard_ = service_.shard();
   std::unique_ptr<ServerArchive> archive_;  // null without the option `archive`
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);

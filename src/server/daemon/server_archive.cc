@@ -19,16 +19,18 @@
 namespace beachdb::server {
 namespace {
 
-std::string ArchiveCheckpointPath(const service::Settings& settings) {
-  return JoinPath(settings.dir, "archive-base.tmp");
+std::string ArchiveCheckpointPath(const service::Shard& shard) {
+  return JoinPath(shard.directory, "archive-base.tmp");
 }
 
 }  // namespace
 
-ServerArchive::ServerArchive(service::Service& service, net::Network& network,
-                             StoreOpener open_store)
-    : service_(service), network_(network), open_store_(std::move(open_store)) {
-  idle_status_.url = service.settings.archive;
+ServerArchive::ServerArchive(service::Shard& shard, net::Network& network, StoreOpener open_store)
+    : service_(shard.service),
+      shard_(shard),
+      network_(network),
+      open_store_(std::move(open_store)) {
+  idle_status_.url = service_.settings.archive;
   if (open_store_) return;
   open_store_ = [this] {
     return objects::OpenStore(service_.settings.archive, service_.environment);
@@ -69,8 +71,8 @@ Status ServerArchive::CheckEmptyStart() const {
 }
 
 Status ServerArchive::CheckStandaloneStart() const {
-  FileSystem& fs = service_.db.fs();
-  const std::string& directory = service_.settings.dir;
+  FileSystem& fs = shard_.db.fs();
+  const std::string& directory = shard_.directory;
   ASSIGN_OR_RETURN(const std::string engine, EnginePath(fs, directory));
   ASSIGN_OR_RETURN(const bool has_database, fs.Exists(JoinPath(engine, kCurrentName)));
   if (has_database) return OkStatus();
@@ -84,9 +86,9 @@ Status ServerArchive::CheckStandaloneStart() const {
 }
 
 Status ServerArchive::StartStandalone() {
-  service_.key_counts.ExpectTimeStamps();
-  feed_ = std::make_unique<archive::FeedSource>(service_.db, service_.settings.dir,
-                                                service_.environment, service_.logger);
+  shard_.key_counts.ExpectTimeStamps();
+  feed_ = std::make_unique<archive::FeedSource>(shard_.db, shard_.directory, service_.environment,
+                                                service_.logger);
   MaintainFeed();
   const auto keep_maintaining = [this] {
     for (;;) {
@@ -120,7 +122,7 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
     return archive::ArchiveSchedule{settings.archive_interval, settings.archive_base_interval,
                                     settings.archive_keep};
   };
-  options.checkpoint_folder = ArchiveCheckpointPath(settings);
+  options.checkpoint_folder = ArchiveCheckpointPath(shard_);
   ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));
   auto archiver = std::make_unique<archive::Archiver>(
       source, *store_, service_.environment, network_, service_.logger, std::move(options));
@@ -164,15 +166,16 @@ ArchiveStatus ServerArchive::status() const {
   return current;
 }
 
-void RemoveArchiveLeftovers(service::Service& service) {
-  const service::Settings& settings = service.settings;
+void RemoveArchiveLeftovers(service::Shard& shard) {
+  const service::Settings& settings = shard.service.settings;
   Status removed;
   if (settings.archive.empty() || settings.cluster != service::kClusterOff)
-    removed = archive::RetireFeedSource(service.db, settings.dir);
+    removed = archive::RetireFeedSource(shard.db, shard.directory);
   if (removed.ok() && settings.archive.empty())
-    removed = RemoveTree(service.db.fs(), ArchiveCheckpointPath(settings));
+    removed = RemoveTree(shard.db.fs(), ArchiveCheckpointPath(shard));
   if (!removed.ok())
-    service.logger.Warning("cannot remove the files of an archive: " + removed.error().message());
+    shard.service.logger.Warning("cannot remove the files of an archive: " +
+                                 removed.error().message());
 }
 
 }  // namespace beachdb::server

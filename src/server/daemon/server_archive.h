@@ -1,4 +1,4 @@
-// The continuous backup of one server. It opens the store, gives the archiver its source and its
+// The continuous backup of one shard. It opens the store, gives the archiver its source and its
 // options, and keeps the unarchived WAL files of a standalone server within their limit.
 //
 // One thread calls the functions in the order of their declarations. Any thread may call status and
@@ -30,7 +30,7 @@ using StoreOpener = std::function<Result<std::unique_ptr<objects::ObjectStore>>(
 class ServerArchive final : public ArchiveView {
  public:
   // If `open_store` is empty, the store is the one that the option `archive` names.
-  ServerArchive(service::Service& service, net::Network& network, StoreOpener open_store);
+  ServerArchive(service::Shard& shard, net::Network& network, StoreOpener open_store);
   ~ServerArchive() override;
 
   // Returns kInvalidArgument, with the restore command, if the archive holds data. Returns the
@@ -57,6 +57,7 @@ class ServerArchive final : public ArchiveView {
   void MaintainFeed() EXCLUDES(mu_);
 
   service::Service& service_;
+  service::Shard& shard_;
   net::Network& network_;
   StoreOpener open_store_;
   std::unique_ptr<objects::ObjectStore> store_;
@@ -76,6 +77,6 @@ class ServerArchive final : public ArchiveView {
 
 // Frees the disk space that an earlier process has used for an archive and that this one does not
 // need. A failure is only logged. REQUIRES: the database is open.
-void RemoveArchiveLeftovers(service::Service& service);
+void RemoveArchiveLeftovers(service::Shard& shard);
 
 }  // namespace beachdb::server

@@ -21,13 +21,13 @@ constexpr std::size_t kSweepsPerRound = 16;
 }  // namespace
 
 std::uint64_t Sweeper::Tick(std::uint64_t now) {
-  const bool is_busy = has_more_ || has_cleanups_ || service_.has_expiry_index != 0 ||
-                       service::WantsExpiryEvents(service_.settings.keyspace_events);
+  const bool is_busy = has_more_ || has_cleanups_ || shard_.has_expiry_index != 0 ||
+                       service::WantsExpiryEvents(shard_.keyspace_events);
   const std::uint64_t interval = is_busy ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
   last_round_at_ = now;
   const bool leads =
-      service_.cluster == nullptr || service_.cluster->status()->role == cluster::Role::kLeader;
+      shard_.group == nullptr || shard_.group->status()->role == cluster::Role::kLeader;
   if (!thread_.idle()) return now + interval;
   if (service_.downloads->EndStalled()) thread_.Post([this] { service_.downloads->RemoveEnded(); });
   if (leads) thread_.Post([this] { RunRound(); });
@@ -42,11 +42,11 @@ void Sweeper::RunRound() {
   const std::uint64_t failures =
       service_.metrics.Of(*service_.commands.Find("beach.sweep")).failed +
       service_.metrics.writes_refused + service_.metrics.writes_unknown;
-  const bool wants_events = service::WantsExpiryEvents(service_.settings.keyspace_events);
+  const bool wants_events = service::WantsExpiryEvents(shard_.keyspace_events);
   const bool has_failed = std::exchange(failures_, failures) != failures;
   if (has_failed || !wants_events) next_unindexed_key_.clear();
 
-  const std::shared_ptr<Db> db = service_.db.Current();
+  const std::shared_ptr<Db> db = shard_.db.Current();
   Commands commands;
   // The searches are independent, so an error in one does not stop the others.
   const auto search = [&](Status (Sweeper::*find)(const Db&, Commands&)) {
@@ -60,7 +60,7 @@ void Sweeper::RunRound() {
     search(&Sweeper::FindExpiredKeys);
     search(&Sweeper::FindUnindexedKeys);
   }
-  if (!wants_events && service_.has_expiry_index != 0) commands.push_back({"unindex"});
+  if (!wants_events && shard_.has_expiry_index != 0) commands.push_back({"unindex"});
   Send(commands);
 }
 
@@ -88,7 +88,7 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
       break;
     }
     KeyLookup metadata{owner.value()};
-    db.LookupKeys({&metadata, 1}, {}, UINT64_MAX, service_.log.NowMs());
+    db.LookupKeys({&metadata, 1}, {}, UINT64_MAX, shard_.log.NowMs());
     if (!metadata.status.ok()) {
       Warn(metadata.status.error());
     } else if (!metadata.value || !metadata.marked() ||
@@ -103,7 +103,7 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
 Status Sweeper::FindCleanups(const Db& db, Commands& commands) {
   constexpr std::size_t kCleanupsPerRound = 512;
   const std::string from = types::CleanupKey(0, 0);
-  const std::string to = types::CleanupKey(service_.log.EstimatedMs() + 1, 0);
+  const std::string to = types::CleanupKey(shard_.log.EstimatedMs() + 1, 0);
   Iterator request = db.NewIterator(ScanOptions{.lower = from, .upper = to});
   std::size_t seen = 0;
   for (request.SeekToFirst(); request.Valid() && seen < kCleanupsPerRound; request.Next(), ++seen) {
@@ -123,7 +123,7 @@ Status Sweeper::FindCleanups(const Db& db, Commands& commands) {
 // late.
 Status Sweeper::FindExpiredKeys(const Db& db, Commands& commands) {
   constexpr std::uint64_t kRoundsPerFullScan = 200, kMarginMs = 1000;
-  const std::uint64_t now_ms = service_.log.EstimatedMs();
+  const std::uint64_t now_ms = shard_.log.EstimatedMs();
   const std::string from =
       service::ExpiryIndexKey(rounds_++ % kRoundsPerFullScan == 0 ? 0 : expired_from_ms_);
   const std::string to = service::ExpiryIndexKey(now_ms + 1);
@@ -178,6 +178,7 @@ void Sweeper::Send(const Commands& commands) {
     std::vector<std::string_view> args = {"beach.sweep"};
     args.insert(args.end(), words.begin(), words.end());
     auto pipeline = std::make_shared<service::Pipeline>(0, service_.memory);
+    pipeline->shard = &shard_;
     pipeline->route = service::Route::kWrite;
     pipeline->login = {.user = kServer, .generation = service_.users.generation()};
     // A sweep that a power cut undoes is repeated, so only its events need a sync.

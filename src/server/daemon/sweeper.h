@@ -1,4 +1,4 @@
-// Finds the work that no client's command does, and sends it to the sequencer as BEACH.SWEEP:
+// Finds the work that no client's command does, and sends it to a shard's sequencer as BEACH.SWEEP:
 //   - It deletes the bodies of collections whose metadata records have expired or were overwritten.
 //   - It runs the cleanups that collections have scheduled (commands/keys/cleanup.h).
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
@@ -31,8 +31,8 @@ class Sweeper {
  public:
   using Submit = std::function<void(service::PipelineRef)>;
 
-  Sweeper(service::Service& service, net::Network& network, Submit submit)
-      : service_(service), submit_(std::move(submit)), thread_(network) {}
+  Sweeper(service::Shard& shard, net::Network& network, Submit submit)
+      : service_(shard.service), shard_(shard), submit_(std::move(submit)), thread_(network) {}
 
   Status Start() { return thread_.Start("beachd-sweep"); }
   // Begins a round if one is due, and returns the time of the next.
@@ -51,6 +51,7 @@ class Sweeper {
   void Send(const Commands& commands);
 
   service::Service& service_;
+  service::Shard& shard_;
   const Submit submit_;
   std::uint64_t last_round_at_ = service_.clock.MonotonicNanos();
   std::atomic<bool> has_more_{false};      // true if the latest round has found unreachable bodies

@@ -102,7 +102,8 @@ void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {
     for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
          others.pop_front()) {
       keys += others.front()->lookups();
-      if (keys > service::Evaluator::kLookahead) break;
+      if (keys > service::Evaluator::kLookahead || others.front()->shard != taken.front()->shard)
+        break;
       taken.push_back(std::move(others.front()));
     }
     waiting_count_ = waiting_.size();
@@ -112,7 +113,8 @@ void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {
 }
 
 void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
-  service::Evaluator evaluator(service_, {.waiting = &waiting_count_});
+  service::Shard& shard = *pipelines.front()->shard;
+  service::Evaluator evaluator(shard, {.waiting = &waiting_count_});
   for (const service::PipelineRef& pipeline : pipelines) evaluator.Plan(*pipeline);
   const std::uint64_t now = service_.clock.MonotonicNanos();
   std::size_t planned = 0;
@@ -127,7 +129,7 @@ void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
           *service::CredentialsIn(*login.spec, pipeline->ArgsOf(login));
       pipeline->verified = service::VerifyPassword(service_, given, *pipeline->failed_logins);
     } else if (pipeline->route == service::Route::kWrite) {
-      std::exchange(pipeline->cold_read, nullptr)->Fetch(*service_.db.Current());
+      std::exchange(pipeline->cold_read, nullptr)->Fetch(*shard.db.Current());
     } else {
       evaluator.RunSome(*pipeline, planned, pipeline->replies);
       pipeline->Account();

@@ -61,12 +61,13 @@ class Workers {
   // Returns false if the thread must exit.
   bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& wakeup)
       EXCLUDES(mu_);
-  // If `taken` holds a pipeline of cheap reads, adds more such pipelines from the queue, so that
-  // their disk reads can be issued together.
+  // If `taken` holds a pipeline of cheap reads, adds more such pipelines of the same shard from the
+  // queue, so that their disk reads can be issued together.
   void TakeMoreReads(std::vector<service::PipelineRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
   void RunSequencer(CondVar& wakeup);
   void RunInPool(CondVar& wakeup);
+  // REQUIRES: all pipelines have the same shard.
   void RunTogether(std::span<const service::PipelineRef> pipelines);
   Status Start(const char* name, void (Workers::*run)(CondVar&));
 

@@ -48,11 +48,12 @@ Problem ProblemOf(const std::string& message, bool is_error) {
 
 void AddServerProblems(const service::Service& running, const Stats& stats,
                        std::vector<Problem>& problems) {
+  const service::Shard& shard = running.shard();
   const bool failing =
-      !running.health.ready() || !running.health.writes_work() || !stats.background_error.empty();
+      running.stopping || !shard.health.writes_work() || !stats.background_error.empty();
   for (const std::string& message : service::MessagesOf(running, stats))
-    problems.push_back(ProblemOf(message, problems.empty() && (failing || !running.log.ready())));
-  if (running.log.ready() || !problems.empty()) return;
+    problems.push_back(ProblemOf(message, problems.empty() && (failing || !shard.log.ready())));
+  if (shard.log.ready() || !problems.empty()) return;
   problems.push_back({false, "This node is not ready for clients yet.",
                       "Wait until it has caught up with the leader."});
 }
@@ -173,8 +174,9 @@ std::string MemoryJson(const service::Service& running, const Stats& stats) {
 }
 
 std::string ArchiveJson(const service::Service* running) {
-  if (running == nullptr || running->archive == nullptr) return "null";
-  const ArchiveStatus status = running->archive->status();
+  const ArchiveView* const archive = running != nullptr ? running->shard().archive : nullptr;
+  if (archive == nullptr) return "null";
+  const ArchiveStatus status = archive->status();
   return JsonObject()
       .Add("url", status.url)
       .Raw("problem", status.problem.empty() ? "null" : JsonText(status.problem))
@@ -208,7 +210,7 @@ std::uint64_t UptimeMs(Clock& clock, std::uint64_t started) {
 }
 
 std::string SampleJson(service::Service& running) {
-  const std::shared_ptr<Db> db = running.db.Current();
+  const std::shared_ptr<Db> db = running.shard().db.Current();
   const Stats stats = db->GetStats();
   JsonObject disk, engine;
   disk.Add("table_bytes", TableBytes(stats, db->GetValueStats()));
@@ -221,7 +223,7 @@ std::string SampleJson(service::Service& running) {
       .Raw("engine", engine.Text())
       .Raw("counters", CountersJson(running, stats))
       .Add("connections", std::uint64_t{running.metrics.connections})
-      .Add("blocked", std::uint64_t{running.waiters.blocked_clients})
+      .Add("blocked", std::uint64_t{running.blocked_clients})
       .Raw("latency", LatencyJson(running.metrics))
       .Raw("memory", MemoryJson(running, stats))
       .Text();
@@ -250,7 +252,7 @@ Reply OverviewView(const Call& call) {
       .Raw("counters", running != nullptr ? CountersJson(*running, stats) : "null")
       .Add("stall_reason", stats.stall_reason)
       .Add("connections", running != nullptr ? std::uint64_t{running->metrics.connections} : 0)
-      .Add("blocked", running != nullptr ? std::uint64_t{running->waiters.blocked_clients} : 0)
+      .Add("blocked", running != nullptr ? std::uint64_t{running->blocked_clients} : 0)
       .Raw("latency", running != nullptr ? LatencyJson(running->metrics) : "null")
       .Raw("memory", running != nullptr ? MemoryJson(*running, stats) : "null")
       .Raw("archive", ArchiveJson(running));

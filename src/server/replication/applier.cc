@@ -9,7 +9,7 @@
 namespace beachdb::cluster {
 
 Applier::Applier(const NodeContext& context, AppliedState state)
-    : context_(context), db_(context.service.db.Current()), state_(std::move(state)) {
+    : context_(context), db_(context.shard.db.Current()), state_(std::move(state)) {
   PublishState();
   ReleaseReaders();
 }

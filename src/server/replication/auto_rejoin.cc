@@ -26,22 +26,23 @@ bool VouchesFor(const NodeReport* report, const RejoinRequest& request) {
 }
 
 // The snapshot is about as large as the old copy, and its compactions need space too.
-Status RemoveOldCopiesIfTight(service::Service& service) {
+Status RemoveOldCopiesIfTight(service::Shard& shard) {
   constexpr std::uint64_t kSpareBytes = 128u << 20;
-  FileSystem& fs = service.db.fs();
-  const std::string& directory = service.settings.dir;
+  FileSystem& fs = shard.db.fs();
+  const std::string& directory = shard.directory;
   ASSIGN_OR_RETURN(const std::uint64_t bytes, SizeOfOldCopies(fs, directory));
   if (bytes == 0) return OkStatus();
   ASSIGN_OR_RETURN(const std::uint64_t free_bytes, fs.FreeSpace(directory));
   if (free_bytes >= 2 * bytes + kSpareBytes) return OkStatus();
-  service.logger.Warning("removing the data that was set aside, because the disk needs the space");
+  shard.service.logger.Warning(
+      "removing the data that was set aside, because the disk needs the space");
   return RemoveOldCopies(fs, directory);
 }
 
 Status AwaitGrant(const NodeContext& context, Lobby& lobby, NodeId member, const Error& damage) {
-  service::Service& service = context.service;
+  service::Shard& shard = context.shard;
   // The lock keeps the offline tools from changing the directory that the grant is meant for.
-  ASSIGN_OR_RETURN(const auto lock, LockMemberDirectory(service.db.fs(), service.settings.dir));
+  ASSIGN_OR_RETURN(const auto lock, LockMemberDirectory(shard.db.fs(), shard.directory));
   RejoinPermit permit(context, member);
   while (!permit.granted()) {
     std::vector<std::string> reasons = {"This node has found damage: " + damage.message(),
@@ -99,53 +100,53 @@ RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
   return reply;
 }
 
-Error LeaveDamageNote(service::Service& service, const Error& damage) {
-  const Status noted = WriteDamageNote(service.db.fs(), service.settings.dir, damage.message());
+Error LeaveDamageNote(service::Shard& shard, const Error& damage) {
+  const Status noted = WriteDamageNote(shard.db.fs(), shard.directory, damage.message());
   if (noted.ok()) {
     return {Code::kShutDown,
             "this node is damaged, and rejoins by itself when it is started again: " +
                 damage.message()};
   }
-  service.logger.Warning("cannot prepare an automatic rejoin: " + noted.error().message());
+  shard.service.logger.Warning("cannot prepare an automatic rejoin: " + noted.error().message());
   return damage;
 }
 
-Status CheckDamageNote(service::Service& service) {
-  FileSystem& fs = service.db.fs();
-  ASSIGN_OR_RETURN(const std::optional<std::string> note, ReadDamageNote(fs, service.settings.dir));
+Status CheckDamageNote(service::Shard& shard) {
+  FileSystem& fs = shard.db.fs();
+  ASSIGN_OR_RETURN(const std::optional<std::string> note, ReadDamageNote(fs, shard.directory));
   if (!note) return OkStatus();
-  if (service.settings.auto_rejoin != 0) return Error(Code::kCorruption, *note);
-  service.logger.Warning("auto-rejoin is off, so this node uses its data despite: " + *note);
-  return RemoveDamageNote(fs, service.settings.dir);
+  if (shard.service.settings.auto_rejoin != 0) return Error(Code::kCorruption, *note);
+  shard.service.logger.Warning("auto-rejoin is off, so this node uses its data despite: " + *note);
+  return RemoveDamageNote(fs, shard.directory);
 }
 
-Status ResumeRejoin(service::Service& service, const Options& engine) {
-  if (service.settings.auto_rejoin == 0) return OkStatus();
-  const std::string& directory = service.settings.dir;
-  ASSIGN_OR_RETURN(const std::optional<NodeFile> file, ReadNodeFile(service.db.fs(), directory));
+Status ResumeRejoin(service::Shard& shard, const Options& engine) {
+  if (shard.service.settings.auto_rejoin == 0) return OkStatus();
+  const std::string& directory = shard.directory;
+  ASSIGN_OR_RETURN(const std::optional<NodeFile> file, ReadNodeFile(shard.db.fs(), directory));
   if (!file) return OkStatus();
   if (file->unfinished == Unfinished::kRejoin) {
-    service.logger.Info("finishing an interrupted rejoin");
+    shard.service.logger.Info("finishing an interrupted rejoin");
     RETURN_IF_ERROR(Rejoin(directory, engine));
   }
-  return RemoveOldCopiesIfTight(service);
+  return RemoveOldCopiesIfTight(shard);
 }
 
 Result<NodeIdentity> RejoinWhenGranted(const NodeContext& context, NodeStatus& status,
                                        const NodeOptions& options, const NodeIdentity& old,
                                        const Error& damage) {
-  service::Service& service = context.service;
-  const std::string& directory = service.settings.dir;
+  service::Shard& shard = context.shard;
+  const std::string& directory = shard.directory;
   Lobby lobby(context, status, options);
   RETURN_IF_ERROR(lobby.Open(old.cluster));
   RETURN_IF_ERROR(AwaitGrant(context, lobby, old.node, damage));
-  RETURN_IF_ERROR(RemoveOldCopies(service.db.fs(), directory));
+  RETURN_IF_ERROR(RemoveOldCopies(shard.db.fs(), directory));
   ASSIGN_OR_RETURN(const Rejoined rejoined, RejoinAs(directory, options.engine, context.id));
-  service.logger.Warning(
+  shard.service.logger.Warning(
       fmt::format("the other members have a quorum, so this node has moved its data to {} and "
                   "rejoins in place of node {}",
                   rejoined.old_data, IdText(old.node)));
-  RETURN_IF_ERROR(RemoveOldCopiesIfTight(service));
+  RETURN_IF_ERROR(RemoveOldCopiesIfTight(shard));
   return rejoined.identity;
 }
 

@@ -48,13 +48,13 @@ RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
 
 // Makes the next start treat the directory as damaged. Returns the error with which the process
 // ends, which tells a supervisor to restart it, unless the note could not be written.
-Error LeaveDamageNote(service::Service& service, const Error& damage);
+Error LeaveDamageNote(service::Shard& shard, const Error& damage);
 // Returns kCorruption if an earlier process has left a note. Without auto-rejoin, it removes the
 // note instead, because the operator wants to use the data.
-Status CheckDamageNote(service::Service& service);
+Status CheckDamageNote(service::Shard& shard);
 
 // With auto-rejoin, finishes an interrupted rejoin, and removes old copies if the disk is tight.
-Status ResumeRejoin(service::Service& service, const Options& engine);
+Status ResumeRejoin(service::Shard& shard, const Options& engine);
 
 // Blocks until the leader has granted the request of the member `old`, and then sets the data
 // aside. Returns the new identity, which has the ID of the context, or kShutDown if the node stops

@@ -25,46 +25,45 @@ ClusterNode::ClusterNode(Clock& clock) : clock_(clock) {
 
 ClusterNode::~ClusterNode() = default;
 
-Status ClusterNode::Open(service::Service& service, net::Network& network, NodeOptions options) {
+Status ClusterNode::Open(service::Shard& shard, net::Network& network, NodeOptions options) {
   options_ = std::move(options);
   ASSIGN_OR_RETURN(const std::optional<NodeIdentity> stored,
-                   ResumeDirectory(service, options_.engine));
-  if (service.settings.cluster == service::kClusterAuto && (!stored || stored->cluster == 0))
-    return OpenToForm(service, network, stored);
-  ASSIGN_OR_RETURN(const NodeIdentity identity, EstablishIdentity(service, network, options_));
-  CreateContext(service, network, identity.node);
+                   ResumeDirectory(shard, options_.engine));
+  if (shard.service.settings.cluster == service::kClusterAuto && (!stored || stored->cluster == 0))
+    return OpenToForm(shard, network, stored);
+  ASSIGN_OR_RETURN(const NodeIdentity identity, EstablishIdentity(shard, network, options_));
+  CreateContext(shard, network, identity.node);
   Result<AppliedState> applied = OpenMember(identity);
   if (!applied.ok()) {
     const bool rejoins = applied.error().code() == Code::kCorruption &&
-                         service.settings.auto_rejoin != 0 && identity.cluster != 0;
+                         shard.service.settings.auto_rejoin != 0 && identity.cluster != 0;
     return rejoins ? OpenToRejoin(identity, applied.error()) : applied.error();
   }
   sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, *std::move(applied));
   return OkStatus();
 }
 
-void ClusterNode::CreateContext(service::Service& service, net::Network& network, NodeId id) {
-  context_.emplace(
-      NodeContext{service, network, options_.ttl_clock != nullptr ? *options_.ttl_clock : clock_,
-                  shared_, id, service.environment.Seed(), options_.addresses, options_.version});
+void ClusterNode::CreateContext(service::Shard& shard, net::Network& network, NodeId id) {
+  context_.emplace(NodeContext{
+      shard.service, shard, network, options_.ttl_clock != nullptr ? *options_.ttl_clock : clock_,
+      shared_, id, shard.service.environment.Seed(), options_.addresses, options_.version});
   node_status_.emplace(*context_);
 }
 
 Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
-  service::Service& service = context_->service;
-  RETURN_IF_ERROR(CheckDamageNote(service));
-  RETURN_IF_ERROR(service.db.Open());
-  RETURN_IF_ERROR(RemoveOldEngines(service.db.fs(), service.settings.dir, service.db.path()));
-  ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*service.db.Current()));
+  service::Shard& shard = context_->shard;
+  RETURN_IF_ERROR(CheckDamageNote(shard));
+  RETURN_IF_ERROR(shard.db.Open());
+  RETURN_IF_ERROR(RemoveOldEngines(shard.db.fs(), shard.directory, shard.db.path()));
+  ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*shard.db.Current()));
   if (applied.cluster != 0 && applied.cluster != identity.cluster) {
-    return Error(
-        Code::kCorruption,
-        fmt::format("{} belongs to the cluster {}, but its database to the cluster {}",
-                    service.settings.dir, IdText(identity.cluster), IdText(applied.cluster)));
+    return Error(Code::kCorruption,
+                 fmt::format("{} belongs to the cluster {}, but its database to the cluster {}",
+                             shard.directory, IdText(identity.cluster), IdText(applied.cluster)));
   }
-  service.logger.Info(fmt::format("this is node {}, with the peer address {}",
-                                  IdText(identity.node), options_.addresses.peer));
-  RETURN_IF_ERROR(RecheckDamage(service, identity));
+  shard.service.logger.Info(fmt::format("this is node {}, with the peer address {}",
+                                        IdText(identity.node), options_.addresses.peer));
+  RETURN_IF_ERROR(RecheckDamage(shard, identity));
   RETURN_IF_ERROR(DecideToAwaitPeers(*context_, applied, options_.peers, identity));
   loop_ = std::make_unique<RaftLoop>(*context_, *node_status_, identity, options_.security,
                                      options_.peers);
@@ -75,34 +74,34 @@ Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
 
 Status ClusterNode::OpenLobby(LobbyWait wait) {
   lobby_wait_ = std::move(wait);
-  RETURN_IF_ERROR(context_->service.db.OpenPlaceholder());
+  RETURN_IF_ERROR(context_->shard.db.OpenPlaceholder());
   sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, AppliedState());
   return OkStatus();
 }
 
-Status ClusterNode::OpenToForm(service::Service& service, net::Network& network,
+Status ClusterNode::OpenToForm(service::Shard& shard, net::Network& network,
                                const std::optional<NodeIdentity>& stored) {
   Holding holding = Holding::kId;
   if (!stored) {
     // A directory that cannot be created should fail the start now, and not after the wait.
-    RETURN_IF_ERROR(service.db.fs().CreateDirectory(service.settings.dir));
-    ASSIGN_OR_RETURN(const bool has_keys, HoldsKeys(service.settings.dir, options_.engine));
+    RETURN_IF_ERROR(shard.db.fs().CreateDirectory(shard.directory));
+    ASSIGN_OR_RETURN(const bool has_keys, HoldsKeys(shard.directory, options_.engine));
     holding = has_keys ? Holding::kKeys : Holding::kNothing;
   }
-  CreateContext(service, network, stored ? stored->node : RandomId(service.environment));
+  CreateContext(shard, network, stored ? stored->node : RandomId(shard.service.environment));
   return OpenLobby(
       [this, holding] { return FormOrJoin(*context_, *node_status_, options_, holding); });
 }
 
 Status ClusterNode::OpenToRejoin(const NodeIdentity& old, const Error& damage) {
-  service::Service& service = context_->service;
+  service::Shard& shard = context_->shard;
   loop_.reset();
   // The health of a process never recovers, so it would blame the new data for the old damage.
-  if (!service.health.damage().ok() || !service.health.halted().ok())
-    return LeaveDamageNote(service, damage);
-  service.logger.Log(LogLevel::kError,
-                     "this node is damaged, and asks to rejoin: " + damage.message());
-  CreateContext(service, context_->network, RandomId(service.environment));
+  if (!shard.health.damage().ok() || !shard.health.halted().ok())
+    return LeaveDamageNote(shard, damage);
+  shard.service.logger.Log(LogLevel::kError,
+                           "this node is damaged, and asks to rejoin: " + damage.message());
+  CreateContext(shard, context_->network, RandomId(shard.service.environment));
   return OpenLobby([this, old, damage] {
     return RejoinWhenGranted(*context_, *node_status_, options_, old, damage);
   });
@@ -111,7 +110,7 @@ Status ClusterNode::OpenToRejoin(const NodeIdentity& old, const Error& damage) {
 Status ClusterNode::PassLobby() {
   ASSIGN_OR_RETURN(const NodeIdentity identity, lobby_wait_());
   ASSIGN_OR_RETURN(AppliedState applied, OpenMember(identity));
-  InstalledSnapshot opened{context_->service.db.Current(), std::move(applied)};
+  InstalledSnapshot opened{context_->shard.db.Current(), std::move(applied)};
   shared_.sequencer_inbox.Post([&](SequencerInput& input) { input.installed = std::move(opened); });
   return OkStatus();
 }
@@ -123,10 +122,10 @@ void ClusterNode::Run() {
 }
 
 Status ClusterNode::Start(NodeCallbacks callbacks) {
-  service::Service& service = context_->service;
-  if (service.settings.auto_rejoin != 0 && callbacks.on_fatal) {
-    callbacks.on_fatal = [&service, end = callbacks.on_fatal](const Error& cause) {
-      end(cause.code() == Code::kCorruption ? LeaveDamageNote(service, cause) : cause);
+  service::Shard& shard = context_->shard;
+  if (shard.service.settings.auto_rejoin != 0 && callbacks.on_fatal) {
+    callbacks.on_fatal = [&shard, end = callbacks.on_fatal](const Error& cause) {
+      end(cause.code() == Code::kCorruption ? LeaveDamageNote(shard, cause) : cause);
     };
   }
   context_->callbacks = std::move(callbacks);

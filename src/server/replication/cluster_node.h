@@ -51,7 +51,7 @@ class ClusterNode final : public LogView, public ClusterControl {
   // Opens the database and the Raft log. A directory that is not a member's first starts a cluster
   // or prepares to join one, as the option `cluster` says. If the node must hear from its peers
   // first, it opens only an empty database in memory, and does the rest after Start (see lobby.h).
-  Status Open(service::Service& service, net::Network& network, NodeOptions options);
+  Status Open(service::Shard& shard, net::Network& network, NodeOptions options);
   Status Start(NodeCallbacks callbacks);
 
   // Runs one step of the sequencer, on the sequencer's thread.
@@ -87,12 +87,12 @@ class ClusterNode final : public LogView, public ClusterControl {
  private:
   using LobbyWait = std::function<Result<NodeIdentity>()>;
 
-  void CreateContext(service::Service& service, net::Network& network, NodeId id);
+  void CreateContext(service::Shard& shard, net::Network& network, NodeId id);
   // Opens the database and creates the Raft loop. Returns the state of the database.
   Result<AppliedState> OpenMember(NodeIdentity identity);
   // Prepares the node to call `wait` before it opens its directory.
   Status OpenLobby(LobbyWait wait);
-  Status OpenToForm(service::Service& service, net::Network& network,
+  Status OpenToForm(service::Shard& shard, net::Network& network,
                     const std::optional<NodeIdentity>& stored);
   Status OpenToRejoin(const NodeIdentity& old, const Error& damage);
   Status PassLobby();

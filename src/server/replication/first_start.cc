@@ -56,7 +56,7 @@ Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& ap
   if (context.service.settings.cluster != service::kClusterInit ||
       applied.members.members.size() != 1)
     return false;
-  const std::shared_ptr<Db> db = context.service.db.Current();
+  const std::shared_ptr<Db> db = context.shard.db.Current();
   Iterator keys = db->NewIterator();
   keys.SkipValues();
   keys.SeekToFirst();
@@ -76,26 +76,25 @@ Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applie
     ASSIGN_OR_RETURN(awaits, IsEmptyFirstNode(context, applied));
   }
   if (std::exchange(identity.awaits_peers, awaits) == awaits) return OkStatus();
-  return WriteNodeIdentity(context.service.db.fs(), context.service.settings.dir, identity);
+  return WriteNodeIdentity(context.shard.db.fs(), context.shard.directory, identity);
 }
 
-Status RecheckDamage(service::Service& service, NodeIdentity& identity) {
+Status RecheckDamage(service::Shard& shard, NodeIdentity& identity) {
   if (!identity.damaged) return OkStatus();
-  service.logger.Warning("verifying the database, because it was damaged before the restart");
-  ASSIGN_OR_RETURN(const VerifyReport report, service.db.Current()->Verify());
+  shard.service.logger.Warning("verifying the database, because it was damaged before the restart");
+  ASSIGN_OR_RETURN(const VerifyReport report, shard.db.Current()->Verify());
   if (!report.problems.empty()) {
-    service.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
+    shard.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
     return OkStatus();
   }
   identity.damaged = false;
-  return WriteNodeIdentity(service.db.fs(), service.settings.dir, identity);
+  return WriteNodeIdentity(shard.db.fs(), shard.directory, identity);
 }
 
-Result<std::optional<NodeIdentity>> ResumeDirectory(service::Service& service,
-                                                    const Options& engine) {
-  FileSystem& fs = service.db.fs();
-  const std::string& directory = service.settings.dir;
-  RETURN_IF_ERROR(ResumeRejoin(service, engine));
+Result<std::optional<NodeIdentity>> ResumeDirectory(service::Shard& shard, const Options& engine) {
+  FileSystem& fs = shard.db.fs();
+  const std::string& directory = shard.directory;
+  RETURN_IF_ERROR(ResumeRejoin(shard, engine));
   ASSIGN_OR_RETURN(std::optional<NodeIdentity> identity, ReadNodeIdentity(fs, directory));
   if (!identity || identity->cluster != 0) return identity;
   // A node stores its cluster before it creates a log, so this log is that of a former cluster.
@@ -105,25 +104,25 @@ Result<std::optional<NodeIdentity>> ResumeDirectory(service::Service& service,
   return std::optional<NodeIdentity>();
 }
 
-Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
+Result<NodeIdentity> EstablishIdentity(service::Shard& shard, net::Network& network,
                                        const NodeOptions& options) {
-  const std::string& directory = service.settings.dir;
-  ASSIGN_OR_RETURN(const auto identity, ReadNodeIdentity(service.db.fs(), directory));
+  const std::string& directory = shard.directory;
+  ASSIGN_OR_RETURN(const auto identity, ReadNodeIdentity(shard.db.fs(), directory));
   if (identity) return *identity;
-  if (service.settings.cluster == service::kClusterJoin)
+  if (shard.service.settings.cluster == service::kClusterJoin)
     return PrepareToJoin(directory, options.engine);
 
-  ASSIGN_OR_RETURN(const std::string member, FindMember(service, network, options));
+  ASSIGN_OR_RETURN(const std::string member, FindMember(shard.service, network, options));
   if (!member.empty()) {
     const std::string why = member +
                             " in cluster-peers already belongs to a cluster, so this node "
                             "joins that cluster instead of starting a new one";
-    service.logger.Warning(why);
+    shard.service.logger.Warning(why);
     return PrepareToJoin(directory, options.engine).WithContext(why + ": ");
   }
   ASSIGN_OR_RETURN(const NodeIdentity first,
                    InitCluster(directory, options.engine, options.addresses, options.version));
-  service.logger.Info("started the new cluster " + IdText(first.cluster));
+  shard.service.logger.Info("started the new cluster " + IdText(first.cluster));
   return first;
 }
 

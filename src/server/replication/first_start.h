@@ -12,15 +12,14 @@ namespace beachdb::cluster {
 
 // Completes what an earlier process has begun in the directory: a rejoin, or the withdrawal from a
 // cluster that has no data. Returns the identity that the directory has afterwards, if any.
-Result<std::optional<NodeIdentity>> ResumeDirectory(service::Service& service,
-                                                    const Options& engine);
+Result<std::optional<NodeIdentity>> ResumeDirectory(service::Shard& shard, const Options& engine);
 
 // Returns the identity of the member that owns the data directory. A directory that is not a
 // member's starts a new cluster or prepares to join one. forming.h does that for `--cluster auto`.
 //
 // A wiped first node still has `init` in its configuration, and must not come back as a second,
 // empty cluster. It therefore joins if any node of cluster-peers already belongs to a cluster.
-Result<NodeIdentity> EstablishIdentity(service::Service& service, net::Network& network,
+Result<NodeIdentity> EstablishIdentity(service::Shard& shard, net::Network& network,
                                        const NodeOptions& options);
 
 // Decides whether this node must wait for one of `peers` before it serves clients, and stores that
@@ -30,7 +29,7 @@ Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applie
                           const std::vector<std::string>& peers, NodeIdentity& identity);
 
 // Verifies the open database if an earlier process has found it damaged. It records the damage in
-// the service's health again, or removes the mark from `identity` and from the file NODE.
-Status RecheckDamage(service::Service& service, NodeIdentity& identity);
+// the shard's health again, or removes the mark from `identity` and from the file NODE.
+Status RecheckDamage(service::Shard& shard, NodeIdentity& identity);
 
 }  // namespace beachdb::cluster

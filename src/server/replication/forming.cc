@@ -23,7 +23,7 @@ class Forming {
           Holding holding)
       : context_(context),
         options_(options),
-        directory_(context.service.settings.dir),
+        directory_(context.shard.directory),
         holding_(holding),
         own_{context.service.settings.cluster_size, holding == Holding::kKeys, context.addresses},
         lobby_(context, status, options),
@@ -183,7 +183,7 @@ class Forming {
     RETURN_IF_ERROR(StoreId().WithContext(fmt::format(
         "a node of cluster-peers already belongs to the cluster {}: ", IdText(cluster))));
     const NodeIdentity identity{.node = context_.id, .cluster = cluster, .newcomer = true};
-    RETURN_IF_ERROR(WriteNodeIdentity(context_.service.db.fs(), directory_, identity));
+    RETURN_IF_ERROR(WriteNodeIdentity(context_.shard.db.fs(), directory_, identity));
     context_.service.logger.Info("joining the cluster " + IdText(cluster));
     return identity;
   }

@@ -81,7 +81,7 @@ void ForwardReceiver::Reset(std::uint64_t term) {
 
 void ForwardReceiver::Drop(const std::function<bool(const service::Pipeline&)>& selects) {
   runnable_.RemoveIf(selects);
-  context_.service.waiters.RemoveIf(selects);
+  context_.shard.waiters.RemoveIf(selects);
 }
 
 void ForwardReceiver::OnLinkChange(NodeId node) {
@@ -110,7 +110,7 @@ void ForwardReceiver::OnEndWait(NodeId from, const EndWait& end) {
   const auto found = waits.find(end.id.sequence);
   const service::PipelineRef pipeline = found != waits.end() ? found->second.lock() : nullptr;
   if (pipeline != nullptr && pipeline->origin.process == end.id.process)
-    context_.service.waiters.Interrupt(pipeline, end.why);
+    context_.shard.waiters.Interrupt(pipeline, end.why);
 }
 
 std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin, const Forward& forward,
@@ -119,8 +119,8 @@ std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin, const 
   std::shared_ptr<service::Watch> watch =
       found != origin.watches.end() && !item.watch_is_new ? found->second : nullptr;
   if (watch == nullptr) {
-    service::Service& service = context_.service;
-    watch = service.watches.Begin(service.memory, std::make_shared<service::ConnectionMemory>());
+    watch = context_.shard.watches.Begin(context_.service.memory,
+                                         std::make_shared<service::ConnectionMemory>());
     watch->process = forward.id.process;
     watch->number = item.watch;
     // This node does not hold the keys that the watch already has.
@@ -183,6 +183,7 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   if (origin.link == 0) origin.link = ++last_link_;
   pipeline->origin = {from, forward.id.process, forward.id.sequence, origin.link};
   if (forward.no_loop) pipeline->origin.writer = ++last_writer_;
+  pipeline->shard = &context_.shard;
   pipeline->route = service::Route::kWrite;
   pipeline->dialect = forward.dialect;
   if (!Fill(*pipeline, origin, forward).ok()) return Reply(*pipeline);

@@ -72,7 +72,7 @@ void Forwarder::OnWaitBegun(const WaitBegun& begun) {
   Sent& sent = found->second;
   sent.pipeline->wait.wanted.memo = begun.memo;
   sent.pipeline->wait.has_begun = sent.pipeline->wait.is_confirmed = true;
-  service::RelaxedAtomic& count = context_.service.waiters.blocked_clients;
+  service::RelaxedAtomic& count = context_.service.blocked_clients;
   count.Add();
   sent.blocked.reset(&count);
 }
@@ -112,7 +112,7 @@ void Forwarder::AnswerLost(Sent& sent, std::size_t commands, const char* why) {
 // The commands may have written nothing, and then no entry records them. A barrier covers that too.
 void Forwarder::HoldReply(std::uint64_t sequence, Sent sent) {
   context_.shared.sequencer_awaits_barrier = true;
-  sent.barrier = context_.service.log.RequestBarrier();
+  sent.barrier = context_.shard.log.RequestBarrier();
   sent.give_up_at = context_.Now() + kSecond;
   held_.emplace(sequence, std::move(sent));
 }

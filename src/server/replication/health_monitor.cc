@@ -51,7 +51,7 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
             .diverged = shared.diverged,
             .awaits_peers = awaits_peers,
             .stopping = shared.handing_over,
-            .is_damaged = !context_.service.health.damage().ok(),
+            .is_damaged = !context_.shard.health.damage().ok(),
             .has_intact_peer = HasIntactPeer(),
             .engine_hangs = shared.engine_hangs,
             .disk_is_full = !group_.log_space().ok() || !shared.apply_error.Get().ok(),

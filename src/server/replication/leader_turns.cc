@@ -97,10 +97,10 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const bool needs_entry = std::exchange(wanted_time_ms_, 0) > logged_ms() || steps ||
                            wants_comparison_ ||
                            (turns_.empty() && now_ms >= logged_ms() + kIdleEntryMs);
-  if (!needs_entry && runnable.empty() && !service_.waiters.has_ready()) return false;
+  if (!needs_entry && runnable.empty() && !shard_.waiters.has_ready()) return false;
 
   service::WriteSet* const below = turns_.empty() ? nullptr : &turns_.back().proposal.writes;
-  Turn& turn = turns_.emplace_back(service_);
+  Turn& turn = turns_.emplace_back(shard_);
   turn.number = ++last_number_;
   turn.term = term_;
   turn.proposal.writes.below = below;
@@ -114,7 +114,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
     Propose(turn, now_ms);
   } else {
     context_.shared.sequencer_awaits_barrier = true;
-    turn.barrier = service_.log.RequestBarrier();
+    turn.barrier = shard_.log.RequestBarrier();
   }
   return true;
 }
@@ -124,14 +124,14 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
   SharedState& shared = context_.shared;
   proposal.failure = space_.CheckReserve();
   if (!proposal.failure.ok()) proposal.may_write = service::Proposal::MayWrite::kDeletions;
-  service::Evaluator evaluator(service_, {.writes = &proposal.writes}, now_ms, logged_ms());
+  service::Evaluator evaluator(shard_, {.writes = &proposal.writes}, now_ms, logged_ms());
   shared.sequencer_progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);
   shared.sequencer_progress.Advance();
   proposal.BuildBatch();
   if (const Status fits = space_.Admit(proposal); !fits.ok()) {
     RefuseTurn(proposal, fits.error());
-    service_.waiters.NoteAllChanged();
+    shard_.waiters.NoteAllChanged();
   }
   const std::vector<Change>& changes = proposal.writes.changes();
   if (ReadTtls() != Ttls::kUsed && std::any_of(changes.begin(), changes.end(), SetsTtl)) {
@@ -207,7 +207,7 @@ void LeaderTurns::CommitOldest() {
 // log.
 void LeaderTurns::Fail(Failure failure) {
   for (auto turn = turns_.rbegin(); turn != turns_.rend(); ++turn) turn->proposal.writes.Rewind({});
-  service_.waiters.NoteAllChanged();
+  shard_.waiters.NoteAllChanged();
   for (Turn& turn : turns_) {
     for (service::Proposal::PipelineSlice& slice : turn.proposal.slices) {
       service::Pipeline& pipeline = *slice.pipeline;

@@ -36,6 +36,7 @@ class LeaderTurns {
               ForwardReceiver& receiver, WatchKeeper& watches)
       : context_(context),
         service_(context.service),
+        shard_(context.shard),
         output_(output),
         applier_(applier),
         receiver_(receiver),
@@ -63,7 +64,7 @@ class LeaderTurns {
 
  private:
   struct Turn {
-    explicit Turn(service::Service& service) : proposal(service) {}
+    explicit Turn(service::Shard& shard) : proposal(shard) {}
 
     service::Proposal proposal;
     std::uint64_t number = 0;
@@ -89,6 +90,7 @@ class LeaderTurns {
 
   const NodeContext& context_;
   service::Service& service_;
+  service::Shard& shard_;
   StepOutput& output_;
   const Applier& applier_;
   ForwardReceiver& receiver_;

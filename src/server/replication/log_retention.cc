@@ -33,7 +33,7 @@ std::uint64_t LogRetention::IndexNeededBy(NodeId member, std::optional<std::uint
 }
 
 std::uint64_t LogRetention::IndexNeededByArchive() const {
-  if (context_.service.archive == nullptr) return UINT64_MAX;
+  if (context_.shard.archive == nullptr) return UINT64_MAX;
   const SharedState& shared = context_.shared;
   const RaftLog& log = group_.log();
   const std::uint64_t limit = archive::UnarchivedBytesMax(
@@ -55,7 +55,7 @@ std::uint64_t LogRetention::IndexNeededByArchive() const {
 
 void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {
   const std::uint64_t size_max = context_.service.settings.raft_log_size;
-  const std::uint64_t durable = context_.service.db.Current()->DurableIndex();
+  const std::uint64_t durable = context_.shard.db.Current()->DurableIndex();
   const Membership& members = group_.members();
   std::erase_if(meters_, [&](const auto& meter) { return members.Find(meter.first) == nullptr; });
   std::uint64_t through =
@@ -72,12 +72,12 @@ void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {
 }
 
 void LogRetention::DoSlowWork(bool flush) {
-  service::Service& service = context_.service;
-  const service::Settings& settings = service.settings;
+  const service::Shard& shard = context_.shard;
+  const service::Settings& settings = context_.service.settings;
   const std::uint64_t needed =
       2 * std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4) +
       std::min<std::uint64_t>(settings.raft_log_size / 2, 32u << 20);
-  const Result<std::uint64_t> free_bytes = service.db.fs().FreeSpace(settings.dir);
+  const Result<std::uint64_t> free_bytes = shard.db.fs().FreeSpace(shard.directory);
   if (free_bytes.ok()) {
     context_.shared.free_bytes = *free_bytes;
     context_.shared.reserve_bytes = needed;
@@ -85,10 +85,11 @@ void LogRetention::DoSlowWork(bool flush) {
   }
 
   Status outcome = group_.log().PrepareSpace();
-  if (outcome.ok() && flush) outcome = service.db.Current()->Flush();
+  if (outcome.ok() && flush) outcome = shard.db.Current()->Flush();
   if (outcome.ok() && !free_bytes.ok()) outcome = free_bytes.error();
   if (std::exchange(reported_, outcome).ok() && !outcome.ok())
-    service.logger.Warning("cannot make room in the Raft log: " + outcome.error().message());
+    context_.service.logger.Warning("cannot make room in the Raft log: " +
+                                    outcome.error().message());
 }
 
 }  // namespace beachdb::cluster

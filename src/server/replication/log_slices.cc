@@ -10,7 +10,7 @@
 namespace beachdb::cluster {
 
 void LogSlices::Advance(const std::vector<SliceRequest>& requests) {
-  if (context_.service.archive == nullptr) return;
+  if (context_.shard.archive == nullptr) return;
   NoteClocks();
   for (const SliceRequest& request : requests) {
     // The loop is about to end, which cancels the request.

@@ -48,7 +48,7 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, T
                                                    StoredIdentity& identity,
                                                    const AppliedState& applied) {
   std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, identity, applied));
-  RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster}));
+  RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster, context.shard.number}));
   ASSIGN_OR_RETURN(opened->appended_time_, opened->LastStoredTime());
   opened->outbox_.emplace(context, transport, *opened->log_);
   const RaftLog& log = *opened->log_;
@@ -70,7 +70,7 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, T
 Status RaftGroup::OpenFiles(GroupId group) {
   const service::Settings& settings = context_.service.settings;
   Environment& environment = context_.service.environment;
-  const std::string directory = RaftDirectory(settings.dir);
+  const std::string directory = RaftDirectory(context_.shard.directory);
   const RaftLogOptions options{
       .file_bytes = std::clamp<std::uint64_t>(settings.raft_log_size / 8, 16u << 10, 8u << 20),
       .cache_bytes = std::min<std::size_t>(settings.raft_log_size / 8, 16u << 20)};

@@ -74,7 +74,7 @@ std::optional<archive::SourceIdentity> RaftLogSource::identity() {
 
 std::string RaftLogSource::DatabaseUuid() {
   if (MutexLock lock(mu_); !database_.empty()) return database_;
-  const Result<std::string> read = archive::ReadDatabaseUuid(context_.service.db);
+  const Result<std::string> read = archive::ReadDatabaseUuid(context_.shard.db);
   MutexLock lock(mu_);
   if (read.ok()) {
     database_ = *read;
@@ -146,7 +146,7 @@ Result<archive::SourceRead> RaftLogSource::Read(archive::Point after, std::size_
 
 Result<std::uint64_t> RaftLogSource::Checkpoint(const std::string& directory) {
   ASSIGN_OR_RETURN(const archive::CheckpointSummary summary,
-                   archive::CreateCheckpoint(context_.service.db, directory));
+                   archive::CreateCheckpoint(context_.shard.db, directory));
   return summary.applied_index;
 }
 

@@ -408,7 +408,7 @@ bool RaftLoop::WantsToRejoin() const {
 
 void RaftLoop::AskToRejoin() {
   if (rejoin_.granted()) {
-    const Status damage = context_.service.health.damage();
+    const Status damage = context_.shard.health.damage();
     return context_.Fail({Code::kCorruption, damage.ok() ? "its data differs from the majority's"
                                                          : damage.error().message()});
   }
@@ -440,7 +440,7 @@ void RaftLoop::PublishStatus() {
     status.counters = group.counters();
     status.counters.snapshots_sent = parts_->snapshots.sent();
     status.counters.forwards = context_.shared.forwards;
-    add_problem("This node has found damage", context_.service.health.damage());
+    add_problem("This node has found damage", context_.shard.health.damage());
     add_problem("This node cannot append to its Raft log", group.log_space());
     add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
     add_problem("This node has failed to fetch a snapshot", parts_->snapshots.fetch_error());

@@ -42,7 +42,7 @@ void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) 
       shared.comparing_index.compare_exchange_strong(index, 0);
       return;
     }
-    context.service.health.NoteRead(read);
+    context.shard.health.NoteRead(read);
     // A damaged replica differs from the others, so it gets a hash of its own.
     checksum.hash ^= context.id;
   }

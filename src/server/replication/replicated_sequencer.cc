@@ -39,7 +39,7 @@ void InvalidateCaches(service::Tracking& tracking, const Entry& entry, const For
 ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied)
     : context_(context),
       service_(context.service),
-
+      shard_(context.shard),
       applier_(context, std::move(applied)) {}
 
 bool ReplicatedSequencer::Step(service::FairQueue& waiting,
@@ -57,9 +57,9 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   const bool applied = applier_.ApplySome(
       [this](const LogEntry& entry, const Entry& content) { OnApplied(entry, content); });
   if (std::exchange(reloads_state_, false)) {
-    if (const Status loaded = service::LoadKeyEventState(service_); !loaded.ok())
+    if (const Status loaded = service::LoadKeyEventState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
-    if (const Status loaded = service::LoadFollowState(service_); !loaded.ok())
+    if (const Status loaded = service::LoadFollowState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
   }
   forwarder_.OnApplied(applier_.state().position);
@@ -120,8 +120,7 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
   receiver_.Reset(own_term);
   watches_.NoteLeaderHasForgotten();
   while (!runnable_.empty()) output_.waiting->Push(runnable_.Pop());
-  for (service::PipelineRef& pipeline :
-       service_.waiters.RemoveIf([](const auto&) { return true; })) {
+  for (service::PipelineRef& pipeline : shard_.waiters.RemoveIf([](const auto&) { return true; })) {
     pipeline->wait.order = 0;
     output_.waiting->Push(std::move(pipeline));
   }
@@ -130,7 +129,7 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
 void ReplicatedSequencer::NoteSpace() {
   const bool is_low = context_.shared.low_on_space;
   if (std::exchange(was_low_on_space_, is_low) != is_low)
-    service_.health.NoteWrite(is_low ? Error(Code::kNoSpace, "it is almost full") : OkStatus());
+    shard_.health.NoteWrite(is_low ? Error(Code::kNoSpace, "it is almost full") : OkStatus());
 }
 
 void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
@@ -201,9 +200,9 @@ void ReplicatedSequencer::RouteWaiting() {
 }
 
 void ReplicatedSequencer::RouteInterrupted() {
-  for (service::PipelineRef& pipeline : service_.waiters.TakeInterrupted()) {
-    service_.waiters.Remove(*pipeline) ? runnable_.Push(std::move(pipeline))
-                                       : forwarder_.OnInterrupted(*pipeline);
+  for (service::PipelineRef& pipeline : shard_.waiters.TakeInterrupted()) {
+    shard_.waiters.Remove(*pipeline) ? runnable_.Push(std::move(pipeline))
+                                     : forwarder_.OnInterrupted(*pipeline);
   }
 }
 

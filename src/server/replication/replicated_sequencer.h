@@ -38,6 +38,7 @@ class ReplicatedSequencer {
 
   const NodeContext& context_;
   service::Service& service_;
+  service::Shard& shard_;
   Applier applier_;
   StepOutput output_;
   service::FairQueue runnable_;  // on the leader, the pipelines of all nodes that wait for a turn

@@ -220,11 +220,12 @@ struct NodeContext {
   void Fail(const Error& cause) const {
     if (shared.failed.exchange(true)) return;
     if (callbacks.on_fatal) callbacks.on_fatal(cause);
-    service.health.Halt(cause);
+    shard.health.Halt(cause);
     shared.loop_inbox.Notify();
   }
 
   service::Service& service;
+  service::Shard& shard;
   net::Network& network;
   Clock& ttl_clock;
   SharedState& shared;

@@ -23,10 +23,10 @@ SnapshotExchange::SnapshotExchange(const NodeContext& context, RaftGroup& group,
       self_(std::move(self)),
       security_(std::move(security)),
       sender_(
-          context.network, context.service.db, context.service.settings.dir,
+          context.network, context.shard.db, context.shard.directory,
           [&context]() -> std::uint64_t { return context.service.settings.snapshot_rate; },
           context.service.logger),
-      fetcher_(context.service.environment, context.network, context.service.settings.dir,
+      fetcher_(context.service.environment, context.network, context.shard.directory,
                context.service.logger, [this] {
                  has_result_ = true;
                  context_.shared.loop_inbox.Notify();
@@ -83,7 +83,7 @@ void SnapshotExchange::Advance() {
 }
 
 void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
-  ServedDb& served = context_.service.db;
+  ServedDb& served = context_.shard.db;
   Replaced old{served.Current(), served.path()};
   const bool is_useful =
       group_.state().leader != context_.id && snapshot.state.members.Find(context_.id) != nullptr;
@@ -91,7 +91,7 @@ void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
       !group_.Restore(snapshot.state, [&] { return served.Replace(snapshot.folder); })) {
     // After a failure it is unknown which database is the current one, so both must stay.
     if (!context_.shared.failed)
-      replaced_.push_back({nullptr, context_.service.settings.dir + "/" + snapshot.folder});
+      replaced_.push_back({nullptr, context_.shard.directory + "/" + snapshot.folder});
     return;
   }
   replaced_.push_back(std::move(old));
@@ -107,7 +107,7 @@ void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
 }
 
 void SnapshotExchange::Sweep() {
-  context_.service.health.NoteRead(sender_.damage());
+  context_.shard.health.NoteRead(sender_.damage());
 
   // The core sends nothing more to a member until it hears how the snapshot has ended. Reporting a
   // failure makes it check again and repeat the offer, which does not disturb a running fetch.
@@ -126,11 +126,12 @@ void SnapshotExchange::Sweep() {
 
   std::erase_if(replaced_, [this](Replaced& old) {
     if (old.db.use_count() > 1) return false;  // A reader still uses the database.
-    housekeeping_.Post([&service = context_.service, last = std::move(old)]() mutable {
+    housekeeping_.Post([&shard = context_.shard, last = std::move(old)]() mutable {
       last.db.reset();
-      if (const Status removed = RemoveEngine(service.db.fs(), service.settings.dir, last.path);
+      if (const Status removed = RemoveEngine(shard.db.fs(), shard.directory, last.path);
           !removed.ok())
-        service.logger.Warning("cannot remove a replaced database: " + removed.error().message());
+        shard.service.logger.Warning("cannot remove a replaced database: " +
+                                     removed.error().message());
     });
     return true;
   });

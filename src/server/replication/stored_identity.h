@@ -23,8 +23,8 @@ class StoredIdentity {
   template <typename T>
   void Set(T NodeIdentity::*field, std::type_identity_t<T> value) {
     if (std::exchange(identity_.*field, value) == value) return;
-    service::Service& service = context_.service;
-    const Status stored = WriteNodeIdentity(service.db.fs(), service.settings.dir, identity_);
+    const service::Shard& shard = context_.shard;
+    const Status stored = WriteNodeIdentity(shard.db.fs(), shard.directory, identity_);
     if (!stored.ok()) context_.Fail(stored.error());
   }
 

@@ -33,11 +33,11 @@ TimeKeeper::TimeKeeper(const NodeContext& context, RaftGroup& group, PeerTable& 
 }
 
 std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
-  service::Service& service = context_.service;
-  const Result<std::int64_t> ahead_ms = ReadClockFile(service.db.fs(), service.settings.dir);
+  const service::Shard& shard = context_.shard;
+  const Result<std::int64_t> ahead_ms = ReadClockFile(shard.db.fs(), shard.directory);
   if (!ahead_ms.ok()) {
-    service.logger.Warning("this node cannot tell for how long it was down: " +
-                           ahead_ms.error().message());
+    context_.service.logger.Warning("this node cannot tell for how long it was down: " +
+                                    ahead_ms.error().message());
   }
   stored_ahead_ms_ =
       ahead_ms.ok() ? std::clamp(*ahead_ms, -kUnboundedMs, kUnboundedMs) : kUnboundedMs;
@@ -142,7 +142,7 @@ void TimeKeeper::RequestEntry() {
   } else if (peers_.VersionOf(leader) > kFirstVersion) {
     peers_.Send(leader, request);
   } else {
-    context_.service.log.RequestBarrier();  // Such a leader logs its time before it confirms reads.
+    context_.shard.log.RequestBarrier();  // Such a leader logs its time before it confirms reads.
   }
 }
 
@@ -210,11 +210,12 @@ void TimeKeeper::StoreSystemClock() {
     return;
   store_again_at_ = now + kSecond;
   housekeeping_.Post([this, ahead_ms] {
-    service::Service& service = context_.service;
-    const Status stored = WriteClockFile(service.db.fs(), service.settings.dir, ahead_ms);
+    const service::Shard& shard = context_.shard;
+    const Status stored = WriteClockFile(shard.db.fs(), shard.directory, ahead_ms);
     if (stored.ok()) stored_ahead_ms_ = ahead_ms;
     if (std::exchange(store_outcome_, stored).ok() && !stored.ok())
-      service.logger.Warning("cannot store the system clock's offset: " + stored.error().message());
+      context_.service.logger.Warning("cannot store the system clock's offset: " +
+                                      stored.error().message());
   });
 }
 

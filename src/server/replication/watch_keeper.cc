@@ -145,6 +145,7 @@ void WatchKeeper::Renew(Kept& kept, const std::shared_ptr<service::Watch>& watch
   service::Service& service = context_.service;
   kept.renewal = std::make_shared<service::Pipeline>(0, service.memory);
   service::Pipeline& renewal = *kept.renewal;
+  renewal.shard = &context_.shard;
   renewal.route = service::Route::kWrite;
   renewal.login = next.login;
   renewal.AddStored({.spec = service.commands.Find(args[0]), .watch = watch}, args);
@@ -160,7 +161,7 @@ void WatchKeeper::Advance() {
     const std::shared_ptr<service::Watch>& watch = pipeline->commands().front().watch;
     if (pipeline->connection != 0 || watch == nullptr) return false;
     context_.shared.sequencer_awaits_barrier = true;
-    kept_.at(watch->number).barrier = context_.service.log.RequestBarrier();
+    kept_.at(watch->number).barrier = context_.shard.log.RequestBarrier();
     return true;
   });
   std::erase_if(renewing_, [this](std::uint64_t number) {

@@ -130,7 +130,7 @@ Status Call::Run() {
 
 Status Call::RunHandler(std::uint64_t arg_bytes) {
   RETURN_IF_ERROR(Spend(kEntryWork + arg_bytes + args.size() * sizeof(std::string_view)));
-  if (in_turn() && service.is_following != 0) [[unlikely]] {
+  if (in_turn() && shard().is_following != 0) [[unlikely]] {
     RETURN_IF_ERROR(CheckDuringMigration(*this));
   }
   Status done = command.spec->run(*this);
@@ -405,7 +405,7 @@ Status Call::CheckValueSize(std::uint64_t bytes) const {
 }
 
 Status Call::RequireExtensions() const {
-  if (service.log.allows_extensions()) return OkStatus();
+  if (shard().log.allows_extensions()) return OkStatus();
   return LimitExceeded(
       "this write needs cluster version 2: upgrade all members of the cluster to release 0.4.0");
 }
@@ -451,7 +451,7 @@ Status Call::Write(Change change) {
     RETURN_IF_ERROR(writes().Reserve(bytes->size()));
     if (!is_droppable || bytes != &change.value) *bytes = writes().Keep(*bytes);
   }
-  if ((service.settings.keyspace_events | service.has_expiry_index) != 0) [[unlikely]] {
+  if ((shard().keyspace_events | shard().has_expiry_index) != 0) [[unlikely]] {
     const std::size_t handlers = std::exchange(evaluator_.latest_record_, 2);
     const Status noted = NoteKeyChange(*this, change);
     evaluator_.latest_record_ = handlers;

@@ -143,9 +143,8 @@ class Call {
   // Publishes a keyspace notification with the commit, if its class is switched on. `key` includes
   // its database prefix.
   Status Notify(EventClass event_class, std::string_view event, std::string_view key) {
-    return (service.settings.keyspace_events & event_class) == 0
-               ? OkStatus()
-               : PublishKeyEvent(*this, event, key);
+    return (shard().keyspace_events & event_class) == 0 ? OkStatus()
+                                                        : PublishKeyEvent(*this, event, key);
   }
   // Calls `visit` with the index of each argument after the command name, and may pause between
   // calls to let other connections run. It then calls `finish` with the number of visits that
@@ -189,6 +188,7 @@ class Call {
   // even if the client is gone.
   bool reply_unwanted() const { return reply.overflowed() || (!in_turn() && pipeline.abandoned()); }
 
+  Shard& shard() const { return evaluator_.shard_; }
   const std::shared_ptr<Db>& db() const { return evaluator_.db_; }
   std::int64_t now_ms() const { return static_cast<std::int64_t>(evaluator_.now_ms_); }
   bool HasExpired(std::uint64_t expires_at_ms) {

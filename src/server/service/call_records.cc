@@ -75,7 +75,7 @@ Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, st
     }
     status = scan.status();
   }
-  call_.service.health.NoteRead(status);
+  call_.shard().health.NoteRead(status);
   if (status.ok() || status.error().code() != Code::kBusy || !evaluator_.AvoidsDisk())
     return status;
   return evaluator_.NoteMiss({std::string(from), std::string(to), order, steps + 1, values});
@@ -135,7 +135,7 @@ types::BodyCache* CallRecords::body_cache() {
   return call_.in_turn() ? &call_.writes().body_cache() : nullptr;
 }
 
-bool CallRecords::may_extend() const { return call_.service.log.allows_extensions(); }
+bool CallRecords::may_extend() const { return call_.shard().log.allows_extensions(); }
 
 Random& CallRecords::random() { return evaluator_.random(); }
 

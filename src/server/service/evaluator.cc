@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/call.h"
@@ -19,8 +20,9 @@ std::uint32_t SkippedBytesOf(const KeyLookup& lookup) {
 
 }  // namespace
 
-bool HasReachedAwaitedTime(LogView& log, Pipeline& pipeline) {
+bool HasReachedAwaitedTime(Pipeline& pipeline) {
   if (pipeline.awaited_time_ms == 0) return true;
+  LogView& log = pipeline.shard->log;
   // The estimate falls if it came from a wrong system clock, and the leader has corrected it.
   pipeline.awaited_time_ms = std::min(pipeline.awaited_time_ms, log.EstimatedMs());
   log.RequestTime(pipeline.awaited_time_ms);
@@ -107,7 +109,7 @@ Found Evaluator::ValueOf(const Change& change) {
 
 Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
   if (!lookup.status.ok()) {
-    service_.health.NoteRead(lookup.status);
+    shard_.health.NoteRead(lookup.status);
     return lookup.status.error();
   }
   if (!lookup.value) return Found();
@@ -204,6 +206,7 @@ void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t
 }
 
 bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
+  INVARIANT(pipeline.shard == &shard_);
   const Command& command = pipeline.commands()[pipeline.next];
   pipeline_ = &pipeline;
   needs_ = pipeline.work_class;
@@ -298,8 +301,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
   };
   const bool is_long = pipeline.work_class != WorkClass::kShort;
   // A command that starts again for a snapshot would publish its "keymiss" events twice.
-  const bool reports_misses =
-      pipeline.reads_data && (service_.settings.keyspace_events & kMissEvent) != 0;
+  const bool reports_misses = pipeline.reads_data && (shard_.keyspace_events & kMissEvent) != 0;
   if (estimated_ms_ != 0) {
     now_ms_ = pipeline.has_awaited_time ? logged_ms_ : estimated_ms_;
     saw_new_expiry_ = false;

@@ -13,7 +13,8 @@
 // values.
 //
 // Thread safety: none. Lifetime: an Evaluator pins the values that it has read, so it is kept only
-// for one time slice or one round of the sequencer. The pipelines must outlive it.
+// for one time slice or one round of the sequencer. The pipelines must outlive it, and must all
+// belong to its shard. A worker serves different shards in turn, with a new Evaluator each time.
 #pragma once
 
 #include <array>
@@ -72,7 +73,7 @@ struct Suspension {
 
 // Returns whether the pipeline need not wait for the cluster to log a time any longer (see
 // Pipeline::awaited_time_ms). Otherwise it asks for that time.
-bool HasReachedAwaitedTime(LogView& log, Pipeline& pipeline);
+bool HasReachedAwaitedTime(Pipeline& pipeline);
 
 class Evaluator final : private protocol::ReplyMemory {
  public:
@@ -97,17 +98,18 @@ class Evaluator final : private protocol::ReplyMemory {
 
   // Creates the evaluator of a turn. On a cluster's leader, `logged_ms` is the time of the latest
   // log entry (see saw_new_expiry).
-  Evaluator(Service& service, Place place, std::uint64_t now_ms, std::uint64_t logged_ms = 0)
-      : service_(service),
-        db_(service.db.Current()),
+  Evaluator(Shard& shard, Place place, std::uint64_t now_ms, std::uint64_t logged_ms = 0)
+      : service_(shard.service),
+        shard_(shard),
+        db_(shard.db.Current()),
         place_(place),
         now_ms_(now_ms),
         logged_ms_(logged_ms) {}
   // Creates an evaluator for reads at the present time.
-  Evaluator(Service& service, Place place) : Evaluator(service, place, service.log.NowMs()) {
-    if (service.cluster == nullptr) return;
+  Evaluator(Shard& shard, Place place) : Evaluator(shard, place, shard.log.NowMs()) {
+    if (service_.cluster == nullptr) return;
     logged_ms_ = now_ms_;
-    estimated_ms_ = service.log.EstimatedMs();
+    estimated_ms_ = shard.log.EstimatedMs();
   }
   Evaluator(const Evaluator&) = delete;
   Evaluator& operator=(const Evaluator&) = delete;
@@ -193,6 +195,7 @@ class Evaluator final : private protocol::ReplyMemory {
   void NoteTime(Pipeline& pipeline);
 
   Service& service_;
+  Shard& shard_;
   std::shared_ptr<Db> db_;
   const Place place_;
   std::uint64_t now_ms_;

@@ -35,6 +35,7 @@
 namespace beachdb::service {
 
 class OpenScans;
+struct Shard;
 struct Suspension;
 class Tracker;
 struct Watch;
@@ -127,6 +128,7 @@ class Pipeline {
 
   // The session sets the following fields when it adds the pipeline's first command.
   const std::uint64_t connection;
+  Shard* shard = nullptr;  // The commands run on this shard.
   protocol::Dialect dialect = protocol::Dialect::kResp2;
   Login login;
   std::shared_ptr<FailedLogins> failed_logins;  // set only for Route::kPassword

@@ -4,22 +4,11 @@
 #include <string>
 #include <utility>
 
-#include "base/try.h"
 #include "service/notify/monitors.h"
 #include "service/notify/tracking.h"
 #include "service/session/downloads.h"
 
 namespace beachdb::service {
-namespace {
-
-Status Attach(Service& service, Db& db) {
-  RETURN_IF_ERROR(db.SetClockMs([&service] { return service.log.NowMs(); }));
-  return db.SetEventListener([&service](const Event& event) {
-    if (event.kind == EventKind::kReadOnly) service.health.Halt({Code::kShutDown, event.detail});
-  });
-}
-
-}  // namespace
 
 Options EngineOptions(const Settings& settings, Environment& environment,
                       const Logger::Sink& sink) {
@@ -41,14 +30,12 @@ Service::Service(const CommandTable& command_table, Settings& server_settings,
       settings(server_settings),
       environment(server_environment),
       clock(environment.clock()),
-      log(log_view),
       host(server_host),
       logger(sink),
       tracking(std::make_unique<Tracking>(*this)),
       monitors(std::make_unique<Monitors>(*this)),
       downloads(std::make_unique<Downloads>(*this)),
-      db(environment.file_system(), settings.dir, EngineOptions(settings, environment, sink),
-         [this](Db& opened) { return Attach(*this, opened); }) {
+      shard_(std::make_unique<Shard>(*this, /*shard_number=*/1, settings.dir, log_view, sink)) {
   users.Replace({});
 }
 

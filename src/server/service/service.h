@@ -1,6 +1,8 @@
-// The state that all connections of one server share. Thread safety: thread-safe.
+// The state that all connections of one server share and that belongs to the node. The data, and
+// the state that belongs to it, are in shard.h. Thread safety: thread-safe.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -8,14 +10,11 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "cluster/archive_view.h"
 #include "cluster/cluster_control.h"
 #include "cluster/log_view.h"
-#include "cluster/served_db.h"
 #include "io/environment.h"
 #include "service/auth/acl_log.h"
 #include "service/auth/users.h"
-#include "service/key_counts.h"
 #include "service/limits/budget.h"
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
@@ -23,12 +22,10 @@
 #include "service/session/cursors.h"
 #include "service/session/pause.h"
 #include "service/settings.h"
-#include "service/status/health.h"
+#include "service/shard.h"
 #include "service/status/metrics.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/status/slow_log.h"
-#include "service/write/waiters.h"
-#include "service/write/watches.h"
 
 namespace beachdb::service {
 
@@ -67,21 +64,24 @@ class Host {
                                      std::vector<std::string> encoded) = 0;
   // Lets all connections check whether their pause has ended.
   virtual void ResumePausedClients() = 0;
-  // Lets a worker pool perform the pipeline's cold read, and then return it to the sequencer.
+  // Lets a worker pool perform the pipeline's cold read, and then return it to the sequencer of its
+  // shard.
   virtual void Prefetch(PipelineRef pipeline) = 0;
-  virtual void WakeSequencer() = 0;
+  virtual void WakeSequencer(Shard& shard) = 0;
   virtual void AskToStop() = 0;
   virtual ProcessUsage Usage() = 0;
 };
 
-class ScriptRuntime;
-
 struct Service {
-  // The constructor does not open the database. Call db.Open() afterwards.
+  // Creates the service and its shard, which has the log `log_view`. It does not open the database.
   Service(const CommandTable& command_table, Settings& server_settings,
           Environment& server_environment, LogView& log_view, Host& server_host,
           const Logger::Sink& sink);
   ~Service();
+
+  // Returns the node's only shard. Only code that concerns the whole node may call this function.
+  // Code that runs for one shard gets the shard from its caller, its pipeline or its Call.
+  Shard& shard() const { return *shard_; }
 
   // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
@@ -89,7 +89,7 @@ struct Service {
   std::uint64_t HttpConnectionsMax() const;
   std::uint64_t SentinelConnectionsMax() const;
   // Returns whether a load balancer should send clients to this server.
-  bool ready() const { return health.ready() && log.ready(); }
+  bool ready() const { return !stopping && shard().ready(); }
   // Returns whether the server presents itself to clients as a node of Redis Cluster.
   bool in_redis_cluster_mode() const {
     return cluster != nullptr && settings.redis_cluster_mode != 0;
@@ -103,13 +103,10 @@ struct Service {
   Settings& settings;
   Environment& environment;
   Clock& clock;
-  LogView& log;
   Host& host;
   // The cluster that this server belongs to, or null for a standalone server. It is set before any
   // thread uses the service.
   cluster::ClusterControl* cluster = nullptr;
-  // The continuous backup, or null without the option `archive`. It is set like `cluster`.
-  const ArchiveView* archive = nullptr;
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();
@@ -117,13 +114,15 @@ struct Service {
   RelaxedAtomic last_save = clock.WallMicros() / 1'000'000;
   // The most recently assigned connection ID.
   RelaxedAtomic last_connection;
+  std::atomic<bool> stopping{false};  // is set when a graceful stop begins
 
   Metrics metrics{commands};
   Budget memory{settings.client_memory};
-  Health health{logger};
   Users users;
   AclLog acl_log;
   Clients clients;
+  // The number of this server's own clients that are paused, or are blocked here or on a leader.
+  RelaxedAtomic blocked_clients;
   Channels channels;
   RelaxedAtomic broadcasts_pending;
   RelaxedAtomic undelivered_bytes;  // of the pub/sub messages in those broadcasts
@@ -134,19 +133,11 @@ struct Service {
   const std::unique_ptr<Monitors> monitors;
   const std::unique_ptr<Downloads> downloads;
   Pause pause;
-  Watches watches;
-  Waiters waiters{memory};
-  // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer
-  // changes it.
-  RelaxedAtomic has_expiry_index;
-  // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
-  RelaxedAtomic is_following;
-  KeyCounts key_counts;
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
-  // The Lua interpreters. The first script creates them, and only the sequencer uses them.
-  std::shared_ptr<ScriptRuntime> scripts;
-  ServedDb db;
+
+ private:
+  const std::unique_ptr<Shard> shard_;  // It comes last, because it uses the other fields.
 };
 
 }  // namespace beachdb::service

@@ -82,7 +82,7 @@ struct Settings {
 
   RelaxedAtomic inline_elements = 128;
   RelaxedAtomic inline_size = 4096;
-  RelaxedAtomic keyspace_events;  // a combination of EventClass bits
+  RelaxedAtomic keyspace_events;  // the first value of Shard::keyspace_events
   RelaxedAtomic script_time = 5 * kSecond;
   RelaxedAtomic script_memory = 64u << 20;
 

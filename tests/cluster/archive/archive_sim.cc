@@ -154,7 +154,7 @@ std::uint64_t ArchiveSim::CheckRestoredServer() {
     ADD_FAILURE() << "the restored database does not start: " << started.ToString();
     return 0;
   }
-  types::SnapshotRecords records(*restored.service().db.Current());
+  types::SnapshotRecords records(*restored.service().shard().db.Current());
   const Result<types::CollectionsReport> collections = types::CheckAllCollections(records);
   EXPECT_TRUE(collections.ok() && collections->problems.empty());
 

@@ -45,7 +45,7 @@ class ArchiveSim : public SimCluster {
   void WriteSteps(int i, int count);
   std::uint64_t last_step() const { return acks.back().number; }
 
-  ArchiveStatus ArchiveOf(int i) { return ServiceOf(i).archive->status(); }
+  ArchiveStatus ArchiveOf(int i) { return ShardOf(i).archive->status(); }
   std::uint64_t WallMs(int i) { return machine(i).clock().WallMicros() / 1000; }
   std::vector<archive::LogSurvey> Survey();
   // Restores into the directory /db of a machine on which no server runs.

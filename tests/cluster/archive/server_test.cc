@@ -12,7 +12,7 @@
 namespace beachdb::cluster_test {
 namespace {
 
-Db& ServerDb(ArchiveSim& sim) { return *sim.ServiceOf(0).db.Current(); }
+Db& ServerDb(ArchiveSim& sim) { return *sim.ShardOf(0).db.Current(); }
 std::uint64_t RetainedBytes(ArchiveSim& sim) {
   return ServerDb(sim).GetChangeFeedStats().retained_bytes;
 }
@@ -87,7 +87,7 @@ ARCHIVE_TEST(ServerArchiveTest, TimeStampsDoNotChangeTheEstimateOfTheKeys) {
     Pass(1);
   }
   const auto estimate = [this] {
-    return static_cast<double>(*ServiceOf(0).key_counts.Estimate(ServerDb(*this), 0, 1));
+    return static_cast<double>(*ShardOf(0).key_counts.Estimate(ServerDb(*this), 0, 1));
   };
   EXPECT_NEAR(estimate(), 400, 40);
   ASSERT_TRUE(ServerDb(*this).Flush().ok());

@@ -166,7 +166,7 @@ bool AutoCluster::IsSettled() {
   for (int i = 0; i < size(); ++i) {
     const ClusterStatus status = StatusOf(i);
     if (status.cluster != id || std::ssize(status.members) != size() ||
-        !service::DiagnoseCluster(status).healthy || !IsRunning(i) || !ServiceOf(i).log.ready())
+        !service::DiagnoseCluster(status).healthy || !IsRunning(i) || !ShardOf(i).log.ready())
       return false;
   }
   return true;

@@ -66,7 +66,7 @@ AUTO_CLUSTER_TEST(AutoRejoinTest, DamageAtTheStartNeedsNoRestartAndOneCopyIsKept
     if (ruins_log) {
       CrashAndRuinLog(*this, 1);
     } else {
-      const std::string current = ServiceOf(1).db.path() + "/CURRENT";
+      const std::string current = ShardOf(1).db.path() + "/CURRENT";
       Crash(1);
       machine(1).disk().SetContents(current, "garbage");
     }
@@ -85,7 +85,7 @@ AUTO_CLUSTER_TEST(AutoRejoinTest, ALeaderWithADamagedTableOrDivergedDataRejoins)
 
   leader = Leader();
   old_id = IdOf(leader);
-  ASSERT_TRUE(ServiceOf(leader).db.Current()->Put("key1", "wrong").ok());
+  ASSERT_TRUE(ShardOf(leader).db.Current()->Put("key1", "wrong").ok());
   EXPECT_THAT(Ask(Follower(), "BEACH.CLUSTER COMPARE"), HasSubstr("the replicas differ"));
   ExpectRejoin(*this, leader, old_id);
 }

@@ -27,7 +27,7 @@ CLUSTER_TEST(AvailabilityTest, WithoutAQuorumClientsAreSentAwayButStatusAndStale
     EXPECT_EQ(client->Read(), RespClient::kClosed);
     EXPECT_LT(NowMs() - began, limit_ms);
   }
-  EXPECT_FALSE(ServiceOf(2).log.ready());
+  EXPECT_FALSE(ShardOf(2).log.ready());
   EXPECT_EQ(Ask(2, "PING\nREADONLY\nGET a"), "PONG, OK, \"1\"");
   EXPECT_THAT(Ask(2, "INFO"), HasSubstr("raft_role:"));
   EXPECT_THAT(Ask(2, "BEACH.CLUSTER STATUS"), HasSubstr(IdOf(2).substr(0, 4)));
@@ -82,7 +82,7 @@ CLUSTER_TEST(AvailabilityTest, ALeaderWhoseEngineHangsIsReplacedAndIsNotReady) {
     ASSERT_EQ(client.Ask("SETRANGE key" + std::to_string(i) + " 100000 x"), "100001");
   ASSERT_NE(Leader(), 0);
   EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), HasSubstr("engine that does not respond"));
-  WaitUntil("the node is not ready", [&] { return !ServiceOf(0).log.ready(); });
+  WaitUntil("the node is not ready", [&] { return !ShardOf(0).log.ready(); });
 }
 
 CLUSTER_TEST(AvailabilityTest, ALeaderThatIsLowOnSpaceHandsOver) {
@@ -135,14 +135,14 @@ CLUSTER_TEST(AvailabilityTest, ADivergedReplicaIsFoundAndStopsServingAndLeading)
   Form(3);
   EXPECT_EQ(Ask(0, "SET a 1"), "OK");
   ExpectEqualReplicas(*this, 3);
-  ASSERT_TRUE(ServiceOf(0).db.Current()->Put("a", "wrong").ok());
+  ASSERT_TRUE(ShardOf(0).db.Current()->Put("a", "wrong").ok());
   EXPECT_THAT(Ask(1, "BEACH.CLUSTER COMPARE"), HasSubstr("the replicas differ"));
   EXPECT_EQ(Ask(LeaderOtherThan(0), "GET a"), "\"1\"");
   for (int starts = 0; starts < 2; ++starts) {
     if (starts > 0) Restart(0);
     EXPECT_THAT(Ask(0, "GET a"), StartsWith("-TRYAGAIN this node's data differs"));
     EXPECT_THAT(StaleGet(*this, 0, "a"), StartsWith("-TRYAGAIN"));
-    EXPECT_FALSE(ServiceOf(0).log.ready());
+    EXPECT_FALSE(ShardOf(0).log.ready());
   }
 }
 

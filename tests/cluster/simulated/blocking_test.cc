@@ -6,10 +6,10 @@ namespace {
 
 RespClient BlockedOn(SimCluster& sim, int node, const std::string& command) {
   RespClient client = sim.Connect(node);
-  const std::uint64_t before = sim.ServiceOf(node).waiters.blocked_clients;
+  const std::uint64_t before = sim.ServiceOf(node).blocked_clients;
   client.Send(command);
   sim.WaitUntil("the client is blocked",
-                [&] { return sim.ServiceOf(node).waiters.blocked_clients > before; });
+                [&] { return sim.ServiceOf(node).blocked_clients > before; });
   return client;
 }
 
@@ -59,7 +59,7 @@ CLUSTER_TEST(ClusterBlockingTest, AWaitEndsWithItsTimeoutItsConnectionOrItsNode)
   Crash(2);
   Pass(20);
   EXPECT_EQ(Ask(0, "RPUSH q x\nLLEN q"), "1, 1");
-  EXPECT_EQ(ServiceOf(1).waiters.blocked_clients, 0u);
+  EXPECT_EQ(ServiceOf(1).blocked_clients, 0u);
 }
 
 CLUSTER_TEST(ClusterBlockingTest, APopWhoseReplyIsLostIsAnsweredFromTheLog) {

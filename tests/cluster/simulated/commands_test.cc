@@ -151,7 +151,7 @@ CLUSTER_TEST(ClusterExpiryTest, OneWrongClockNeitherExpiresKeysNorKeepsThem) {
 
 // Returns whether the key exists as of the logged time, from which the next leader continues.
 bool IsStored(SimCluster& sim, int i, const std::string& key) {
-  return sim.ServiceOf(i).db.Current()->Get(key)->has_value();
+  return sim.ShardOf(i).db.Current()->Get(key)->has_value();
 }
 
 CLUSTER_TEST(ClusterExpiryTest, AKeyThatATransactionFoundExpiredDoesNotReappear) {

@@ -22,7 +22,7 @@ CLUSTER_TEST(ClusterFieldTtlsTest, AReadThatFindsAFieldExpiredWaitsUntilTheLogHa
       const std::string before = Ask(i, read);
       Pass(55);
       EXPECT_NE(Ask(i, read), before);
-      EXPECT_GE(ServiceOf(i).log.NowMs(), expires_at_ms);
+      EXPECT_GE(ShardOf(i).log.NowMs(), expires_at_ms);
     }
   }
 }
@@ -38,7 +38,7 @@ CLUSTER_TEST(ClusterFieldTtlsTest, ANewLeaderReclaimsTheFieldsOnAllNodes) {
   Start(leader);
   for (int i = 0; i < 3; ++i) {
     WaitUntil("only one field is stored", [&] {
-      const auto db = ServiceOf(i).db.Current();
+      const auto db = ShardOf(i).db.Current();
       Iterator at = db->NewIterator(ScanOptions{.prefix = types::kBodyPrefix});
       int records = 0;
       for (at.SeekToFirst(); at.Valid(); at.Next()) ++records;

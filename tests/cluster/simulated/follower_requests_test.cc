@@ -55,7 +55,7 @@ CLUSTER_TEST(FollowerRequestsTest, ABlockedXreadGetsAnEntryThatWasAddedDuringAFa
   EXPECT_EQ(Ask(0, "XADD s 1-0 f old"), "\"1-0\"");
   RespClient reader = Connect(1, 10 * kSecond);
   reader.Send("XREAD BLOCK 0 STREAMS s $");
-  WaitUntil("the client is blocked", [&] { return ServiceOf(1).waiters.blocked_clients > 0; });
+  WaitUntil("the client is blocked", [&] { return ServiceOf(1).blocked_clients > 0; });
   // The leader drops the waiter with its link, so only the next leader can serve it.
   Isolate(1);
   ResetLinks(0, 1);

@@ -152,7 +152,7 @@ class FormingRun : public AutoCluster {
     Pass(1 + random_.Uniform(30));
     Tend();
     for (int i = 0; i < size(); ++i) {
-      if (IsRunning(i) && ServiceOf(i).log.ready()) NoteServing(StatusOf(i));
+      if (IsRunning(i) && ShardOf(i).log.ready()) NoteServing(StatusOf(i));
     }
     const int i = DrawMachine();
     if (!random_.OneIn(4) || !IsRunning(i)) return;

@@ -109,7 +109,7 @@ class SickNodeRun : public SimCluster {
     RespClient subscriber = Connect(sick_, 3 * kSecond);
     worker.Send("BLPOP jobs 0");
     ASSERT_EQ(subscriber.Ask("SUBSCRIBE news"), R"(["subscribe" "news" 1])");
-    WaitUntil("the worker waits", [&] { return ServiceOf(sick_).waiters.blocked_clients > 0; });
+    WaitUntil("the worker waits", [&] { return ServiceOf(sick_).blocked_clients > 0; });
 
     const std::uint64_t began = NowMs();
     BeginFault();
@@ -332,12 +332,11 @@ CLUSTER_TEST(ClusterHealthTest, AWaitThatOutlastsAHangOfItsNodeIsServedAfterward
   Form(3);
   RespClient worker = Connect(1, 10 * kSecond);
   worker.Send("BLPOP jobs 0");
-  WaitUntil("the worker waits", [&] { return ServiceOf(1).waiters.blocked_clients > 0; });
+  WaitUntil("the worker waits", [&] { return ServiceOf(1).blocked_clients > 0; });
   const auto healed = std::make_shared<bool>(false);
   HangEngine(*this, 1, healed);
   WriteLargeValues(*this, 0, 6);
-  WaitUntil("the leader has dropped the wait",
-            [&] { return ServiceOf(0).waiters.blocked_clients == 0; });
+  WaitUntil("the leader has dropped the wait", [&] { return ServiceOf(0).blocked_clients == 0; });
   *healed = true;
   AwaitVoters(3);
   EXPECT_EQ(Ask(0, "RPUSH jobs a"), "1");

@@ -180,7 +180,7 @@ CLUSTER_TEST(RaftRulesTest, Rule11ANodeVotesWhileItFetchesASnapshot) {
   WaitUntil("the fetch has begun", [&] { return IsFetching(*this, behind); });
   Crash(0);
   EXPECT_NE(LeaderOtherThan(0), behind);
-  WaitUntil("the fetch has ended", [&] { return ServiceOf(behind).log.ready(); });
+  WaitUntil("the fetch has ended", [&] { return ShardOf(behind).log.ready(); });
   EXPECT_EQ(Ask(behind, "EXISTS key0 key15"), "2");
 }
 

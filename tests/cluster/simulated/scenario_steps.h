@@ -54,8 +54,8 @@ inline int LeaveAFollowerBehind(SimCluster& sim) {
 // Flips a bit in the middle of each table file of a running node. A second call repairs them.
 inline void DamageTables(SimCluster& sim, int i) {
   FileSystem& fs = sim.machine(i).file_system();
-  const std::string folder = sim.ServiceOf(i).db.path() + "/";
-  const std::vector<std::string> names = *fs.List(sim.ServiceOf(i).db.path());
+  const std::string folder = sim.ShardOf(i).db.path() + "/";
+  const std::vector<std::string> names = *fs.List(sim.ShardOf(i).db.path());
   for (const std::string& name : names) {
     if (!name.ends_with(".sst") || *fs.FileSize(folder + name) < 10'000) continue;
     const auto file = *fs.Open(folder + name, OpenMode::kReadWrite);

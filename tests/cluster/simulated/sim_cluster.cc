@@ -292,7 +292,7 @@ void SimCluster::AwaitVoters(int voters, std::uint64_t timeout) {
       const auto is_node = [&](const auto& one) { return one.member.id == status.self; };
       if (std::none_of(lead.members.begin(), lead.members.end(), is_node)) continue;
       if (!has_all_voters(status) || status.leader != lead.self ||
-          status.applied_index < committed || !IsRunning(i) || !ServiceOf(i).log.ready())
+          status.applied_index < committed || !IsRunning(i) || !ShardOf(i).log.ready())
         return false;
     }
     return true;

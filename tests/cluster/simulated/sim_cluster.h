@@ -96,6 +96,7 @@ class SimCluster {
   SimMachine& machine(int i) { return node(i).machine; }
   bool IsRunning(int i) { return node(i).state == SimNode::State::kRunning && !node(i).must_end; }
   service::Service& ServiceOf(int i) { return node(i).server->service(); }
+  service::Shard& ShardOf(int i) { return ServiceOf(i).shard(); }
   static std::uint64_t Port(int i) { return 7000 + static_cast<std::uint64_t>(i); }
   static std::string PeerAddress(int i) { return "127.0.0.1:" + std::to_string(Port(i) + 10'000); }
 

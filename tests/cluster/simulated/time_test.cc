@@ -64,7 +64,7 @@ CLUSTER_TEST(ClusterTimeTest, LateReportsNeitherShortenALockNorShiftAbsoluteTime
   settings.election_timeout = 5 * kSecond;
   Form(3);
   for (const int i : {1, 2}) machine(i).network().SetDelay(2 * kSecond);
-  for (int round = 0; round < 80; ++round, Pass(100)) ASSERT_EQ(ServiceOf(0).log.ClockLeadMs(), 0);
+  for (int round = 0; round < 80; ++round, Pass(100)) ASSERT_EQ(ShardOf(0).log.ClockLeadMs(), 0);
   const auto recovery = Spawn([&] {
     Pass(10);
     for (const int i : {1, 2}) machine(i).network().SetDelay(50'000);
@@ -103,8 +103,7 @@ CLUSTER_TEST(ClusterTimeTest, ASmallDifferenceIsCorrectedGradually) {
     SetAllClocks(*this, error_ms);
     EXPECT_THAT(HoldLock(*this, 0), IsOnTime());
     WaitUntil("the time matches the clocks", [&] {
-      const auto lead_ms =
-          static_cast<std::int64_t>(ServiceOf(0).log.EstimatedMs() - TrueMs(*this));
+      const auto lead_ms = static_cast<std::int64_t>(ShardOf(0).log.EstimatedMs() - TrueMs(*this));
       return std::abs(lead_ms - error_ms) < 5;
     });
   }
@@ -134,7 +133,7 @@ CLUSTER_TEST(ClusterTimeTest, AFirstNodeWithASlowClockIsOverruledUnlessATtlWasSe
   machine(0).SetClockError(-kDayMs);
   Form(3);
   const auto lag_ms = [&] {
-    return std::abs(static_cast<std::int64_t>(TrueMs(*this) - ServiceOf(1).log.EstimatedMs()));
+    return std::abs(static_cast<std::int64_t>(TrueMs(*this) - ShardOf(1).log.EstimatedMs()));
   };
   WaitUntil("the time has stepped", [&] { return lag_ms() < 100; });
 
@@ -161,8 +160,7 @@ CLUSTER_TEST(ClusterTimeTest, AbsoluteTimesAreRightImmediatelyAfterAStepOrAResta
                 testing::AnyOf("OK, 50", "OK, 49"));
   };
   SetAllClocks(*this, kDayMs);
-  WaitUntil("the time has stepped",
-            [&] { return ServiceOf(0).log.NowMs() > TrueMs(*this) + 1000; });
+  WaitUntil("the time has stepped", [&] { return ShardOf(0).log.NowMs() > TrueMs(*this) + 1000; });
   expect_conversion(kDayMs);
   SetAllClocks(*this, 0);
   Pass(1500);
@@ -236,7 +234,7 @@ CLUSTER_TEST(ClusterTimeTest, EveryKindOfReadFindsAKeyExpiredAtOnceAndItNeverRet
       const std::uint64_t began = NowMs();
       EXPECT_THAT(read(i), testing::Not(HasSubstr("shell")));
       EXPECT_LT(NowMs() - began, 20u);
-      EXPECT_GE(ServiceOf(i).log.NowMs() + 10, TrueMs(*this)) << "the expiry must be in the log";
+      EXPECT_GE(ShardOf(i).log.NowMs() + 10, TrueMs(*this)) << "the expiry must be in the log";
     }
   }
 }

@@ -71,7 +71,7 @@ CLUSTER_TEST(ClusterTrackingTest, NoLoopOnAFollowerHidesOnlyTheClientsOwnWrites)
   EXPECT_EQ(client.Ask("LLEN list"), "0");
   RespClient waiter = Connect(0, 10 * kSecond);
   waiter.Send("BLPOP list 0");
-  WaitUntil("the pop waits", [&] { return ServiceOf(0).waiters.blocked_clients == 1; });
+  WaitUntil("the pop waits", [&] { return ServiceOf(0).blocked_clients == 1; });
   EXPECT_EQ(client.Ask("RPUSH list x y"), "2");
   EXPECT_EQ(client.Read(), R"(>["invalidate" ["list"]])");
 }

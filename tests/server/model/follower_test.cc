@@ -102,7 +102,7 @@ class FollowerRun final : public ModelRun {
   void AdvanceTime(std::uint64_t ms) override {
     clock_.wall_ms += ms;
     sim_.Pass(350);  // The nodes exchange their clocks, and the leader corrects the time.
-    now_ms_ = sim_.ServiceOf(kFollower).log.EstimatedMs();
+    now_ms_ = sim_.ShardOf(kFollower).log.EstimatedMs();
   }
 
   // Changes the leader while a pipeline is under way. No leader is killed after a commit, because a

@@ -16,13 +16,13 @@ SIM_TEST(BlockingTest, APushAndThePopsThatItServesShareOneSync) {
   Ask("RPUSH other 1");  // The first collection starts a new log, which has a sync of its own.
   RespClient first = BlockedIn(*this, "BLPOP a q 0"), second = BlockedIn(*this, "BRPOP q 0"),
              third = BlockedIn(*this, "BLPOP q 0");
-  EXPECT_EQ(service().waiters.blocked_clients, 3u);
+  EXPECT_EQ(service().blocked_clients, 3u);
   const std::uint64_t syncs = db().GetStats().wal_syncs;
   EXPECT_EQ(Ask("RPUSH q x y\nLLEN q"), "2, 0");
   EXPECT_EQ(first.Read() + second.Read(), R"(["q" "x"]["q" "y"])");
   EXPECT_EQ(db().GetStats().wal_syncs, syncs + 1);
   EXPECT_FALSE(third.HasReply());
-  EXPECT_EQ(service().waiters.blocked_clients, 1u);
+  EXPECT_EQ(service().blocked_clients, 1u);
 }
 
 SIM_TEST(BlockingTest, RepliesBeforeABlockedCommandArriveAndLaterCommandsWait) {
@@ -51,7 +51,7 @@ SIM_TEST(BlockingTest, AClosedOrKilledConnectionTakesNothing) {
   RespClient killed = BlockedIn(*this, "BLPOP q 0");
   Ask("CLIENT KILL TYPE normal");
   Pass();
-  EXPECT_TRUE(service().waiters.empty());
+  EXPECT_TRUE(shard().waiters.empty());
   EXPECT_EQ(Ask("RPUSH q x\nLLEN q"), "1, 1");
 }
 

@@ -92,7 +92,7 @@ SIM_TEST(CommandsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
     for (int i = 0; i < 3000; ++i) ASSERT_TRUE(batch.Put(std::to_string(i), "x").ok());
     ASSERT_TRUE(db().Write(batch).ok() && db().Flush().ok());
   }
-  EXPECT_NEAR(*service().key_counts.Estimate(db(), 0, 500), 3000, 600);
+  EXPECT_NEAR(*shard().key_counts.Estimate(db(), 0, 500), 3000, 600);
   EXPECT_EQ(Ask("DBSIZE"), "3000");
 }
 

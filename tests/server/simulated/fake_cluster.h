@@ -60,6 +60,7 @@ struct FakeClusterServer : SimServer {
     suite##name test;                      \
     test.Run([&test] {                     \
       test.service().cluster = &test.fake; \
+      test.shard().group = &test.fake;     \
       test.Body();                         \
     });                                    \
   }                                        \

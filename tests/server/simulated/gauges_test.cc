@@ -146,7 +146,7 @@ SIM_TEST(GaugesTest, AMessageAppearsExactlyWhileItsLimitIsReached) {
   failing.background_error = "no space";
   EXPECT_THAT(service::MessagesOf(service(), failing),
               testing::ElementsAre(HasSubstr("will be retried: no space")));
-  service().health.Halt({Code::kShutDown, "a sync has failed"});
+  shard().health.Halt({Code::kShutDown, "a sync has failed"});
   EXPECT_THAT(service::MessagesOf(service(), failing),
               testing::ElementsAre(HasSubstr("needs a restart")));
   EXPECT_EQ(Series(*this, "ready"), 0);

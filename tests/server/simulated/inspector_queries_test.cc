@@ -50,7 +50,7 @@ Words Columns(const Json& items, const Words& fields) {
 // Calls the routes without HTTP, so that a test can choose the user, the clock and the mode.
 struct Visitor {
   Visitor(SimServer& sim, Clock& clock)
-      : subject{sim.fs, clock, 0, "/db", sim.service().db.Current(), &sim.service()} {
+      : subject{sim.fs, clock, 0, "/db", sim.shard().db.Current(), &sim.service()} {
     user.admin = true;
   }
   explicit Visitor(SimServer& sim) : Visitor(sim, sim.world.clock()) {}
@@ -527,7 +527,7 @@ SIM_TEST(InspectorQueriesTest, TheOverviewHasTheRangeAndTheProblemOfTheArchive) 
   archive.fixed.timeline = 0xab;
   archive.fixed.restorable_from_ms = 1000;
   archive.fixed.restorable_to_ms = 9000;
-  service().archive = &archive;
+  shard().archive = &archive;
   const auto shown = [&] {
     return Columns(Json::array({visitor.Get("overview").at("archive")}),
                    {"url", "timeline", "restorable_from_ms", "restorable_to_ms", "last_base_ms",
@@ -538,7 +538,7 @@ SIM_TEST(InspectorQueriesTest, TheOverviewHasTheRangeAndTheProblemOfTheArchive) 
   archive.fixed.timeline = 0;
   archive.fixed.problem = "the store does not answer";
   EXPECT_EQ(shown(), R"("s3://bucket/shop" null 1000 9000 null "the store does not answer")");
-  service().archive = nullptr;
+  shard().archive = nullptr;
 }
 
 SIM_TEST(InspectorQueriesTest, TheServerKeepsTheSamplesOfTheLastTenMinutes) {

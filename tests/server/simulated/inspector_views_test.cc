@@ -235,7 +235,7 @@ SIM_TEST(InspectorViewsTest, TheOverviewCountsCommandsAndNamesTheProblem) {
   Ask("SET a 1\nGET a\nGET b");
   EXPECT_THAT(get("overview"), HasSubstr(R"("commands":3,"reads":2,"writes":1)"));
   EXPECT_EQ(JsonField(get("overview"), "summary"), "All is well.");
-  service().health.Halt(Error(Code::kIoError, "sync failed"));
+  shard().health.Halt(Error(Code::kIoError, "sync failed"));
   EXPECT_THAT(
       get("overview"),
       HasSubstr(

@@ -173,9 +173,9 @@ SIM_TEST(IntrospectionTest, InfoFollowsTheServer) {
   EXPECT_LE(std::stod(field("instantaneous_ops_per_sec")), 1);
 
   EXPECT_EQ(field("aof_last_write_status") + " " + field("rdb_last_bgsave_status"), "ok ok");
-  service().health.NoteWrite(Error(Code::kNoSpace, "the disk is full"));
+  shard().health.NoteWrite(Error(Code::kNoSpace, "the disk is full"));
   EXPECT_EQ(field("aof_last_write_status") + " " + field("rdb_last_bgsave_status"), "err ok");
-  service().health.Halt({Code::kShutDown, "a sync has failed"});
+  shard().health.Halt({Code::kShutDown, "a sync has failed"});
   EXPECT_EQ(field("rdb_last_bgsave_status"), "err");
 }
 

@@ -87,12 +87,12 @@ SIM_TEST(LargeRemovalTest, AClusterWithAnOldMemberRemovesAtOnce) {
 std::string RunWithoutEffort(service::Service& service,
                              const std::vector<std::string_view>& words) {
   service::Session session(service, 1'000'000, "test");
-  service::WriteSet turn(service.watches, service.memory);
+  service::WriteSet turn(service.shard().watches, service.memory);
   service::Pipeline pipeline(session.id(), service.memory);
   session.Admit({{words.begin(), words.end()}}, pipeline);
   pipeline.work_class = service::WorkClass::kLong;
   pipeline.cold_tries = service::ColdRead::kTriesMax;
-  service::Evaluator evaluator(service, {.writes = &turn}, service.log.NowMs());
+  service::Evaluator evaluator(service.shard(), {.writes = &turn}, service.shard().log.NowMs());
   EXPECT_TRUE(evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies));
   EXPECT_EQ(turn.bytes(), 0u);
   EXPECT_LT(evaluator.work(), 50'000 + 1000 * words.size());

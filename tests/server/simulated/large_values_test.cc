@@ -87,7 +87,7 @@ SIM_TEST(LargeValuesTest, AnEstimateOfTheKeyCountSamplesFewLargeValues) {
   StoreLargeValues(*this);
   const auto blocks = [&] { return db().GetStats().block_cache_misses; };
   const std::uint64_t before = blocks();
-  ASSERT_TRUE(service().key_counts.Estimate(db(), 0, 1).ok());
+  ASSERT_TRUE(shard().key_counts.Estimate(db(), 0, 1).ok());
   EXPECT_GT(blocks(), before);
   EXPECT_LT(blocks() - before, kLargeKeys / 2u);
 }

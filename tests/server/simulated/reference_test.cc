@@ -286,7 +286,7 @@ void AddEmptyArchive(service::Service& service) {
     ArchiveStatus status() const override { return {}; }
   };
   static const EmptyArchive kArchive;
-  service.archive = &kArchive;
+  service.shard().archive = &kArchive;
 }
 
 FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {

@@ -41,8 +41,8 @@ SIM_TEST(ScriptsTest, AScriptWhoseClientHasGoneStillSeesTheTruth) {
   session.Admit({{"EVAL", "return redis.call('EXISTS', 'a') + #redis.call('MGET', 'a')", "0"}},
                 pipeline);
   pipeline.Abandon();
-  service::WriteSet turn(service().watches, service().memory);
-  service::Evaluator evaluator(service(), {.writes = &turn}, service().log.NowMs());
+  service::WriteSet turn(shard().watches, service().memory);
+  service::Evaluator evaluator(shard(), {.writes = &turn}, shard().log.NowMs());
   EXPECT_TRUE(evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies));
   EXPECT_EQ(pipeline.replies, ":2\r\n");
 }

@@ -103,7 +103,8 @@ struct SimServer {
   // done all the work that it can when this returns.
   void Pass(std::uint64_t ms = 1) { world.clock().SleepNanos(ms * service::kMillisecond); }
   service::Service& service() { return server->service(); }
-  Db& db() { return *service().db.Current(); }
+  service::Shard& shard() { return service().shard(); }
+  Db& db() { return *shard().db.Current(); }
 
   SimDisk disk;
   FaultFileSystem fs{disk};

@@ -62,7 +62,7 @@ SIM_TEST(StreamsTest, AcknowledgementsAndRemovalsDoNotRunBlockedReaders) {
   // Each run of a blocked command notes the time in its pipeline.
   const auto last_runs = [&] {
     std::vector<std::uint64_t> times;
-    service().waiters.RemoveIf([&](const service::Pipeline& pipeline) {
+    shard().waiters.RemoveIf([&](const service::Pipeline& pipeline) {
       times.push_back(pipeline.timing.run);
       return false;
     });

@@ -52,10 +52,10 @@ SIM_TEST(TurnTest, OnAFullDiskWritesAreRefusedAndNobodyHasSeenThem) {
               StartsWith("OK, OK, QUEUED, -TRYAGAIN no space"));
   EXPECT_EQ(InOneTurn(*this, {"SET x 1", "DEL old", "GETEX x"}), "-TRYAGAIN 1 nil");
   EXPECT_THAT(Ask("BEACH.DELRANGE a b\nINFO engine"), HasSubstr("the disk is full"));
-  EXPECT_TRUE(service().health.ready());
+  EXPECT_TRUE(service().ready());
   fs.Heal();
   EXPECT_EQ(Ask("INCR n"), "8");
-  EXPECT_TRUE(service().health.Messages().empty());
+  EXPECT_TRUE(shard().health.Messages().empty());
 }
 
 SIM_TEST(TurnTest, AfterAFailedSyncWritersDoNotKnowAndReadsGoOn) {
@@ -66,7 +66,7 @@ SIM_TEST(TurnTest, AfterAFailedSyncWritersDoNotKnowAndReadsGoOn) {
   EXPECT_THAT(Ask("INCR n"), StartsWith("-TRYAGAIN shut down: beachd needs a restart"));
   EXPECT_THAT(Ask("DEL x"), StartsWith("-TRYAGAIN")) << "a restart may bring the key back";
   EXPECT_EQ(Ask("GET n"), "\"7\"");
-  EXPECT_FALSE(service().health.ready());
+  EXPECT_FALSE(service().ready());
   EXPECT_THAT(logged, HasSubstr("needs a restart"));
 }
 
@@ -150,7 +150,7 @@ SIM_TEST(TurnTest, AStopLeavesTheBalancerAnswersWhatIsUnderWayAndSyncs) {
   RespClient slow = Connect(), late = Connect(), idle = Connect();
   const auto stopper = world.scheduler().Spawn("stop", [&] { EXPECT_TRUE(server->Stop().ok()); });
   Pass();
-  EXPECT_FALSE(service().health.ready());
+  EXPECT_FALSE(service().ready());
   EXPECT_EQ(Ask("INCR n"), "1");
   log.HoldTurns();
   slow.Send("BEACH.DURABILITY BUFFERED\nINCR n");
@@ -181,8 +181,8 @@ SIM_TEST(TurnTest, TheDatabaseIsReplacedUnderAScan) {
   RespClient reader = Connect();
   EXPECT_EQ(reader.Ask("SET a new\nBEACH.CHECKPOINT /db/next\nSET a old\nBEACH.OPEN a b"),
             "OK, OK, OK, 1");
-  EXPECT_FALSE(service().db.Replace("nothing").ok());
-  ASSERT_TRUE(service().db.Replace("next").ok());
+  EXPECT_FALSE(shard().db.Replace("nothing").ok());
+  ASSERT_TRUE(shard().db.Replace("next").ok());
   EXPECT_EQ(reader.Ask("GET a\nBEACH.NEXT 1 9"), R"("new", [["a" "old" 0]])");
   CutPower();
   EXPECT_EQ(Ask("GET a"), "\"new\"");

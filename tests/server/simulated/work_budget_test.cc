@@ -99,7 +99,7 @@ void FillCollections(SimServer& sim) {
 // one.
 Cost Try(service::Service& service, const std::string& row) {
   service::Session session(service, 1'000'000, "test");
-  service::WriteSet turn(service.watches, service.memory);
+  service::WriteSet turn(service.shard().watches, service.memory);
   Cost cost = Cost::kConstant;
   for (const std::string& line : Split(row, ';')) {
     std::vector<std::string> words = Split(line, ' ');
@@ -115,10 +115,10 @@ Cost Try(service::Service& service, const std::string& row) {
     // The sequencer then reads from the disk at once, instead of running the command again later.
     pipeline.cold_tries = service::ColdRead::kTriesMax;
     service::Evaluator evaluator(
-        service,
+        service.shard(),
         {.session = pipeline.route >= service::Route::kPassword ? &session : nullptr,
          .writes = pipeline.route == service::Route::kWrite ? &turn : nullptr},
-        service.log.NowMs());
+        service.shard().log.NowMs());
     const bool finished = evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies);
     cost = finished                         ? Cost::kConstant
            : pipeline.suspension != nullptr ? Cost::kSliced

@@ -69,7 +69,7 @@ template <const TimeForm& kForm>
 Status HTtl(Call& call) {
   ASSIGN_OR_RETURN(const types::Hash hash, OpenHash(call));
   ASSIGN_OR_RETURN(const Arguments fields, ParseFieldList(call));
-  const std::int64_t origin_ms = kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs();
+  const std::int64_t origin_ms = kForm.from_now ? call.now_ms() : call.shard().log.ClockLeadMs();
   call.reply.Array(fields.size());
   for (const std::string_view field : fields) {
     ASSIGN_OR_RETURN(const std::optional<types::FieldTtl> ttl, hash.TtlOf(field));

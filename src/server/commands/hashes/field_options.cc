@@ -26,7 +26,7 @@ std::size_t FieldCountAt(const Call& call, std::size_t i) {
 Result<std::uint64_t> ParseFieldTime(const Call& call, std::size_t i, TimeForm form) {
   ASSIGN_OR_RETURN(std::int64_t ms, call.Integer(i));
   if (ms < 0) return InvalidArgument("invalid expire time, must be >= 0");
-  const std::int64_t lead_ms = call.service.log.ClockLeadMs();
+  const std::int64_t lead_ms = call.shard().log.ClockLeadMs();
   if (__builtin_mul_overflow(ms, form.unit_ms, &ms) ||
       __builtin_add_overflow(ms, form.from_now ? call.now_ms() - lead_ms : 0, &ms) ||
       (std::cmp_greater(ms, types::kFieldExpiryMsMax) &&

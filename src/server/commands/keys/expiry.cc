@@ -29,7 +29,7 @@ Result<std::uint64_t> ParseAnyExpiry(const Call& call, std::size_t i, TimeForm f
   ASSIGN_OR_RETURN(std::int64_t expiry_ms, call.Integer(i));
   if (__builtin_mul_overflow(expiry_ms, form.unit_ms, &expiry_ms) ||
       __builtin_add_overflow(
-          expiry_ms, form.from_now ? call.now_ms() : call.service.log.ClockLeadMs(), &expiry_ms)) {
+          expiry_ms, form.from_now ? call.now_ms() : call.shard().log.ClockLeadMs(), &expiry_ms)) {
     return InvalidTime(call);
   }
   return static_cast<std::uint64_t>(std::max<std::int64_t>(expiry_ms, 1));
@@ -72,7 +72,7 @@ Status ReplyExpiry(Call& call) {
   if (!value) return call.ReplyInteger(-2);
   if (value->expires_at_ms == 0) return call.ReplyInteger(-1);
   const std::uint64_t expiry_ms = std::min<std::uint64_t>(value->expires_at_ms, INT64_MAX);
-  const std::int64_t origin_ms = kForm.from_now ? call.now_ms() : call.service.log.ClockLeadMs();
+  const std::int64_t origin_ms = kForm.from_now ? call.now_ms() : call.shard().log.ClockLeadMs();
   const std::uint64_t ms =
       std::cmp_less(expiry_ms, origin_ms)
           ? 0

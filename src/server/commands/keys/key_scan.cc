@@ -64,7 +64,7 @@ Result<bool> KeyScan::Run(Call& call) {
       return false;
     }
     if (!keys.status().ok()) {
-      call.service.health.NoteRead(keys.status());
+      call.shard().health.NoteRead(keys.status());
       RETURN_IF_ERROR(OnReadError(call, keys.status()));
       return true;
     }

@@ -196,7 +196,7 @@ class CountKeys final : public KeyScan {
   }
   Status Finish(Call& call, std::optional<std::string_view> next) override {
     if (next) {
-      ASSIGN_OR_RETURN(keys_, call.service.key_counts.Estimate(db(), call.command.database, keys_));
+      ASSIGN_OR_RETURN(keys_, call.shard().key_counts.Estimate(db(), call.command.database, keys_));
     }
     return call.ReplyInteger(static_cast<std::int64_t>(keys_));
   }

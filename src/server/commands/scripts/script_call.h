@@ -18,7 +18,7 @@ class ScriptCall {
  public:
   explicit ScriptCall(Call& call)
       : call_(call),
-        runtime_(ScriptRuntime::Of(call.service)),
+        runtime_(ScriptRuntime::Of(call.shard())),
         interpreter_(runtime_.Acquire(call.user().name)),
         host_(call) {}
   ScriptCall(const ScriptCall&) = delete;

@@ -5,9 +5,9 @@
 
 namespace beachdb::service {
 
-ScriptRuntime& ScriptRuntime::Of(Service& service) {
-  if (service.scripts == nullptr) service.scripts = std::make_shared<ScriptRuntime>(service);
-  return *service.scripts;
+ScriptRuntime& ScriptRuntime::Of(Shard& shard) {
+  if (shard.scripts == nullptr) shard.scripts = std::make_shared<ScriptRuntime>(shard.service);
+  return *shard.scripts;
 }
 
 scripts::Interpreter& ScriptRuntime::Acquire(std::string_view user) {

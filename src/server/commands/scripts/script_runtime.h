@@ -23,8 +23,8 @@ class ScriptRuntime {
   static constexpr std::size_t kInterpretersMax = 32;
   static constexpr std::size_t kInterpreterBytesMax = 16u << 20;
 
-  // Returns the runtime of the service, and creates it at the first call.
-  static ScriptRuntime& Of(Service& service);
+  // Returns the runtime of the shard, and creates it at the first call.
+  static ScriptRuntime& Of(Shard& shard);
   explicit ScriptRuntime(Service& service) : settings_(service.settings), charge_(service.memory) {}
 
   // Returns the user's interpreter, which is valid until Release.

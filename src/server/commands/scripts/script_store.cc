@@ -37,7 +37,7 @@ Result<std::optional<StoredBy>> FindStoredBy(Call& call, const Digest& digest) {
   return std::optional(kind->bytes == "E" ? StoredBy::kEval : StoredBy::kLoad);
 }
 
-RecentScripts& RecentScriptsOf(Call& call) { return ScriptRuntime::Of(call.service).recent(); }
+RecentScripts& RecentScriptsOf(Call& call) { return ScriptRuntime::Of(call.shard()).recent(); }
 
 // Evicts the script of a slot and returns true, unless that script was recently used.
 Result<bool> FreeSlot(Call& call, std::string_view slot_key) {

@@ -98,7 +98,7 @@ Status ScriptFlush(Call& call) {
   if (call.args.size() > (call.Is(2, "sync") || call.Is(2, "async") ? 3 : 2))
     return InvalidArgument("SCRIPT FLUSH only support SYNC|ASYNC option");
   RETURN_IF_ERROR(DeleteAllScripts(call));
-  ScriptRuntime::Of(call.service).Clear();
+  ScriptRuntime::Of(call.shard()).Clear();
   return call.ReplyOk();
 }
 

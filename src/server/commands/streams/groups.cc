@@ -65,7 +65,7 @@ Status SetGroupId(Call& call, types::Stream& stream, const GroupOptions& options
     ASSIGN_OR_RETURN(group.last_delivered, ParseStreamBound(call.args[4]));
   }
   group.entries_read = EntriesRead(stream, options);
-  call.service.waiters.NoteGroupMoved(call.args[2]);
+  call.shard().waiters.NoteGroupMoved(call.args[2]);
   RETURN_IF_ERROR(group.Save());
   RETURN_IF_ERROR(call.Notify(kStreamEvent, "xgroup-setid", call.args[2]));
   return call.ReplyOk();

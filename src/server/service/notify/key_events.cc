@@ -54,7 +54,7 @@ Result<std::uint64_t> IndexedExpiry(Call& call, std::string_view key) {
 }
 
 void SetHasExpiryIndex(Call& call, std::uint64_t value) {
-  RelaxedAtomic& flag = call.service.has_expiry_index;
+  RelaxedAtomic& flag = call.shard().has_expiry_index;
   call.OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
   flag = value;
 }
@@ -63,7 +63,7 @@ void SetHasExpiryIndex(Call& call, std::uint64_t value) {
 Status Reindex(Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   if (key.size() > kMaxKeySize - kByKeyPrefix.size()) return OkStatus();
   types::Records& records = call.records();
-  if (call.service.has_expiry_index == 0) {
+  if (call.shard().has_expiry_index == 0) {
     if (expires_at_ms == 0) return OkStatus();
     SetHasExpiryIndex(call, 1);
     RETURN_IF_ERROR(records.Put({kExpiryIndexStateKey, ""}));
@@ -109,7 +109,7 @@ std::string FormatEventClasses(std::uint64_t classes) {
 }
 
 Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key) {
-  const std::uint64_t classes = call.service.settings.keyspace_events;
+  const std::uint64_t classes = call.shard().keyspace_events;
   const int database = DatabaseOf(key);
   if ((classes & kKeyspaceChannel) != 0) {
     RETURN_IF_ERROR(
@@ -121,8 +121,8 @@ Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key)
 
 Status NoteKeyChange(Call& call, const Change& change) {
   if (change.what > Change::What::kDeleteRange || !IsClientKey(change.key)) return OkStatus();
-  const std::uint64_t classes = call.service.settings.keyspace_events;
-  const bool has_index = call.service.has_expiry_index != 0;
+  const std::uint64_t classes = call.shard().keyspace_events;
+  const bool has_index = call.shard().has_expiry_index != 0;
   if (change.what == Change::What::kDeleteRange) {
     return has_index ? call.records().DeleteRange(ByKey(change.key), ByKey(change.value))
                      : OkStatus();
@@ -141,7 +141,7 @@ Status NoteKeyChange(Call& call, const Change& change) {
 std::string ExpiryIndexKey(std::uint64_t ms) { return types::KeyWithId(kByTimePrefix, ms); }
 
 Status AddToExpiryIndex(Call& call, std::string_view key) {
-  if (!WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
+  if (!WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
   ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
   return value && value->expires_at_ms != 0 ? Reindex(call, key, value->expires_at_ms) : OkStatus();
 }
@@ -166,13 +166,13 @@ Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count)
 }
 
 Status FinishExpiryIndex(Call& call) {
-  if (!WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
+  if (!WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
   SetHasExpiryIndex(call, 1);
   return call.records().Put({kExpiryIndexStateKey, "1"});
 }
 
 Status DropExpiryIndex(Call& call) {
-  if (WantsExpiryEvents(call.service.settings.keyspace_events)) return OkStatus();
+  if (WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
   SetHasExpiryIndex(call, 0);
   RETURN_IF_ERROR(call.Delete(kExpiryIndexStateKey));
   return call.records().DeleteRange(kByTimePrefix, kExpiryIndexEnd);
@@ -184,16 +184,16 @@ bool ConcernsEventsOption(const CommandSpec& spec, Arguments args) {
                            : args.size() == 4 && protocol::Is(args[1], "set"));
 }
 
-Status LoadKeyEventState(Service& service) {
-  const std::shared_ptr<Db> db = service.db.Current();
+Status LoadKeyEventState(Shard& shard) {
+  const std::shared_ptr<Db> db = shard.db.Current();
   Iterator state = db->NewIterator(ScanOptions{.fill_cache = false, .prefix = kEventStatePrefix});
   bool has_index = false;
   for (state.SeekToFirst(); state.Valid(); state.Next()) {
     has_index = has_index || state.key() == kExpiryIndexStateKey;
-    if (state.key() == kEventsOptionKey && service.cluster != nullptr)
-      service.settings.keyspace_events = ParseEventClasses(state.value()).value_or(0);
+    if (state.key() == kEventsOptionKey && shard.service.cluster != nullptr)
+      shard.keyspace_events = ParseEventClasses(state.value()).value_or(0);
   }
-  service.has_expiry_index = has_index ? 1 : 0;
+  shard.has_expiry_index = has_index ? 1 : 0;
   return state.status();
 }
 

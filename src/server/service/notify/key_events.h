@@ -22,7 +22,7 @@
 namespace beachdb::service {
 
 struct Change;
-struct Service;
+struct Shard;
 
 // The comments give the letters that select the classes in the option.
 enum EventClass : std::uint16_t {
@@ -73,7 +73,7 @@ Status DropExpiryIndex(Call& call);
 // Returns whether the request is a CONFIG SET or GET of notify-keyspace-events alone. A cluster
 // runs it on the leader and stores the value, so that it holds for all nodes and across a failover.
 bool ConcernsEventsOption(const CommandSpec& spec, Arguments args);
-// Reads the state of the notifications from the database into `service`.
-Status LoadKeyEventState(Service& service);
+// Reads the state of the notifications from the database into `shard`.
+Status LoadKeyEventState(Shard& shard);
 
 }  // namespace beachdb::service

@@ -228,8 +228,9 @@ void Tracking::FinishChange() {
 // The time that reads use can lag behind the clock. An early invalidation is harmless, because the
 // client then reads the key again.
 std::uint64_t Tracking::NowMs() const {
-  if (service_.cluster != nullptr) return service_.log.EstimatedMs();
-  return std::max<std::uint64_t>(service_.log.NowMs(), service_.clock.WallMicros() / 1000);
+  LogView& log = service_.shard().log;
+  if (service_.cluster != nullptr) return log.EstimatedMs();
+  return std::max<std::uint64_t>(log.NowMs(), service_.clock.WallMicros() / 1000);
 }
 
 std::uint64_t Tracking::NanosUntilDue() const {

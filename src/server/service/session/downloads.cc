@@ -59,7 +59,7 @@ bool Downloads::IsConnected(std::uint64_t connection) const {
 
 Result<std::vector<Downloads::FileSize>> Downloads::CreateCheckpoint(
     Db& db, const std::string& folder) const {
-  FileSystem& fs = service_.db.fs();
+  FileSystem& fs = service_.environment.file_system();
   RETURN_IF_ERROR(db.Checkpoint(folder));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
   std::vector<FileSize> files;
@@ -93,7 +93,8 @@ Result<std::string> Downloads::PathOf(std::uint64_t connection, std::string_view
 Result<std::size_t> Downloads::Read(std::uint64_t connection, std::string_view name,
                                     std::uint64_t offset, std::span<char> out) {
   ASSIGN_OR_RETURN(const std::string path, PathOf(connection, name));
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, service_.db.fs().Open(path, OpenMode::kRead));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
+                   service_.environment.file_system().Open(path, OpenMode::kRead));
   ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
   if (offset >= size) return std::size_t{0};
   return file->ReadAt(offset, out);
@@ -148,7 +149,7 @@ void Downloads::RemoveAll() {
 
 void Downloads::RemoveLeftovers() const {
   const std::string& directory = service_.settings.dir;
-  const Result<std::vector<std::string>> names = service_.db.fs().List(directory);
+  const Result<std::vector<std::string>> names = service_.environment.file_system().List(directory);
   if (!names.ok()) {
     return service_.logger.Warning("cannot look for the checkpoints of earlier downloads: " +
                                    names.error().message());
@@ -160,7 +161,8 @@ void Downloads::RemoveLeftovers() const {
 }
 
 void Downloads::RemoveFolder(const std::string& folder) const {
-  if (const Status removed = RemoveTree(service_.db.fs(), folder); !removed.ok()) {
+  if (const Status removed = RemoveTree(service_.environment.file_system(), folder);
+      !removed.ok()) {
     service_.logger.Warning(
         fmt::format("cannot remove the checkpoint of a download: {}; remove {}, or the next start "
                     "of the server does so",

@@ -21,11 +21,12 @@ namespace {
 // Runs the local commands of one transaction, and writes the transaction that the leader gets.
 class TransactionRewriter {
  public:
-  TransactionRewriter(Service& service, Session& session, const Login& login, Pipeline& rewritten)
-      : service_(service),
+  TransactionRewriter(Shard& shard, Session& session, const Login& login, Pipeline& rewritten)
+      : service_(shard.service),
         session_(session),
         rewritten_(rewritten),
-        local_(session.id(), service.memory, session.memory()) {
+        local_(session.id(), service_.memory, session.memory()) {
+    local_.shard = &shard;
     local_.login = login;
     local_.route = Route::kSession;
     // The reply becomes an element of the reply to EXEC, so it has no frame of its own.
@@ -52,7 +53,7 @@ class TransactionRewriter {
     local_.AddStored(command, args);
     local_.timing.run = service_.clock.MonotonicNanos();
     std::string reply;
-    Evaluator(service_, {.session = &session_}, service_.log.NowMs())
+    Evaluator(*local_.shard, {.session = &session_}, local_.shard->log.NowMs())
         .Run(local_, Evaluator::kUnplanned, reply);
     return reply;
   }
@@ -121,16 +122,17 @@ void ConnectionChanges::ApplyLabels(Clients& clients) const {
   });
 }
 
-Result<std::unique_ptr<ConnectionChanges>> AnswerLocalCommands(Service& service, Session& session,
+Result<std::unique_ptr<ConnectionChanges>> AnswerLocalCommands(Shard& shard, Session& session,
                                                                const Login& login,
                                                                const Pipeline& queued,
                                                                Pipeline& rewritten) {
+  Clients& clients = shard.service.clients;
   // The commands change the labels as they run, so that later commands see them. That is undone.
-  const ConnectionChanges undo{service.clients.InfoOf(session.id())};
-  TransactionRewriter rewriter(service, session, login, rewritten);
+  const ConnectionChanges undo{clients.InfoOf(session.id())};
+  TransactionRewriter rewriter(shard, session, login, rewritten);
   const Status done = rewriter.Rewrite(queued);
-  ConnectionChanges changes{service.clients.InfoOf(session.id()), rewriter.stale_reads()};
-  undo.ApplyLabels(service.clients);
+  ConnectionChanges changes{clients.InfoOf(session.id()), rewriter.stale_reads()};
+  undo.ApplyLabels(clients);
   RETURN_IF_ERROR(done);
   return std::make_unique<ConnectionChanges>(std::move(changes));
 }

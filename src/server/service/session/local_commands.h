@@ -42,7 +42,7 @@ struct ConnectionChanges {
 // Copies the commands of `queued` to `rewritten`, and replaces the local ones as described above.
 // Returns the changes to the connection, which are not applied yet. Returns an error if the replies
 // exceed max-request-size or the memory budget.
-Result<std::unique_ptr<ConnectionChanges>> AnswerLocalCommands(Service& service, Session& session,
+Result<std::unique_ptr<ConnectionChanges>> AnswerLocalCommands(Shard& shard, Session& session,
                                                                const Login& login,
                                                                const Pipeline& queued,
                                                                Pipeline& rewritten);

@@ -209,6 +209,7 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
       pipeline.login.by_password != login.by_password)
     pipeline.login = login;
   if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
+  pipeline.shard = &service_.shard();
   pipeline.scans = route == Route::kScan ? scans_ : nullptr;
   pipeline.tracker = tracked ? tracking->tracker() : nullptr;
   pipeline.no_loop = tracking != nullptr && tracking->options().no_loop;
@@ -253,7 +254,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     // pipeline always accepts a small request.
     if (!pipeline.commands().empty()) return false;
     pipeline.route = Route::kRead;
-    if (spec->is(Special::kWatch)) transaction_.CurrentWatch()->broken = true;
+    if (spec->is(Special::kWatch)) transaction_.CurrentWatch(*pipeline.shard)->broken = true;
   }
   if (route == Route::kPassword) closing = closing || failed_logins()->too_many();
 
@@ -310,7 +311,8 @@ Status Session::PrepareExec(const CommandSpec& exec, Arguments args, Pipeline& p
   }
   // With no other transaction in the pipeline, Pipeline::selected says that this one has committed.
   pipeline.closed = true;
-  ASSIGN_OR_RETURN(changes_, transaction_.ReplaceLocalCommands(*this, pipeline.login));
+  ASSIGN_OR_RETURN(changes_,
+                   transaction_.ReplaceLocalCommands(*pipeline.shard, *this, pipeline.login));
   return OkStatus();
 }
 
@@ -365,7 +367,7 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
   // It must also deliver the earlier messages before it takes a new subscriber.
   if (ConfirmsSubscriptions(&spec) && !spec.name.ends_with("unsubscribe"))
     pipeline.reads_latest = true;
-  if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch();
+  if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch(*pipeline.shard);
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
   transaction_.AddExec(std::move(command), request.args, pipeline);
@@ -385,7 +387,7 @@ void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
   if (nanos <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, pipeline.timing.slowest, TimeBreakdown(pipeline, now),
                         service_.clients.InfoOf(id_), nanos,
-                        static_cast<std::int64_t>(service_.log.NowMs() / 1000));
+                        static_cast<std::int64_t>(pipeline.shard->log.NowMs() / 1000));
 }
 
 void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent,
@@ -394,12 +396,12 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
   if (now - sent <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, from, "The request passed its deadline.\n",
                         service_.clients.InfoOf(id_), now - sent,
-                        static_cast<std::int64_t>(service_.log.NowMs() / 1000));
+                        static_cast<std::int64_t>(pipeline.shard->log.NowMs() / 1000));
 }
 
 void Session::CloseUnusedScans(std::uint64_t now) {
   if (scans_ != nullptr && service_.cluster != nullptr)
-    scans_->CloseUnlessOn(service_.db.Current().get());
+    scans_->CloseUnlessOn(service_.shard().db.Current().get());
   const std::uint64_t timeout = service_.settings.scan_timeout;
   if (scans_ != nullptr && now > timeout)
     service_.metrics.scans_timed_out.Add(scans_->CloseUnusedSince(now - timeout));

@@ -109,7 +109,7 @@ class Session {
   Status ReserveMemory(const CommandSpec& spec, Arguments args, Pipeline& pipeline);
   bool IsAnsweredHere(const CommandSpec& spec) const;
   // Returns whether the request, which runs on `route`, can be appended to the pipeline. An empty
-  // pipeline accepts any request, and takes its route and timeout from that request.
+  // pipeline accepts any request, and takes its shard, route and timeout from that request.
   bool Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
            const protocol::Request& request);
   // Ends the modes that last for one command, after that command was added to the pipeline.

@@ -38,8 +38,8 @@ void TransactionState::NoteUser(const UserRef& user) {
   if (active() && (user == nullptr || *user != *queue_->user)) queue_->failed = true;
 }
 
-const std::shared_ptr<Watch>& TransactionState::CurrentWatch() {
-  if (watch_ == nullptr) watch_ = service_.watches.Begin(service_.memory, memory_);
+const std::shared_ptr<Watch>& TransactionState::CurrentWatch(Shard& shard) {
+  if (watch_ == nullptr) watch_ = shard.watches.Begin(service_.memory, memory_);
   return watch_;
 }
 
@@ -94,10 +94,10 @@ void TransactionState::Queue(const CommandSpec& spec, Arguments args, std::uint8
 }
 
 Result<std::unique_ptr<ConnectionChanges>> TransactionState::ReplaceLocalCommands(
-    Session& session, const Login& login) {
+    Shard& shard, Session& session, const Login& login) {
   auto rewritten = std::make_unique<CommandQueue>(service_.memory, memory_, queue_->user);
   rewritten->database = queue_->database;
-  auto changes = AnswerLocalCommands(service_, session, login, queued(), rewritten->commands);
+  auto changes = AnswerLocalCommands(shard, session, login, queued(), rewritten->commands);
   if (changes.ok()) queue_ = std::move(rewritten);
   return changes;
 }

@@ -49,9 +49,9 @@ class TransactionState {
   // Tells the transaction that the connection's user is now `user`. If that is not the user who
   // sent MULTI, or if the user's permissions have changed, the transaction will fail at EXEC.
   void NoteUser(const UserRef& user);
-  // Returns the Watch object that holds the connection's watched keys, and creates it if there is
-  // none.
-  const std::shared_ptr<Watch>& CurrentWatch();
+  // Returns the Watch object that holds the connection's watched keys, and creates it in `shard`
+  // if there is none.
+  const std::shared_ptr<Watch>& CurrentWatch(Shard& shard);
 
   // The functions below may be called only between MULTI and EXEC, while active() is true.
 
@@ -68,7 +68,7 @@ class TransactionState {
   void Fail();
   const Pipeline& queued() const { return queue_->commands; }
   // Replaces the queued commands that concern this node with their replies. See local_commands.h.
-  Result<std::unique_ptr<ConnectionChanges>> ReplaceLocalCommands(Session& session,
+  Result<std::unique_ptr<ConnectionChanges>> ReplaceLocalCommands(Shard& shard, Session& session,
                                                                   const Login& login);
   // Reserves the memory that AddExec needs in `pipeline`, or returns TRYAGAIN.
   Status ReserveExec(Pipeline& pipeline) const { return pipeline.ReserveFor(queue_->commands); }

@@ -17,9 +17,9 @@ namespace {
 
 constexpr std::size_t kArchiveTextBytesMax = 1000;
 
-std::uint64_t ArchiveLagMs(const Service& service, const ArchiveStatus& status) {
+std::uint64_t ArchiveLagMs(const Shard& shard, const ArchiveStatus& status) {
   if (status.oldest_unarchived_ms == 0) return 0;
-  const std::uint64_t now_ms = service.clock.WallMicros() / 1000;
+  const std::uint64_t now_ms = shard.service.clock.WallMicros() / 1000;
   return now_ms - std::min(now_ms, status.oldest_unarchived_ms);
 }
 
@@ -36,9 +36,9 @@ std::string ArchiveTimelineText(const ArchiveStatus& status) {
 
 }  // namespace
 
-void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& all) {
-  if (service.archive == nullptr) return;
-  const ArchiveStatus status = service.archive->status();
+void CollectArchiveMetrics(const Shard& shard, std::vector<ExportedMetric>& all) {
+  if (shard.archive == nullptr) return;
+  const ArchiveStatus status = shard.archive->status();
   const auto add = [&](const char* name, const char* metric, auto value, const char* help) {
     all.push_back({"Persistence", name, metric, static_cast<double>(value), help});
   };
@@ -46,7 +46,7 @@ void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& 
   add("archive_failing", "archive_failing", !status.problem.empty(),
       "1 while the archive has a problem that /status describes, and 0 otherwise.");
   add("archive_lag_seconds", "archive_lag_seconds",
-      static_cast<double>(ArchiveLagMs(service, status)) / 1000,
+      static_cast<double>(ArchiveLagMs(shard, status)) / 1000,
       "Age of the oldest write that is not known to be archived, in seconds, or 0 if there is "
       "none.");
   add("archive_position", "archive_position", status.position,
@@ -61,7 +61,7 @@ void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& 
   add("archive_last_base_time", "archive_last_base_timestamp_seconds", status.last_base_ms / 1000,
       "Time of the newest base in the archive, in seconds since 1970, or 0.");
   add("archive_base_interval_seconds", "archive_base_interval_seconds",
-      service.settings.archive_base_interval / kSecond,
+      shard.service.settings.archive_base_interval / kSecond,
       "Time between two bases (the option archive-base-interval), in seconds.");
   add("archive_base_in_progress", "archive_base_in_progress", status.uploads_base,
       "1 while this server uploads a base, and 0 otherwise.");
@@ -80,22 +80,22 @@ void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& 
   // clang-format on
 }
 
-void AddArchiveMessage(const Service& service, std::vector<std::string>& messages) {
-  if (service.archive == nullptr) return;
-  std::string problem = service.archive->status().problem;
+void AddArchiveMessage(const Shard& shard, std::vector<std::string>& messages) {
+  if (shard.archive == nullptr) return;
+  std::string problem = shard.archive->status().problem;
   if (!problem.empty()) messages.push_back(std::move(problem));
 }
 
-std::string ArchiveInfoLines(const Service& service) {
-  if (service.archive == nullptr) return "";
-  const ArchiveStatus status = service.archive->status();
+std::string ArchiveInfoLines(const Shard& shard) {
+  if (shard.archive == nullptr) return "";
+  const ArchiveStatus status = shard.archive->status();
   return fmt::format("archive_url:{}\r\narchive_timeline:{}\r\n",
                      EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status));
 }
 
-std::string WithArchiveText(const Service& service, std::string text) {
-  if (service.archive == nullptr) return text;
-  const ArchiveStatus status = service.archive->status();
+std::string WithArchiveText(const Shard& shard, std::string text) {
+  if (shard.archive == nullptr) return text;
+  const ArchiveStatus status = shard.archive->status();
   const std::string range =
       status.restorable_from_ms == 0
           ? "no restorable time is known"
@@ -104,22 +104,22 @@ std::string WithArchiveText(const Service& service, std::string text) {
   if (!text.ends_with('\n')) text += '\n';
   text += fmt::format("archive: {}, timeline {}, {}, lag {:.1f} s{}\n",
                       EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status),
-                      range, static_cast<double>(ArchiveLagMs(service, status)) / 1000,
+                      range, static_cast<double>(ArchiveLagMs(shard, status)) / 1000,
                       status.uploads_base ? ", uploading a base" : "");
   if (!status.problem.empty())
     text += "problem: " + EscapeBytes(status.problem, kArchiveTextBytesMax) + "\n";
   return text;
 }
 
-std::string WithArchiveJson(const Service& service, std::string json) {
-  if (service.archive == nullptr) return json;
-  const ArchiveStatus status = service.archive->status();
+std::string WithArchiveJson(const Shard& shard, std::string json) {
+  if (shard.archive == nullptr) return json;
+  const ArchiveStatus status = shard.archive->status();
   JsonObject object;
   object.Add("url", status.url)
       .Raw("timeline", status.timeline == 0 ? "null" : JsonQuote(ArchiveTimelineText(status)))
       .Raw("problem", status.problem.empty() ? "null" : JsonText(status.problem))
       .Add("position", status.position)
-      .Add("lag_ms", ArchiveLagMs(service, status))
+      .Add("lag_ms", ArchiveLagMs(shard, status))
       .Add("restorable_from_ms", status.restorable_from_ms)
       .Add("restorable_to_ms", status.restorable_to_ms)
       .Add("last_base_ms", status.last_base_ms)

@@ -11,15 +11,15 @@
 namespace beachdb::service {
 
 // Appends the current value of each of the archive's metrics to `all`.
-void CollectArchiveMetrics(const Service& service, std::vector<ExportedMetric>& all);
+void CollectArchiveMetrics(const Shard& shard, std::vector<ExportedMetric>& all);
 // Appends the archive's problem to `messages`, if it has one.
-void AddArchiveMessage(const Service& service, std::vector<std::string>& messages);
+void AddArchiveMessage(const Shard& shard, std::vector<std::string>& messages);
 
 // Returns the fields of INFO's Persistence section that are not numbers, and so are not metrics.
-std::string ArchiveInfoLines(const Service& service);
+std::string ArchiveInfoLines(const Shard& shard);
 // Returns the report `text` with a line about the archive, and one about its problem.
-std::string WithArchiveText(const Service& service, std::string text);
+std::string WithArchiveText(const Shard& shard, std::string text);
 // Returns the JSON object `json`, which must have a field, with the additional field "archive".
-std::string WithArchiveJson(const Service& service, std::string json);
+std::string WithArchiveJson(const Shard& shard, std::string json);
 
 }  // namespace beachdb::service

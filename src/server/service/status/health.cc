@@ -67,7 +67,6 @@ void Health::NoteRead(const Status& outcome) {
 
 std::vector<std::string> Health::Messages() const {
   std::vector<std::string> messages;
-  if (stopping_.load()) messages.emplace_back("the server is stopping");
   MutexLock lock(mu_);
   if (clock_lead_ms_ > 0) messages.push_back(ClockText(clock_lead_ms_));
   if (!halted_.ok()) messages.push_back(halted_.error().message());

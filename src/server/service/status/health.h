@@ -1,8 +1,7 @@
-// Tracks whether the server can accept writes, and the reason if it cannot. Each change of state is
+// Tracks whether a shard can accept writes, and the reason if it cannot. Each change of state is
 // logged once. Thread safety: thread-safe.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -33,23 +32,18 @@ class Health {
     MutexLock lock(mu_);
     return damage_;
   }
-  void BeginStopping() { stopping_.store(true); }
 
-  // Returns whether a load balancer should send clients to this server. A full disk does not make
-  // the server unready, because reads and deletes still work.
-  bool ready() const { return !stopping_.load() && halted().ok(); }
   // Returns false if the database is read-only or the latest write failed.
   bool writes_work() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return halted_.ok() && latest_write_.ok();
   }
-  // Returns a description of each current problem, for operators. The result is empty if the server
+  // Returns a description of each current problem, for operators. The result is empty if the shard
   // is healthy.
   std::vector<std::string> Messages() const EXCLUDES(mu_);
 
  private:
   const Logger& logger_;
-  std::atomic<bool> stopping_{false};
   mutable Mutex mu_;
   std::int64_t clock_lead_ms_ GUARDED_BY(mu_) = 0;
   Status halted_ GUARDED_BY(mu_);

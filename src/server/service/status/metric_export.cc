@@ -92,13 +92,14 @@ void AddFreeDiskSpace(const Service& service, Exposition& out) {
   out.Begin("disk_free_bytes",
             "Free space that the server can use on the file system of the data directory, in "
             "bytes. It has no sample if the file system does not report its size.");
-  const Result<std::uint64_t> bytes = service.db.fs().FreeSpace(service.settings.dir);
+  const Result<std::uint64_t> bytes =
+      service.environment.file_system().FreeSpace(service.settings.dir);
   if (bytes.ok() && *bytes != UINT64_MAX) out.Add("", static_cast<double>(*bytes));
 }
 
 // Returns whether a flush or compaction has failed, and the engine will retry it.
-bool IsBackgroundWorkFailing(const Service& service, const Stats& stats) {
-  return !stats.background_error.empty() && service.health.halted().ok();
+bool IsBackgroundWorkFailing(const Shard& shard, const Stats& stats) {
+  return !stats.background_error.empty() && shard.health.halted().ok();
 }
 
 // Adds the metrics of a cluster that have labels.
@@ -142,6 +143,7 @@ CommandCounts AdjustedCommandCounts(const Metrics& metrics, const CommandSpec& s
 
 std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
                                            const ValueStats& values) {
+  const Shard& shard = service.shard();
   const Metrics& m = service.metrics;
   const ProcessUsage process = service.host.Usage();
   std::uint64_t commands = 0;
@@ -166,7 +168,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   section = "Clients";
   add("connected_clients", "connections", m.connections,
       "Number of open client connections, not counting HTTP.");
-  add("blocked_clients", "connections_blocked", service.waiters.blocked_clients,
+  add("blocked_clients", "connections_blocked", service.blocked_clients,
       "Number of connections that wait in a blocking command, such as BLPOP.");
   add("maxclients", "connections_max", service.ConnectionsMax(),
       "Maximum number of client connections: the option max-connections, or less if the open "
@@ -279,7 +281,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Bytes that garbage collections of value tables have written.");
   add("compaction_debt_bytes", "compaction_debt_bytes", stats.pending_compaction_bytes,
       "Estimated amount of data that is waiting for compaction, in bytes.");
-  add("compaction_failing", "compaction_failing", IsBackgroundWorkFailing(service, stats),
+  add("compaction_failing", "compaction_failing", IsBackgroundWorkFailing(shard, stats),
       "1 while a failed flush or compaction waits to be retried, and 0 otherwise.");
   add("write_stalls", "write_stalls_total", stats.stalls,
       "Number of times that the engine stalled writes because flushes or compactions could not "
@@ -298,17 +300,19 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "Bytes written to table files per byte of user data, since the database was opened.");
   // clang-format on
   if (service.cluster != nullptr) CollectClusterMetrics(*service.cluster->status(), all);
-  CollectArchiveMetrics(service, all);
+  CollectArchiveMetrics(shard, all);
   return all;
 }
 
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
-  std::vector<std::string> messages = service.health.Messages();
-  if (IsBackgroundWorkFailing(service, stats)) {
+  const Shard& shard = service.shard();
+  std::vector<std::string> messages = shard.health.Messages();
+  if (service.stopping) messages.emplace(messages.begin(), "the server is stopping");
+  if (IsBackgroundWorkFailing(shard, stats)) {
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
-  if (service.is_following != 0) messages.emplace_back(kUnfinishedMigration);
+  if (shard.is_following != 0) messages.emplace_back(kUnfinishedMigration);
   if (service.memory.left() == 0)
     messages.emplace_back(
         "client-memory is used up, so large requests are rejected; raise it, or find the clients "
@@ -322,7 +326,7 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     for (std::string& problem : DiagnoseCluster(*service.cluster->status()).problems)
       messages.push_back(std::move(problem));
   }
-  AddArchiveMessage(service, messages);
+  AddArchiveMessage(shard, messages);
   return messages;
 }
 
@@ -349,7 +353,7 @@ void ResetInfoCounters(Service& service) {
 }
 
 std::string MetricsText(Service& service) {
-  const std::shared_ptr<Db> db = service.db.Current();
+  const std::shared_ptr<Db> db = service.shard().db.Current();
   const Stats stats = db->GetStats();
   Exposition out;
   for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats())) {
@@ -388,7 +392,7 @@ std::string MetricsText(Service& service) {
 }
 
 std::string StatusJson(Service& service) {
-  const std::shared_ptr<Db> db = service.db.Current();
+  const std::shared_ptr<Db> db = service.shard().db.Current();
   const Stats stats = db->GetStats();
   std::vector<std::string> messages = MessagesOf(service, stats);
   if (messages.empty()) messages.emplace_back("all is well");
@@ -403,7 +407,7 @@ std::string StatusJson(Service& service) {
       .Raw("figures", metrics.Text());
   if (service.cluster != nullptr)
     status.Raw("cluster", ClusterStatusJson(*service.cluster->status()));
-  return WithArchiveJson(service, status.Text());
+  return WithArchiveJson(service.shard(), status.Text());
 }
 
 }  // namespace beachdb::service

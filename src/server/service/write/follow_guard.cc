@@ -26,7 +26,7 @@ bool IsRefusedDuringMigration(const CommandSpec& spec, Arguments args) {
 }
 
 void SetIsFollowing(Call& call, std::uint64_t value) {
-  RelaxedAtomic& flag = call.service.is_following;
+  RelaxedAtomic& flag = call.shard().is_following;
   call.OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
   flag = value;
 }
@@ -56,12 +56,12 @@ Status CheckDuringMigration(const Call& call) {
 void BeginMigration(Call& call) { SetIsFollowing(call, 1); }
 void EndMigration(Call& call) { SetIsFollowing(call, 0); }
 
-Status LoadFollowState(Service& service) {
-  const std::shared_ptr<Db> db = service.db.Current();
+Status LoadFollowState(Shard& shard) {
+  const std::shared_ptr<Db> db = shard.db.Current();
   KeyLookup record{types::kFollowKey};
   db->LookupMany({&record, 1});
   RETURN_IF_ERROR(record.status);
-  service.is_following = record.value ? 1 : 0;
+  shard.is_following = record.value ? 1 : 0;
   return OkStatus();
 }
 

@@ -2,7 +2,7 @@
 // that Redis has not seen would change the effect of the commands that `beach follow` replays.
 //
 // A migration lasts as long as the follower's record exists (see types/transfer/follow_state.h).
-// Service::is_following mirrors that, so that an ordinary command needs no lookup.
+// Shard::is_following mirrors that, so that an ordinary command needs no lookup.
 #pragma once
 
 #include <string_view>
@@ -12,7 +12,7 @@
 namespace beachdb::service {
 
 class Call;
-struct Service;
+struct Shard;
 
 inline constexpr std::string_view kUnfinishedMigration =
     "a migration from Redis is unfinished, so writes are refused and the copied keys do not "
@@ -20,14 +20,14 @@ inline constexpr std::string_view kUnfinishedMigration =
     "--detach`";
 
 // Returns READONLY if the command can change data and is not the follower's, or EXECABORT for a
-// transaction with such a command. REQUIRES: Service::is_following is set.
+// transaction with such a command. REQUIRES: Shard::is_following is set.
 Status CheckDuringMigration(const Call& call);
 
-// Set and clear Service::is_following for a command that writes or deletes the record. The change
+// Set and clear Shard::is_following for a command that writes or deletes the record. The change
 // is undone with the command.
 void BeginMigration(Call& call);
 void EndMigration(Call& call);
-// Sets Service::is_following from the database.
-Status LoadFollowState(Service& service);
+// Sets Shard::is_following from the database.
+Status LoadFollowState(Shard& shard);
 
 }  // namespace beachdb::service

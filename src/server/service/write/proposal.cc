@@ -83,7 +83,7 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
     const std::optional<Effect> effect = RunNext(evaluator, pipeline, planned);
     if (!effect) break;
     effects.push_back(*effect);
-    if (service_.waiters.empty()) {
+    if (shard_.waiters.empty()) {
       changes_shown_to_waiters_ = writes.changes().size();
     } else {
       ServeWaiters(evaluator);
@@ -114,13 +114,13 @@ void Proposal::PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting)
 
 void Proposal::Park(PipelineRef pipeline) {
   if (!pipeline->Requeue()) return;
-  service_.waiters.Park(pipeline);
+  shard_.waiters.Park(pipeline);
   parked.push_back(std::move(pipeline));
 }
 
 // A turn serves waiters for a limited time. The next turn continues with the queues that are left.
 void Proposal::ServeWaiters(Evaluator& evaluator) {
-  Waiters& waiters = service_.waiters;
+  Waiters& waiters = shard_.waiters;
   for (;;) {
     while (changes_shown_to_waiters_ < writes.changes().size())
       waiters.NoteWrite(writes.changes()[changes_shown_to_waiters_++]);
@@ -213,7 +213,7 @@ void Proposal::AddTimeStamp() {
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {
   for (const Change& change : writes.changes()) {
-    if (change.what == Change::What::kSync) service_.last_save = service_.log.NowMs() / 1000;
+    if (change.what == Change::What::kSync) service_.last_save = shard_.log.NowMs() / 1000;
   }
   service_.metrics.NoteCommitted(writes_in_batch_, sync);
   service_.metrics.turns.Add();

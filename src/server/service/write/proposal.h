@@ -40,8 +40,8 @@ class Proposal {
   // Records whether a command added writes to the batch. kUnknown means that it did, but that the
   // writes may or may not have been applied.
   enum class Effect : std::uint8_t { kNone, kWrote, kUnknown };
-  explicit Proposal(Service& service)
-      : writes(service.watches, service.memory), service_(service) {}
+  explicit Proposal(Shard& shard)
+      : writes(shard.watches, shard.service.memory), service_(shard.service), shard_(shard) {}
 
   // Takes pipelines from `waiting` and runs their commands, up to the limits of one turn. It takes
   // no further pipeline after `nanos_max`.
@@ -55,7 +55,7 @@ class Proposal {
   // waits for the disk. The result is nullopt only if the command blocks.
   std::optional<Effect> RunNow(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned);
 
-  // Hands a pipeline whose next command has blocked over to the server's waiters.
+  // Hands a pipeline whose next command has blocked over to the shard's waiters.
   void Park(PipelineRef pipeline);
 
   void BuildBatch();  // Appends the writes to `batch`.
@@ -91,6 +91,7 @@ class Proposal {
   void Publish();
 
   Service& service_;
+  Shard& shard_;
   // The pipelines that were taken from the queue for this batch but ran no command. They are kept
   // alive because the evaluator's list of keys to prefetch points into them.
   std::vector<PipelineRef> skipped_;

@@ -13,7 +13,7 @@ using Effect = Proposal::Effect;
 using MayWrite = Proposal::MayWrite;
 
 bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
-  Waiters& waiters = service_.waiters;
+  Waiters& waiters = shard_.waiters;
   for (PipelineRef& pipeline : waiters.TakeInterrupted()) {
     if (waiters.Remove(*pipeline)) waiting.Push(std::move(pipeline));
   }
@@ -28,14 +28,14 @@ bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
 
 void Sequencer::Begin(FairQueue& waiting) {
   WriteSet* const below = proposals_.empty() ? nullptr : &proposals_.back().writes;
-  Proposal& proposal = proposals_.emplace_back(service_);
+  Proposal& proposal = proposals_.emplace_back(shard_);
   proposal.writes.below = below;
   std::swap(proposal.batch, spare_batch_);
-  proposal.failure = service_.health.halted();
+  proposal.failure = shard_.health.halted();
   if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
 
   proposal.follows_unsynced = unsynced_;
-  Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
+  Evaluator evaluator(shard_, {.writes = &proposal.writes}, log_.BeginTurn());
   // A turn that takes much longer than its sync saves little by growing. If it ends, the clients
   // that it answers prepare their next requests while the others are served.
   constexpr std::uint64_t kTurnNanosMin = 2 * kMillisecond;
@@ -46,12 +46,12 @@ void Sequencer::Begin(FairQueue& waiting) {
 
 void Sequencer::Propose(Proposal& proposal) {
   proposal.BuildBatch();
-  if (service_.archive != nullptr) proposal.AddTimeStamp();
+  if (shard_.archive != nullptr) proposal.AddTimeStamp();
   log_.Propose(proposal.batch);
 }
 
 ProposalResult Sequencer::Apply(const Proposal& proposal) {
-  const std::shared_ptr<Db> db = service_.db.Current();
+  const std::shared_ptr<Db> db = shard_.db.Current();
   BatchWrite write{&proposal.batch, {proposal.sync ? Durability::kSync : Durability::kBuffered}};
   const std::uint64_t began = service_.clock.MonotonicNanos();
   db->WriteMany({&write, 1});
@@ -61,7 +61,7 @@ ProposalResult Sequencer::Apply(const Proposal& proposal) {
   if (write.result.ok()) unsynced_ = !proposal.sync && (unsynced_ || !proposal.batch.empty());
   // Report the result to the health monitor, unless the batch succeeded and had no puts. Deletes
   // can succeed on a full disk, so their success does not show that writes work again.
-  if (proposal.puts || !write.result.ok()) service_.health.NoteWrite(write.result);
+  if (proposal.puts || !write.result.ok()) shard_.health.NoteWrite(write.result);
   if (write.result.ok()) return {};
   if (const Code code = write.result.error().code(); code == Code::kNoSpace || code == Code::kBusy)
     return {.outcome = ProposalOutcome::kReplaced, .why = write.result};
@@ -69,7 +69,7 @@ ProposalResult Sequencer::Apply(const Proposal& proposal) {
   // again. The engine recovers from a failed append. After a failed sync it returns kShutDown, and
   // the server must become read-only.
   if (const Status probe = db->SyncWal(); !probe.ok() && probe.error().code() == Code::kShutDown) {
-    service_.health.Halt(probe.error());
+    shard_.health.Halt(probe.error());
   }
   // The WAL may contain the failed batch, so record that there may be unsynced data. From now on,
   // even a write that changes nothing must wait for a successful sync before it is acknowledged.
@@ -98,7 +98,7 @@ void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered
     if (!reproposed) proposal.Complete(answered);
     return !reproposed;
   });
-  service_.waiters.NoteAllChanged();
+  shard_.waiters.NoteAllChanged();
 }
 
 // A batch that grows anew in each turn copies large values twice and causes page faults. The batch
@@ -122,7 +122,7 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
   proposal.sync = proposal.puts = false;
 
   proposal.follows_unsynced = unsynced_;
-  Evaluator evaluator(service_, {.writes = &proposal.writes}, log_.BeginTurn());
+  Evaluator evaluator(shard_, {.writes = &proposal.writes}, log_.BeginTurn());
   auto effect = proposal.effects.begin();
   for (Proposal::PipelineSlice& slice : proposal.slices) {
     Pipeline& pipeline = *slice.pipeline;

@@ -43,7 +43,7 @@ namespace beachdb::service {
 
 class Sequencer {
  public:
-  Sequencer(Service& service, CommitLog& log) : log_(log), service_(service) {}
+  Sequencer(Shard& shard, CommitLog& log) : log_(log), service_(shard.service), shard_(shard) {}
 
   // Advances the sequencer by one step, and returns false if there was nothing to do. If the commit
   // log can accept another proposal, it runs pipelines from `waiting` and proposes their writes as
@@ -65,6 +65,7 @@ class Sequencer {
 
   CommitLog& log_;
   Service& service_;
+  Shard& shard_;
   bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
   std::uint64_t apply_nanos_ = 0;  // how long the latest batch took to be written and synced
   std::list<Proposal> proposals_;  // the pending proposals, oldest first

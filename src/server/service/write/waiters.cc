@@ -44,7 +44,7 @@ void Waiters::Park(const PipelineRef& pipeline) {
     queues_.emplace(Place{key, wait.wanted.type, wait.order}, pipeline);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
-  if (!pipeline->is_forwarded()) blocked_clients.Add();
+  if (!pipeline->is_forwarded()) blocked_clients_.Add();
 }
 
 bool Waiters::Remove(const Pipeline& pipeline) {
@@ -54,7 +54,7 @@ bool Waiters::Remove(const Pipeline& pipeline) {
     if (!signatures_.empty() && !AwaitsStream(key)) ForgetSignature(key);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
-  if (!pipeline.is_forwarded()) blocked_clients.Subtract();
+  if (!pipeline.is_forwarded()) blocked_clients_.Subtract();
   return true;
 }
 

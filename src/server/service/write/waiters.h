@@ -35,7 +35,9 @@ class Waiters {
   // The memory that a waiter needs for each of its keys.
   static constexpr std::size_t kBytesPerKey = 128;
 
-  explicit Waiters(Budget& budget) : charge_(budget) {}
+  // `blocked_clients` counts the parked pipelines of this server's own clients.
+  Waiters(Budget& budget, RelaxedAtomic& blocked_clients)
+      : blocked_clients_(blocked_clients), charge_(budget) {}
 
   // Ends the pipeline's wait, or keeps it from beginning. The caller must then wake the sequencer.
   void Interrupt(const PipelineRef& pipeline, WaitEnd why) EXCLUDES(mu_);
@@ -67,9 +69,6 @@ class Waiters {
   // Returns the next waiter of a ready queue, which stays parked, or null if there is none.
   PipelineRef NextReady(WriteSet& writes);
 
-  // The number of this server's own clients that are blocked, here or on the cluster's leader.
-  RelaxedAtomic blocked_clients;
-
  private:
   using Place = std::tuple<std::string_view, types::Type, std::uint64_t>;  // key, type and order
   struct Ready {
@@ -94,6 +93,7 @@ class Waiters {
   // seen or are about to see.
   std::map<std::string, std::string, std::less<>> signatures_;
   std::uint64_t last_order_ = 0;
+  RelaxedAtomic& blocked_clients_;
   Charge charge_;
 
   std::atomic<bool> has_interrupted_{false};

@@ -1,0 +1,38 @@
+#include "service/shard.h"
+
+#include <utility>
+
+#include "base/try.h"
+#include "service/service.h"
+
+namespace beachdb::service {
+namespace {
+
+Status Attach(Shard& shard, Db& db) {
+  RETURN_IF_ERROR(db.SetClockMs([&shard] { return shard.log.NowMs(); }));
+  return db.SetEventListener([&shard](const Event& event) {
+    if (event.kind == EventKind::kReadOnly) shard.health.Halt({Code::kShutDown, event.detail});
+  });
+}
+
+}  // namespace
+
+Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_directory,
+             LogView& log_view, const Logger::Sink& sink)
+    : service(owner),
+      number(shard_number),
+      directory(std::move(data_directory)),
+      log(log_view),
+      health(service.logger),
+      waiters(service.memory, service.blocked_clients),
+      keyspace_events(service.settings.keyspace_events),
+      db(service.environment.file_system(), directory,
+         EngineOptions(service.settings, service.environment, sink),
+         [this](Db& opened) { return Attach(*this, opened); }) {}
+
+RelaxedAtomic& Shard::ValueInForce(const Setting& setting) {
+  return setting.number == &Settings::keyspace_events ? keyspace_events
+                                                      : service.settings.*setting.number;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,68 @@
+// A shard is the data of one Raft group, or of a standalone server, with the state that belongs to
+// its engine and its sequencer. The state that belongs to the node is in service.h.
+//
+// Thread safety: thread-safe, except where a field says otherwise.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <string>
+
+#include "base/logger.h"
+#include "cluster/archive_view.h"
+#include "cluster/cluster_control.h"
+#include "cluster/log_view.h"
+#include "cluster/served_db.h"
+#include "service/key_counts.h"
+#include "service/settings.h"
+#include "service/status/health.h"
+#include "service/status/relaxed_atomic.h"
+#include "service/write/waiters.h"
+#include "service/write/watches.h"
+
+namespace beachdb::service {
+
+class ScriptRuntime;
+struct Service;
+
+struct Shard {
+  // The constructor does not open the database. Call db.Open() afterwards.
+  Shard(Service& owner, std::uint32_t shard_number, std::string data_directory, LogView& log_view,
+        const Logger::Sink& sink);
+
+  // Returns whether the shard can serve clients. A full disk does not make it unready, because
+  // reads and deletes still work.
+  bool ready() const { return health.halted().ok() && log.ready(); }
+  // Returns the variable that holds the value of a numeric option for this shard's commands.
+  RelaxedAtomic& ValueInForce(const Setting& setting);
+
+  Service& service;
+  const std::uint32_t number;   // is also the number of the Raft group (see cluster::GroupId)
+  const std::string directory;  // holds the database, and in a cluster the Raft log
+  // The log provides the read barriers and the shard's time. The commands and the engine both use
+  // that time to decide whether a key has expired.
+  LogView& log;
+  // The shard's Raft group, or null on a standalone server. It is set before any thread uses the
+  // shard.
+  const cluster::ClusterControl* group = nullptr;
+  // The continuous backup, or null without the option `archive`. It is set like `group`.
+  const ArchiveView* archive = nullptr;
+
+  Health health;
+  Watches watches;
+  Waiters waiters;
+  // The value of notify-keyspace-events, which Settings holds only for the start. In a cluster it
+  // is part of the replicated data.
+  RelaxedAtomic keyspace_events;
+  // It is 1 while the database has an index of expiry times (see key_events.h). Only the sequencer
+  // changes it.
+  RelaxedAtomic has_expiry_index;
+  // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
+  RelaxedAtomic is_following;
+  KeyCounts key_counts;
+  // The Lua interpreters. The first script creates them, and only the sequencer uses them.
+  std::shared_ptr<ScriptRuntime> scripts;
+  ServedDb db;
+};
+
+}  // namespace beachdb::service
