@@ -143,6 +143,7 @@ static void EveryCallOnAClosedDatabaseSaysSo(void) {
               "closed");
   CHECK_FAILS(beachdb_get_pinned(db, NULL, "k", 1, &pinned), BEACHDB_SHUT_DOWN, "closed");
   CHECK_FAILS(beachdb_multi_get(db, NULL, 0, NULL, NULL, &values), BEACHDB_SHUT_DOWN, "closed");
+  CHECK_FAILS(beachdb_set_memory_budget(db, 8u << 20), BEACHDB_SHUT_DOWN, "closed");
   CHECK_FAILS(beachdb_sync_wal(db), BEACHDB_SHUT_DOWN, "closed");
   CHECK_FAILS(beachdb_flush(db), BEACHDB_SHUT_DOWN, "closed");
   CHECK_FAILS(beachdb_compact_range(db, NULL, 0, NULL, 0), BEACHDB_SHUT_DOWN, "closed");
@@ -225,6 +226,17 @@ static void StatsAndVerifyTellWhatIsThere(void) {
   beachdb_free(db);
 }
 
+static void TheMemoryBudgetOfAnOpenDatabaseChanges(void) {
+  beachdb_t* db = OpenQuietly("budget");
+  char* text = NULL;
+  CHECK_OK(beachdb_set_memory_budget(db, 8u << 20));
+  CHECK_FAILS(beachdb_set_memory_budget(db, 1), BEACHDB_INVALID_ARGUMENT, "at least 4 MiB");
+  CHECK_OK(beachdb_stats_to_json(db, &text));
+  CHECK_THAT(strstr(text, "\"memory_budget\":8388608,") != NULL);
+  beachdb_bytes_free(text);
+  beachdb_free(db);
+}
+
 int main(void) {
   WhatWasPutIsReadBackAndAbsentIsNotEmpty();
   AValueGoesIntoTheCallersBufferOnlyWhereItFits();
@@ -234,6 +246,7 @@ int main(void) {
   EveryCallOnAClosedDatabaseSaysSo();
   TheIndexesOfAnOutsideLogTravelWithTheBatches();
   StatsAndVerifyTellWhatIsThere();
+  TheMemoryBudgetOfAnOpenDatabaseChanges();
   puts("database_test: passed");
   return 0;
 }

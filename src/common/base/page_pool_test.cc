@@ -70,6 +70,21 @@ TEST(PagePoolTest, AnArenaBeginsSmallUnlessAPageWasKept) {
   EXPECT_FALSE(pool.HasKept(kHugePage));
 }
 
+TEST(PagePoolTest, ANewLimitAppliesToKeptAndToLaterChunks) {
+  std::int64_t kept = 0;
+  PagePool pool(kHugePage, [&](std::int64_t bytes) { kept += bytes; });
+  for (const std::size_t pages : {3u, 1u, 0u, 2u}) {
+    const auto limit = static_cast<std::int64_t>(pages * kHugePage);
+    const std::int64_t before = kept;
+    pool.SetKeepMax(pages * kHugePage);
+    EXPECT_EQ(kept, std::min(before, limit));
+    std::vector<std::span<char>> taken(4);
+    for (std::span<char>& page : taken) page = pool.Take(kHugePage);
+    for (const std::span<char> page : taken) pool.GiveBack(page);
+    EXPECT_EQ(kept, limit);
+  }
+}
+
 TEST(PagePoolTest, KeepsNothingWhenItMayNot) {
   PagePool pool(kHugePage - 1);
   pool.GiveBack(pool.Take(kHugePage));

@@ -143,7 +143,8 @@ class BlockCache {
   // Replaces the budget, evicts the blocks that no longer fit, and resizes the hash table. It
   // releases the mutex between short steps, except to compact a ring that is mostly empty. Until
   // the call returns, inserts return their block without caching it, and Charge leaves the eviction
-  // to this call. REQUIRES: no other call of SetBudget is running.
+  // to this call.
+  // REQUIRES: no other call of SetBudget is running.
   void SetBudget(std::size_t bytes) EXCLUDES(mu_, keys_mu_);
 
   std::size_t budget() const { return budget_.load(std::memory_order_relaxed); }

@@ -1,5 +1,6 @@
 #include "cache/block_cache.h"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdlib>
 #include <cstring>
@@ -12,7 +13,9 @@
 
 #include "base/check.h"
 #include "base/epoch.h"
+#include "base/huge_pages.h"
 #include "base/random.h"
+#include "cache/block_memory.h"
 
 namespace beachdb::block_cache_test {
 namespace {
@@ -302,6 +305,128 @@ TEST(BlockCacheTest, AHashedKeyNeverFindsTheBlockOfAnotherKey) {
   EXPECT_EQ(wrong, 0);
   EXPECT_GT(hits, 1000);
   EXPECT_EQ(cache.block_bytes(), 8 * CachedBlock::FootprintOf(8)) << "two full buckets";
+}
+
+TEST(BlockCacheTest, ANewBudgetKeepsExactlyTheBlocksThatFit) {
+  const std::size_t footprint = CachedBlock::FootprintOf(1000);
+  BlockCache cache(10 * footprint);
+  cache.Charge(static_cast<std::int64_t>(footprint));
+  Slots slots(cache, 2000);
+  for (const std::size_t blocks : {1000u, 999u, 300u, 1500u, 0u, 20u}) {
+    const std::size_t before = slots.Cached();
+    cache.SetBudget((blocks + 1) * footprint);
+    EXPECT_EQ(slots.Cached(), std::min(before, blocks));
+    for (std::size_t i = 0; i < slots.count(); ++i) {
+      cache.Insert(slots[i], Filled(1000, 'x'), static_cast<CachePriority>(i % 3));
+    }
+    EXPECT_EQ(slots.Cached(), blocks);
+    EXPECT_EQ(cache.block_bytes(), blocks * footprint);
+  }
+}
+
+TEST(BlockCacheTest, AReductionReturnsHugePagesEvenIfEachHoldsHotBlocks) {
+  DrainRetired();
+  const std::size_t before = BlockMemory::OfProcess().chunk_bytes();
+  BlockCache cache(64u << 20);
+  Slots slots(cache, 16'000);
+  for (std::size_t i = 0; i < slots.count(); ++i) {
+    cache.Insert(slots[i], BlockCache::Allocate(4064), CachePriority::kNormal);
+    if (i % 16 == 0) BlockCache::Touch(slots[i]);
+  }
+  cache.SetBudget(8u << 20);
+  EXPECT_LE(BlockMemory::OfProcess().chunk_bytes(), before + cache.budget() + 3 * kHugePage);
+}
+
+TEST(BlockCacheTest, TheHashTableFollowsTheBudgetAndKeepsItsBlocks) {
+  constexpr std::uint32_t kKeys = 4000;
+  BlockCache cache(1u << 20);
+  const std::uint64_t first = cache.ReserveKeys(kKeys);
+  const auto found_bytes = [&] {
+    const EpochGuard guard;
+    std::size_t bytes = 0;
+    for (std::uint32_t i = 0; i < kKeys; ++i) {
+      const CachedBlock* block = cache.PeekHashed(first + i);
+      if (block == nullptr) continue;
+      EXPECT_EQ(block->bytes().back(), static_cast<char>(i));
+      bytes += CachedBlock::FootprintOf(4064);
+    }
+    return bytes;
+  };
+  for (const std::size_t budget : {8u << 20, 12u << 20, 5u << 20, 64u << 10, 4u << 20}) {
+    SCOPED_TRACE(budget);
+    const std::size_t before = cache.block_bytes();
+    cache.SetBudget(budget);
+    EXPECT_EQ(cache.charged_bytes(), budget / 128);
+    EXPECT_LE(cache.block_bytes() + cache.charged_bytes(), budget);
+    EXPECT_GE(cache.block_bytes(), std::min(before, budget) / 2);
+    EXPECT_EQ(found_bytes(), cache.block_bytes());
+    for (std::uint32_t i = 0; i < kKeys; ++i) {
+      cache.InsertHashed(first + i, Filled(4064, static_cast<char>(i)), CachePriority::kNormal);
+    }
+    EXPECT_GE(cache.block_bytes(), budget / 4 * 3);
+    EXPECT_EQ(found_bytes(), cache.block_bytes());
+  }
+}
+
+// Each thread reads hashed blocks, and fills and closes its own tables.
+TEST(BlockCacheTest, ThreadsSeeTheirBlocksWhileTheBudgetChanges) {
+  constexpr std::uint32_t kKeys = 200;
+  BlockCache cache(1u << 20);
+  const std::uint64_t first = cache.ReserveKeys(kKeys);
+  std::atomic<int> running = 3;
+  std::atomic<int> wrong = 0;
+  std::vector<std::thread> threads;
+  for (std::uint64_t t = 0; t < 3; ++t) {
+    threads.emplace_back([&, t] {
+      Random random(t);
+      for (int table = 0; table < 100; ++table) {
+        Slots slots(cache, 100);
+        cache.Charge(5000);
+        for (std::size_t i = 0; i < slots.count(); ++i) {
+          cache.Insert(slots[i], Filled(2000, 's'), static_cast<CachePriority>(i % 3));
+          const std::uint64_t key = first + random.Uniform(kKeys);
+          const auto fill = static_cast<char>(key);
+          const EpochGuard guard;
+          if (const CachedBlock* block = cache.PeekHashed(key)) {
+            wrong += block->bytes().back() == fill ? 0 : 1;
+          } else {
+            cache.InsertHashed(key, Filled(2000, fill), CachePriority::kNormal);
+          }
+        }
+        cache.Charge(-5000);
+      }
+      --running;
+    });
+  }
+  for (Random random(3); running > 0; std::this_thread::yield()) {
+    cache.SetBudget((32u << 10) + random.Uniform(1u << 20));
+    EXPECT_LE(cache.block_bytes(), cache.budget());
+  }
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_EQ(wrong, 0);
+  cache.SetBudget(1u << 20);
+  EXPECT_EQ(cache.charged_bytes(), cache.budget() / 128) << "only the hash table is charged";
+}
+
+TEST(ClockRingTest, CompactDropsFreeFramesAndKeepsTheOrderOfTheHand) {
+  ClockRing ring;
+  std::vector<BlockRef> blocks(100);
+  for (BlockRef& block : blocks) {
+    block = BlockCache::Allocate(10);
+    ring.Add(block.block());
+  }
+  for (std::size_t i = 0; i < blocks.size(); ++i) {
+    if (i % 10 != 0) ring.Remove(blocks[i].block());
+  }
+  for (int i = 0; i < 3; ++i) ring.Advance();
+  ring.Compact();
+  EXPECT_EQ(ring.frames().size(), 10u);
+  for (std::size_t i = 3; i < 13; ++i) {
+    CachedBlock* const block = ring.Advance();
+    ASSERT_EQ(block, blocks[i % 10 * 10].block());
+    ring.Remove(block);
+  }
+  EXPECT_EQ(ring.bytes(), 0u);
 }
 
 }  // namespace

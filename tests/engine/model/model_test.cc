@@ -1,6 +1,6 @@
 // Compares the database with the reference model on random histories. They mix writes, reads,
-// snapshots, iteration in both directions, flushes, compactions and reopening, under random
-// options.
+// snapshots, iteration in both directions, flushes, compactions, changes of the memory budget and
+// reopening, under random options.
 #include "tests/engine/model/model.h"
 
 #include <algorithm>
@@ -57,7 +57,7 @@ class History {
   };
 
   void Step() {
-    const std::uint64_t dice = random_.Uniform(40);
+    const std::uint64_t dice = random_.Uniform(41);
     if (dice < 20) return Write();
     if (dice < 26) return Get();
     if (dice < 30) return Walk();
@@ -87,6 +87,8 @@ class History {
         return;
       case 38:
         return WriteOverPrefix();
+      case 39:
+        return SetMemoryBudget();
       default:
         if (random_.OneIn(20)) Verify();
         return;
@@ -230,6 +232,7 @@ class History {
     const Model::Entries want = model_.Scan(SeqnoOf(held), lower, upper, prefix);
     // A write after the iterator's creation must not change what it returns.
     if (random_.OneIn(2)) Write();
+    if (random_.OneIn(8)) SetMemoryBudget();
     std::int64_t at = -1;  // index into `want`; out of range if the iterator is invalid
     const auto size = static_cast<std::int64_t>(want.size());
     for (int move = 0; move < 20; ++move) {
@@ -298,6 +301,15 @@ class History {
     const bool swap = !b.empty() && b < a;
     const Status compacted = db_->CompactRange(swap ? b : a, swap ? a : b);
     EXPECT_TRUE(compacted.ok()) << compacted.ToString();
+  }
+
+  // Sets a random budget, which may be below the minimum.
+  void SetMemoryBudget() {
+    const std::uint64_t before = db_->GetStats().memory_budget;
+    const std::size_t bytes = random_.Uniform(24u << 20);
+    const bool valid = bytes >= (4u << 20);
+    EXPECT_EQ(db_->SetMemoryBudget(bytes).ok(), valid) << bytes;
+    EXPECT_EQ(db_->GetStats().memory_budget, valid ? bytes : before);
   }
 
   void Reopen() {

@@ -103,6 +103,7 @@ TEST_F(ForkTest, EveryCallOfAChildIsRefusedAndToldWhy) {
     wrong += Judge("ExplainScan", db.ExplainScan());
     wrong += Judge("History", db.History(key));
     wrong += Judge("SetClock", db.SetClock({}));
+    wrong += Judge("SetMemoryBudget", db.SetMemoryBudget(16u << 20));
     wrong += Judge("SyncWal", db.SyncWal());
     wrong += Judge("Flush", db.Flush());
     wrong += Judge("CompactRange", db.CompactRange());
