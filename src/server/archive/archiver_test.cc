@@ -271,6 +271,40 @@ TEST(ArchiverTest, CheckpointIsDroppedWhenItsUploadStallsOrSpaceRunsLow) {
   });
 }
 
+TEST(ArchiverTest, CheckpointYieldsItsSpaceWhicheverRequestHangs) {
+  // The store hangs after `answered` requests of the first base, until that number covers them all.
+  std::uint64_t answered = 0;
+  for (bool has_hung = true; has_hung && !HasFailure(); ++answered) {
+    SCOPED_TRACE("answered requests: " + std::to_string(answered));
+    has_hung = false;
+    bool hangs = true;
+    std::uint64_t seen = 0;
+    OnSite(Shape::kServer, [&](ModelSite& site, ModelNode& node) {
+      site.Commit(site.leader(), {{ChangeKind::kPut, "key", "value"}});
+      site.StartAll();
+      node.store->BeforeRequest([&](const StoreRequest& /*request*/) {
+        if (!HasCheckpoint(node) || seen++ < answered) return OkStatus();
+        has_hung = true;
+        while (hangs) site.Sleep(kSecond / 10);
+        return OkStatus();
+      });
+      site.Pass(5, Load::kIdle);
+      EXPECT_EQ(HasCheckpoint(node), has_hung);
+      node.machine.faults().LimitSpace(std::uint64_t{1} << 30);
+      site.Pass(1, Load::kIdle);
+      EXPECT_FALSE(HasCheckpoint(node));
+
+      hangs = false;
+      site.Pass(10, Load::kIdle);
+      EXPECT_EQ(node.archiver->status().problem, "");
+      EXPECT_EQ(node.CountLines("cannot make a base"), node.CountLines("checkpoint was dropped"));
+      site.CheckNothingIsMissing();
+      ModelSite::Kill(site.leader());
+    });
+  }
+  EXPECT_GT(answered, 5u);
+}
+
 TEST(ArchiverTest, OldCheckpointIsRemovedAtTheStartEvenWithoutAStore) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     ASSERT_TRUE(node.Checkpoint(kCheckpointFolder).ok());

@@ -7,7 +7,6 @@
 #include <fmt/format.h>
 
 #include "archive/checkpoint_files.h"
-#include "base/strings.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
 
@@ -15,8 +14,6 @@ namespace beachdb::archive {
 namespace {
 
 constexpr std::uint64_t kBaseStallNanos = 120 * kOneSecondNanos;
-// Space is low when half of what was free at the checkpoint is gone, and less than this is left.
-constexpr std::uint64_t kAmpleFreeBytes = std::uint64_t{4} << 30;
 
 }  // namespace
 
@@ -25,6 +22,9 @@ Result<BaseRecord> BaseAttempt::Run() {
   RETURN_IF_ERROR(RemoveTree(fs, context_.options.checkpoint_folder));
   context_.state.Update([](WriterFacts& facts) { facts.uploads_base = true; });
   Result<BaseRecord> base = MakeBase();
+  guard_.Stop();
+  // The upload may have failed only because its files were gone.
+  if (const Status kept = guard_.outcome(); !base.ok() && !kept.ok()) base = kept.error();
   if (const Status removed = RemoveTree(fs, context_.options.checkpoint_folder); !removed.ok())
     context_.logger.Warning("removing the archive's checkpoint: " + removed.error().message());
   context_.state.Update([](WriterFacts& facts) {
@@ -42,14 +42,15 @@ Result<BaseRecord> BaseAttempt::MakeBase() {
   place.time_ms = context_.WallMs();
   // The record makes its time restorable, so the writes up to that time must be archived first.
   ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
-  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, fs.FreeSpace(folder));
-  free_bytes_min_ = std::min(free_bytes / 2, kAmpleFreeBytes);
+  RETURN_IF_ERROR(guard_.Start());
   progress_nanos_ = context_.Nanos();
 
   RETURN_IF_ERROR(AwaitHead(std::max(place.position, latest.position)));
   RETURN_IF_ERROR(Retry([&] { return PlaceInLog(place); }));
   LocalCheckpoint files(fs, folder);
   RETURN_IF_ERROR(Retry([&] { return UploadOnce(files); }));
+  // An upload that has listed the files during their removal succeeds, but is incomplete.
+  RETURN_IF_ERROR(guard_.outcome());
   const std::optional<BaseRecord>& previous = upload_.previous();
   if (previous && (previous->position > place.position || previous->segment > place.segment)) {
     return Error(Code::kConflict,
@@ -69,13 +70,7 @@ Status BaseAttempt::CheckMayContinue() const {
   const LogFacts log = context_.state.facts().log;
   if (log.id != catalog_.log() || !log.is_writer)
     return Error(Code::kConflict, "this server no longer writes to the log");
-  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, context_.environment.file_system().FreeSpace(
-                                                       context_.options.checkpoint_folder));
-  if (free_bytes >= free_bytes_min_) return OkStatus();
-  return Error(Code::kNoSpace,
-               fmt::format("the checkpoint was dropped, because only {} of disk space was left: "
-                           "enlarge the disk, or use a faster store",
-                           FormatBytes(free_bytes)));
+  return guard_.outcome();
 }
 
 bool BaseAttempt::IsStalled() const {
@@ -145,6 +140,7 @@ Status BaseAttempt::Retry(const std::function<Status()>& step) {
   for (GrowingPause backoff(kOneSecondNanos / 4, kStoreBackoffMaxNanos);;) {
     Status outcome = step();
     if (outcome.ok() || outcome.error().code() != Code::kIoError || IsStalled()) return outcome;
+    RETURN_IF_ERROR(guard_.outcome());
     context_.state.Report(WriterTask::kBases, outcome);
     context_.state.SleepUntil(WriterThread::kBases, context_.Nanos() + backoff.Next());
     RETURN_IF_ERROR(CheckMayContinue());

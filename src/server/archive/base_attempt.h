@@ -13,6 +13,7 @@
 
 #include "archive/base_upload.h"
 #include "archive/catalog.h"
+#include "archive/checkpoint_guard.h"
 #include "archive/writer_state.h"
 #include "beachdb/result.h"
 
@@ -22,7 +23,7 @@ class BaseAttempt {
  public:
   // `upload` outlives the attempt, so that the next one can reuse the uploaded tables.
   BaseAttempt(const WriterContext& context, const LogCatalog& catalog, BaseUpload& upload)
-      : context_(context), catalog_(catalog), upload_(upload) {}
+      : context_(context), catalog_(catalog), upload_(upload), guard_(context) {}
 
   // Makes the base, removes the checkpoint, and returns the record. kConflict is no failure: the
   // node has stopped writing, another one was first, the checkpoint is inside a gap, or the store
@@ -46,8 +47,8 @@ class BaseAttempt {
   const WriterContext& context_;
   const LogCatalog& catalog_;
   BaseUpload& upload_;
+  CheckpointGuard guard_;
 
-  std::uint64_t free_bytes_min_ = 0;
   std::uint64_t progress_nanos_ = 0;  // when the attempt last got further
   std::uint64_t furthest_bytes_ = 0;  // the largest part of the checkpoint that was in the store
   std::uint64_t counted_bytes_ = 0;   // the part of the current upload that the status includes
