@@ -24,9 +24,10 @@ Status RefuseOtherDatabase(objects::ObjectStore& store, const std::string& datab
   for (const LogId log : logs) {
     const LogCatalog catalog(store, log);
     ASSIGN_OR_RETURN(const std::optional<LogDescription> description, catalog.ReadDescription());
-    if (!description) continue;
+    // Any database may add backups, so they neither occupy the archive nor give a right to it.
+    if (!description || description->source == SourceKind::kBackups) continue;
     if (description->database == database) return OkStatus();
-    if (other || description->source == SourceKind::kBackups) continue;
+    if (other) continue;
     ASSIGN_OR_RETURN(const bool has_base, LogHasBase(catalog));
     if (has_base) other = description->database;
   }

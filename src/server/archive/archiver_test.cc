@@ -355,6 +355,19 @@ TEST(ArchiverTest, StoreWithoutConditionalWritesIsRefused) {
   });
 }
 
+TEST(ArchiverTest, BackupsOfAnotherDatabaseDoNotAdmitItsServer) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    SimStore store(site.bucket, node.machine);
+    const std::string other = "00000000-0000-4000-8000-000000000000";
+    EXPECT_EQ(RegisterLog(store, {{7, 0}, SourceKind::kBackups, other, 1}).ToString(), "ok");
+    for (const SourceKind source : {SourceKind::kServer, SourceKind::kCluster}) {
+      EXPECT_THAT(RegisterLog(store, {{8, 0}, source, other, 2}).ToString(),
+                  HasSubstr("the archive of another database"));
+    }
+  });
+}
+
 TEST(ArchiverTest, EmptyServerMayStartUntilTheArchiveHasABase) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     SimStore store(site.bucket, node.machine);

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
@@ -106,6 +108,14 @@ Result<Candidates> FindCandidates(std::span<const LogSurvey> logs, const Restore
   return found;
 }
 
+// A log whose description is lost has no database, and may belong to any of them.
+bool HaveSeveralDatabases(const Candidates& logs) {
+  std::set<std::string_view> databases;
+  for (const LogSurvey* log : logs) databases.insert(log->description.database);
+  databases.erase("");
+  return databases.size() > 1;
+}
+
 // Returns the log whose timeline fits the request. The other logs of that timeline are no rivals.
 Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& request) {
   const auto is_one_timeline = [](const Candidates& some) {
@@ -114,8 +124,9 @@ Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& reques
     });
   };
   if (is_one_timeline(logs)) return logs.front();
-  // Logs of backups belong to different databases, so neither one continues another.
-  if ((request.base && !request.time_ms) || std::any_of(logs.begin(), logs.end(), HoldsBackups))
+  // The log of one database never continues that of another. Logs of backups always differ in that.
+  if ((request.base && !request.time_ms) || HaveSeveralDatabases(logs) ||
+      std::any_of(logs.begin(), logs.end(), HoldsBackups))
     return SeveralTimelinesFit(logs);
   if (const std::optional<std::uint64_t> time_ms = request.time_ms) {
     const Candidates all = logs;

@@ -82,6 +82,17 @@ TEST(RestorePlanTest, OnlyOneTimelineMayFit) {
   EXPECT_THAT(Choice({original, LogWith(2, 300, {})}, {}), HasSubstr("1/1 the newer timeline"));
 }
 
+TEST(RestorePlanTest, NoTimeChoosesBetweenTwoDatabases) {
+  std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 200}}), LogWith(2, 300, {{310, 400}})};
+  logs[0].description.database = "one";
+  EXPECT_EQ(Choice(logs, {}), "2/1") << "the second log has lost its description";
+  logs[1].description.database = "other";
+  EXPECT_THAT(Choice(logs, {}), HasSubstr("several timelines"));
+  for (std::uint64_t time_ms = 0; time_ms <= 1000; time_ms += 50)
+    EXPECT_THAT(Choice(logs, {.time_ms = time_ms}), HasSubstr("several timelines")) << time_ms;
+  EXPECT_EQ(Choice(logs, {.timeline = 1}), "1/1");
+}
+
 TEST(RestorePlanTest, BackupsAreTheLastChoice) {
   const LogSurvey backups = LogWith(3, 500, {{500, 500}}, SourceKind::kBackups);
   EXPECT_EQ(Choice({backups}, {}), "3/1");
