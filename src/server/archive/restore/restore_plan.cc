@@ -195,6 +195,16 @@ Result<BaseSummary> ChooseBase(const LogSurvey& log, const RestoreRequest& reque
   return log.bases.back();
 }
 
+// Returns the first timeline after the planned one if the time lies between the two, or nullptr.
+const LogSurvey* FindTimelineAfterTime(std::span<const LogSurvey> logs, const RestorePlan& plan) {
+  if (!plan.until_ms || *plan.until_ms <= plan.survey.end_ms() || HoldsBackups(&plan.survey))
+    return nullptr;
+  for (const LogSurvey& log : logs) {
+    if (!HoldsBackups(&log) && log.description.created_ms > *plan.until_ms) return &log;
+  }
+  return nullptr;
+}
+
 std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const RestorePlan& plan,
                                         const RestoreRequest& request) {
   std::vector<std::string> warnings;
@@ -208,6 +218,14 @@ std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const R
         "the server's clock has passed this time twice: to restore the other state, add "
         "--id with one of the bases {} to {}",
         other.first_base, other.last_base));
+  }
+  // A server that has left its timeline cannot record a gap in it.
+  if (const LogSurvey* next = request.timeline ? nullptr : FindTimelineAfterTime(logs, plan)) {
+    warnings.push_back(fmt::format(
+        "this timeline ends at {}, and timeline {} begins only at {}: if the server accepted "
+        "writes in between, the restored state lacks them",
+        TimeText(plan.survey.end_ms()), TimelineText(TimelineOfLog(next)),
+        TimeText(next->description.created_ms)));
   }
   for (const LogSurvey& log : logs) {
     const std::uint64_t created_ms = log.description.created_ms;

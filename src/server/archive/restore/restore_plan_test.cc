@@ -67,7 +67,9 @@ TEST(RestorePlanTest, OnlyOneTimelineMayFit) {
   const std::vector<LogSurvey> handed_over = {original, LogWith(2, 300, {{310, 400}, {500, 600}})};
   EXPECT_EQ(Choice(handed_over, {}), "2/2");
   EXPECT_EQ(Choice(handed_over, {.time_ms = 150}), "1/1");
-  EXPECT_EQ(Choice(handed_over, {.time_ms = 250}), "1/1");
+  EXPECT_EQ(Choice(handed_over, {.time_ms = 200}), "1/1");
+  for (std::uint64_t time_ms = 201; time_ms < 300; ++time_ms)
+    EXPECT_THAT(Choice(handed_over, {.time_ms = time_ms}), HasSubstr("1/1 this timeline ends at"));
   EXPECT_EQ(Choice(handed_over, {.time_ms = 700}), "2/2");
   EXPECT_THAT(Choice(handed_over, {.time_ms = 450}), HasSubstr("inside a gap"));
   EXPECT_THAT(Choice(handed_over, {.time_ms = 50}), HasSubstr("before the first base"));
