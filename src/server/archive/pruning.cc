@@ -88,12 +88,18 @@ Status PruneEvents(const LogCatalog& catalog, const NeedsOfBases& needs) {
   }
 }
 
-// Returns whether the base at `index` is at least `keep_ms` old. A time that is unknown or in the
-// future would stop the pruning for good, so the next plausible time takes its place.
-bool IsBaseOld(const NeedsOfBases& needs, std::size_t index, std::uint64_t now_ms,
-               std::uint64_t keep_ms) {
-  while (index < needs.bases.size() && needs.bases[index].time_ms > now_ms) ++index;
-  return index < needs.bases.size() && now_ms - needs.bases[index].time_ms >= keep_ms;
+// Returns whether the base after the one at `index` is at least `keep_ms` old. A time that is
+// unknown or in the future would stop the pruning for good, and one that steps back would delete
+// history too early. The next plausible time therefore takes the place of such a time.
+bool HasBaseExpired(const NeedsOfBases& needs, std::size_t index, std::uint64_t now_ms,
+                    std::uint64_t keep_ms) {
+  const std::uint64_t own_ms = needs.bases[index].time_ms;
+  const std::uint64_t earliest_ms = own_ms <= now_ms ? own_ms : 0;
+  while (++index < needs.bases.size()) {
+    const std::uint64_t time_ms = needs.bases[index].time_ms;
+    if (time_ms >= earliest_ms && time_ms <= now_ms) return now_ms - time_ms >= keep_ms;
+  }
+  return false;
 }
 
 }  // namespace
@@ -107,7 +113,7 @@ Status Pruner::Run() {
     RETURN_IF_ERROR(PruneSegments(catalog_, *needs));
     RETURN_IF_ERROR(PruneEvents(catalog_, *needs));
     expired_.emplace();
-    for (std::size_t i = 0; i < kRecordsMax && IsBaseOld(*needs, i + 1, now_ms_, keep_ms_); ++i)
+    for (std::size_t i = 0; i < kRecordsMax && HasBaseExpired(*needs, i, now_ms_, keep_ms_); ++i)
       expired_->push_back(needs->bases[i].number);
     leaves_objects_ = !expired_->empty();
   }

@@ -85,6 +85,14 @@ TEST_F(PruningTest, BaseInTheFutureDoesNotStopThePruning) {
   EXPECT_THAT(Left(), ElementsAre("-pse", "-pse", "rpse"));
 }
 
+TEST_F(PruningTest, BaseInThePastDoesNotExpireTheOneBeforeIt) {
+  for (const std::uint64_t time_ms : {1000u, 5u, 1050u}) AddBase(time_ms);
+  for (std::uint64_t now_ms = 1000; now_ms < 1050 + kKeepMs; ++now_ms) Prune(now_ms);
+  EXPECT_THAT(Left(), ElementsAre("rpse", "rpse", "rpse"));
+  Prune(1050 + kKeepMs);
+  EXPECT_THAT(Left(), ElementsAre("-pse", "-pse", "rpse"));
+}
+
 TEST_F(PruningTest, DamagedRecordKeepsItsObjectsUntilItExpires) {
   for (const std::uint64_t time_ms : {100u, 200u}) AddBase(time_ms);
   bucket_.Put(BaseName(kPruned, 1), "damaged");
