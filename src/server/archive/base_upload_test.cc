@@ -130,6 +130,26 @@ TEST_F(BaseUploadTest, DamagedTableNeverBecomesABase) {
   });
 }
 
+TEST_F(BaseUploadTest, DamageInAnyPieceOfALargeTableIsFound) {
+  Simulate([&] {
+    Grow(kPieceBytes + 1000);
+    const auto tables = ReadCheckpointSummary(*files_)->tables;
+    const auto is_large = [](const auto& table) { return table.second.size > kPieceBytes; };
+    const auto large = std::find_if(tables.begin(), tables.end(), is_large);
+    ASSERT_TRUE(large != tables.end());
+    const std::string path = folder_ + "/" + large->first;
+    const std::string intact = disk_.Contents(path);
+    for (std::size_t piece = 0; piece * kPieceBytes < intact.size(); ++piece) {
+      std::string bytes = intact;
+      bytes[piece * kPieceBytes] ^= 1;
+      disk_.SetContents(path, bytes);
+      EXPECT_THAT(NewUpload().Upload(*files_).ToString(), HasSubstr(large->first + " is damaged"))
+          << "piece " << piece;
+    }
+    disk_.SetContents(path, intact);
+  });
+}
+
 TEST_F(BaseUploadTest, NextAttemptReusesItsTablesUnlessAnotherWriterHasMadeABase) {
   Simulate([&] {
     Grow();
