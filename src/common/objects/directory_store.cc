@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <atomic>
 #include <charconv>
+#include <cstddef>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -15,6 +17,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "base/try.h"
+#include "objects/number_folders.h"
 #include "objects/object_names.h"
 
 namespace beachdb::objects {
@@ -45,27 +48,29 @@ class DirectoryStore final : public ObjectStore {
     RETURN_IF_ERROR(CheckObjectSize(name, bytes.size()));
     RETURN_IF_ERROR(StartRequest());
     RETURN_IF_ERROR(PrepareTemporaryFolder());
+    ASSIGN_OR_RETURN(const std::string file, FileOf(name));
     ASSIGN_OR_RETURN(const std::string temporary, WriteTemporary(bytes));
-    Result<Creation> creation = LinkToName(temporary, name);
+    Result<Creation> creation = LinkToName(temporary, file);
     // After a failed sync, the temporary file stays (invariant 2).
-    if (creation.ok()) RETURN_IF_ERROR(SyncName(name));
+    if (creation.ok()) RETURN_IF_ERROR(SyncName(file));
     RemoveTemporary(temporary);
-    if (!creation.ok()) RemoveEmptyFolders(name);
+    if (!creation.ok()) RemoveEmptyFolders(file);
     return creation;
   }
 
   Result<std::optional<std::string>> Read(const std::string& name, std::size_t bytes_max) override {
     RETURN_IF_ERROR(CheckObjectName(name));
     RETURN_IF_ERROR(StartRequest());
-    ASSIGN_OR_RETURN(const bool exists, IsObject(name));
+    ASSIGN_OR_RETURN(const std::string file, FileOf(name));
+    ASSIGN_OR_RETURN(const bool exists, IsObject(file));
     if (!exists) return std::optional<std::string>();
-    Result<std::string> bytes = ReadStart(name, bytes_max);
+    Result<std::string> bytes = ReadStart(file, bytes_max);
     if (!bytes.ok()) {
-      RETURN_IF_ERROR(UnlessDeleted(name, bytes.error()));
+      RETURN_IF_ERROR(UnlessDeleted(file, bytes.error()));
       return std::optional<std::string>();
     }
     ASSIGN_OR_RETURN(const std::vector<std::string> unfinished, TemporaryFiles());
-    if (!unfinished.empty()) RETURN_IF_ERROR(SyncName(name));
+    if (!unfinished.empty()) RETURN_IF_ERROR(SyncName(file));
     return std::optional<std::string>(std::move(*bytes));
   }
 
@@ -77,19 +82,19 @@ class DirectoryStore final : public ObjectStore {
     RETURN_IF_ERROR(ListFolder(folder, listing));
     ASSIGN_OR_RETURN(const std::vector<std::string> unfinished, TemporaryFiles());
     if (!unfinished.empty()) RETURN_IF_ERROR(SyncNames(listing.found));
-    return std::move(listing.found);
+    std::vector<ObjectInfo> objects;
+    objects.reserve(listing.found.size());
+    for (Found& found : listing.found) objects.push_back(std::move(found.object));
+    return objects;
   }
 
   Status Delete(const std::string& name) override {
     RETURN_IF_ERROR(CheckObjectName(name));
     RETURN_IF_ERROR(StartRequest());
-    // FAILPOINT: object_remove
-    const Status removed = Step("object_remove", [&] { return fs_.RemoveFile(PathOf(name)); });
-    if (!removed.ok()) RETURN_IF_ERROR(UnlessDeleted(name, removed.error()));
-    // A missing object needs the sync too, because an interrupted call may have removed it.
-    RETURN_IF_ERROR(SyncRemoval(name));
-    RemoveEmptyFolders(name);
-    return OkStatus();
+    // A copy from a bucket can have added a second file for the object.
+    const std::string spread = SpreadPath(name);
+    if (spread != name) RETURN_IF_ERROR(RemoveName(spread));
+    return RemoveName(name);
   }
 
   void Cancel() override { cancelled_ = true; }
@@ -97,11 +102,26 @@ class DirectoryStore final : public ObjectStore {
   std::uint64_t requests() const override { return requests_; }
 
  private:
+  struct Found {
+    ObjectInfo object;
+    std::string file;
+  };
   struct Listing {
+    bool is_full() const { return found.size() == count_max; }
+
     std::string_view after;
     std::size_t count_max = 0;
-    std::vector<ObjectInfo> found;
+    std::vector<Found> found;
   };
+
+  // Returns the relative path of the file that holds the object, or that would hold it. Except for
+  // the listings, the functions below take such a path as their `name`.
+  Result<std::string> FileOf(const std::string& name) {
+    std::string spread = SpreadPath(name);
+    if (spread == name) return spread;
+    ASSIGN_OR_RETURN(const bool is_copied, IsObject(name));
+    return is_copied ? name : spread;
+  }
 
   std::string PathOf(std::string_view name) const {
     if (name.empty()) return root_;
@@ -232,9 +252,11 @@ class DirectoryStore final : public ObjectStore {
   }
 
   // Makes the name of an object durable. It syncs every folder on the way, because the process
-  // that has created one of them may not have synced it yet.
-  Status SyncName(const std::string& name) {
+  // that has created one of them may not have synced it yet. It skips the folders on the way to
+  // `done`, which the caller has just synced.
+  Status SyncName(const std::string& name, std::string_view done = {}) {
     for (std::size_t end = 0; end != std::string::npos; end = name.find('/', end + 1)) {
+      if (end == 0 ? !done.empty() : done.starts_with(name.substr(0, end + 1))) continue;
       const std::string folder = PathOf(name.substr(0, end));
       // FAILPOINT: object_folder_sync
       const Status synced =
@@ -244,11 +266,22 @@ class DirectoryStore final : public ObjectStore {
     return OkStatus();
   }
 
-  Status SyncNames(const std::vector<ObjectInfo>& found) {
-    for (std::size_t i = 0; i < found.size(); ++i) {
-      if (i > 0 && FolderOf(found[i].name) == FolderOf(found[i - 1].name)) continue;
-      RETURN_IF_ERROR(SyncName(found[i].name));
+  Status SyncNames(const std::vector<Found>& listed) {
+    std::string_view done;
+    for (const Found& found : listed) {
+      RETURN_IF_ERROR(SyncName(found.file, done));
+      done = found.file;
     }
+    return OkStatus();
+  }
+
+  Status RemoveName(const std::string& name) {
+    // FAILPOINT: object_remove
+    const Status removed = Step("object_remove", [&] { return fs_.RemoveFile(PathOf(name)); });
+    if (!removed.ok()) RETURN_IF_ERROR(UnlessDeleted(name, removed.error()));
+    // A missing object needs the sync too, because an interrupted call may have removed it.
+    RETURN_IF_ERROR(SyncRemoval(name));
+    RemoveEmptyFolders(name);
     return OkStatus();
   }
 
@@ -295,11 +328,27 @@ class DirectoryStore final : public ObjectStore {
                                              file->path(), wanted, read));
   }
 
+  // ---- listing ----------------------------------------------------------------------------------
+
   // Adds the objects below `folder`, which is empty or ends in a slash.
   Status ListFolder(const std::string& folder, Listing& listing) {
-    if (listing.found.size() == listing.count_max) return OkStatus();
+    if (listing.is_full()) return OkStatus();
     RETURN_IF_ERROR(CheckRunning());
     ASSIGN_OR_RETURN(const std::vector<std::string> entries, EntriesOf(PathOf(FolderOf(folder))));
+    Listing plain{.after = listing.after, .count_max = listing.count_max - listing.found.size()};
+    Listing spread = plain;
+    RETURN_IF_ERROR(ListPlain(folder, entries, plain));
+    RETURN_IF_ERROR(ListSpread(folder, folder, entries, spread));
+    std::set_union(plain.found.begin(), plain.found.end(), spread.found.begin(), spread.found.end(),
+                   std::back_inserter(listing.found),
+                   [](const Found& a, const Found& b) { return a.object.name < b.object.name; });
+    listing.found.resize(std::min(listing.found.size(), listing.count_max));
+    return OkStatus();
+  }
+
+  // Adds the objects below `folder`, except those in its own number folders.
+  Status ListPlain(const std::string& folder, const std::vector<std::string>& entries,
+                   Listing& listing) {
     // The entry "a" precedes "a.b", but the object "a/c" follows it. A subfolder therefore waits
     // here until a greater name appears. The last one is always the smallest.
     std::vector<std::string> waiting;
@@ -310,10 +359,12 @@ class DirectoryStore final : public ObjectStore {
       for (; !waiting.empty() && waiting.back() < name; waiting.pop_back()) {
         RETURN_IF_ERROR(ListFolder(waiting.back(), listing));
       }
-      if (listing.found.size() == listing.count_max) return OkStatus();
+      if (listing.is_full()) return OkStatus();
       ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(PathOf(name)));
       if (kind == NameKind::kDirectory) waiting.push_back(name + '/');
-      if (kind == NameKind::kFile && name > listing.after) RETURN_IF_ERROR(ListFile(name, listing));
+      if (kind == NameKind::kFile && name > listing.after) {
+        RETURN_IF_ERROR(ListFile(name, name, listing));
+      }
     }
     for (; !waiting.empty(); waiting.pop_back()) {
       RETURN_IF_ERROR(ListFolder(waiting.back(), listing));
@@ -321,10 +372,41 @@ class DirectoryStore final : public ObjectStore {
     return OkStatus();
   }
 
-  Status ListFile(const std::string& name, Listing& listing) {
-    const Result<std::uint64_t> size = fs_.FileSize(PathOf(name));
-    if (!size.ok()) return UnlessDeleted(name, size.error());
-    listing.found.push_back({.name = name, .size = *size});
+  // Adds the objects in and below the number folders among `entries`, which are the entries of
+  // `place`. The names of these objects begin with `start`.
+  Status ListSpread(const std::string& place, const std::string& start,
+                    const std::vector<std::string>& entries, Listing& listing) {
+    const std::string folder = start.substr(0, start.rfind('/') + 1);
+    for (const std::string& entry : entries) {
+      if (listing.is_full()) break;
+      const std::string path = place + entry;
+      if (IsNumberFolder(entry)) {
+        RETURN_IF_ERROR(
+            ListNumberFolder(path, start + std::string(DigitsOfFolder(entry)), listing));
+        continue;
+      }
+      const std::string name = folder + entry;
+      if (name == path || name <= listing.after || SpreadPath(name) != path) continue;
+      ASSIGN_OR_RETURN(const bool is_file, IsObject(path));
+      if (is_file && CheckObjectName(name).ok()) RETURN_IF_ERROR(ListFile(name, path, listing));
+    }
+    return OkStatus();
+  }
+
+  // Adds the objects below the number folder `path`, whose names begin with `start`.
+  Status ListNumberFolder(const std::string& path, const std::string& start, Listing& listing) {
+    if (start < listing.after.substr(0, start.size())) return OkStatus();
+    RETURN_IF_ERROR(CheckRunning());
+    ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(PathOf(path)));
+    if (kind != NameKind::kDirectory) return OkStatus();
+    ASSIGN_OR_RETURN(const std::vector<std::string> entries, EntriesOf(PathOf(path)));
+    return ListSpread(path + '/', start, entries, listing);
+  }
+
+  Status ListFile(const std::string& name, const std::string& file, Listing& listing) {
+    const Result<std::uint64_t> size = fs_.FileSize(PathOf(file));
+    if (!size.ok()) return UnlessDeleted(file, size.error());
+    listing.found.push_back({.object = {.name = name, .size = *size}, .file = file});
     return OkStatus();
   }
 

@@ -1,4 +1,6 @@
 // An object store in a directory. Each object is a regular file, whose path is the object's name.
+// A numbered object is created in further subfolders (number_folders.h). It is also found without
+// them, so that a copy of a bucket is a valid store.
 //
 // An object is written to a temporary file, synced, and then linked to its name. The link fails if
 // the name exists, so the creation is atomic and exclusive, also between processes and on NFS.
@@ -12,8 +14,8 @@
 //   3. A folder is removed with its last object. Any folder below the directory can therefore
 //      vanish or reappear between two calls of the file system.
 //
-// Limits: an object's name cannot also be a folder of other objects. A listing holds the names of
-// one whole folder in memory. Cancel does not interrupt a running system call.
+// Limits: an object's name cannot also be a folder of other objects. A listing reads all entries
+// of each folder that it visits. Cancel does not interrupt a running system call.
 #pragma once
 
 #include <memory>

@@ -16,6 +16,7 @@
 #include <gtest/gtest.h>
 
 #include "base/failpoint.h"
+#include "base/random.h"
 #include "objects/outcome_test_util.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
@@ -68,6 +69,8 @@ std::string FirstBadPowerCut() {
       {"log/pieces/1/x", std::nullopt},
       {"log/pieces/1/x", "again"},
       {"log/segments/2", std::nullopt},
+      {"log/segments/00000000000123456789", "d"},
+      {"log/segments/00000000000123456789", std::nullopt},
   };
   SimDisk disk;
   std::vector<StoreContents> states(1);
@@ -120,11 +123,15 @@ TEST(DirectoryStoreTest, SkippingAnySyncIsNoticed) {
   }
 }
 
+// The files of these objects share only some of their folders.
+constexpr char kBeforeHead[] = "log/00000000000000010000";
+constexpr char kHead[] = "log/00000000000100000000";
+
 // Returns whether a call of the kind `look` tells the process that the object exists.
 bool SeesObject(ObjectStore& store, int look) {
-  if (look == 0) return store.Read("log/head", 1)->has_value();
-  if (look == 1) return !store.List("log/", "", 1)->empty();
-  return store.Create("log/head", "bytes").ok();
+  if (look == 0) return store.Read(kHead, 1)->has_value();
+  if (look == 1) return store.List("log/", "", 2)->size() == 2;
+  return store.Create(kHead, "bytes").ok();
 }
 
 TEST(DirectoryStoreTest, AnObjectOfACrashedWriterIsDurableOnceAnotherProcessHasSeenIt) {
@@ -134,12 +141,14 @@ TEST(DirectoryStoreTest, AnObjectOfACrashedWriterIsDurableOnceAnotherProcessHasS
       SCOPED_TRACE(fmt::format("look {}, crash after {} changes", look, changes));
       SimDisk disk;
       StoreProcess crashed(disk, 1);
+      ASSERT_EQ(Outcome(crashed.store->Create(kBeforeHead, "")), "ok");
       crashed.fs.FreezeAfter(changes);
-      finished = crashed.store->Create("log/head", "bytes").ok();
+      finished = crashed.store->Create(kHead, "bytes").ok();
       const bool seen = SeesObject(*StoreProcess(disk, 2).store, look);
       disk.CutPower({DataFate::kLost, NameFate::kLost}, changes);
       if (!seen) continue;
-      EXPECT_EQ(StoreProcess(disk, 3).Contents(), (StoreContents{{"log/head", "bytes"}}));
+      EXPECT_EQ(StoreProcess(disk, 3).Contents(),
+                (StoreContents{{kBeforeHead, ""}, {kHead, "bytes"}}));
     }
   }
 }
@@ -187,6 +196,86 @@ TEST(DirectoryStoreTest, AFolderIsRemovedWithItsLastObject) {
   EXPECT_THAT(*disk.List("/backups/shop/a"), ElementsAre("3"));
   ASSERT_EQ(Outcome(process.store->Delete("a/3")), "ok");
   EXPECT_THAT(*disk.List(kRoot), ElementsAre(".unfinished"));
+}
+
+TEST(DirectoryStoreTest, APageOfNumberedObjectsReadsOnlyTheFoldersAroundIt) {
+  constexpr std::size_t kObjects = 2000;
+  constexpr std::size_t kPage = 100;
+  constexpr std::uint64_t kStep = 200;  // A folder then has 50 objects.
+  SimDisk disk;
+  StoreProcess process(disk);
+  std::vector<ObjectInfo> created;
+  for (std::uint64_t i = 0; i < kObjects; ++i) {
+    created.push_back({fmt::format("log/{:020}.segment", 999'999'800'000 + i * kStep), 1});
+    ASSERT_EQ(Outcome(process.store->Create(created.back().name, "x")), "ok");
+  }
+  std::vector<ObjectInfo> listed;
+  for (std::size_t pages = 0; pages <= kObjects / kPage; ++pages) {
+    process.fs.StartRecording();
+    const std::vector<ObjectInfo> page =
+        *process.store->List("log/", listed.empty() ? "" : listed.back().name, kPage);
+    listed.insert(listed.end(), page.begin(), page.end());
+    std::size_t entries = 0;
+    for (const FileCall& call : process.fs.StopRecording()) {
+      if (call.op == FileOp::kList) entries += disk.List(call.path)->size();
+    }
+    EXPECT_LT(entries, 3 * kPage) << "page " << pages;
+  }
+  EXPECT_TRUE(listed == created);
+}
+
+// Returns a name that often starts with a number beside the boundary between two folders.
+std::string RandomNumberedName(Random& random) {
+  const std::uint64_t kBoundaries[] = {1,         10'000, 20'000, 100'000'000, 1'000'000'000'000,
+                                       UINT64_MAX};
+  const char* const kFolders[] = {"", "log/", "log/00000000000000010000-a/"};
+  const char* const kEnds[] = {"", "-b", "7"};
+  const std::string folder = kFolders[random.Uniform(3)];
+  if (random.OneIn(8)) return folder + (random.OneIn(2) ? "0-notes" : "z");
+  const std::uint64_t boundary = kBoundaries[random.Uniform(6)];
+  const std::uint64_t number = boundary - random.Uniform(2);
+  return fmt::format("{}{:020}{}", folder, number, kEnds[random.Uniform(3)]);
+}
+
+TEST(DirectoryStoreTest, NumberedObjectsAgreeWithAMapEvenIfSomeWereCopiedFromABucket) {
+  for (CampaignSeeds seeds(10); const std::optional<std::uint64_t> seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    Random random(*seed);
+    SimDisk disk;
+    const StoreProcess process(disk);
+    ObjectStore& store = *process.store;
+    StoreContents model;
+    for (int step = 0; step < 300; ++step) {
+      const std::string name = RandomNumberedName(random);
+      const std::string bytes = std::to_string(step);
+      if (random.OneIn(3)) {
+        ASSERT_EQ(Outcome(store.Delete(name)), "ok");
+        model.erase(name);
+      } else if (random.OneIn(4)) {
+        const std::string path = fmt::format("{}/{}", kRoot, name);
+        ASSERT_TRUE(disk.CreateDirectory(path.substr(0, path.rfind('/'))).ok());
+        ASSERT_TRUE(disk.WriteFileSynced(path, bytes).ok());
+        model[name] = bytes;
+      } else {
+        const bool is_new = model.emplace(name, bytes).second;
+        ASSERT_EQ(*store.Create(name, bytes), is_new ? Creation::kCreated : Creation::kExists);
+      }
+      ASSERT_EQ(*store.Read(name, ObjectStore::kWholeObject),
+                model.contains(name) ? std::optional(model[name]) : std::nullopt);
+
+      const std::string folder = random.OneIn(2) ? "" : "log/";
+      std::string after = RandomNumberedName(random);
+      if (random.OneIn(2)) after.resize(random.Uniform(after.size()));
+      const std::size_t count = random.Uniform(30);
+      std::vector<ObjectInfo> expected;
+      for (auto at = model.upper_bound(after); at != model.end() && expected.size() < count; ++at) {
+        if (at->first.starts_with(folder)) expected.push_back({at->first, at->second.size()});
+      }
+      ASSERT_TRUE(*store.List(folder, after, count) == expected) << folder << " after " << after;
+    }
+    for (const auto& object : model) ASSERT_EQ(Outcome(store.Delete(object.first)), "ok");
+    EXPECT_THAT(*disk.List(kRoot), ElementsAre(".unfinished"));
+  }
 }
 
 TEST(DirectoryStoreTest, AFailedCreationSaysWhyAndLeavesNothingBehind) {

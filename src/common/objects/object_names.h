@@ -1,5 +1,5 @@
 // The rules for the names and sizes of objects. They are the same in every store, so that the
-// objects of a bucket can be copied to a directory and back.
+// objects of a bucket can be copied to a directory.
 #pragma once
 
 #include <cstddef>

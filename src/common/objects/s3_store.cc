@@ -16,6 +16,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "objects/ascii.h"
+#include "objects/number_folders.h"
 #include "objects/object_names.h"
 #include "objects/s3_address.h"
 #include "objects/s3_requests.h"
@@ -82,6 +83,14 @@ Status AdvanceQuery(const ListPage& page, ListQuery& query) {
   query.start_after = use_token ? std::string() : page.objects.back().name;
   query.keys_max = kPageKeysMax;
   return OkStatus();
+}
+
+// Omitting such a key from a listing would make an archive appear to end early.
+Error CopiedNumberFolder(std::string_view name) {
+  return {Code::kInvalidArgument,
+          fmt::format("'{}' was copied from a directory with its subfolders: remove the folders "
+                      "that start with 'n+' from the keys",
+                      EscapeBytes(name, 200))};
 }
 
 class S3Store final : public ObjectStore {
@@ -215,6 +224,7 @@ class S3Store final : public ObjectStore {
         }
         previous = object.name;
         std::string name = object.name.substr(location_.prefix.size());
+        if (HasNumberFolder(name)) return CopiedNumberFolder(name);
         if (name <= after || !CheckObjectName(name).ok()) continue;
         found.push_back({.name = std::move(name), .size = object.size});
         if (found.size() == count_max) return OkStatus();

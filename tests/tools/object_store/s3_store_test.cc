@@ -19,6 +19,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "objects/number_folders.h"
 #include "objects/outcome_test_util.h"
 #include "objects/s3_requests.h"
 #include "tests/support/scratch.h"
@@ -382,6 +383,14 @@ TEST_F(S3StoreTest, AListingPassesEmptyPagesAndOmitsForeignKeys) {
   EXPECT_THAT(requests[3].target, HasSubstr("continuation-token=two"));
   EXPECT_THAT(requests[4].target, AllOf(HasSubstr("start-after=p%2Fd"), Not(HasSubstr("token"))));
   EXPECT_THAT(*store->List("", "+", 9), SizeIs(1));
+}
+
+TEST_F(S3StoreTest, TheNumberFoldersOfACopiedDirectoryAreRefused) {
+  const std::string last_plain = "log/00000000000000009999";
+  const std::string spread = SpreadPath("log/00000000000000010000");
+  mock.Queue({{PageBytes({"p/" + spread})}});
+  EXPECT_GT(spread, last_plain) << "a listing that continues must reach the folder";
+  EXPECT_THAT(Outcome(store->List("log/", last_plain, 9)), HasSubstr("copied from a directory"));
 }
 
 TEST_F(S3StoreTest, AListingOutOfOrderOrWithoutProgressIsAnError) {
