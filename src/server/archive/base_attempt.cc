@@ -91,6 +91,7 @@ Status BaseAttempt::AwaitHead(std::uint64_t position) {
     // Only this thread can prune, so it must not wait for a store that is full.
     if (context_.state.LacksSpace(WriterTask::kSegments))
       return Error(Code::kConflict, "the store has no space for the segments");
+    if (log.is_paused) return Error(Code::kConflict, "the server's disk is nearly full");
     if (IsStalled()) {
       return Error(Code::kIoError,
                    fmt::format("the segments have not reached position {} in time", position));

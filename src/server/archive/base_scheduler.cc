@@ -51,7 +51,7 @@ Status BaseScheduler::KeepBases() {
   LogFacts facts = context_.state.facts().log;
   if (facts.id != log() || !facts.head) return OkStatus();
   // A base needs the segments, and must not take the space that pruning frees for them.
-  const bool is_full = context_.state.LacksSpace(WriterTask::kSegments);
+  const bool is_full = facts.is_paused || context_.state.LacksSpace(WriterTask::kSegments);
   const bool surveys = is_full ? !survey_nanos_ : IsSurveyDue(facts);
   seen_changes_ = facts.outside_changes;
   if (!surveys) return OkStatus();

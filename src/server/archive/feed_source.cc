@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <span>
 
+#include <fmt/format.h>
+
 #include "archive/names.h"
 #include "archive/source_support.h"
+#include "base/strings.h"
 #include "base/try.h"
 #include "cluster/time_stamp.h"
 #include "format/file_names.h"
@@ -110,8 +113,32 @@ Status FeedSource::LimitRetention(std::uint64_t buffer_bytes, std::uint64_t rese
   // Each change costs two syncs, so the limit follows the free space in steps of an eighth.
   const std::uint64_t current = stats.retention_bytes;
   const std::uint64_t tolerance = std::max(limit, current) < buffer_bytes ? current / 8 : 0;
-  if (std::max(limit, current) - std::min(limit, current) <= tolerance) return OkStatus();
-  return db_->SetChangeRetention(limit).WithContext("limiting the unarchived writes: ");
+  Status limited;
+  if (std::max(limit, current) - std::min(limit, current) > tolerance)
+    limited = db_->SetChangeRetention(limit).WithContext("limiting the unarchived writes: ");
+
+  const std::uint64_t wanted = std::min(buffer_bytes, reserve_bytes);
+  MutexLock lock(mu_);
+  if (limit < wanted) {
+    free_bytes_needed_ = FreeBytesToKeep(wanted, reserve_bytes);
+  } else {
+    free_bytes_needed_.reset();
+    awaits_space_ = false;
+  }
+  return limited;
+}
+
+Status FeedSource::CheckSpaceAfterLoss() {
+  // If a file is left, the loss came from a slow or absent store, and need not happen again.
+  const bool keeps_no_file = db_->GetChangeFeedStats().retained_files == 0;
+  MutexLock lock(mu_);
+  awaits_space_ = free_bytes_needed_ && (awaits_space_ || keeps_no_file);
+  if (!awaits_space_) return OkStatus();
+  // The code is not kNoSpace, which the archiver takes for a full store.
+  return Error(Code::kBusy,
+               fmt::format("the disk of {} is too full to keep the WAL until it is uploaded: free "
+                           "some space, and the archive continues with a new base when {} are free",
+                           directory_, FormatBytes(*free_bytes_needed_)));
 }
 
 Status RetireFeedSource(const ServedDb& served, const std::string& directory) {

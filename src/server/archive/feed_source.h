@@ -5,6 +5,10 @@
 // source therefore remembers the positions that it has seen in the feed. It calls only those
 // kNotRetained, so a copy of the directory never appends a gap to the timeline of the original.
 //
+// If the limit is too low for a single WAL file, every flush loses the latest batches. After such
+// a loss, CheckSpaceAfterLoss fails until the limit allows two files. The margin keeps the
+// usual changes of the free space from causing further gaps.
+//
 // Thread safety: thread-safe, but only one thread at a time may call Maintain.
 // Lifetime: the database must be open, and cannot be closed while the source exists.
 #pragma once
@@ -39,8 +43,9 @@ class FeedSource final : public LogSource {
         logger_(logger) {}
 
   // Sets the retention limit of the feed from `buffer_bytes` and from the free space beyond
-  // `reserve_bytes` (see UnarchivedBytesMax). The source has no identity until a call has stored
-  // the timeline and has turned the feed on. Call it several times per second, also after an error.
+  // `reserve_bytes` (see UnarchivedBytesMax), which is the size of two WAL files. The source has no
+  // identity until a call has stored the timeline and has turned the feed on. Call it several times
+  // per second, also after an error.
   Status Maintain(std::uint64_t buffer_bytes, std::uint64_t reserve_bytes) EXCLUDES(mu_);
 
   std::optional<SourceIdentity> identity() override EXCLUDES(mu_);
@@ -49,6 +54,7 @@ class FeedSource final : public LogSource {
   Result<Point> Latest() override EXCLUDES(mu_);
   Result<SourceRead> Read(Point after, std::size_t bytes_max) override EXCLUDES(feed_mu_, mu_);
   void Release(Point point) override EXCLUDES(mu_);
+  Status CheckSpaceAfterLoss() override EXCLUDES(mu_);
   Result<std::uint64_t> Checkpoint(const std::string& directory) override;
 
  private:
@@ -56,7 +62,7 @@ class FeedSource final : public LogSource {
   // Returns the stored timeline, or stores and returns a new one.
   Result<SourceIdentity> EstablishTimeline();
   Result<std::uint64_t> StoreNewTimeline(const TimelineHome& home);
-  Status LimitRetention(std::uint64_t buffer_bytes, std::uint64_t reserve_bytes);
+  Status LimitRetention(std::uint64_t buffer_bytes, std::uint64_t reserve_bytes) EXCLUDES(mu_);
   // Reads on from `read.last`, and keeps what it has read if an error occurs.
   Status ReadFeed(std::size_t bytes_max, SourceRead& read) REQUIRES(feed_mu_) EXCLUDES(mu_);
   void NoteOwn(Point point) EXCLUDES(mu_);
@@ -79,6 +85,9 @@ class FeedSource final : public LogSource {
   // The highest position of each history that this process has seen in the feed.
   std::map<std::uint64_t, std::uint64_t> own_positions_ GUARDED_BY(mu_);
   bool release_fails_ GUARDED_BY(mu_) = false;
+  // While the disk has no space for two WAL files, this is the free space that they need.
+  std::optional<std::uint64_t> free_bytes_needed_ GUARDED_BY(mu_);
+  bool awaits_space_ GUARDED_BY(mu_) = false;
 };
 
 // Turns the change feed off and removes TIMELINE, if a FeedSource has used the directory before.

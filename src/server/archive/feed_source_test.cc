@@ -138,6 +138,21 @@ TEST_F(FeedSourceTest, TheRetainedFilesYieldToTheFreeSpace) {
   EXPECT_EQ(db().GetChangeFeedStats().retention_bytes, kAmple);
 }
 
+TEST_F(FeedSourceTest, AfterALossWithoutAnyFileTheSourceWaitsForSpaceForTwo) {
+  constexpr std::uint64_t kReserve = 8u << 20;
+  const auto may_continue_with = [this](std::uint64_t free_bytes) {
+    fs_.LimitSpace(free_bytes);
+    EXPECT_TRUE(source_->Maintain(kAmple, kReserve).ok());
+    CommitAndFlush();
+    return source_->CheckSpaceAfterLoss().ok();
+  };
+  EXPECT_TRUE(may_continue_with(4 * kReserve)) << "a file was kept";
+  EXPECT_FALSE(may_continue_with(kReserve / 2));
+  EXPECT_FALSE(may_continue_with(4 * kReserve));
+  EXPECT_TRUE(may_continue_with(6 * kReserve));
+  EXPECT_TRUE(may_continue_with(4 * kReserve));
+}
+
 TEST_F(FeedSourceTest, ACheckpointEndsAtItsPosition) {
   const TimedBatch last = Commit(BatchBuilder().Put("a", "1"), 1);
   EXPECT_EQ(*source_->Checkpoint("/db/base"), last.position);
@@ -158,6 +173,7 @@ TEST(UnarchivedBytesTest, TheLimitIsTheBufferOrAQuarterOfTheSpareSpace) {
   EXPECT_EQ(UnarchivedBytesMax(100, {UINT64_MAX, 50, 10}), 100u);
   EXPECT_EQ(UnarchivedBytesMax(100, {200, 50, 10}), 60u);
   EXPECT_EQ(UnarchivedBytesMax(100, {5, 4, 10}), 0u);
+  EXPECT_EQ(UnarchivedBytesMax(100, {FreeBytesToKeep(60, 10), 0, 10}), 60u);
 }
 
 }  // namespace

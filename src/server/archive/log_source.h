@@ -94,6 +94,10 @@ class LogSource {
   // Says that the batches up to `point` are archived and need not be kept any longer. A later
   // Read may still start at `point`. Before the first call, the source keeps all that it can.
   virtual void Release(Point point) = 0;
+  // Returns an error while a full disk would make the server lose the next batches too. The
+  // archiver calls it when a standalone server has lost batches, and records the gap only when it
+  // succeeds.
+  virtual Status CheckSpaceAfterLoss() { return OkStatus(); }
 
   // Creates a checkpoint in `directory`, which does not exist, and returns the position of its last
   // batch. ReadCheckpointSummary in checkpoint_files.h reads that from the checkpoint itself.

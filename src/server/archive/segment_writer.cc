@@ -27,6 +27,7 @@ constexpr std::uint64_t kRefusalPauseNanos = 10 * kOneSecondNanos;
 
 constexpr std::string_view kGapOfLostBatches =
     "the server no longer has the next writes: check the store, or raise archive-buffer";
+constexpr std::string_view kGapOfFullDisk = "the server's disk was nearly full";
 constexpr std::string_view kGapOfWrongClock =
     "the time of the writes has stepped back by more than a minute: check the clocks";
 
@@ -187,6 +188,7 @@ void SegmentWriter::Adopt(const std::optional<SegmentHeader>& head) {
 
 void SegmentWriter::AcceptHead() {
   head_is_own_ = true;
+  is_paused_ = false;
   head_was_foreign_ = false;
   behind_nanos_.reset();
   context_.source.Release(head_->last);
@@ -200,6 +202,7 @@ void SegmentWriter::Publish() const {
     log.head = head_;
     log.head_is_own = head_is_own_;
     log.is_writer = leads_ || has_taken_over_;
+    log.is_paused = is_paused_;
     log.ExtendRange();
     wakes_bases =
         has_moved && (log.wanted_position != 0 || log.base_position == 0 || log.needs_base());
@@ -224,8 +227,7 @@ Status SegmentWriter::Prepare() {
       const SourceRead::Outcome outcome,
       packer_->Read(writes() ? SegmentPacker::Extent::kAll : SegmentPacker::Extent::kUntilDue));
   if (outcome == kRead) return PrepareSegment();
-  if (!identity_.is_cluster)
-    return outcome == kNotRetained ? PrepareGap(kGapOfLostBatches) : LeaveTimeline();
+  if (!identity_.is_cluster) return outcome == kNotRetained ? PrepareGapOrPause() : LeaveTimeline();
   if (outcome == kOtherHistory) {
     head_is_own_ = false;
     head_was_foreign_ = true;
@@ -274,6 +276,19 @@ Status SegmentWriter::PrepareGap(std::string_view cause) {
   gap_cause_ = cause;
   ready_.push_back(std::move(gap));
   return OkStatus();
+}
+
+Status SegmentWriter::PrepareGapOrPause() {
+  Status space = context_.source.CheckSpaceAfterLoss();
+  is_paused_ = is_paused_ || !space.ok();
+  // A server that stops records the gap, because its next process could not continue the timeline
+  // after a head that the feed has given up.
+  if (space.ok() || is_stopping_)
+    return PrepareGap(is_paused_ ? kGapOfFullDisk : kGapOfLostBatches);
+  // The lag watch cannot find the writes that are lost.
+  if (!context_.state.facts().lag.oldest)
+    SetLag(WriteMark{head_->last.position + 1, context_.WallMs()}, {});
+  return space;
 }
 
 Status SegmentWriter::AwaitBatchesOfOthers() {

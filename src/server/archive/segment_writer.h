@@ -11,7 +11,7 @@
 //
 //   Outcome         Standalone server                  Node of a cluster
 //   kRead           PrepareSegment                     the same, but a follower first waits
-//   kNotRetained    PrepareGap                         AwaitBatchesOfOthers, and then PrepareGap
+//   kNotRetained    PrepareGapOrPause                  AwaitBatchesOfOthers, and then PrepareGap
 //   kNotYet         LeaveTimeline                      AwaitOwnLog
 //   kOtherHistory   LeaveTimeline                      reports a foreign head
 //
@@ -64,6 +64,7 @@ class SegmentWriter {
   Status Prepare();
   Status PrepareSegment();
   Status PrepareGap(std::string_view cause);
+  Status PrepareGapOrPause();
   Status AwaitBatchesOfOthers();
   Status AwaitOwnLog();
   Status LeaveTimeline() const;
@@ -101,6 +102,7 @@ class SegmentWriter {
   std::string_view gap_cause_;                 // of the gap in `ready_`
   std::optional<std::uint64_t> upload_nanos_;  // when the latest upload began
 
+  bool is_paused_ = false;  // stays true until the gap is the head
   bool has_taken_over_ = false;
   std::optional<std::uint64_t> poll_nanos_;  // when the next poll is due
   int still_polls_ = 0;

@@ -8,6 +8,11 @@
 #include "format/text_line.h"
 
 namespace beachdb::archive {
+namespace {
+
+constexpr std::uint64_t kSpareBytesPerLogByte = 4;
+
+}  // namespace
 
 Result<std::string> ReadDatabaseUuid(const ServedDb& served) {
   ASSIGN_OR_RETURN(const std::string line,
@@ -25,7 +30,12 @@ Result<CheckpointSummary> CreateCheckpoint(const ServedDb& served, const std::st
 std::uint64_t UnarchivedBytesMax(std::uint64_t buffer_bytes, const LogSpace& space) {
   const std::uint64_t available =
       space.free_bytes + std::min(space.log_bytes, UINT64_MAX - space.free_bytes);
-  return std::min(buffer_bytes, (available - std::min(available, space.reserve_bytes)) / 4);
+  return std::min(buffer_bytes,
+                  (available - std::min(available, space.reserve_bytes)) / kSpareBytesPerLogByte);
+}
+
+std::uint64_t FreeBytesToKeep(std::uint64_t log_bytes, std::uint64_t reserve_bytes) {
+  return reserve_bytes + kSpareBytesPerLogByte * log_bytes;
 }
 
 }  // namespace beachdb::archive

@@ -25,5 +25,7 @@ struct LogSpace {
 // Returns how many bytes of log a server may keep for the archive. That is the option
 // archive-buffer, but at most a quarter of the space that would be spare without the log.
 std::uint64_t UnarchivedBytesMax(std::uint64_t buffer_bytes, const LogSpace& space);
+// Returns the free space at which UnarchivedBytesMax allows `log_bytes`, if no log is kept yet.
+std::uint64_t FreeBytesToKeep(std::uint64_t log_bytes, std::uint64_t reserve_bytes);
 
 }  // namespace beachdb::archive

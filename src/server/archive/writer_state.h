@@ -35,6 +35,7 @@ struct LogFacts {
   std::optional<SegmentHeader> head;
   bool head_is_own = false;           // The head is in this server's history.
   bool is_writer = false;             // The server leads, or has taken over.
+  bool is_paused = false;             // The next segment waits for space on the server's disk.
   std::uint64_t outside_changes = 0;  // how often someone else has changed the log
 
   // The thread of the bases sets these fields, and the other one also does at a gap.

@@ -22,6 +22,22 @@ void WipeServer(ArchiveSim& sim) {
   sim.node(0).settings.cluster = service::kClusterOff;
 }
 
+// Starts a server, and flushes for ten seconds on a disk that has space for small writes, but less
+// than the two write buffers that the archive leaves free.
+ArchiveStatus WriteOnANearlyFullDisk(ArchiveSim& sim) {
+  sim.settings.memory = 16u << 20;
+  sim.settings.write_buffer = 4u << 20;
+  sim.StartServer();
+  for (int flush = 0; flush < 20; ++flush) {
+    sim.machine(0).faults().LimitSpace(6u << 20);
+    sim.WriteSteps(0, 4);
+    EXPECT_TRUE(sim.TryStep(0));
+    EXPECT_EQ(ServerDb(sim).Flush().ToString(), "ok");
+    sim.Pass(100);
+  }
+  return sim.ArchiveOf(0);
+}
+
 ARCHIVE_TEST(ServerArchiveTest, EveryMomentIsRestoredAcrossBasesAndFlushes) {
   settings.archive_base_interval = 3 * kSecond;
   blob_bytes = 10'000;
@@ -168,6 +184,31 @@ ARCHIVE_TEST(ServerArchiveTest, AnAbsentStoreDoesNotFillTheDisk) {
   WriteSteps(0, 150);
   EXPECT_LT(RetainedBytes(*this), 4u << 20);
   bucket.SetOutage(StoreOutage::kNone);
+  AwaitArchived(0);
+  ExpectOneTimeline(2);
+}
+
+ARCHIVE_TEST(ServerArchiveTest, ANearlyFullDiskLeavesOneGapAndOneNewBase) {
+  settings.archive_base_interval = 5 * kSecond;
+  const ArchiveStatus paused = WriteOnANearlyFullDisk(*this);
+  EXPECT_THAT(paused.problem, HasSubstr("is too full to keep the WAL"));
+  EXPECT_NE(paused.oldest_unarchived_ms, 0u);
+  EXPECT_FALSE(paused.uploads_base);
+  EXPECT_EQ(paused.bases, 1u);
+
+  machine(0).faults().Heal();
+  AwaitRestorable(0, acks.back().acked_ms);
+  EXPECT_EQ(ArchiveOf(0).gaps, 1u);
+  EXPECT_EQ(ArchiveOf(0).bases, 2u);
+  AwaitArchived(0);
+  ExpectOneTimeline(2);
+}
+
+ARCHIVE_TEST(ServerArchiveTest, ARestartOnALargerDiskContinuesTheTimeline) {
+  ASSERT_NE(WriteOnANearlyFullDisk(*this).problem, "");
+  Stop(0);
+  machine(0).faults().Heal();
+  Start(0);
   AwaitArchived(0);
   ExpectOneTimeline(2);
 }
