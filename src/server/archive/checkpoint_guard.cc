@@ -1,7 +1,5 @@
 #include "archive/checkpoint_guard.h"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "base/strings.h"
@@ -12,8 +10,6 @@ namespace beachdb::archive {
 namespace {
 
 constexpr std::uint64_t kGuardPollNanos = kOneSecondNanos / 5;
-// Space is low when half of what was free at the checkpoint is gone, and less than this is left.
-constexpr std::uint64_t kAmpleFreeBytes = std::uint64_t{4} << 30;
 
 }  // namespace
 
@@ -21,7 +17,7 @@ Status CheckpointGuard::Start() {
   FileSystem& fs = context_.environment.file_system();
   ASSIGN_OR_RETURN(const std::uint64_t free_bytes,
                    fs.FreeSpace(context_.options.checkpoint_folder));
-  free_bytes_min_ = std::min(free_bytes / 2, kAmpleFreeBytes);
+  free_bytes_min_ = FreeBytesMinForCheckpoint(free_bytes);
   ASSIGN_OR_RETURN(timer_, context_.network.NewPoller());
   ASSIGN_OR_RETURN(thread_, context_.network.Start("archive-space", [this] { Run(); }));
   return OkStatus();

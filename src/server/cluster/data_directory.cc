@@ -1,5 +1,6 @@
 #include "cluster/data_directory.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -75,6 +76,11 @@ Status RemoveTree(FileSystem& fs, const std::string& path) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(path));
   for (const std::string& name : names) RETURN_IF_ERROR(RemoveTree(fs, JoinPath(path, name)));
   return fs.RemoveDirectory(path);
+}
+
+std::uint64_t FreeBytesMinForCheckpoint(std::uint64_t free_bytes) {
+  constexpr std::uint64_t kAmpleFreeBytes = std::uint64_t{4} << 30;
+  return std::min(free_bytes / 2, kAmpleFreeBytes);
 }
 
 bool IsEngineFile(std::string_view name) {

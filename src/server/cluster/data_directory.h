@@ -2,6 +2,7 @@
 // docs/reference/formats/member-directory.md specifies the files.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -36,6 +37,10 @@ Status ExcludeOlderBuilds(FileSystem& fs, const std::string& directory);
 
 // Removes a file, or a directory with everything in it. Succeeds if `path` does not exist.
 Status RemoveTree(FileSystem& fs, const std::string& path);
+
+// Returns the free space below which a server must drop a checkpoint, which keeps replaced tables
+// on the disk. That is half of `free_bytes` at the checkpoint's creation, but at most 4 GiB.
+std::uint64_t FreeBytesMinForCheckpoint(std::uint64_t free_bytes);
 
 // Returns whether `name` is that of a file of the storage engine, other than LOCK.
 bool IsEngineFile(std::string_view name);

@@ -29,7 +29,7 @@ std::uint64_t Sweeper::Tick(std::uint64_t now) {
   const bool leads =
       shard_.group == nullptr || shard_.group->status()->role == cluster::Role::kLeader;
   if (!thread_.idle()) return now + interval;
-  if (service_.downloads->EndStalled()) thread_.Post([this] { service_.downloads->RemoveEnded(); });
+  if (!service_.downloads->empty()) thread_.Post([this] { service_.downloads->Sweep(); });
   if (leads) thread_.Post([this] { RunRound(); });
   return now + interval;
 }

@@ -115,6 +115,26 @@ SIM_TEST(DownloadTest, ASlowDownloadLastsWhileItReads) {
   EXPECT_THAT(client.Ask("BEACH.PIECE CURRENT 0 8"), HasSubstr("scan-timeout"));
 }
 
+SIM_TEST(DownloadTest, ADownloadEndsWhenHalfOfTheFreeSpaceIsGone) {
+  fs.LimitSpace(100u << 20);
+  RespClient client = ConnectAfter(*this, "SET a 1\nBEACH.DOWNLOAD");
+  fs.LimitSpace(60u << 20);
+  Pass(kRemovalMs);
+  EXPECT_EQ(client.Ask("BEACH.PIECE CURRENT 0 8"), "\"MANIFEST\"");
+
+  fs.LimitSpace(40u << 20);
+  Pass(kRemovalMs);
+  EXPECT_EQ(Checkpoints(*this), 0);
+  EXPECT_THAT(client.Ask("BEACH.PIECE CURRENT 0 8"), HasSubstr("of its disk space was left"));
+  EXPECT_THAT(logged, HasSubstr("has ended the download of a backup"));
+  EXPECT_THAT(Ask("BEACH.PIECE CURRENT 0 8"), HasSubstr("has no download"));
+
+  EXPECT_THAT(client.Ask("BEACH.DOWNLOAD"), HasSubstr("CURRENT"));
+  Pass(kRemovalMs);
+  EXPECT_EQ(client.Ask("BEACH.PIECE CURRENT 0 8\nBEACH.RELEASE"), "\"MANIFEST\", 1");
+  EXPECT_THAT(client.Ask("BEACH.PIECE CURRENT 0 8"), HasSubstr("has no download"));
+}
+
 SIM_TEST(DownloadTest, TheNumberOfCheckpointsIsLimited) {
   std::vector<RespClient> clients;
   while (clients.size() < Downloads::kCheckpointsMax)

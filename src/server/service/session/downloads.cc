@@ -6,30 +6,46 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
 #include "service/errors.h"
 #include "service/service.h"
 
 namespace beachdb::service {
+namespace {
+
+// Returns an error unless at least `bytes_min` are known to be free.
+Status CheckSpaceForDownload(const Result<std::uint64_t>& free_bytes, std::uint64_t bytes_min) {
+  if (!free_bytes.ok()) return free_bytes.error();
+  if (*free_bytes >= bytes_min) return OkStatus();
+  return Error(
+      Code::kNoSpace,
+      fmt::format("only {} of its disk space was left: free some space there, and download "
+                  "the backup again",
+                  FormatBytes(*free_bytes)));
+}
+
+}  // namespace
 
 Result<std::vector<Downloads::FileSize>> Downloads::Open(std::uint64_t connection, Db& db) {
   End(connection);
   RemoveEnded();
   ASSIGN_OR_RETURN(const std::string folder, Reserve(connection));
   // A connection that closes from now on finds the download, and ends it.
-  Result<std::vector<FileSize>> files = TryAgain("the connection is closed");
-  if (IsConnected(connection)) files = CreateCheckpoint(db, folder);
+  Result<Download> created = TryAgain("the connection is closed");
+  if (IsConnected(connection)) created = CreateCheckpoint(db, folder);
   MutexLock lock(mu_);
   Download& download = by_folder_.at(folder);
   download.is_busy = false;
   download.used_at = service_.clock.MonotonicNanos();
-  if (files.ok()) {
-    download.files = *files;
-  } else {
+  if (!created.ok()) {
     download.has_ended = true;
+    return created.error();
   }
-  return files;
+  download.files = std::move(created->files);
+  download.free_bytes_min = created->free_bytes_min;
+  return download.files;
 }
 
 Result<std::string> Downloads::Reserve(std::uint64_t connection) {
@@ -57,8 +73,7 @@ bool Downloads::IsConnected(std::uint64_t connection) const {
   return is_open;
 }
 
-Result<std::vector<Downloads::FileSize>> Downloads::CreateCheckpoint(
-    Db& db, const std::string& folder) const {
+Result<Downloads::Download> Downloads::CreateCheckpoint(Db& db, const std::string& folder) const {
   FileSystem& fs = service_.environment.file_system();
   RETURN_IF_ERROR(db.Checkpoint(folder));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
@@ -68,7 +83,9 @@ Result<std::vector<Downloads::FileSize>> Downloads::CreateCheckpoint(
     ASSIGN_OR_RETURN(const std::uint64_t bytes, fs.FileSize(fmt::format("{}/{}", folder, name)));
     files.push_back({name, bytes});
   }
-  return files;
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, fs.FreeSpace(folder));
+  return Download{.files = std::move(files),
+                  .free_bytes_min = FreeBytesMinForCheckpoint(free_bytes)};
 }
 
 // The path consists only of names that the server has chosen or listed, so no name from a client
@@ -85,6 +102,8 @@ Result<std::string> Downloads::PathOf(std::uint64_t connection, std::string_view
     download.used_at = service_.clock.MonotonicNanos();
     return folder + "/" + file->name;
   }
+  if (const auto dropped = dropped_.find(connection); dropped != dropped_.end())
+    return dropped->second;
   return InvalidArgument(
       "this connection has no download: BEACH.DOWNLOAD opens one, which ends with its connection "
       "or when it is idle for longer than scan-timeout");
@@ -93,8 +112,11 @@ Result<std::string> Downloads::PathOf(std::uint64_t connection, std::string_view
 Result<std::size_t> Downloads::Read(std::uint64_t connection, std::string_view name,
                                     std::uint64_t offset, std::span<char> out) {
   ASSIGN_OR_RETURN(const std::string path, PathOf(connection, name));
-  ASSIGN_OR_RETURN(const std::unique_ptr<File> file,
-                   service_.environment.file_system().Open(path, OpenMode::kRead));
+  Result<std::unique_ptr<File>> opened =
+      service_.environment.file_system().Open(path, OpenMode::kRead);
+  // If the download has ended just now, its reason is the better error.
+  if (!opened.ok()) RETURN_IF_ERROR(PathOf(connection, name));
+  ASSIGN_OR_RETURN(const std::unique_ptr<File> file, std::move(opened));
   ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
   if (offset >= size) return std::size_t{0};
   return file->ReadAt(offset, out);
@@ -102,7 +124,7 @@ Result<std::size_t> Downloads::Read(std::uint64_t connection, std::string_view n
 
 bool Downloads::End(std::uint64_t connection) {
   MutexLock lock(mu_);
-  bool was_open = false;
+  bool was_open = dropped_.erase(connection) != 0;
   for (auto& [folder, download] : by_folder_) {
     if (download.connection == connection && !std::exchange(download.has_ended, true))
       was_open = true;
@@ -110,16 +132,33 @@ bool Downloads::End(std::uint64_t connection) {
   return was_open;
 }
 
-bool Downloads::EndStalled() {
+bool Downloads::empty() {
   MutexLock lock(mu_);
-  bool has_work = false;
+  return by_folder_.empty();
+}
+
+void Downloads::Sweep() {
+  FileSystem& fs = service_.environment.file_system();
+  for (const Error& error : EndOverdue(fs.FreeSpace(service_.settings.dir)))
+    service_.logger.Warning(error.message());
+  RemoveEnded();
+}
+
+std::vector<Error> Downloads::EndOverdue(const Result<std::uint64_t>& free_bytes) {
+  std::vector<Error> errors;
+  MutexLock lock(mu_);
   for (auto& [folder, download] : by_folder_) {
-    if (download.is_busy) continue;
-    if (service_.clock.MonotonicNanos() - download.used_at > service_.settings.scan_timeout)
-      download.has_ended = true;
-    has_work = has_work || download.has_ended;
+    if (download.is_busy || download.has_ended) continue;
+    const Status space = CheckSpaceForDownload(free_bytes, download.free_bytes_min);
+    if (!space.ok()) {
+      errors.push_back(
+          space.error().WithContext("the server has ended the download of a backup: "));
+      dropped_.emplace(download.connection, errors.back());
+    }
+    download.has_ended = !space.ok() || service_.clock.MonotonicNanos() - download.used_at >
+                                            service_.settings.scan_timeout;
   }
-  return has_work;
+  return errors;
 }
 
 void Downloads::RemoveEnded() {
