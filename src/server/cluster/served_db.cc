@@ -1,5 +1,8 @@
 #include "cluster/served_db.h"
 
+#include <string_view>
+
+#include "base/logger.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
 #include "format/member_files.h"
@@ -19,9 +22,13 @@ Status ServedDb::Open() {
 }
 
 Status ServedDb::OpenPlaceholder() {
+  // The usual lines about a new database would read as if the server had created one.
+  const auto log_problems = [logger = Logger(options_.log)](LogLevel level, std::string_view line) {
+    if (level >= LogLevel::kWarning) logger.Log(level, line);
+  };
   ASSIGN_OR_RETURN(Db opened, Db::OpenInMemory({.memory_budget = 4u << 20,
                                                 .write_buffer = 64u << 10,
-                                                .log = options_.log,
+                                                .log = log_problems,
                                                 .environment = options_.environment}));
   auto db = std::make_shared<Db>(std::move(opened));
   {

@@ -21,6 +21,8 @@
 #include "daemon/process.h"
 #include "daemon/sentinel_server.h"
 #include "daemon/usage.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
 #include "http/http_server.h"
 #include "inspector/page.h"
 #include "service/errors.h"
@@ -44,6 +46,22 @@ int ExitCodeFor(const Error& error) {
     default:
       return 4;
   }
+}
+
+// Returns the remedy for damage in the data directory, or nothing if the error names its own.
+std::string RemedyFor(const Error& error, const std::string& directory) {
+  if (error.code() != Code::kCorruption ||
+      error.message().find("beach cluster") != std::string::npos)
+    return {};
+  const auto has = [&](std::string_view name) {
+    const Result<bool> exists = PosixFileSystem().Exists(JoinPath(directory, name));
+    return exists.ok() && *exists;
+  };
+  // An unfinished restore can only be repeated, as the engine's error says.
+  if (has(kRestoringName) && !has(kCurrentName)) return {};
+  if (has(kNodeName))
+    return "; if the other nodes have a quorum, run: beach cluster rejoin " + directory;
+  return "; restore a backup, or save what can be read: beach salvage " + directory + " NEW";
 }
 
 class Daemon {
@@ -85,10 +103,19 @@ class Daemon {
       if (!value.empty()) where += fmt::format(" {}={}", name, value);
     }
     if (!page.empty()) logger().Info("the inspector is at " + page);
-    logger().Info(fmt::format("beachd {} is ready{}:{}", service::Version(),
-                              access.tls ? ", with TLS" : "", where));
+    const auto announce = [&](std::string_view state) {
+      logger().Info(fmt::format("beachd {} {}{}:{}", service::Version(), state,
+                                access.tls ? ", with TLS" : "", where));
+    };
+    bool was_waiting = server_.is_in_lobby();
+    announce(was_waiting ? "waits for its peers" : "is ready");
+    // A waiting node reports its start too, or the supervisor would end it after a timeout.
     Notify("READY=1");
     for (Signal signal{}; (signal = AwaitSignal(kReleaseInterval)) != Signal::kStop;) {
+      if (was_waiting && !server_.is_in_lobby()) {
+        was_waiting = false;
+        announce("is ready");
+      }
       ReleaseFreeMemory(AccountedMemory());
       if (!page.empty()) site_.RecordSample();
       if (signal != Signal::kReload) continue;
@@ -221,13 +248,7 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words, std::strin
   Daemon daemon(invocation, limits, settings);
   const Status ran = daemon.Run(access);
   if (ran.ok()) return 0;
-  const std::string remedy =
-      settings.cluster != service::kClusterOff
-          ? "; if the other nodes have a quorum, run: beach cluster rejoin " + settings.dir
-          : "; restore a backup, or save what can be read: beach salvage " + settings.dir + " NEW";
-  const bool lacks_remedy = ran.error().code() == Code::kCorruption &&
-                            ran.error().message().find("beach cluster") == std::string::npos;
-  daemon.logger().Log(LogLevel::kError, ran.ToString() + (lacks_remedy ? remedy : ""));
+  daemon.logger().Log(LogLevel::kError, ran.ToString() + RemedyFor(ran.error(), settings.dir));
   return ExitCodeFor(ran.error());
 }
 

@@ -121,6 +121,8 @@ Status Server::Start(const Access& access) {
   return OkStatus();
 }
 
+bool Server::is_in_lobby() const { return node_ != nullptr && node_->is_in_lobby(); }
+
 Status Server::OpenDatabase() {
   service::Settings& settings = service_.settings;
   if (node_ == nullptr) {

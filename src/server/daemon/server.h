@@ -91,6 +91,8 @@ class Server final : private service::Host {
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }
+  // Returns whether this node waits for its peers to form or rejoin a cluster, and has no data.
+  bool is_in_lobby() const;
 
  private:
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;

@@ -193,7 +193,8 @@ PEERS_TEST(AdmissionTest, AnotherNodeAtTheAddressIsLinkedAndReported, 1) {
   EXPECT_TRUE(wiped.warnings.empty());
   nodes.RunFor(3 * kSecond);
   EXPECT_EQ(wiped.warnings.size(), 1u);
-  EXPECT_THAT(a.ErrorOf(wiped), HasSubstr("belongs to node 0000000000000009"));
+  EXPECT_EQ(a.ErrorOf(wiped),
+            "the address belongs to node 0000000000000009, not to node 0000000000000002");
   EXPECT_EQ(a.ups.size(), 1u);
   EXPECT_EQ(a.warnings.size(), 1u);
 }

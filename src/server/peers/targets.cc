@@ -146,9 +146,9 @@ void Targets::OnReached(std::uint64_t number, const PeerIdentity& peer) {
   state->error.clear();
   if (state->target.node == 0 || state->target.node == node) return;
   state->due_at += kWrongNodeDelayNanos;
-  SetError(*state, fmt::format("the address belongs to node {}, not to node {}: if that node's "
-                               "data directory was replaced, remove the old member",
-                               IdText(node), IdText(state->target.node)));
+  // The cluster's status names the remedy, because a new node usually replaces the old one itself.
+  SetError(*state, fmt::format("the address belongs to node {}, not to node {}", IdText(node),
+                               IdText(state->target.node)));
 }
 
 void Targets::OnLinkUp(const PeerIdentity& peer) {

@@ -74,6 +74,7 @@ Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
 
 Status ClusterNode::OpenLobby(LobbyWait wait) {
   lobby_wait_ = std::move(wait);
+  is_in_lobby_ = true;
   RETURN_IF_ERROR(context_->shard.db.OpenPlaceholder());
   sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, AppliedState());
   return OkStatus();
@@ -112,6 +113,7 @@ Status ClusterNode::PassLobby() {
   ASSIGN_OR_RETURN(AppliedState applied, OpenMember(identity));
   InstalledSnapshot opened{context_->shard.db.Current(), std::move(applied)};
   shared_.sequencer_inbox.Post([&](SequencerInput& input) { input.installed = std::move(opened); });
+  is_in_lobby_ = false;
   return OkStatus();
 }
 

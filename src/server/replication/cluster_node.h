@@ -3,6 +3,7 @@
 // The methods of LogView and ClusterControl are thread-safe, and may be called at any time.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -53,6 +54,8 @@ class ClusterNode final : public LogView, public ClusterControl {
   // first, it opens only an empty database in memory, and does the rest after Start (see lobby.h).
   Status Open(service::Shard& shard, net::Network& network, NodeOptions options);
   Status Start(NodeCallbacks callbacks);
+  // Returns whether the node still waits for its peers before it opens its directory.
+  bool is_in_lobby() const { return is_in_lobby_; }
 
   // Runs one step of the sequencer, on the sequencer's thread.
   bool Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered);
@@ -104,6 +107,7 @@ class ClusterNode final : public LogView, public ClusterControl {
   std::optional<NodeContext> context_;
   std::optional<NodeStatus> node_status_;
   LobbyWait lobby_wait_;  // is empty if Open has opened the directory
+  std::atomic<bool> is_in_lobby_{false};
   std::unique_ptr<RaftLogSource> archive_source_;
   std::unique_ptr<RaftLoop> loop_;
   std::unique_ptr<ReplicatedSequencer> sequencer_;

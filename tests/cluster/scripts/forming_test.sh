@@ -28,6 +28,17 @@ http_get() {  # PORT PATH: prints the response.
 use_cluster "$work/cluster" "$(free_first_port 4)"
 http_port=$(node_port 4)
 
+echo "an unfinished restore has only its own remedy"
+for mode in off auto init join; do
+  mkdir -p "$cluster_dir/node1"
+  : > "$cluster_dir/node1/RESTORING.tmp"
+  start_node 1 "$mode"
+  await_text "restore again" cat "$cluster_dir/node1.log"
+  stop_node 1 || true
+  ! grep -E 'cluster rejoin|beach salvage' "$cluster_dir/node1.log" || fail "a wrong remedy with --cluster $mode"
+  rm -r "$cluster_dir/node1" "$cluster_dir/node1.log"
+done
+
 echo "a node that waits answers its probes, says whom it waits for, and stops"
 start_node 1 auto --auto-rejoin --http-port "$http_port"
 await_text "It waits for 127.0.0.1:$(node_peer_port 3)" beach_at 1 cluster status
@@ -36,11 +47,14 @@ await_text "HTTP/1.1 200" http_get "$http_port" /health
 await_text "HTTP/1.1 503" http_get "$http_port" /ready
 await_text "beachd_" http_get "$http_port" /metrics
 stop_node 1 || fail "the waiting node exited with code $?"
+await_text "waits for its peers: " cat "$cluster_dir/node1.log"
+! grep -E 'is ready|:memory:' "$cluster_dir/node1.log" || fail "the waiting node has logged a state that it is not in"
 [ -z "$(ls -A "$cluster_dir/node1")" ] || fail "the waiting node has written to its directory"
 
 echo "three nodes form a cluster"
 for node in 1 2 3; do start_node "$node" auto --auto-rejoin; done
 await_voters 1 2 3
+await_text "is ready" cat "$cluster_dir/node1.log"
 beach_at 1 put conch spiral
 
 echo "a wiped node replaces its member"

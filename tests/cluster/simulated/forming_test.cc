@@ -43,6 +43,7 @@ TEST(FormingTest, NodesWaitWithoutWritingAFileUntilAllArePresent) {
     EXPECT_THAT(sim.Ask(0, "INFO"), HasSubstr("raft_role:joining"));
     EXPECT_FALSE(sim.ServiceOf(0).ready());
     EXPECT_THAT(sim.node(0).logged, HasSubstr("waits to form a cluster of 3 nodes"));
+    EXPECT_THAT(sim.node(0).logged, testing::Not(HasSubstr(":memory:")));
     const std::uint64_t began_ms = sim.NowMs();
     sim.Stop(0);
     EXPECT_LT(sim.NowMs() - began_ms, 500u);

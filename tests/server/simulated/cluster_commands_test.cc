@@ -32,7 +32,14 @@ TEST(ClusterDiagnosisTest, EachProblemIsExplainedWithItsRemedy) {
          s.members[3].member.id = 4;
          s.members[2].live = false;
        },
-       "member 0000000000000004 now uses its address.*`beach cluster replace 0000000000000003`"},
+       "0004 now uses its address.*wiped. To remove.*`beach cluster replace 0000000000000003`"},
+      {[](S s) {
+         s.version = cluster::kFirstVersion + 1;
+         s.members.push_back(s.members[2]);
+         s.members[3].member.id = 4;
+         s.members[2].live = false;
+       },
+       "0004 now uses its address.*removes the old one by itself"},
       {[](S s) { s.members.push_back(LiveVoter(4)); }, "^The cluster has an even number", true},
       {[](S s) { s.members.pop_back(); }, "^The cluster has only two voters", true},
       {[](S s) {

@@ -118,8 +118,13 @@ class ClusterDiagnoser {
       if (!other.live || AddressesOf(other).peer != AddressesOf(member).peer) continue;
       return Add(
           "{} is silent, and member {} now uses its address, so its data directory was probably "
-          "wiped. Run `beach cluster replace {}` to remove the old member.",
-          Subject(member), IdText(other.member.id), id);
+          "wiped. {} `beach cluster replace {}`.",
+          Subject(member), IdText(other.member.id),
+          status_.version > cluster::kFirstVersion
+              ? "The new member removes the old one by itself once it is a voter. Only if that "
+                "does not happen, run"
+              : "To remove the old member, run",
+          id);
     }
     Add("{} has been silent for {} s{}. Start it or repair the network. If it is lost for good, "
         "start a new node with --cluster join and run `beach cluster replace {}`.",
