@@ -1,11 +1,8 @@
 """Defines the command line of scripts/bench/bench-archive."""
 
-import argparse
-import os
-import shlex
 from dataclasses import dataclass
 
-from options import positive
+from command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "throughput": "durable writes per second with the archive, relative to the rate without it",
@@ -39,14 +36,12 @@ class ArchiveOptions:
 
 
 def parse_archive_options() -> ArchiveOptions:
-    sections = "".join(f"  {name:<11} {text}\n" for name, text in SECTIONS.items())
-    parser = argparse.ArgumentParser(
-        prog="scripts/bench/bench-archive",
-        description="Measures the cost of the archive. Prints Markdown to stdout, and progress to stderr.",
-        epilog=f"sections:\n{sections}\n{ENVIRONMENT}",
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+    parser = CommandLine(
+        "scripts/bench/bench-archive",
+        "Measures the cost of the archive. Prints Markdown to stdout, and progress to stderr.",
+        ENVIRONMENT,
+        SECTIONS,
     )
-    parser.add_argument("sections", nargs="*", metavar="SECTION", help="the sections to run (all)")
     parser.add_argument(
         "--systems", nargs="+", choices=SYSTEMS, default=SYSTEMS, help="for throughput and requests (all)"
     )
@@ -56,7 +51,7 @@ def parse_archive_options() -> ArchiveOptions:
         default="seaweedfs",
         help="for throughput; a directory leaves out the CPU time of the store (seaweedfs)",
     )
-    for name, default, text in [
+    parser.add_numbers(
         ("rounds", 5, "number of rounds of each load"),
         ("ms", 10_000, "length of one system's load in a round"),
         ("request-seconds", 120, "time for which the requests of each state are counted"),
@@ -64,21 +59,12 @@ def parse_archive_options() -> ArchiveOptions:
         ("mb", 200, "megabytes of the smaller database that is restored"),
         ("scale", 10, "size of the larger database, as a multiple of the smaller one"),
         ("restores", 3, "number of restores and of plain downloads of each archive"),
-    ]:
-        parser.add_argument(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} ({default})")
-    parser.add_argument(
-        "--beachd-options", type=shlex.split, default="", metavar="TEXT", help="further options for every beachd"
     )
-    arguments = parser.parse_args()
-    for section in arguments.sections:
-        if section not in SECTIONS:
-            parser.error(f"there is no section {section}: choose from {', '.join(SECTIONS)}")
-    arguments.sections = arguments.sections or list(SECTIONS)
-    programs = os.environ.get("BEACHDB_BIN_DIR") or "bin"
+    arguments = parser.parse()
     return ArchiveOptions(
         **vars(arguments),
-        beachd=f"{programs}/beachd",
-        beach=f"{programs}/beach",
-        bench_load=f"{programs}/bench_load",
-        directory=os.environ.get("DIR") or "build",
+        beachd=built_program("beachd"),
+        beach=built_program("beach"),
+        bench_load=built_program("bench_load"),
+        directory=data_folder(),
     )

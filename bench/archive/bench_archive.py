@@ -1,8 +1,6 @@
 """Runs the selected sections of the archive's benchmark, and prints their tables. See bench/README.md."""
 
 import os
-import shutil
-import signal
 import sys
 import tempfile
 from collections.abc import Callable
@@ -12,6 +10,7 @@ from archive_options import ArchiveOptions, parse_archive_options
 from archive_requests import measure_requests
 from archive_restore import measure_restores
 from archive_throughput import measure_throughput
+from command_line import prepare_run
 from local_bucket import LocalBucket, local_bucket
 from main import describe_commit, describe_machine, first_line
 from processes import BenchError
@@ -39,16 +38,8 @@ def describe_run(options: ArchiveOptions) -> str:
 
 def main() -> int:
     options = parse_archive_options()
-    for program in [options.beachd, options.beach, options.bench_load, str(WEED), "curl"]:
-        if shutil.which(program) is None:
-            progress(f"bench-archive: {program} is missing: run make bench-archive, or see --help for other paths")
-            return 2
-    if not Path(options.directory).is_dir():
-        progress(f"bench-archive: {options.directory} is not a folder: create it, or change DIR")
-        return 2
-    # Exiting by an exception stops the servers and removes their data.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    programs = [options.beachd, options.beach, options.bench_load, str(WEED), "curl"]
+    prepare_run("bench-archive", "bench-archive", programs, [options.directory])
 
     description = describe_run(options)
     tables: list[Table] = []

@@ -4,13 +4,13 @@ import os
 import platform
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
+from command_line import prepare_run
 from comparison import compare, peers
 from options import Options, parse_options
 from processes import BenchError
@@ -60,16 +60,8 @@ def describe_run(options: Options) -> str:
 
 def main() -> int:
     options = parse_options()
-    for program in [options.beachd, options.bench_load, *peers(options).values()]:
-        if shutil.which(program) is None:
-            progress(f"bench-cluster: {program} is missing: run make bench-cluster, or see --help for other paths")
-            return 2
-    if not Path(options.directory).is_dir():
-        progress(f"bench-cluster: {options.directory} is not a folder: create it, or change DIR")
-        return 2
-    # Exiting by an exception stops the servers and removes their data.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    programs = [options.beachd, options.bench_load, *peers(options).values()]
+    prepare_run("bench-cluster", "bench-cluster", programs, [options.directory])
 
     description = describe_run(options)
     report = Report()

@@ -1,9 +1,9 @@
 """Defines the command line of scripts/bench/bench-cluster."""
 
-import argparse
 import os
-import shlex
 from dataclasses import dataclass
+
+from command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "rates": "durable puts and linearizable gets with 1, 64 and 256 clients, compared with etcd",
@@ -40,22 +40,14 @@ class Options:
     directory: str
 
 
-def positive(text: str) -> int:
-    if int(text) < 1:
-        raise argparse.ArgumentTypeError("must be at least 1")
-    return int(text)
-
-
 def parse_options() -> Options:
-    sections = "".join(f"  {name:<9} {text}\n" for name, text in SECTIONS.items())
-    parser = argparse.ArgumentParser(
-        prog="scripts/bench/bench-cluster",
-        description="Measures three nodes on loopback. Prints Markdown to stdout, and progress to stderr.",
-        epilog=f"sections:\n{sections}\n{ENVIRONMENT}",
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+    parser = CommandLine(
+        "scripts/bench/bench-cluster",
+        "Measures three nodes on loopback. Prints Markdown to stdout, and progress to stderr.",
+        ENVIRONMENT,
+        SECTIONS,
     )
-    parser.add_argument("sections", nargs="*", metavar="SECTION", help="the sections to run (all)")
-    for name, default, text in [
+    parser.add_numbers(
         ("rounds", os.environ.get("ROUNDS", "3"), "number of rounds, and of restarts"),
         ("ms", os.environ.get("MS", "2000"), "length of one system's load in a round"),
         ("keys", "100000", "number of keys that the clients put and get"),
@@ -63,22 +55,13 @@ def parse_options() -> Options:
         ("restart-keys", "1000000", "number of keys of the node that restarts"),
         ("fetch-mb", "2000", "megabytes that the new node fetches"),
         ("fetch-timeout", "180", "seconds after which the fetch counts as failed"),
-    ]:
-        parser.add_argument(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} ({default})")
-    parser.add_argument(
-        "--beachd-options", type=shlex.split, default="", metavar="TEXT", help="further options for every beachd"
     )
-    arguments = parser.parse_args()
-    for section in arguments.sections:
-        if section not in SECTIONS:
-            parser.error(f"there is no section {section}: choose from {', '.join(SECTIONS)}")
-    arguments.sections = arguments.sections or list(SECTIONS)
-    programs = os.environ.get("BEACHDB_BIN_DIR") or "bin"
+    arguments = parser.parse()
     return Options(
         **vars(arguments),
-        beachd=f"{programs}/beachd",
-        bench_load=f"{programs}/bench_load",
+        beachd=built_program("beachd"),
+        bench_load=built_program("bench_load"),
         etcd=os.environ.get("ETCD") or "build/etcd/etcd",
         valkey=os.environ.get("VALKEY") or "build/conda/valkey-server/bin/valkey-server",
-        directory=os.environ.get("DIR") or "build",
+        directory=data_folder(),
     )

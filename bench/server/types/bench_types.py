@@ -1,8 +1,6 @@
 """Runs the selected sections of the benchmark of the data types, and prints their tables. See bench/README.md."""
 
 import os
-import shutil
-import signal
 import subprocess
 import sys
 import tempfile
@@ -10,11 +8,11 @@ from pathlib import Path
 
 from bullmq_rate import bullmq
 from cold import cold
+from command_line import prepare_run
 from main import describe_commit, describe_machine, first_line
 from processes import BenchError
 from queues import queues
 from rates import ROWS, rates
-from report import progress
 from scale import scale
 from settings import Settings, parse_settings
 
@@ -33,15 +31,8 @@ def needed_programs(settings: Settings) -> list[str]:
 def main() -> int:
     settings = parse_settings([row.name for row in ROWS])
     programs = needed_programs(settings)
-    missing = [program for program in programs if shutil.which(program) is None]
     folders = [settings.directory, *([f"{settings.bullmq_modules}/bullmq"] if "bullmq" in settings.sections else [])]
-    missing += [folder for folder in folders if not Path(folder).is_dir()]
-    if missing:
-        progress(f"bench-types: cannot find {', '.join(missing)}: run make bench-types, or see --help for other paths")
-        return 2
-    # Exiting by an exception stops the servers and removes their data.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
+    prepare_run("bench-types", "bench-types", programs, folders)
 
     versions = "; ".join(first_line(program, "--version").partition(" sha=")[0] for program in programs)
     print(f"- Versions: {versions}. {describe_commit()}\n- Machine: {describe_machine(settings.directory)}")

@@ -1,11 +1,9 @@
 """Defines the command line of scripts/bench/bench-types."""
 
-import argparse
 import os
-import shlex
 from dataclasses import dataclass
 
-from options import positive
+from command_line import CommandLine, built_program, data_folder
 
 SECTIONS = {
     "rates": "the rows of redis-benchmark with pipelines of 16, beside Redis and Kvrocks",
@@ -50,15 +48,13 @@ class Settings:
 
 def parse_settings(rows: list[str]) -> Settings:
     """Returns the settings. `rows` holds the names that --only accepts."""
-    sections = "".join(f"  {name:<7} {text}\n" for name, text in SECTIONS.items())
-    parser = argparse.ArgumentParser(
-        prog="scripts/bench/bench-types",
-        description="Measures the collections of one beachd. Prints Markdown to stdout, and progress to stderr.",
-        epilog=f"sections:\n{sections}\n{ENVIRONMENT}",
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+    parser = CommandLine(
+        "scripts/bench/bench-types",
+        "Measures the collections of one beachd. Prints Markdown to stdout, and progress to stderr.",
+        ENVIRONMENT,
+        SECTIONS,
     )
-    parser.add_argument("sections", nargs="*", metavar="SECTION", help="the sections to run (all)")
-    for name, default, text in [
+    parser.add_numbers(
         ("rounds", 3, "number of rounds"),
         ("requests", 100_000, "rates: requests of one row in a round"),
         ("ms", 800, "rates: a system gets fewer requests if they would take longer than this"),
@@ -70,30 +66,21 @@ def parse_settings(rows: list[str]) -> Settings:
         ("rate", None, "queues: highest number of elements per second for each queue"),
         ("memory", 32, "cold: the memory budget in MiB"),
         ("cold-ms", 3000, "cold: length of one load in a round"),
-    ]:
-        help_text = f"{text} ({default or 'no limit'})"
-        parser.add_argument(f"--{name}", type=positive, default=default, metavar="N", help=help_text)
+    )
     parser.add_argument(
         "--only", type=lambda text: text.upper().split(","), default=rows, metavar="ROW,...", help="rates: rows (all)"
     )
     parser.add_argument("--no-peers", action="store_true", help="measure beachd alone")
-    parser.add_argument(
-        "--beachd-options", type=shlex.split, default="", metavar="TEXT", help="further options for every beachd"
-    )
-    arguments = parser.parse_args()
-    for kind, chosen, known in [("section", arguments.sections, list(SECTIONS)), ("row", arguments.only, rows)]:
-        for name in chosen:
-            if name not in known:
-                parser.error(f"there is no {kind} {name}: choose from {', '.join(known)}")
+    arguments = parser.parse()
+    parser.check_names("row", arguments.only, rows)
     if min(arguments.small, arguments.large) < 64 * arguments.rounds:
         parser.error("--small and --large must be at least 64 times --rounds, because each round pops elements")
-    arguments.sections = arguments.sections or list(SECTIONS)
     return Settings(
         **vars(arguments),
-        beachd=f"{os.environ.get('BEACHDB_BIN_DIR') or 'bin'}/beachd",
+        beachd=built_program("beachd"),
         redis=os.environ.get("REDIS") or "build/conda/redis-server/bin/redis-server",
         kvrocks=os.environ.get("KVROCKS") or "build/conda/kvrocks/bin/kvrocks",
         redis_benchmark=os.environ.get("REDIS_BENCHMARK") or "build/conda/redis-server/bin/redis-benchmark",
         bullmq_modules=os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules",
-        directory=os.environ.get("DIR") or "build",
+        directory=data_folder(),
     )

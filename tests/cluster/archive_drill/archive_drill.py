@@ -3,9 +3,7 @@
 import argparse
 import os
 import random
-import shlex
 import shutil
-import signal
 import sys
 import tempfile
 from contextlib import ExitStack
@@ -13,18 +11,17 @@ from pathlib import Path
 
 from archive_servers import use_bucket
 from archive_tool import Archive
+from command_line import CommandLine, built_program, data_folder, prepare_run
 from drill_steps import Drill, Plan
 from faulty_proxy import Faults
 from identical_nodes import IdenticalNodes
 from job_queue import JobQueue
 from local_bucket import local_bucket
-from options import positive
 from processes import BenchError
 from report import Table, progress
 from seaweedfs import WEED
 
-PROGRAMS = os.environ.get("BEACHDB_BIN_DIR") or "bin"
-BEACHD, BEACH = f"{PROGRAMS}/beachd", f"{PROGRAMS}/beach"
+BEACHD, BEACH = built_program("beachd"), built_program("beach")
 MODULES = os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules"
 CLIENT = ["node", str(Path(__file__).parents[1] / "job_queues/node_jobs.cjs")]
 PASSES = ["plain", "faulty"]
@@ -36,25 +33,20 @@ ENVIRONMENT = """environment (the defaults are the programs that `make archive-d
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="scripts/check/archive-drill",
-        description="Fails if a restore lacks a job that it must have. Prints a Markdown table.",
-        epilog=ENVIRONMENT,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+    parser = CommandLine(
+        "scripts/check/archive-drill",
+        "Fails if a restore lacks a job that it must have. Prints a Markdown table.",
+        ENVIRONMENT,
     )
-    for name, default, text in [
+    parser.add_numbers(
         ("jobs", 1000, "jobs between two steps; the faulty pass has half as many"),
         ("rate", 200, "highest number of jobs per second that the producer adds"),
         ("outage", 60, "seconds for which the store is stopped; in the faulty pass, it hangs for a quarter of that"),
-    ]:
-        parser.add_argument(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} ({default})")
+    )
     parser.add_argument("--passes", nargs="+", choices=PASSES, default=PASSES, help="(all)")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32), help="chooses the proxy's faults")
-    parser.add_argument(
-        "--beachd-options", type=shlex.split, default="", metavar="TEXT", help="further options for every node"
-    )
     parser.add_argument("--keep", action="store_true", help="keep the data and the logs of a successful pass")
-    return parser.parse_args()
+    return parser.parse()
 
 
 def plan_of(name: str, arguments: argparse.Namespace) -> Plan:
@@ -102,15 +94,10 @@ def run_pass(plan: Plan, arguments: argparse.Namespace, directory: Path, table: 
 
 def main() -> int:
     arguments = parse_arguments()
-    parent = os.environ.get("DIR") or "build"
-    missing = [program for program in (BEACHD, BEACH, str(WEED), "node", "curl") if not shutil.which(program)]
-    if missing := missing + [folder for folder in (parent, f"{MODULES}/bullmq") if not Path(folder).is_dir()]:
-        progress(f"archive-drill: cannot find {', '.join(missing)}: run make archive-drill, or see --help")
-        return 2
+    parent = data_folder()
+    programs = [BEACHD, BEACH, str(WEED), "node", "curl"]
+    prepare_run("archive-drill", "archive-drill", programs, [parent, f"{MODULES}/bullmq"])
     os.environ["NODE_PATH"] = os.path.abspath(MODULES)
-    # Exiting by an exception stops the store, the nodes and the clients.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
 
     progress(f"archive-drill: --seed {arguments.seed} repeats the faults, as far as the order of the requests allows")
     table = Table(["pass", "step", "result"])

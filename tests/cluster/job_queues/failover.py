@@ -2,9 +2,7 @@
 
 import argparse
 import os
-import shlex
 import shutil
-import signal
 import sys
 import tempfile
 import time
@@ -12,15 +10,15 @@ from collections import Counter
 from contextlib import ExitStack
 from pathlib import Path
 
+from command_line import CommandLine, built_program, data_folder, prepare_run
 from job_queue import JobQueue, scaled
-from options import positive
 from processes import BenchError, NotReadyError, await_result
 from report import Table, progress
 from resp import Client
 from sentinel_clusters import BeachDbWithSentinel, SentinelCluster, ValkeyWithSentinel
 
 HERE = Path(__file__).parent
-BEACHD = f"{os.environ.get('BEACHDB_BIN_DIR') or 'bin'}/beachd"
+BEACHD = built_program("beachd")
 SERVERS = {"beachdb": BEACHD, "valkey": os.environ.get("VALKEY") or "build/conda/valkey-server/bin/valkey-server"}
 MODULES = os.environ.get("BULLMQ_MODULES") or "build/job-queues/node_modules"
 ARQ = [os.environ.get("ARQ_PYTHON") or "build/arq/bin/python", str(HERE / "arq_jobs.py")]
@@ -46,25 +44,20 @@ QUIET_SECONDS = 15
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="scripts/check/job-queue-failover",
-        description="Fails if BeachDB loses an acknowledged job of bullmq, stream or arq. Prints a Markdown table.",
-        epilog=ENVIRONMENT,
-        formatter_class=argparse.RawDescriptionHelpFormatter,
+    parser = CommandLine(
+        "scripts/check/job-queue-failover",
+        "Fails if BeachDB loses an acknowledged job of bullmq, stream or arq. Prints a Markdown table.",
+        ENVIRONMENT,
     )
-    for name, default, text in [
+    parser.add_numbers(
         ("jobs", 20_000, "jobs of each queue; arq gets a tenth of the jobs and of the rate"),
         ("kills", 10, "number of times that the leader is killed"),
         ("rate", 300, "highest number of jobs per second that a producer adds"),
-    ]:
-        parser.add_argument(f"--{name}", type=positive, default=default, metavar="N", help=f"{text} ({default})")
+    )
     parser.add_argument("--systems", nargs="+", choices=list(SERVERS), default=list(SERVERS), help="(all)")
     parser.add_argument("--queues", nargs="+", choices=list(CLIENTS), default=list(CLIENTS), help="(all)")
-    parser.add_argument(
-        "--beachd-options", type=shlex.split, default="", metavar="TEXT", help="further options for every beachd"
-    )
     parser.add_argument("--keep", action="store_true", help="keep the data and the logs of a successful run")
-    return parser.parse_args()
+    return parser.parse()
 
 
 def await_jobs(cluster: SentinelCluster, queues: list[JobQueue], acknowledged: int, processed: int = 0) -> None:
@@ -172,16 +165,11 @@ def run_system(arguments: argparse.Namespace, system: str, directory: Path, tabl
 
 def main() -> int:
     arguments = parse_arguments()
-    parent = os.environ.get("DIR") or "build"
+    parent = data_folder()
     programs = [*(SERVERS[name] for name in arguments.systems), *(CLIENTS[name][0] for name in arguments.queues)]
     folders = [parent, *([f"{MODULES}/bullmq"] if "node" in programs else [])]
-    if missing := [p for p in programs if not shutil.which(p)] + [f for f in folders if not Path(f).is_dir()]:
-        progress(f"job-queue-failover: cannot find {', '.join(missing)}: run make job-queues, or see --help")
-        return 2
+    prepare_run("job-queue-failover", "job-queues", programs, folders)
     os.environ["NODE_PATH"] = os.path.abspath(MODULES)
-    # Exiting by an exception stops the servers and the clients.
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
-        signal.signal(number, lambda received, _: sys.exit(128 + received))
 
     counts = ["acknowledged", "lost", "processed twice", "needed a new worker", "kills under load", "seconds"]
     table = Table(["system", "queue", *counts])
