@@ -44,11 +44,14 @@ class TransactionHandle : public Dependent {
     return Locked(function);
   }
 
-  // Calls `function(Transaction&)` without the GIL, and returns its result.
+  // Calls `function(Transaction&)` without the GIL, and returns its Result. Raises ClosedError if
+  // the call has failed because another thread ended the transaction first.
   template <typename Function>
   auto Call(Function function) {
     CheckOpen();
-    return connection()->Call([&](Db&) { return Locked(function); });
+    auto result = connection()->Call([&](Db&) { return Locked(function); });
+    if (!result.ok()) CheckOpen();
+    return result;
   }
 
   // Commits the transaction, and ends it whatever the outcome.

@@ -264,7 +264,7 @@ class ConcurrencyTest(DatabaseTest):
         def repeat(call, running):
             call()
             running.wait()
-            with self.assertRaises((beachdb.ClosedError, beachdb.InvalidArgumentError)):
+            with self.assertRaises(beachdb.ClosedError):
                 while True:
                     call()
 
