@@ -80,6 +80,13 @@ Status ServerArchive::CheckStandaloneStart() const {
   if (verdict.ok()) return OkStatus();
   if (verdict.error().code() == Code::kConflict)
     return service::InvalidArgument(directory + " holds no database: " + verdict.error().message());
+  // Unlike an outage, a refusal lasts until the operator acts.
+  if (verdict.error().code() == Code::kInvalidArgument) {
+    return service::InvalidArgument(
+        fmt::format("{} holds no database, and the server cannot check that its archive is empty "
+                    "too: {}; correct that, or start without --archive",
+                    directory, verdict.error().message()));
+  }
   service_.logger.Warning("creating a database without knowing whether the archive holds data: " +
                           verdict.error().message());
   return OkStatus();

@@ -37,7 +37,7 @@ class ServerArchive final : public ArchiveView {
   // errors of the store, and kIoError if it has not answered within a few seconds.
   Status CheckEmptyStart() const;
   // Returns an error if a standalone server would create a database although the archive holds
-  // data. If the store cannot tell, it only logs a warning.
+  // data, or although the store refuses the server. If the store is away, it only logs a warning.
   Status CheckStandaloneStart() const;
 
   // These functions do not wait for the store. REQUIRES: the database is open.

@@ -273,6 +273,23 @@ ARCHIVE_TEST(ServerArchiveTest, AnAbsentStoreDelaysAnEmptyServerOnlyBriefly) {
   EXPECT_TRUE(bucket.Objects() == stored);
 }
 
+ARCHIVE_TEST(ServerArchiveTest, AStoreThatDeniesAccessStopsOnlyAnEmptyServer) {
+  StartServer();
+  WriteSteps(0, 3);
+  bucket.SetOutage(StoreOutage::kDenies);
+  Restart(0);
+  EXPECT_TRUE(TryStep(0));
+
+  Stop(0);
+  WipeServer(*this);
+  node(0).may_fail = true;
+  Start(0);
+  AwaitEnd(0);
+  ASSERT_TRUE(node(0).error.has_value());
+  EXPECT_EQ(node(0).error->code(), Code::kInvalidArgument);
+  EXPECT_THAT(node(0).error->message(), HasSubstr("access is denied"));
+}
+
 ARCHIVE_TEST(ServerArchiveTest, AStartWithoutTheArchiveFreesItsFiles) {
   blob_bytes = 50'000;
   StartServer();
