@@ -23,7 +23,10 @@ Status RefuseOtherDatabase(objects::ObjectStore& store, const std::string& datab
   std::optional<std::string> other;
   for (const LogId log : logs) {
     const LogCatalog catalog(store, log);
-    ASSIGN_OR_RETURN(const std::optional<LogDescription> description, catalog.ReadDescription());
+    const Result<std::optional<LogDescription>> read = catalog.ReadDescription();
+    // The log may be this database's own, and the new log uses none of its names in any case.
+    if (!read.ok() && read.error().code() == Code::kCorruption) continue;
+    ASSIGN_OR_RETURN(const std::optional<LogDescription> description, read);
     // Any database may add backups, so they neither occupy the archive nor give a right to it.
     if (!description || description->source == SourceKind::kBackups) continue;
     if (description->database == database) return OkStatus();
@@ -58,7 +61,10 @@ Status MayStartEmpty(objects::ObjectStore& store) {
 Status RegisterLog(objects::ObjectStore& store, const LogDescription& description) {
   const LogCatalog catalog(store, description.id);
   const std::string name = DescriptionName(description.id);
-  ASSIGN_OR_RETURN(std::optional<LogDescription> stored, catalog.ReadDescription());
+  Result<std::optional<LogDescription>> read = catalog.ReadDescription();
+  // Damage must not stop the backups. A survey reports it.
+  if (!read.ok() && read.error().code() == Code::kCorruption) read = std::optional(description);
+  ASSIGN_OR_RETURN(std::optional<LogDescription> stored, std::move(read));
   if (!stored) {
     if (description.source != SourceKind::kBackups)
       RETURN_IF_ERROR(RefuseOtherDatabase(store, description.database));

@@ -14,7 +14,8 @@ Status MayStartEmpty(objects::ObjectStore& store);
 
 // Creates the description of a log unless it exists, and tests with it that the store supports
 // conditional writes. Returns kNotSupported if it does not. Returns kConflict if a server or a
-// cluster would add its first log to the archive of another database.
+// cluster would add its first log to the archive of another database. A damaged description is
+// no error.
 Status RegisterLog(objects::ObjectStore& store, const LogDescription& description);
 
 }  // namespace beachdb::archive

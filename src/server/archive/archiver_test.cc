@@ -325,6 +325,29 @@ TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
   });
 }
 
+TEST(ArchiverTest, DamagedDescriptionStopsNeitherItsLogNorANewTimeline) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    const std::string name = DescriptionName(node.log_id());
+    site.bucket.Put(name, "damaged");
+    for (int start = 0; start < 2; ++start) {
+      site.Pass(90);
+      site.Pass(3, Load::kIdle);
+      EXPECT_EQ(node.archiver->status().problem, "");
+      EXPECT_EQ(node.archiver->status().position, node.log->last());
+      site.StartAll();
+    }
+    EXPECT_THAT(site.Survey().problems.at(0).message, HasSubstr("delete that object"));
+    SimStore store(site.bucket, node.machine);
+    EXPECT_EQ(RegisterLog(store, {{7, 0}, SourceKind::kServer, node.id.database, 1}).ToString(),
+              "ok");
+
+    site.bucket.Remove(name);
+    site.Pass(90);
+    EXPECT_TRUE(site.Survey().problems.empty());
+  });
+}
+
 TEST(ArchiverTest, ClusterFromOldCopiesNeverAppendsToTheTimeline) {
   OnSite(Shape::kCluster, [](ModelSite& site, ModelNode& leader) {
     StartAndSettle(site);

@@ -79,11 +79,15 @@ Result<std::optional<LogDescription>> LogCatalog::ReadDescription() const {
   const std::string name = DescriptionName(log_);
   ASSIGN_OR_RETURN(const std::optional<std::string> text, store_->Read(name, kDescriptionBytesMax));
   if (!text) return std::optional<LogDescription>();
-  ASSIGN_OR_RETURN(LogDescription description,
-                   DecodeLogDescription(*text).WithContext(name + ": "));
-  if (description.id != log_)
-    return Error(Code::kCorruption, name + ": it describes the log " + LogText(description.id));
-  return std::optional(std::move(description));
+  Result<LogDescription> description = DecodeLogDescription(*text);
+  if (description.ok() && description->id == log_) return std::optional(*std::move(description));
+  if (!description.ok() && description.error().code() != Code::kCorruption)
+    return description.error().WithContext(name + ": ");
+  const std::string damage = description.ok() ? "it describes the log " + LogText(description->id)
+                                              : description.error().message();
+  return Error(Code::kCorruption,
+               name + ": " + damage +
+                   ": delete that object, which no restore needs and its writer creates again");
 }
 
 Result<BaseNumbers> LogCatalog::ListBases() const {

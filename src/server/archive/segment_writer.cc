@@ -365,7 +365,8 @@ Status SegmentWriter::Upload() {
   if (ready_.front().first_write) SetLag(ready_.front().first_write, {});
   if (IsHeadOld()) {
     // This notices an archive that was emptied, although the latest segments are there.
-    ASSIGN_OR_RETURN(const std::optional<LogDescription> description, catalog_.ReadDescription());
+    ASSIGN_OR_RETURN(const std::optional<std::string> description,
+                     context_.store.Read(DescriptionName(catalog_.log()), 1));
     is_registered_ = description.has_value();
     if (!is_registered_) RETURN_IF_ERROR(Register());
     const std::optional<SegmentHeader> before = head_;
