@@ -15,7 +15,7 @@ namespace {
 
 // Every attempt flushes the memtable, so lasting failures need long pauses.
 constexpr std::uint64_t kBaseBackoffMaxNanos = 300 * kOneSecondNanos;
-// A damaged table stays damaged, and each attempt leaves some of its pieces in the store.
+// A damaged table stays damaged, and each attempt uploads a part of it in vain.
 constexpr std::uint64_t kDamagePauseNanos = 3600 * kOneSecondNanos;
 constexpr std::uint64_t kSurveySoonNanos = 10 * kOneSecondNanos;
 constexpr std::uint64_t kSurveyWhileDueNanos = 60 * kOneSecondNanos;

@@ -54,22 +54,30 @@ Status BaseUpload::Upload(CheckpointFiles& files, const Observer& observer) {
   const Status read = UploadFiles(files, summary, sender, observer);
   const Status sent = sender.Finish();
   progress_.uploaded_bytes = sender.confirmed_bytes();
-  if (!sent.ok() && sent.error().code() == Code::kNoSpace)
-    RETURN_IF_ERROR(DeleteUnrecordedPieces());
+  if (read.ok() && sent.ok()) return OkStatus();
+  if (!sent.ok() && sent.error().code() == Code::kNoSpace) sent_.clear();
+  // The upload's own error matters more. If the deletion fails, the next failure repeats it.
+  static_cast<void>(DeleteUselessPieces());
   return read.ok() ? sent : read;
 }
 
-Status BaseUpload::DeleteUnrecordedPieces() {
-  sent_.clear();
+Status BaseUpload::DeleteUselessPieces() {
+  // A request of the latest attempt may still take effect.
+  std::set<PieceFolder> kept = {folder_};
   ObjectLister lister(catalog_.store(), PiecesFolder(catalog_.log()));
   for (;;) {
     ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
     if (!object) break;
     const std::optional<PieceId> id = ParsePieceName(catalog_.log(), object->name);
-    if (id && unrecorded_.contains(id->folder))
+    if (!id || !unrecorded_.contains(id->folder)) continue;
+    if (const auto table = sent_.find(id->file);
+        table != sent_.end() && table->second.folder == id->folder) {
+      kept.insert(id->folder);
+    } else {
       RETURN_IF_ERROR(catalog_.store().Delete(object->name));
+    }
   }
-  unrecorded_.clear();
+  unrecorded_ = std::move(kept);
   return OkStatus();
 }
 

@@ -59,8 +59,9 @@ class BaseUpload {
   // Uploads the files, except the tables that the newest base already has. Returns kCorruption if a
   // table differs from its checksum in the MANIFEST, and kNotSupported if the newest base has a
   // newer format. After any error, the call may be repeated with the same or a later checkpoint. It
-  // then also skips the tables that this object has uploaded. If the store is full, the call
-  // deletes those tables instead, so that they leave the space to the segments.
+  // then also skips the tables that this object has uploaded. A call that fails deletes all
+  // other pieces of its attempts. If the store is full, it deletes those tables too, so that they
+  // leave the space to the segments.
   Status Upload(CheckpointFiles& files, const Observer& observer = {});
 
   // Creates the record, which makes the uploaded files a base, and returns it. Returns kConflict if
@@ -77,7 +78,8 @@ class BaseUpload {
   using FilesByName = std::map<std::string, BaseFile>;
 
   Status ReadPrevious();
-  Status DeleteUnrecordedPieces();
+  // Deletes the pieces in `unrecorded_`, except those of the tables in `sent_`.
+  Status DeleteUselessPieces();
   // Returns the tables of the previous base and of earlier attempts whose pieces all exist.
   Result<FilesByName> FindReusable(const CheckpointSummary& summary) const;
   Status UploadFiles(CheckpointFiles& files, const CheckpointSummary& summary, PieceSender& sender,

@@ -183,6 +183,25 @@ TEST_F(BaseUploadTest, FullStoreLosesOnlyThePiecesThatNoRecordCanList) {
   });
 }
 
+TEST_F(BaseUploadTest, FailedAttemptsKeepOnlyTheTablesThatTheNextOneReuses) {
+  Simulate([&] {
+    Grow();
+    BaseUpload upload = NewUpload();
+    store_.AfterRequest([](const StoreRequest& request) -> Status {
+      if (request.op != StoreOp::kCreate || request.name.find("MANIFEST") == std::string::npos)
+        return OkStatus();
+      return Error(Code::kIoError, "the reply was lost");
+    });
+    for (int attempt = 0; attempt < 3; ++attempt) {
+      EXPECT_FALSE(upload.Upload(*files_).ok());
+      EXPECT_THAT(bucket_.Names(), testing::ElementsAre(HasSubstr(".sst")));
+    }
+    store_.AfterRequest({});
+    MakeBase(upload);
+    EXPECT_GT(upload.progress().reused_bytes, 0u);
+  });
+}
+
 TEST_F(BaseUploadTest, RecordSucceedsAfterALostReply) {
   Simulate([&] {
     Grow();
