@@ -102,8 +102,9 @@ std::string SayWarnings(const std::vector<std::string>& warnings) {
   return JsonArray(quoted);
 }
 
-std::string RestoredText(const archive::RestorePlan& plan, const archive::RestoreReport& report,
-                         const std::string& directory) {
+std::string RestoredText(const SurveyedArchive& opened, const BackupArguments& arguments,
+                         const archive::RestorePlan& plan, const archive::RestoreReport& report) {
+  const std::string& directory = arguments.directory;
   if (plan.survey.description.source == archive::SourceKind::kBackups) {
     return fmt::format("restored backup {}, made at {}, to {}", plan.base.number,
                        archive::TimeText(report.time_ms), Readable(directory));
@@ -114,8 +115,12 @@ std::string RestoredText(const archive::RestorePlan& plan, const archive::Restor
                   archive::TimeText(report.time_ms), Readable(directory), plan.base.number,
                   Counted(report.batches, "later commit"), FormatBytes(report.bytes));
   if (plan.until_ms && *plan.until_ms > plan.range.to_ms) {
-    text += fmt::format("\nthe archive ends at {}, and has no later write",
-                        archive::TimeText(plan.range.to_ms));
+    const auto ends_later = [&](const auto& log) { return log.end_ms() > plan.range.to_ms; };
+    const std::string end = archive::TimeText(plan.range.to_ms);
+    // With --timeline, the other timelines have not been surveyed.
+    text += arguments.timeline || std::any_of(opened.logs.begin(), opened.logs.end(), ends_later)
+                ? "\nthis timeline ends at " + end
+                : fmt::format("\nthe archive ends at {}, and has no later write", end);
   }
   return text;
 }
@@ -308,7 +313,7 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
     warnings.push_back(problem.message);
   const std::string warnings_json = SayWarnings(warnings);
   if (!common.json) {
-    console.WriteLine(RestoredText(plan, report, arguments.directory));
+    console.WriteLine(RestoredText(opened, arguments, plan, report));
     return kExitDone;
   }
   console.WriteLine(JsonObject()

@@ -109,6 +109,16 @@ TEST_F(BeachArchiveTest, AnEndInAGapGivesAWarningAndAnEndedTimelineIsRemoved) {
   EXPECT_EQ(JsonOf("list")["logs"].size(), 1u);
 }
 
+TEST_F(BeachArchiveTest, TheEndOfATimelineIsNotCalledTheEndOfTheArchive) {
+  model.Commit(1);
+  model.Upload();
+  const archive::ModelLog next(SystemEnvironment(), *store, folder.Path("next"), {0xb2, 0},
+                               archive::SourceKind::kServer, model.now_ms() + 2000);
+  const std::string at = archive::TimeText(model.now_ms() + 1000);
+  EXPECT_THAT(Backup("restore", {target, "--at", at, "--timeline", "00000000000000a1"}).out,
+              HasSubstr("this timeline ends at " + archive::TimeText(model.now_ms())));
+}
+
 TEST_F(BeachArchiveTest, BadInputIsRefusedWithItsRemedy) {
   ExpectRefusal(2, "is not a time", "restore", {target, "--at", "yesterday"});
   ExpectRefusal(2, "in the future", "restore", {target, "--at", "2999-01-01 00:00:00"});
