@@ -38,7 +38,7 @@ static void ABackupIsListedVerifiedRestoredAndPruned(void) {
 static void ErrorsAreThoseOfCpp(void) {
   char* json = NULL;
   CHECK_FAILS(beachdb_list_backups("nowhere", NULL, &json), BEACHDB_INVALID_ARGUMENT,
-              "not a backup repository");
+              "does not exist");
   CHECK_THAT(json == NULL);
   CHECK_FAILS(beachdb_restore_backup("backups", 7, "target", NULL), BEACHDB_INVALID_ARGUMENT,
               "holds no backup 7");

@@ -125,6 +125,10 @@ Error TransferError(CURLcode code, std::string_view detail) {
                   "certificate authority, or install ca-certificates"};
     case CURLE_URL_MALFORMAT:
       return {Code::kInvalidArgument, message + ": check the endpoint"};
+    case CURLE_COULDNT_CONNECT:
+    case CURLE_COULDNT_RESOLVE_HOST:
+      return {Code::kIoError,
+              message + ": check that the store runs, and that AWS_ENDPOINT_URL names it"};
     default:
       return {Code::kIoError, std::move(message)};
   }

@@ -320,14 +320,14 @@ TEST_F(BackupTest, ADamagedSourceMakesNoBackup) {
 }
 
 TEST_F(BackupTest, WrongArgumentsAreNamed) {
-  ExpectError(StatusOf(ListBackups(Path("nowhere"))), Code::kInvalidArgument,
-              "is not a backup repository");
+  ExpectError(StatusOf(ListBackups(Path("nowhere"))), Code::kInvalidArgument, "does not exist");
   ExpectError(RestoreBackup(Path("nowhere"), 0, Path("target")), Code::kInvalidArgument,
-              "is not a backup repository");
-  ExpectError(StatusOf(PruneBackups(Path("nowhere"), 1)), Code::kInvalidArgument,
-              "is not a backup repository");
+              "does not exist");
+  ExpectError(StatusOf(PruneBackups(Path("nowhere"), 1)), Code::kInvalidArgument, "does not exist");
   EXPECT_FALSE(fs::exists(Path("nowhere")));
   Db db = Open(Path("db"));
+  ExpectError(StatusOf(ListBackups(Path("db"))), Code::kInvalidArgument,
+              "is not a backup repository");
   Put(db, "conch");
   ExpectError(StatusOf(CreateBackup(db, Path("db"))), Code::kInvalidArgument,
               "nor a backup repository");

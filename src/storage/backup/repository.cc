@@ -94,7 +94,10 @@ std::string Repository::RecordPath(std::uint64_t id) const {
 
 Status Repository::Enter() {
   ASSIGN_OR_RETURN(const bool exists, fs_->Exists(directory_));
-  if (!exists) return NoRepository(directory_);
+  if (!exists) {
+    return Error(Code::kInvalidArgument,
+                 directory_ + " does not exist: check the path, or create a backup there first");
+  }
   ASSIGN_OR_RETURN(fs_, fs_->Enter(directory_));
   return OkStatus();
 }

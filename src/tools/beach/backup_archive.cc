@@ -285,11 +285,17 @@ Result<SurveyedArchive> OpenArchive(const std::string& address,
   ASSIGN_OR_RETURN(opened.store, objects::OpenStore(address, SystemEnvironment()));
   ASSIGN_OR_RETURN(opened.logs, archive::SurveyArchive(*opened.store, timeline));
   if (!opened.logs.empty()) return opened;
+  const std::string url = opened.store->url();
+  if (!objects::IsUrl(address)) {
+    ASSIGN_OR_RETURN(const bool exists, PosixFileSystem().Exists(address));
+    if (!exists) return Error(Code::kInvalidArgument, url + " does not exist: check the path");
+  }
   return Error(Code::kInvalidArgument,
-               timeline
-                   ? fmt::format("{} has no timeline {}: see beach backup list",
-                                 opened.store->url(), archive::TimelineText(*timeline))
-                   : opened.store->url() + " holds no archive and no backups: check the address");
+               timeline ? fmt::format("{} has no timeline {}: see beach backup list", url,
+                                      archive::TimelineText(*timeline))
+                        : url +
+                              " holds no archive and no backups yet: wait for the first upload "
+                              "of a new server, or else check the address and the server's log");
 }
 
 Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, Console& console) {

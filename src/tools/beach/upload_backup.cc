@@ -117,7 +117,12 @@ Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& argum
   const std::string& address = arguments.repository;
   // OpenStore explains a mistyped URL, such as "s3:/bucket".
   if (objects::IsUrl(address) || address.starts_with("s3:")) return true;
-  if (common.remote != nullptr && !arguments.download) return false;
+  if (common.remote != nullptr && !arguments.download) {
+    if (address.starts_with('/')) return false;
+    return Error(Code::kInvalidArgument,
+                 "expected an absolute path on the server's machine: add --download to write the "
+                 "backup on this machine");
+  }
   ASSIGN_OR_RETURN(const bool is_archive, HoldsLogDescription(address));
   if (!is_archive && arguments.download) RETURN_IF_ERROR(CheckMayBecomeArchive(address));
   return is_archive || arguments.download;

@@ -24,8 +24,8 @@ check "a directory with other files" "*neither empty (notes.txt)*<exit 2>" remot
 check "a file" "*is not a directory*<exit 2>" remote backup create records.tsv --download
 remote backup create "$work/repository" > /dev/null
 check "a repository" "*neither empty*<exit 2>" remote backup create repository --download
-check "without the flag, a path is the server's" "*absolute path on the server's machine*<exit 2>" \
-  remote backup create backups
+check "without the flag, a path is the server's" \
+  "*absolute path on the server's machine: add --download*<exit 2>" remote backup create backups
 stop_beachd
 start_beachd log --dir served
 

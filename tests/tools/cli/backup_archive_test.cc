@@ -129,7 +129,9 @@ TEST_F(BeachArchiveTest, BadInputIsRefusedWithItsRemedy) {
   ExpectRefusal(2, "archive-keep", "prune", {"--keep", "1"});
   EXPECT_FALSE(std::filesystem::exists(target));
   place = folder.Path("repository");
-  ExpectRefusal(2, "holds no archive", "restore", {target, "--at", "now"});
+  ExpectRefusal(2, "does not exist", "restore", {target, "--at", "now"});
+  std::filesystem::create_directory(place);
+  ExpectRefusal(2, "wait for the first upload", "restore", {target, "--at", "now"});
   const std::string base = folder.Path("db-base-1");
   ASSERT_EQ(RunProgram("beach", {"--db", base, "backup", "create", place}).exit_code, 0);
   ExpectRefusal(2, "--at needs an archive", "restore", {target, "--at", "now"});

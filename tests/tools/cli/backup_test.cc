@@ -89,9 +89,8 @@ TEST_F(BeachBackupTest, EveryCommandSpeaksJson) {
 
 TEST_F(BeachBackupTest, ErrorsNameWhatIsWrong) {
   Put("conch", "spiral");
-  ExpectFailure(2, "is not a backup repository", {"backup", "list", backups_});
-  ExpectFailure(2, "is not a backup repository",
-                {"backup", "restore", backups_, folder_.Path("x")});
+  ExpectFailure(2, "does not exist", {"backup", "list", backups_});
+  ExpectFailure(2, "does not exist", {"backup", "restore", backups_, folder_.Path("x")});
   ExpectFailure(2, "--db", {"backup", "create", backups_});
   ExpectFailure(2, "holds no database", {"--db", backups_, "backup", "create", backups_});
   ExpectFailure(2, "--keep", {"backup", "prune", backups_});

@@ -1,6 +1,10 @@
 // Tests how the S3 client handles the replies and failures of a store, against a mock on loopback.
 #include "objects/s3_store.h"
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <atomic>
 #include <cstdint>
 #include <cstdlib>
@@ -257,6 +261,22 @@ TEST_F(S3StoreTest, AStalledHandshakeTimesOutAndASlowRequestIsNotRetried) {
   environment.nanos_per_look = S3Requests::kRetryNanosMax;
   EXPECT_THAT(ReadA(), HasSubstr("I/O error"));
   EXPECT_EQ(store->requests(), 1u);
+}
+
+TEST_F(S3StoreTest, ARefusedConnectionNamesItsRemedy) {
+  // The socket reserves a port, but does not listen on it.
+  const int deaf = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  socklen_t size = sizeof(address);
+  ASSERT_EQ(::bind(deaf, reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(::getsockname(deaf, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  AwsVariables variables = mock.Variables();
+  variables["AWS_ENDPOINT_URL"] = fmt::format("http://127.0.0.1:{}", ntohs(address.sin_port));
+  Open(variables);
+  EXPECT_THAT(ReadA(), AllOf(HasSubstr("I/O error"), HasSubstr("check that the store runs")));
+  ::close(deaf);
 }
 
 TEST_F(S3StoreTest, CancelEndsARunningRequestAndAWait) {

@@ -90,7 +90,7 @@ Result<Candidates> FindCandidates(std::span<const LogSurvey> logs, const Restore
   });
   if (found.empty()) {
     return RefusedRestore(
-        "nothing can be restored, because there is no base yet: check the address, or wait until "
+        "nothing can be restored, because there is no base yet: wait until "
         "the server has uploaded its first base");
   }
   if (const std::optional<std::uint64_t> number = request.base) {
