@@ -3,10 +3,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "cluster/ids.h"
+#include "cluster/slots.h"
 
 namespace beachdb::cluster {
 
@@ -24,9 +27,26 @@ struct Member {
   NodeId id = 0;
   bool voter = false;  // A member that is not a voter is a learner.
   Addresses addresses;
+  // In a shard, the Membership::revision that has added the member, so that a node that returns to
+  // the shard is a new member. It is 0 in the root.
+  std::uint64_t generation = 0;
 
   friend bool operator==(const Member&, const Member&) = default;
   static void Fields(auto& self, auto& visit) { visit(self.id, self.voter, self.addresses); }
+};
+
+// The settings of a sharded cluster. They are part of the root's members.
+struct ShardingSettings {
+  Layout layout;
+  std::uint32_t replicas = 3;  // of each shard
+  bool balances = true;
+  std::vector<NodeId> draining = {};  // The replicas of these nodes move to other nodes.
+  std::vector<NodeId> banned = {};    // These nodes were lost, and no node links to them.
+
+  friend bool operator==(const ShardingSettings&, const ShardingSettings&) = default;
+  static void Fields(auto& self, auto& visit) {
+    visit(self.layout, self.replicas, self.balances, self.draining, self.banned);
+  }
 };
 
 struct Membership {
@@ -51,6 +71,10 @@ struct Membership {
   // The cluster version. Every member understands it, so the leader may write its formats. It only
   // rises, and is stored as the version of the record that holds the members.
   std::uint32_t version = kFirstVersion;
+  // In a shard, the number of this member list, which each change increments. It is 0 in the root.
+  std::uint64_t revision = 0;
+  // Only the root has these settings, from its seal on.
+  std::optional<ShardingSettings> sharding = {};
 };
 
 }  // namespace beachdb::cluster

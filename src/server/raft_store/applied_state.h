@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -27,11 +28,38 @@ inline constexpr std::string_view kNoTtlKey =
     "\xff\xff"
     "cno-ttl";
 
+// What a shard records when it applies its seal. The children are made from this record alone.
+struct SealRecord {
+  Seal seal;
+  std::uint64_t index = 0;
+  std::uint64_t time_ms = 0;
+  std::vector<Member> members = {};  // at the time of the seal
+  bool is_retired = false;           // The root has deleted its keys, and creates no children.
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.seal, self.index, self.time_ms, self.members, self.is_retired);
+  }
+};
+
+// Says which shard a database holds. Only the children of a split have this record.
+struct ShardRecord {
+  ShardNumber number = 0;
+  Layout layout;
+  std::uint64_t first_index = 0;   // The shard's first entry follows this index.
+  std::uint64_t parent_bytes = 0;  // see Seal::bytes
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.number, self.layout, self.first_index, self.parent_bytes);
+  }
+};
+
 struct AppliedState {
   ClusterId cluster = 0;
   LogPosition position;       // of the last applied entry
   std::uint64_t time_ms = 0;  // of the last applied entry that has a time
   Membership members;
+  std::optional<ShardRecord> shard = {};
+  std::optional<SealRecord> seal = {};
 };
 
 // Returns the state that the database holds. Its cluster is 0 if it has never belonged to one.

@@ -74,6 +74,26 @@ struct WatchedKey {
   }
 };
 
+// Ends a shard in a split. The shard runs no command after the entry that has its seal.
+struct Seal {
+  Layout layout;
+  ShardNumber lower = 0;  // the children
+  ShardNumber upper = 0;
+  std::uint64_t bytes = 0;  // the size of the shard's database on its leader
+
+  friend bool operator==(const Seal&, const Seal&) = default;
+  static void Fields(auto& self, auto& visit) {
+    visit(self.layout, self.lower, self.upper, self.bytes);
+  }
+};
+
+// A child's log starts this far above its parent's seal, because the engine needs an index above
+// any that the parent reaches.
+inline constexpr std::uint64_t kChildIndexGap = std::uint64_t{1} << 40;
+inline LogPosition StartOfChild(std::uint64_t seal_index) {
+  return {seal_index + kChildIndexGap, 1};
+}
+
 // The payload of an entry of the kind kData. Its views point into the payload.
 struct Entry {
   struct Message {
@@ -99,6 +119,9 @@ struct Entry {
   std::string_view batch = {};         // an encoded WriteBatch, or empty
   // An entry that has such keys is of version 2, and they follow its other fields.
   std::vector<WatchedKey> watched = {};
+  // The next two fields also need version 2, and follow `watched` if either of them is set.
+  std::optional<Seal> seal = {};
+  bool empties_root = false;  // The sealed root deletes all of its keys, and is then retired.
 
   static void Fields(auto& self, auto& visit) {
     visit(self.time_ms, self.number, self.forwards, self.messages, self.compare, self.batch);

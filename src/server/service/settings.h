@@ -53,6 +53,11 @@ struct Settings {
   std::string sentinel_master_name = "mymaster";
   std::string sentinel_password_hash;
   RelaxedAtomic redis_cluster_mode;
+  RelaxedAtomic redis_cluster_port = kPortOff;
+  std::string zone;
+  RelaxedAtomic shard_size = std::uint64_t{64} << 30;
+  RelaxedAtomic replace_after = 600 * kSecond;
+  RelaxedAtomic pipeline_order;  // 0 for the order of the connection, 1 for that of each slot
 
   std::string archive;
   RelaxedAtomic archive_interval = kSecond;

@@ -1,0 +1,41 @@
+// Tells the router where this node sends the commands of each slot. A view is immutable, and a node
+// publishes a new one when a shard splits, changes its leader, or gains or loses its local replica.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "cluster/ids.h"
+#include "cluster/slots.h"
+
+namespace beachdb::service {
+
+struct Shard;
+
+struct ShardRoute {
+  cluster::ShardNumber number = 0;
+  cluster::SlotRange slots;
+  // Takes all writes, and the reads that no local replica can serve. It has no database.
+  std::shared_ptr<Shard> observer;
+  // The local replica, or null if this node has none that is a voter with valid data.
+  std::shared_ptr<Shard> replica = {};
+  cluster::NodeId leader = 0;      // 0 if this node knows none
+  std::uint64_t leader_since = 0;  // in monotonic nanoseconds
+};
+
+struct ShardView {
+  const ShardRoute& RouteOf(cluster::Slot slot) const {
+    return *std::ranges::partition_point(
+        shards, [slot](const ShardRoute& route) { return route.slots.last < slot; });
+  }
+
+  cluster::Layout layout;
+  std::vector<ShardRoute> shards = {};  // They cover each slot once, in ascending order.
+  // It is false if this node reaches no leader, or misses one that other nodes reach. Clients
+  // should then use another node.
+  bool is_ready = false;
+};
+
+}  // namespace beachdb::service
