@@ -34,7 +34,8 @@ constexpr std::string_view kClusterOptions[] = {
     "cluster-peers", "peer-port",          "advertise-host",       "peer-secret-file",
     "peer-ca",       "election-timeout",   "raft-log-size",        "snapshot-rate",
     "sentinel-port", "redis-cluster-mode", "sentinel-master-name", "sentinel-password-hash",
-    "cluster-size",  "auto-rejoin"};
+    "cluster-size",  "auto-rejoin",        "redis-cluster-port",   "zone",
+    "shard-size",    "replace-after",      "pipeline-order"};
 
 bool IsWildcardHost(std::string_view host) {
   return host == "*" || host.find_first_not_of("0.:") == std::string_view::npos;
@@ -186,6 +187,10 @@ Status CheckClusterSettings(const Settings& settings) {
     return InvalidArgument(
         fmt::format("sentinel-master-name: expected one word of at most 64 bytes, found '{}'",
                     EscapeBytes(name)));
+  }
+  if (settings.zone != EscapeBytes(settings.zone) || settings.zone.find(' ') != std::string::npos) {
+    return InvalidArgument(fmt::format("zone: expected one word of at most 64 bytes, found '{}'",
+                                       EscapeBytes(settings.zone)));
   }
   return OkStatus();
 }

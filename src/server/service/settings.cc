@@ -137,6 +137,22 @@ constexpr Setting kSettings[] = {
     Choice("redis-cluster-mode", "no|yes", &Settings::redis_cluster_mode, kAtStart,
            "Makes a node of a cluster answer clients of Redis Cluster, as one shard that has all "
            "slots."),
+    Port("redis-cluster-port", &Settings::redis_cluster_port,
+         "TCP port on which a node of a sharded cluster lets clients of Redis Cluster send each "
+         "command directly to the leader of its slot."),
+    Text("zone", "NAME", &Settings::zone, kAtStart,
+         "Name of the node's failure domain, such as a rack or an availability zone. A sharded "
+         "cluster spreads the replicas of each shard over as many zones as possible."),
+    Size("shard-size", &Settings::shard_size, 64 * kKiB, 16 * kTiB, kAnyTime,
+         "Size above which a sharded cluster splits a shard. Give all nodes the same value, "
+         "because that of the root's leader counts."),
+    Duration("replace-after", &Settings::replace_after, kSecond,
+             "Time after which a sharded cluster replaces the replicas of a silent node. Give all "
+             "nodes the same value, because that of the root's leader counts."),
+    Choice("pipeline-order", "connection|slot", &Settings::pipeline_order, kAnyTime,
+           "Order in which a sharded cluster runs the pipelined commands of a new connection. "
+           "With slot, only commands of the same slot keep their order, which is faster. A client "
+           "can choose its own with BEACH.ORDER."),
     Text("archive", "URL", &Settings::archive, kAtStart,
          "Keeps a continuous backup at this address, which is s3://bucket/prefix or a directory. "
          "All nodes of a cluster need the same value."),

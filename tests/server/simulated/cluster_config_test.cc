@@ -32,10 +32,13 @@ std::string Complaints(const std::vector<std::string_view>& flags) {
 TEST(ClusterConfigTest, MistakesAreReportedWithTheirOption) {
   EXPECT_EQ(Complaints({"--cluster=init", "--sentinel-port=26379"}), "");
   EXPECT_THAT(Complaints({"--peer-port=1"}), HasSubstr("warning: peer-port is ignored"));
+  EXPECT_THAT(Complaints({"--zone=a"}), HasSubstr("warning: zone is ignored"));
   const std::pair<std::vector<std::string_view>, const char*> cases[] = {
       {{"--peer-port=off"}, "peer-port is off"},
       {{"--port=off", "--unix-socket=/s"}, "must advertise"},
       {{"--sentinel-port=16379"}, "peer-port and sentinel-port are both 16379"},
+      {{"--redis-cluster-port=6379"}, "port and redis-cluster-port are both 6379"},
+      {{"--zone=rack 1"}, "zone: expected one word"},
       {{"--bind=0.0.0.0"}, "set advertise-host"},
       {{"--bind=::"}, "set advertise-host"},
       {{"--advertise-host=a:1"}, "advertise-host: expected"},
