@@ -76,6 +76,7 @@ Server::Server(service::Settings& settings, ServerContext context)
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
                context_.sink) {
   service_.cluster = node_.get();
+  service_.on_hazard = context_.on_hazard;
   shard_.group = node_.get();
   if (!settings.archive.empty())
     archive_ = std::make_unique<ServerArchive>(shard_, context_.network, context_.open_store);
@@ -181,7 +182,7 @@ Status Server::StartCommitting() {
     RETURN_IF_ERROR(node_->Start({.wake_sequencer = [&sequencer] { sequencer.Wake(); },
                                   .wake_readers = wake_reactors,
                                   .on_fatal = context_.on_fatal,
-                                  .on_applied = context_.on_applied}));
+                                  .on_applied = OnAppliedIn(cluster::kRootShard)}));
     return sequencer.StartSequencer(std::bind_front(&cluster::ClusterNode::Step, node_.get()));
   }
   context_.log.OnProgress([&sequencer, wake_reactors] {
@@ -191,6 +192,12 @@ Status Server::StartCommitting() {
   RETURN_IF_ERROR(sequencer.StartSequencer(std::bind_front(
       &service::Sequencer::Step, std::make_shared<service::Sequencer>(shard_, context_.log))));
   return OkStatus();
+}
+
+std::function<void(const cluster::LogEntry&)> Server::OnAppliedIn(
+    cluster::ShardNumber shard) const {
+  if (!context_.on_applied) return {};
+  return std::bind_front(context_.on_applied, shard);
 }
 
 Status Server::StartArchive() {

@@ -18,9 +18,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "cluster/commit_log.h"
+#include "cluster/slots.h"
 #include "daemon/reactor.h"
 #include "daemon/server_archive.h"
 #include "daemon/sweeper.h"
@@ -50,12 +52,13 @@ struct ServerContext {
   // A node of a cluster calls this, on any thread, when it must end at once. It has then stopped
   // taking part in the cluster.
   std::function<void(const Error&)> on_fatal = {};
-  // Lets tests observe each log entry that a node of a cluster applies.
-  std::function<void(const cluster::LogEntry&)> on_applied = {};
+  // Lets tests observe each log entry that a node of a cluster applies, with its shard.
+  std::function<void(cluster::ShardNumber, const cluster::LogEntry&)> on_applied = {};
   // Lets tests run a node that presents itself to its peers as an older release.
   std::uint32_t peer_version = cluster::kProtocolVersion;
   Clock* ttl_clock = nullptr;   // Lets tests control the cluster's time apart from all timeouts.
   StoreOpener open_store = {};  // Lets tests supply the store of the option `archive`.
+  std::function<void(std::string_view)> on_hazard = {};  // see Service::NoteHazard
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.
@@ -91,8 +94,9 @@ class Server final : private service::Host {
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }
-  // Returns whether this node waits for its peers to form or rejoin a cluster, and has no data.
-  bool is_in_lobby() const;
+  // Returns this node's open replicas without the root, by ascending number. A replica cannot be
+  // deleted, and the server cannot stop, until the caller has released it.
+  std::vector<std::shared_ptr<service::Shard>> replicas() const;
 
  private:
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;
@@ -113,6 +117,7 @@ class Server final : private service::Host {
   Status OpenDatabase() EXCLUDES(mu_);
   Status StartWorkers();
   Status StartCommitting();
+  std::function<void(const cluster::LogEntry&)> OnAppliedIn(cluster::ShardNumber shard) const;
   Status StartArchive();
   Status StartSweeper();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);

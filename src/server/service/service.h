@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -98,6 +99,10 @@ struct Service {
   std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
   // Returns the memory limit of the table of SCAN cursors.
   std::uint64_t CursorBytesMax() const { return settings.client_memory / 64; }
+  // Tells a simulation that the node has reached a rare situation, which the tests must cover.
+  void NoteHazard(std::string_view name) const {
+    if (on_hazard) on_hazard(name);
+  }
 
   const CommandTable& commands;
   Settings& settings;
@@ -107,6 +112,7 @@ struct Service {
   // The cluster that this server belongs to, or null for a standalone server. It is set before any
   // thread uses the service.
   cluster::ClusterControl* cluster = nullptr;
+  std::function<void(std::string_view)> on_hazard;  // is set like `cluster`, and only by tests
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
   const std::uint64_t run_id = environment.Seed();

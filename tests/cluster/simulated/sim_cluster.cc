@@ -82,7 +82,9 @@ void SimCluster::RunProcess(int i) {
                           [this, i](LogLevel, std::string_view line) { OnLog(i, line); },
                           [&self] { self.must_end = true; }, [] { return service::ProcessUsage(); },
                           [this, i](const Error& error) { OnFatal(i, error); },
-                          [this, i](const cluster::LogEntry& entry) { OnApplied(i, entry); },
+                          [this, i](cluster::ShardNumber, const cluster::LogEntry& entry) {
+                            OnApplied(i, entry);
+                          },
                           self.version, ttl_clock, [this, i] { return open_store(i); }});
   if (const Status started = self.server->Start(self.access); !started.ok()) {
     OnFatal(i, started.error());
