@@ -1,0 +1,137 @@
+// One node's knowledge of the shards: which of them exist, and their members and leaders. The map
+// is built from the nodes' reports and kept only in memory. It has no thread and does no I/O.
+//
+// Give it the inputs, including this node's own report, and call Refresh before reading it. All
+// times are monotonic nanoseconds. Pointers and references stay valid until the next input.
+//
+// Invariants:
+// 1. The shards that are not sealed cover each slot exactly once.
+// 2. A seal or a retirement is never forgotten, and a shard's revision never falls.
+//
+// Thread safety: not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "cluster/ids.h"
+#include "cluster/membership.h"
+#include "cluster/shard_status.h"
+#include "cluster/slots.h"
+
+namespace beachdb::sharding {
+
+class ShardMap {
+ public:
+  // A node is live for this long after a report.
+  static constexpr std::uint64_t kLiveNanos = 1'000'000'000;
+  // A parent waits for this long for the nodes that have not seen its seal.
+  static constexpr std::uint64_t kRetirementNanos = 60'000'000'000;
+
+  struct Node {
+    // Returns the node's report on its replica of the shard, of any generation, or null.
+    const cluster::ReplicaReport* Find(cluster::ShardNumber shard) const;
+
+    cluster::NodeId id = 0;
+    cluster::Addresses addresses = {};
+    bool is_member = false;  // The node is a member of the root, and is not banned.
+    bool is_draining = false;
+    bool live = false;
+    bool has_reported = false;
+    std::uint64_t heard_at = 0;  // the time of the latest report, or when the node became known
+    cluster::ShardsReport report = {};  // the latest one, with its replicas sorted by shard
+  };
+
+  struct Shard {
+    // Returns the member on that node, or null.
+    const cluster::ShardMember* Find(cluster::NodeId node) const;
+
+    cluster::ShardNumber number = 0;
+    std::uint64_t term = 0;      // the latest one that a live member reports
+    cluster::NodeId leader = 0;  // 0 if no live node says that it leads in that term
+    std::uint64_t leader_since = 0;
+    // It is true if `leader` is 0, but a live member follows a leader that this node does not hear.
+    bool has_unheard_leader = false;
+    std::uint64_t revision = 0;
+    std::vector<cluster::ShardMember> members = {};  // empty until a replica has reported them
+    std::uint64_t members_since = 0;
+    // The latest time at which the members have changed, or a learner has made progress.
+    std::uint64_t progress_at = 0;
+    bool has_committed = false;  // see ReplicaReport::has_committed
+    bool is_sealed = false;
+    std::uint64_t sealed_since = 0;
+  };
+
+  // The map starts with the sealed root and its two children.
+  ShardMap(cluster::NodeId self, std::uint64_t now);
+
+  // Sets the members and the settings of the root.
+  void SetRoot(const cluster::Membership& root, std::uint64_t now);
+  // Replaces a node's report. Returns an error, and changes nothing, if the report is malformed,
+  // has another layout than the root, or comes from a banned node.
+  Status NoteReport(cluster::NodeId node, cluster::ShardsReport report, std::uint64_t now);
+  // Makes the node silent at once, until its next report.
+  void NoteLinkDown(cluster::NodeId node);
+  // Records that the shard and its ancestors are retired. REQUIRES: cluster::CanSplit(shard).
+  void Retire(cluster::ShardNumber shard);
+  // Derives the answers below from the inputs. Returns whether a shard has appeared or gone, or has
+  // changed its seal, leader, term or members, or whether a node has become live or silent.
+  bool Refresh(std::uint64_t now);
+
+  cluster::NodeId self() const { return self_; }
+  std::uint64_t now() const { return now_; }  // of the latest Refresh
+  const cluster::ShardingSettings& settings() const { return settings_; }
+  // Returns the members of the root, and any other nodes that report.
+  const std::map<cluster::NodeId, Node>& nodes() const { return nodes_; }
+  // Returns the shards that are not retired, including the sealed ones.
+  const std::map<cluster::ShardNumber, Shard>& shards() const { return shards_; }
+  // Both return null for an unknown node or shard, and for a retired shard.
+  const Node* FindNode(cluster::NodeId node) const;
+  const Shard* FindShard(cluster::ShardNumber shard) const;
+  // Returns the latest report on the member's replica, or null if its node has not reported that
+  // generation.
+  const cluster::ReplicaReport* ReportOf(const Shard& shard,
+                                         const cluster::ShardMember& member) const;
+  // Returns the report of the shard's leader, or null if it has none.
+  const cluster::ReplicaReport* LeaderReportOf(const Shard& shard) const;
+
+  // Returns whether the node has reported the shard's seal or its retirement.
+  bool HasSeenSeal(cluster::NodeId node, cluster::ShardNumber shard) const;
+  // Returns the sealed shards whose children have both committed an entry, and whose seals all
+  // members have seen or are a minute old. The caller records each of them, and calls Retire.
+  std::vector<cluster::ShardNumber> ShardsToRetire() const;
+  // Returns whether Retire or any report has named the shard or one of its descendants.
+  bool IsRetired(cluster::ShardNumber shard) const { return retired_.contains(shard); }
+  // Returns the value for ShardsReport::retired.
+  std::vector<cluster::ShardNumber> LatestRetired() const;
+
+ private:
+  // The furthest that the learners of a shard have come with its current members.
+  struct Progress {
+    std::uint64_t applied_index = 0;
+    std::uint64_t snapshot_bytes = 0;
+  };
+
+  void NoteSeal(cluster::ShardNumber shard);
+  bool RefreshNodes();
+  bool RefreshTree();
+  bool RefreshMembers();
+  bool RefreshLeader(Shard& shard) const;
+  void RefreshProgress(Shard& shard);
+
+  cluster::NodeId self_;
+  std::uint64_t now_;
+  cluster::Membership root_;
+  cluster::ShardingSettings settings_;
+  std::map<cluster::NodeId, Node> nodes_;
+  std::set<cluster::NodeId> unlinked_;  // The links of these nodes have failed since their reports.
+  std::map<cluster::ShardNumber, Shard> shards_;
+  std::map<cluster::ShardNumber, Progress> progress_;
+  std::set<cluster::ShardNumber> sealed_;  // excludes the retired shards
+  std::set<cluster::ShardNumber> retired_;
+};
+
+}  // namespace beachdb::sharding
