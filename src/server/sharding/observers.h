@@ -1,0 +1,100 @@
+// The observers of one node (see observer.h). There is one for each shard that takes commands, and
+// all of the node's clients write through them. An observer that sees its shard's seal is succeeded
+// by those of the two children.
+//
+// Thread safety: none. The coordinator's thread calls all functions. Any thread may use the
+// service::Shard of a route, also after this object is gone.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "base/logger.h"
+#include "cluster/slots.h"
+#include "net/network.h"
+#include "service/routing/shard_view.h"
+#include "service/service.h"
+#include "sharding/shard_map.h"
+
+namespace beachdb::cluster {
+struct LinkEvent;
+class SharedLinks;
+}  // namespace beachdb::cluster
+
+namespace beachdb::sharding {
+
+class Observer;
+struct ObserverInbox;
+
+// The dependencies of all observers of a node. The two functions are thread-safe, and do not block.
+struct ObserverContext {
+  service::Service& service;
+  net::Network& network;
+  Clock& ttl_clock;  // see NodeOptions::ttl_clock
+  cluster::SharedLinks& links;
+  cluster::NodeId self = 0;
+  Logger::Sink sink;
+  std::function<void()> wake;          // makes the coordinator's thread call Step
+  std::function<void()> wake_readers;  // see NodeCallbacks
+};
+
+// A replica on this node that is a voter with valid data. It may be sealed.
+struct LocalReplica {
+  std::shared_ptr<service::Shard> shard;
+  std::uint64_t applied_index = 0;  // may be slightly outdated
+};
+using LocalReplicas = std::map<cluster::ShardNumber, LocalReplica>;
+
+class Observers {
+ public:
+  explicit Observers(ObserverContext context);
+  ~Observers();
+
+  // Starts to observe the children of the root. If this node has just applied the root's seal,
+  // `root_seal_index` is its index, and the observers then miss no message of the children. The
+  // root's sequencer must have delivered its own messages. Call this once, before the functions
+  // below.
+  void Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index);
+
+  // Handles an event of the receiver for ShardFrame::To::kObserver.
+  void OnEvent(const cluster::LinkEvent& event);
+  // Takes the leaders and the sources from the map. Call this whenever ShardMap::Refresh reports a
+  // change or the set of replicas changes, and also ten times per second. The observers hold the
+  // replicas until a later call omits them.
+  void Update(const ShardMap& map, const LocalReplicas& replicas);
+  // Does the work that the calls above and the clients have caused, and flushes the links. Appends
+  // the pipelines that must go back to their reactors. Call it after those calls and after `wake`.
+  // Returns whether it must be called again before the thread sleeps.
+  bool Step(std::vector<service::PipelineRef>& answered);
+
+  // Returns whether the results of the next three functions may have changed since the last call.
+  bool TakeChange();
+  // Returns the value for ShardView::shards.
+  std::vector<service::ShardRoute> Routes() const;
+  // Returns whether the observer of a route has heard from its shard, and has not been without a
+  // leader for seconds. The same is available as `route.observer->log.ready()`.
+  bool IsReady(cluster::ShardNumber shard) const;
+  // Returns the shards whose seals the observers have seen, except the root and retired shards.
+  const std::set<cluster::ShardNumber>& seals() const { return seals_; }
+
+ private:
+  void Add(cluster::ShardNumber shard, std::optional<std::uint64_t> parent_seal_index);
+  void StepOne(cluster::ShardNumber shard, std::vector<service::PipelineRef>& answered);
+
+  const ObserverContext context_;
+  const std::shared_ptr<ObserverInbox> inbox_;
+  cluster::Layout layout_;
+  std::set<cluster::NodeId> linked_;  // includes this node
+  // A sealed observer stays until it has answered or returned all of its pipelines.
+  std::map<cluster::ShardNumber, std::unique_ptr<Observer>> observers_;
+  std::set<cluster::ShardNumber> active_;  // The next Step runs only these observers.
+  std::set<cluster::ShardNumber> seals_;
+  bool has_changed_ = false;
+};
+
+}  // namespace beachdb::sharding
