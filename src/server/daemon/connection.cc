@@ -44,7 +44,7 @@ void Consume(std::string& buffer, std::size_t& used) {
 }  // namespace
 
 Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t id,
-                       std::unique_ptr<net::Stream> stream)
+                       std::unique_ptr<net::Stream> stream, Port port)
     : service_(service),
       loop_(loop),
       stream_(std::move(stream)),
@@ -54,6 +54,7 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
       logged_out_since_(loop.now),
       received_at_(loop.now),
       sent_at_(loop.now) {
+  session_.on_cluster_port = port == Port::kRedisCluster;
   service_.clients.Update(id, [&, local = stream_->local()](service::ClientInfo& info) {
     info.local_address = local;
     info.descriptor = stream_->descriptor();

@@ -55,10 +55,13 @@ struct LoopState {
   RdbSender* rdb_sender = nullptr;
 };
 
+// The port on which a client has connected. A Unix socket counts as the main port.
+enum class Port : std::uint8_t { kMain, kRedisCluster };
+
 class Connection {
  public:
   Connection(service::Service& service, LoopState& loop, std::uint64_t id,
-             std::unique_ptr<net::Stream> stream);
+             std::unique_ptr<net::Stream> stream, Port port);
   ~Connection();
 
   // Reads once from the socket into the input buffer.

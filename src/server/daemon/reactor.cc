@@ -40,11 +40,12 @@ void Reactor::OnComplete(std::vector<service::PipelineRef>& pipelines) {
   poller_->Wake();
 }
 
-void Reactor::Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream) {
-  Post([this, id, shared = std::make_shared<std::unique_ptr<net::Stream>>(std::move(stream))] {
-    connections_.try_emplace(id, service_, loop_, id, std::move(*shared));
-    Schedule(id);
-  });
+void Reactor::Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream, Port port) {
+  Post(
+      [this, id, port, shared = std::make_shared<std::unique_ptr<net::Stream>>(std::move(stream))] {
+        connections_.try_emplace(id, service_, loop_, id, std::move(*shared), port);
+        Schedule(id);
+      });
 }
 
 void Reactor::WithConnection(std::uint64_t connection, std::function<void(Connection&)> act) {

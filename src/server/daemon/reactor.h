@@ -49,7 +49,7 @@ class Reactor {
   void Run();
 
   // Makes this reactor the owner of a newly accepted connection.
-  void Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream);
+  void Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream, Port port = Port::kMain);
   // Passes pipelines that a worker has run back to their connections. Leaves the vector empty.
   void OnComplete(std::vector<service::PipelineRef>& pipelines) EXCLUDES(mu_);
   // Runs `act` later on the reactor's thread, if the connection still exists then.

@@ -104,7 +104,7 @@ Status Server::Start(const Access& access) {
   do {
     ASSIGN_OR_RETURN(auto poller, network.NewPoller());
     reactors_.push_back(std::make_unique<Reactor>(service_, std::move(poller),
-                                                  std::bind_front(&Server::Submit, this),
+                                                  std::bind_front(&Server::SubmitAll, this),
                                                   std::bind_front(&Server::Complete, this)));
   } while (reactors_.size() < settings.reactors);
   RETURN_IF_ERROR(
@@ -300,7 +300,7 @@ void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream
   ReactorOf(id).Adopt(id, *std::move(wrapped));
 }
 
-void Server::Submit(std::vector<service::PipelineRef>& pipelines) {
+void Server::SubmitAll(std::vector<service::PipelineRef>& pipelines) {
   const auto pool_of = [](const service::PipelineRef& pipeline) {
     const bool is_long_read = pipeline->route == service::Route::kRead &&
                               pipeline->work_class != service::WorkClass::kShort;
@@ -316,6 +316,12 @@ void Server::Submit(std::vector<service::PipelineRef>& pipelines) {
 }
 
 void Server::Complete(std::vector<service::PipelineRef>& pipelines) {
+  for (service::PipelineRef& pipeline : pipelines) {
+    if (pipeline->on_complete == nullptr) continue;
+    const auto receive = pipeline->on_complete;  // The receiver may destroy the pipeline.
+    receive(std::exchange(pipeline, nullptr));
+  }
+  if (std::erase(pipelines, nullptr) > 0 && pipelines.empty()) return;
   if (reactors_.size() == 1 || pipelines.size() == 1)
     return ReactorOf(pipelines.front()->connection).OnComplete(pipelines);
   std::vector<std::vector<service::PipelineRef>> by_reactor(reactors_.size());

@@ -108,6 +108,10 @@ class Server final : private service::Host {
   void Prefetch(service::PipelineRef pipeline) override {
     WorkersFor(service::Route::kRead).Add({&pipeline, 1});
   }
+  void Submit(service::PipelineRef pipeline) override {
+    std::vector<service::PipelineRef> one = {std::move(pipeline)};
+    SubmitAll(one);
+  }
   void WakeSequencer(service::Shard& /*shard*/) override {
     WorkersFor(service::Route::kWrite).Wake();
   }
@@ -121,7 +125,7 @@ class Server final : private service::Host {
   Status StartArchive();
   Status StartSweeper();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
-  void Submit(std::vector<service::PipelineRef>& pipelines);
+  void SubmitAll(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
   // `after_clients` runs when the last client has its reply, and the commit path still works.
   void StopThreads(const std::function<void()>& after_clients = [] {});

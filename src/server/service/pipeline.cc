@@ -158,6 +158,11 @@ void Pipeline::AddAllOf(const Pipeline& other) {
     Append(command, other.ArgsOf(command), Keys::kAsStored);
 }
 
+void Pipeline::SetShard(std::shared_ptr<Shard> target) {
+  shard = target.get();
+  shard_owner_ = std::move(target);
+}
+
 void Pipeline::Clear() {
   const auto clear = [is_large = charge_.bytes() > 4 * Budget::kSmall](auto& container) {
     container.clear();

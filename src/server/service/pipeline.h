@@ -16,6 +16,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -86,6 +87,8 @@ class Pipeline {
   // Works like Add, for arguments whose keys already have their prefix.
   void AddStored(Command command, Arguments args);
   void AddAllOf(const Pipeline& other);
+  // Makes the commands run on `target`, and keeps it alive until the next call.
+  void SetShard(std::shared_ptr<Shard> target);
   // Removes all commands and replies. Keeps the buffers for reuse, unless they are large.
   void Clear();
   void Account();  // Reports the pipeline's current memory usage to the memory budget.
@@ -143,10 +146,14 @@ class Pipeline {
   // true if it must also see every acknowledged write, which is not so after READONLY.
   bool reads_data = false;
   bool reads_latest = false;
-  bool reads_bodies = false;  // true if a command has the flag kReadsBodies
-  bool closed = false;        // If true, no more commands may be added.
+  bool reads_bodies = false;     // true if a command has the flag kReadsBodies
+  bool on_cluster_port = false;  // true if the client has connected to redis-cluster-port
+  bool in_slot_order = false;    // If true, the commands keep their order only within each slot.
+  bool closed = false;           // If true, no more commands may be added.
   // How long the connection waits for a worker each time it submits the pipeline, in nanoseconds.
   std::uint64_t timeout = 0;
+  // If it is set, it receives the completed pipeline instead of a reactor, on any thread.
+  std::function<void(std::shared_ptr<Pipeline>)> on_complete;
 
   // On a cluster's leader, identifies a pipeline that another node has forwarded.
   struct Origin {
@@ -160,6 +167,9 @@ class Pipeline {
   // On a follower, the sequence number of the pipeline's latest forward. Only the sequencer uses
   // it.
   std::uint64_t forward_sequence = 0;
+  // For a read on an observer, the node that should answer it, or 0 for any. When the read
+  // completes, it names the node that has answered.
+  std::uint64_t served_by = 0;
   bool is_forwarded() const { return origin.node != 0; }
 
   // The following fields hold the progress and the results of running the commands.
@@ -224,6 +234,7 @@ class Pipeline {
   // buffers.
   Status ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes);
 
+  std::shared_ptr<Shard> shard_owner_;  // It outlives the watches of the commands.
   std::vector<Command> commands_;
   std::vector<char> bytes_;
   std::vector<std::string_view> args_;

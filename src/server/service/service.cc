@@ -35,11 +35,38 @@ Service::Service(const CommandTable& command_table, Settings& server_settings,
       tracking(std::make_unique<Tracking>(*this)),
       monitors(std::make_unique<Monitors>(*this)),
       downloads(std::make_unique<Downloads>(*this)),
-      shard_(std::make_unique<Shard>(*this, /*shard_number=*/1, settings.dir, log_view, sink)) {
+      shard_(std::make_shared<Shard>(*this, /*shard_number=*/1, settings.dir, log_view, sink)) {
   users.Replace({});
 }
 
 Service::~Service() = default;
+
+std::shared_ptr<const ShardView> Service::shard_view() const {
+  if (!has_shard_view_) return nullptr;
+  MutexLock lock(view_mu_);
+  return shard_view_;
+}
+
+void Service::PublishShardView(std::shared_ptr<const ShardView> view) {
+  {
+    MutexLock lock(view_mu_);
+    shard_view_.swap(view);
+    has_shard_view_ = true;
+  }
+  host.ResumePausedClients();
+}
+
+bool Service::FollowsCluster() const {
+  if (!is_sharded()) return shard().log.Available().ok();
+  const std::shared_ptr<const ShardView> view = shard_view();
+  return view == nullptr || view->is_ready;
+}
+
+bool Service::ready() const {
+  if (stopping) return false;
+  const std::shared_ptr<const ShardView> view = shard_view();
+  return view == nullptr ? shard().ready() : view->is_ready;
+}
 
 std::uint64_t Service::ConnectionsMax() const {
   constexpr std::uint64_t kSpareMin = 32;

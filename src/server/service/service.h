@@ -11,14 +11,17 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "base/mutex.h"
 #include "cluster/cluster_control.h"
 #include "cluster/log_view.h"
+#include "cluster/shard_status.h"
 #include "io/environment.h"
 #include "service/auth/acl_log.h"
 #include "service/auth/users.h"
 #include "service/limits/budget.h"
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
+#include "service/routing/shard_view.h"
 #include "service/session/clients.h"
 #include "service/session/cursors.h"
 #include "service/session/pause.h"
@@ -63,11 +66,14 @@ class Host {
   // Sends another connection's invalidations (see ClientTracking::Take) to this connection.
   virtual void RedirectInvalidations(std::uint64_t connection,
                                      std::vector<std::string> encoded) = 0;
-  // Lets all connections check whether their pause has ended.
+  // Lets all connections check whether their pause has ended, or their view of the shards changed.
   virtual void ResumePausedClients() = 0;
   // Lets a worker pool perform the pipeline's cold read, and then return it to the sequencer of its
   // shard.
   virtual void Prefetch(PipelineRef pipeline) = 0;
+  // Submits a pipeline that has no connection, as a reactor does. The caller has called
+  // Pipeline::Send, and gets the pipeline back through Pipeline::on_complete.
+  virtual void Submit(PipelineRef pipeline) = 0;
   virtual void WakeSequencer(Shard& shard) = 0;
   virtual void AskToStop() = 0;
   virtual ProcessUsage Usage() = 0;
@@ -80,9 +86,21 @@ struct Service {
           const Logger::Sink& sink);
   ~Service();
 
-  // Returns the node's only shard. Only code that concerns the whole node may call this function.
-  // Code that runs for one shard gets the shard from its caller, its pipeline or its Call.
+  // Returns the node's only shard, or the root of a sharded cluster. Only code that concerns the
+  // whole node may call this function. Code that runs for one shard gets the shard from its caller,
+  // its pipeline or its Call.
   Shard& shard() const { return *shard_; }
+  // Returns whether the router must place the commands. That begins with the root's seal, a moment
+  // before the first view.
+  bool is_sharded() const { return has_shard_view_ || shard_->sealed; }
+  // Returns the latest view, or null before the first. Do not keep it while waiting, because it
+  // keeps the replicas alive.
+  std::shared_ptr<const ShardView> shard_view() const EXCLUDES(view_mu_);
+  // Replaces the view, and wakes the reactors.
+  void PublishShardView(std::shared_ptr<const ShardView> view) EXCLUDES(view_mu_);
+  // Returns whether this node gets its cluster's writes and messages. Otherwise its clients should
+  // use another node.
+  bool FollowsCluster() const;
 
   // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.
@@ -90,7 +108,7 @@ struct Service {
   std::uint64_t HttpConnectionsMax() const;
   std::uint64_t SentinelConnectionsMax() const;
   // Returns whether a load balancer should send clients to this server.
-  bool ready() const { return !stopping && shard().ready(); }
+  bool ready() const;
   // Returns whether the server presents itself to clients as a node of Redis Cluster.
   bool in_redis_cluster_mode() const {
     return cluster != nullptr && settings.redis_cluster_mode != 0;
@@ -112,6 +130,7 @@ struct Service {
   // The cluster that this server belongs to, or null for a standalone server. It is set before any
   // thread uses the service.
   cluster::ClusterControl* cluster = nullptr;
+  cluster::ShardingControl* sharding = nullptr;     // It is null and set like `cluster`.
   std::function<void(std::string_view)> on_hazard;  // is set like `cluster`, and only by tests
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
@@ -143,7 +162,11 @@ struct Service {
   SlowLog slow_log;
 
  private:
-  const std::unique_ptr<Shard> shard_;  // It comes last, because it uses the other fields.
+  // The shards come last, because they use the other fields.
+  const std::shared_ptr<Shard> shard_;
+  std::atomic<bool> has_shard_view_{false};
+  mutable Mutex view_mu_;
+  std::shared_ptr<const ShardView> shard_view_ GUARDED_BY(view_mu_);
 };
 
 }  // namespace beachdb::service

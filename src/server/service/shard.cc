@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/keyspace.h"
 #include "service/service.h"
 
 namespace beachdb::service {
@@ -33,6 +34,12 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
 RelaxedAtomic& Shard::ValueInForce(const Setting& setting) {
   return setting.number == &Settings::keyspace_events ? keyspace_events
                                                       : service.settings.*setting.number;
+}
+
+bool Shard::Owns(std::string_view stored_key) const {
+  if (!layout || !IsClientKey(stored_key)) return true;
+  return cluster::SlotsOf(number).Contains(
+      layout->SlotOf(DatabaseOf(stored_key), ClientKey(stored_key)));
 }
 
 }  // namespace beachdb::service

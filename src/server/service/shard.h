@@ -4,15 +4,20 @@
 // Thread safety: thread-safe, except where a field says otherwise.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
+#include <span>
 #include <string>
+#include <string_view>
 
 #include "base/logger.h"
 #include "cluster/archive_view.h"
 #include "cluster/cluster_control.h"
 #include "cluster/log_view.h"
 #include "cluster/served_db.h"
+#include "cluster/slots.h"
 #include "service/key_counts.h"
 #include "service/settings.h"
 #include "service/status/health.h"
@@ -25,7 +30,17 @@ namespace beachdb::service {
 class ScriptRuntime;
 struct Service;
 
-struct Shard {
+// Takes the pipelines of one shard. Thread safety: thread-safe.
+class PipelineQueue {
+ public:
+  virtual ~PipelineQueue() = default;
+  // Moves the pipelines into the queue, and wakes its thread.
+  virtual void Add(std::span<PipelineRef> pipelines) = 0;
+  // Wakes the thread, so that it notices interrupted waits and progress in the log.
+  virtual void Wake() = 0;
+};
+
+struct Shard : std::enable_shared_from_this<Shard> {
   // The constructor does not open the database. Call db.Open() afterwards.
   Shard(Service& owner, std::uint32_t shard_number, std::string data_directory, LogView& log_view,
         const Logger::Sink& sink);
@@ -35,6 +50,8 @@ struct Shard {
   bool ready() const { return health.halted().ok() && log.ready(); }
   // Returns the variable that holds the value of a numeric option for this shard's commands.
   RelaxedAtomic& ValueInForce(const Setting& setting);
+  // Returns false for the key of a client that belongs to another shard.
+  bool Owns(std::string_view stored_key) const;
 
   Service& service;
   const std::uint32_t number;   // is also the number of the Raft group (see cluster::GroupId)
@@ -47,6 +64,22 @@ struct Shard {
   const cluster::ClusterControl* group = nullptr;
   // The continuous backup, or null without the option `archive`. It is set like `group`.
   const ArchiveView* archive = nullptr;
+  // The queue of the sequencer, or of the observer. It is set like `group`.
+  PipelineQueue* queue = nullptr;
+
+  // The next six fields concern a sharded cluster (see routing/router.h). The first two are set
+  // like `group`.
+  // An observer has no database. Its queue takes all pipelines, and forwards them to a replica.
+  bool is_observer = false;
+  std::optional<cluster::Layout> layout;  // The root and a standalone server have none.
+  // It is set before the seal, or a snapshot after it, becomes visible. The shard then completes
+  // its pipelines without running their remaining commands.
+  std::atomic<bool> sealed{false};
+  // It is cleared before a seal, a deletion or a divergence. A read checks it after it has taken
+  // its state, and returns to the router if it is false.
+  std::atomic<bool> serves_reads{true};
+  std::atomic<bool> may_purge{false};  // The sweeper may delete the keys of other shards.
+  std::atomic<bool> is_purged{false};  // The database has no keys of other shards.
 
   Health health;
   Watches watches;

@@ -101,6 +101,7 @@ void Session::Reset() {
   service_.downloads->End(id_);
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
   buffered = false;
+  order = Order::kDefault;
   SetStaleReads(false);
   deadline = database_ = 0;
   service_.clients.Update(id_, [](ClientInfo& info) { info.Reset(); });
@@ -214,6 +215,8 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   pipeline.tracker = tracked ? tracking->tracker() : nullptr;
   pipeline.no_loop = tracking != nullptr && tracking->options().no_loop;
   pipeline.silent = silent;
+  pipeline.on_cluster_port = on_cluster_port;
+  pipeline.in_slot_order = in_slot_order();
   pipeline.dialect = dialect;
   pipeline.route = route;
   pipeline.timeout = timeout;

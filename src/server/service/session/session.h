@@ -70,6 +70,12 @@ class Session {
   const std::set<Subscription>& subscriptions() const { return subscriptions_; }
   void SetMonitoring(bool on);
   bool monitors() const { return monitors_; }
+  // Returns whether a sharded cluster keeps the order of commands only within each slot.
+  bool in_slot_order() const {
+    if (order != Order::kDefault) return order == Order::kSlot;
+    return on_cluster_port || service_.settings.pipeline_order != 0;
+  }
+  bool is_watching() const { return transaction_.is_watching(); }
   std::uint64_t id() const { return id_; }
   ClientActivity& activity() { return *activity_; }
 
@@ -77,6 +83,10 @@ class Session {
   bool buffered = false;  // If true, writes are acknowledged before they are synced.
   // The timeout of requests, in nanoseconds; 0 for the server's default.
   std::uint64_t deadline = 0;
+  bool on_cluster_port = false;  // true if the client has connected to redis-cluster-port
+  // The order that BEACH.ORDER has chosen. See in_slot_order.
+  enum class Order : std::uint8_t { kDefault, kConnection, kSlot };
+  Order order = Order::kDefault;
   bool closing = false;  // If true, the connection closes after sending its pending replies.
   enum class Replies : std::uint8_t { kOn, kOff, kSkipNext };
   Replies replies = Replies::kOn;            // the mode of CLIENT REPLY
