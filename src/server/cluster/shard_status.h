@@ -137,6 +137,7 @@ struct ShardingStatus {
   std::vector<Shard> shards = {};  // those that are not retired, by first slot and then by number
   bool is_balanced = false;        // The balancer has nothing to do, and no step is in progress.
   std::vector<std::string> problems = {};  // sentences for an operator, with their remedies
+  std::vector<std::string> advice = {};    // like `problems`, but the cluster is still healthy
 };
 
 struct ShardingRequest {

@@ -41,7 +41,10 @@ class Balancer {
   struct Started {
     cluster::ShardStep step;
     std::uint64_t at = 0;
+    cluster::NodeId leader = 0;  // of the shard at that time
   };
+
+  static bool IsShown(const ShardMap& map, const Started& started);
 
   std::map<cluster::ShardNumber, Started> started_;
   // For each move that this balancer has begun, the node that gives up its replica.

@@ -1,0 +1,271 @@
+#include "sharding/balancer.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <gtest/gtest.h>
+
+#include "sharding/balancer_test_util.h"
+#include "tests/support/campaign_seeds.h"
+
+namespace beachdb::sharding {
+namespace {
+
+using cluster::NodeId;
+using ModelNodes = std::vector<ClusterModel::Node>;
+using StepKind = cluster::ShardStep::What;
+
+constexpr std::uint64_t kModelGiB = ClusterModel::kGiB;
+
+ClusterModel RestedModel(std::size_t nodes, std::uint64_t bytes) {
+  ClusterModel model(1, ModelNodes(3), bytes);
+  while (model.nodes.size() < nodes) model.Join({});
+  EXPECT_GT(model.RunUntilRest(), 0);
+  return model;
+}
+
+// Returns the fraction of the data that the fullest node holds.
+double BusiestShare(const ClusterModel& model) {
+  std::uint64_t total = 0;
+  std::uint64_t busiest = 0;
+  for (const auto& [number, shard] : model.shards) total += shard.owned_bytes;
+  for (const auto& [id, node] : model.nodes) busiest = std::max(busiest, model.BytesOn(id));
+  return static_cast<double>(busiest) / static_cast<double>(total);
+}
+
+// Checks the replica counts, the zones and the leaderships of a cluster whose nodes are all up.
+void ExpectTidy(const ClusterModel& model) {
+  std::set<std::string> all_zones;
+  std::map<NodeId, int> leaderships;
+  for (const auto& [id, node] : model.nodes) all_zones.insert(node.zone);
+  for (const auto& [number, shard] : model.shards) ++leaderships[shard.leader];
+  const std::size_t wanted = std::min<std::size_t>(model.settings.replicas, model.nodes.size());
+  EXPECT_GE(model.shards.size(), model.nodes.size());
+  for (const auto& [number, shard] : model.shards) {
+    SCOPED_TRACE(fmt::format("shard {}", number));
+    EXPECT_EQ(shard.members.size(), wanted);
+    EXPECT_TRUE(shard.lost.empty());
+    std::set<std::string> zones;
+    for (const cluster::ShardMember& member : shard.members) {
+      ASSERT_TRUE(member.voter && model.nodes.contains(member.node));
+      zones.insert(model.nodes.at(member.node).zone);
+      EXPECT_LE(leaderships[shard.leader], leaderships[member.node] + 1);
+    }
+    EXPECT_EQ(zones.size(), std::min(wanted, all_zones.size()));
+  }
+  EXPECT_EQ(model.Describe().problems, std::vector<std::string>());
+}
+
+testing::AssertionResult Mentions(const std::vector<std::string>& sentences,
+                                  std::string_view text) {
+  const std::string all = fmt::format("{}", fmt::join(sentences, "\n"));
+  return testing::AssertionResult(all.find(text) != std::string::npos) << all;
+}
+
+TEST(BalancerTest, SixNodesHoldHalfOfTheDataEach) {
+  for (CampaignSeeds seeds(20); const auto seed = seeds.Next();) {
+    for (const std::uint64_t skew : {0U, 3U}) {
+      SCOPED_TRACE(fmt::format("BEACHDB_SEED={}, skew {}", *seed, skew));
+      ClusterModel model(*seed, ModelNodes(3), (*seed % 2 == 0 ? 100 : 1) * kModelGiB);
+      model.skew_percent = skew;
+      ASSERT_GT(model.RunUntilRest(), 0);
+      for (int i = 0; i < 3; ++i) model.Join({});
+      ASSERT_GT(model.RunUntilRest(), 0);
+      ExpectTidy(model);
+      EXPECT_LE(BusiestShare(model), skew == 0 ? 0.52 : 0.6);
+      EXPECT_LE(model.steps[StepKind::kAdd], 14) << "twelve moves are enough";
+      model.noise_percent = 5;
+      EXPECT_EQ(model.Run(100), 0);
+    }
+  }
+}
+
+// Disturbs the cluster in one random way that cannot destroy a quorum for good.
+void DisturbModel(ClusterModel& model, std::uint64_t zones) {
+  Random& random = model.random();
+  const auto any_of = [&](auto& map) {
+    return std::next(map.begin(), static_cast<std::ptrdiff_t>(random.Uniform(map.size())));
+  };
+  auto& [id, node] = *any_of(model.nodes);
+  ClusterModel::Shard& shard = any_of(model.shards)->second;
+  switch (random.Uniform(7)) {
+    case 0:
+      if (model.nodes.size() < 12) model.Join({.zone = std::to_string(random.Uniform(zones))});
+      break;
+    case 1:
+      if (CheckDrain(model.map(), id).ok() && model.settings.draining.size() < 3)
+        model.settings.draining.push_back(id);
+      break;
+    case 2:
+      node.is_up = false;
+      break;
+    case 3:
+      for (auto& [other_id, other] : model.nodes) other.is_up = true;
+      break;
+    case 4:
+      if (shard.lost.empty() && shard.is_purged && shard.members.size() > 3)
+        shard.lost.insert(shard.members[random.Uniform(shard.members.size())].node);
+      break;
+    case 5:
+      shard.owned_bytes += random.Uniform(30) * kModelGiB;
+      break;
+    default:
+      model.RestartBalancer();
+  }
+}
+
+TEST(BalancerTest, ComesToRestAfterRandomFaults) {
+  for (CampaignSeeds seeds(30); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    const std::uint64_t zones = 1 + *seed % 4;
+    ModelNodes nodes(*seed % 3 == 0 ? 5 : 3);
+    for (std::size_t i = 0; i < nodes.size(); ++i) nodes[i].zone = std::to_string(i / 2 % zones);
+    ClusterModel model(*seed, nodes, *seed % 7 * 40 * kModelGiB);
+    model.skew_percent = *seed % 5 * 10;
+    model.loses_steps = true;
+    for (int i = 0; i < 40; ++i) {
+      DisturbModel(model, zones);
+      model.Run(1 + static_cast<int>(model.random().Uniform(model.random().OneIn(8) ? 90 : 8)));
+    }
+    for (auto& [id, node] : model.nodes) node.is_up = true;
+    ASSERT_GT(model.RunUntilRest(), 0) << fmt::format("{}", model.Describe().problems);
+    EXPECT_EQ(model.Run(70), 0);
+    for (const NodeId node : model.settings.draining) EXPECT_FALSE(model.nodes.contains(node));
+    ExpectTidy(model);
+    ASSERT_FALSE(HasFailure());
+  }
+}
+
+TEST(BalancerTest, BalancesThirtyTwoNodesWith256Shards) {
+  ModelNodes nodes;
+  for (const char* zone : {"a", "b", "c"}) nodes.push_back({.zone = zone});
+  ClusterModel model(1, nodes, kModelGiB * 256 * 60);
+  model.options.shard_bytes_max = 40 * kModelGiB;  // The limit on shards ends the splits.
+  for (int i = 3; i < 32; ++i) model.Join({.zone = std::to_string(i % 5)});
+  const int rounds = model.RunUntilRest();
+  ASSERT_GT(rounds, 0);
+  fmt::print(
+      "32 nodes and {} shards after {} rounds: {} splits, {} moves, {} transfers; the "
+      "fullest node has {:.3f} times its share\n",
+      model.shards.size(), rounds, model.steps[StepKind::kSplit], model.steps[StepKind::kAdd],
+      model.steps[StepKind::kTransfer], BusiestShare(model) * 32 / 3);
+  EXPECT_EQ(model.shards.size(), cluster::kShardsMax);
+  EXPECT_LE(BusiestShare(model) * 32 / 3, 1.1);
+  EXPECT_TRUE(Mentions(model.Describe().advice, "limit of 256 shards"));
+  ExpectTidy(model);
+  EXPECT_EQ(model.Run(10), 0);
+}
+
+TEST(BalancerTest, SilentNodeIsReplacedOnlyAfterTheDelay) {
+  ClusterModel model = RestedModel(4, kModelGiB);
+  const int moves = model.steps[StepKind::kAdd];
+  model.nodes[1].is_up = false;
+  model.Run(55);
+  EXPECT_EQ(model.steps[StepKind::kAdd], moves);
+  EXPECT_TRUE(Mentions(model.Describe().problems, "is silent"));
+  ASSERT_GT(model.RunUntilRest(), 0);
+  for (const auto& [number, shard] : model.shards) EXPECT_FALSE(ClusterModel::Holds(shard, 1));
+  EXPECT_TRUE(model.Describe().problems.empty());
+}
+
+TEST(BalancerTest, LostReplicaIsRebuiltOnItsOwnNodeEvenIfTheBalancerIsOff) {
+  ClusterModel model = RestedModel(3, kModelGiB);
+  model.settings.balances = false;
+  model.shards[4].lost.insert(2);
+  model.Run(1);
+  EXPECT_TRUE(Mentions(model.Describe().problems, "missing from its disk"));
+  ASSERT_GT(model.RunUntilRest(), 0);
+  EXPECT_EQ(model.shards[4].members.size(), 3U);
+  EXPECT_TRUE(model.shards[4].lost.empty());
+  model.Join({});
+  EXPECT_EQ(model.Run(20), 0);
+}
+
+TEST(BalancerTest, StatusExplainsMissingQuorumAndMissingNodes) {
+  ClusterModel model = RestedModel(3, kModelGiB);
+  model.nodes[1].is_up = false;
+  model.Run(70);
+  EXPECT_TRUE(Mentions(model.Describe().problems, "shards 4, 5, 6, 7 needs another replica"));
+  model.nodes[2].is_up = false;
+  EXPECT_EQ(model.Run(70), 0);
+  EXPECT_TRUE(Mentions(model.Describe().problems, "no quorum: this node reaches 1 of its 3"));
+  EXPECT_FALSE(model.Describe().is_balanced);
+}
+
+TEST(BalancerTest, SplitWithoutSpaceWaitsForNodesThatTakeOneChild) {
+  ClusterModel model = RestedModel(3, 4 * kModelGiB);
+  for (auto& [id, node] : model.nodes) node.disk_bytes = 120 * kModelGiB;
+  model.shards[4].owned_bytes = 80 * kModelGiB;
+  EXPECT_EQ(model.Run(20), 0);
+  EXPECT_TRUE(Mentions(model.Describe().advice, "Shard 4 cannot split, because member"));
+  EXPECT_FALSE(GuideSplit(model.map(), 4).ok());
+
+  for (int i = 0; i < 3; ++i) model.Join({});
+  for (int round = 0; round < 300; ++round) {
+    model.RunRound();
+    if (!model.shards.contains(8) || !model.shards.contains(9)) continue;
+    if (model.shards[8].is_purged || model.shards[9].is_purged) break;
+  }
+  ASSERT_TRUE(model.shards.contains(8) && model.shards.contains(9));
+  for (const NodeId node : {1U, 2U, 3U}) {
+    EXPECT_FALSE(ClusterModel::Holds(model.shards[8], node) &&
+                 ClusterModel::Holds(model.shards[9], node));
+  }
+  ASSERT_GT(model.RunUntilRest(), 0);
+  ExpectTidy(model);
+}
+
+TEST(BalancerTest, ShardWithOneLargeSlotSplitsOnlyWhenItHasDoubled) {
+  ClusterModel model = RestedModel(3, 0);
+  model.shards[4].parent_bytes = model.shards[4].owned_bytes = 100 * kModelGiB;
+  EXPECT_EQ(model.Run(20), 0);
+  model.shards[4].owned_bytes *= 2;
+  model.Run(20);
+  EXPECT_FALSE(model.shards.contains(4));
+}
+
+TEST(BalancerTest, MemoryLimitsSplitsMovesAndDraining) {
+  ClusterModel model(1, ModelNodes(3, {.replicas_max = 3}), kModelGiB);
+  ASSERT_GT(model.RunUntilRest(), 0);
+  EXPECT_EQ(model.shards.size(), 3U);
+  EXPECT_TRUE(Mentions(model.Describe().advice, "no memory for another replica"));
+  const NodeId small = model.Join({.replicas_max = 1});
+  ASSERT_GT(model.RunUntilRest(), 0);
+  EXPECT_EQ(model.map().FindNode(small)->report.replicas.size(), 1U);
+  EXPECT_FALSE(CheckDrain(model.map(), 1).ok());
+}
+
+TEST(BalancerTest, OperatorsMoveAndSplitAreCarriedOut) {
+  ClusterModel model = RestedModel(4, kModelGiB);
+  model.settings.balances = false;
+  const auto follow = [&](const auto& guide) {
+    for (int round = 0; round < 100; ++round) {
+      const Result<Guidance> guidance = guide();
+      if (!guidance.ok() || guidance->is_done) return guidance.ok();
+      if (guidance->step) model.Send(*guidance->step);
+      model.RunRound();
+    }
+    return false;
+  };
+  NodeId to = 1;
+  while (ClusterModel::Holds(model.shards[5], to)) ++to;
+  const NodeId from = to % 4 + 1;
+  EXPECT_FALSE(CheckMove(model.map(), 5, to, from).ok());
+  EXPECT_FALSE(CheckMove(model.map(), 2, from, to).ok());
+  EXPECT_FALSE(CheckMove(model.map(), 0, from, to).ok());
+  ASSERT_TRUE(CheckMove(model.map(), 5, from, to).ok());
+  EXPECT_TRUE(follow([&] { return GuideMove(model.map(), 5, from, to); }));
+  EXPECT_TRUE(ClusterModel::Holds(model.shards[5], to));
+  EXPECT_FALSE(ClusterModel::Holds(model.shards[5], from));
+  EXPECT_TRUE(follow([&] { return GuideSplit(model.map(), 5); }));
+  EXPECT_TRUE(model.shards.contains(10) && !model.shards.contains(5));
+}
+
+}  // namespace
+}  // namespace beachdb::sharding
