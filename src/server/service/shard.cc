@@ -20,6 +20,11 @@ Status Attach(Shard& shard, Db& db) {
 
 Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_directory,
              LogView& log_view, const Logger::Sink& sink)
+    : Shard(owner, shard_number, std::move(data_directory), log_view,
+            EngineOptions(owner.settings, owner.environment, sink)) {}
+
+Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_directory,
+             LogView& log_view, const Options& engine)
     : service(owner),
       number(shard_number),
       directory(std::move(data_directory)),
@@ -27,8 +32,7 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       health(service.logger),
       waiters(service.memory, service.blocked_clients),
       keyspace_events(service.settings.keyspace_events),
-      db(service.environment.file_system(), directory,
-         EngineOptions(service.settings, service.environment, sink),
+      db(service.environment.file_system(), directory, engine,
          [this](Db& opened) { return Attach(*this, opened); }) {}
 
 RelaxedAtomic& Shard::ValueInForce(const Setting& setting) {

@@ -44,6 +44,9 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // The constructor does not open the database. Call db.Open() afterwards.
   Shard(Service& owner, std::uint32_t shard_number, std::string data_directory, LogView& log_view,
         const Logger::Sink& sink);
+  // Uses `engine` for the database, in place of the options of the whole node.
+  Shard(Service& owner, std::uint32_t shard_number, std::string data_directory, LogView& log_view,
+        const Options& engine);
 
   // Returns whether the shard can serve clients. A full disk does not make it unready, because
   // reads and deletes still work.
