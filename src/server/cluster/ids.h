@@ -14,7 +14,7 @@ using NodeId = std::uint64_t;
 // A random number that identifies a cluster. It is 0 on a node that has not joined one yet.
 using ClusterId = std::uint64_t;
 
-// A Raft group of one cluster. Every cluster has a single group today.
+// A Raft group of one cluster. Its number is that of its shard, and is 1 without sharding.
 struct GroupId {
   ClusterId cluster = 0;
   std::uint32_t group = 1;
@@ -28,6 +28,8 @@ struct GroupId {
 inline constexpr std::uint32_t kProtocolVersion = 2;
 // The version of release 0.3.0. A record keeps it unless it has a field of a later version.
 inline constexpr std::uint32_t kFirstVersion = 1;
+// A cluster needs this version before it can be sharded.
+inline constexpr std::uint32_t kShardsVersion = 2;
 
 struct LogPosition {
   std::uint64_t index = 0;

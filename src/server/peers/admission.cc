@@ -26,6 +26,13 @@ bool IsSameProcess(const PeerIdentity& a, const PeerIdentity& b) {
 
 }  // namespace
 
+Error BanError(NodeId node) {
+  return {Code::kInvalidArgument,
+          fmt::format("node {} was removed as lost, and is banned from the cluster: start it with "
+                      "an empty directory",
+                      IdText(node))};
+}
+
 Status Admission::Listen(std::unique_ptr<net::Listener> listener) {
   RETURN_IF_ERROR(poller_.Watch(listener->descriptor(), ++last_tag_, {.read = true}));
   ports_[last_tag_].listener = std::move(listener);
@@ -116,6 +123,7 @@ std::unique_ptr<Handshake> Admission::OnReady(std::uint64_t tag, Instant now) {
 Status Admission::CheckPeer(const Handshake& handshake, Instant now) const {
   const PeerIdentity& peer = handshake.peer();
   RETURN_IF_ERROR(CheckCompatible(self_, peer, handshake.purpose()));
+  if (std::ranges::count(banned_, peer.node) > 0) return BanError(peer.node);
   const Link* const link = FindOpen(links_, peer.node);
   if (link == nullptr || link->peer().process == peer.process ||
       link->peer().address == peer.address || link->SilenceAt(now) >= kLiveLinkNanos) {

@@ -15,6 +15,8 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "net/network.h"
@@ -26,6 +28,9 @@
 #include "peers/targets.h"
 
 namespace beachdb::cluster::peers {
+
+// Returns the reason that a banned node gets for its refusal.
+Error BanError(NodeId node);
 
 class Admission {
  public:
@@ -51,6 +56,8 @@ class Admission {
   std::unique_ptr<Handshake> OnReady(std::uint64_t tag, Instant now);
   // Ends handshakes that take too long, and resumes listeners that have failed.
   void CheckTimers(Instant now);
+  // Refuses these nodes, also in the handshakes that have already begun.
+  void Ban(std::vector<NodeId> nodes) { banned_ = std::move(nodes); }
 
  private:
   struct Port {
@@ -82,6 +89,7 @@ class Admission {
   std::map<std::uint64_t, Port> ports_;
   std::map<std::uint64_t, Pending> pending_;  // by tag, and thus by age
   std::uint64_t last_tag_ = 0;
+  std::vector<NodeId> banned_;
 };
 
 }  // namespace beachdb::cluster::peers

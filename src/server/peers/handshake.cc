@@ -35,7 +35,8 @@ Status CheckCompatible(const PeerIdentity& self, const PeerIdentity& peer, Purpo
         "cluster-peers and the data directories",
         low.address, IdText(low.group.cluster), high.address, IdText(high.group.cluster)));
   }
-  if (self.group.group != peer.group.group) {
+  // The dialler of a channel names the group whose snapshot it wants.
+  if (self.group.group != peer.group.group && purpose == Purpose::kLink) {
     return Refusal(fmt::format("the nodes serve different Raft groups ({} and {})", low.group.group,
                                high.group.group));
   }

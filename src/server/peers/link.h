@@ -65,6 +65,8 @@ class Link {
   void CheckTimers(Instant now);
   // Tells the peer this node's cluster, or closes the link if the peer belongs to another one.
   void AnnounceCluster();
+  // Closes the link if `status` is an error. A closed link delivers no more messages.
+  void Close(const Status& status);
 
  private:
   // The messages of one priority.
@@ -76,7 +78,6 @@ class Link {
     ByteBuffer arriving = {};
   };
 
-  void Close(const Status& status);
   // Returns how many more bytes, including frame headers, the output buffer may take.
   std::size_t OutputSpace() const;
   void FillOutput();

@@ -179,7 +179,12 @@ void Transport::SetTargets(std::vector<Target> targets) {
   impl_->targets().Set(std::move(targets));
 }
 
-bool Transport::IsLinked(NodeId peer) const { return impl_->LinkTo(peer) != nullptr; }
+void Transport::Ban(std::vector<NodeId> nodes) {
+  for (const NodeId node : nodes) {
+    if (peers::Link* const link = impl_->LinkTo(node)) link->Close(peers::BanError(node));
+  }
+  impl_->admission().Ban(std::move(nodes));
+}
 
 const PeerIdentity* Transport::IdentityOf(NodeId peer) const {
   const peers::Link* const link = impl_->LinkTo(peer);

@@ -20,6 +20,7 @@
 #include "beachdb/result.h"
 #include "net/network.h"
 #include "peers/channel.h"
+#include "peers/group_links.h"
 #include "peers/peer_identity.h"
 
 namespace beachdb::cluster {
@@ -38,11 +39,8 @@ class PeerHandler {
   virtual void OnChannel(std::unique_ptr<Channel> channel) = 0;
 };
 
-class Transport {
+class Transport final : public GroupLinks {
  public:
-  // A large message travels in pieces, and urgent messages overtake the remaining pieces.
-  enum class Priority : std::uint8_t { kUrgent, kBulk };
-
   static constexpr std::size_t kMessageMax = std::size_t{1200} << 20;
   // A link is closed if more than this many bytes would be queued on it.
   static constexpr std::size_t kQueuedMax = kMessageMax + (std::size_t{256} << 20);
@@ -61,7 +59,7 @@ class Transport {
       net::Network& network, std::vector<std::unique_ptr<net::Listener>> listeners,
       PeerIdentity self, PeerSecurity security, std::uint64_t seed, const Logger& logger,
       PeerHandler& handler);
-  ~Transport();
+  ~Transport() override;
 
   // Sets the cluster of a node that had none. Until then, the node accepts peers of any cluster.
   // Afterwards it closes the links to other clusters. Every node accepts a peer without a cluster.
@@ -70,15 +68,16 @@ class Transport {
   // Replaces the targets. The transport keeps trying to connect to each target that has no link,
   // and resolves its name at each attempt. Links to other nodes stay open.
   void SetTargets(std::vector<Target> targets);
+  // Closes the links to these nodes, and refuses their connections. Replaces any earlier list.
+  void Ban(std::vector<NodeId> nodes);
 
-  bool IsLinked(NodeId peer) const;
   // Returns the identity of a linked peer, or nullptr if there is no link. Its cluster changes from
   // 0 when the peer joins one. The pointer is valid until the next Poll or call of the handler.
-  const PeerIdentity* IdentityOf(NodeId peer) const;
+  const PeerIdentity* IdentityOf(NodeId peer) const override;
   // Returns why the latest attempt to link to the target at `address` has failed, as text for an
   // operator, or an empty string if it has not failed. A name with several IP addresses has failed
   // if none of them leads to another node that has a cluster.
-  std::string ErrorOf(const std::string& address) const;
+  std::string ErrorOf(const std::string& address) const override;
   // Returns whether each IP address of the target at `address` has answered or failed at least
   // once.
   bool HasTried(const std::string& address) const;
@@ -86,14 +85,14 @@ class Transport {
   // a linked one, or if a linked node advertises `address`. Otherwise it returns the reason.
   std::string WhyUnanswered(const std::string& address) const;
   // Returns the size of the messages to `peer` that the socket has not taken yet.
-  std::size_t Queued(NodeId peer) const;
+  std::size_t Queued(NodeId peer) const override;
 
   // Queues a message. Returns false, and drops the message, if there is no link.
   // REQUIRES: the message has at most kMessageMax bytes.
-  bool Send(NodeId to, Priority priority, std::string message);
+  bool Send(NodeId to, Priority priority, std::string message) override;
   // Writes the queued messages, with one system call per link if they are small. It never calls
   // the handler.
-  void Flush();
+  void Flush() override;
 
   // Flushes, waits up to `nanos` for input or for Wake, and passes what has arrived to the handler.
   // It returns after 100 ms at the latest, because the transport has timers of its own.
