@@ -62,6 +62,9 @@ struct Membership {
     return static_cast<std::size_t>(std::count_if(
         members.begin(), members.end(), [](const Member& member) { return member.voter; }));
   }
+  std::size_t size_max() const {
+    return sharding || revision != 0 ? kShardedNodesMax : kMembersMax;
+  }
   std::size_t majority() const { return voters() / 2 + 1; }
 
   friend bool operator==(const Membership&, const Membership&) = default;
@@ -73,7 +76,7 @@ struct Membership {
   std::uint32_t version = kFirstVersion;
   // In a shard, the number of this member list, which each change increments. It is 0 in the root.
   std::uint64_t revision = 0;
-  // Only the root has these settings, from its seal on.
+  // Only the root has these settings. It gets them just before its seal.
   std::optional<ShardingSettings> sharding = {};
 };
 

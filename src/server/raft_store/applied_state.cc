@@ -28,61 +28,119 @@ struct Progress {
 
 std::string ProgressKey() { return std::string(kStatePrefix) + "progress"; }
 std::string MembersKey() { return std::string(kStatePrefix) + "members"; }
+std::string ShardKey() { return std::string(kStatePrefix) + "shard"; }
+std::string SealKey() { return std::string(kStatePrefix) + "seal"; }
 
-// Adds the effects of one entry to `batch`, and notes them in `progress` and `members`.
-Status AddEntry(const LogEntry& entry, WriteBatch& batch, Progress& progress,
-                std::optional<Membership>& members) {
+// Collects the effects of consecutive entries.
+struct Effects {
+  Status Add(const LogEntry& entry);
+  Status AddWrites(std::string_view bytes);
+  Status AddSeal(const Seal& content, std::uint64_t index);
+  Status EmptyRoot();
+
+  const AppliedState& before;
+  Progress progress{kFirstVersion, before.cluster, before.position.term, before.time_ms};
+  std::optional<SealRecord> seal = before.seal;
+  std::optional<Membership> members = {};  // is set if they have changed
+  WriteBatch batch = {};
+};
+
+Status Effects::Add(const LogEntry& entry) {
   progress.term = entry.term;
   if (entry.kind == EntryKind::kMembers) {
     ASSIGN_OR_RETURN(members, DecodeMembers(*entry.payload));
     return batch.Put(MembersKey(), *entry.payload);
   }
   ASSIGN_OR_RETURN(const Entry data, DecodeEntry(*entry.payload));
-  progress.time_ms = std::max(progress.time_ms, data.time_ms);
-  if (data.batch.empty()) return OkStatus();
-  ASSIGN_OR_RETURN(WriteBatch writes, WriteBatch::FromBytes(std::string(data.batch)));
+  if (seal && (data.seal || !data.batch.empty()))
+    return Error(Code::kCorruption, "the entry changes a shard after its seal");
+  if (data.empties_root) return EmptyRoot();
+  // A later time would let compactions drop keys before the children are made.
+  if (!seal) progress.time_ms = std::max(progress.time_ms, data.time_ms);
+  if (!data.batch.empty()) RETURN_IF_ERROR(AddWrites(data.batch));
+  return data.seal ? AddSeal(*data.seal, entry.index) : OkStatus();
+}
+
+Status Effects::AddWrites(std::string_view bytes) {
+  ASSIGN_OR_RETURN(WriteBatch writes, WriteBatch::FromBytes(std::string(bytes)));
   if (!batch.empty()) return batch.Append(writes);
   batch = std::move(writes);
   return OkStatus();
 }
 
+Status Effects::AddSeal(const Seal& content, std::uint64_t index) {
+  seal = {content, index, progress.time_ms, (members ? *members : before.members).members};
+  // The record has no generations, because the children start with new ones.
+  for (Member& member : seal->members) member.generation = 0;
+  return batch.Put(SealKey(), Encode(*seal));
+}
+
+// A full disk accepts this batch, because its only puts are under kStatePrefix.
+Status Effects::EmptyRoot() {
+  constexpr std::string_view kFirstKey("\0", 1);
+  constexpr std::string_view kEndOfServerKeys = "\xff\xff\xff";
+  if (!seal || before.shard)
+    return Error(Code::kCorruption, "the entry empties a shard that is not the sealed root");
+  seal->is_retired = true;
+  RETURN_IF_ERROR(batch.DeleteRange(kFirstKey, kStatePrefix));
+  RETURN_IF_ERROR(batch.DeleteRange(kStateEnd, kEndOfServerKeys));
+  return batch.Put(SealKey(), Encode(*seal));
+}
+
+// Adds the state to `batch`, and writes the batch.
+Status WriteStateWith(WriteBatch& batch, Db& db, const AppliedState& state) {
+  const Progress progress{kFirstVersion, state.cluster, state.position.term, state.time_ms};
+  RETURN_IF_ERROR(batch.Put(ProgressKey(), Encode(progress)));
+  RETURN_IF_ERROR(batch.Put(MembersKey(), *EncodeMembers(state.members)));
+  if (state.shard) RETURN_IF_ERROR(batch.Put(ShardKey(), Encode(*state.shard)));
+  if (state.seal) RETURN_IF_ERROR(batch.Put(SealKey(), Encode(*state.seal)));
+  return db.Write(batch, {.applied_index = state.position.index});
+}
+
 }  // namespace
 
 Result<AppliedState> ReadAppliedState(const Db& db) {
-  ASSIGN_OR_RETURN(const auto values, db.MultiGet({ProgressKey(), MembersKey()}));
+  ASSIGN_OR_RETURN(const auto values,
+                   db.MultiGet({ProgressKey(), MembersKey(), ShardKey(), SealKey()}));
   if (!values[0] && !values[1]) return AppliedState();
   ASSIGN_OR_RETURN(Membership members,
                    DecodeMembers(values[1].value_or("")).WithContext("the stored members: "));
   const std::optional<Progress> progress = Decode<Progress>(values[0].value_or(""));
-  if (!progress) return Error(Code::kCorruption, "the stored state of the cluster is malformed");
-  return AppliedState{progress->cluster,
-                      {db.AppliedIndex(), progress->term},
-                      progress->time_ms,
-                      std::move(members)};
+  std::optional<ShardRecord> shard = Decode<ShardRecord>(values[2].value_or(""));
+  std::optional<SealRecord> seal = Decode<SealRecord>(values[3].value_or(""));
+  const bool has_shard = shard && IsShardNumber(shard->number) && shard->layout.is_valid();
+  const bool has_seal = seal && seal->seal.is_valid();
+  if (!progress || (values[2] && !has_shard) || (values[3] && !has_seal))
+    return Error(Code::kCorruption, "the stored state of the cluster is malformed");
+  return AppliedState{progress->cluster, {db.AppliedIndex(), progress->term},
+                      progress->time_ms, std::move(members),
+                      std::move(shard),  std::move(seal)};
 }
 
 Status WriteAppliedState(Db& db, const AppliedState& state) {
-  const Progress progress{kFirstVersion, state.cluster, state.position.term, state.time_ms};
-  return BatchBuilder()
-      .Put(ProgressKey(), Encode(progress))
-      .Put(MembersKey(), *EncodeMembers(state.members))
-      .WriteTo(db, {.applied_index = state.position.index});
+  WriteBatch batch;
+  return WriteStateWith(batch, db, state);
+}
+
+Status ResetAppliedState(Db& db, const AppliedState& state) {
+  WriteBatch batch;
+  RETURN_IF_ERROR(batch.DeleteRange(kStatePrefix, kStateEnd));
+  return WriteStateWith(batch, db, state);
 }
 
 Status ApplyEntries(Db& db, std::span<const LogEntry> entries, AppliedState& state) {
   CHECK(entries.front().index == state.position.index + 1);
-  WriteBatch batch;
-  Progress progress{kFirstVersion, state.cluster, state.position.term, state.time_ms};
-  std::optional<Membership> members;
+  Effects effects{state};
   for (const LogEntry& entry : entries) {
-    if (const Status added = AddEntry(entry, batch, progress, members); !added.ok())
+    if (const Status added = effects.Add(entry); !added.ok())
       return added.error().WithContext(fmt::format("entry {}: ", entry.index));
   }
-  RETURN_IF_ERROR(batch.Put(ProgressKey(), Encode(progress)));
-  RETURN_IF_ERROR(db.Write(batch, {.applied_index = entries.back().index}));
-  state.position = {entries.back().index, progress.term};
-  state.time_ms = progress.time_ms;
-  if (members) state.members = *std::move(members);
+  RETURN_IF_ERROR(effects.batch.Put(ProgressKey(), Encode(effects.progress)));
+  RETURN_IF_ERROR(db.Write(effects.batch, {.applied_index = entries.back().index}));
+  state.position = {entries.back().index, effects.progress.term};
+  state.time_ms = effects.progress.time_ms;
+  if (effects.members) state.members = *std::move(effects.members);
+  state.seal = std::move(effects.seal);
   return OkStatus();
 }
 

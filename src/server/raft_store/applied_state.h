@@ -21,6 +21,9 @@ namespace beachdb::cluster {
 inline constexpr std::string_view kStatePrefix =
     "\xff\xff"
     "c";
+inline constexpr std::string_view kStateEnd =
+    "\xff\xff"
+    "d";
 
 // This key exists in a cluster that started empty, until the first TTL is set. The time of such a
 // cluster may step forward, because that cannot end a lease.
@@ -54,6 +57,12 @@ struct ShardRecord {
 };
 
 struct AppliedState {
+  ShardNumber shard_number() const { return shard ? shard->number : kRootShard; }
+  ShardLife life() const {
+    if (!seal) return ShardLife::kOpen;
+    return seal->is_retired ? ShardLife::kRetired : ShardLife::kSealed;
+  }
+
   ClusterId cluster = 0;
   LogPosition position;       // of the last applied entry
   std::uint64_t time_ms = 0;  // of the last applied entry that has a time
@@ -68,8 +77,12 @@ Result<AppliedState> ReadAppliedState(const Db& db);
 // Replaces the stored state. REQUIRES: state.position.index is above the database's applied index.
 Status WriteAppliedState(Db& db, const AppliedState& state);
 
+// Works like WriteAppliedState, and in the same write deletes all other keys under kStatePrefix.
+Status ResetAppliedState(Db& db, const AppliedState& state);
+
 // Applies consecutive entries, starting at the one after state.position, as one atomic write, and
 // then updates `state`. After kNoSpace or kBusy, nothing has changed and the call may be repeated.
+// A seal ends the shard's data and time, so a later entry with a write is corruption.
 // REQUIRES: `entries` is not empty, and their batches together fit into one WriteBatch.
 Status ApplyEntries(Db& db, std::span<const LogEntry> entries, AppliedState& state);
 

@@ -1,17 +1,19 @@
 #include "raft_store/entry.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "base/try.h"
 #include "cluster/codec.h"
 
 namespace beachdb::cluster {
 namespace {
 
-// Decodes a payload's version, and then lets `decode` decode the rest.
+// Decodes a payload's version, and then lets `decode` decode the rest and say whether it is valid.
 template <typename T>
-Result<T> DecodeVersioned(std::string_view payload, void (*decode)(Decoder&, std::uint32_t, T&)) {
+Result<T> DecodeVersioned(std::string_view payload, bool (*decode)(Decoder&, std::uint32_t, T&)) {
   std::uint32_t version = 0;
   Decoder decoder(payload);
   decoder(version);
@@ -22,20 +24,30 @@ Result<T> DecodeVersioned(std::string_view payload, void (*decode)(Decoder&, std
                              version, kProtocolVersion));
   }
   T value;
-  decode(decoder, version, value);
-  if (!decoder.ok() || version == 0 || !decoder.rest().empty())
+  if (!decode(decoder, version, value) || !decoder.ok() || version == 0 || !decoder.rest().empty())
     return Error(Code::kCorruption, "the log entry is malformed");
   return value;
 }
 
-void DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
+bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   decoder(entry);
-  if (version >= 2) decoder(entry.watched);
+  if (version < 2) return true;
+  decoder(entry.watched);
+  if (decoder.rest().empty()) return true;
+  decoder(entry.seal, entry.empties_root);
+  return entry.seal ? entry.seal->is_valid() && !entry.empties_root : entry.empties_root;
 }
 
-void DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& members) {
+bool DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& members) {
   decoder(members);
   members.version = version;
+  if (version < 2 || decoder.rest().empty()) return true;
+  decoder(members.revision, members.sharding);
+  if (members.sharding) return members.revision == 0 && members.sharding->layout.is_valid();
+  for (Member& member : members.members) decoder(member.generation);
+  return members.revision != 0 && std::ranges::all_of(members.members, [&](const Member& member) {
+           return member.generation >= 1 && member.generation <= members.revision;
+         });
 }
 
 }  // namespace
@@ -44,7 +56,10 @@ Payload EncodeEntry(const Entry& entry) {
   std::string bytes;
   bytes.reserve(entry.batch.size() + 64);
   Encoder encoder(bytes);
-  entry.watched.empty() ? encoder(kFirstVersion, entry) : encoder(2u, entry, entry.watched);
+  const bool ends_shard = entry.seal || entry.empties_root;
+  entry.watched.empty() && !ends_shard ? encoder(kFirstVersion, entry)
+                                       : encoder(2u, entry, entry.watched);
+  if (ends_shard) encoder(entry.seal, entry.empties_root);
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
@@ -53,11 +68,27 @@ Result<Entry> DecodeEntry(std::string_view payload) {
 }
 
 Payload EncodeMembers(const Membership& members) {
-  return std::make_shared<const std::string>(Encode(members.version, members));
+  std::string bytes;
+  Encoder encoder(bytes);
+  encoder(members.version, members);
+  if (members.revision != 0 || members.sharding) encoder(members.revision, members.sharding);
+  for (const Member& member : members.members) {
+    if (members.revision != 0) encoder(member.generation);
+  }
+  return std::make_shared<const std::string>(std::move(bytes));
 }
 
 Result<Membership> DecodeMembers(std::string_view payload) {
   return DecodeVersioned(payload, DecodeMembersFields);
+}
+
+Result<ShardLife> LifeAfter(const LogEntry& entry, ShardLife before) {
+  const std::string_view payload = *entry.payload;
+  if (entry.kind != EntryKind::kData || payload.empty() || payload.front() == kFirstVersion)
+    return before;
+  ASSIGN_OR_RETURN(const Entry content, DecodeEntry(payload));
+  if (content.empties_root) return ShardLife::kRetired;
+  return content.seal ? ShardLife::kSealed : before;
 }
 
 std::uint64_t TimeOf(const LogEntry& entry) {

@@ -76,6 +76,11 @@ struct WatchedKey {
 
 // Ends a shard in a split. The shard runs no command after the entry that has its seal.
 struct Seal {
+  bool is_valid() const {
+    return layout.is_valid() && IsShardNumber(lower) && IsShardNumber(upper) &&
+           kRootShard < lower && lower < upper;
+  }
+
   Layout layout;
   ShardNumber lower = 0;  // the children
   ShardNumber upper = 0;
@@ -86,6 +91,9 @@ struct Seal {
     visit(self.layout, self.lower, self.upper, self.bytes);
   }
 };
+
+// Says how far a shard has got in its split. Only the root lives on after it is retired.
+enum class ShardLife : std::uint8_t { kOpen, kSealed, kRetired };
 
 // A child's log starts this far above its parent's seal, because the engine needs an index above
 // any that the parent reaches.
@@ -134,6 +142,9 @@ Payload EncodeEntry(const Entry& entry);
 Result<Entry> DecodeEntry(std::string_view payload);
 Payload EncodeMembers(const Membership& members);
 Result<Membership> DecodeMembers(std::string_view payload);
+
+// Returns the life of a shard after the entry. It decodes only the rare entries of version 2.
+Result<ShardLife> LifeAfter(const LogEntry& entry, ShardLife before);
 
 // Returns Entry::time_ms without decoding the rest, or 0 if the entry has no time.
 std::uint64_t TimeOf(const LogEntry& entry);

@@ -33,15 +33,6 @@ Result<Db> OpenStandalone(const std::string& directory, Options options) {
   return Db::Open(path, options);
 }
 
-// Writes NODE while `db` is still open, so that no other process can write in between.
-Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
-                    const NodeIdentity& identity) {
-  ASSIGN_OR_RETURN(const auto lock, LockMemberDirectory(fs, directory));
-  RETURN_IF_ERROR(WriteNodeIdentity(fs, directory, identity));
-  RETURN_IF_ERROR(db.Close());
-  return ExcludeOlderBuilds(fs, directory);
-}
-
 Result<bool> HasUserKeys(const Db& db) {
   Iterator keys = db.NewIterator();
   keys.SkipValues();
@@ -63,6 +54,14 @@ Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& fs, const std::
 Status WriteNodeIdentity(FileSystem& fs, const std::string& directory,
                          const NodeIdentity& identity) {
   return WriteNodeFile(fs, directory, {identity});
+}
+
+Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
+                    const NodeIdentity& identity) {
+  ASSIGN_OR_RETURN(const auto lock, LockMemberDirectory(fs, directory));
+  RETURN_IF_ERROR(WriteNodeIdentity(fs, directory, identity));
+  RETURN_IF_ERROR(db.Close());
+  return ExcludeOlderBuilds(fs, directory);
 }
 
 Result<NodeIdentity> InitCluster(const std::string& directory, const Options& options,

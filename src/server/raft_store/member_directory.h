@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "beachdb/db.h"
 #include "beachdb/options.h"
 #include "beachdb/result.h"
 #include "cluster/ids.h"
@@ -31,6 +32,9 @@ struct NodeIdentity {
   bool damaged = false;  // The node has found corruption, and verifies its database when it starts.
   // The node has joined with `--cluster auto`, and may still take the place of a silent member.
   bool newcomer = false;
+  // The directory is that of a sharded cluster's root, or of a shard's replica, so it holds only a
+  // part of the data.
+  bool sharded = false;
 };
 
 // Returns whether the node has created a cluster of several voters, and has not yet seen enough
@@ -68,6 +72,11 @@ Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& o
 // joining would discard it. REQUIRES: the directory is not a member's.
 Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options,
                                    NodeId node = 0);
+
+// Makes the directory of the open database `db` a member's, and closes the database. NODE is
+// written first, so that no other process can write in between.
+Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
+                    const NodeIdentity& identity);
 
 // Returns whether `directory` holds a database with any key, and changes nothing. Returns
 // kCorruption if it holds only part of a database, as after an unfinished restore.

@@ -22,17 +22,19 @@ constexpr std::array<std::string_view, 4> kUnfinishedNames = {"none", "recover",
 constexpr std::string_view kAwaitsPeersSuffix = " awaits-peers";
 constexpr std::string_view kDamagedSuffix = " damaged";
 constexpr std::string_view kNewcomerSuffix = " newcomer";
+constexpr std::string_view kShardedSuffix = " sharded";
 constexpr std::string_view kDamagedNodeRemedy =
     "; start the node with an empty data directory, so that it joins as a new member";
 
 std::string NodeLine(const NodeFile& file) {
   const NodeIdentity& id = file.identity;
-  const bool has_suffix = id.awaits_peers || id.damaged || id.newcomer;
-  return fmt::format("{}{} {} {} {} {:d} {}{}{}{}", kNodeLabel,
+  const bool has_suffix = id.awaits_peers || id.damaged || id.newcomer || id.sharded;
+  return fmt::format("{}{} {} {} {} {:d} {}{}{}{}{}", kNodeLabel,
                      std::max(id.version, has_suffix ? 2u : 1u), IdText(id.node),
                      IdText(id.cluster), IdText(id.replaces), id.diverged,
                      UnfinishedName(file.unfinished), id.awaits_peers ? kAwaitsPeersSuffix : "",
-                     id.damaged ? kDamagedSuffix : "", id.newcomer ? kNewcomerSuffix : "");
+                     id.damaged ? kDamagedSuffix : "", id.newcomer ? kNewcomerSuffix : "",
+                     id.sharded ? kShardedSuffix : "");
 }
 
 Result<NodeFile> DecodeNodeFile(std::string_view contents) {
@@ -53,6 +55,8 @@ Result<NodeFile> DecodeNodeFile(std::string_view contents) {
   }
   NodeFile file{{take_number(), take_number(), take_number(), take_number() != 0}};
   file.identity.version = static_cast<std::uint32_t>(version);
+  file.identity.sharded = rest.ends_with(kShardedSuffix);
+  if (file.identity.sharded) rest.remove_suffix(kShardedSuffix.size());
   file.identity.newcomer = rest.ends_with(kNewcomerSuffix);
   if (file.identity.newcomer) rest.remove_suffix(kNewcomerSuffix.size());
   file.identity.damaged = rest.ends_with(kDamagedSuffix);

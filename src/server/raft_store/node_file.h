@@ -2,8 +2,8 @@
 //
 //   beachdb-node 1 <node> <cluster> <replaces> <diverged: 0 or 1> <unfinished> <checksum>
 //
-// The version is NodeIdentity::version. From version 2 on, the words "awaits-peers", "damaged" and
-// "newcomer" may come before the checksum.
+// The version is NodeIdentity::version. From version 2 on, the words "awaits-peers", "damaged",
+// "newcomer" and "sharded" may come before the checksum.
 // docs/reference/formats/member-directory.md specifies the fields.
 #pragma once
 

@@ -11,7 +11,6 @@
 #include "base/try.h"
 
 namespace beachdb::cluster {
-namespace {
 
 std::string DirectoryAbove(std::string_view path) {
   while (path.size() > 1 && path.ends_with('/')) path.remove_suffix(1);
@@ -19,8 +18,6 @@ std::string DirectoryAbove(std::string_view path) {
   if (slash == std::string_view::npos) return ".";
   return std::string(path.substr(0, std::max<std::size_t>(slash, 1)));
 }
-
-}  // namespace
 
 std::string RaftFilePath(const std::string& directory, std::uint64_t number,
                          std::string_view suffix) {

@@ -20,6 +20,9 @@ namespace beachdb::cluster {
 inline constexpr std::string_view kRaftLogSuffix = ".raft";
 inline constexpr std::string_view kRaftSpareSuffix = ".spare";
 
+// Returns the directory that contains `path`.
+std::string DirectoryAbove(std::string_view path);
+
 std::string RaftFilePath(const std::string& directory, std::uint64_t number,
                          std::string_view suffix = kRaftLogSuffix);
 inline std::string VoteFilePath(const std::string& directory) { return directory + "/VOTE"; }

@@ -1,0 +1,95 @@
+#include "raft_store/replica_directory.h"
+
+#include <cstdint>
+
+#include <fmt/format.h>
+
+#include "base/failpoint.h"
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "io/environment.h"
+#include "raft_store/applied_state.h"
+#include "raft_store/clock_file.h"
+#include "raft_store/member_directory.h"
+#include "raft_store/raft_files.h"
+#include "raft_store/raft_log.h"
+#include "raft_store/vote_file.h"
+
+namespace beachdb::cluster {
+namespace {
+
+AppliedState FirstStateOf(const ReplicaDirectory& child, const SealRecord& record,
+                          std::uint32_t version) {
+  const LogPosition start = StartOfChild(record.index);
+  Membership members{record.members, version, kFirstGeneration};
+  for (Member& member : members.members) member.generation = kFirstGeneration;
+  return {child.cluster, start, record.time_ms, members,
+          ShardRecord{child.shard, record.seal.layout, start.index, record.seal.bytes}};
+}
+
+// A replica that has data but no vote counts as damaged.
+Status CreateRaftFiles(Environment& environment, const ReplicaDirectory& child, LogPosition start) {
+  const std::string path = RaftDirectory(child.path);
+  const GroupId group{child.cluster, child.shard};
+  ASSIGN_OR_RETURN(const auto log,
+                   RaftLog::Open(environment, path, group, {.file_bytes = 64u << 10}));
+  ASSIGN_OR_RETURN(const auto vote, VoteFile::Open(environment.file_system(), path, group));
+  RETURN_IF_ERROR(vote->Store({start.term, 0}));
+  return log->Reset(start);
+}
+
+// Without the offset, the child's first leader would step its time to the system clocks.
+Status InheritClock(FileSystem& fs, const std::string& parent, const std::string& child) {
+  const Result<std::int64_t> ahead_ms = ReadClockFile(fs, parent);
+  if (!ahead_ms.ok() && ahead_ms.error().code() != Code::kCorruption) return ahead_ms.error();
+  // The largest offset attests no downtime, which is also the meaning of a damaged file.
+  return WriteClockFile(fs, child, ahead_ms.ok() ? *ahead_ms : INT64_MAX);
+}
+
+Status FinishReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
+                     std::uint32_t version) {
+  RETURN_IF_ERROR(BecomeMember(
+      fs, replica.path, db,
+      {.node = replica.node, .cluster = replica.cluster, .version = version, .sharded = true}));
+  const std::string above = DirectoryAbove(replica.path);
+  // FAILPOINT: replica_parent_sync
+  return SyncStep("replica_parent_sync", [&] { return fs.SyncDirectory(above); });
+}
+
+}  // namespace
+
+Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string& parent_directory,
+                                const Options& options) {
+  Environment& environment = *options.environment;
+  Options existing = options;
+  existing.create_if_missing = false;
+  existing.log_owner = LogOwner::kCaller;
+  // No key with a TTL is read here, so compactions expire none by the system clock.
+  ASSIGN_OR_RETURN(Db db, Db::Open(child.path, existing));
+  ASSIGN_OR_RETURN(const AppliedState parent, ReadAppliedState(db));
+  if (parent.cluster != child.cluster || !parent.seal ||
+      (parent.seal->seal.lower != child.shard && parent.seal->seal.upper != child.shard)) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("{} is not a checkpoint of the sealed parent of shard {}", child.path,
+                             child.shard));
+  }
+  const AppliedState state = FirstStateOf(child, *parent.seal, parent.members.version);
+  if (parent.seal->is_retired || state.members.Find(child.node) == nullptr) return false;
+
+  RETURN_IF_ERROR(ResetAppliedState(db, state));
+  RETURN_IF_ERROR(db.Flush());
+  RETURN_IF_ERROR(CreateRaftFiles(environment, child, state.position));
+  RETURN_IF_ERROR(InheritClock(environment.file_system(), parent_directory, child.path));
+  RETURN_IF_ERROR(FinishReplica(environment.file_system(), child, db, state.members.version));
+  return true;
+}
+
+Status MakeEmptyReplicaDirectory(const ReplicaDirectory& replica, const Options& options) {
+  Options create = options;
+  create.create_if_missing = create.error_if_exists = true;
+  create.log_owner = LogOwner::kCaller;
+  ASSIGN_OR_RETURN(Db db, Db::Open(replica.path, create));
+  return FinishReplica(options.environment->file_system(), replica, db, kShardsVersion);
+}
+
+}  // namespace beachdb::cluster
