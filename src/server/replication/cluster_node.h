@@ -1,6 +1,6 @@
 // One node of a cluster, as the server sees it. The server calls Open, Start, HandOver (only for a
 // graceful stop), CancelAdministration, StopThreads and Close, in that order and on one thread.
-// The methods of LogView and ClusterControl are thread-safe, and may be called at any time.
+// The other methods are thread-safe. In a sharded cluster, this node's group is the root.
 #pragma once
 
 #include <atomic>
@@ -11,21 +11,14 @@
 #include <string>
 #include <vector>
 
-#include "archive/log_source.h"
-#include "base/mutex.h"
-#include "cluster/cluster_control.h"
-#include "cluster/log_view.h"
 #include "peers/peer_identity.h"
 #include "raft_store/member_directory.h"
-#include "replication/node_status.h"
-#include "replication/shared_state.h"
-#include "service/limits/fair_queue.h"
+#include "replication/group_node.h"
+#include "replication/shared_links.h"
 
 namespace beachdb::cluster {
 
-class RaftLogSource;
-class RaftLoop;
-class ReplicatedSequencer;
+class RootLoop;
 
 struct NodeOptions {
   Options engine;
@@ -44,7 +37,7 @@ struct NodeOptions {
   std::function<void()> on_database_open = {};
 };
 
-class ClusterNode final : public LogView, public ClusterControl {
+class ClusterNode final : public GroupNode {
  public:
   explicit ClusterNode(Clock& clock);
   ~ClusterNode() override;
@@ -54,38 +47,25 @@ class ClusterNode final : public LogView, public ClusterControl {
   // first, it opens only an empty database in memory, and does the rest after Start (see lobby.h).
   Status Open(service::Shard& shard, net::Network& network, NodeOptions options);
   Status Start(NodeCallbacks callbacks);
-  // Returns whether the node still waits for its peers before it opens its directory.
-  bool is_in_lobby() const { return is_in_lobby_; }
-
-  // Runs one step of the sequencer, on the sequencer's thread.
-  bool Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered);
-
-  // Returns the committed writes for the archive. REQUIRES: Start has succeeded.
-  archive::LogSource& archive_source();
-
-  // Stops this node from campaigning. If it leads, waits briefly for another node to take over.
-  void HandOver();
-  // Makes all current and later calls of Administer fail.
-  void CancelAdministration() EXCLUDES(mu_);
-  void StopThreads();
+  void StopThreads() { JoinLoop(); }
   void Close();  // REQUIRES: no thread calls Step any more.
 
-  std::uint64_t RequestBarrier() override;
-  bool HasPassed(std::uint64_t barrier) const override {
-    return shared_.barriers.HasPassed(barrier);
-  }
-  std::uint64_t NowMs() override { return shared_.applied_time_ms; }
-  std::uint64_t EstimatedMs() override;
-  void RequestTime(std::uint64_t time_ms) override;
-  std::int64_t ClockLeadMs() override { return shared_.clock_lead_ms; }
-  Status Available() const override;
-  Status AvailableForStaleReads() const override;
-  bool allows_extensions() const override { return shared_.applied_version > kFirstVersion; }
-  bool ready() const override { return shared_.ready && !shared_.failed; }
-
-  std::shared_ptr<const ClusterStatus> status() const override { return shared_.status.Get(); }
-  Result<std::string> Administer(const AdminRequest& request) override EXCLUDES(mu_);
   void ShareCursor(std::uint64_t cursor, const std::string& key) override;
+
+  SharedLinks& links() { return links_; }
+  // The next four functions ask the root's leader once, and do not block. The caller repeats a call
+  // until it sees the effect in members() or seal().
+  //
+  // Gives the root its sharding settings, after which its leaders seal it by themselves. From then
+  // until it is emptied, the root changes neither its members nor its settings. The leader ignores
+  // the request unless the cluster has kShardsVersion, and all members are live voters.
+  void BeginSharding(const Layout& layout);
+  // Replaces the settings if they are still `expected`. The layout cannot change.
+  void ChangeSettings(const ShardingSettings& expected, const ShardingSettings& settings);
+  // Deletes the keys of the sealed root. REQUIRES: both children have committed an entry.
+  void EmptyRoot();
+  // Works like AdminRequest::What::kRemove, and does not drain the node.
+  void RemoveMember(NodeId node);
 
  private:
   using LobbyWait = std::function<Result<NodeIdentity>()>;
@@ -100,22 +80,13 @@ class ClusterNode final : public LogView, public ClusterControl {
   Status OpenToRejoin(const NodeIdentity& old, const Error& damage);
   Status PassLobby();
   void Run();
+  void AskLeader(std::string message);
 
   Clock& clock_;
-  SharedState shared_;
   NodeOptions options_;
-  std::optional<NodeContext> context_;
-  std::optional<NodeStatus> node_status_;
+  SharedLinks links_{[this] { shared().loop_inbox.Notify(); }};
   LobbyWait lobby_wait_;  // is empty if Open has opened the directory
-  std::atomic<bool> is_in_lobby_{false};
-  std::unique_ptr<RaftLogSource> archive_source_;
-  std::unique_ptr<RaftLoop> loop_;
-  std::unique_ptr<ReplicatedSequencer> sequencer_;
-  std::unique_ptr<net::Thread> thread_;
-
-  Mutex mu_;
-  CondVar call_finished_;
-  bool cancelled_ GUARDED_BY(mu_) = false;
+  std::unique_ptr<RootLoop> loop_;
 };
 
 }  // namespace beachdb::cluster

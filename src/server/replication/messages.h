@@ -15,6 +15,7 @@
 #include "protocol/reply.h"
 #include "raft_store/entry.h"
 #include "replication/cluster_clock.h"
+#include "replication/shard_frame.h"
 #include "service/write/wait.h"
 
 namespace beachdb::cluster {
@@ -273,6 +274,20 @@ struct RejoinReply {
   }
 };
 
+// Asks the root's leader for a change that concerns sharding. It gets no answer, and the sender
+// repeats it until it sees the effect.
+struct ShardingChange {
+  // The leader ignores the message unless the root has these settings. If it has none, the change
+  // turns sharding on.
+  std::optional<ShardingSettings> expected = {};
+  ShardingSettings settings = {};
+  bool empties_root = false;  // If true, the other fields are not used.
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.expected, self.settings, self.empties_root);
+  }
+};
+
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
 // A ForwardResult with no commands means that the leader had no
 // memory for the forward.
@@ -280,7 +295,8 @@ using PeerMessage =
     std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
                  Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
-                 WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply>;
+                 WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply, ShardFrame,
+                 ShardingChange>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

@@ -1,4 +1,4 @@
-// The state that the threads of one node share. Thread safety: thread-safe.
+// The state that the threads of one Raft group share on one node. Thread safety: thread-safe.
 #pragma once
 
 #include <algorithm>
@@ -11,17 +11,22 @@
 #include <utility>
 #include <vector>
 
+#include "base/logger.h"
 #include "base/mutex.h"
 #include "cluster/cluster_control.h"
+#include "cluster/shard_status.h"
 #include "net/network.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/entry.h"
 #include "replication/barriers.h"
 #include "replication/inbox.h"
+#include "replication/link_event.h"
 #include "service/service.h"
 #include "service/time_units.h"
 
 namespace beachdb::cluster {
+
+class SharedLinks;
 
 using service::kMillisecond;
 using service::kSecond;
@@ -109,6 +114,13 @@ struct LoopInput {
   std::vector<OutgoingMessage> messages;
   std::vector<AdminCall> calls;
   std::vector<SliceRequest> slices;
+
+  // Only the root gets these messages, which are for its leader.
+  std::vector<std::string> for_leader;
+  // Only a shard's replica gets the remaining fields.
+  std::vector<LinkEvent> link_events;
+  std::vector<ShardStep> steps;
+  bool campaign = false;
 };
 
 struct PeerEvent {
@@ -141,7 +153,25 @@ struct SequencerInput {
   bool compare = false;              // An operator has asked for a comparison of all data.
   bool step_time = false;            // An operator has asked to step the time to the system clocks.
   bool timer = false;                // Set ten times per second.
+  // The loop repeats these two requests until it sees their entries. They hold only for the current
+  // leadership, because only in that term does the loop leave the members unchanged.
+  std::optional<Seal> seal;
+  bool empties_root = false;
 };
+
+// The parts of the node's resources that one group of a sharded node may use. A field that is 0
+// stands for the whole of the node's option.
+struct GroupShares {
+  std::uint64_t raft_log_size = 0;
+  std::uint64_t snapshot_rate = 0;
+  // The free disk space that all groups of the node need together (see ReserveBytesFor).
+  std::uint64_t reserve_bytes = 0;
+};
+
+// Returns the free disk space that one group needs for its next flushes and log files.
+inline std::uint64_t ReserveBytesFor(std::uint64_t write_buffer, std::uint64_t raft_log_size) {
+  return 2 * write_buffer + std::min<std::uint64_t>(raft_log_size / 2, 32u << 20);
+}
 
 struct SharedState {
   // Returns this node's estimate of the cluster's time at `now` (see NodeContext::TtlNow).
@@ -160,6 +190,7 @@ struct SharedState {
   Barriers barriers;
   std::atomic<std::uint64_t> wanted_time_ms{0};  // Reads wait for an entry with at least this time.
   std::atomic<std::uint64_t> archived_index{0};  // The archive has the entries up to this index.
+  Published<GroupShares> shares;
 
   // The sequencer writes these fields.
   std::atomic<std::uint64_t> applied_index{0};
@@ -172,6 +203,7 @@ struct SharedState {
   Published<Status> apply_error;  // why committed entries cannot be applied at the moment
   std::atomic<std::uint64_t> comparing_index{0};
   Published<Checksum> checksum;
+  Published<std::optional<SealRecord>> seal;  // Notify the loop after changing it.
 
   // The Raft loop writes these fields.
   std::atomic<std::uint64_t> time_offset_micros{0};
@@ -185,6 +217,8 @@ struct SharedState {
   std::atomic<std::uint64_t> reserve_bytes{0};  // A node with less free space is low on space.
   ProgressMark loop_progress;
   std::atomic<bool> has_data{false};  // false while joining, and if removed or diverged
+  Published<Membership> members;      // the committed ones
+  Published<ReplicaReport> report;    // Only a shard's replica has one.
 
   // NodeStatus writes these fields.
   std::atomic<bool> ready{false};
@@ -202,7 +236,10 @@ struct NodeCallbacks {
   std::function<void()> wake_sequencer;
   std::function<void()> wake_readers;          // is called when a barrier has passed or cannot pass
   std::function<void(const Error&)> on_fatal;  // may be empty
-  std::function<void(const LogEntry&)> on_applied;  // may be empty
+  std::function<void(const LogEntry&)> on_applied = {};  // may be empty
+  // The Raft loop calls this after a change of the leader, the members, the seal or the state of a
+  // replica. It must not block, and may be empty.
+  std::function<void()> on_change = {};
 };
 
 // Holds the dependencies that all parts of a node use. Its fields do not change once the node's
@@ -214,6 +251,16 @@ struct NodeContext {
   // Returns for how long a thread may stand still, or a leader may be missing, before that counts.
   std::uint64_t StallNanos() const {
     return std::max(3 * kSecond, 10 * service.settings.election_timeout);
+  }
+
+  // These functions return the group's shares of the options raft-log-size and snapshot-rate.
+  std::uint64_t LogBytesMax() const {
+    const std::uint64_t share = shared.shares.Get().raft_log_size;
+    return share != 0 ? share : std::uint64_t{service.settings.raft_log_size};
+  }
+  std::uint64_t SnapshotRate() const {
+    const std::uint64_t share = shared.shares.Get().snapshot_rate;
+    return share != 0 ? share : std::uint64_t{service.settings.snapshot_rate};
   }
 
   // Ends the node's part in the cluster, after an error that it cannot recover from.
@@ -234,6 +281,8 @@ struct NodeContext {
   Addresses addresses;
   std::uint32_t version = kProtocolVersion;  // see NodeOptions::version
   NodeCallbacks callbacks = {};
+  Logger logger = service.logger;  // In a replica, it names the shard in each line.
+  SharedLinks* links = nullptr;    // is set only in a shard's replica
 };
 
 }  // namespace beachdb::cluster

@@ -1,0 +1,98 @@
+// The part of one Raft group on this node that the other threads see. ClusterNode adds the duties
+// of the root, and Replica those of a shard.
+//
+// Thread safety: thread-safe once the group is open, except where a function says otherwise.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "archive/log_source.h"
+#include "base/mutex.h"
+#include "cluster/cluster_control.h"
+#include "cluster/log_view.h"
+#include "raft_store/member_directory.h"
+#include "replication/node_status.h"
+#include "replication/shared_state.h"
+#include "service/limits/fair_queue.h"
+
+namespace beachdb::cluster {
+
+class RaftLogSource;
+class ReplicatedSequencer;
+
+class GroupNode : public LogView, public ClusterControl {
+ public:
+  ~GroupNode() override;
+
+  // Runs one step of the sequencer, on the sequencer's thread.
+  bool Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered);
+
+  // Returns the committed writes for the archive. REQUIRES: Start has succeeded.
+  archive::LogSource& archive_source();
+
+  // Stops this node from campaigning, and makes it pass on its leadership. It does not block.
+  void BeginHandOver() { shared_.handing_over = true; }
+  // Works like BeginHandOver. If the node leads, it then waits briefly for another one to take
+  // over.
+  void HandOver();
+  // Makes all current and later calls of Administer fail.
+  void CancelAdministration() EXCLUDES(mu_);
+
+  // Returns the committed members. The list is empty until the group has data.
+  Membership members() const { return shared_.members.Get(); }
+  // Returns the record of the seal, once the sequencer has applied it.
+  std::optional<SealRecord> seal() const { return shared_.seal.Get(); }
+  void SetShares(const GroupShares& shares) { shared_.shares.Set(shares); }
+
+  std::uint64_t RequestBarrier() override;
+  bool HasPassed(std::uint64_t barrier) const override {
+    return shared_.barriers.HasPassed(barrier);
+  }
+  std::uint64_t NowMs() override { return shared_.applied_time_ms; }
+  std::uint64_t EstimatedMs() override;
+  void RequestTime(std::uint64_t time_ms) override;
+  std::int64_t ClockLeadMs() override { return shared_.clock_lead_ms; }
+  Status Available() const override;
+  Status AvailableForStaleReads() const override;
+  bool allows_extensions() const override { return shared_.applied_version > kFirstVersion; }
+  bool ready() const override { return shared_.ready && !shared_.failed; }
+
+  std::shared_ptr<const ClusterStatus> status() const override { return shared_.status.Get(); }
+  Result<std::string> Administer(const AdminRequest& request) override EXCLUDES(mu_);
+
+ protected:
+  GroupNode();
+
+  // One thread calls the functions below, in this order.
+  SharedState& shared() { return shared_; }
+  const SharedState& shared() const { return shared_; }
+  void SetContext(NodeContext context);
+  const NodeContext& context() const { return *context_; }
+  NodeStatus& node_status() { return *node_status_; }
+  // Opens the shard's database, and returns its state after checking that it is this group's.
+  Result<AppliedState> OpenDatabase(const NodeIdentity& identity);
+  void CreateSequencer(AppliedState applied);
+  // Starts the sequencer's helpers, and a thread that calls `run_loop`.
+  Status StartThreads(NodeCallbacks callbacks, std::function<void()> run_loop);
+  void JoinLoop();
+  void CloseSequencer();
+
+ private:
+  SharedState shared_;
+  std::optional<NodeContext> context_;
+  std::optional<NodeStatus> node_status_;
+  std::unique_ptr<RaftLogSource> archive_source_;
+  std::unique_ptr<ReplicatedSequencer> sequencer_;
+  std::unique_ptr<net::Thread> thread_;
+
+  Mutex mu_;
+  CondVar call_finished_;
+  bool cancelled_ GUARDED_BY(mu_) = false;
+};
+
+}  // namespace beachdb::cluster
