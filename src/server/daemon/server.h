@@ -97,6 +97,8 @@ class Server final : private service::Host {
   // Returns this node's open replicas without the root, by ascending number. A replica cannot be
   // deleted, and the server cannot stop, until the caller has released it.
   std::vector<std::shared_ptr<service::Shard>> replicas() const;
+  // Returns whether this node waits for its peers to form or rejoin a cluster, and has no data.
+  bool is_in_lobby() const;
 
  private:
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;

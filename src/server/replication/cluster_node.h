@@ -47,6 +47,8 @@ class ClusterNode final : public GroupNode {
   // first, it opens only an empty database in memory, and does the rest after Start (see lobby.h).
   Status Open(service::Shard& shard, net::Network& network, NodeOptions options);
   Status Start(NodeCallbacks callbacks);
+  // Returns whether the node still waits for its peers before it opens its directory.
+  bool is_in_lobby() const { return is_in_lobby_; }
   void StopThreads() { JoinLoop(); }
   void Close();  // REQUIRES: no thread calls Step any more.
 
@@ -86,6 +88,7 @@ class ClusterNode final : public GroupNode {
   NodeOptions options_;
   SharedLinks links_{[this] { shared().loop_inbox.Notify(); }};
   LobbyWait lobby_wait_;  // is empty if Open has opened the directory
+  std::atomic<bool> is_in_lobby_{false};
   std::unique_ptr<RootLoop> loop_;
 };
 
