@@ -20,7 +20,7 @@ class DurabilityOracle final : public Oracle {
   }
 
   void Finish() override {
-    for (int i = 0; i < GroundTruth::kNodes; ++i) {
+    for (int i = 0; i < cluster.size(); ++i) {
       if (Exchange(Access::kRead) != ClientOperation::Outcome::kDone) continue;
       const std::string violation = FindViolation(history_);
       if (!violation.empty()) truth.Report("durability", violation);
@@ -36,13 +36,13 @@ class DurabilityOracle final : public Oracle {
     using enum ClientOperation::Outcome;
     const std::uint64_t id = history_.size() + 1;
     ClientOperation op{.type = ClientOperation::Type::kList,
-                       .key = "ledger",
+                       .key = tag + "ledger",
                        .writes = access == Access::kAppend,
                        .id = id,
                        .called = 2 * id,
                        .returned = 2 * id + 1};
     const std::string reply =
-        client_.Ask(op.writes ? fmt::format("APPEND ledger {};", id) : "GET ledger");
+        client_.Ask(op.writes ? fmt::format("APPEND {} {};", op.key, id) : "GET " + op.key);
     op.about =
         fmt::format("on node {} at {} ms: {}", client_.node(), NowMs(), reply.substr(0, 120));
     if (IsFailedReply(reply)) {

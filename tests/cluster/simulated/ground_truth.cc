@@ -13,7 +13,7 @@ void GroundTruth::NoteEvent(const std::string& event) {
 }
 
 void GroundTruth::NoteStart(int i) {
-  started_ms_.at(i) = cluster_.NowMs();
+  started_ms_[i] = cluster_.NowMs();
   NoteEvent(fmt::format("the start of node {}", i));
 }
 
@@ -23,9 +23,9 @@ bool GroundTruth::IsOverdue(std::uint64_t since_ms, std::uint64_t extra_ms) cons
 
 bool GroundTruth::MayRefuseValues() const {
   int with_reserve = 0;
-  for (int i = 0; i < kNodes; ++i)
+  for (int i = 0; i < cluster_.size(); ++i)
     with_reserve += cluster_.IsRunning(i) && !low_on_space.contains(i) ? 1 : 0;
-  return !low_on_space.empty() && with_reserve <= kNodes / 2;
+  return !low_on_space.empty() && with_reserve <= cluster_.size() / 2;
 }
 
 void GroundTruth::Report(const std::string& oracle, const std::string& finding) {

@@ -3,7 +3,6 @@
 // facts, and report their findings here.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -16,7 +15,6 @@ namespace beachdb::cluster_test {
 
 class GroundTruth {
  public:
-  static constexpr int kNodes = 3;
   // A cluster must serve again within this time, and a sick node must have noticed its fault.
   static constexpr std::uint64_t kReactionMsMax = 5000;
 
@@ -33,7 +31,7 @@ class GroundTruth {
   // Returns whether the node's process has run without interruption since `since_ms`. After a power
   // cut, a client that only listens cannot tell.
   bool HasRunSince(int i, std::uint64_t since_ms) const {
-    return cluster_.IsRunning(i) && started_ms_.at(i) <= since_ms;
+    return cluster_.IsRunning(i) && (!started_ms_.contains(i) || started_ms_.at(i) <= since_ms);
   }
   bool IsFit(int i) const { return cluster_.IsRunning(i) && unfit_node != i; }
   // Returns whether the cluster may refuse new values, because no majority has its reserve.
@@ -56,7 +54,7 @@ class GroundTruth {
   SimCluster& cluster_;
   std::string last_event_ = "the start";
   std::uint64_t last_event_ms_ = 0;
-  std::array<std::uint64_t, kNodes> started_ms_ = {};
+  std::map<int, std::uint64_t> started_ms_;  // by node, after a restart
   std::map<std::string, std::uint64_t> findings_;
 };
 

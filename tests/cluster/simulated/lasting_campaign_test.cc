@@ -13,6 +13,7 @@
 #include "tests/cluster/simulated/lasting_fault.h"
 #include "tests/cluster/simulated/oracle.h"
 #include "tests/cluster/simulated/service_oracle.h"
+#include "tests/cluster/simulated/supervisor.h"
 #include "tests/support/campaign_seeds.h"
 #include "tests/support/sample_size.h"
 
@@ -43,23 +44,19 @@ class LastingRun : public SimCluster {
   const GroundTruth& truth() const { return truth_; }
 
  private:
-  static constexpr int kNodes = GroundTruth::kNodes;
-  // A status may count a node as live for a second after it has stopped.
-  static constexpr std::uint64_t kStatusAgeMsMax = 1200;
-  static constexpr std::uint64_t kRecoveryMsMax = 30'000;
-
-  enum class Ending : std::uint8_t { kGraceful, kKill, kPowerCut };
+  static constexpr int kNodes = 3;
 
   void Body() {
     constexpr std::uint64_t kLogSizes[] = {64u << 10, 1u << 20, 64u << 20};
     settings.raft_log_size = kLogSizes[random_.Uniform(std::size(kLogSizes))];
     settings.inline_size = UINT32_MAX;                        // SETRANGE then writes whole values.
-    while (size() < kNodes) node(AddNode()).may_fail = true;  // CheckExit checks the cause.
+    while (size() < kNodes) node(AddNode()).may_fail = true;  // The supervisor checks the cause.
     fault_.PrepareMachines();
     Form(kNodes);
     truth_.NoteEvent("the start of the clients");
     oracles_.push_back(std::make_unique<ServiceOracle>(run_));
     service_ = static_cast<ServiceOracle*>(oracles_.back().get());
+    supervisor_.emplace(run_, fault_, *service_);
     for (const auto start : {StartDurabilityOracle, StartLeaseOracle, StartQueueOracle,
                              StartStreamOracle, StartSubscriberOracle, StartWatchOracle})
       oracles_.push_back(start(run_));
@@ -67,12 +64,12 @@ class LastingRun : public SimCluster {
     Pass(run_.Between(500, 1500));
     if (random_.OneIn(3)) PauseLeader();
     LiveWithTheFault();
-    Recover();
+    supervisor_->Recover();
 
     for (const auto& oracle : oracles_) oracle->RequestStop();
     for (const auto& oracle : oracles_) oracle->Join();
     for (const auto& oracle : oracles_) oracle->Finish();
-    for (int i = 0; i < kNodes; ++i) CheckExit(i);
+    for (int i = 0; i < kNodes; ++i) supervisor_->CheckExit(i);
     run_.counts["simulated_ms"] += NowMs();
     const std::string reply = Ask(LeaderOrAny(), "BEACH.CLUSTER COMPARE");
     if (!testing::Value(reply,
@@ -88,32 +85,14 @@ class LastingRun : public SimCluster {
     // The nodes have time to notice the fault, and the oracles to see whether they have.
     Pass(seed_ > kLastShortSeed && random_.OneIn(12) ? run_.Between(60'000, 180'000)
                                                      : run_.Between(6000, 10'000));
-    if (random_.OneIn(2)) StopOneIfHealthy(0);
+    if (random_.OneIn(2)) supervisor_->StopOneIfHealthy(0);
     for (int events = random_.OneIn(3) ? 2 : 1; events > 0; --events) {
       CauseOrdinaryEvent();
       // This is the next step of a rolling restart.
-      if (random_.OneIn(2)) StopOneIfHealthy(1500);
+      if (random_.OneIn(2)) supervisor_->StopOneIfHealthy(1500);
       service_->AwaitReaction();
       Pass(run_.Between(500, 2500));
     }
-  }
-
-  void Recover() {
-    fault_.End();
-    last_end_ms_ = NowMs();  // The repair may have stopped the sick node.
-    for (int i = 0; i < kNodes; ++i) {
-      if (!IsRunning(i)) StartNode(i);
-    }
-    if (!StopOneIfHealthy(fault_.affects_clocks() ? 2000 : kRecoveryMsMax) &&
-        !fault_.affects_clocks())
-      truth_.Report("recovery", "no status says Healthy" + service_->DescribeProbes());
-    const auto all_serve = [this] {
-      return service_->HasReacted(0) && service_->HasReacted(1) && service_->HasReacted(2);
-    };
-    if (!Await(kRecoveryMsMax, all_serve))
-      return truth_.Report("recovery", "not all nodes serve" + service_->DescribeProbes());
-    fault_.NoteRecovery();
-    service_->AwaitReaction();
   }
 
   // ---- ordinary events ----
@@ -121,11 +100,11 @@ class LastingRun : public SimCluster {
   void CauseOrdinaryEvent() {
     const std::uint64_t choice = random_.Uniform(8);
     if (choice == 0) return TransferLeadership();
-    const int i = Restartable(choice == 1 ? DrawFollower() : LeaderOrAny());
-    EndNode(i, static_cast<Ending>(random_.Uniform(3)));
+    const int i = supervisor_->Restartable(choice == 1 ? DrawFollower() : LeaderOrAny());
+    supervisor_->EndNode(i, static_cast<Supervisor::Ending>(random_.Uniform(3)));
     // The longer time exceeds the limit within which a node without a quorum stops being ready.
     Pass(random_.OneIn(3) ? run_.Between(6000, 7000) : run_.Between(50, 2500));
-    StartNode(i);
+    supervisor_->StartNode(i);
   }
 
   // The cluster may refuse a transfer to a sick node, so any reply is right.
@@ -155,72 +134,10 @@ class LastingRun : public SimCluster {
     Pass(500);
   }
 
-  // Waits up to `timeout_ms` for a status that says "Healthy", and returns whether there was one.
-  // If so, it kills a node, expects the others to serve, and starts the node again.
-  bool StopOneIfHealthy(std::uint64_t timeout_ms) {
-    Await(kStatusAgeMsMax, [this] { return NowMs() >= last_end_ms_ + kStatusAgeMsMax; });
-    std::optional<int> witness;
-    if (!Await(timeout_ms, [&] { return (witness = service_->FindHealthyStatus()).has_value(); }))
-      return false;
-    const int i = Restartable(run_.DrawNode());
-    EndNode(i, Ending::kKill);
-    service_->ExpectOthersToServe(i, *witness);
-    StartNode(i);
-    return true;
-  }
-
   // ---- nodes ----
 
   int LeaderOrAny() { return FindLeader().value_or(run_.DrawNode()); }
   int DrawFollower() { return (LeaderOrAny() + (random_.OneIn(2) ? 1 : 2)) % kNodes; }
-  int Restartable(int i) { return fault_.AllowsRestartOf(i) ? i : (i + 1) % kNodes; }
-
-  // Unlike WaitUntil, this method lets the run continue after a timeout.
-  bool Await(std::uint64_t timeout_ms, const std::function<bool()>& reached) {
-    for (const std::uint64_t until_ms = NowMs() + timeout_ms; !reached(); Pass(50)) {
-      if (NowMs() >= until_ms) return false;
-    }
-    return true;
-  }
-
-  void EndNode(int i, Ending ending) {
-    constexpr const char* kNames[] = {"graceful_stop", "kill", "power_cut"};
-    const char* const name = kNames[static_cast<int>(ending)];
-    ++run_.counts[fmt::format("{}s", name)];
-    truth_.NoteEvent(fmt::format("a {} of node {}", name, i));
-    if (ending == Ending::kKill) machine(i).Kill();
-    if (ending == Ending::kPowerCut) machine(i).CutPower({});
-    node(i).must_end = true;
-    if (!Await(60'000, [&] { return node(i).state == SimNode::State::kDown; })) {
-      truth_.Report("exit", fmt::format("node {} does not stop", i));
-      machine(i).Kill();
-      AwaitEnd(i);
-    }
-    last_end_ms_ = NowMs();
-  }
-
-  // Only a node with a full disk or a damaged table may end with an error.
-  void CheckExit(int i) {
-    const std::optional<Error>& error = node(i).error;
-    if (!error || (error->code() == Code::kNoSpace && truth_.low_on_space.contains(i)) ||
-        (error->code() == Code::kCorruption && !truth_.damaged_key.empty() &&
-         truth_.unfit_node == i))
-      return;
-    truth_.Report("exit", fmt::format("node {} has failed: {}", i, error->ToString()));
-  }
-
-  void StartNode(int i) {
-    AwaitEnd(i);
-    CheckExit(i);
-    // Booting removes the limit of the disk, but the disk has not grown.
-    const std::uint64_t free_bytes = *machine(i).faults().FreeSpace("/");
-    machine(i).Boot();
-    machine(i).faults().LimitSpace(free_bytes);
-    truth_.NoteStart(i);
-    StartInBackground(i);
-    if (!Await(kRecoveryMsMax, [&] { return node(i).state != SimNode::State::kStarting; }))
-      truth_.Report("exit", fmt::format("node {} does not start", i));
-  }
 
   const std::uint64_t seed_;
   Random random_;
@@ -229,7 +146,7 @@ class LastingRun : public SimCluster {
   LastingFault fault_;
   std::vector<std::unique_ptr<Oracle>> oracles_;
   ServiceOracle* service_ = nullptr;
-  std::uint64_t last_end_ms_ = 0;
+  std::optional<Supervisor> supervisor_;
 };
 
 // Runs the seeds of one part of the ordinary suite, or those that the environment selects. A seed

@@ -47,8 +47,14 @@ const char* LastingFault::NameOf(Kind kind) {
   return kNames[static_cast<std::size_t>(kind)];
 }
 
+std::vector<int> LastingFault::Others() const {
+  std::vector<int> others;
+  for (int nth = 1; nth < cluster.size(); ++nth) others.push_back(Other(nth));
+  return others;
+}
+
 void LastingFault::PrepareMachines() {
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
     cluster.machine(i).SetSyncTime(Between(200, 4000) * kMillisecond / 1000);
     cluster.machine(i).faults().LimitSpace(Between(256, 4096) << 20);
   }
@@ -106,8 +112,7 @@ std::string LastingFault::Inject() {
       break;
     case Kind::kOneWay: {
       const bool is_mute = random.OneIn(2);
-      for (const int i : {Other(1), Other(2)})
-        is_mute ? cluster.Block(sick_, i) : cluster.Block(i, sick_);
+      for (const int i : Others()) is_mute ? cluster.Block(sick_, i) : cluster.Block(i, sick_);
       return is_mute ? "it cannot send" : "it cannot receive";
     }
     case Kind::kBrokenLink: {
@@ -126,7 +131,7 @@ std::string LastingFault::Inject() {
         const SimLan::LinkShape late{.buffer_bytes = 1u << 20,
                                      .delay_nanos = Between(50, 250) * kMillisecond};
         const bool is_late = !random.OneIn(3);
-        for (const int i : {Other(1), Other(2)}) ShapeLink(i, sick_, is_late ? late : usual_link_);
+        for (const int i : Others()) ShapeLink(i, sick_, is_late ? late : usual_link_);
       });
       truth.lagging_node = sick_;
       return "by up to 250 ms";
@@ -186,8 +191,8 @@ void LastingFault::ShapeLink(int from, int to, const SimLan::LinkShape& shape) {
 }
 
 void LastingFault::ShapeAllLinks(const SimLan::LinkShape& shape) {
-  for (int from = 0; from < GroundTruth::kNodes; ++from) {
-    for (int to = 0; to < GroundTruth::kNodes; ++to) ShapeLink(from, to, shape);
+  for (int from = 0; from < cluster.size(); ++from) {
+    for (int to = 0; to < cluster.size(); ++to) ShapeLink(from, to, shape);
   }
 }
 
@@ -204,7 +209,7 @@ std::string LastingFault::LimitBandwidth() {
     return "all links carry " + text;
   }
   truth.lagging_node = sick_;
-  for (const int i : {Other(1), Other(2)}) {
+  for (const int i : Others()) {
     ShapeLink(sick_, i, thin);
     ShapeLink(i, sick_, thin);
   }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "tests/cluster/simulated/oracle.h"
 
@@ -63,7 +64,8 @@ class LastingFault : private RunContext {
   std::string AskFitNode(const std::string& lines);
   void FillSmallDisks();
   void WriteOneLargeValue();
-  int Other(int nth) const { return (sick_ + nth) % GroundTruth::kNodes; }
+  int Other(int nth) const { return (sick_ + nth) % cluster.size(); }
+  std::vector<int> Others() const;  // returns all nodes but the sick one
 
   const Kind kind_;
   int sick_ = 0;

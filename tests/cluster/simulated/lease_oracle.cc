@@ -5,7 +5,6 @@
 //   stale_expiry       A read after READONLY hides the key about a second after that, even if the
 //                      node has no leader.
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <deque>
 #include <map>
@@ -53,7 +52,9 @@ class LeaseOracle final : public Oracle {
 
   Moment Now() const {
     const std::uint64_t gap_ms = NowMs() - answered_ms_;
-    return {NowMs(), cluster.terms_with_leader(), outage_ms_ + (gap_ms > 400 ? gap_ms : 0)};
+    const cluster::Slot slot = cluster::HashSlot(tag);
+    return {NowMs(), cluster.terms_with_leader({slot, slot}),
+            outage_ms_ + (gap_ms > 400 ? gap_ms : 0)};
   }
   void NoteAnswer() {
     outage_ms_ = Now().outage_ms;
@@ -68,7 +69,7 @@ class LeaseOracle final : public Oracle {
   }
   std::string Show(std::size_t id, int node) const {
     const Lease& lease = leases_[id];
-    return fmt::format("lease{} of {} ms, set between {} and {} ms and read on node {},", id,
+    return fmt::format("{}lease{} of {} ms, set between {} and {} ms and read on node {},", tag, id,
                        lease.ttl_ms, lease.sent.ms, lease.acknowledged_ms, node);
   }
   // A lease's value is its ID, so that a reply to MGET names the leases that exist.
@@ -79,7 +80,7 @@ class LeaseOracle final : public Oracle {
   void SetLease() {
     const std::size_t id = leases_.size();
     Lease& lease = leases_.emplace_back(Lease{Between(300, 4000), Now(), 0});
-    if (client_.Ask(fmt::format("SET lease{0} {0} PX {1}", id, lease.ttl_ms)) != "OK")
+    if (client_.Ask(fmt::format("SET {0}lease{1} {1} PX {2}", tag, id, lease.ttl_ms)) != "OK")
       return ReadLeases();
     NoteAnswer();
     lease.acknowledged_ms = NowMs();
@@ -88,8 +89,8 @@ class LeaseOracle final : public Oracle {
   }
 
   void ReadLeases() {
-    std::string command = "MGET none";
-    for (const std::size_t id : live_) command += fmt::format(" lease{}", id);
+    std::string command = "MGET " + tag + "none";
+    for (const std::size_t id : live_) command += fmt::format(" {}lease{}", tag, id);
     const std::uint64_t called_ms = NowMs();
     const std::string reply = client_.Ask(command);
     if (IsFailedReply(reply)) return;
@@ -109,11 +110,11 @@ class LeaseOracle final : public Oracle {
   }
 
   void ReadStale(int i) {
-    StaleReader& reader = stale_readers_.at(i);
+    StaleReader& reader = stale_readers_[i];
     while (reader.next_lease < acknowledged_.size())
       reader.first_seen[acknowledged_[reader.next_lease++]] = std::nullopt;
-    std::string lines = "READONLY\nMGET none";
-    for (const auto& [id, seen] : reader.first_seen) lines += fmt::format(" lease{}", id);
+    std::string lines = "READONLY\nMGET " + tag + "none";
+    for (const auto& [id, seen] : reader.first_seen) lines += fmt::format(" {}lease{}", tag, id);
     if (!reader.client) reader.client.emplace(cluster.Connect(i, kSecond));
     const std::uint64_t called_ms = NowMs();
     const std::string reply = AskUntilFailure(*reader.client, lines);
@@ -139,7 +140,7 @@ class LeaseOracle final : public Oracle {
   std::vector<std::size_t> live_;
   std::uint64_t answered_ms_ = 0;
   std::uint64_t outage_ms_ = 0;  // the sum of the long gaps between the answers to `client_`
-  std::array<StaleReader, GroundTruth::kNodes> stale_readers_;
+  std::map<int, StaleReader> stale_readers_;  // by node
 };
 
 }  // namespace

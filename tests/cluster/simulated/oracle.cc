@@ -19,8 +19,8 @@ std::string AskUntilFailure(RespClient& client, const std::string& lines) {
 
 std::string RoamingClient::Ask(const std::string& lines) {
   if (!client_ || run_.random.OneIn(20)) {
-    node_ = (node_ + 1) % GroundTruth::kNodes;
-    if (!run_.cluster.IsRunning(node_)) node_ = (node_ + 1) % GroundTruth::kNodes;
+    node_ = (node_ + 1) % run_.cluster.size();
+    if (!run_.cluster.IsRunning(node_)) node_ = (node_ + 1) % run_.cluster.size();
     client_.emplace(run_.cluster.Connect(node_, kSecond));
   }
   std::string reply = AskUntilFailure(*client_, lines);
@@ -35,7 +35,8 @@ void Oracle::Repeat(std::uint64_t pause_ms, std::function<void()> step) {
 }
 
 void Oracle::RepeatOnEachNode(std::uint64_t pause_ms, const std::function<void(int)>& step) {
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
+    if (!client_nodes.empty() && std::ranges::count(client_nodes, i) == 0) continue;
     Repeat(pause_ms, [this, i, step] {
       // The pause is short, so that the client meets a restarted node before it has caught up.
       while (!cluster.IsRunning(i) && !stopping_) cluster.Pass(20);

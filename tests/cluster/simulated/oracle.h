@@ -26,11 +26,17 @@ struct RunContext {
   GroundTruth& truth;
   Random& random;
   EventCounts& counts;
+  // In a sharded cluster, all keys of an oracle start with this hash tag, and so are in one shard.
+  std::string tag = {};
+  // An oracle that has a client on each node uses only these nodes, unless the list is empty.
+  std::vector<int> client_nodes = {};
 
   std::uint64_t Between(std::uint64_t low, std::uint64_t high) const {
     return low + random.Uniform(high - low + 1);
   }
-  int DrawNode() const { return static_cast<int>(random.Uniform(GroundTruth::kNodes)); }
+  int DrawNode() const {
+    return static_cast<int>(random.Uniform(static_cast<std::uint64_t>(cluster.size())));
+  }
 };
 
 // A client that moves to the next node after a failure, and sometimes without one.
@@ -64,7 +70,7 @@ class Oracle : protected RunContext {
   std::uint64_t NowMs() const { return cluster.NowMs(); }
   // Calls `step` on a new thread until the oracle stops, with a random pause of about `pause_ms`.
   void Repeat(std::uint64_t pause_ms, std::function<void()> step);
-  // Does the same on one thread for each node, while that node is running.
+  // Does the same on one thread for each of `client_nodes`, while that node is running.
   void RepeatOnEachNode(std::uint64_t pause_ms, const std::function<void(int)>& step);
 
  private:

@@ -31,7 +31,7 @@ class QueueOracle final : public Oracle {
 
   // Waits for one element, which is pushed after `idle_ms`.
   void Work(int i, std::uint64_t idle_ms) {
-    const std::string list = fmt::format("jobs{}", ++last_list_);
+    const std::string list = fmt::format("{}jobs{}", tag, ++last_list_);
     const std::uint64_t began_ms = NowMs();
     const auto is_open = [&] { return !stopping() && truth.HasRunSince(i, began_ms); };
     std::string reply = RespClient::kSilent;

@@ -22,8 +22,11 @@ bool IsLostReply(const std::string& reply) {
 
 }  // namespace
 
-RandomClients::RandomClients(SimCluster& cluster, std::uint64_t seed)
-    : cluster_(cluster), random_(seed), pause_ms_max_(random_.OneIn(4) ? 400 : 100) {
+RandomClients::RandomClients(SimCluster& cluster, std::uint64_t seed, std::vector<std::string> tags)
+    : cluster_(cluster),
+      random_(seed),
+      tags_(std::move(tags)),
+      pause_ms_max_(random_.OneIn(4) ? 400 : 100) {
   padding_.resize(kPaddingBytes);
   for (char& letter : padding_) letter = static_cast<char>('a' + random_.Uniform(26));
   for (std::uint64_t count = 3 + random_.Uniform(3); count > 0; --count)
@@ -37,6 +40,10 @@ void RandomClients::Stop() {
 }
 
 // ---- requests -----------------------------------------------------------------------------------
+
+const std::string& RandomClients::DrawTag() {
+  return tags_[tags_.size() == 1 ? 0 : random_.Uniform(tags_.size())];
+}
 
 RandomClients::Request RandomClients::NewRequest(Type type, const std::string& key) {
   return {{.type = type, .key = key, .writes = true, .id = ++last_id_}, {}};
@@ -76,38 +83,40 @@ RandomClients::Request RandomClients::Set(Type type, const std::string& key, std
 }
 
 RandomClients::Request RandomClients::DrawRead() {
+  const std::string& tag = DrawTag();
   const std::uint64_t choice = random_.Uniform(8);
-  if (choice == 0) return Read(Type::kCounter, "counter");
-  if (choice == 1) return Read(Type::kRegister, "register");
-  if (choice == 2) return Read(Type::kRegister, "register-pair");
-  if (choice == 3) return Read(Type::kList, "list-pair");
-  if (choice <= 5 || expiring_keys_.empty()) return Read(Type::kList, "list");
+  if (choice == 0) return Read(Type::kCounter, tag + "counter");
+  if (choice == 1) return Read(Type::kRegister, tag + "register");
+  if (choice == 2) return Read(Type::kRegister, tag + "register-pair");
+  if (choice == 3) return Read(Type::kList, tag + "list-pair");
+  if (choice <= 5 || expiring_keys_.empty()) return Read(Type::kList, tag + "list");
   const std::size_t age = random_.Uniform(std::min<std::size_t>(expiring_keys_.size(), 2));
   return Read(Type::kExpiring, expiring_keys_[expiring_keys_.size() - 1 - age]);
 }
 
 RandomClients::Request RandomClients::DrawWrite() {
+  const std::string& tag = DrawTag();
   const std::string unique = std::to_string(last_id_ + 1);
   Request request;
   switch (random_.Uniform(12)) {
     case 0:
-      request = NewRequest(Type::kCounter, "counter");
-      request.commands = {{"INCR", "counter"}};
+      request = NewRequest(Type::kCounter, tag + "counter");
+      request.commands = {{"INCR", tag + "counter"}};
       return request;
     case 1:
-      return Set(Type::kRegister, "register", random_.Uniform(2000));
+      return Set(Type::kRegister, tag + "register", random_.Uniform(2000));
     case 2:
-      return Set(Type::kRegister, "register-pair", random_.Uniform(100));
+      return Set(Type::kRegister, tag + "register-pair", random_.Uniform(100));
     case 3:
-      return Set(Type::kRegister, "unique:" + unique,
+      return Set(Type::kRegister, tag + "unique:" + unique,
                  random_.Uniform(random_.OneIn(8) ? 40'000 : 4000));
     case 4:
-      request = Set(Type::kExpiring, expiring_keys_.emplace_back("short:" + unique), 0);
+      request = Set(Type::kExpiring, expiring_keys_.emplace_back(tag + "short:" + unique), 0);
       request.commands[0].push_back("PX");
       request.commands[0].push_back(std::to_string(1 + random_.Uniform(kShortTtlMsMax)));
       return request;
     case 5:
-      request = Set(Type::kExpiring, "long:" + unique, 0);
+      request = Set(Type::kExpiring, tag + "long:" + unique, 0);
       request.commands[0].push_back("PX");
       request.commands[0].push_back(std::to_string(kLongTtlMs));
       return request;
@@ -117,17 +126,17 @@ RandomClients::Request RandomClients::DrawWrite() {
       return request;
     case 7:
     case 8:
-      request = Append("list");
+      request = Append(tag + "list");
       request.commands = {{"MULTI"},
                           request.commands[0],
-                          {"SET", "large", padding_.substr(0, kLargeValueBytes), "GET"},
+                          {"SET", tag + "large", padding_.substr(0, kLargeValueBytes), "GET"},
                           {"EXEC"}};
       request.shape = Request::Shape::kFirstOfTwo;
       return request;
     case 9:
-      return Append("list-pair");
+      return Append(tag + "list-pair");
     default:
-      return Append("list");
+      return Append(tag + "list");
   }
 }
 
@@ -193,17 +202,18 @@ RandomClients::Session RandomClients::ConnectAnywhere(std::uint64_t timeout) {
 }
 
 void RandomClients::AppendIfUnchanged(Session& session) {
-  const std::string watching = session.client.Ask("WATCH list");
+  const std::string key = DrawTag() + "list";
+  const std::string watching = session.client.Ask("WATCH " + key);
   session.broken = watching != "OK";
   if (session.broken) return;
-  Exchange(session, {Read(Type::kList, "list")});
+  Exchange(session, {Read(Type::kList, key)});
   const ClientOperation read = history_.back();
   session.broken = read.outcome != OpOutcome::kDone;
   if (session.broken) return;
   cluster_.Pass(random_.Uniform(random_.OneIn(4) ? 600 : 20));
-  Request request = Append("list");
+  Request request = Append(key);
   const std::size_t length = read.text.size() + request.commands[0][2].size();
-  request.commands = {{"MULTI"}, request.commands[0], {"EXISTS", "list"}, {"EXEC"}};
+  request.commands = {{"MULTI"}, request.commands[0], {"EXISTS", key}, {"EXEC"}};
   request.shape = Request::Shape::kFirstOfTwo;
   Exchange(session, {request});
   if (const ClientOperation& write = history_.back(); write.outcome == OpOutcome::kDone) {
@@ -215,7 +225,7 @@ void RandomClients::AppendIfUnchanged(Session& session) {
 void RandomClients::ReadStale(Session& session) {
   session.broken = session.client.Ask("READONLY") != "OK";
   if (session.broken) return;
-  Request request = Read(Type::kList, "list-pair");
+  Request request = Read(Type::kList, DrawTag() + "list-pair");
   request.op.stale = true;
   Exchange(session, {request});
   session.broken = session.broken || session.client.Ask("READWRITE") != "OK";
@@ -282,7 +292,7 @@ void RandomClients::ExpectCorrectExpiry(int node) {
   int long_count = 0;
   for (const ClientOperation& op : history_) {
     if (op.type != Type::kExpiring || !op.writes || op.outcome != OpOutcome::kDone) continue;
-    const bool is_long = op.key.starts_with("long:");
+    const bool is_long = op.key.find("long:") != std::string::npos;
     (is_long ? long_keys : short_keys) += " " + op.key;
     long_count += is_long ? 1 : 0;
   }

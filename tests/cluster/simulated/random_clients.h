@@ -14,8 +14,9 @@ namespace beachdb::cluster_test {
 
 class RandomClients {
  public:
-  // Starts the clients. REQUIRES: the cluster has been formed.
-  RandomClients(SimCluster& cluster, std::uint64_t seed);
+  // Starts the clients. All keys of a request start with the same one of `tags`.
+  // REQUIRES: the cluster has been formed.
+  RandomClients(SimCluster& cluster, std::uint64_t seed, std::vector<std::string> tags = {""});
   ~RandomClients() { Stop(); }
 
   void Stop();
@@ -55,6 +56,7 @@ class RandomClients {
   void AppendIfUnchanged(Session& session);
   void ReadStale(Session& session);
 
+  const std::string& DrawTag();
   Request NewRequest(Type type, const std::string& key);
   Request Read(Type type, const std::string& key);
   Request Append(const std::string& key);
@@ -67,6 +69,7 @@ class RandomClients {
 
   SimCluster& cluster_;
   Random random_;
+  const std::vector<std::string> tags_;
   std::string padding_;
   const std::uint64_t pause_ms_max_;
   std::vector<ClientOperation> history_;

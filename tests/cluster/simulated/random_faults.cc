@@ -9,6 +9,12 @@
 
 namespace beachdb::cluster_test {
 
+CutPolicy DrawCutPolicy(Random& random) {
+  return {
+      static_cast<DataFate>(random.Uniform(static_cast<std::uint64_t>(DataFate::kReordered) + 1)),
+      static_cast<NameFate>(random.Uniform(static_cast<std::uint64_t>(NameFate::kSubset) + 1))};
+}
+
 RandomFaults::RandomFaults(SimCluster& cluster, std::uint64_t seed, EventCounts& counts)
     : cluster_(cluster), random_(seed), counts_(counts), node_with_bad_clock_(DrawNode()) {}
 
@@ -23,11 +29,6 @@ int RandomFaults::DrawNode() {
 int RandomFaults::DrawVictim() {
   const int any = DrawNode();
   return random_.OneIn(2) ? cluster_.FindLeader().value_or(any) : any;
-}
-
-CutPolicy RandomFaults::DrawPolicy() {
-  return {static_cast<DataFate>(Between(0, static_cast<std::uint64_t>(DataFate::kReordered))),
-          static_cast<NameFate>(Between(0, static_cast<std::uint64_t>(NameFate::kSubset)))};
 }
 
 void RandomFaults::Count(const std::string& fault, int i) {
@@ -49,7 +50,7 @@ void RandomFaults::Kill(int i) {
 
 void RandomFaults::CutPower(int i) {
   Count("power_cuts", i);
-  cluster_.machine(i).CutPower(DrawPolicy());
+  cluster_.machine(i).CutPower(DrawCutPolicy(random_));
   cluster_.node(i).must_end = true;
 }
 
@@ -158,22 +159,14 @@ void RandomFaults::SetClock(int /*victim*/) {
 }
 
 void RandomFaults::InterruptSnapshot() {
-  const std::optional<int> leader = cluster_.FindLeader();
-  if (!leader) return;
-  const ClusterStatus status = cluster_.StatusOf(*leader);
-  for (int i = 0; i < cluster_.size(); ++i) {
-    const auto is_fetching = [i](const cluster::MemberStatus& one) {
-      return one.live && one.report && one.report->snapshot_bytes > 0 &&
-             one.member.addresses.peer == SimCluster::PeerAddress(i);
-    };
-    if (std::none_of(status.members.begin(), status.members.end(), is_fetching)) continue;
-    next_interruption_ms_ = cluster_.NowMs() + 500;
-    Count("interrupted_snapshots", i);
-    const int victim = random_.OneIn(3) ? *leader : i;
-    const std::uint64_t choice = random_.Uniform(4);
-    if (choice == 0) return ResetLinks(victim);
-    return choice == 1 ? CutPower(victim) : CutPowerAtFileCall(victim);
-  }
+  const std::optional<SimCluster::SnapshotTransfer> transfer = cluster_.FindSnapshotTransfer();
+  if (!transfer) return;
+  next_interruption_ms_ = cluster_.NowMs() + 500;
+  Count("interrupted_snapshots", transfer->receiver);
+  const int victim = random_.OneIn(3) ? transfer->sender : transfer->receiver;
+  const std::uint64_t choice = random_.Uniform(4);
+  if (choice == 0) return ResetLinks(victim);
+  choice == 1 ? CutPower(victim) : CutPowerAtFileCall(victim);
 }
 
 // ---- the schedule -------------------------------------------------------------------------------

@@ -14,8 +14,7 @@
 
 namespace beachdb::cluster_test {
 
-// Counts events by their names.
-using EventCounts = std::map<std::string, std::uint64_t>;
+CutPolicy DrawCutPolicy(Random& random);
 
 class RandomFaults {
  public:
@@ -42,7 +41,6 @@ class RandomFaults {
   std::uint64_t Between(std::uint64_t low, std::uint64_t high);
   int DrawNode();
   int DrawVictim();
-  CutPolicy DrawPolicy();
   void Count(const std::string& fault, int i);
   void Later(std::uint64_t ms, std::function<void()> undo);
   void NoteEnd(int i);

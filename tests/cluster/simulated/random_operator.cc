@@ -7,11 +7,12 @@
 namespace beachdb::cluster_test {
 
 RandomOperator::RandomOperator(SimCluster& cluster, RandomFaults& faults, std::uint64_t seed,
-                               EventCounts& counts)
+                               EventCounts& counts, Policy policy)
     : cluster_(cluster),
       faults_(faults),
       random_(seed),
       counts_(counts),
+      policy_(policy),
       shrinks_(random_.OneIn(4)) {
   for (int i = 0; i < cluster_.size(); ++i) members_.push_back({i, cluster_.IdOf(i)});
   had_one_voter_ = voters() == 1;
@@ -49,8 +50,9 @@ void RandomOperator::Change() {
     Note("replacements", lost.node);
     Wipe(lost.node);
     Join();
-    Remove(lost, "REPLACE");
-  } else if (voters() > (shrinks_ ? 1 : 2) && (shrinks_ || voters() == 5 || choice < 6)) {
+    Remove(lost, policy_.replace_command);
+  } else if (voters() > std::max(policy_.voters_min, shrinks_ ? 1 : 2) &&
+             (shrinks_ || voters() >= policy_.voters_max || choice < 6)) {
     const Voter leaving = TakeVoter();
     Note("removals", leaving.node);
     had_one_voter_ = had_one_voter_ || voters() == 1;

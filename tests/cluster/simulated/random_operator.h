@@ -15,9 +15,15 @@ namespace beachdb::cluster_test {
 
 class RandomOperator {
  public:
+  struct Policy {
+    int voters_min;
+    int voters_max;
+    const char* replace_command;  // removes a lost node after its successor has joined
+  };
+
   // Starts the operator's thread. REQUIRES: all nodes of the cluster are voters.
-  RandomOperator(SimCluster& cluster, RandomFaults& faults, std::uint64_t seed,
-                 EventCounts& counts);
+  RandomOperator(SimCluster& cluster, RandomFaults& faults, std::uint64_t seed, EventCounts& counts,
+                 Policy policy = {1, 5, "REPLACE"});
   ~RandomOperator() { abandoned_ = stopping_ = true; }
 
   // Lets the operator finish its current change, and begin no other.
@@ -47,6 +53,7 @@ class RandomOperator {
   RandomFaults& faults_;
   Random random_;
   EventCounts& counts_;
+  const Policy policy_;
   std::vector<Voter> members_;
   const bool shrinks_;
   bool had_one_voter_ = false;

@@ -23,9 +23,9 @@ std::set<std::uint64_t> JobsIn(const std::string& reply) {
 
 }  // namespace
 
-RandomQueues::RandomQueues(SimCluster& cluster, std::uint64_t seed)
-    : cluster_(cluster), random_(seed) {
-  EXPECT_EQ(cluster_.Ask(0, "XGROUP CREATE q:stream group 0 MKSTREAM"), "OK");
+RandomQueues::RandomQueues(SimCluster& cluster, std::uint64_t seed, int database)
+    : cluster_(cluster), random_(seed), database_(database) {
+  EXPECT_EQ(Ask(0, "XGROUP CREATE q:stream group 0 MKSTREAM"), "OK");
   threads_.push_back(cluster_.Spawn([this] { RunProducer(); }));
   for (const Queue queue : {kList, kList, kSortedSet, kSortedSet, kStream, kStream})
     threads_.push_back(cluster_.Spawn([this, queue] { RunConsumer(queue); }));
@@ -36,16 +36,25 @@ void RandomQueues::Stop() {
   threads_.clear();
 }
 
+std::optional<RespClient> RandomQueues::Open(int node, std::uint64_t timeout) {
+  RespClient client = cluster_.Connect(node, timeout);
+  if (!client.connected()) return std::nullopt;
+  if (database_ != 0 && client.Ask(fmt::format("SELECT {}", database_)) != "OK")
+    return std::nullopt;
+  return client;
+}
+
+std::string RandomQueues::Ask(int node, const std::string& lines) {
+  std::optional<RespClient> client = Open(node, 60 * kSecond);
+  return client ? client->Ask(lines) : RespClient::kClosed;
+}
+
 std::string RandomQueues::Send(std::optional<RespClient>& client, const std::string& lines) {
   if (!client || random_.OneIn(10)) {
-    client.emplace(cluster_.Connect(
-        static_cast<int>(random_.Uniform(static_cast<std::uint64_t>(cluster_.size()))),
-        2 * kSecond));
+    client = Open(static_cast<int>(random_.Uniform(static_cast<std::uint64_t>(cluster_.size()))),
+                  2 * kSecond);
   }
-  if (!client->connected()) {
-    client.reset();
-    return "-TRYAGAIN no connection";
-  }
+  if (!client) return "-TRYAGAIN no connection";
   client->Send(lines);
   std::string reply;
   for (auto left = std::count(lines.begin(), lines.end(), '\n');
@@ -93,7 +102,7 @@ void RandomQueues::RunConsumer(Queue queue) {
 }
 
 std::uint64_t RandomQueues::Check(int node) {
-  const auto read = [&](const char* command) { return JobsIn(cluster_.Ask(node, command)); };
+  const auto read = [&](const char* command) { return JobsIn(Ask(node, command)); };
   const auto contains = [](const Jobs& all, const Jobs& some) {
     return std::includes(all.begin(), all.end(), some.begin(), some.end());
   };

@@ -17,7 +17,7 @@ namespace beachdb::cluster_test {
 
 class RandomQueues {
  public:
-  RandomQueues(SimCluster& cluster, std::uint64_t seed);
+  RandomQueues(SimCluster& cluster, std::uint64_t seed, int database = 0);
   ~RandomQueues() { Stop(); }
 
   void Stop();
@@ -29,6 +29,10 @@ class RandomQueues {
   enum Queue : std::uint8_t { kList, kSortedSet, kStream, kQueues };
   using Jobs = std::set<std::uint64_t>;
 
+  // Returns a client that has selected the database, or nullopt if that has failed.
+  std::optional<RespClient> Open(int node, std::uint64_t timeout);
+  // Returns the replies of a node that must be available.
+  std::string Ask(int node, const std::string& lines);
   void RunProducer();
   void RunConsumer(Queue queue);
   // Sends the commands to a random node, and returns the last reply. It keeps the connection unless
@@ -37,6 +41,7 @@ class RandomQueues {
 
   SimCluster& cluster_;
   Random random_;
+  const int database_;
   bool stopping_ = false;
   std::uint64_t last_job_ = 0;
   Jobs acknowledged_, refused_;

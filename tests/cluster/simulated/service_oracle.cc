@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -17,16 +18,22 @@ constexpr std::uint64_t kProbeErrorMs = kProbePauseMs * 3 / 2;
 
 }  // namespace
 
-ServiceOracle::ServiceOracle(const RunContext& run) : Oracle(run) {
+ServiceOracle::ServiceOracle(const RunContext& run, std::vector<std::string> tags)
+    : Oracle(run), tags_(std::move(tags)), probes_(static_cast<std::size_t>(cluster.size())) {
   RepeatOnEachNode(kProbePauseMs, [this](int i) { SendProbe(i); });
   Repeat(100, [this] { Judge(); });
 }
 
-void ServiceOracle::SendProbe(int i) {
-  Probe& probe = probes_.at(i);
-  if (!probe.client || !truth.HasRunSince(i, probe.served_from_ms))
-    probe.client.emplace(cluster.Connect(i, 200 * kMillisecond));
+std::vector<std::string> ServiceOracle::CommandsOfProbe(int i) const {
   const std::uint64_t began_ms = NowMs();
+  if (!tags_.empty()) {
+    std::string write = "MSET", read = "MGET";
+    for (const std::string& one : tags_) {
+      write += fmt::format(" {}probe{} {}", one, i, began_ms);
+      read += fmt::format(" {}probe{}", one, i);
+    }
+    return {write, read};
+  }
   std::vector<std::string> commands = {truth.MayRefuseValues()
                                            ? fmt::format("DEL probe{}", i)
                                            : fmt::format("SET probe{} {}", i, began_ms),
@@ -36,8 +43,16 @@ void ServiceOracle::SendProbe(int i) {
     commands.push_back(fmt::format("SET {} x NX GET", truth.damaged_key));
     commands.push_back("GET " + truth.damaged_key);
   }
+  return commands;
+}
+
+void ServiceOracle::SendProbe(int i) {
+  Probe& probe = probes_.at(i);
+  if (!probe.client || !truth.HasRunSince(i, probe.served_from_ms))
+    probe.client.emplace(cluster.Connect(i, 200 * kMillisecond));
+  const std::uint64_t began_ms = NowMs();
   // In a pipeline, the read would go to the leader together with the write.
-  for (const std::string& command : commands) {
+  for (const std::string& command : CommandsOfProbe(i)) {
     std::string reply = probe.client->Ask(command);
     while (reply == RespClient::kSilent && truth.HasRunSince(i, began_ms) &&
            NowMs() < began_ms + GroundTruth::kReactionMsMax)
@@ -61,10 +76,19 @@ bool ServiceOracle::IsReady(int i) {
 }
 
 bool ServiceOracle::HoldsForFitMajority(const std::function<bool(int)>& serves) const {
+  if (!tags_.empty()) {
+    int faults = truth.broken_link.empty() ? 0 : 1;
+    bool all_serve = true;
+    for (int i = 0; i < cluster.size(); ++i) {
+      faults += truth.IsFit(i) ? 0 : 1;
+      all_serve = all_serve && (!truth.IsFit(i) || truth.broken_link.contains(i) || serves(i));
+    }
+    return all_serve || faults > 1;
+  }
   bool any_pair_serves = false;
   bool all_pairs_serve = true;
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
-    const int j = (i + 1) % GroundTruth::kNodes;
+  for (int i = 0; i < cluster.size(); ++i) {
+    const int j = (i + 1) % cluster.size();
     if (!truth.IsFit(i) || !truth.IsFit(j) || truth.broken_link == std::set{i, j}) continue;
     const bool pair_serves = serves(i) && serves(j);
     any_pair_serves = any_pair_serves || pair_serves;
@@ -79,7 +103,7 @@ void ServiceOracle::Judge() {
   };
   if (!HoldsForFitMajority(is_in_time))
     truth.Report("availability", "a fit and connected majority does not serve" + DescribeProbes());
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
     Probe& probe = probes_.at(i);
     if (!IsReady(i)) probe.not_ready_ms = NowMs();
     if (truth.IsOverdue(std::max(probe.not_ready_ms, probe.served_ms), kProbeErrorMs))
@@ -90,10 +114,11 @@ void ServiceOracle::Judge() {
 
 std::optional<int> ServiceOracle::FindHealthyStatus() {
   const auto is_voter = [](const cluster::MemberStatus& one) { return one.member.voter; };
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
+    const auto shards = cluster.ShardingOf(i);
+    if (shards != nullptr && !shards->problems.empty()) continue;
     const ClusterStatus status = cluster.StatusOf(i);
-    if (std::count_if(status.members.begin(), status.members.end(), is_voter) ==
-            GroundTruth::kNodes &&
+    if (std::count_if(status.members.begin(), status.members.end(), is_voter) == cluster.size() &&
         service::DiagnoseCluster(status).healthy)
       return i;
   }
@@ -102,7 +127,7 @@ std::optional<int> ServiceOracle::FindHealthyStatus() {
 
 void ServiceOracle::ExpectOthersToServe(int stopped, int witness) {
   ++counts["stops_while_healthy"];
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
     while (i != stopped && !HasReacted(i)) {
       if (truth.IsOverdue(0, kProbeErrorMs)) {
         return truth.Report(
@@ -124,7 +149,7 @@ void ServiceOracle::AwaitReaction() {
 
 std::string ServiceOracle::DescribeProbes() const {
   std::string text;
-  for (int i = 0; i < GroundTruth::kNodes; ++i) {
+  for (int i = 0; i < cluster.size(); ++i) {
     text += fmt::format("\n  node {} last served at {} ms {}", i, probes_.at(i).served_ms,
                         cluster.IsRunning(i) ? probes_.at(i).failure : "and is not running");
   }

@@ -2,13 +2,15 @@
 //
 //   availability   While a connected majority is fit, its nodes serve within five seconds.
 //   ready          A node that has been ready for five seconds has served in that time.
-//   healthy        If a status says "Healthy" and any node stops, the other two serve.
+//   healthy        If a status says "Healthy" and any node stops, the others serve.
+//
+// In a sharded cluster, each probe uses all shards, and only one node may be unfit.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "tests/cluster/simulated/oracle.h"
 
@@ -16,9 +18,10 @@ namespace beachdb::cluster_test {
 
 class ServiceOracle final : public Oracle {
  public:
-  explicit ServiceOracle(const RunContext& run);
+  // `tags` has a hash tag for each shard, or is empty if the cluster is not sharded.
+  explicit ServiceOracle(const RunContext& run, std::vector<std::string> tags = {});
 
-  // Returns a node whose status has three voters and says "Healthy", if there is one.
+  // Returns a node whose status has all nodes as voters and says "Healthy", if there is one.
   std::optional<int> FindHealthyStatus();
   // Waits until all nodes but `stopped` have served, which the status of `witness` has promised.
   void ExpectOthersToServe(int stopped, int witness);
@@ -38,6 +41,7 @@ class ServiceOracle final : public Oracle {
     std::string failure;             // the reply to the latest probe, if it has failed
   };
 
+  std::vector<std::string> CommandsOfProbe(int i) const;
   void SendProbe(int i);
   void Judge();
   bool IsReady(int i);
@@ -45,7 +49,8 @@ class ServiceOracle final : public Oracle {
   // connected pair of nodes may be the one that serves.
   bool HoldsForFitMajority(const std::function<bool(int)>& serves) const;
 
-  std::array<Probe, GroundTruth::kNodes> probes_;
+  const std::vector<std::string> tags_;
+  std::vector<Probe> probes_;
 };
 
 }  // namespace beachdb::cluster_test

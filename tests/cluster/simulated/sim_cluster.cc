@@ -11,6 +11,13 @@
 
 namespace beachdb::cluster_test {
 
+ShardNumber ShardNamedIn(std::string_view prefix) {
+  constexpr std::string_view kShard = "shard ";
+  const std::size_t at = prefix.find(kShard);
+  if (at == std::string_view::npos) return kRootShard;
+  return static_cast<ShardNumber>(std::stoul(std::string(prefix.substr(at + kShard.size()))));
+}
+
 SimCluster::SimCluster(std::uint64_t seed)
     : world(unused_disk_, seed, SimWorld::Threads::kInterleaved) {
   settings.dir = "/db";
@@ -82,10 +89,11 @@ void SimCluster::RunProcess(int i) {
                           [this, i](LogLevel, std::string_view line) { OnLog(i, line); },
                           [&self] { self.must_end = true; }, [] { return service::ProcessUsage(); },
                           [this, i](const Error& error) { OnFatal(i, error); },
-                          [this, i](cluster::ShardNumber, const cluster::LogEntry& entry) {
-                            OnApplied(i, entry);
+                          [this, i](ShardNumber shard, const cluster::LogEntry& entry) {
+                            OnApplied(i, shard, entry);
                           },
-                          self.version, ttl_clock, [this, i] { return open_store(i); }});
+                          self.version, ttl_clock, [this, i] { return open_store(i); },
+                          [this](std::string_view name) { ++hazards[std::string(name)]; }});
   if (const Status started = self.server->Start(self.access); !started.ok()) {
     OnFatal(i, started.error());
   } else {
@@ -169,6 +177,11 @@ void SimCluster::Wipe(int i) {
     node(i).settings.cluster = service::kClusterJoin;
 }
 
+void SimCluster::DelayLink(int from, int to, std::uint64_t ms) {
+  lan.Shape(machine(from).network(), machine(to).network(),
+            {.buffer_bytes = 4u << 20, .delay_nanos = ms * kMillisecond});
+}
+
 void SimCluster::Partition(const std::vector<int>& side) {
   for (int other = 0; other < size(); ++other) {
     if (std::find(side.begin(), side.end(), other) != side.end()) continue;
@@ -204,8 +217,16 @@ void SimCluster::OnLog(int i, std::string_view line) {
   const std::size_t at = line.find(kElected);
   if (at == std::string_view::npos) return;
   const std::uint64_t term = std::stoull(std::string(line.substr(at + kElected.size())));
-  const auto [first, is_new] = leaders_.emplace(term, i);
-  EXPECT_TRUE(is_new) << "nodes " << first->second << " and " << i << " lead in term " << term;
+  const ShardNumber shard = ShardNamedIn(line.substr(0, at));
+  const auto [first, is_new] = leaders_.emplace(std::pair(shard, term), i);
+  EXPECT_TRUE(is_new) << "nodes " << first->second << " and " << i << " lead shard " << shard
+                      << " in term " << term;
+}
+
+std::size_t SimCluster::terms_with_leader(cluster::SlotRange slots) const {
+  return static_cast<std::size_t>(std::ranges::count_if(leaders_, [slots](const auto& leader) {
+    return cluster::SlotsOf(leader.first.first).Overlaps(slots);
+  }));
 }
 
 void SimCluster::OnFatal(int i, const Error& error) {
@@ -218,17 +239,20 @@ void SimCluster::OnFatal(int i, const Error& error) {
   EXPECT_TRUE(self.may_fail) << "node " << i << " has failed: " << error.ToString();
 }
 
-void SimCluster::OnApplied(int i, const cluster::LogEntry& entry) {
-  const cluster::LogEntry& first = applied_.emplace(entry.index, entry).first->second;
+void SimCluster::OnApplied(int i, ShardNumber shard, const cluster::LogEntry& entry) {
+  const auto [known, is_first] = applied_.emplace(std::pair(shard, entry.index), entry);
+  const cluster::LogEntry& first = known->second;
   EXPECT_TRUE(first.outline() == entry.outline() && *first.payload == *entry.payload)
       << "node " << i << " has applied an entry of term " << entry.term << " at index "
-      << entry.index << ", but a different entry of term " << first.term << " was applied there";
+      << entry.index << " of shard " << shard << ", but a different entry of term " << first.term
+      << " was applied there";
   if (!entry.payload->empty()) {
     EXPECT_LE(static_cast<std::uint32_t>(entry.payload->front()), node(i).version)
         << "entry " << entry.index;
   }
   trace_ += static_cast<std::uint64_t>(i);
   AddToTrace(*entry.payload);
+  OnEntry(i, shard, entry, is_first);
 }
 
 void SimCluster::ForgetHistory() {
@@ -238,19 +262,42 @@ void SimCluster::ForgetHistory() {
 
 // ---- observing ----------------------------------------------------------------------------------
 
-ClusterStatus SimCluster::StatusOf(int i) {
+void SimCluster::VisitReplicas(int i, const std::function<void(service::Shard&)>& visit) {
+  if (!IsRunning(i)) return;
+  ++node(i).status_readers;
+  visit(ShardOf(i));
+  for (const std::shared_ptr<service::Shard>& replica : node(i).server->replicas()) visit(*replica);
+  --node(i).status_readers;
+}
+
+std::shared_ptr<const cluster::ShardingStatus> SimCluster::ShardingOf(int i) {
+  if (!IsRunning(i) || ServiceOf(i).sharding == nullptr) return nullptr;
+  ++node(i).status_readers;
+  std::shared_ptr<const cluster::ShardingStatus> status = ServiceOf(i).sharding->status();
+  --node(i).status_readers;
+  return status;
+}
+
+ClusterStatus SimCluster::StatusOf(int i, ShardNumber shard) {
   if (!IsRunning(i) || ServiceOf(i).cluster == nullptr) return {};
+  if (shard != kRootShard) {
+    ClusterStatus status;
+    VisitReplicas(i, [&](const service::Shard& replica) {
+      if (replica.number == shard) status = *replica.group->status();
+    });
+    return status;
+  }
   ++node(i).status_readers;
   const std::shared_ptr<const ClusterStatus> status = ServiceOf(i).cluster->status();
   --node(i).status_readers;
   return *status;
 }
 
-std::optional<int> SimCluster::FindLeader() {
+std::optional<int> SimCluster::FindLeader(ShardNumber shard) {
   std::optional<int> leader;
   std::uint64_t term = 0;
   for (int i = 0; i < size(); ++i) {
-    const ClusterStatus status = StatusOf(i);
+    const ClusterStatus status = StatusOf(i, shard);
     if (status.term < term || (status.role != Role::kLeader && status.leader == 0)) continue;
     if (std::exchange(term, status.term) < status.term) leader.reset();
     if (status.role == Role::kLeader) leader = i;
@@ -301,6 +348,20 @@ void SimCluster::AwaitVoters(int voters, std::uint64_t timeout) {
   };
   WaitUntil(fmt::format("the cluster has {} voters that have caught up", voters), has_settled,
             timeout);
+}
+
+std::optional<SimCluster::SnapshotTransfer> SimCluster::FindSnapshotTransfer() {
+  const std::optional<int> leader = FindLeader();
+  if (!leader) return std::nullopt;
+  const ClusterStatus status = StatusOf(*leader);
+  for (int i = 0; i < size(); ++i) {
+    const auto is_fetching = [i](const cluster::MemberStatus& one) {
+      return one.live && one.report && one.report->snapshot_bytes > 0 &&
+             one.member.addresses.peer == PeerAddress(i);
+    };
+    if (std::ranges::any_of(status.members, is_fetching)) return SnapshotTransfer{*leader, i};
+  }
+  return std::nullopt;
 }
 
 std::string SimCluster::Describe() {

@@ -10,9 +10,10 @@
 //
 // Nodes are numbered from 0. Clients run on a host of their own, which partitions do not affect.
 //
-// Every test also checks that all nodes apply the same entry at each index, that each term has at
-// most one leader, and that no node ends with an error unless SimNode::may_fail is set. A failed
-// test prints the status and the log of each node.
+// Every test also checks that all nodes apply the same entry at each index of a shard, that each of
+// its terms has at most one leader, and that no node ends with an error unless SimNode::may_fail is
+// set. A failed test prints the status and the log of each node. A cluster that is not sharded has
+// only the root shard.
 #pragma once
 
 #include <cstdint>
@@ -22,12 +23,15 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "cluster/cluster_control.h"
+#include "cluster/shard_status.h"
 #include "daemon/server.h"
 #include "sim/sim_machine.h"
 #include "tests/support/resp_client.h"
@@ -35,11 +39,19 @@
 namespace beachdb::cluster_test {
 
 using cluster::ClusterStatus;
+using cluster::kRootShard;
 using cluster::Role;
+using cluster::ShardNumber;
 using service::kMillisecond;
 using service::kSecond;
 using testing::HasSubstr;
 using testing::StartsWith;
+
+// Counts events by their names.
+using EventCounts = std::map<std::string, std::uint64_t>;
+
+// Returns the shard that the start of a log line names, or the root if it names none.
+ShardNumber ShardNamedIn(std::string_view prefix);
 
 // One machine, and the server process that may be running on it.
 struct SimNode {
@@ -67,7 +79,13 @@ struct SimNode {
 
 class SimCluster {
  public:
+  struct SnapshotTransfer {
+    int sender;
+    int receiver;
+  };
+
   explicit SimCluster(std::uint64_t seed = 1);
+  virtual ~SimCluster() = default;
 
   // Runs `body` inside the simulation, and then ends all nodes.
   void Run(const std::function<void()>& body);
@@ -104,22 +122,31 @@ class SimCluster {
   void Block(int from, int to) { lan.Block(machine(from).network(), machine(to).network()); }
   void Partition(const std::vector<int>& side);  // separates `side` from all other nodes
   void Isolate(int i) { Partition({i}); }
+  // Makes all packets in one direction `ms` late, without limiting the bandwidth.
+  void DelayLink(int from, int to, std::uint64_t ms);
   void Heal() { lan.UnblockAll(); }
   void ResetLinks(int i, int j) { lan.Reset(machine(i).network(), machine(j).network()); }
 
   // ---- observing ----
-  // Returns the node's status, or an empty status if it is not running.
-  ClusterStatus StatusOf(int i);
+  // Calls `visit` for each open replica of a running node, first for the root. The node's process
+  // cannot end meanwhile, so `visit` must not wait.
+  void VisitReplicas(int i, const std::function<void(service::Shard&)>& visit);
+  // Returns the status of the node's replica. It is empty if the node is not running or has none.
+  ClusterStatus StatusOf(int i, ShardNumber shard = kRootShard);
+  // Returns the node's view of the shards, or null if it is not running or not sharded.
+  std::shared_ptr<const cluster::ShardingStatus> ShardingOf(int i);
   std::string IdOf(int i) { return cluster::IdText(StatusOf(i).self); }
   // Returns the running node that leads in the highest term of any running voter, if there is one.
-  std::optional<int> FindLeader();
+  std::optional<int> FindLeader(ShardNumber shard = kRootShard);
   int Leader();                       // Waits until there is a leader, and returns it.
   int LeaderOtherThan(int previous);  // Waits until another node leads, and returns it.
   int Follower(int nth = 0);          // Returns the nth running node that is not Leader().
   // Waits until the leader knows exactly `voters` members, all of them voters, and the running ones
   // are ready and have applied all that was committed when the wait began.
   void AwaitVoters(int voters, std::uint64_t timeout = 30 * kSecond);
-  std::string Describe();
+  // Returns the two nodes of a snapshot that is being fetched, if there is one.
+  virtual std::optional<SnapshotTransfer> FindSnapshotTransfer();
+  virtual std::string Describe();
 
   // ---- clients and time ----
   RespClient Connect(int i, std::uint64_t timeout = 60 * kSecond) {
@@ -137,7 +164,8 @@ class SimCluster {
 
   // Forgets the applied entries and the leaders. Call it when a test starts another cluster.
   void ForgetHistory();
-  std::size_t terms_with_leader() const { return leaders_.size(); }
+  // Counts the terms with a leader, in all shards that have had a slot of `slots`.
+  std::size_t terms_with_leader(cluster::SlotRange slots = {}) const;
   std::uint64_t snapshots_installed() const { return snapshots_installed_; }  // by ended processes
   // Returns a hash of all log lines and applied entries so far, with their nodes and times.
   std::uint64_t trace() const { return trace_; }
@@ -153,9 +181,18 @@ class SimCluster {
   SimLan::Host& clients = lan.AddHost(world.clock());
   service::Settings settings;  // the initial settings of the nodes that are added from now on
   Clock* ttl_clock = nullptr;  // see ServerContext
+  EventCounts hazards;         // see Service::NoteHazard
   // Returns a client of the archive's store for a node. It is needed only with the option
   // `archive`.
   std::function<Result<std::unique_ptr<objects::ObjectStore>>(int node)> open_store;
+
+ protected:
+  // Leaves the body of Run or Spawn with an exception. REQUIRES: the test has failed.
+  [[noreturn]] static void Abandon() { throw TimedOut(); }
+  // Is called on a thread of node `i`, whenever it has applied an entry. `is_first` is true if no
+  // node has applied that entry before.
+  virtual void OnEntry(int /*i*/, ShardNumber /*shard*/, const cluster::LogEntry& /*entry*/,
+                       bool /*is_first*/) {}
 
  private:
   struct TimedOut {};
@@ -163,12 +200,12 @@ class SimCluster {
   void RunProcess(int i);
   void OnLog(int i, std::string_view line);
   void OnFatal(int i, const Error& error);
-  void OnApplied(int i, const cluster::LogEntry& entry);
+  void OnApplied(int i, ShardNumber shard, const cluster::LogEntry& entry);
   void AddToTrace(std::string_view bytes);
 
   std::deque<SimNode> nodes_;
-  std::map<std::uint64_t, cluster::LogEntry> applied_;
-  std::map<std::uint64_t, int> leaders_;  // by term
+  std::map<std::pair<ShardNumber, std::uint64_t>, cluster::LogEntry> applied_;  // by index
+  std::map<std::pair<ShardNumber, std::uint64_t>, int> leaders_;                // by term
   std::vector<std::string> log_;
   std::uint64_t snapshots_installed_ = 0;
   std::uint64_t trace_ = 0;

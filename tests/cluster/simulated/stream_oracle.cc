@@ -21,7 +21,8 @@ class StreamOracle final : public Oracle {
  private:
   void Add() {
     const std::uint64_t number = ++last_number_;
-    if (!IsFailedReply(writer_.Ask(fmt::format("XADD events MAXLEN 20 * number {}", number))))
+    if (!IsFailedReply(
+            writer_.Ask(fmt::format("XADD {}events MAXLEN 20 * number {}", tag, number))))
       acknowledged_ms_[number] = NowMs();
   }
 
@@ -31,7 +32,7 @@ class StreamOracle final : public Oracle {
     // The call may thus queue up on the open connection of a node that is paused.
     cluster.Pass(Between(0, 1800));
     const std::uint64_t called_ms = NowMs();
-    const std::string reply = client.Ask("XREAD COUNT 1 BLOCK 0 STREAMS events $");
+    const std::string reply = client.Ask("XREAD COUNT 1 BLOCK 0 STREAMS " + tag + "events $");
     const std::size_t at = reply.find(kField);
     if (at == std::string::npos) return;
     ++counts["stream_reads"];

@@ -26,18 +26,21 @@ class SubscriberOracle final : public Oracle {
  private:
   static constexpr std::uint64_t kAgeMsMax = 1000;
 
+  // Only a shard channel belongs to the shard of its tag. Its commands and messages start with "s".
+  std::string_view kind() const { return tag.empty() ? "" : "s"; }
+
   void Publish() {
     const std::size_t number = acknowledged_ms_.size();
     acknowledged_ms_.emplace_back();
-    if (!IsFailedReply(publisher_.Ask(fmt::format("PUBLISH news {}", number))))
+    if (!IsFailedReply(publisher_.Ask(fmt::format("{}publish {}news {}", kind(), tag, number))))
       acknowledged_ms_[number] = NowMs();
   }
 
   void Listen(int i) {
-    constexpr std::string_view kPrefix = R"(["message" "news" ")";
+    const std::string prefix = fmt::format(R"(["{}message" "{}news" ")", kind(), tag);
     const std::uint64_t called_ms = NowMs();
     RespClient client = cluster.Connect(i, 500 * kMillisecond);
-    if (IsFailedReply(client.Ask("SUBSCRIBE news"))) return;
+    if (IsFailedReply(client.Ask(fmt::format("{}subscribe {}news", kind(), tag)))) return;
     const std::string subject =
         fmt::format("the subscriber that connected to node {} at {} ms", i, called_ms);
     std::set<std::size_t> received;
@@ -46,7 +49,7 @@ class SubscriberOracle final : public Oracle {
       if (reply == RespClient::kClosed || !truth.HasRunSince(i, called_ms)) return;
       // Only an acknowledged message is due, and the outcome of the latest one may still be open.
       while (due + 1 < acknowledged_ms_.size() && !acknowledged_ms_[due]) ++due;
-      if (!reply.starts_with(kPrefix)) {
+      if (!reply.starts_with(prefix)) {
         if (due == acknowledged_ms_.size() || !acknowledged_ms_[due] || truth.lagging_node == i ||
             !truth.IsOverdue(*acknowledged_ms_[due]))
           continue;
@@ -55,7 +58,7 @@ class SubscriberOracle final : public Oracle {
                                         subject, due, *acknowledged_ms_[due]));
       }
       ++counts["messages"];
-      const std::size_t number = std::stoul(reply.substr(kPrefix.size()));
+      const std::size_t number = std::stoul(reply.substr(prefix.size()));
       if (!received.insert(number).second)
         truth.Report("subscriber_gets_old",
                      fmt::format("{} got message {} twice", subject, number));

@@ -17,7 +17,7 @@ class WatchOracle final : public Oracle {
 
  private:
   void RunTransaction(int i) {
-    const std::string key = fmt::format("watched{}", ++last_key_);
+    const std::string key = fmt::format("{}watched{}", tag, ++last_key_);
     RespClient client = cluster.Connect(i, 2 * kSecond);
     if (client.Ask("WATCH " + key) != "OK") return;
     const std::string subject = fmt::format("{} was watched on node {} at {} ms", key, i, NowMs());
@@ -25,7 +25,7 @@ class WatchOracle final : public Oracle {
     const bool is_written = random.OneIn(3);
     if (is_written && RoamingClient(*this).Ask(fmt::format("SET {} 1", key)) != "OK") return;
     cluster.Pass(Between(0, 1000));
-    const std::string reply = AskUntilFailure(client, "MULTI\nINCR transactions\nEXEC");
+    const std::string reply = AskUntilFailure(client, "MULTI\nINCR " + tag + "transactions\nEXEC");
     if (IsFailedReply(reply)) return;
     ++counts["transactions"];
     if (reply == "nil" && !is_written)
