@@ -1,0 +1,137 @@
+// Turns sharding on, and restarts the nodes. These are the simplest tests of a sharded cluster.
+#include <string>
+
+#include "tests/cluster/sharded/sharded_cluster.h"
+#include "tests/cluster/sharded/test_load.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+SHARDED_TEST(TurningOnTest, AnUnshardedClusterWritesNoShardedFormat) {
+  Form(3);
+  WriteSample(*this, 1);
+  EXPECT_THAT(TryToOperate("SPLIT 1"), StartsWith("-"));
+  TryToOperate("SHARD 0 DRY-RUN");
+  for (int i = 0; i < 3; ++i) Restart(i);
+  AwaitVoters(3);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(ShardingOf(i), nullptr);
+    EXPECT_EQ(ServiceOf(i).shard_view(), nullptr);
+    EXPECT_THAT(
+        *machine(i).disk().List("/db"),
+        testing::Each(testing::Not(testing::AnyOf(HasSubstr("SHARDS"), HasSubstr("shards")))));
+    EXPECT_THAT(machine(i).disk().Contents("/db/NODE"),
+                testing::AllOf(StartsWith("beachdb-node 2 "), testing::Not(HasSubstr("shard"))));
+  }
+  EXPECT_EQ(history().splits(), 0u);
+  EXPECT_FALSE(history().LatestMembers(kRootShard)->sharding.has_value());
+  EXPECT_EQ(hazards["shard-frame-sent"], 0u);
+}
+
+SHARDED_TEST(TurningOnTest, OneEmptyNodeSplitsInTwo) {
+  Form(1);
+  Shard();
+  AwaitSettled();
+  EXPECT_THAT(Leaves(), testing::ElementsAre(2, 3));
+  for (const ShardNumber shard : Leaves())
+    EXPECT_EQ(Ask(0, "SET " + KeyIn(shard, "a") + " 1\nGET " + KeyIn(shard, "a")), "OK, \"1\"");
+}
+
+SHARDED_TEST(TurningOnTest, OneNodeKeepsItsData) {
+  Form(1);
+  WriteSample(*this, 0);
+  Shard();
+  ExpectSample(*this, 0);
+  AwaitSettled();
+  ExpectSample(*this, 0);
+  Restart(0);
+  ExpectSample(*this, 0);
+}
+
+SHARDED_TEST(TurningOnTest, ThreeNodesEndWithFourShards) {
+  Form(3);
+  WriteSample(*this, 0);
+  Operate("SHARD 0", Follower());
+  ExpectSampleEverywhere(*this);
+  AwaitBalanced();
+  EXPECT_THAT(Leaves(), testing::ElementsAre(4, 5, 6, 7));
+  for (const ShardNumber shard : Leaves())
+    EXPECT_THAT(MembersOf(shard), testing::ElementsAre(0, 1, 2));
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(TurningOnTest, ClientsKeepWorking) {
+  Form(3);
+  SteadyLoad load(*this, {0, 1, 2});
+  Pass(300);
+  Shard();
+  AwaitBalanced();
+  load.Finish();
+}
+
+SHARDED_TEST(TurningOnTest, TheHashedDatabasesArePermanent) {
+  Form(3);
+  EXPECT_THAT(TryToOperate("SHARD 16"), StartsWith("-"));
+  Shard("0 3");
+  EXPECT_THAT(TryToOperate("SHARD 1"), StartsWith("-"));
+  const std::string rename = "RENAME " + KeyIn(2, "a") + " " + KeyIn(3, "a");
+  EXPECT_THAT(Ask(1, "SELECT 3\n" + rename), StartsWith("OK, -CROSSSLOT"));
+  EXPECT_EQ(Ask(1, "SELECT 1\n" + rename), "OK, -ERR no such key");
+}
+
+SHARDED_TEST(TurningOnTest, FiveVotersKeepFiveReplicas) {
+  Form(5);
+  Shard();
+  AwaitBalanced();
+  for (const ShardNumber shard : Leaves()) EXPECT_EQ(MembersOf(shard).size(), 5u);
+}
+
+SHARDED_TEST(TurningOnTest, DirectoriesOfVersion1AreUpgradedAndSharded) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kFirstVersion;
+  Form(3);
+  WriteSample(*this, 0);
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(TryToOperate("SHARD 0"), testing::AllOf(StartsWith("-"), HasSubstr("version")));
+    Stop(i);
+    node(i).version = cluster::kProtocolVersion;
+    Start(i);
+    AwaitVoters(3);
+  }
+  WaitUntil("the version has risen",
+            [&] { return StatusOf(0).version == cluster::kProtocolVersion; });
+  Shard();
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(ShardedRestartTest, ANodeWithoutReplicasServesAllShards) {
+  FormFixed();
+  WriteSample(*this, kOutsider);
+  ExpectSampleEverywhere(*this);
+  Restart(kOutsider);
+  ExpectSample(*this, kOutsider);
+}
+
+SHARDED_TEST(ShardedRestartTest, ARollingRestartOnlyDelaysTheOtherClients) {
+  FormFixed();
+  WriteSample(*this, 0);
+  SteadyLoad load(*this, {kOutsider});
+  for (int i = 0; i < 3; ++i) {
+    Restart(i);
+    AwaitSettled();
+  }
+  load.Finish();
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(ShardedRestartTest, AllNodesLosePower) {
+  FormFixed();
+  WriteSample(*this, 0);
+  for (int i = 0; i < size(); ++i) machine(i).CutPower({});
+  for (int i = 0; i < size(); ++i) CutPower(i);
+  for (int i = 0; i < size(); ++i) Start(i);
+  AwaitSettled();
+  ExpectSampleEverywhere(*this);
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test

@@ -1,0 +1,161 @@
+// Checks that replicas follow the nodes: a cluster grows, shrinks, and repairs its losses.
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <vector>
+
+#include "cluster/data_directory.h"
+#include "tests/cluster/sharded/sharded_cluster.h"
+#include "tests/cluster/sharded/test_load.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+void ExpectAllShardsOn(ShardedCluster& sim, const std::vector<int>& nodes) {
+  for (const ShardNumber shard : sim.Leaves())
+    EXPECT_EQ(sim.MembersOf(shard), nodes) << "shard " << shard;
+}
+
+void AwaitNoReplicaOn(ShardedCluster& sim, int i) {
+  sim.WaitFor("the node's replicas are replaced", [&]() -> std::string {
+    for (const ShardNumber shard : sim.Leaves()) {
+      if (std::ranges::count(sim.MembersOf(shard), i) > 0)
+        return "it is a member of shard " + std::to_string(shard);
+    }
+    return "";
+  });
+}
+
+SHARDED_TEST(BalancingTest, AReplicaMovesAwayAndBackAsANewGeneration) {
+  FormFixed();
+  WriteSample(*this, 0);
+  Move(4, 0, kOutsider);
+  AwaitSettled();
+  EXPECT_THAT(MembersOf(4), testing::ElementsAre(1, 2, kOutsider));
+  ExpectSampleEverywhere(*this);
+  Move(4, kOutsider, 0);
+  AwaitSettled();
+  EXPECT_THAT(MembersOf(4), testing::ElementsAre(0, 1, 2));
+  EXPECT_GT(ReportOf(0, 4).value_or(cluster::ReplicaReport()).generation, 1u);
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(BalancingTest, ImpossibleRequestsAreRefused) {
+  FormFixed();
+  for (const std::string& request :
+       {std::string("SPLIT 2"), std::string("SPLIT 8"), MoveRequest(4, 0, 1), MoveRequest(4, 0, 7),
+        MoveRequest(9, 0, kOutsider)})
+    EXPECT_THAT(TryToOperate(request), StartsWith("-")) << request;
+  ExpectAllShardsOn(*this, {0, 1, 2});
+}
+
+SHARDED_TEST(BalancingTest, ConcurrentMovesLeaveThreeReplicas) {
+  FormFixed();
+  GrowTo(5);
+  SteadyLoad load(*this, {0, 4});
+  auto other = Spawn([this] { TryToOperate(MoveRequest(4, 1, 4), 1); });
+  TryToOperate(MoveRequest(4, 0, 3), 0);
+  other.reset();
+  AwaitBalanced();
+  load.Finish();
+  EXPECT_EQ(MembersOf(4).size(), 3u);
+}
+
+SHARDED_TEST(BalancingTest, ThreeNodesGrowToSixAndShrinkAgain) {
+  FormSharded();
+  WriteSample(*this, 0);
+  SteadyLoad load(*this, {1});
+  GrowTo(6);
+  AwaitBalanced();
+  EXPECT_EQ(Leaves().size(), 8u);
+  std::vector<int> leaderships(6);
+  for (const ShardNumber shard : Leaves()) {
+    EXPECT_EQ(MembersOf(shard).size(), 3u) << "shard " << shard;
+    ++leaderships.at(static_cast<std::size_t>(LeaderOf(shard)));
+  }
+  EXPECT_THAT(leaderships, testing::Each(testing::Le(3)));
+  for (int i = 0; i < 6; ++i) EXPECT_EQ(DirectoriesOf(i).size(), 4u) << "node " << i;
+  ExpectSampleEverywhere(*this);
+
+  for (const int i : {0, 2, 4}) {
+    Operate("REMOVE " + IdOf(i), 1);
+    Wipe(i);
+  }
+  AwaitBalanced();
+  load.Finish();
+  ExpectAllShardsOn(*this, {1, 3, 5});
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(BalancingTest, ALargeShardSplitsByItself) {
+  FormSharded();
+  AwaitBalanced();
+  SetEverywhere(&service::Settings::shard_size, 1u << 20);
+  RespClient client = Connect(0);
+  for (std::uint64_t n = 0; n < 24; ++n) {
+    const std::string key = KeyIn(n % 2 == 0 ? 8 : 9, std::to_string(n));
+    EXPECT_EQ(client.AskWords({"SET", key, RandomLetters(64u << 10, n)}), "OK");
+  }
+  AwaitSeal(4);
+  AwaitBalanced();
+  EXPECT_FALSE(history().IsSealed(5));
+}
+
+SHARDED_TEST(BalancingTest, ALostNodeIsReplaced) {
+  FormFixed();
+  WriteSample(*this, 0);
+  SetEverywhere(&service::Settings::replace_after, 3 * kSecond);
+  const std::string lost = IdOf(0);
+  SteadyLoad load(*this, {1});
+  Wipe(0);
+  AwaitNoReplicaOn(*this, 0);
+  Operate("REMOVE " + lost);
+  AwaitSettled();
+  load.Finish();
+  ExpectAllShardsOn(*this, {1, 2, kOutsider});
+  ExpectSampleEverywhere(*this);
+}
+
+SHARDED_TEST(BalancingTest, AMissingReplicaDirectoryIsRestored) {
+  FormFixed();
+  WriteSample(*this, 0);
+  Stop(1);
+  ASSERT_TRUE(RemoveTree(machine(1).file_system(), DirectoryOfShard(4)).ok());
+  Start(1);
+  ExpectSample(*this, 1);
+  WaitUntil("the members of shard 4 have changed",
+            [&] { return history().LatestMembers(4) != nullptr; });
+  AwaitBalanced();
+  EXPECT_EQ(MembersOf(4).size(), 3u);
+  ExpectSampleEverywhere(*this);
+}
+
+// A week cannot be simulated, but its effects can: the node's replicas are replaced, one of its
+// shards splits and retires, and the logs no longer have the entries that it has missed.
+SHARDED_TEST(BalancingTest, ANodeReturnsAfterAWeek) {
+  FormFixed();
+  WriteSample(*this, 0);
+  const std::string key = KeyIn(9, "changed");
+  EXPECT_EQ(Ask(0, "SET " + key + " old"), "OK");
+  SetEverywhere(&service::Settings::replace_after, 2 * kSecond);
+  CutPower(0);
+  AwaitNoReplicaOn(*this, 0);
+  AwaitSettled();
+  WriteBeyondTheLog(*this, TagIn(5));
+  const RespClient admin = BeginSplit(4, 1);
+  AwaitRetirement(4);
+  EXPECT_EQ(Ask(1, "SET " + key + " new"), "OK");
+
+  Start(0);
+  EXPECT_EQ(Ask(0, "GET " + key), "\"new\"");
+  AwaitSettled();
+  EXPECT_THAT(DirectoriesOf(0), testing::IsEmpty());
+  ExpectSample(*this, 0);
+  Operate("BALANCE ON");
+  AwaitBalanced();
+  EXPECT_THAT(DirectoriesOf(0), testing::Not(testing::IsEmpty()));
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
