@@ -37,6 +37,7 @@ beachdb_fuzz_target(message_pack scripts)
 beachdb_fuzz_target(peer peers)
 beachdb_fuzz_target(peer_message replication)
 beachdb_fuzz_target(rdb rdb)
+beachdb_fuzz_target(reply_size protocol)
 beachdb_fuzz_target(resp protocol)
 beachdb_fuzz_target(s3_xml objects)
 

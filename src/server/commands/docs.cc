@@ -132,6 +132,7 @@ static constexpr CommandDoc kDocs[] = {
     {"beach.write", "beach", kDocWrites, "Applies a batch if its preconditions hold.", {}, {}, "O(b) for a batch of b bytes"},
     {"beach.durability", "beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync. In a cluster, BUFFERED behaves like SYNC.", {}, {}, kConstant},
     {"beach.deadline", "beach", kDocFast, "Sets the timeout of this connection's requests.", {}, {}, kConstant},
+    {"beach.order", "beach", kDocFast, "Reads or sets whether a sharded cluster keeps the order of all pipelined commands of this connection, or only within each slot.", {}, {}, kConstant},
     {"beach.explain", "beach", kDocReads, "Traces a read through the engine.", {}, {}, "O(b) for b bytes in the records that it reads"},
     {"beach.history", "beach", kDocReads, "Lists the stored versions of a key.", kReadsValue, {}, "O(m) for m stored versions"},
     {"beach.stats", "beach", 0, "Returns the statistics of the engine.", {}, {}, "O(f) for f files"},

@@ -176,7 +176,18 @@ Status CheckWaitTimeout(const Call& call) {
 
 // Returns the number of other nodes that have all acknowledged writes on disk.
 std::uint64_t DurableReplicas(const Shard& shard) {
-  return shard.group == nullptr ? 0 : shard.group->status()->durable_replicas;
+  const cluster::ShardingControl* const sharding = shard.service.sharding;
+  const auto status = sharding != nullptr ? sharding->status() : nullptr;
+  if (status == nullptr)
+    return shard.group == nullptr ? 0 : shard.group->status()->durable_replicas;
+  // The client may have written to any shard, so the one with the smallest majority counts.
+  std::optional<std::uint64_t> fewest;
+  for (const cluster::ShardingStatus::Shard& each : status->shards) {
+    const auto voters = static_cast<std::uint64_t>(
+        std::ranges::count(each.members, true, &cluster::ShardMember::voter));
+    if (voters > 0) fewest = std::min(fewest.value_or(voters), voters / 2);
+  }
+  return fewest.value_or(0);
 }
 
 // Runs WAIT. The reply comes at once, because a write is acknowledged only when a majority has it.

@@ -64,6 +64,7 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
 Connection::~Connection() {
   if (rdb_) rdb_->Cancel();
   SetPausedUntil(0);
+  router_.reset();
   for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
   EndWaits(service::WaitEnd::kTimeout);
 }
@@ -139,6 +140,7 @@ void Connection::LosePeer() {
   peer_lost_ = true;
   EndWaits(service::WaitEnd::kTimeout);
   std::exchange(out_, {});
+  if (router_) router_->AbandonReads();
   std::erase_if(in_flight_, [](const InFlight& submitted) {
     const bool only_reads =
         submitted.pipeline->route == Route::kRead || submitted.pipeline->route == Route::kScan;
@@ -178,6 +180,7 @@ bool Connection::FillPipeline() {
 // ---- running commands ---------------------------------------------------------------------------
 
 bool Connection::awaits_workers() const {
+  if (router_ && (router_->has_ordered_run() || router_->runs() >= kInFlightMax)) return true;
   return !in_flight_.empty() &&
          (!in_flight_.back().pipeline->unordered || in_flight_.size() >= kInFlightMax);
 }
@@ -193,8 +196,9 @@ std::size_t Connection::Window() {
 
 Connection::Wants Connection::Serve() {
   const Wants wants = ServeRequests();
-  const bool awaits_time = service_.cluster != nullptr && !gone() && !ResubmitAfterTime();
-  return awaits_time && wants == Wants::kNothing ? Wants::kBarrier : wants;
+  const bool polls = service_.cluster != nullptr && !gone() &&
+                     (!ResubmitAfterTime() || (router_ && router_->polls()));
+  return polls && wants == Wants::kNothing ? Wants::kBarrier : wants;
 }
 
 Connection::Wants Connection::ServeRequests() {
@@ -203,6 +207,7 @@ Connection::Wants Connection::ServeRequests() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
+  if (router_ && !gone()) AdvanceRouter();
   if (rdb_) {
     if (phase_ == Phase::kOpen) ContinueRdb();
     return Wants::kNothing;
@@ -259,6 +264,10 @@ bool Connection::Dispatch() {
   if (peer_lost_ && (pipeline.route == Route::kRead || pipeline.route == Route::kScan)) {
     pipeline.next = pipeline.commands().size();
     barrier_.reset();
+    return true;
+  }
+  if (service_.is_sharded()) [[unlikely]] {
+    DispatchRouted();
     return true;
   }
   if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
@@ -331,7 +340,7 @@ bool Connection::Flush(net::Poller& poller) {
   Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
-    if (unsent() == 0 && in_flight_.empty()) {
+    if (unsent() == 0 && !has_pending()) {
       stream_->EndWriting();
       phase_ = Phase::kLingering;
       sent_at_ = lingering_since_ = loop_.now;
@@ -340,8 +349,7 @@ bool Connection::Flush(net::Poller& poller) {
   if (phase_ == Phase::kLingering && (input_ended_ || peer_lost_)) Drop();
   if (gone()) return false;
   Account();
-  receiving_.Update(loop_.now,
-                    needs_input_ && in_flight_.empty() && unsent() == 0 ? unparsed() : 0);
+  receiving_.Update(loop_.now, needs_input_ && !has_pending() && unsent() == 0 ? unparsed() : 0);
   sending_.Update(loop_.now, unsent());
   if (!shaking_hands_ && session_.logged_in()) logged_out_since_.reset();
   // Keep reading more input than usual while replies are waiting to be sent. Many clients send all
@@ -397,7 +405,7 @@ bool Connection::DropIfStalled() {
 }
 
 bool Connection::Sweep() {
-  if (AnswerTimedOut() || DropIfStalled()) return true;
+  if (AnswerTimedOut() || DropIfStalled() || (router_ && router_->Expire())) return true;
   session_.CloseUnusedScans(loop_.now);
   if (tracks() && SweepTracking()) return true;
   // A closed connection is the only way to tell a Redis client that it has missed messages.
@@ -405,7 +413,7 @@ bool Connection::Sweep() {
       MissesMessages())
     Drop();
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
-  if (!in_flight_.empty()) return gone();
+  if (has_pending()) return gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
   const bool idle =
       needs_input_ && unsent() == 0 && !rdb_ && (pipeline_ == nullptr || pipeline_->done());
@@ -430,6 +438,7 @@ bool Connection::Sweep() {
   }
   if (idle && unparsed() == 0 && silence > kSecond) {
     pipeline_.reset();
+    router_.reset();
     // Free the idle parser's buffers. Assigning `{}` instead would keep their capacity.
     std::exchange(parser_, {});
     in_.shrink_to_fit();

@@ -33,6 +33,7 @@
 #include "daemon/stall_timer.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
+#include "service/routing/router.h"
 #include "service/session/session.h"
 #include "service/time_units.h"
 
@@ -50,6 +51,7 @@ struct LoopState {
   std::size_t answered = 0;             // the number of pipelines that the reactor ran itself
   std::uint64_t invalidation_work = 0;  // the work units that encoding invalidations has taken
   std::vector<service::PipelineRef> outgoing;
+  service::RoutingLoop routing;  // is used only in a sharded cluster
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
   RdbSender* rdb_sender = nullptr;
@@ -58,11 +60,11 @@ struct LoopState {
 // The port on which a client has connected. A Unix socket counts as the main port.
 enum class Port : std::uint8_t { kMain, kRedisCluster };
 
-class Connection {
+class Connection final : private service::RouterClient {
  public:
   Connection(service::Service& service, LoopState& loop, std::uint64_t id,
              std::unique_ptr<net::Stream> stream, Port port);
-  ~Connection();
+  ~Connection() override;
 
   // Reads once from the socket into the input buffer.
   void Receive();
@@ -158,6 +160,14 @@ class Connection {
   bool MissesMessages() const;
   void SendMonitorLines();
 
+  // connection_routed.cc defines the next three functions.
+  service::Router& router();  // Creates the router if there is none.
+  void DispatchRouted();
+  void AdvanceRouter();  // REQUIRES: there is a router.
+  void SendReplies(std::string& replies) override { out_.Take(replies); }
+  bool has_left() const override { return input_ended_ || peer_lost_; }
+  void CloseWhenAnswered() override { closes_when_answered_ = true; }
+
   // connection_rdb.cc defines the next three functions.
   void StartRdb();
   // Queues the next piece of the file if there is space for it.
@@ -168,6 +178,8 @@ class Connection {
   std::size_t unparsed() const { return in_.size() - parsed_; }
   std::size_t unsent() const { return out_.size(); }
   bool awaits_workers() const;
+  // Returns whether a pipeline has left the connection, and has not come back yet.
+  bool has_pending() const { return !in_flight_.empty() || (router_ && router_->runs() > 0); }
   bool tracks() const { return session_.tracking != nullptr && phase_ == Phase::kOpen && !rdb_; }
 
   service::Service& service_;
@@ -201,6 +213,7 @@ class Connection {
   };
   std::optional<Barrier> barrier_;  // the read barrier that pipeline_ is waiting for
   std::vector<InFlight> in_flight_;
+  std::unique_ptr<service::Router> router_;  // null unless the cluster is sharded
   std::uint64_t paused_until_ = 0;  // while CLIENT PAUSE holds pipeline_ back, the pause's end
 
   std::uint64_t message_gaps_ = 0;  // Service::message_gaps when the subscriptions began

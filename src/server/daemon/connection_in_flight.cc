@@ -13,18 +13,9 @@ namespace beachdb::server {
 namespace {
 
 using service::kForever;
-using service::kMillisecond;
 using service::Later;
 using service::Pipeline;
 using service::Route;
-
-// Returns when a wait of `ms` milliseconds ends, where 0 means never. The time is rounded up, so
-// that the timeouts of many connections share one sweep of the reactor.
-std::uint64_t EndOfWait(std::uint64_t now, std::uint64_t ms) {
-  constexpr std::uint64_t kResolution = 5 * kMillisecond;
-  if (ms == 0 || ms > (kForever - now) / kMillisecond / 2) return kForever;
-  return (now + ms * kMillisecond + kResolution - 1) / kResolution * kResolution;
-}
 
 }  // namespace
 
@@ -39,7 +30,7 @@ void Connection::Submit() {
           : std::nullopt;
   if (wait_ms) {
     pipeline.wait.Reset(pipeline.next);
-    submitted.waits_until = EndOfWait(loop_.now, *wait_ms);
+    submitted.waits_until = service::EndOfWait(loop_.now, *wait_ms);
     submitted.deadline = Later(*submitted.waits_until, pipeline.timeout);
     session_.activity().waits.Add();
     // The client has closed its connection, so the command must not wait. It still takes data that
@@ -78,6 +69,7 @@ void Connection::EndWait(InFlight& submitted, service::WaitEnd why) {
 }
 
 void Connection::EndWaits(service::WaitEnd why) {
+  if (router_) router_->EndWaits(why);
   for (InFlight& submitted : in_flight_) {
     EndWait(submitted, why);
     // BEACH.CLUSTER waits on a maintenance thread, and stops when its client has gone.
@@ -90,10 +82,19 @@ void Connection::OnComplete(const service::PipelineRef& pipeline) {
   const auto submitted =
       std::find_if(in_flight_.begin(), in_flight_.end(),
                    [&](const InFlight& each) { return each.pipeline == pipeline; });
-  if (submitted == in_flight_.end()) return;
+  if (submitted == in_flight_.end()) {
+    if (router_) router_->OnComplete(*pipeline);
+    return;
+  }
   submitted->awaits_time = pipeline->awaited_time_ms != 0;
   if (submitted->awaits_time) return;
   if (submitted->waits_until) session_.activity().waits.Subtract();
+  if (pipeline->next == submitted->from && pipeline->route != Route::kPassword &&
+      service_.is_sharded()) [[unlikely]] {
+    router().Adopt(pipeline, submitted->waits_until);
+    in_flight_.erase(submitted);
+    return;
+  }
   if (session_.tracking != nullptr) session_.tracking->AfterRun(*pipeline, submitted->from);
   in_flight_.erase(submitted);
   if (std::exchange(pipeline->wait.command, service::Wait::kNoCommand) !=
@@ -131,6 +132,7 @@ void Connection::RefuseFrom(const Pipeline& pipeline, std::size_t from, const Er
 std::uint64_t Connection::due() const {
   std::uint64_t due =
       barrier_ && !paused_ && phase_ == Phase::kOpen ? barrier_->deadline : kForever;
+  if (router_) due = std::min(due, router_->due());
   if (tracks()) due = std::min(due, invalidations_due_);
   if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
   for (const InFlight& submitted : in_flight_)

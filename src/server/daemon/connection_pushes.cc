@@ -76,7 +76,8 @@ bool Connection::SendInvalidations() {
   const std::uint64_t due = std::exchange(invalidations_due_, service::kForever);
   invalidations_need_space_ = false;
   if (!tracking.tracker()->has_pending()) return true;
-  if (!in_flight_.empty()) {
+  if (router_ && router_->reads_tracked_keys()) return true;
+  if (has_pending()) {
     if (reads_tracked_keys_) return true;
     if (loop_.now < due) {
       invalidations_due_ = std::min(due, loop_.now + kReplyWait);
@@ -88,7 +89,7 @@ bool Connection::SendInvalidations() {
   invalidations_need_space_ = options.redirect == 0 && unsent() >= Window();
   if (invalidations_need_space_) return true;
   if (loop_.invalidation_work >= service::kSliceWork) {
-    if (!in_flight_.empty()) invalidations_due_ = loop_.now;
+    if (has_pending()) invalidations_due_ = loop_.now;
     return false;
   }
   std::vector<std::string> encoded = tracking.Take(session_.user(), loop_.invalidation_work);
@@ -109,14 +110,14 @@ bool Connection::SendInvalidations() {
 bool Connection::SweepTracking() {
   // A node that has lost its cluster does not learn of writes, so the client must not trust its
   // cache. The client's next read then gets an error that sends it to another node.
-  if (!service_.shard().log.Available().ok())
+  if (!service_.FollowsCluster())
     service_.tracking->InvalidateAllFor(*session_.tracking->tracker());
   return invalidations_due_ <= loop_.now;
 }
 
 bool Connection::MissesMessages() const {
   return !session_.subscriptions().empty() &&
-         (message_gaps_ != service_.message_gaps || !service_.shard().log.Available().ok());
+         (message_gaps_ != service_.message_gaps || !service_.FollowsCluster());
 }
 
 void Connection::SendMonitorLines() {

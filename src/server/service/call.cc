@@ -175,6 +175,8 @@ Status Call::RunMember(std::size_t i) {
 Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint8_t database,
                        protocol::Reply& nested_reply) {
   RETURN_IF_ERROR(CheckCommandRight(&user(), spec));
+  if (const SlotGuard& guard = evaluator_.slot_guard_; guard.is_on())
+    RETURN_IF_ERROR(guard.CheckNested(spec, nested_args, database));
   std::vector<std::string_view> stored_args;  // used only if a key needs a prefix
   std::forward_list<std::string> stored_keys;
   const KeyIndexes keys = spec.KeysOf(nested_args);
@@ -325,6 +327,7 @@ Result<Found> Call::InspectKey(std::string_view key) {
 }
 
 Result<Found> Call::LookUpKey(std::string_view key, types::ScanValues values) {
+  RETURN_IF_ERROR(CheckSlot(key));
   Result<Found> value = SpendOn(evaluator_.ReadRecord(key, values), values);
   if (IsExtendedMetadata(value)) value = UnlessFieldsExpired(*this, key, **value);
   return value;
@@ -363,6 +366,7 @@ Result<bool> Call::Exists(std::size_t i) {
 }
 
 Result<Found> Call::LookUp(std::size_t i, types::ScanValues values) {
+  RETURN_IF_ERROR(CheckSlot(args[i]));
   const KeySpec& keys = command.spec->keys;
   // A destination comes before the other keys.
   const std::size_t position =
@@ -431,6 +435,8 @@ Status Call::DeleteRange(int database, const KeyRange& range) {
 }
 
 Status Call::Write(Change change) {
+  if (change.what == Change::What::kPut || change.what == Change::What::kDelete)
+    RETURN_IF_ERROR(CheckSlot(change.key));
   if (writes().bytes() - write_set_bytes_at_start_ + change.value.size() >
       CommandWriteBytes(service.settings))
     return ExceedWriteLimit(*this);

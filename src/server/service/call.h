@@ -216,6 +216,10 @@ class Call {
   // Runs a command within this one, and returns its status.
   Status RunEnclosed(Call& enclosed, std::uint64_t arg_bytes);
   Status EndWait();
+  // In a sharded cluster, returns CROSSSLOT if the command must not use the key (see slot_guard.h).
+  Status CheckSlot(std::string_view key) const {
+    return evaluator_.slot_guard_.is_on() ? evaluator_.slot_guard_.CheckKey(key) : OkStatus();
+  }
   Result<Found> LookUp(std::size_t i, types::ScanValues values);
   Result<Found> LookUpKey(std::string_view key, types::ScanValues values);
   Result<Found> SpendOn(Result<Found> value, types::ScanValues values);

@@ -18,9 +18,17 @@ std::uint32_t SkippedBytesOf(const KeyLookup& lookup) {
   return is_empty ? static_cast<std::uint32_t>(lookup.value_size()) : 0;
 }
 
+// Returns whether the command may run again after its reply was discarded.
+bool IsRepeatable(const CommandSpec* spec) {
+  return spec != nullptr && (spec->route == Route::kRead ||
+                             (spec->route == Route::kScan && !spec->is(Special::kScanNext)));
+}
+
 }  // namespace
 
 bool HasReachedAwaitedTime(Pipeline& pipeline) {
+  // A shard that has split logs no further time. The read then returns to the router.
+  if (pipeline.shard->has_stopped_reads()) pipeline.awaited_time_ms = 0;
   if (pipeline.awaited_time_ms == 0) return true;
   LogView& log = pipeline.shard->log;
   // The estimate falls if it came from a wrong system clock, and the leader has corrected it.
@@ -205,6 +213,16 @@ void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t
   pipeline.work_class = WorkClass::kLong;
 }
 
+bool Evaluator::MustReturn(const Pipeline& pipeline) const {
+  if (!shard_.has_stopped_reads() || place_.writes != nullptr) [[likely]]
+    return false;
+  const CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
+  if (spec == nullptr || !spec->NeedsBarrier() || !(shard_.layout || pipeline.reads_data))
+    return false;
+  service_.NoteHazard("read-meets-seal");
+  return true;
+}
+
 bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   INVARIANT(pipeline.shard == &shard_);
   const Command& command = pipeline.commands()[pipeline.next];
@@ -223,6 +241,10 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   Call call(*this, pipeline, pipeline.next, planned, reply, mark);
   const KeyReads reads_before = key_reads_;
   Status done = pipeline.rights_changed ? CheckRights(pipeline) : OkStatus();
+  if (shard_.layout && done.ok()) [[unlikely]] {
+    done =
+        slot_guard_.Begin(pipeline, resumed ? SlotGuard::Start::kResumed : SlotGuard::Start::kNew);
+  }
   const bool had_snapshot = snapshot_.has_value();
   if (done.ok())
     done = resumed != nullptr ? call.RunInSlices(std::move(resumed->task)) : call.Run();
@@ -232,8 +254,10 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
     done = call.Run();
   }
 
-  if (MustAwaitTime()) {
-    pipeline.awaited_time_ms = now_ms_;
+  // The check follows the read, because only then is it certain which state the read has seen.
+  const bool returns = !shard_.serves_reads && IsRepeatable(command.spec) && MustReturn(pipeline);
+  if (returns || MustAwaitTime()) {
+    pipeline.awaited_time_ms = returns ? 0 : now_ms_;
     saw_new_expiry_ = false;
     key_reads_ = reads_before;
     unfinished_.reset();
@@ -296,6 +320,10 @@ void Evaluator::NoteTime(Pipeline& pipeline) {
 }
 
 bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& out) {
+  if (pipeline.suspension == nullptr && MustReturn(pipeline)) {
+    pipeline.work_class = WorkClass::kShort;
+    return false;
+  }
   const auto has_several_keys = [](const Command& command) {
     return command.looks_up && command.arg_count > 2;
   };

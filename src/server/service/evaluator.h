@@ -31,6 +31,7 @@
 #include "beachdb/db.h"
 #include "service/limits/work.h"
 #include "service/pipeline.h"
+#include "service/routing/slot_guard.h"
 #include "service/service.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/write_set.h"
@@ -119,13 +120,14 @@ class Evaluator final : private protocol::ReplyMemory {
   // of the pipeline's first key in that list, which the caller must pass to Run as `planned`.
   std::size_t Plan(const Pipeline& pipeline);
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
-  // has not finished, for one of five reasons:
+  // has not finished, for one of six reasons:
   //  - It must read from disk, but this is an event loop thread or the sequencer (see cold_read.h).
   //  - It waits for data (see blocked). Its writes, if any, are kept.
   //  - It exceeded its work limit, and must run again with a higher work_class.
   //  - It has found a key that has expired since the cluster last logged its time (see
   //    Pipeline::awaited_time_ms).
   //  - It was suspended at the end of its time slice.
+  //  - It is a read, and the shard no longer serves reads (see Shard::serves_reads).
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
   // Runs the pipeline's commands for at most one time slice. Returns false if a command did not
   // finish (see Run).
@@ -165,6 +167,8 @@ class Evaluator final : private protocol::ReplyMemory {
   bool MustAwaitTime() const {
     return saw_new_expiry_ && estimated_ms_ != 0 && pipeline_->reads_latest;
   }
+  // Returns whether the pipeline's next command reads data that the shard no longer serves.
+  bool MustReturn(const Pipeline& pipeline) const;
   Found UnlessExpired(Value value);
   Result<Found> Read(std::string_view key, std::size_t planned, types::ScanValues values);
   // Looks up one key that Plan does not know, without disturbing the prefetched keys.
@@ -232,6 +236,7 @@ class Evaluator final : private protocol::ReplyMemory {
 
   // The remaining fields describe the running command.
   Pipeline* pipeline_ = nullptr;
+  SlotGuard slot_guard_;
   std::uint64_t command_work_end_ = 0;
   WorkClass needs_ = WorkClass::kShort;
   bool over_budget_ = false;

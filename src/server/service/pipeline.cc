@@ -119,6 +119,13 @@ Status Pipeline::ReserveFor(const Pipeline& other) {
                  kExecBytes + other.bytes_.size() + other.args_.size() * PrefixOf(0, "").size());
 }
 
+Status Pipeline::ReserveFor(const Pipeline& other, std::size_t i, std::size_t more_bytes) {
+  const Command& last = other.commands_[other.After(i) - 1];
+  const std::size_t args = last.first_arg + last.arg_count - other.commands_[i].first_arg;
+  return Reserve(other.After(i) - i, args,
+                 other.SizeOf(i) + args * PrefixOf(0, "").size() + more_bytes);
+}
+
 void Pipeline::Append(Command command, Arguments args, Keys keys) {
   std::size_t bytes = args.size() * PrefixOf(0, "").size();
   for (const std::string_view arg : args) bytes += arg.size();

@@ -81,6 +81,8 @@ class Pipeline {
   // it.
   Status Reserve(Arguments args);
   Status ReserveFor(const Pipeline& other);
+  // Works like Reserve, for command i of `other` with its transaction, and `more_bytes`.
+  Status ReserveFor(const Pipeline& other, std::size_t i, std::size_t more_bytes);
   // Appends a command. Copies its arguments, and adds the prefix of the logical database to its
   // keys (see keyspace.h).
   void Add(Command command, Arguments args);
@@ -110,6 +112,11 @@ class Pipeline {
   std::size_t size() const {
     return bytes_.size() + args_.size() * sizeof(std::string_view) +
            commands_.size() * sizeof(Command);
+  }
+  // Returns the size of the arguments of command i and its transaction.
+  std::size_t SizeOf(std::size_t i) const {
+    return static_cast<std::size_t>(ArgsOf(commands_[After(i) - 1]).back().end() -
+                                    ArgsOf(commands_[i]).front().begin());
   }
   bool done() const { return next == commands_.size(); }
 

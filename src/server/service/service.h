@@ -21,6 +21,7 @@
 #include "service/limits/budget.h"
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
+#include "service/routing/script_texts.h"
 #include "service/routing/shard_view.h"
 #include "service/session/clients.h"
 #include "service/session/cursors.h"
@@ -117,6 +118,7 @@ struct Service {
   std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
   // Returns the memory limit of the table of SCAN cursors.
   std::uint64_t CursorBytesMax() const { return settings.client_memory / 64; }
+  std::uint64_t ScriptTextBytesMax() const { return settings.client_memory / 64; }
   // Tells a simulation that the node has reached a rare situation, which the tests must cover.
   void NoteHazard(std::string_view name) const {
     if (on_hazard) on_hazard(name);
@@ -159,6 +161,7 @@ struct Service {
   const std::unique_ptr<Downloads> downloads;
   Pause pause;
   ScanCursors cursors{environment.Seed(), memory};
+  ScriptTexts script_texts{memory};  // It is used only in a sharded cluster.
   SlowLog slow_log;
 
  private:

@@ -55,6 +55,8 @@ struct Shard : std::enable_shared_from_this<Shard> {
   RelaxedAtomic& ValueInForce(const Setting& setting);
   // Returns false for the key of a client that belongs to another shard.
   bool Owns(std::string_view stored_key) const;
+  // Returns whether reads must return to the router (see serves_reads).
+  bool has_stopped_reads() const { return !serves_reads && (layout || sealed); }
 
   Service& service;
   const std::uint32_t number;   // is also the number of the Raft group (see cluster::GroupId)

@@ -41,6 +41,7 @@ Family ServerFamily() {
       {"RESET", kScenario},
       {"QUIT", kScenario},
       {"BEACH.DURABILITY SYNC|BUFFERED", kPattern, kOk},
+      {"BEACH.ORDER CONNECTION|SLOT", kPattern, kOk},
       {"BEACH.DEADLINE 0|600000", kPattern, kOk},
       // The server.
       {"INFO server", kPattern, "\".*redis_version:7.4.0.*"},

@@ -112,6 +112,16 @@ Status SetDurability(Call& call) {
   return call.ReplyOk();
 }
 
+Status SetOrder(Call& call) {
+  Session& session = call.session();
+  if (call.args.size() == 1)
+    return Call::Replied(call.reply.Word(session.in_slot_order() ? "SLOT" : "CONNECTION"));
+  if (!call.IsSubcommand("slot", 0, 0) && !call.IsSubcommand("connection", 0, 0))
+    return call.NoSubcommand();
+  session.order = call.Is(1, "slot") ? Session::Order::kSlot : Session::Order::kConnection;
+  return call.ReplyOk();
+}
+
 Status SetDeadline(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t ms, call.Integer(1));
   if (ms < 0 || ms > UINT32_MAX)
@@ -138,6 +148,7 @@ std::span<const CommandSpec> ConnectionCommands() {
       {"monitor", 1, kSession, kNoKey, Monitor, "", kAdmin | kThisNode},
       {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
       {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
+      {"beach.order", -1, kSession, kNoKey, SetOrder, "[CONNECTION|SLOT]"},
   };
   return kCommands;
 }

@@ -122,14 +122,19 @@ Placement PlacementOfKeys(const cluster::Layout& layout, const CommandSpec& spec
 Placement PlacementOfBatch(const cluster::Layout& layout, std::string_view batch, int database) {
   if (!layout.IsHashed(database)) return AtKeySlot(cluster::HomeSlot(database));
   Placement placement = AtHomeSlot(database);
+  std::size_t steps = 0;
   const Status decoded = protocol::VisitBatch(batch, [&](const protocol::BatchStep& step) {
+    ++steps;
     placement = Enclose(placement, step.what == protocol::BatchStep::What::kDeleteRange
                                        ? OverDatabase(layout, database)
                                        : AtKeySlot(cluster::HashSlot(step.key)));
     return OkStatus();
   });
   // The handler reports a malformed batch.
-  return decoded.ok() ? placement : AtHomeSlot(database);
+  if (!decoded.ok()) return AtHomeSlot(database);
+  // A batch with nothing but a range delete is how Client::DeleteRange works.
+  const bool is_range_delete = steps == 1 && placement.kind == Placement::Kind::kCrossSlot;
+  return is_range_delete ? OverDatabase(layout, database) : placement;
 }
 
 Placement PlacementOfExplain(const cluster::Layout& layout, Arguments args, int database) {

@@ -67,6 +67,12 @@ bool AsksForClusterStatus(const CommandSpec& spec, Arguments args) {
   return spec.name == "beach.cluster" && protocol::Is(args[1], "status");
 }
 
+// Returns the time for an entry of the slow log. The root of a sharded cluster logs no time.
+std::int64_t SlowLogSecond(const Service& service) {
+  return static_cast<std::int64_t>(service.is_sharded() ? service.clock.WallMicros() / 1'000'000
+                                                        : service.shard().log.NowMs() / 1000);
+}
+
 }  // namespace
 
 Session::Session(Service& service, std::uint64_t id, std::string address)
@@ -389,8 +395,7 @@ void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(nanos);
   if (nanos <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, pipeline.timing.slowest, TimeBreakdown(pipeline, now),
-                        service_.clients.InfoOf(id_), nanos,
-                        static_cast<std::int64_t>(pipeline.shard->log.NowMs() / 1000));
+                        service_.clients.InfoOf(id_), nanos, SlowLogSecond(service_));
 }
 
 void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent,
@@ -398,8 +403,7 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(now - sent);
   if (now - sent <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, from, "The request passed its deadline.\n",
-                        service_.clients.InfoOf(id_), now - sent,
-                        static_cast<std::int64_t>(pipeline.shard->log.NowMs() / 1000));
+                        service_.clients.InfoOf(id_), now - sent, SlowLogSecond(service_));
 }
 
 void Session::CloseUnusedScans(std::uint64_t now) {

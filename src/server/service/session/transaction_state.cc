@@ -39,7 +39,9 @@ void TransactionState::NoteUser(const UserRef& user) {
 }
 
 const std::shared_ptr<Watch>& TransactionState::CurrentWatch(Shard& shard) {
-  if (watch_ == nullptr) watch_ = shard.watches.Begin(service_.memory, memory_);
+  if (watch_ != nullptr) return watch_;
+  watch_ = shard.watches.Begin(service_.memory, memory_);
+  if (!service_.is_sharded()) watch_->shard = shard.number;
   return watch_;
 }
 

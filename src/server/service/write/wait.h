@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "service/time_units.h"
 #include "types/metadata.h"
 
 namespace beachdb::service {
@@ -17,6 +18,14 @@ enum class WaitEnd : std::uint8_t {
   kUnblocked,  // CLIENT UNBLOCK has asked for an error.
   kStopping,   // The connection's server is stopping, or has lost its cluster.
 };
+
+// Returns when a wait of `ms` milliseconds ends, where 0 means never. The time is rounded up, so
+// that the timeouts of many connections share one sweep of the reactor.
+inline std::uint64_t EndOfWait(std::uint64_t now, std::uint64_t ms) {
+  constexpr std::uint64_t kResolution = 5 * kMillisecond;
+  if (ms == 0 || ms > (kForever - now) / kMillisecond / 2) return kForever;
+  return (now + ms * kMillisecond + kResolution - 1) / kResolution * kResolution;
+}
 
 // Describes what a blocking command waits for. It waits on the keys in its arguments.
 struct WaitFor {

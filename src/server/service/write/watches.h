@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "cluster/slots.h"
 #include "service/limits/budget.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
@@ -42,6 +44,11 @@ struct Watch : std::enable_shared_from_this<Watch> {
   bool is_known_to_leader = false;
   // Set if it is unknown whether a watched key has changed. EXEC then fails with TRYAGAIN.
   bool lost = false;
+  // The next three fields are for a sharded cluster, and only the router uses them. The first WATCH
+  // binds the watch to its slot and shard.
+  std::optional<cluster::Slot> slot;
+  cluster::ShardNumber shard = 0;
+  bool spans_slots = false;
   Charge charge;
   // The fields `keys` and `ended` are guarded by Watches::mu_.
   std::set<std::string, std::less<>> keys;
