@@ -141,6 +141,7 @@ Family ServerFamily() {
       {"ACL HELP"},
       {"BEACH.DURABILITY SYNC"},
       {"BEACH.DEADLINE 0"},
+      {"BEACH.ORDER CONNECTION"},
 
       {"INFO"},
       {"COMMAND COUNT"},
