@@ -1,7 +1,8 @@
 #include "daemon/sweeper.h"
 
 #include <algorithm>
-#include <optional>
+#include <memory>
+#include <utility>
 
 #include "base/try.h"
 #include "commands/keys/sweep.h"
@@ -20,30 +21,40 @@ constexpr std::size_t kSweepsPerRound = 16;
 
 }  // namespace
 
+Sweeper::Sweeper(service::Shard& shard, net::Network& network, const Submit& submit)
+    : service_(shard.service), shard_(shard), sender_(shard, submit), thread_(network) {
+  if (shard.layout) purger_.emplace(shard, network, submit);
+}
+
 std::uint64_t Sweeper::Tick(std::uint64_t now) {
+  const std::uint64_t next = TickRounds(now);
+  return purger_ ? std::min(next, purger_->Tick(now)) : next;
+}
+
+std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
   const bool is_busy = has_more_ || has_cleanups_ || shard_.has_expiry_index != 0 ||
                        service::WantsExpiryEvents(shard_.keyspace_events);
   const std::uint64_t interval = is_busy ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
   last_round_at_ = now;
-  const bool leads =
-      shard_.group == nullptr || shard_.group->status()->role == cluster::Role::kLeader;
   if (!thread_.idle()) return now + interval;
-  if (!service_.downloads->empty()) thread_.Post([this] { service_.downloads->Sweep(); });
-  if (leads) thread_.Post([this] { RunRound(); });
+  if (&shard_ == &service_.shard() && !service_.downloads->empty())
+    thread_.Post([this] { service_.downloads->Sweep(); });
+  if (!shard_.held_snapshots.empty()) thread_.Post([this, now] { ReleaseUnusedSnapshots(now); });
+  if (sender_.leads()) thread_.Post([this] { RunRound(); });
   return now + interval;
 }
 
+void Sweeper::ReleaseUnusedSnapshots(std::uint64_t now) {
+  const std::uint64_t timeout = service_.settings.scan_timeout;
+  shard_.held_snapshots.ReleaseUnused(now - std::min(now, timeout), shard_.db.Current().get());
+}
+
 void Sweeper::RunRound() {
-  // A pipeline is destroyed once it is answered, because no connection takes it back.
-  std::erase_if(sent_, [](const auto& pipeline) { return pipeline.expired(); });
-  if (!sent_.empty()) return;
-  // Keys that a failed command should have indexed would be missed, so the indexing starts again.
-  const std::uint64_t failures =
-      service_.metrics.Of(*service_.commands.Find("beach.sweep")).failed +
-      service_.metrics.writes_refused + service_.metrics.writes_unknown;
+  if (!sender_.idle()) return;
   const bool wants_events = service::WantsExpiryEvents(shard_.keyspace_events);
-  const bool has_failed = std::exchange(failures_, failures) != failures;
+  // Keys that a failed command should have indexed would be missed, so the indexing starts again.
+  const bool has_failed = sender_.TakeFailure();
   if (has_failed || !wants_events) next_unindexed_key_.clear();
 
   const std::shared_ptr<Db> db = shard_.db.Current();
@@ -61,7 +72,7 @@ void Sweeper::RunRound() {
     search(&Sweeper::FindUnindexedKeys);
   }
   if (!wants_events && shard_.has_expiry_index != 0) commands.push_back({"unindex"});
-  Send(commands);
+  for (const std::vector<std::string>& words : commands) sender_.Send(words);
 }
 
 void Sweeper::Warn(const Error& error) {
@@ -159,7 +170,8 @@ Status Sweeper::FindUnindexedKeys(const Db& db, Commands& commands) {
       break;
     }
     bytes += service::kEntryWork + at.key().size() + at.value().size();
-    if (at.expires_at_ms() != 0 && service::IsClientKey(at.key())) index.emplace_back(at.key());
+    if (at.expires_at_ms() != 0 && service::IsClientKey(at.key()) && shard_.Owns(at.key()))
+      index.emplace_back(at.key());
   }
   RETURN_IF_ERROR(at.status());
   if (index.size() > 1) {
@@ -169,26 +181,6 @@ Status Sweeper::FindUnindexedKeys(const Db& db, Commands& commands) {
     commands.push_back({"indexed"});
   }
   return OkStatus();
-}
-
-void Sweeper::Send(const Commands& commands) {
-  static const service::UserRef kServer =
-      std::make_shared<service::User>(service::User{.name = "beachd", .admin = true});
-  for (const std::vector<std::string>& words : commands) {
-    std::vector<std::string_view> args = {"beach.sweep"};
-    args.insert(args.end(), words.begin(), words.end());
-    auto pipeline = std::make_shared<service::Pipeline>(0, service_.memory);
-    pipeline->shard = &shard_;
-    pipeline->route = service::Route::kWrite;
-    pipeline->login = {.user = kServer, .generation = service_.users.generation()};
-    // A sweep that a power cut undoes is repeated, so only its events need a sync.
-    pipeline->Add({.spec = service_.commands.Find(args[0]), .buffered = words[0] != "expired"},
-                  args);
-    pipeline->Account();
-    pipeline->Send();
-    sent_.push_back(pipeline);
-    submit_(std::move(pipeline));
-  }
 }
 
 }  // namespace beachdb::server

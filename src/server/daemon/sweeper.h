@@ -7,19 +7,21 @@
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
 // for example during a failover, needs no handling: a later round finds the same work again.
 //
-// On every node, its thread also removes the checkpoints of ended downloads (downloads.h).
+// On every node, its thread also removes the checkpoints of ended downloads (downloads.h) and
+// releases unused snapshots (held_snapshots.h). Each replica of a sharded cluster has a sweeper of
+// its own, which also drives the replica's purge (purger.h).
 //
 // Thread safety: one thread calls Tick.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <functional>
-#include <memory>
+#include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
+#include "daemon/purger.h"
+#include "daemon/sweep_sender.h"
 #include "net/network.h"
 #include "replication/task_thread.h"
 #include "service/pipeline.h"
@@ -29,10 +31,9 @@ namespace beachdb::server {
 
 class Sweeper {
  public:
-  using Submit = std::function<void(service::PipelineRef)>;
+  using Submit = SweepSender::Submit;
 
-  Sweeper(service::Shard& shard, net::Network& network, Submit submit)
-      : service_(shard.service), shard_(shard), submit_(std::move(submit)), thread_(network) {}
+  Sweeper(service::Shard& shard, net::Network& network, const Submit& submit);
 
   Status Start() { return thread_.Start("beachd-sweep"); }
   // Begins a round if one is due, and returns the time of the next.
@@ -41,6 +42,8 @@ class Sweeper {
  private:
   using Commands = std::vector<std::vector<std::string>>;
 
+  std::uint64_t TickRounds(std::uint64_t now);
+  void ReleaseUnusedSnapshots(std::uint64_t now);
   void RunRound();
   // Logs a read error, at most once in ten minutes, because each round meets it again.
   void Warn(const Error& error);
@@ -48,18 +51,16 @@ class Sweeper {
   Status FindCleanups(const Db& db, Commands& commands);
   Status FindExpiredKeys(const Db& db, Commands& commands);
   Status FindUnindexedKeys(const Db& db, Commands& commands);
-  void Send(const Commands& commands);
 
   service::Service& service_;
   service::Shard& shard_;
-  const Submit submit_;
+  std::optional<Purger> purger_;
   std::uint64_t last_round_at_ = service_.clock.MonotonicNanos();
   std::atomic<bool> has_more_{false};      // true if the latest round has found unreachable bodies
   std::atomic<bool> has_cleanups_{false};  // true if the latest round has found a due cleanup
 
   // Only the sweeper's thread uses the following fields.
-  std::vector<std::weak_ptr<service::Pipeline>> sent_;
-  std::uint64_t failures_ = 0;
+  SweepSender sender_;
   std::uint64_t next_body_ = 0;
   std::uint64_t bodies_due_at_ = 0;
   std::uint64_t expired_from_ms_ = 0;

@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
+#include "service/service.h"
 #include "text/encodings.h"
 #include "types/transfer/row_numbers.h"
 
@@ -72,6 +73,7 @@ Result<ScanOrder> Call::Order() const {
 }
 
 Result<LogicalDb> Call::Database() const {
+  RETURN_IF_ERROR(RequireKeys());
   if (Text("db") == "raw" || (Text("db").empty() && subject_.service == nullptr)) {
     RETURN_IF_ERROR(RequireAdmin());
     return LogicalDb();
@@ -82,13 +84,26 @@ Result<LogicalDb> Call::Database() const {
       fmt::format("db: expected raw, or a number below {}", service::kDatabases));
 }
 
+Status Call::RequireKeys() const {
+  const service::Shard* const shard = subject_.shard;
+  if (shard == nullptr || shard->layout || !shard->service.is_sharded()) return OkStatus();
+  return service::InvalidArgument(
+      "shard: each shard has a part of the keys; add shard=N for a shard that this node holds");
+}
+
+bool Call::Owns(std::string_view stored) const {
+  return subject_.shard == nullptr || subject_.shard->Owns(stored);
+}
+
 Result<RequestedKey> Call::Key() const {
   ASSIGN_OR_RETURN(const LogicalDb database, Database());
   ASSIGN_OR_RETURN(const std::string key, Bytes("key"));
   RETURN_IF_ERROR(user_.Check(service::Right::kRead, key));
-  if (!database) return RequestedKey{key, key};
-  RETURN_IF_ERROR(service::CheckKey(*database, key));
-  return RequestedKey{key, service::StoredKey(*database, key)};
+  if (database) RETURN_IF_ERROR(service::CheckKey(*database, key));
+  RequestedKey requested{key, database ? service::StoredKey(*database, key) : key};
+  if (Owns(requested.stored)) return requested;
+  return service::InvalidArgument(
+      "key: it belongs to another shard; choose the shard that has the key's slot");
 }
 
 }  // namespace beachdb::inspector

@@ -49,6 +49,10 @@ class Call {
   const Db& db() const { return **subject_.db; }
 
   Status RequireAdmin() const;
+  // Returns an error if the subject is the root of a sharded cluster, which has no keys.
+  Status RequireKeys() const;
+  // Returns false for a stored key that belongs to another shard.
+  bool Owns(std::string_view stored) const;
 
   // Returns a parameter, which is empty if it is absent.
   std::string_view Text(const std::string& name) const;

@@ -93,7 +93,7 @@ Reply KeysView(const Call& call) {
   JsonPage page(limit);
   ScanBudget budget(call.subject().clock);
   KeyScanner keys(call, selection.database, selection.range);
-  while (keys.Valid() && !page.full() && budget.HasMore()) {
+  while (!page.full() && keys.FindOwnKey(budget)) {
     budget.CountItem();
     if (const std::optional<std::string> group = selection.GroupOf(keys.key())) {
       page.Add(JsonObject().Add("prefix", *group).Text());
@@ -117,7 +117,7 @@ Reply SearchView(const Call& call) {
   selection.range.NarrowTo(service::KeyRange::OfPrefix(protocol::GlobPrefix(filter.pattern)));
   JsonPage page(limit);
   KeyScanner keys(call, selection.database, selection.range);
-  for (; keys.Valid() && !page.full() && budget.HasMore(); keys.Next()) {
+  for (; !page.full() && keys.FindOwnKey(budget); keys.Next()) {
     budget.CountItem();
     if (!filter.Matches(keys)) continue;
     ASSIGN_OR_RETURN(const std::string item, KeyItemJson(call.db(), keys));

@@ -36,7 +36,8 @@ std::optional<std::string> KeySelection::GroupOf(std::string_view key) const {
 }
 
 KeyScanner::KeyScanner(const Call& call, LogicalDb database, service::KeyRange range)
-    : db_(call.db()),
+    : call_(call),
+      db_(call.db()),
       database_(database),
       range_(std::move(range)),
       readable_(ReadablePrefixes(call.user())) {
@@ -46,6 +47,14 @@ KeyScanner::KeyScanner(const Call& call, LogicalDb database, service::KeyRange r
 std::optional<std::string> KeyScanner::Cursor() const {
   if (!Valid()) return std::nullopt;
   return std::string(key());
+}
+
+bool KeyScanner::FindOwnKey(ScanBudget& budget) {
+  for (; Valid() && budget.HasMore(); Next()) {
+    if (call_.Owns(at_->key())) return true;
+    budget.CountItem();
+  }
+  return false;
 }
 
 void KeyScanner::Next() {

@@ -45,6 +45,9 @@ class KeyScanner {
 
   bool Valid() const { return at_ && at_->Valid(); }
   Status status() const { return at_ ? at_->status() : OkStatus(); }
+  // Passes the keys of other shards, which count against the budget. Returns whether the scanner is
+  // then at a key that the budget allows to examine. Call it before each use of a key.
+  bool FindOwnKey(ScanBudget& budget);
   // Returns the current key as the cursor of the next page, or nullopt at the end of the range.
   std::optional<std::string> Cursor() const;
   // Returns the records at the scanner's snapshot.
@@ -75,6 +78,7 @@ class KeyScanner {
   // `floor` are skipped.
   void EnterNextPart(std::string_view floor);
 
+  const Call& call_;
   const Db& db_;
   const LogicalDb database_;
   const service::KeyRange range_;

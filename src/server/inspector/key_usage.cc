@@ -27,8 +27,9 @@ struct KeyTally {
     keys_exact = keys_exact && other.keys_exact;
     bytes_exact = bytes_exact && other.bytes_exact;
   }
-  // Returns an estimate for `count` keys of the same average size. REQUIRES: keys > 0.
+  // Returns an estimate for `count` keys of the same average size.
   KeyTally ScaledTo(std::uint64_t count) const {
+    if (keys == 0) return {count, 0, false, false};  // The page has met only foreign keys.
     return {count, bytes / keys * count + bytes % keys * count / keys, false, false};
   }
   std::string Json(JsonObject json = {}) const {
@@ -58,7 +59,7 @@ class UsageCounter {
   Result<std::string> CountPage(JsonPage page, std::uint64_t sample) {
     const std::string first = keys_.Cursor().value_or("");
     KeyTally ungrouped, total;
-    while (keys_.Valid() && !page.full() && budget_.HasMore()) {
+    while (!page.full() && keys_.FindOwnKey(budget_)) {
       const std::optional<std::string> group = selection_.GroupOf(keys_.key());
       if (!group) {
         RETURN_IF_ERROR(CountKey(ungrouped));
@@ -93,7 +94,7 @@ class UsageCounter {
     KeyTally tally;
     do {
       RETURN_IF_ERROR(CountKey(tally));
-    } while (IsIn(group) && tally.keys != sample && budget_.HasMore());
+    } while (IsIn(group) && tally.keys != sample && keys_.FindOwnKey(budget_) && IsIn(group));
     if (!IsIn(group) || tally.keys != sample) return tally;
     ASSIGN_OR_RETURN(
         const std::uint64_t count,
@@ -138,8 +139,7 @@ Result<std::string> DatabaseCountJson(const Call& call, LogicalDb database, Scan
   KeyScanner keys(call, database, {});
   const std::string first = keys.Cursor().value_or("");
   std::uint64_t count = 0;
-  for (budget.RenewItems(); keys.Valid() && budget.HasMore(); keys.Next(), ++count)
-    budget.CountItem();
+  for (budget.RenewItems(); keys.FindOwnKey(budget); keys.Next(), ++count) budget.CountItem();
   RETURN_IF_ERROR(keys.status());
   if (keys.Valid()) {
     ASSIGN_OR_RETURN(const std::uint64_t remaining, keys.EstimateRemaining({}, first, count));
@@ -155,6 +155,7 @@ Result<std::string> DatabaseCountJson(const Call& call, LogicalDb database, Scan
 }  // namespace
 
 Reply DatabasesView(const Call& call) {
+  RETURN_IF_ERROR(call.RequireKeys());
   ASSIGN_OR_RETURN(ScanBudget budget, call.Budget());
   const bool is_logical = HasLogicalDatabases(call);
   if (!is_logical) RETURN_IF_ERROR(call.RequireAdmin());

@@ -14,7 +14,8 @@
 
 namespace beachdb::service {
 struct Service;
-}
+struct Shard;
+}  // namespace beachdb::service
 
 namespace beachdb::inspector {
 
@@ -25,9 +26,10 @@ struct Subject {
   Clock& clock;
   std::uint64_t started;  // when the program started, in nanoseconds on the monotonic clock
   std::string directory;  // the directory that holds the files of `db`
-  Result<std::shared_ptr<Db>> db;       // the database, or the reason why it cannot be opened
-  service::Service* service = nullptr;  // nullptr for `beach inspect`
-  const SampleLog* samples = nullptr;   // nullptr if the program records none
+  Result<std::shared_ptr<Db>> db;         // the database, or the reason why it cannot be opened
+  service::Service* service = nullptr;    // nullptr for `beach inspect`
+  const SampleLog* samples = nullptr;     // nullptr if the program records none
+  const service::Shard* shard = nullptr;  // the shard of `db`; nullptr for `beach inspect`
 
   // Only `beach inspect` sets these two fields. They describe the process that has the database
   // open, if there is one, and the error of its background work.

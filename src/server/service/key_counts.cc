@@ -6,6 +6,8 @@
 
 #include "base/try.h"
 #include "service/limits/work.h"
+#include "service/ownership.h"
+#include "service/shard.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
 
@@ -17,14 +19,16 @@ constexpr std::uint64_t kThoroughCountWork = 192u << 20;
 
 // Counts the keys of a logical database, and stops early once it has spent `work_max` units of
 // work. If it stops early, the result is marked as inexact.
-Result<KeyCount> CountWithin(const Db& db, int database, std::uint64_t work_max,
+Result<KeyCount> CountWithin(const Shard& shard, const Db& db, int database, std::uint64_t work_max,
                              std::uint64_t now_ms, std::uint64_t& work) {
   const std::uint64_t work_end = work + work_max;
   KeyCount count;
+  if (!OwnsKeysOf(shard, database)) return count;
   KeyIterator keys(db, db.GetSnapshot(), database, {}, ScanOrder::kForward,
                    types::ScanValues::kSkip, work);
-  for (; keys.Valid() && (count.keys == 0 || work < work_end); keys.Next())
-    count.Add(keys.at(), now_ms);
+  for (bool first = true; keys.Valid() && (first || work < work_end); keys.Next(), first = false) {
+    if (shard.Owns(keys.at().key())) count.Add(keys.at(), now_ms);
+  }
   RETURN_IF_ERROR(keys.status());
   count.exact = !keys.Valid();
   return count;
@@ -102,6 +106,32 @@ Result<double> LiveFraction(const Db& db, const KeyRange& stored,
   return fractions.empty() ? 1.0 : fractions[fractions.size() / 2];
 }
 
+// Estimates the fraction of the live keys of `stored` that the shard owns. It samples the first
+// keys of the range and of a few SSTables.
+Result<double> OwnedFraction(const Shard& shard, const Db& db, const KeyRange& stored,
+                             const std::vector<const TableStats*>& tables) {
+  constexpr std::size_t kSamplesMax = 8;
+  if (!shard.layout || shard.is_purged) return 1.0;
+  std::vector<std::string> starts = {stored.from};
+  for (std::size_t i = 0; i < tables.size(); i += tables.size() / kSamplesMax + 1)
+    starts.push_back(std::max(stored.from, tables[i]->smallest_key));
+  Iterator at =
+      db.NewIterator(ScanOptions{.fill_cache = false, .lower = stored.from, .upper = stored.to});
+  at.SkipValues();
+  double seen = 0;
+  double owned = 0;
+  for (const std::string& start : starts) {
+    std::uint64_t work = 0;
+    for (at.Seek(start); at.Valid() && work < kQuickCountWork; at.Next()) {
+      ++seen;
+      if (shard.Owns(at.key())) ++owned;
+      work += kEntryWork + at.key().size() + at.value().size();
+    }
+    RETURN_IF_ERROR(at.status());
+  }
+  return seen > 0 ? owned / seen : 1.0;
+}
+
 // Estimates the stored values of a database whose batches have time stamps. The stamps are
 // tombstones that delete nothing, so only the tombstones of the tables inside `stored` count.
 Result<double> ValuesAmongStamps(const Db& db, const KeyRange& stored,
@@ -161,16 +191,17 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
     }
   }
   ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));
+  ASSIGN_OR_RETURN(const double owned, OwnedFraction(shard_, db, stored, tables));
   double values = own + shared / sharers;
   if (has_time_stamps_) {
     ASSIGN_OR_RETURN(values, ValuesAmongStamps(db, stored, tables));
   }
-  return std::max(static_cast<std::uint64_t>(std::max(values * live, 0.0)), counted + 1);
+  return std::max(static_cast<std::uint64_t>(std::max(values * live * owned, 0.0)), counted + 1);
 }
 
 Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock& clock,
                                std::uint64_t now_ms, std::uint64_t& work) {
-  Result<KeyCount> count = CountWithin(db, database, kQuickCountWork, now_ms, work);
+  Result<KeyCount> count = CountWithin(shard_, db, database, kQuickCountWork, now_ms, work);
   RETURN_IF_ERROR(count);
   std::optional<CachedCount> cached;
   {
@@ -191,13 +222,14 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
     // Do not count this scan against the command's work limit. Its result is cached for all
     // clients, and only one thread at a time runs such a scan.
     std::uint64_t shared_work = 0;
-    count = CountWithin(db, database, kThoroughCountWork, now_ms, shared_work);
+    count = CountWithin(shard_, db, database, kThoroughCountWork, now_ms, shared_work);
     counting_ = false;
     RETURN_IF_ERROR(count);
   }
   if (!count->exact) {
     ASSIGN_OR_RETURN(const std::uint64_t keys, Estimate(db, database, count->keys));
-    const double scale = static_cast<double>(keys) / static_cast<double>(count->keys);
+    const double scale =
+        static_cast<double>(keys) / static_cast<double>(std::max<std::uint64_t>(count->keys, 1));
     count->expiring = static_cast<std::uint64_t>(static_cast<double>(count->expiring) * scale);
     count->ttl_ms_sum *= scale;
     count->keys = keys;

@@ -18,6 +18,8 @@
 
 namespace beachdb::service {
 
+struct Shard;
+
 struct KeyCount {
   void Add(const Iterator& entry, std::uint64_t now_ms);
 
@@ -31,6 +33,9 @@ class KeyCounts {
  public:
   static constexpr std::uint64_t kKeysCountedMax = 1'000'000;
   enum class Effort : std::uint8_t { kQuick, kThorough };
+
+  // Only the keys that `shard` owns count. The shard may still be under construction.
+  explicit KeyCounts(const Shard& shard) : shard_(shard) {}
 
   // Returns the key statistics of a database, and adds the cost of computing them to `work`.
   Result<KeyCount> Of(const Db& db, int database, Effort effort, Clock& clock, std::uint64_t now_ms,
@@ -48,6 +53,7 @@ class KeyCounts {
     std::uint64_t valid_until = 0;  // in monotonic nanoseconds
   };
 
+  const Shard& shard_;
   std::atomic<bool> counting_{false};
   std::atomic<bool> has_time_stamps_{false};
   Mutex mu_;

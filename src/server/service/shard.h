@@ -19,6 +19,7 @@
 #include "cluster/served_db.h"
 #include "cluster/slots.h"
 #include "service/key_counts.h"
+#include "service/session/held_snapshots.h"
 #include "service/settings.h"
 #include "service/status/health.h"
 #include "service/status/relaxed_atomic.h"
@@ -97,10 +98,11 @@ struct Shard : std::enable_shared_from_this<Shard> {
   RelaxedAtomic has_expiry_index;
   // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
   RelaxedAtomic is_following;
-  KeyCounts key_counts;
+  KeyCounts key_counts{*this};
   // The Lua interpreters. The first script creates them, and only the sequencer uses them.
   std::shared_ptr<ScriptRuntime> scripts;
   ServedDb db;
+  HeldSnapshots held_snapshots;
 };
 
 }  // namespace beachdb::service

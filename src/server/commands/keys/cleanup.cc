@@ -41,7 +41,7 @@ Status RunCleanup(Call& call, std::uint64_t due_ms, std::uint64_t id) {
   if (!is_requested) return OkStatus();
   RETURN_IF_ERROR(call.Delete(request));
   ASSIGN_OR_RETURN(const bool has_owner, call.records().Get(types::OwnerKey(id), name));
-  if (!has_owner) return OkStatus();
+  if (!has_owner || !call.shard().Owns(name)) return OkStatus();
   ASSIGN_OR_RETURN(const Found value, call.InspectKey(name));
   if (!value || !value->is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(

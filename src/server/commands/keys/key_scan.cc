@@ -20,7 +20,7 @@ Status ScanInTurn(Call& call, const KeyRange& range, ScanOrder order, types::Sca
   if (order == ScanOrder::kReverse) std::reverse(parts.begin(), parts.end());
   bool wants_more = true;
   const types::RecordVisitor visit_stored = [&](types::Record record) -> Result<bool> {
-    if (HasKeyExpired(call, record)) return true;
+    if (!call.shard().Owns(record.key) || HasKeyExpired(call, record)) return true;
     record.key = ClientKey(record.key);
     ASSIGN_OR_RETURN(wants_more, visit(record));
     return wants_more;
@@ -45,13 +45,16 @@ Result<bool> KeyScan::Run(Call& call) {
       const Iterator& at = keys.at();
       const types::Record record{keys.key(), at.value(), at.expires_at_ms(), at.marked()};
       Step step = !first && call.ShouldYield() ? Step::kYield : Step::kNext;
+      const bool is_foreign = !call.shard().Owns(at.key());
       // A cluster's database hides keys only up to the logged time.
-      const bool has_expired = HasKeyExpired(call, record);
+      const bool has_expired = !is_foreign && HasKeyExpired(call, record);
       if (call.must_await_time()) {
         OnPostponed();
         return true;
       }
-      if (step == Step::kNext && !has_expired) {
+      if (step == Step::kNext && is_foreign) {
+        step = PassForeignKey(call);
+      } else if (step == Step::kNext && !has_expired) {
         ASSIGN_OR_RETURN(step, Visit(call, record));
       }
       if (step == Step::kStop) return End(call, record.key);

@@ -1,6 +1,7 @@
 #include "commands/keys/random_key.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -52,11 +53,35 @@ class TurnKeyIterator {
 
 // A cluster's database hides keys only up to the logged time. A turn's scan hides the others
 // itself.
-bool IsAtExpiredKey(Call& call, const KeyIterator& keys) {
+bool IsAtHiddenKey(Call& call, const KeyIterator& keys) {
   const Iterator& at = keys.at();
-  return HasKeyExpired(call, {at.key(), at.value(), at.expires_at_ms(), at.marked()});
+  return !call.shard().Owns(at.key()) ||
+         HasKeyExpired(call, {at.key(), at.value(), at.expires_at_ms(), at.marked()});
 }
-bool IsAtExpiredKey(Call& /*call*/, const TurnKeyIterator& /*keys*/) { return false; }
+bool IsAtHiddenKey(Call& /*call*/, const TurnKeyIterator& /*keys*/) { return false; }
+
+// Replies with a shard's first key, or with a null if too many foreign keys come before it.
+class FirstOwnKey final : public KeyScan {
+ public:
+  explicit FirstOwnKey(Call& call)
+      : KeyScan(call.db(), call.command.database, {KeyRange()}, ScanOrder::kForward,
+                types::ScanValues::kSkip) {}
+
+ private:
+  Result<Step> Visit(Call& /*call*/, const types::Record& /*at*/) override {
+    is_found_ = true;
+    return Step::kStop;
+  }
+  Step PassForeignKey(Call& /*call*/) override {
+    return ++foreign_keys_ < KeyCounts::kKeysCountedMax ? Step::kNext : Step::kStop;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    return Call::Replied(is_found_ && next ? call.reply.Bytes(*next) : call.reply.Null());
+  }
+
+  bool is_found_ = false;
+  std::uint64_t foreign_keys_ = 0;
+};
 
 // Picks a random key without reading all keys. It treats the keys as a trie, descends into a random
 // branch until few keys remain, and picks one of them. If large values use up the work limit first,
@@ -72,7 +97,7 @@ Status ReplyRandomKey(Call& call, Open open) {
     auto few = open(range, ScanOrder::kForward);
     for (std::uint64_t seen = 0;
          few.Valid() && (seen == 0 || (seen < kCandidates && call.work() < work_end)); few.Next()) {
-      if ((random.OneIn(++seen) || !chosen) && !IsAtExpiredKey(call, few)) chosen = few.key();
+      if ((random.OneIn(++seen) || !chosen) && !IsAtHiddenKey(call, few)) chosen = few.key();
     }
     RETURN_IF_ERROR(few.status());
     if (!few.Valid() || call.work() >= work_end) break;
@@ -97,6 +122,8 @@ Status ReplyRandomKey(Call& call, Open open) {
     }
     RETURN_IF_ERROR(branch.status());
   }
+  // The descent may have met only foreign keys.
+  if (!chosen && call.shard().layout) return call.RunInSlices(std::make_unique<FirstOwnKey>(call));
   return Call::Replied(chosen ? call.reply.Bytes(*chosen) : call.reply.Null());
 }
 

@@ -2,11 +2,10 @@
 // state again, so it is safe at any time and on any leader.
 #include "commands/keys/sweep.h"
 
-#include <optional>
-#include <utility>
-
 #include "base/try.h"
+#include "commands/keys/body_deleter.h"
 #include "commands/keys/cleanup.h"
+#include "commands/keys/purge.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -31,45 +30,29 @@ Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
   return value && value->is_metadata && types::MayHaveBody(value->bytes, id);
 }
 
-// Deletes the unreachable bodies among those from `first_id` on. IDs are never used twice, so
-// neighbours share one range delete.
+// Deletes the unreachable bodies among those from `first_id` on.
 Status SweepBodies(Call& call, std::uint64_t first_id) {
-  types::Records& records = call.records();
-  std::uint64_t seen = 0, swept = 0, run_begin = 0, run_end = 0;
+  BodyDeleter bodies(call);
+  std::uint64_t seen = 0;
   const std::uint64_t work_end = call.work() + kSliceWork;
-  const auto delete_run = [&] {
-    return records.DeleteRange(types::BodyKey(std::exchange(run_begin, run_end)),
-                               types::BodyKey(run_end));
+  const auto visit = [&](const types::Record& owner) -> Result<bool> {
+    ASSIGN_OR_RETURN(const std::uint64_t id, BodyDeleter::IdOfOwner(owner));
+    ASSIGN_OR_RETURN(const bool is_reachable, IsReachable(call, id, owner.value));
+    RETURN_IF_ERROR(is_reachable ? bodies.Keep() : bodies.Delete(id));
+    // Large strings under former names must not make the sweep exceed its work limit. The next
+    // sweep continues.
+    return ++seen < kBodiesPerSweep && (bodies.deleted() == 0 || call.work() < work_end);
   };
-  RETURN_IF_ERROR(
-      records.Scan(types::OwnerKey(first_id), types::OwnerKey(UINT64_MAX), ScanOrder::kForward,
-                   [&](const types::Record& owner) -> Result<bool> {
-                     const std::optional<std::uint64_t> id = types::IdOf(owner.key);
-                     if (!id)
-                       return Error(Code::kCorruption, "the key of an owner record is malformed");
-                     ASSIGN_OR_RETURN(const bool is_reachable, IsReachable(call, *id, owner.value));
-                     if (is_reachable) {
-                       RETURN_IF_ERROR(delete_run());
-                     } else {
-                       RETURN_IF_ERROR(records.Delete(owner.key));
-                       if (run_begin == run_end) run_begin = *id;
-                       run_end = *id + 1;
-                       ++swept;
-                     }
-                     // Large strings under former names must not make the sweep exceed its work
-                     // limit. The next
-                     // sweep continues.
-                     return ++seen < kBodiesPerSweep && (swept == 0 || call.work() < work_end);
-                   }));
-  RETURN_IF_ERROR(delete_run());
-  call.AfterCommit([&metrics = call.service.metrics, swept] { metrics.bodies_swept.Add(swept); });
-  return OkStatus();
+  RETURN_IF_ERROR(call.records().Scan(types::OwnerKey(first_id), types::OwnerKey(UINT64_MAX),
+                                      ScanOrder::kForward, visit));
+  return bodies.Finish();
 }
 
 Status Sweep(Call& call) {
   call.reply.Ok();
   if (call.IsSubcommand("indexed", 0, 0)) return FinishExpiryIndex(call);
   if (call.IsSubcommand("unindex", 0, 0)) return DropExpiryIndex(call);
+  if (call.IsSubcommand("purge", 2, SIZE_MAX)) return PurgeStep(call);
   if (call.IsSubcommand("index", 1, kKeysPerSweep)) {
     for (const std::string_view key : call.args.subspan(2)) {
       if (key.empty() || key.size() > kMaxKeySize || !IsClientKey(key))
@@ -97,7 +80,8 @@ Status Sweep(Call& call) {
 std::span<const CommandSpec> SweepCommands() {
   static constexpr CommandSpec kCommands[] = {
       {"beach.sweep", -2, Route::kWrite, kNoKey, Sweep,
-       "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX",
+       "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|"
+       "PURGE from to [key ...]",
        kAdmin | kNotInScripts},
   };
   return kCommands;

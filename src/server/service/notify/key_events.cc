@@ -8,13 +8,13 @@
 #include "base/hash.h"
 #include "base/try.h"
 #include "service/call.h"
+#include "service/ownership.h"
 #include "service/write/proposal.h"
 
 namespace beachdb::service {
 namespace {
 
 constexpr std::string_view kByTimePrefix = "\xff\xffx";
-constexpr std::string_view kByKeyPrefix = "\xff\xffy";
 constexpr std::string_view kExpiryIndexEnd = "\xff\xffz";
 
 // The order is the one in which Redis prints the letters.
@@ -37,7 +37,8 @@ Status PublishOn(Call& call, std::string_view channel, std::string_view text) {
 }
 
 std::string ByKey(std::string_view key) {
-  return std::string(kByKeyPrefix).append(key.substr(0, kMaxKeySize - kByKeyPrefix.size()));
+  return std::string(kExpiryByKeyPrefix)
+      .append(key.substr(0, kMaxKeySize - kExpiryByKeyPrefix.size()));
 }
 
 std::string ByTime(std::uint64_t ms, std::string_view key) {
@@ -61,7 +62,7 @@ void SetHasExpiryIndex(Call& call, std::uint64_t value) {
 
 // Makes the index say that `key` expires at `expires_at_ms`, or never if that is 0.
 Status Reindex(Call& call, std::string_view key, std::uint64_t expires_at_ms) {
-  if (key.size() > kMaxKeySize - kByKeyPrefix.size()) return OkStatus();
+  if (key.size() > kMaxKeySize - kExpiryByKeyPrefix.size()) return OkStatus();
   types::Records& records = call.records();
   if (call.shard().has_expiry_index == 0) {
     if (expires_at_ms == 0) return OkStatus();
@@ -109,6 +110,7 @@ std::string FormatEventClasses(std::uint64_t classes) {
 }
 
 Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key) {
+  if (!call.shard().Owns(key)) return OkStatus();
   const std::uint64_t classes = call.shard().keyspace_events;
   const int database = DatabaseOf(key);
   if ((classes & kKeyspaceChannel) != 0) {
@@ -121,6 +123,7 @@ Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key)
 
 Status NoteKeyChange(Call& call, const Change& change) {
   if (change.what > Change::What::kDeleteRange || !IsClientKey(change.key)) return OkStatus();
+  if (IsForeign(call.shard(), change)) return OkStatus();  // See PurgeExpiryIndex.
   const std::uint64_t classes = call.shard().keyspace_events;
   const bool has_index = call.shard().has_expiry_index != 0;
   if (change.what == Change::What::kDeleteRange) {
@@ -141,7 +144,8 @@ Status NoteKeyChange(Call& call, const Change& change) {
 std::string ExpiryIndexKey(std::uint64_t ms) { return types::KeyWithId(kByTimePrefix, ms); }
 
 Status AddToExpiryIndex(Call& call, std::string_view key) {
-  if (!WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
+  if (!WantsExpiryEvents(call.shard().keyspace_events) || !call.shard().Owns(key))
+    return OkStatus();
   ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
   return value && value->expires_at_ms != 0 ? Reindex(call, key, value->expires_at_ms) : OkStatus();
 }
@@ -153,7 +157,8 @@ Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count)
         ASSIGN_OR_RETURN(const std::uint64_t indexed, IndexedExpiry(call, due.value));
         // A key can be alive if it was written while the server was not running.
         ASSIGN_OR_RETURN(const Found alive, call.InspectKey(due.value));
-        if (alive || due.key != ByTime(indexed, due.value) || !IsClientKey(due.value)) {
+        if (alive || due.key != ByTime(indexed, due.value) || !IsClientKey(due.value) ||
+            !call.shard().Owns(due.value)) {
           if (due.key == ByTime(indexed, due.value)) RETURN_IF_ERROR(call.Delete(ByKey(due.value)));
           RETURN_IF_ERROR(call.Delete(due.key));
         } else {
@@ -162,6 +167,16 @@ Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count)
               call.Write({.what = Change::What::kDelete, .key = due.value, .is_cleanup = true}));
         }
         return --count > 0;
+      });
+}
+
+Status PurgeExpiryIndex(Call& call, KeyRange range) {
+  range.NarrowTo(KeyRange::OfPrefix(kExpiryByKeyPrefix));
+  return call.records().Scan(
+      range.from, range.to, ScanOrder::kForward, [&](const types::Record& by_key) -> Result<bool> {
+        const std::string_view key = by_key.key.substr(kExpiryByKeyPrefix.size());
+        if (!call.shard().Owns(key)) RETURN_IF_ERROR(Reindex(call, key, 0));
+        return true;
       });
 }
 

@@ -22,6 +22,7 @@
 namespace beachdb::service {
 
 struct Change;
+struct KeyRange;
 struct Shard;
 
 // The comments give the letters that select the classes in the option.
@@ -50,7 +51,8 @@ inline bool WantsExpiryEvents(std::uint64_t classes) {
   return (classes & kExpiredEvent) != 0 && (classes & (kKeyspaceChannel | kKeyeventChannel)) != 0;
 }
 
-// Publishes an event of the stored key `key`. Use Call::Notify, which first checks the class.
+// Publishes an event of the stored key `key`, unless it is foreign. Use Call::Notify, which first
+// checks the class.
 Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key);
 // Call::Write calls this before it adds `change`, if any events are on. It updates the index, and
 // publishes the events "new" and "expired" where the change reveals them.
@@ -59,6 +61,7 @@ Status NoteKeyChange(Call& call, const Change& change);
 inline constexpr std::string_view kEventStatePrefix = "\xff\xffn";
 inline constexpr std::string_view kExpiryIndexStateKey = "\xff\xffni";
 inline constexpr std::string_view kEventsOptionKey = "\xff\xffno";
+inline constexpr std::string_view kExpiryByKeyPrefix = "\xff\xffy";
 // Returns the first key of the index whose time is at least `ms`.
 std::string ExpiryIndexKey(std::uint64_t ms);
 
@@ -66,6 +69,8 @@ std::string ExpiryIndexKey(std::uint64_t ms);
 Status AddToExpiryIndex(Call& call, std::string_view key);
 // Deletes up to `count` keys that have expired at `from_ms` or later, and publishes their events.
 Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count);
+// Removes the foreign keys from the index whose y records lie in `range`.
+Status PurgeExpiryIndex(Call& call, KeyRange range);
 // Marks the index as complete if expiry events are on, and deletes it if they are off.
 Status FinishExpiryIndex(Call& call);
 Status DropExpiryIndex(Call& call);

@@ -12,6 +12,7 @@
 #include "cluster/time_stamp.h"
 #include "service/errors.h"
 #include "service/notify/tracking.h"
+#include "service/ownership.h"
 
 namespace beachdb::service {
 namespace {
@@ -171,7 +172,8 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   bool syncs = !pipeline.commands()[index].buffered;
   for (const Change& change : std::span(writes.changes()).subspan(mark.changes)) {
     stores = stores || change.what != Change::What::kPublish;
-    has_put = has_put || change.what == Change::What::kPut;
+    // The purge frees space, so it may store its position on a full disk.
+    has_put = has_put || (change.what == Change::What::kPut && change.key != kPurgeKey);
     syncs = syncs || change.what == Change::What::kSync;
   }
   if (!stores) {
