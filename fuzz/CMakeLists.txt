@@ -40,6 +40,7 @@ beachdb_fuzz_target(rdb rdb)
 beachdb_fuzz_target(reply_size protocol)
 beachdb_fuzz_target(resp protocol)
 beachdb_fuzz_target(s3_xml objects)
+beachdb_fuzz_target(slot_cursor service)
 
 foreach(part comparison follower operation outside_tables reads runner setup)
   target_sources(api_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/tests/engine/metamorphic/${part}.cc")

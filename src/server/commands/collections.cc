@@ -1,6 +1,5 @@
 #include "commands/collections.h"
 
-#include <charconv>
 #include <string>
 
 #include "base/try.h"
@@ -13,16 +12,6 @@ Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
                     const types::Collection& collection) {
   RETURN_IF_ERROR(call.Notify(event_class, event, collection.name()));
   return collection.is_stored() ? OkStatus() : call.Notify(kGenericEvent, "del", collection.name());
-}
-
-// As in Redis, a cursor may have a plus sign and leading zeros.
-Result<std::uint64_t> ParseCursor(std::string_view text) {
-  if (text.starts_with('+')) text.remove_prefix(1);
-  std::uint64_t cursor = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), cursor);
-  if (error != std::errc() || end != text.data() + text.size())
-    return InvalidArgument("invalid cursor");
-  return cursor;
 }
 
 Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "service/call.h"
+#include "service/scan_arguments.h"
 #include "types/collection.h"
 
 namespace beachdb::service {
@@ -15,9 +16,6 @@ namespace beachdb::service {
 // emptied and so removed the collection, it also publishes "del".
 Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
                     const types::Collection& collection);
-
-// Parses the cursor of SCAN or a similar command.
-Result<std::uint64_t> ParseCursor(std::string_view text);
 
 // The options of HSCAN, SSCAN and ZSCAN.
 struct MemberScanOptions {

@@ -1,20 +1,25 @@
 // Implements the BEACH.* commands that inspect and maintain the storage engine of a running server.
 // None of these commands writes a key.
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/backup.h"
 #include "cluster/stats_report.h"
-#include "commands/keys/ranges.h"
+#include "commands/engine_choice.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/scan_arguments.h"
 #include "service/status/archive_report.h"
 #include "types/checker.h"
 #include "types/description.h"
@@ -72,7 +77,7 @@ Status Explain(Call& call) {
     return ExplainKey(call, key);
   }
   if (!call.Is(what, "range")) return call.NoSubcommand();
-  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, what + 1));
+  ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(call.args, what + 1, call.user()));
   RETURN_IF_ERROR(call.RequireUnboundedPool());
   const std::vector<KeyRange> stored = StoredRanges(call.command.database, query.range);
   if (stored.empty()) return InvalidArgument("the range is empty: it cannot contain any key");
@@ -100,27 +105,49 @@ Status History(Call& call) {
   return OkStatus();
 }
 
+std::string StatsOf(const Shard& shard, bool as_json) {
+  const std::shared_ptr<Db> db = shard.db.Current();
+  const Stats stats = db->GetStats();
+  const ValueStats values = db->GetValueStats();
+  return as_json ? WithArchiveJson(shard, cluster::StatsJson(stats, values))
+                 : WithArchiveText(shard, cluster::StatsText(stats, values));
+}
+
 Status EngineStats(Call& call) {
-  if (call.args.size() > (call.Is(1, "json") ? 2 : 1)) return SyntaxError();
-  const Stats stats = call.db()->GetStats();
-  const ValueStats values = call.db()->GetValueStats();
-  return Call::Replied(call.reply.Text(
-      call.Is(1, "json") ? WithArchiveJson(call.shard(), cluster::StatsJson(stats, values))
-                         : WithArchiveText(call.shard(), cluster::StatsText(stats, values))));
+  ASSIGN_OR_RETURN(const EngineChoice engines, EngineChoice::Of(call));
+  const bool as_json = call.Is(1, "json");
+  if (engines.args().size() > (as_json ? 2 : 1)) return SyntaxError();
+  if (engines.single() != nullptr)
+    return Call::Replied(call.reply.Text(StatsOf(*engines.single(), as_json)));
+  std::vector<std::string> reports;
+  RETURN_IF_ERROR(engines.ForEach([&](Shard& shard) {
+    const std::string stats = StatsOf(shard, as_json);
+    reports.push_back(as_json ? JsonObject().Add("shard", shard.number).Raw("stats", stats).Text()
+                              : fmt::format("shard {} on this node\n{}", shard.number, stats));
+    return OkStatus();
+  }));
+  return Call::Replied(call.reply.Text(as_json
+                                           ? JsonObject().Raw("shards", JsonArray(reports)).Text()
+                                           : fmt::format("{}", fmt::join(reports, "\n"))));
 }
 
 Status FlushMemTable(Call& call) {
+  ASSIGN_OR_RETURN(const EngineChoice engines, EngineChoice::Of(call));
   call.reply.Ok();
-  return call.db()->Flush();
+  return engines.ForEach([](Shard& shard) { return shard.db.Current()->Flush(); });
 }
 
 // Runs BEACH.COMPACT. The bounds are keys as the engine stores them, including any database prefix.
 // Without bounds, all databases are compacted.
 Status Compact(Call& call) {
-  if (call.args.size() != 1 && call.args.size() != 3) return SyntaxError();
+  ASSIGN_OR_RETURN(const EngineChoice engines, EngineChoice::Of(call));
+  const Arguments args = engines.args();
+  if (args.size() != 1 && args.size() != 3) return SyntaxError();
   call.reply.Ok();
-  return call.args.size() == 1 ? call.db()->CompactRange()
-                               : call.db()->CompactRange(call.args[1], call.args[2]);
+  return engines.ForEach([args](Shard& shard) {
+    const std::shared_ptr<Db> db = shard.db.Current();
+    return args.size() == 1 ? db->CompactRange() : db->CompactRange(args[1], args[2]);
+  });
 }
 
 // Returns argument 1 as a path. Relative paths are rejected, because a client does not know the
@@ -145,19 +172,35 @@ Status Backup(Call& call) {
   return Call::Replied(call.reply.Text(made.ToJson()));
 }
 
-Status VerifyFiles(Call& call) {
-  if (call.args.size() > (call.Is(1, "deep") ? 2 : 1)) return SyntaxError();
-  ASSIGN_OR_RETURN(
-      VerifyReport report,
-      call.db()->Verify({call.Is(1, "deep") ? VerifyDepth::kTree : VerifyDepth::kFiles}));
+Result<VerifyReport> VerifyShard(Shard& shard, VerifyDepth depth) {
+  const std::shared_ptr<Db> db = shard.db.Current();
+  ASSIGN_OR_RETURN(VerifyReport report, db->Verify({depth}));
   // The check of the collections would only repeat the errors of damaged files.
   if (report.problems.empty()) {
-    types::SnapshotRecords records(*call.db());
+    types::SnapshotRecords records(*db);
     ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
     report.problems = std::move(collections.problems);
   } else {
-    call.shard().health.NoteRead(Error(Code::kCorruption, report.problems.front()));
+    shard.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
   }
+  return report;
+}
+
+Status VerifyFiles(Call& call) {
+  ASSIGN_OR_RETURN(const EngineChoice engines, EngineChoice::Of(call));
+  if (engines.args().size() > (call.Is(1, "deep") ? 2 : 1)) return SyntaxError();
+  const VerifyDepth depth = call.Is(1, "deep") ? VerifyDepth::kTree : VerifyDepth::kFiles;
+  VerifyReport report;
+  RETURN_IF_ERROR(engines.ForEach([&](Shard& shard) -> Status {
+    ASSIGN_OR_RETURN(const VerifyReport part, VerifyShard(shard, depth));
+    report.files += part.files;
+    report.bytes += part.bytes;
+    report.blocks += part.blocks;
+    report.entries += part.entries;
+    for (const std::string& problem : part.problems)
+      report.problems.push_back(engines.LabelOf(shard) + problem);
+    return OkStatus();
+  }));
   call.reply.Map(5).Bytes("files").Integer(report.files).Bytes("bytes").Integer(report.bytes);
   call.reply.Bytes("blocks").Integer(report.blocks).Bytes("entries").Integer(report.entries);
   call.reply.Bytes("problems").Array(report.problems.size());
@@ -177,26 +220,31 @@ bool IsEngineFile(std::string_view name) {
 }
 
 Status Files(Call& call) {
-  FileSystem& fs = call.shard().db.fs();
-  if (call.args.size() == 1) {
-    ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(call.shard().db.path()));
+  ASSIGN_OR_RETURN(const EngineChoice engines, EngineChoice::Of(call));
+  if (engines.single() == nullptr)
+    return InvalidArgument("each shard has files of its own: add SHARD and its number");
+  const ServedDb& served = engines.single()->db;
+  const Arguments args = engines.args();
+  FileSystem& fs = served.fs();
+  if (args.size() == 1) {
+    ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(served.path()));
     std::erase_if(names, [](const std::string& name) { return !IsEngineFile(name); });
     call.reply.Array(names.size());
     for (const std::string& name : names) call.reply.Bytes(name);
     return OkStatus();
   }
-  if (!IsEngineFile(call.args[1]))
+  if (!IsEngineFile(args[1]))
     return InvalidArgument(
         "not the name of a database file: BEACH.FILES without arguments lists them");
-  ASSIGN_OR_RETURN(const auto file, fs.Open(call.shard().db.path().append("/").append(call.args[1]),
-                                            OpenMode::kRead));
-  if (call.args.size() == 2) {
+  ASSIGN_OR_RETURN(const auto file,
+                   fs.Open(served.path().append("/").append(args[1]), OpenMode::kRead));
+  if (args.size() == 2) {
     ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
     return call.ReplyInteger(size);
   }
   ASSIGN_OR_RETURN(const std::int64_t offset, call.Integer(2));
   ASSIGN_OR_RETURN(const std::int64_t size, call.Integer(3));
-  if (offset < 0 || size < 0 || call.args.size() > 4) return SyntaxError();
+  if (offset < 0 || size < 0 || args.size() > 4) return SyntaxError();
   std::string bytes(std::min(size, kFilePieceMax), '\0');
   ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(offset, bytes));
   return call.ReplyValue(Value{{bytes.data(), got}});

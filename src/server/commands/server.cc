@@ -71,6 +71,8 @@ Status ConfigGet(Call& call) {
     // This keeps the shard's value of notify-keyspace-events.
     options.emplace(setting.name, setting.Get(call.service.settings));
   }
+  // The root has no current value. A request for this option alone runs on a shard.
+  if (call.service.is_sharded() && !call.shard().layout) options.erase(std::string(kEventsOption));
   std::erase_if(options, [&](const auto& option) {
     return std::none_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
       return protocol::GlobMatches(pattern, option.first);

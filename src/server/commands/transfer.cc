@@ -9,6 +9,7 @@
 #include "commands/hashes/hash_steps.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/errors.h"
+#include "service/scan_arguments.h"
 #include "service/session/cursors.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"
@@ -17,21 +18,18 @@
 namespace beachdb::service {
 namespace {
 
-// Replies with alternating keys and values of the body `id`, within the range in the arguments.
-Status ReplyBodyRecords(Call& call, const OpenScans::Scan& scan, std::uint64_t id) {
-  constexpr std::size_t kBytesMax = 1u << 20;
+// Replies with alternating keys and values of the body `id`, given `from to count`.
+Status ReplyBodyRecords(Call& call, const StoredSource& source, std::uint64_t id, Arguments page) {
   constexpr std::int64_t kRecordsMax = 1024;
-  ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(5));
-  if (limit < 1) return InvalidArgument("the page size must be at least 1");
+  ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(page[2]));
   KeyRange range{types::BodyKey(id), types::BodyKey(id + 1)};
-  range.NarrowTo({std::string(call.args[3]), std::string(call.args[4])});
+  range.NarrowTo({std::string(page[0]), std::string(page[1])});
   if (id == 0 || range.from >= range.to) return Call::Replied(call.reply.Array(0));
   const std::size_t mark = call.reply.mark();
-  const std::size_t enough =
-      mark + std::min<std::size_t>(kBytesMax, call.service.settings.max_request_size / 4);
+  const std::size_t enough = mark + OpenScans::PageBytesMax(call.service.settings);
   std::int64_t count = 0;
   Iterator at =
-      scan.db->NewIterator(ScanOptions{&scan.state, /*fill_cache=*/false, range.from, range.to});
+      source.db.NewIterator(ScanOptions{&source.state, /*fill_cache=*/false, range.from, range.to});
   for (at.SeekToFirst(); at.Valid(); at.Next()) {
     call.reply.Bytes(at.key()).Bytes(at.value());
     if (++count == std::min(limit, kRecordsMax) || call.reply.mark() >= enough) break;
@@ -39,21 +37,6 @@ Status ReplyBodyRecords(Call& call, const OpenScans::Scan& scan, std::uint64_t i
   RETURN_IF_ERROR(at.status());
   call.reply.EncloseSince(mark, 2 * count);
   return OkStatus();
-}
-
-Status ReplyStoredRecords(Call& call, const OpenScans::Scan& scan) {
-  RETURN_IF_ERROR(call.user().Check(Right::kRead, call.args[2]));
-  RETURN_IF_ERROR(CheckKey(scan.database, call.args[2]));
-  const std::string key = StoredKey(scan.database, call.args[2]);
-  KeyLookup lookup{key};
-  scan.db->LookupKeys({&lookup, 1}, {.snapshot = &scan.state});
-  RETURN_IF_ERROR(lookup.status);
-  if (!lookup.value || !lookup.marked()) return Call::Replied(call.reply.Null());
-  if (call.args.size() == 3) return Call::Replied(call.reply.Bytes(lookup.value->view()));
-  ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(lookup.value->view()));
-  // A null and an empty array look alike to the client library, so the page is nested.
-  call.reply.Array(1);
-  return ReplyBodyRecords(call, scan, metadata.id);
 }
 
 Status ReplyWhetherScriptsAreStored(Call& call) {
@@ -72,15 +55,29 @@ Status ReplyWhetherScriptsAreStored(Call& call) {
 
 }  // namespace
 
+Status ReplyStoredRecords(Call& call, const StoredSource& source, std::size_t i) {
+  RETURN_IF_ERROR(call.user().Check(Right::kRead, call.args[i]));
+  RETURN_IF_ERROR(CheckKey(source.database, call.args[i]));
+  const std::string key = StoredKey(source.database, call.args[i]);
+  KeyLookup lookup{key};
+  source.db.LookupKeys({&lookup, 1}, {.snapshot = &source.state});
+  RETURN_IF_ERROR(lookup.status);
+  if (!lookup.value || !lookup.marked() || !call.shard().Owns(key))
+    return Call::Replied(call.reply.Null());
+  if (call.args.size() == i + 1) return Call::Replied(call.reply.Bytes(lookup.value->view()));
+  ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(lookup.value->view()));
+  // A null and an empty array look alike to the client library, so the page is nested.
+  call.reply.Array(1);
+  return ReplyBodyRecords(call, source, metadata.id, call.args.subspan(i + 1));
+}
+
 Status ReadStored(Call& call) {
   if (call.args.size() == 2 && call.Is(1, "scripts")) return ReplyWhetherScriptsAreStored(call);
   if (call.args.size() != 3 && call.args.size() != 6) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
-  if (scan == nullptr)
-    return InvalidArgument(
-        "no such scan: it has finished, failed or been idle for longer than scan-timeout");
-  Status replied = ReplyStoredRecords(call, *scan);
+  if (scan == nullptr) return NoSuchScan();
+  Status replied = ReplyStoredRecords(call, {*scan->db, *scan->state, scan->database}, 2);
   scan->used = call.service.clock.MonotonicNanos();
   call.pipeline.scans->PutBack(number, std::move(scan));
   return replied;

@@ -1,6 +1,8 @@
 // The two commands through which `beach` exports and loads collections.
 #pragma once
 
+#include <cstddef>
+
 #include "service/call.h"
 
 namespace beachdb::service {
@@ -9,6 +11,14 @@ namespace beachdb::service {
 // an open scan. It does not move the scan. BEACH.STORED SCRIPTS replies whether any script is
 // stored.
 Status ReadStored(Call& call);
+// The state of a logical database that BEACH.STORED reads.
+struct StoredSource {
+  const Db& db;
+  const Snapshot& state;
+  int database;
+};
+// Replies to BEACH.STORED, whose `key [from to count]` starts at argument i.
+Status ReplyStoredRecords(Call& call, const StoredSource& source, std::size_t i);
 // Implements BEACH.IMPORT. The first chunk of a collection replaces the key, and later chunks
 // extend the collection (see types/transfer/chunk.h).
 Status ImportChunk(Call& call);

@@ -17,6 +17,7 @@
 #include "protocol/reply.h"
 #include "protocol/words.h"
 #include "service/errors.h"
+#include "service/routing/local_shards.h"
 #include "service/session/session.h"
 #include "service/status/metric_export.h"
 #include "service/time_units.h"
@@ -64,6 +65,7 @@ class HttpReader {
 
   Result<HttpResponse> Key(const std::string& key) {
     RETURN_IF_ERROR(Begin({"db"}));
+    if (service_.is_sharded()) return KeyOfShard(key);
     // Pass a GET command to the session, so that it validates the key, checks the user's
     // permissions and adds the database prefix. Then read the key directly from the engine instead
     // of running the GET, because the response also needs the expiry time, which GET does not
@@ -76,6 +78,7 @@ class HttpReader {
     KeyLookup lookup;
     lookup.key = pipeline.Lookup(0);
     types::SnapshotRecords records(*db);
+    if (service_.is_sharded()) return KeyOfShard(key);  // The snapshot may follow the root's seal.
     db->LookupMany(std::span(&lookup, 1), {.snapshot = &records.snapshot()});
     RETURN_IF_ERROR(lookup.status);
     if (!lookup.value) return HttpError(404, "no such key");
@@ -113,12 +116,7 @@ class HttpReader {
     json.Raw(R"({"records":[)");
     for (const Answer& record : page.items) {
       if (&record != page.items.data()) json.Raw(",");
-      const std::vector<Answer>& fields = record.items;
-      if (fields[1].bytes) {
-        json.Record(*fields[0].bytes, *fields[1].bytes, *fields[2].integer);
-      } else {
-        json.Collection(*fields[0].bytes, *fields[3].bytes, *fields[2].integer);
-      }
+      AddRecord(record, json);
     }
     json.Raw(more.items.empty() ? R"(],"more":false)" : R"(],"more":true,)");
     if (!more.items.empty())
@@ -129,9 +127,46 @@ class HttpReader {
   }
 
  private:
+  // Adds a record of BEACH.NEXT.
+  static void AddRecord(const Answer& record, JsonBody& json) {
+    const std::vector<Answer>& fields = record.items;
+    if (fields[1].bytes) {
+      json.Record(*fields[0].bytes, *fields[1].bytes, *fields[2].integer);
+    } else {
+      json.Collection(*fields[0].bytes, *fields[3].bytes, *fields[2].integer);
+    }
+  }
+
+  // The key's shard may be on another node. A scan of this one key concerns only that shard, and
+  // returns the value and the expiry time from one state.
+  Result<HttpResponse> KeyOfShard(const std::string& key) {
+    const auto database = protocol::ParseInteger(Parameter("db", "0")).value_or(0);
+    RETURN_IF_ERROR(service::CheckKey(static_cast<int>(database), key));
+    RETURN_IF_ERROR(runner_.Run({"BEACH.OPEN", key, key + '\0'}));
+    ASSIGN_OR_RETURN(const Answer page, runner_.Run({"BEACH.NEXT", "1", "1"}));
+    if (page.items.empty()) return HttpError(404, "no such key");
+    JsonBody json;
+    AddRecord(page.items[0], json);
+    json.Raw("\n");
+    return json.Finish(service_, deadline_);
+  }
+
   std::string_view Parameter(const std::string& name, std::string_view otherwise = "") const {
     const auto given = request_.query.find(name);
     return given == request_.query.end() || given->second.empty() ? otherwise : given->second;
+  }
+
+  // In a sharded cluster, the router waits for the barriers of the shards instead.
+  Status AwaitBarrier() {
+    if (service_.is_sharded()) return OkStatus();
+    LogView& log = service_.shard().log;
+    const std::uint64_t barrier = log.RequestBarrier();
+    while (!log.HasPassed(barrier) && !service_.is_sharded()) {
+      RETURN_IF_ERROR(log.Available());
+      RETURN_IF_ERROR(service::CheckDeadline(service_, deadline_));
+      service_.clock.SleepNanos(service::kMillisecond);
+    }
+    return OkStatus();
   }
 
   Status Begin(std::initializer_list<std::string_view> parameters) {
@@ -139,12 +174,7 @@ class HttpReader {
       if (std::count(parameters.begin(), parameters.end(), name) == 0)
         return service::InvalidArgument("no such parameter: " + name);
     }
-    LogView& log = service_.shard().log;
-    for (const std::uint64_t barrier = log.RequestBarrier(); !log.HasPassed(barrier);) {
-      RETURN_IF_ERROR(log.Available());
-      RETURN_IF_ERROR(service::CheckDeadline(service_, deadline_));
-      service_.clock.SleepNanos(service::kMillisecond);
-    }
+    RETURN_IF_ERROR(AwaitBarrier());
     RETURN_IF_ERROR(runner_.Run({"SELECT", Parameter("db", "0")}).WithContext("db: "));
     return OkStatus();
   }
@@ -192,14 +222,21 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
 
 HttpResponse Inspect(service::Service& service, const service::User& user,
                      const HttpRequest& request, const inspector::SampleLog* samples) {
-  const ServedDb& db = service.shard().db;
+  const auto chosen = request.query.find("shard");
+  const Result<std::shared_ptr<service::Shard>> shard =
+      service::LocalShard(service, chosen == request.query.end() || chosen->second.empty()
+                                       ? service.shard().number
+                                       : protocol::ParseInteger(chosen->second).value_or(0));
+  if (!shard.ok()) return HttpError(400, "shard: " + shard.error().message());
+  const ServedDb& db = (*shard)->db;
   const inspector::Subject subject{.fs = db.fs(),
                                    .clock = service.clock,
                                    .started = service.started,
                                    .directory = db.path(),
                                    .db = db.Current(),
                                    .service = &service,
-                                   .samples = samples};
+                                   .samples = samples,
+                                   .shard = shard->get()};
   HttpResponse response = inspector::Respond(subject, user, request);
   response.charge = std::make_shared<service::Charge>(service.memory);
   const Status charged = response.charge->Grow(response.body.size());

@@ -28,6 +28,9 @@ Status RdbTransfer::WriteFile() {
   const ServedDb& served = service_.shard().db;
   const std::shared_ptr<Db> db = served.Current();
   types::SnapshotRecords records(*db);
+  // A snapshot after the root's seal lacks later writes, and soon all keys.
+  if (service_.is_sharded())
+    return Error(Code::kNotSupported, "the cluster has been sharded: use beach export instead");
   Random random(service_.environment.Seed());
   std::string mark;
   while (mark.size() < 40) mark += "0123456789abcdef"[random.Uniform(16)];

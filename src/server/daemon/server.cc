@@ -237,6 +237,7 @@ void Server::ReplaceAccess(const Access& access) {
 }
 
 void Server::StopThreads(const std::function<void()>& after_clients) {
+  service_.stopping = true;  // Closing scans then submit nothing (see spanning_snapshots.h).
   if (node_ != nullptr) node_->CancelAdministration();
   // The first reactor accepts all connections, so it stops first. Otherwise it could hand a
   // connection to a reactor that has already exited.

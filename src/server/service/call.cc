@@ -400,12 +400,16 @@ Result<Found> Call::LookUp(std::size_t i, types::ScanValues values) {
   return value;
 }
 
-Status Call::CheckValueSize(std::uint64_t bytes) const {
+Status CheckValueSize(Service& service, std::uint64_t bytes) {
   const std::uint64_t max = service.settings.max_value_size;
   if (bytes <= max) return OkStatus();
   service.metrics.too_large.Add();
-  return AsLimit(InvalidArgument("string exceeds maximum allowed size of " + FormatBytes(max) +
-                                 " (max-value-size)"));
+  return InvalidArgument("string exceeds maximum allowed size of " + FormatBytes(max) +
+                         " (max-value-size)");
+}
+
+Status Call::CheckValueSize(std::uint64_t bytes) const {
+  return AsLimit(service::CheckValueSize(service, bytes));
 }
 
 Status Call::RequireExtensions() const {

@@ -25,6 +25,9 @@
 
 namespace beachdb::service {
 
+// Returns an error if a string of this size exceeds the option max-value-size.
+Status CheckValueSize(Service& service, std::uint64_t bytes);
+
 class Call {
  public:
   Call(Evaluator& evaluator, Pipeline& source_pipeline, std::size_t index, std::size_t planned,

@@ -32,6 +32,10 @@ inline Error WrongType() {
 inline bool EndsEnclosingCommand(const Error& error) {
   return error.code() != Code::kInvalidArgument && error.code() != Code::kConflict;
 }
+inline Error PagesAreInternal() {
+  return InvalidArgument(
+      "only the nodes of a sharded cluster may send BEACH.PAGE: use SCAN or BEACH.OPEN instead");
+}
 inline Error WrongArity(std::string_view command_name) {
   return InvalidArgument("wrong number of arguments for '" + std::string(command_name) +
                          "' command");

@@ -48,6 +48,8 @@ std::shared_ptr<const ShardView> Service::shard_view() const {
 }
 
 void Service::PublishShardView(std::shared_ptr<const ShardView> view) {
+  if (view != nullptr && cluster != nullptr)
+    led_shards.Note(*view, cluster->status()->self, clock.MonotonicNanos());
   {
     MutexLock lock(view_mu_);
     shard_view_.swap(view);

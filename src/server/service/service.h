@@ -22,6 +22,7 @@
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
 #include "service/routing/script_texts.h"
+#include "service/routing/led_shards.h"
 #include "service/routing/shard_view.h"
 #include "service/session/clients.h"
 #include "service/session/cursors.h"
@@ -163,6 +164,8 @@ struct Service {
   ScanCursors cursors{environment.Seed(), memory};
   ScriptTexts script_texts{memory};  // It is used only in a sharded cluster.
   SlowLog slow_log;
+  LedShards led_shards;
+  RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters
 
  private:
   // The shards come last, because they use the other fields.

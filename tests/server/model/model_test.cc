@@ -140,7 +140,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   if (HasFailure() || seeds.given() == 1) return;
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
-  succeeded.insert({"sync", "psync"});
+  succeeded.insert({"sync", "psync", "beach.page"});
   const int version = peer.Version();
   for (const Row& row : AllRows()) {
     EXPECT_TRUE(row.since > version || succeeded.contains(row.command()))

@@ -75,6 +75,7 @@ Family ServerFamily() {
       {"BEACH.FLUSH", kPattern, kOk},
       {"BEACH.SWEEP BODIES 0", kPattern, kOk},
       {"BEACH.FOLLOW END a", kPattern, kOk},
+      {"BEACH.PAGE HOLD", kPattern, "-ERR.*"},
       // Redis has no equivalent of these two, so the model only sends forms that must fail.
       {"BEACH.STORED 999999 <key>", kPattern, "-ERR"},
       {"BEACH.IMPORT <key> x x", kPattern, "-ERR"},
@@ -199,6 +200,7 @@ Family ServerFamily() {
       {"BEACH.SWEEP BODIES 0", Need::kAdmin},
       {"BEACH.FOLLOW END a", Need::kAdmin},
       {"BEACH.STORED 1 w:key"},
+      {"BEACH.PAGE HOLD"},
       {"BEACH.IMPORT <w> x x"},
       {"BEACH.COMPACT", Need::kAdmin},
       {"BEACH.CHECKPOINT relative", Need::kAdmin},

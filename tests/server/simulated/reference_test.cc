@@ -134,6 +134,7 @@ constexpr std::pair<std::string_view, std::string_view> kSelfCheckedRights[] = {
     {"beach.count", "read"},
     {"beach.open", "read"},
     {"beach.next", "read"},
+    {"beach.page", "read"},
     {"beach.stored", "read"},
     {"beach.delrange", "write"},
     {"beach.write", "write; read for preconditions"}};

@@ -49,7 +49,7 @@ const std::map<Cost, std::string> kRows = {
      "BGSAVE|LASTSAVE|WAIT 0 0|WAITAOF 0 0 0|ROLE|READONLY|READWRITE|FUNCTION LIST|SHUTDOWN|"
      "COMMAND|SLOWLOG GET|LATENCY DOCTOR|BEACH.HISTORY k1|BEACH.STATS|BEACH.FILES|"
      "CLUSTER SLOTS|ASKING|SSUBSCRIBE c|SUNSUBSCRIBE|MONITOR|ACL WHOAMI|BEACH.STORED 1 k1|"
-     "MODULE LIST|ACL CAT read|BEACH.RELEASE|"
+     "MODULE LIST|ACL CAT read|BEACH.RELEASE|BEACH.PAGE HOLD|"
      // SYNC reads its snapshot on a thread of its own.
      "REPLCONF capa eof rdb-only 1;SYNC|REPLCONF capa eof|PSYNC ? -1|"
      // These run in the pool for maintenance, which only administrators can use.

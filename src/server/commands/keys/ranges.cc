@@ -1,24 +1,21 @@
 // Implements the BEACH.* commands that read, count and delete ordered ranges of keys. Redis has no
 // equivalent.
-#include "commands/keys/ranges.h"
-
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "base/try.h"
 #include "commands/keys/key_scan.h"
-#include "commands/option_parser.h"
+#include "commands/keys/pages.h"
 #include "commands/strings/string_reader.h"
 #include "commands/table.h"
 #include "commands/transfer.h"
 #include "service/errors.h"
+#include "service/scan_arguments.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::service {
 namespace {
-
-constexpr std::size_t kPageBytes = 1u << 20;
 
 // Writes a record as its key, its value and the given expiry time. The metadata of a collection is
 // not a value, so a collection has a null in that place, and its type as one more element.
@@ -81,13 +78,13 @@ class ReadRange final : public KeyScan {
 
 template <ReadRange::Answer kAnswer>
 Status Range(Call& call) {
-  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(call.args, 1, call.user()));
   return call.RunInSlices(std::make_unique<ReadRange>(call, query, kAnswer));
 }
 
 Status DelRange(Call& call) {
   if (call.args.size() != (call.Is(3, "prefix") ? 5 : 3)) return SyntaxError();
-  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(call.args, 1, call.user()));
   // Reject a range without bounds, so that a script with two unset variables cannot delete the
   // whole database.
   if (query.range.from.empty() && query.range.to.empty())
@@ -98,7 +95,7 @@ Status DelRange(Call& call) {
 }
 
 Status OpenScan(Call& call) {
-  ASSIGN_OR_RETURN(const RangeQuery query, RangeAt(call, 1));
+  ASSIGN_OR_RETURN(const RangeQuery query, ParseRangeQuery(call.args, 1, call.user()));
   if (query.limit != INT64_MAX) return SyntaxError();
   std::unique_ptr<OpenScans::Scan> scan(new OpenScans::Scan{
       call.db(), call.db()->GetSnapshot(), call.command.database, query.range, query.order,
@@ -106,8 +103,7 @@ Status OpenScan(Call& call) {
              call.pipeline.charge().owner() != nullptr ? Charge::Kind::kRetained
                                                        : Charge::Kind::kTransient),
       call.service.clock.MonotonicNanos()});
-  RETURN_IF_ERROR(
-      scan->charge.Grow(sizeof *scan + query.range.from.size() + query.range.to.size()));
+  RETURN_IF_ERROR(scan->charge.Grow(scan->bytes()));
   ASSIGN_OR_RETURN(const std::int64_t number, call.pipeline.scans->Add(std::move(scan)));
   return call.ReplyInteger(number);
 }
@@ -119,14 +115,13 @@ class ReadPage final : public KeyScan {
   ReadPage(Call& call, std::int64_t number, std::unique_ptr<OpenScans::Scan> scan,
            std::int64_t limit)
       : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, types::ScanValues::kRead,
-                &scan->state),
+                &*scan->state),
         scans_(call.pipeline.scans),
         number_(number),
         scan_(std::move(scan)),
         limit_(limit),
         mark_(call.reply.mark()),
-        enough_(mark_ +
-                std::min<std::size_t>(kPageBytes, call.service.settings.max_request_size / 4)) {}
+        enough_(mark_ + OpenScans::PageBytesMax(call.service.settings)) {}
   ReadPage(const ReadPage&) = delete;
   ReadPage& operator=(const ReadPage&) = delete;
   ~ReadPage() override {
@@ -160,7 +155,7 @@ class ReadPage final : public KeyScan {
     if (count_ == 0 || call.reply_unwanted()) return OkStatus();
     if (!scan_->exhausted && scan_->order == ScanOrder::kForward) rest.from = last_ + '\0';
     if (!scan_->exhausted && scan_->order == ScanOrder::kReverse) rest.to = last_;
-    scan_->charge.Set(sizeof *scan_ + rest.from.size() + rest.to.size());
+    scan_->charge.Set(scan_->bytes());
     scan_->used = call.service.clock.MonotonicNanos();
     scans_->PutBack(number_, std::move(scan_));
     return OkStatus();
@@ -178,12 +173,9 @@ class ReadPage final : public KeyScan {
 
 Status NextPage(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
-  ASSIGN_OR_RETURN(const std::int64_t limit, call.Integer(2));
-  if (limit < 1) return InvalidArgument("the page size must be at least 1");
+  ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(call.args[2]));
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
-  if (scan == nullptr)
-    return InvalidArgument(
-        "no such scan: it has finished, failed or been idle for longer than scan-timeout");
+  if (scan == nullptr) return NoSuchScan();
   const Status allowed = call.user().Check(Right::kRead, scan->rest);
   if (allowed.ok() && !scan->exhausted)
     return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
@@ -192,6 +184,37 @@ Status NextPage(Call& call) {
   return allowed;
 }
 
+// Replies with one shard's page of a range, whose records are those of BEACH.NEXT.
+class ReadShardPage final : public KeyScan {
+ public:
+  ReadShardPage(const std::shared_ptr<const HeldSnapshot>& held, int database,
+                const RangeQuery& query, PageFrame page)
+      : KeyScan(held->db, database, {query.range}, query.order, types::ScanValues::kRead,
+                &held->state),
+        held_(held),
+        page_(page) {}
+
+ private:
+  Result<Step> Visit(Call& call, const types::Record& at) override {
+    if (page_.IsFull(call)) return Step::kStop;
+    RETURN_IF_ERROR(WriteScanned(call, db(), snapshot(), at,
+                                 std::min<std::uint64_t>(at.expires_at_ms, INT64_MAX)));
+    page_.CountKey();
+    ++count_;
+    return Step::kNext;
+  }
+  Step PassForeignKey(Call& /*call*/) override {
+    return page_.TakeForeignKey() ? Step::kNext : Step::kStop;
+  }
+  Status Finish(Call& call, std::optional<std::string_view> next) override {
+    return page_.Finish(call, count_, next);
+  }
+
+  const std::shared_ptr<const HeldSnapshot> held_;
+  PageFrame page_;
+  std::size_t count_ = 0;
+};
+
 Status CloseScan(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   return call.ReplyInteger(call.pipeline.scans->Close(number) ? 1 : 0);
@@ -199,25 +222,20 @@ Status CloseScan(Call& call) {
 
 }  // namespace
 
-Result<RangeQuery> RangeAt(const Call& call, std::size_t i) {
-  RangeQuery query;
-  if (i + 1 == call.args.size()) return SyntaxError();
-  if (i < call.args.size())
-    query.range = {std::string(call.args[i]), std::string(call.args[i + 1])};
-  for (OptionParser options(call.args, i + 2); !options.done();) {
-    if (options.TakeFlag("rev")) {
-      query.order = ScanOrder::kReverse;
-    } else if (options.TakeValue("prefix")) {
-      query.range.NarrowTo(KeyRange::OfPrefix(options.value()));
-    } else if (options.TakeValue("limit")) {
-      ASSIGN_OR_RETURN(query.limit, call.Integer(options.index()));
-      if (query.limit < 1) return InvalidArgument("LIMIT must be greater than 0");
-    } else {
-      return SyntaxError();
-    }
-  }
+Status ReadPageOfRecords(Call& call) {
+  if (call.args.size() > 8 && !call.Is(8, "rev")) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(5));
+  const RangeQuery query{{std::string(call.args[6]), std::string(call.args[7])},
+                         call.Is(8, "rev") ? ScanOrder::kReverse : ScanOrder::kForward};
   RETURN_IF_ERROR(call.user().Check(Right::kRead, query.range));
-  return query;
+  std::shared_ptr<const HeldSnapshot> held;
+  if (call.args[4] == "0") {
+    held = std::make_shared<HeldSnapshot>(call.db());
+  } else {
+    ASSIGN_OR_RETURN(held, HeldSnapshotAt(call, 4));
+  }
+  ASSIGN_OR_RETURN(const PageFrame page, PageFrame::Begin(call));
+  return call.RunInSlices(std::make_unique<ReadShardPage>(held, database, query, page));
 }
 
 std::span<const CommandSpec> RangeCommands() {
@@ -231,6 +249,7 @@ std::span<const CommandSpec> RangeCommands() {
       {"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
       {"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext},
       {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
+      {"beach.page", -2, kScan, kNoKey, ReadPageOfShard, "form [argument ...]", kNotInScripts},
       {"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS"},
       {"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"},
   };

@@ -1,6 +1,7 @@
 // Implements KEYS, SCAN and DBSIZE. KEYS and SCAN iterate in key order, read only the keys that
 // start with the pattern's literal prefix, and skip keys that the user may not read.
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,8 +10,8 @@
 #include "base/try.h"
 #include "commands/collections.h"
 #include "commands/keys/key_scan.h"
+#include "commands/keys/pages.h"
 #include "commands/keys/random_key.h"
-#include "commands/option_parser.h"
 #include "commands/sliced_glob.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -41,43 +42,35 @@ std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
   return parts;
 }
 
-std::uint64_t NewCursor(Service& service, const std::string& key) {
-  const std::uint64_t cursor = service.cursors.Remember(key, service.CursorBytesMax());
-  if (service.cluster != nullptr) service.cluster->ShareCursor(cursor, key);
-  return cursor;
-}
-
-struct KeyFilter {
-  std::string_view pattern = "*";
-  std::optional<std::string_view> type = {};
-};
-
 // Implements KEYS and SCAN. KEYS has no `count`, and replies with all matching keys. SCAN examines
-// the next `count` keys, and replies with the matching ones and a cursor.
+// the next `count` keys, and replies with the matching ones and a cursor. For a shard's part of
+// either command, `page` takes the place of `count`.
 class MatchKeys final : public KeyScan {
  public:
   static Result<std::unique_ptr<Task>> New(Call& call, const KeyFilter& filter,
                                            const std::string& from,
-                                           std::optional<std::int64_t> count) {
+                                           std::optional<std::int64_t> count,
+                                           std::optional<PageFrame> page = std::nullopt) {
     if (filter.pattern.size() > kPatternMax)
       return call.AsLimit(InvalidArgument("the pattern is too long: the limit is 4096 bytes"))
           .error();
     KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(filter.pattern));
     range.NarrowTo({from});
-    return std::unique_ptr<Task>(std::make_unique<MatchKeys>(call, range, filter, count));
+    return std::unique_ptr<Task>(std::make_unique<MatchKeys>(call, range, filter, count, page));
   }
   MatchKeys(Call& call, const KeyRange& range, const KeyFilter& filter,
-            std::optional<std::int64_t> count)
+            std::optional<std::int64_t> count, std::optional<PageFrame> page)
       : KeyScan(call.db(), call.command.database, ReadableParts(call.user(), range),
                 ScanOrder::kForward, types::ScanValues::kSkip),
         filter_(filter),
         glob_(filter.pattern),
         left_(count),
+        page_(page),
         mark_(call.reply.mark()) {}
 
  private:
   Result<Step> Visit(Call& call, const types::Record& at) override {
-    if (left_ == 0) return Step::kStop;
+    if (left_ == 0 || (page_ && page_->IsFull(call))) return Step::kStop;
     std::optional<bool> matches;
     if (filter_.type && !protocol::Is(*filter_.type, TypeNameOf(at))) {
       matches = false;
@@ -88,13 +81,18 @@ class MatchKeys final : public KeyScan {
     }
     if (!matches) return Step::kYield;
     if (left_) --*left_;
+    if (page_) page_->CountKey();
     if (*matches && call.user().May(Right::kRead, at.key)) {
       call.reply.Bytes(at.key);
       ++matches_;
     }
     return Step::kNext;
   }
+  Step PassForeignKey(Call& /*call*/) override {
+    return !page_ || page_->TakeForeignKey() ? Step::kNext : Step::kStop;
+  }
   Status Finish(Call& call, std::optional<std::string_view> next) override {
+    if (page_) return page_->Finish(call, matches_, next);
     call.reply.EncloseSince(mark_, matches_);
     if (!left_) return OkStatus();
     const std::size_t keys_end = call.reply.mark();
@@ -107,6 +105,7 @@ class MatchKeys final : public KeyScan {
   const KeyFilter filter_;
   SlicedGlob glob_;
   std::optional<std::int64_t> left_;
+  std::optional<PageFrame> page_;
   const std::size_t mark_;
   std::size_t matches_ = 0;
 };
@@ -116,15 +115,17 @@ Status Keys(Call& call) {
   return call.RunInSlices(std::move(task));
 }
 
-// Looks up the cursor of a SCAN, and then runs the scan. In a cluster, the cursor may come from
-// another node and may still be on its way to this one, so the task waits briefly for it,
-// unless it runs on the sequencer.
-class ScanFromCursor final : public Task {
+// Looks up the cursor of a SCAN, and then runs the task that `start` makes from the cursor's key.
+// In a cluster, the cursor may come from another node and may still be on its way to this one, so
+// the task waits briefly for it, unless it runs on the sequencer.
+class FromCursor final : public Task {
  public:
-  ScanFromCursor(Call& call, std::uint64_t cursor, const KeyFilter& filter, std::int64_t count)
+  // The function returns null if it has completed the reply.
+  using Start = std::function<Result<std::unique_ptr<Task>>(Call&, const std::string&)>;
+
+  FromCursor(Call& call, std::uint64_t cursor, Start start)
       : cursor_(cursor),
-        filter_(filter),
-        count_(count),
+        start_(std::move(start)),
         give_up_at_(call.service.cluster != nullptr && !call.in_turn()
                         ? call.service.clock.MonotonicNanos() + 500 * kMillisecond
                         : 0) {}
@@ -136,42 +137,26 @@ class ScanFromCursor final : public Task {
         call.service.clock.SleepNanos(kMillisecond);
         return false;
       }
-      if (!from) {
-        return call
-            .AsLimit(InvalidArgument(
-                "invalid cursor: it is too old, or from before a restart; scan again from 0"))
-            .error();
-      }
-      ASSIGN_OR_RETURN(scan_, MatchKeys::New(call, filter_, *from, count_));
+      if (!from) return call.AsLimit(UnknownCursor()).error();
+      ASSIGN_OR_RETURN(scan_, start_(call, *from));
+      if (scan_ == nullptr) return true;
     }
     return scan_->Run(call);
   }
 
  private:
   const std::uint64_t cursor_;
-  const KeyFilter filter_;
-  const std::int64_t count_;
+  const Start start_;
   const std::uint64_t give_up_at_;
   std::unique_ptr<Task> scan_;
 };
 
 Status Scan(Call& call) {
-  ASSIGN_OR_RETURN(const std::uint64_t cursor, ParseCursor(call.args[1]));
-  KeyFilter filter;
-  std::int64_t count = 10;
-  for (OptionParser options(call.args, 2); !options.done();) {
-    if (options.TakeValue("match")) {
-      filter.pattern = options.value();
-    } else if (options.TakeValue("type")) {
-      filter.type = options.value();
-    } else if (options.TakeValue("count")) {
-      ASSIGN_OR_RETURN(count, call.Integer(options.index()));
-      if (count < 1) return SyntaxError();
-    } else {
-      return SyntaxError();
-    }
-  }
-  return call.RunInSlices(std::make_unique<ScanFromCursor>(call, cursor, filter, count));
+  ASSIGN_OR_RETURN(const ScanQuery query, ParseScanQuery(call.args));
+  const auto start = [query](Call& scan, const std::string& from) {
+    return MatchKeys::New(scan, query.filter, from, query.count);
+  };
+  return call.RunInSlices(std::make_unique<FromCursor>(call, query.cursor, start));
 }
 
 // Implements DBSIZE by counting keys. It stops early and replies with an estimate after a million
@@ -187,12 +172,15 @@ class CountKeys final : public KeyScan {
 
  private:
   Result<Step> Visit(Call& call, const types::Record& at) override {
-    if (keys_ >= KeyCounts::kKeysCountedMax || (keys_ >= 10'000 && bytes_ >= 256u << 20) ||
-        call.work() > work_end_)
+    if (keys_ + foreign_keys_ >= KeyCounts::kKeysCountedMax ||
+        (keys_ >= 10'000 && bytes_ >= 256u << 20) || call.work() > work_end_)
       return Step::kStop;
     ++keys_;
     bytes_ += at.key.size() + at.value.size();
     return Step::kNext;
+  }
+  Step PassForeignKey(Call& /*call*/) override {
+    return keys_ + foreign_keys_++ < KeyCounts::kKeysCountedMax ? Step::kNext : Step::kStop;
   }
   Status Finish(Call& call, std::optional<std::string_view> next) override {
     if (next) {
@@ -203,12 +191,31 @@ class CountKeys final : public KeyScan {
 
   const std::uint64_t work_end_;
   std::uint64_t keys_ = 0;
+  std::uint64_t foreign_keys_ = 0;
   std::uint64_t bytes_ = 0;
 };
 
 Status DbSize(Call& call) { return call.RunInSlices(std::make_unique<CountKeys>(call)); }
 
 }  // namespace
+
+Status ReadPageOfKeys(Call& call) {
+  KeyFilter filter{call.args[5]};
+  if (call.args.size() > 6) filter.type = call.args[6];
+  ASSIGN_OR_RETURN(const PageFrame page, PageFrame::Begin(call));
+  ASSIGN_OR_RETURN(auto task,
+                   MatchKeys::New(call, filter, std::string(call.args[4]), std::nullopt, page));
+  return call.RunInSlices(std::move(task));
+}
+
+Status RecallCursor(Call& call) {
+  ASSIGN_OR_RETURN(const std::uint64_t cursor, ParseCursor(call.args[2]));
+  const auto reply = [](Call& recall, const std::string& key) -> Result<std::unique_ptr<Task>> {
+    recall.reply.Bytes(key);
+    return std::unique_ptr<Task>();
+  };
+  return call.RunInSlices(std::make_unique<FromCursor>(call, cursor, reply));
+}
 
 std::span<const CommandSpec> ScanCommands() {
   using enum Route;

@@ -22,7 +22,7 @@ scripts::Interpreter& ScriptRuntime::Acquire(std::string_view user) {
 }
 
 void ScriptRuntime::Release() {
-  const std::size_t bytes_max = settings_.client_memory / 8;
+  const std::size_t bytes_max = service_.settings.client_memory / 8 / service_.script_runtimes;
   if (!entries_.front().interpreter.Trim(std::min(kInterpreterBytesMax, bytes_max)))
     entries_.pop_front();
   std::size_t bytes = 0;

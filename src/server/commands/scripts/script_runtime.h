@@ -3,7 +3,7 @@
 // compiled scripts, and may be dropped between any two commands.
 //
 // Thread safety: only the sequencer uses it. Limits: at most kInterpretersMax interpreters, which
-// keep at most an eighth of client-memory and are charged to it.
+// are charged to client-memory. The runtimes of a node's shards share an eighth of it.
 #pragma once
 
 #include <cstddef>
@@ -25,7 +25,12 @@ class ScriptRuntime {
 
   // Returns the runtime of the shard, and creates it at the first call.
   static ScriptRuntime& Of(Shard& shard);
-  explicit ScriptRuntime(Service& service) : settings_(service.settings), charge_(service.memory) {}
+  explicit ScriptRuntime(Service& service) : service_(service), charge_(service.memory) {
+    service_.script_runtimes.Add();
+  }
+  ScriptRuntime(const ScriptRuntime&) = delete;
+  ScriptRuntime& operator=(const ScriptRuntime&) = delete;
+  ~ScriptRuntime() { service_.script_runtimes.Subtract(); }
 
   // Returns the user's interpreter, which is valid until Release.
   scripts::Interpreter& Acquire(std::string_view user);
@@ -41,7 +46,7 @@ class ScriptRuntime {
     scripts::Interpreter interpreter{kRedisVersion};
   };
 
-  const Settings& settings_;
+  Service& service_;
   Charge charge_;
   RecentScripts recent_;
   std::list<Entry> entries_;  // the most recently used one first

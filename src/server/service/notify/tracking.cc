@@ -228,6 +228,14 @@ void Tracking::FinishChange() {
 // The time that reads use can lag behind the clock. An early invalidation is harmless, because the
 // client then reads the key again.
 std::uint64_t Tracking::NowMs() const {
+  if (service_.is_sharded()) {
+    if (const std::shared_ptr<const ShardView> view = service_.shard_view()) {
+      std::uint64_t latest_ms = 0;  // Each shard keeps a time of its own.
+      for (const ShardRoute& route : view->shards)
+        latest_ms = std::max(latest_ms, route.observer->log.EstimatedMs());
+      return latest_ms;
+    }
+  }
   LogView& log = service_.shard().log;
   if (service_.cluster != nullptr) return log.EstimatedMs();
   return std::max<std::uint64_t>(log.NowMs(), service_.clock.WallMicros() / 1000);

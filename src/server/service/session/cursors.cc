@@ -1,6 +1,10 @@
 #include "service/session/cursors.h"
 
+#include <algorithm>
+
 #include "service/errors.h"
+#include "service/routing/spanning_snapshots.h"
+#include "service/service.h"
 
 namespace beachdb::service {
 
@@ -36,6 +40,32 @@ std::optional<std::string> ScanCursors::Recall(std::uint64_t cursor) {
   return found->second->key;
 }
 
+std::uint64_t NewCursor(Service& service, const std::string& key) {
+  const std::uint64_t cursor = service.cursors.Remember(key, service.CursorBytesMax());
+  if (service.cluster != nullptr) service.cluster->ShareCursor(cursor, key);
+  return cursor;
+}
+
+Error UnknownCursor() {
+  return InvalidArgument(
+      "invalid cursor: it is too old, or from before a restart; scan again from 0");
+}
+
+Error NoSuchScan() {
+  return InvalidArgument(
+      "no such scan: it has finished, failed or been idle for longer than scan-timeout");
+}
+
+std::size_t OpenScans::Scan::bytes() const {
+  const std::size_t parts = shards != nullptr ? shards->parts.size() : 0;
+  return sizeof *this + rest.from.size() + rest.to.size() +
+         2 * parts * sizeof(ShardSnapshots::Part);
+}
+
+std::size_t OpenScans::PageBytesMax(const Settings& settings) {
+  return std::min<std::size_t>(1u << 20, settings.max_request_size / 4);
+}
+
 Result<std::int64_t> OpenScans::Add(std::unique_ptr<Scan> scan) {
   constexpr std::size_t kOpenMax = 64;
   MutexLock lock(mu_);
@@ -65,7 +95,7 @@ void OpenScans::PutBack(std::int64_t number, std::unique_ptr<Scan> scan) {
 void OpenScans::CloseUnlessOn(const Db* db) {
   MutexLock lock(mu_);
   std::erase_if(scans_, [db](const auto& entry) {
-    return entry.second != nullptr && entry.second->db.get() != db;
+    return entry.second != nullptr && entry.second->db != nullptr && entry.second->db.get() != db;
   });
 }
 

@@ -17,6 +17,10 @@
 
 namespace beachdb::service {
 
+struct Service;
+struct Settings;
+class ShardSnapshots;
+
 // Maps the cursors of SCAN to the keys at which their scans continue.
 //
 // A cursor cannot simply contain the key, because client libraries parse it as a number, which must
@@ -59,21 +63,33 @@ class ScanCursors {
   Charge charge_ GUARDED_BY(mu_);
 };
 
+// Returns a new cursor for `key`, which all nodes of a cluster accept.
+std::uint64_t NewCursor(Service& service, const std::string& key);
+Error UnknownCursor();
+Error NoSuchScan();
+
 // The scans that one connection has opened with BEACH.OPEN. Each scan holds a snapshot, but no
 // iterator, because an iterator would keep its current value in memory, however large that value
 // is.
 class OpenScans {
  public:
   struct Scan {
+    std::size_t bytes() const;  // Returns the approximate memory of the scan.
+
+    // In a sharded cluster, `shards` takes the place of these two fields.
     std::shared_ptr<Db> db;
-    Snapshot state;
+    std::optional<Snapshot> state;
     int database = 0;
     KeyRange rest;
     ScanOrder order = ScanOrder::kForward;
     Charge charge;
     std::uint64_t used = 0;  // time of the last use, in monotonic nanoseconds
     bool exhausted = false;
+    std::shared_ptr<ShardSnapshots> shards = {};
   };
+
+  // Returns the size at which a page of a scan ends.
+  static std::size_t PageBytesMax(const Settings& settings);
 
   // Registers the scan and returns its number. Returns an error if the connection has too many open
   // scans.

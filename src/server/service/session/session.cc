@@ -440,7 +440,9 @@ void Session::Unsubscribe(const Subscription& subscription) {
 
 bool Session::Wants(const Subscription& subscription, const Message& message) {
   return subscriptions_.contains(subscription) && logged_in() &&
-         authenticator_.user()->May(Right::kRead, message.channel);
+         authenticator_.user()->May(Right::kRead, message.channel) &&
+         !(on_cluster_port &&
+           service_.led_shards.IsEventOfOtherNode(message.channel, message.text));
 }
 
 }  // namespace beachdb::service

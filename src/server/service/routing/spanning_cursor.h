@@ -1,0 +1,33 @@
+// The position that a cursor of SCAN stands for on redis-cluster-port. Nodes share it like the key
+// of any other cursor. Specified in docs/reference/formats/shard-keys.md.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cluster/codec.h"
+#include "cluster/slots.h"
+
+namespace beachdb::service {
+
+struct SlotCursor {
+  struct Slots : cluster::SlotRange {
+    static void Fields(auto& self, auto& visit) { visit(self.first, self.last); }
+  };
+  // No key of database 0 begins with these bytes.
+  static constexpr std::string_view kMagic = "\xff\xffslots";
+
+  std::string Encode() const { return std::string(kMagic) + cluster::Encode(*this); }
+  static std::optional<SlotCursor> Decode(std::string_view bytes) {
+    if (!bytes.starts_with(kMagic)) return std::nullopt;
+    return cluster::Decode<SlotCursor>(bytes.substr(kMagic.size()));
+  }
+  static void Fields(auto& self, auto& visit) { visit(self.coverage, self.key); }
+
+  std::vector<Slots> coverage;
+  std::string key;
+};
+
+}  // namespace beachdb::service
