@@ -1,11 +1,14 @@
 #include "commands/command_runner.h"
 
+#include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/try.h"
 #include "protocol/answer.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
+#include "service/routing/run_routed.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -16,18 +19,27 @@ CommandRunner::CommandRunner(Service& service, Session& session, std::uint64_t d
 }
 
 Result<Answer> CommandRunner::Run(std::vector<std::string_view> args) {
-  Pipeline pipeline(session_.id(), service_.memory);
-  session_.Admit({std::move(args)}, pipeline);  // An empty pipeline accepts any request.
+  const auto pipeline = std::make_shared<Pipeline>(session_.id(), service_.memory);
+  session_.Admit({std::move(args)}, *pipeline);  // An empty pipeline accepts any request.
   return RunAdmitted(pipeline);
 }
 
-Result<Answer> CommandRunner::RunAdmitted(Pipeline& pipeline) {
+Result<Answer> CommandRunner::RunAdmitted(const PipelineRef& admitted) {
+  Pipeline& pipeline = *admitted;
   if (pipeline.route != Route::kRead && pipeline.route != Route::kScan)
     return Error(Code::kNotSupported, "only reads and scans can run without a connection");
   pipeline.timing.sent = pipeline.timing.taken = pipeline.timing.run =
       service_.clock.MonotonicNanos();
   while (!pipeline.done()) {
     RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
+    if (service_.is_sharded()) {
+      pipeline.timeout = deadline_ - std::min(deadline_ - 1, service_.clock.MonotonicNanos());
+      // The root may have begun the command before its seal.
+      pipeline.replies.clear();
+      pipeline.suspension.reset();
+      pipeline.awaited_time_ms = 0;
+      return Decode(RunRouted(service_, session_, admitted));
+    }
     if (HasReachedAwaitedTime(pipeline)) {
       Evaluator(*pipeline.shard, {}).RunSome(pipeline, pipeline.replies);
     } else {
@@ -37,8 +49,12 @@ Result<Answer> CommandRunner::RunAdmitted(Pipeline& pipeline) {
   }
   pipeline.Account();
   session_.NoteAnswered(pipeline, pipeline.timing.run);
-  RETURN_IF_ERROR(replies_charge_.Grow(pipeline.replies.size()));
-  ASSIGN_OR_RETURN(Answer answer, protocol::DecodeAnswer(pipeline.replies));
+  return Decode(pipeline.replies);
+}
+
+Result<Answer> CommandRunner::Decode(std::string_view reply) {
+  RETURN_IF_ERROR(replies_charge_.Grow(reply.size()));
+  ASSIGN_OR_RETURN(Answer answer, protocol::DecodeAnswer(reply));
   RETURN_IF_ERROR(answer.status);
   return answer;
 }

@@ -18,7 +18,7 @@ namespace beachdb::service {
 
 // A CommandRunner runs commands on the calling thread and may wait for the disk, so an event loop
 // thread must not use one. To see all acknowledged writes, the caller must first wait for a read
-// barrier (CommitLog::RequestBarrier). The class is not thread-safe.
+// barrier (CommitLog::RequestBarrier), unless the cluster is sharded. The class is not thread-safe.
 class CommandRunner {
  public:
   // `session` must outlive the runner. The constructor switches it to Dialect::kUnframed, the reply
@@ -32,11 +32,13 @@ class CommandRunner {
   //
   // The reply's memory counts against the client-memory limit until the runner is destroyed.
   Result<Answer> Run(std::vector<std::string_view> args);
-  // Runs the single command that the caller has already added to `pipeline` with Session::Admit,
+  // Runs the single command that the caller has already added to `admitted` with Session::Admit,
   // and returns its reply as Run does.
-  Result<Answer> RunAdmitted(Pipeline& pipeline);
+  Result<Answer> RunAdmitted(const PipelineRef& admitted);
 
  private:
+  Result<Answer> Decode(std::string_view reply);
+
   Service& service_;
   Session& session_;
   const std::uint64_t deadline_;

@@ -70,10 +70,11 @@ class HttpReader {
     // permissions and adds the database prefix. Then read the key directly from the engine instead
     // of running the GET, because the response also needs the expiry time, which GET does not
     // return.
-    service::Pipeline pipeline(session_.id(), service_.memory);
+    const auto admitted = std::make_shared<service::Pipeline>(session_.id(), service_.memory);
+    service::Pipeline& pipeline = *admitted;
     session_.Admit({{"GET", key}}, pipeline);
     if (pipeline.lookups() == 0)
-      return runner_.RunAdmitted(pipeline).error();  // The session has refused the command.
+      return runner_.RunAdmitted(admitted).error();  // The session has refused the command.
     const std::shared_ptr<Db> db = pipeline.shard->db.Current();
     KeyLookup lookup;
     lookup.key = pipeline.Lookup(0);

@@ -211,10 +211,14 @@ Error CrossSlotError() {
 }
 
 Error UnsupportedWhenSharded(const CommandSpec& spec) {
-  return {Code::kNotSupported,
-          fmt::format("ERR '{}' is not available in a sharded cluster, because no node has all of "
-                      "the data: use beach export or beach import to copy keys",
-                      spec.name)};
+  const std::string_view why =
+      spec.name == "beach.sweep" ? "each shard's leader runs it by itself"
+      : spec.name == "beach.follow"
+          ? "no write covers all shards: finish the migration before sharding, or use beach load"
+          : "no node has all of the data: use beach export to copy the keys";
+  return {
+      Code::kNotSupported,
+      fmt::format("ERR '{}' is not available in a sharded cluster, because {}", spec.name, why)};
 }
 
 }  // namespace beachdb::service
