@@ -10,6 +10,7 @@ namespace beachdb::cluster {
 
 Applier::Applier(const NodeContext& context, AppliedState state)
     : context_(context), db_(context.shard.db.Current()), state_(std::move(state)) {
+  PublishSeal();
   PublishState();
   ReleaseReaders();
 }
@@ -20,6 +21,18 @@ void Applier::PublishState() {
   shared.applied_time_ms = state_.time_ms;
   shared.applied_version = state_.members.version;
   shared.applied_index = state_.position.index;
+}
+
+void Applier::MarkSealed() const {
+  context_.shard.sealed = true;
+  context_.shard.serves_reads = false;
+}
+
+void Applier::PublishSeal() {
+  if (!state_.seal) return;
+  MarkSealed();
+  context_.shared.seal.Set(state_.seal);
+  context_.shared.loop_inbox.Notify();
 }
 
 void Applier::ReleaseReaders() {
@@ -37,6 +50,7 @@ void Applier::Restart(InstalledSnapshot snapshot) {
   queue_.clear();
   db_ = std::move(snapshot.db);
   state_ = std::move(snapshot.state);
+  PublishSeal();
   PublishState();
   ReleaseReaders();
 }
@@ -50,7 +64,9 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
   std::size_t bytes = 0;
   for (const LogEntry& entry : queue_) {
     bytes += entry.payload->size();
-    if (!entries.empty() && (bytes > kWriteBytesMax || contents.back().compare)) break;
+    if (!entries.empty() &&
+        (bytes > kWriteBytesMax || contents.back().compare || contents.back().seal))
+      break;
     Result<Entry> content = entry.kind == EntryKind::kData ? DecodeEntry(*entry.payload) : Entry();
     if (!content.ok()) {
       context_.Fail(content.error().WithContext(fmt::format("entry {}: ", entry.index)));
@@ -60,6 +76,7 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
     contents.push_back(*std::move(content));
   }
 
+  if (contents.back().seal) MarkSealed();
   const Status applied = ApplyEntries(*db_, entries, state_);
   if (std::exchange(has_failed_, !applied.ok()) || has_failed_)
     context_.shared.apply_error.Set(applied);
@@ -79,6 +96,7 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
     if (context_.callbacks.on_applied) context_.callbacks.on_applied(entries[i]);
     on_applied(entries[i], contents[i]);
   }
+  PublishSeal();
   ReleaseReaders();
   return true;
 }

@@ -5,6 +5,9 @@
 // Readers first take the time and then the state. The time therefore advances only after the
 // entries are in the database, and barriers pass only after their messages are delivered.
 //
+// A seal ends its batch. The shard stops serving reads before the seal is in the database, and the
+// seal is published only after the messages before it are delivered.
+//
 // Only the sequencer's thread uses this class.
 #pragma once
 
@@ -43,6 +46,9 @@ class Applier {
 
  private:
   void PublishState();
+  void MarkSealed() const;
+  // Publishes the record of the seal, if there is one.
+  void PublishSeal();
   // Wakes the reads that wait for the applied index or time.
   void ReleaseReaders();
 

@@ -5,9 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "base/try.h"
-#include "service/errors.h"
-#include "service/notify/key_events.h"
+#include "replication/forwarded_pipeline.h"
 #include "service/notify/tracking.h"
 #include "service/write/watches.h"
 
@@ -15,32 +13,6 @@ namespace beachdb::cluster {
 namespace {
 
 using service::Special;
-
-// Returns the command of a forwarded item, or an error if this node cannot run it in a turn. A
-// correct peer has checked the same, but it may have a newer version.
-Result<const service::CommandSpec*> SpecOf(const service::Service& service,
-                                           const Forward::Item& item, bool in_transaction) {
-  const service::CommandSpec* const spec = service.commands.Find(item.args.front());
-  const bool may_run =
-      spec != nullptr && (IsBatchable(spec->route) || ConcernsEventsOption(*spec, item.args) ||
-                          (in_transaction && spec->has(service::kInMulti)));
-  if (!may_run || (spec->is(Special::kWatch) && item.watch == 0))
-    return service::InvalidArgument("the cluster's leader does not know this command; upgrade it");
-  RETURN_IF_ERROR(spec->CheckArity(item.args));
-  return spec;
-}
-
-bool IsWellFormed(const Forward& forward) {
-  std::size_t members_left = 0;
-  for (const Forward::Item& item : forward.commands) {
-    if (item.args.empty() || item.database >= service::kDatabases ||
-        (members_left > 0 && item.members > 0))
-      return false;
-    members_left = members_left > 0 ? members_left - 1 : item.members;
-  }
-  return !forward.commands.empty() && members_left == 0 &&
-         forward.dialect <= protocol::Dialect::kUnframed;
-}
 
 ForwardResult RecordOf(const service::Pipeline& pipeline) {
   // Small replies are logged, so that the client gets them even if the leader dies. The effect of a
@@ -131,43 +103,6 @@ std::shared_ptr<service::Watch> ForwardReceiver::WatchFor(Origin& origin, const 
   return watch;
 }
 
-Status ForwardReceiver::Fill(service::Pipeline& pipeline, Origin& origin, const Forward& forward) {
-  const service::Service& service = context_.service;
-  std::size_t bytes = 0;
-  for (const Forward::Item& item : forward.commands) {
-    for (const std::string_view arg : item.args) bytes += arg.size() + sizeof(std::string_view);
-  }
-  RETURN_IF_ERROR(pipeline.charge().Grow(bytes));
-
-  std::size_t members_left = 0;
-  for (const Forward::Item& item : forward.commands) {
-    service::Command command{.id = item.id, .database = item.database, .members = item.members};
-    const auto spec = item.answered ? nullptr : SpecOf(service, item, members_left > 0);
-    members_left = members_left > 0 ? members_left - 1 : item.members;
-    if (!spec.ok()) {
-      std::string refusal;
-      protocol::Reply(refusal, forward.dialect).Failure(spec.error());
-      const std::string_view only = refusal;
-      pipeline.AddStored(std::move(command), {&only, 1});
-      continue;
-    }
-    command.spec = *spec;
-    if (item.watch != 0) command.watch = WatchFor(origin, forward, item);
-    pipeline.AddStored(std::move(command), item.args);
-  }
-  pipeline.Account();
-
-  // The leader checks the rights again, against its own users.
-  service::Login& login = pipeline.login;
-  login.generation = service.users.generation();
-  if (forward.by_password) login.user = service.users.Find(forward.user);
-  login.by_password = login.user != nullptr;
-  if (!forward.by_password) login.certified_name = forward.user;
-  if (login.user == nullptr) login.user = service.users.WithoutPassword(login.certified_name);
-  pipeline.rights_changed = true;
-  return OkStatus();
-}
-
 void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   // The sender of a forward for another term finds out from the log that it has not run.
   if (term_ == 0 || forward.term != term_) return;
@@ -175,8 +110,7 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   if (forward.id.process == origin.fence.process && forward.id.sequence <= origin.fence.sequence)
     return;
   if (!IsWellFormed(forward))
-    return context_.service.logger.Warning("ignoring a malformed forward from node " +
-                                           IdText(from));
+    return context_.logger.Warning("ignoring a malformed forward from node " + IdText(from));
 
   // The connection number only makes the queue of expensive commands fair between the nodes.
   auto pipeline = std::make_shared<service::Pipeline>(from, context_.service.memory, origin.memory);
@@ -184,9 +118,12 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   pipeline->origin = {from, forward.id.process, forward.id.sequence, origin.link};
   if (forward.no_loop) pipeline->origin.writer = ++last_writer_;
   pipeline->shard = &context_.shard;
+  // A shard's replica may be deleted while a pool performs the pipeline's cold read.
+  if (context_.shard.layout) pipeline->SetShard(context_.shard.shared_from_this());
   pipeline->route = service::Route::kWrite;
   pipeline->dialect = forward.dialect;
-  if (!Fill(*pipeline, origin, forward).ok()) return Reply(*pipeline);
+  const auto watch_of = [&](const Forward::Item& item) { return WatchFor(origin, forward, item); };
+  if (!FillPipeline(context_.service, *pipeline, forward, watch_of).ok()) return Reply(*pipeline);
   // A command that may block needs its wait even if the sender has omitted it.
   const service::Command& first = pipeline->commands().front();
   if (first.spec != nullptr && first.spec->WaitMs(pipeline->ArgsOf(first))) {
@@ -269,18 +206,9 @@ void ForwardReceiver::AnnounceWatches(const service::Proposal& proposal,
 void ForwardReceiver::Reply(const service::Pipeline& pipeline) {
   if (pipeline.wait.command != service::Wait::kNoCommand)
     origins_[pipeline.origin.node].waits.erase(pipeline.origin.sequence);
-  ForwardResult result{
-      {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
-  result.first_expiry_ms = pipeline.first_expiry_ms;
-  if (pipeline.selected)
-    result.selected = {pipeline.selected->command, pipeline.selected->database};
-  OutgoingMessage message{pipeline.origin.node, EncodeMessage(result)};
-  if (message.bytes.size() > service::Budget::kSmall) {
-    message.charge = std::make_shared<service::Charge>(context_.service.memory,
-                                                       origins_[pipeline.origin.node].memory);
-    message.charge->Set(message.bytes.size());
-  }
-  output_.to_loop.messages.push_back(std::move(message));
+  const NodeId node = pipeline.origin.node;
+  output_.to_loop.messages.push_back(
+      ChargedMessage(node, ResultOf(pipeline), context_.service.memory, origins_[node].memory));
 }
 
 }  // namespace beachdb::cluster

@@ -68,7 +68,6 @@ class ForwardReceiver {
 
   // Drops the forwards that `selects` chooses, unless a turn has already run them.
   void Drop(const std::function<bool(const service::Pipeline&)>& selects);
-  Status Fill(service::Pipeline& pipeline, Origin& origin, const Forward& forward);
   std::shared_ptr<service::Watch> WatchFor(Origin& origin, const Forward& forward,
                                            const Forward::Item& item);
 

@@ -9,6 +9,14 @@
 #include "service/write/watches.h"
 
 namespace beachdb::cluster {
+namespace {
+
+bool IsLostExec(const service::Command& command) {
+  return command.watch != nullptr && command.watch->lost &&
+         command.spec->is(service::Special::kExec);
+}
+
+}  // namespace
 
 void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::size_t end,
                    const std::string& why) {
@@ -21,33 +29,13 @@ void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::
   }
 }
 
-void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
-  if (!pipeline->Take()) return;
-  pipeline->timing.taken = pipeline->timing.run = context_.Now();
-  service::Login& login = pipeline->login;
-  if (login.Refresh(context_.service.users)) pipeline->rights_changed = true;
-  // The leader has no way to hear that a watch is lost, so this node refuses its EXEC.
-  const auto is_lost_exec = [](const service::Command& command) {
-    return command.watch != nullptr && command.watch->lost &&
-           command.spec->is(service::Special::kExec);
-  };
-  if (is_lost_exec(pipeline->commands()[pipeline->next])) {
-    pipeline->Refuse(pipeline->next, service::LostWatchError(), pipeline->replies);
-    pipeline->next = pipeline->After(pipeline->next);
-    Sent refused{std::move(pipeline), to};
-    return Answer(refused);
-  }
-
-  PeerMessage message;
-  auto& forward =
-      message.emplace<Forward>(Forward{{context_.process, ++last_sequence_},
-                                       to.term,
-                                       pipeline->dialect,
-                                       login.by_password ? login.user->name : login.certified_name,
-                                       login.by_password});
+Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint64_t term) {
+  const service::Login& login = pipeline->login;
+  Forward forward{id, term, pipeline->dialect,
+                  login.by_password ? login.user->name : login.certified_name, login.by_password};
   for (std::size_t i = pipeline->next; i < pipeline->commands().size(); ++i) {
     const service::Command& command = pipeline->commands()[i];
-    if (is_lost_exec(command)) break;
+    if (IsLostExec(command)) break;
     const service::Arguments args = pipeline->ArgsOf(command);
     Forward::Item& item = forward.commands.emplace_back(
         Forward::Item{command.spec == nullptr, command.id, command.database, command.members});
@@ -60,6 +48,22 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)
     forward.wait = {wait.end, wait.has_begun, wait.wanted.memo};
   forward.no_loop = pipeline->no_loop;
+  return forward;
+}
+
+void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
+  if (!pipeline->Take()) return;
+  pipeline->timing.taken = pipeline->timing.run = context_.Now();
+  if (pipeline->login.Refresh(context_.service.users)) pipeline->rights_changed = true;
+  // The leader has no way to hear that a watch is lost, so this node refuses its EXEC.
+  if (IsLostExec(pipeline->commands()[pipeline->next])) {
+    pipeline->Refuse(pipeline->next, service::LostWatchError(), pipeline->replies);
+    pipeline->next = pipeline->After(pipeline->next);
+    Sent refused{std::move(pipeline), to};
+    return Answer(refused);
+  }
+
+  const PeerMessage message = ForwardOf(pipeline, {context_.process, ++last_sequence_}, to.term);
   pipeline->forward_sequence = last_sequence_;
   output_.to_loop.messages.push_back({to.leader, EncodeMessage(message)});
   sent_.emplace(last_sequence_, Sent{std::move(pipeline), to});
@@ -192,30 +196,36 @@ void Forwarder::SendFences(NodeId node) {
   }
 }
 
+// The reply to a recorded forward may still arrive, for example from a leader that has just handed
+// over.
+void Forwarder::Decide(const IsDecided& is_decided) {
+  for (auto entry = sent_.begin(); entry != sent_.end();) {
+    Sent& sent = entry->second;
+    if (!is_decided(entry->first, sent.to.term)) {
+      ++entry;
+    } else if (sent.recorded_commands > 0) {
+      sent.give_up_at = std::min(sent.give_up_at, context_.Now() + kSecond);
+      ++entry;
+    } else {
+      Resend(sent);
+      entry = sent_.erase(entry);
+    }
+  }
+}
+
+void Forwarder::OnSeal() {
+  for (auto& [sequence, sent] : std::exchange(held_, {})) Answer(sent);
+  Decide([](std::uint64_t /*sequence*/, std::uint64_t /*term*/) { return true; });
+}
+
 void Forwarder::OnApplied(LogPosition applied) {
   ReleaseReplies();
-  // Resends the forwards that `is_decided` selects, unless an entry has recorded them. The reply to
-  // a recorded one may still arrive, for example from a leader that has just handed over.
-  const auto decide = [this](const auto& is_decided) {
-    for (auto entry = sent_.begin(); entry != sent_.end();) {
-      Sent& sent = entry->second;
-      if (!is_decided(entry->first, sent.to.term)) {
-        ++entry;
-      } else if (sent.recorded_commands > 0) {
-        sent.give_up_at = std::min(sent.give_up_at, context_.Now() + kSecond);
-        ++entry;
-      } else {
-        Resend(sent);
-        entry = sent_.erase(entry);
-      }
-    }
-  };
   if (std::exchange(applied_term_, applied.term) != applied.term)
-    decide([&](std::uint64_t /*sequence*/, std::uint64_t term) { return term < applied.term; });
+    Decide([&](std::uint64_t /*sequence*/, std::uint64_t term) { return term < applied.term; });
   std::erase_if(fences_, [&](const FenceReply& reply) {
     if (reply.index > applied.index) return false;
     const Fence& fence = reply.fence;
-    decide([&](std::uint64_t sequence, std::uint64_t term) {
+    Decide([&](std::uint64_t sequence, std::uint64_t term) {
       return term == fence.term && fence.last.process == context_.process &&
              sequence <= fence.last.sequence;
     });

@@ -8,8 +8,8 @@
 //   Event                                       Outcome
 //   The leader's reply arrives.                 The commands that have run are answered.
 //   An entry records it with its replies.       The same.
-//   An entry of a later term is applied, or     It is sent again if no entry has recorded it.
-//   the index of a fence is applied.            Otherwise its writes are answered with UNKNOWN.
+//   An entry of a later term, the index of a    It is sent again if no entry has recorded it.
+//   fence or the shard's seal is applied.       Otherwise its writes are answered with UNKNOWN.
 //   A snapshot skips the entries of its term.   Its writes are answered with UNKNOWN.
 //
 // A blocked command has no entry until it is served, so it is sent again to each new leader.
@@ -21,10 +21,11 @@
 // applied the writes. As on the leader, their invalidations are then queued before the reply is
 // sent.
 //
-// Only the sequencer's thread uses this class.
+// Thread safety: none (see client_side.h).
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -51,6 +52,11 @@ struct StepOutput {
 void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::size_t end,
                    const std::string& why);
 
+// Returns the forward of the commands from `pipeline->next` on, whose views point into the
+// pipeline. It ends before an EXEC whose watch is lost. The watches then count as known to the
+// leader.
+Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint64_t term);
+
 class Forwarder {
  public:
   enum class Source : std::uint8_t { kLeader, kAppliedEntry };
@@ -58,6 +64,7 @@ class Forwarder {
 
   Forwarder(const NodeContext& context, StepOutput& output) : context_(context), output_(output) {}
 
+  bool empty() const { return sent_.empty() && held_.empty(); }
   bool IsLinked(NodeId node) const { return linked_.contains(node); }
   void Send(service::PipelineRef pipeline, Leadership to);
 
@@ -77,6 +84,8 @@ class Forwarder {
   // Call this after OnResult for all entries up to `applied`.
   void OnApplied(LogPosition applied);
   void OnSnapshot(LogPosition position);
+  // Call this after OnResult for all entries up to the seal.
+  void OnSeal();
 
   // Drops the forwards whose clients no longer wait.
   void Sweep();
@@ -95,6 +104,10 @@ class Forwarder {
     std::uint64_t barrier = 0;  // A held reply is released when this read barrier has passed.
   };
 
+  using IsDecided = std::function<bool(std::uint64_t sequence, std::uint64_t term)>;
+
+  // Resends the forwards that `is_decided` selects, unless an entry has recorded them.
+  void Decide(const IsDecided& is_decided);
   void EndWaitOnLeader(std::uint64_t sequence, const Sent& sent, service::WaitEnd why);
   void Answer(Sent& sent) const;
   void HoldReply(std::uint64_t sequence, Sent sent);

@@ -52,6 +52,8 @@ void RefuseTurn(service::Proposal& proposal, const Error& why) {
 
 void LeaderTurns::SetTerm(std::uint64_t term) {
   term_ = term;
+  seal_.reset();
+  has_proposed_seal_ = wants_emptying_ = has_proposed_emptying_ = false;
   proposed_time_ms_ = wanted_time_ms_ = 0;
   wants_comparison_ = wants_step_ = false;
   ttls_.reset();
@@ -62,6 +64,8 @@ void LeaderTurns::NoteRequests(const SequencerInput& input) {
   wanted_time_ms_ = std::max(wanted_time_ms_, input.wanted_time_ms);
   wants_comparison_ = wants_comparison_ || input.compare;
   wants_step_ = wants_step_ || input.step_time;
+  if (!seal_) seal_ = input.seal;
+  wants_emptying_ = wants_emptying_ || input.empties_root;
 }
 
 bool LeaderTurns::leads() const {
@@ -75,7 +79,7 @@ LeaderTurns::Ttls LeaderTurns::ReadTtls() {
   if (ttls_) return *ttls_;
   const auto marker = applier_.db().Get(kNoTtlKey);
   if (marker.ok()) return ttls_.emplace(marker->has_value() ? Ttls::kNever : Ttls::kUsed);
-  service_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
+  context_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
   return ttls_.emplace(Ttls::kUnknown);
 }
 
@@ -85,12 +89,13 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
     return false;
   const std::uint64_t now = context_.TtlNow();
   std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
+  if (seal_ || applier_.state().seal) return ProposeEnd(now_ms);
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.SystemMs(now);
   const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
                      system_ms >= now_ms + kClockDifferenceMsMin / 2;
   if (steps) {
-    service_.logger.Warning(fmt::format(
+    context_.logger.Warning(fmt::format(
         "stepping the cluster's time forward by {} ms, to the system clocks", system_ms - now_ms));
     now_ms = system_ms;
   }
@@ -162,6 +167,22 @@ void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
   output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
   proposed_time_ms_ = now_ms;
   turn.proposed_at = context_.Now();
+}
+
+bool LeaderTurns::ProposeEnd(std::uint64_t now_ms) {
+  Entry entry{.time_ms = logged_ms(), .number = last_number_ + 1};
+  if (const std::optional<SealRecord>& applied = applier_.state().seal) {
+    if (!wants_emptying_ || applied->is_retired || std::exchange(has_proposed_emptying_, true))
+      return false;
+    entry.empties_root = true;
+  } else {
+    if (std::exchange(has_proposed_seal_, true)) return false;
+    entry.seal = seal_;
+    entry.time_ms = proposed_time_ms_ = now_ms;  // The children start with this time.
+  }
+  ++last_number_;
+  output_.to_loop.proposals.push_back({term_, EncodeEntry(entry)});
+  return true;
 }
 
 // ---- finishing a turn ---------------------------------------------------------------------------

@@ -9,6 +9,8 @@
 //   4. A turn that has written nothing, and has seen no key expire, needs no entry. It waits for
 //      the earlier turns, and for a barrier or a later entry that shows that this node still led.
 //   5. The commands of a failed turn run again, under whichever leader follows.
+//   6. No turn follows a seal. The leader that has proposed it begins none, and a later leader has
+//      applied it by invariant 1, unless it was replaced.
 //
 // Only the sequencer's thread uses this class.
 #pragma once
@@ -84,6 +86,8 @@ class LeaderTurns {
   // Runs the turn's commands, and builds its batch. Returns whether they have seen a key expire.
   bool RunCommands(service::Proposal& proposal, service::FairQueue& runnable, std::uint64_t now_ms);
   void Propose(Turn& turn, std::uint64_t now_ms);
+  // Proposes the seal, or the emptying of the sealed root, if that is due. Returns whether it was.
+  bool ProposeEnd(std::uint64_t now_ms);
   void CommitOldest();
   // Returns the time of the latest entry that was proposed or applied.
   std::uint64_t logged_ms() const { return std::max(proposed_time_ms_, applier_.state().time_ms); }
@@ -104,6 +108,10 @@ class LeaderTurns {
   std::uint64_t wanted_time_ms_ = 0;
   bool wants_comparison_ = false;
   bool wants_step_ = false;
+  std::optional<Seal> seal_;  // is set from the request for a seal to the end of the term
+  bool has_proposed_seal_ = false;
+  bool wants_emptying_ = false;
+  bool has_proposed_emptying_ = false;
   std::optional<Ttls> ttls_;  // is read once in each term
 };
 

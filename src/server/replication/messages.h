@@ -16,6 +16,7 @@
 #include "raft_store/entry.h"
 #include "replication/cluster_clock.h"
 #include "replication/shard_frame.h"
+#include "service/command_spec.h"
 #include "service/write/wait.h"
 
 namespace beachdb::cluster {
@@ -288,6 +289,86 @@ struct ShardingChange {
   }
 };
 
+// Subscribes an observer to the digests of a replica, or renews its subscription.
+struct Observe {
+  std::uint64_t process = 0;                // see ForwardId
+  std::uint64_t subscription = 0;           // A new number starts the digests again, after `index`.
+  std::optional<std::uint64_t> index = {};  // the observer's position, if it has one
+  bool wants_keys = false;                  // never changes within a subscription
+  std::uint64_t received_bytes = 0;         // the size of this subscription's digests so far
+  std::uint64_t barrier = 0;                // the observer's open barrier, or 0
+  std::uint64_t wanted_time_ms = 0;         // see TimeRequest
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.process, self.subscription, self.index, self.wants_keys, self.received_bytes,
+          self.barrier, self.wanted_time_ms);
+  }
+};
+
+// The applied entries of a replica, reduced to what one observer needs (see digest_entry.h).
+struct Digest {
+  struct Item {
+    std::uint64_t term = 0;
+    std::string_view payload;
+
+    static void Fields(auto& self, auto& visit) { visit(self.term, self.payload); }
+  };
+  struct Sealed {
+    std::uint64_t index = 0;
+    ShardNumber lower = 0;
+    ShardNumber upper = 0;
+
+    static void Fields(auto& self, auto& visit) { visit(self.index, self.lower, self.upper); }
+  };
+
+  std::uint64_t process = 0;
+  std::uint64_t subscription = 0;
+  // The digest covers the entries after `after`, up to the entry `index` of the term `term`. If
+  // `after` is empty, the observer skips all entries up to that one.
+  std::optional<std::uint64_t> after = {};
+  std::uint64_t index = 0;
+  std::uint64_t term = 0;
+  std::vector<Item> entries = {};
+  std::uint64_t time_ms = 0;  // The next three fields are the source's times (see LogView).
+  std::uint64_t estimated_ms = 0;
+  std::uint64_t clock_lead_ms = 0;    // in two's complement
+  std::uint64_t barrier = 0;          // This barrier of the observer passes with the digest.
+  std::optional<Sealed> sealed = {};  // is set if the shard's seal is at or before `index`
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.process, self.subscription, self.after, self.index, self.term, self.entries,
+          self.time_ms, self.estimated_ms, self.clock_lead_ms, self.barrier, self.sealed);
+  }
+};
+
+// Asks a replica to run an observer's commands in its pools.
+struct RemoteRead {
+  Forward forward;  // Its term is 0.
+  service::Route route = service::Route::kRead;
+  bool reads_latest = false;  // If true, the commands wait for a barrier.
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.forward, self.route, self.reads_latest);
+  }
+};
+
+struct RemoteReadResult {
+  // Says why no command has run, if that is so.
+  enum class IfNone : std::uint8_t { kReturned, kNoMemory };
+
+  ForwardResult result;
+  IfNone if_none = IfNone::kReturned;
+
+  static void Fields(auto& self, auto& visit) { visit(self.result, self.if_none); }
+};
+
+// Tells a replica that the observer no longer waits for these reads.
+struct EndReads {
+  std::vector<std::uint64_t> sequences;
+
+  static void Fields(auto& self, auto& visit) { visit(self.sequences); }
+};
+
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
 // A ForwardResult with no commands means that the leader had no
 // memory for the forward.
@@ -296,7 +377,7 @@ using PeerMessage =
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
                  Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
                  WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply, ShardFrame,
-                 ShardingChange>;
+                 ShardingChange, Observe, Digest, RemoteRead, RemoteReadResult, EndReads>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

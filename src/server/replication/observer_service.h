@@ -36,6 +36,7 @@ class ObserverService {
   std::uint64_t IndexNeeded() const;
 
  private:
+  const NodeContext& context_;
   const std::unique_ptr<DigestFeed> feed_;
   const std::unique_ptr<RemoteReadServer> reads_;
 };

@@ -2,45 +2,26 @@
 
 #include <algorithm>
 #include <iterator>
-#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
 
-#include "protocol/batch_steps.h"
+#include "service/errors.h"
 #include "service/notify/key_events.h"
-#include "service/notify/tracking.h"
 #include "service/write/follow_guard.h"
 #include "types/transfer/follow_state.h"
 
 namespace beachdb::cluster {
-namespace {
-
-// Reports the writes of an applied entry to the clients of this node that cache keys.
-void InvalidateCaches(service::Tracking& tracking, const Entry& entry, const Forwarder& forwarder) {
-  using Step = protocol::BatchStep::What;
-  using What = service::Change::What;
-  if (entry.batch.empty() || !tracking.IsInUse()) return;
-  const Forwarder::Writers writers = forwarder.WritersOf(entry);
-  protocol::VisitWrites(entry.batch, [&](const protocol::BatchStep& step) {
-    const What what = step.what == Step::kPut      ? What::kPut
-                      : step.what == Step::kDelete ? What::kDelete
-                                                   : What::kDeleteRange;
-    service::Change change{what, step.key, step.value, step.expires_at_ms};
-    if (const auto found = writers.find(step.key); found != writers.end())
-      change.writer = found->second;
-    tracking.NoteWrite(change);
-  });
-  tracking.EndBatch();
-}
-
-}  // namespace
 
 ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied)
-    : context_(context),
-      service_(context.service),
-      shard_(context.shard),
-      applier_(context, std::move(applied)) {}
+    : context_(context), shard_(context.shard), applier_(context, std::move(applied)) {}
+
+// The blocked forwards of a replica and its Shard would keep each other alive.
+ReplicatedSequencer::~ReplicatedSequencer() {
+  if (!has_observers_) return;
+  shard_.waiters.RemoveIf([](const service::Pipeline& /*pipeline*/) { return true; });
+  shard_.waiters.TakeInterrupted();
+}
 
 bool ReplicatedSequencer::Step(service::FairQueue& waiting,
                                std::vector<service::PipelineRef>& answered) {
@@ -62,6 +43,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
     if (const Status loaded = service::LoadFollowState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
   }
+  if (!is_sealed_ && applier_.state().seal) OnSeal();
   forwarder_.OnApplied(applier_.state().position);
   turns_.CommitConfirmed();
   receiver_.AnswerFences(turns_.finished_number(), applier_.state().position.index);
@@ -70,9 +52,12 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   RouteInterrupted();
   RouteWaiting();
   // Replies go out before the next turn begins, because a turn can take milliseconds.
+  if (has_observers_) {
+    PostToLoop();
+    if (applied) shared.loop_inbox.Notify();
+  }
   const bool begun = answered.empty() && turns_.Begin(runnable_);
-  if (turns_.empty() && !forwarder_.awaits_barrier() && !watches_.awaits_barrier())
-    shared.sequencer_awaits_barrier = false;
+  if (turns_.empty() && !client_.awaits_barrier()) shared.sequencer_awaits_barrier = false;
   PostToLoop();
   return applied || begun || !answered.empty() || !shared.sequencer_inbox.PrepareToSleep();
 }
@@ -95,21 +80,16 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   for (const PeerEvent& event : input.peer_events) OnPeerEvent(event);
   if (input.installed) {
     applier_.Restart(*std::move(input.installed));
-    service_.tracking->InvalidateAll();
-    service_.message_gaps.Add();
     turns_.Fail(LeaderTurns::Failure::kUnknown);
-    watches_.OnSnapshot();
     reloads_state_ = true;
-    forwarder_.OnSnapshot(applier_.state().position);
+    if (!has_observers_ && !is_sealed_) client_.OnGap(applier_.state().position);
   }
   applier_.Add(input.committed);
   turns_.NoteRequests(input);
   if (!input.timer) return;
   applier_.AllowRetry();
-  output_.waiting->RemoveAbandoned();
   runnable_.RemoveAbandoned();
-  forwarder_.Sweep();
-  watches_.Sweep(leadership_.leader);
+  client_.Sweep(leadership_.leader != context_.id ? leadership_.leader : 0);
   NoteSpace();
 }
 
@@ -117,8 +97,19 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
   leadership_ = leadership;
   const std::uint64_t own_term = leadership.leader == context_.id ? leadership.term : 0;
   turns_.SetTerm(own_term);
-  receiver_.Reset(own_term);
+  receiver_.Reset(is_sealed_ ? 0 : own_term);
   watches_.NoteLeaderHasForgotten();
+  TakeBackRunnable();
+}
+
+void ReplicatedSequencer::OnSeal() {
+  is_sealed_ = true;
+  receiver_.Reset(0);
+  TakeBackRunnable();
+  client_.OnSeal();
+}
+
+void ReplicatedSequencer::TakeBackRunnable() {
   while (!runnable_.empty()) output_.waiting->Push(runnable_.Pop());
   for (service::PipelineRef& pipeline : shard_.waiters.RemoveIf([](const auto&) { return true; })) {
     pipeline->wait.order = 0;
@@ -144,45 +135,35 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
   }
   const std::optional<PeerMessage> message = DecodeMessage(event.bytes);
   if (!message) {
-    service_.logger.Warning("ignoring a malformed message from node " + IdText(event.node));
+    context_.logger.Warning("ignoring a malformed message from node " + IdText(event.node));
   } else if (const auto* forward = std::get_if<Forward>(&*message)) {
     receiver_.OnForward(event.node, *forward);
-  } else if (const auto* result = std::get_if<ForwardResult>(&*message)) {
-    forwarder_.OnResult(*result, Forwarder::Source::kLeader);
   } else if (const auto* fence = std::get_if<Fence>(&*message)) {
     receiver_.OnFence(event.node, *fence, turns_.last_number());
-  } else if (const auto* reply = std::get_if<FenceReply>(&*message)) {
-    forwarder_.OnFenceReply(*reply);
   } else if (const auto* ended = std::get_if<EndWatches>(&*message)) {
     receiver_.OnEndWatches(event.node, *ended);
-  } else if (const auto* begun = std::get_if<WaitBegun>(&*message)) {
-    forwarder_.OnWaitBegun(*begun);
-  } else if (const auto* watched = std::get_if<WatchesBegun>(&*message)) {
-    watches_.OnWatched({watched->term, watched->turn}, watched->keys);
   } else if (const auto* end = std::get_if<EndWait>(&*message)) {
     receiver_.OnEndWait(event.node, *end);
+  } else {
+    client_.OnMessage(*message);
   }
 }
 
 void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content) {
-  watches_.OnApplied(entry, content);
+  watches_.OnApplied(entry.term, content);
   if (turns_.OnApplied(entry, content)) return;
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos ||
       content.batch.find(types::kFollowKey) != std::string_view::npos)
     reloads_state_ = true;
-  InvalidateCaches(*service_.tracking, content, forwarder_);
-  for (const ForwardResult& result : content.forwards)
-    forwarder_.OnResult(result, Forwarder::Source::kAppliedEntry);
-  std::shared_ptr<service::Broadcast> broadcast;
-  for (const auto& [channel, text, is_sharded] : content.messages)
-    service::AddDeliveries(service_, channel, text, is_sharded, broadcast);
-  if (broadcast != nullptr) service_.host.Deliver(broadcast);
+  if (!has_observers_) client_.Announce(content);
 }
 
 // ---- routing ------------------------------------------------------------------------------------
 
 void ReplicatedSequencer::RouteWaiting() {
+  if (is_sealed_) return client_.ReturnWaiting();
   const bool is_local = leadership_.leader == context_.id;
+  if (!is_local && has_observers_) return RefuseWaiting();
   if (!is_local && !forwarder_.IsLinked(leadership_.leader)) return;
   while (!output_.waiting->empty()) {
     service::PipelineRef pipeline = output_.waiting->Pop();
@@ -190,12 +171,20 @@ void ReplicatedSequencer::RouteWaiting() {
       if (receiver_.MayRun(*pipeline)) runnable_.Push(std::move(pipeline));
       continue;
     }
-    if (!watches_.Admit(pipeline)) continue;
+    if (!client_.Admit(pipeline)) continue;
     if (!is_local && applier_.state().members.version == kFirstVersion)
       watches_.NoteUnreported(*pipeline);
-    if (!pipeline->wait.is_confirmed) pipeline->wait.wanted.memo.clear();
     is_local ? runnable_.Push(std::move(pipeline))
              : forwarder_.Send(std::move(pipeline), leadership_);
+  }
+}
+
+void ReplicatedSequencer::RefuseWaiting() {
+  while (!output_.waiting->empty()) {
+    service::PipelineRef pipeline = output_.waiting->Pop();
+    if (pipeline->is_forwarded() || !pipeline->Take()) continue;
+    RefuseRest(*pipeline, service::TryAgain("this node does not lead the shard"));
+    output_.answered->push_back(std::move(pipeline));
   }
 }
 

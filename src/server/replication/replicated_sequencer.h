@@ -2,12 +2,16 @@
 // commands of this node's clients. On the leader they run in turns (see leader_turns.h), and a
 // follower forwards them (see forwarder.h). While there is no leader, the commands wait.
 //
+// In a sharded cluster, the clients write through observers. The sequencer of a shard's replica
+// then runs only forwards and the sweeper's commands, and that of the sealed root runs no commands.
+//
 // Thread safety: none. One thread calls Step.
 #pragma once
 
 #include <vector>
 
 #include "replication/applier.h"
+#include "replication/client_side.h"
 #include "replication/forward_receiver.h"
 #include "replication/forwarder.h"
 #include "replication/leader_turns.h"
@@ -19,6 +23,7 @@ namespace beachdb::cluster {
 class ReplicatedSequencer {
  public:
   ReplicatedSequencer(const NodeContext& context, AppliedState applied);
+  ~ReplicatedSequencer();
 
   Status Start() { return applier_.Start(); }
 
@@ -30,21 +35,26 @@ class ReplicatedSequencer {
   void OnPeerEvent(const PeerEvent& event);
   void OnApplied(const LogEntry& entry, const Entry& content);
   void SetLeadership(Leadership leadership);
+  void OnSeal();
+  // Moves the runnable and the blocked pipelines back to StepOutput::waiting.
+  void TakeBackRunnable();
   void NoteSpace();
 
   void RouteWaiting();
+  void RefuseWaiting();
   void RouteInterrupted();
   void PostToLoop();
 
   const NodeContext& context_;
-  service::Service& service_;
   service::Shard& shard_;
+  const bool has_observers_ = shard_.layout.has_value();
   Applier applier_;
   StepOutput output_;
   service::FairQueue runnable_;  // on the leader, the pipelines of all nodes that wait for a turn
-  Forwarder forwarder_{context_, output_};
+  ClientSide client_{context_, output_};
+  Forwarder& forwarder_ = client_.forwarder();
+  WatchKeeper& watches_ = client_.watches();
   ForwardReceiver receiver_{context_, output_, runnable_};
-  WatchKeeper watches_{context_, output_};
   LeaderTurns turns_{context_, output_, applier_, receiver_, watches_};
 
   Leadership leadership_;
@@ -52,6 +62,7 @@ class ReplicatedSequencer {
   // of a migration.
   bool reloads_state_ = true;
   bool was_low_on_space_ = false;
+  bool is_sealed_ = false;
 };
 
 }  // namespace beachdb::cluster

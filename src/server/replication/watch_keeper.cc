@@ -22,12 +22,18 @@ void VisitWatchedKeys(const service::Pipeline& pipeline, const service::Watch& w
 // ---- commands -----------------------------------------------------------------------------------
 
 WatchKeeper::Kept& WatchKeeper::KeptFor(const std::shared_ptr<service::Watch>& watch) {
-  if (watch->number != 0) return kept_.at(watch->number);
+  const bool has_begun = watch->number != 0;
+  if (has_begun && watch->process == context_.process) return kept_.at(watch->number);
   watch->process = context_.process;
   watch->number = ++last_number_;
   Kept& kept = kept_.try_emplace(last_number_, context_.service.memory).first->second;
   kept.watch = watch;
   kept.epoch = epoch_;
+  if (has_begun) {
+    kept.verdict = KeyVerdict::kUnknown;
+    Rebind(kept, *watch);
+    ApplyVerdict(kept, *watch);
+  }
   return kept;
 }
 
@@ -88,10 +94,10 @@ void WatchKeeper::OnWatched(TurnPosition turn, std::span<const WatchedKey> keys)
   }
 }
 
-void WatchKeeper::OnApplied(const LogEntry& entry, const Entry& content) {
+void WatchKeeper::OnApplied(std::uint64_t term, const Entry& content) {
   using What = protocol::BatchStep::What;
   if (watchers_.empty()) return;
-  const TurnPosition turn{entry.term, content.number};
+  const TurnPosition turn{term, content.number};
   OnWatched(turn, content.watched);
   if (content.batch.empty()) return;
   protocol::VisitWrites(content.batch, [&](const protocol::BatchStep& step) {
@@ -115,6 +121,16 @@ void WatchKeeper::OnApplied(const LogEntry& entry, const Entry& content) {
 
 void WatchKeeper::OnSnapshot() {
   for (auto& [number, kept] : kept_) Settle(kept, KeyVerdict::kUnknown);
+}
+
+void WatchKeeper::OnSeal() {
+  for (auto& [number, kept] : kept_) {
+    if (kept.renewal != nullptr) kept.renewal->Abandon();
+    for (service::PipelineRef& pipeline : kept.held) output_.waiting->Push(std::move(pipeline));
+  }
+  renewing_.clear();
+  watchers_.clear();
+  kept_.clear();
 }
 
 // ---- renewing -----------------------------------------------------------------------------------
@@ -207,7 +223,7 @@ void WatchKeeper::Sweep(NodeId leader) {
     ended.watches.push_back(entry->first);
     entry = kept_.erase(entry);
   }
-  if (!ended.watches.empty() && leader != 0 && leader != context_.id)
+  if (!ended.watches.empty() && leader != 0)
     output_.to_loop.messages.push_back({leader, EncodeMessage(std::move(ended))});
 }
 

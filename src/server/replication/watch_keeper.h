@@ -9,7 +9,9 @@
 //   3. If one of those has changed a watched key, EXEC will reply null. If this node cannot tell,
 //      for example because a snapshot has replaced entries, EXEC will fail with TRYAGAIN.
 //
-// Only the sequencer's thread uses this class.
+// A watch that has begun in another shard, which has split since, is lost.
+//
+// Thread safety: none (see client_side.h).
 #pragma once
 
 #include <cstdint>
@@ -44,13 +46,16 @@ class WatchKeeper {
 
   // `keys` may include those of other nodes.
   void OnWatched(TurnPosition turn, std::span<const WatchedKey> keys);
-  void OnApplied(const LogEntry& entry, const Entry& content);
+  void OnApplied(std::uint64_t term, const Entry& content);
   void OnSnapshot();
+  // Forgets all watches, and returns the pipelines that await a renewal to StepOutput::waiting.
+  void OnSeal();
 
   // Takes the replies to renewals out of StepOutput::answered, and finishes the renewals.
   void Advance();
+  bool empty() const { return kept_.empty(); }
   bool awaits_barrier() const { return !renewing_.empty(); }
-  // Forgets the watches that have ended, and tells `leader`, which may be 0.
+  // Forgets the watches that have ended, and tells `leader` unless that is 0.
   void Sweep(NodeId leader);
 
  private:

@@ -220,8 +220,11 @@ void Proposal::Commit(std::vector<PipelineRef>& answered) {
   service_.metrics.NoteCommitted(writes_in_batch_, sync);
   service_.metrics.turns.Add();
   writes.RunCommitHooks();
-  InvalidateCaches();
-  Publish();
+  // In a sharded cluster, the observers learn of the writes and messages from the log.
+  if (!shard_.layout) {
+    InvalidateCaches();
+    Publish();
+  }
   Complete(answered);
 }
 
