@@ -84,7 +84,8 @@ class Observers {
 
  private:
   void Add(cluster::ShardNumber shard, std::optional<std::uint64_t> parent_seal_index);
-  void StepOne(cluster::ShardNumber shard, std::vector<service::PipelineRef>& answered);
+  // Adds the observers of the children, if `parent` has just seen its seal.
+  void FollowSeal(Observer& parent);
 
   const ObserverContext context_;
   const std::shared_ptr<ObserverInbox> inbox_;

@@ -1,0 +1,268 @@
+#include "sharding/observer.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "replication/shard_frame.h"
+#include "service/errors.h"
+
+namespace beachdb::sharding {
+
+Observer::Observer(const ObserverContext& context, const std::shared_ptr<ObserverInbox>& inbox,
+                   const std::set<cluster::NodeId>& linked, const cluster::Layout& layout,
+                   cluster::ShardNumber number, std::optional<std::uint64_t> parent_seal_index)
+    : links_(context.links),
+      linked_(linked),
+      port_(std::make_shared<ObserverPort>(context.ttl_clock, inbox)),
+      route_{number, cluster::SlotsOf(number),
+             ObserverPort::CreateShard(port_, context.service, number, layout, context.sink)},
+      context_{.service = context.service,
+               .shard = *route_.observer,
+               .network = context.network,
+               .ttl_clock = context.ttl_clock,
+               .shared = port_->shared(),
+               .id = context.self,
+               .process = context.service.environment.Seed(),
+               .addresses = {},
+               .callbacks = {.wake_sequencer = {},
+                             .wake_readers = context.wake_readers,
+                             .on_fatal = {},
+                             .on_applied = {}}},
+      subscription_(context_, client_,
+                    parent_seal_index ? std::optional(cluster::StartOfChild(*parent_seal_index))
+                                      : std::nullopt) {}
+
+// An interrupted pipeline and its Shard would keep each other alive.
+Observer::~Observer() { context_.shard.waiters.TakeInterrupted(); }
+
+// ---- input --------------------------------------------------------------------------------------
+
+void Observer::Add(service::PipelineRef pipeline) {
+  const service::Route route = pipeline->route;
+  (route == service::Route::kWrite ? writes_ : reads_).Push(std::move(pipeline));
+}
+
+void Observer::OnLinkChange(cluster::NodeId node) {
+  if (node == leadership_.leader) client_.watches().NoteLeaderHasForgotten();
+  reader_.RepeatIf(
+      [node](const service::Pipeline& /*read*/, cluster::NodeId to) { return to == node; });
+  if (!linked_.contains(node)) return;
+  client_.forwarder().SendFences(node);
+  subscription_.OnLinkUp(node);
+}
+
+void Observer::OnMessage(cluster::NodeId from, std::string_view bytes) {
+  const std::optional<cluster::PeerMessage> message = cluster::DecodeMessage(bytes);
+  if (!message) {
+    context_.service.logger.Warning("ignoring a malformed message from node " +
+                                    cluster::IdText(from));
+  } else if (const auto* digest = std::get_if<cluster::Digest>(&*message)) {
+    if (!subscription_.OnDigest(from, *digest, bytes.size()) || !digest->sealed) return;
+    const auto [index, lower, upper] = *digest->sealed;
+    const cluster::ShardNumber number = route_.number;
+    if (!cluster::CanSplit(number) || lower != cluster::LowerChildOf(number) ||
+        upper != cluster::UpperChildOf(number)) {
+      return context_.service.logger.Warning(fmt::format(
+          "shard {} has split in a way that this build does not know; upgrade this node", number));
+    }
+    Seal({lower, upper, digest->after ? std::optional(index) : std::nullopt});
+  } else if (const auto* result = std::get_if<cluster::RemoteReadResult>(&*message)) {
+    reader_.OnResult(from, *result);
+  } else {
+    // The barrier makes the source send the entries up to the fence at once.
+    if (std::holds_alternative<cluster::FenceReply>(*message)) port_->RequestBarrier();
+    client_.OnMessage(*message);
+  }
+}
+
+void Observer::Seal(Succession succession) {
+  context_.shard.sealed = true;
+  context_.shard.serves_reads = false;
+  succession_ = succession;
+  client_.OnSeal();
+  reader_.RepeatIf([](const service::Pipeline& /*read*/, cluster::NodeId /*to*/) { return true; });
+  subscription_.SetSource(0);
+  local_ = {};
+  route_.replica = nullptr;
+}
+
+void Observer::Update(const ShardMap& map, const LocalReplica* local) {
+  if (is_sealed()) return;
+  const cluster::ShardNumber number = route_.number;
+  if (map.IsRetired(number)) {
+    // The shard's replicas are being deleted, so the rest of its log is lost to this node.
+    client_.OnGap({UINT64_MAX, UINT64_MAX});
+    return Seal({cluster::LowerChildOf(number), cluster::UpperChildOf(number)});
+  }
+  local_ = local != nullptr ? *local : LocalReplica();
+  if (route_.replica != nullptr && route_.replica != local_.shard) {
+    route_.replica = nullptr;
+    has_changed_ = true;
+    subscription_.SetSource(0);
+  }
+  NoteMembers(map.FindShard(number));
+}
+
+void Observer::NoteMembers(const ShardMap::Shard* shard) {
+  if (shard == nullptr) return;
+  voters_.clear();
+  for (const cluster::ShardMember& member : shard->members) {
+    if (member.voter) voters_.push_back(member.node);
+  }
+  has_changed_ = std::exchange(route_.leader, shard->leader) != shard->leader || has_changed_;
+  route_.leader_since = shard->leader_since;
+
+  const bool is_new_leader = shard->leader != 0 && shard->term > leadership_.term;
+  if (is_new_leader) {
+    leadership_ = {shard->term, shard->leader};
+    client_.watches().NoteLeaderHasForgotten();
+    if (!client_.forwarder().empty()) context_.service.NoteHazard("forward-meets-new-leader");
+  }
+  if (!is_new_leader && revision_ == shard->revision) return;
+  revision_ = shard->revision;
+  // A former leader may be cut off from the others, and a removed replica may be deleted already.
+  reader_.RepeatIf([&](const service::Pipeline& read, cluster::NodeId to) {
+    if (to == leadership_.leader) return false;
+    return !IsLinkedVoter(to) || (is_new_leader && read.served_by != to);
+  });
+}
+
+// ---- choosing replicas --------------------------------------------------------------------------
+
+bool Observer::IsLinkedVoter(cluster::NodeId node) const {
+  return linked_.contains(node) && std::ranges::count(voters_, node) != 0;
+}
+
+cluster::NodeId Observer::AnyVoter() const {
+  for (std::size_t i = 0; i < voters_.size(); ++i) {
+    const cluster::NodeId voter = voters_[(sweeps_ + i) % voters_.size()];
+    if (linked_.contains(voter)) return voter;
+  }
+  return 0;
+}
+
+// A replica that is far behind the position would send no digests for a long time.
+bool Observer::IsLocalReplicaInStep() {
+  const std::optional<cluster::LogPosition>& position = subscription_.position();
+  if (local_.shard == nullptr || !position || !local_.shard->log.Available().ok()) return false;
+  if (subscription_.source() == context_.id && subscription_.IsCurrent()) return true;
+  const std::uint64_t now = context_.Now();
+  if (!catch_up_ || now >= catch_up_->deadline)
+    catch_up_ = {position->index, now + service::kSecond};
+  return local_.applied_index >= catch_up_->index;
+}
+
+cluster::NodeId Observer::ChooseSource() {
+  if (IsLocalReplicaInStep()) return context_.id;
+  if (reaches_leader()) return route_.leader;
+  // Any replica may know of a seal, or of the last entries of a leader that has failed.
+  if (local_.shard != nullptr) return context_.id;
+  return IsLinkedVoter(subscription_.source()) ? subscription_.source() : AnyVoter();
+}
+
+cluster::NodeId Observer::ChooseReader(const service::Pipeline& pipeline) const {
+  if (IsLinkedVoter(pipeline.served_by)) return pipeline.served_by;
+  if (reaches_leader()) return route_.leader;
+  return cluster::MayBeStale(pipeline) ? AnyVoter() : 0;
+}
+
+bool Observer::MayForward() const {
+  return subscription_.IsCurrent() && reaches_leader() && route_.leader == leadership_.leader &&
+         leadership_.term >= subscription_.position()->term;
+}
+
+// ---- each step ----------------------------------------------------------------------------------
+
+// A message is lost only with its link, and OnLinkChange repairs that.
+void Observer::Send(cluster::NodeId to, Priority priority, std::string_view bytes) {
+  links_.Send(to, priority,
+              {.to = cluster::ShardFrame::To::kReplica, .shard = route_.number, .bytes = bytes});
+}
+
+void Observer::SendWrites() {
+  if (!MayForward()) return;
+  while (!writes_.empty()) {
+    service::PipelineRef pipeline = writes_.Pop();
+    if (client_.Admit(pipeline)) client_.forwarder().Send(std::move(pipeline), leadership_);
+  }
+}
+
+void Observer::SendReads() {
+  if (reads_.empty()) return;
+  for (service::FairQueue reads = std::exchange(reads_, {}); !reads.empty();) {
+    service::PipelineRef pipeline = reads.Pop();
+    const cluster::NodeId to = ChooseReader(*pipeline);
+    to != 0 ? reader_.Send(std::move(pipeline), to) : reads_.Push(std::move(pipeline));
+  }
+}
+
+void Observer::Sweep() {
+  // The coordinator's timer is not exact, and no sweep must be skipped because it is early.
+  constexpr std::uint64_t kPeriodNanosMin = 50 * service::kMillisecond;
+  if (context_.Now() < sweep_at_) return;
+  sweep_at_ = context_.Now() + kPeriodNanosMin;
+  ++sweeps_;
+  client_.Sweep(leadership_.leader);
+  reader_.Sweep();
+  reads_.RemoveAbandoned();
+}
+
+void Observer::PublishState() {
+  cluster::SharedState& shared = context_.shared;
+  const bool reads_locally = subscription_.source() == context_.id && subscription_.has_answer();
+  if ((reads_locally ? local_.shard.get() : nullptr) != route_.replica.get()) {
+    route_.replica = reads_locally ? local_.shard : nullptr;
+    has_changed_ = true;
+  }
+
+  const std::uint64_t now = context_.Now();
+  if (reaches_leader() && subscription_.position() && subscription_.has_answer()) served_at_ = now;
+  const bool refuses = now - served_at_ >= context_.StallNanos();
+  const bool is_ready = !refuses && subscription_.position().has_value();
+  has_changed_ = shared.ready.exchange(is_ready) != is_ready || has_changed_;
+  shared.has_data = AnyVoter() != 0;
+  if (shared.unavailable == refuses) return;
+  const std::string why = fmt::format("this node reaches no leader of shard {}", route_.number);
+  if (refuses) {
+    shared.availability.Set(
+        service::TryAgain(why + "; try another node, or see: beach cluster status"));
+    context_.service.logger.Warning("refusing reads and writes: " + why);
+  } else {
+    context_.service.logger.Info(fmt::format("this node serves shard {} again", route_.number));
+  }
+  shared.unavailable = refuses;
+  context_.callbacks.wake_readers();
+}
+
+void Observer::Step(std::vector<service::PipelineRef>& answered) {
+  Sweep();
+  if (subscription_.position()) client_.forwarder().OnApplied(*subscription_.position());
+  for (const service::PipelineRef& pipeline : context_.shard.waiters.TakeInterrupted())
+    client_.forwarder().OnInterrupted(*pipeline);
+  if (is_sealed()) {
+    while (!reads_.empty()) writes_.Push(reads_.Pop());
+    client_.ReturnWaiting();
+  } else {
+    subscription_.SetSource(ChooseSource());
+    client_.watches().Advance();
+    SendWrites();
+    SendReads();
+    // A request must not wait behind large forwards, or the source would forget the subscription.
+    if (const std::optional<cluster::Observe> request = subscription_.TakeRequest())
+      Send(subscription_.source(), Priority::kUrgent, cluster::EncodeMessage(*request));
+    PublishState();
+  }
+
+  for (const cluster::OutgoingMessage& message : output_.to_loop.messages)
+    Send(message.to, Priority::kBulk, message.bytes);
+  output_.to_loop.messages.clear();
+  std::ranges::move(answered_, std::back_inserter(answered));
+  answered_.clear();
+}
+
+}  // namespace beachdb::sharding

@@ -1,0 +1,120 @@
+// The client side of one shard on this node. An observer has no data. It forwards its clients'
+// writes to the shard's leader, which may be this node, and sends their reads there unless the node
+// has a replica. Digests of the shard's log tell it what became of the writes, which messages were
+// published, and which keys have changed.
+//
+// The digests come from one source: the local replica if that is in step, and otherwise the leader.
+//
+// Invariants:
+//   1. A forward is sent only while digests arrive, and only in a term that is not below that of
+//      the position. Every entry that may record it therefore follows the position.
+//   2. Reads use the local replica only while it is the source and has reached the position. They
+//      therefore see every write whose invalidation has passed.
+//   3. At the seal, every pipeline that has not run returns to its connection, and no other one.
+//
+// Thread safety: none. Other threads use the observer's service::Shard (see observer_port.h).
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "replication/client_side.h"
+#include "replication/digest_subscription.h"
+#include "replication/remote_reader.h"
+#include "replication/shared_links.h"
+#include "sharding/observer_port.h"
+#include "sharding/observers.h"
+
+namespace beachdb::sharding {
+
+class Observer {
+ public:
+  // Says how the observers of the children begin.
+  struct Succession {
+    cluster::ShardNumber lower = 0;
+    cluster::ShardNumber upper = 0;
+    // It is empty if this observer has skipped the seal. The children then start at the present.
+    std::optional<std::uint64_t> seal_index = {};
+  };
+
+  // `linked` has the nodes that this node reaches, including itself, and must outlive the observer.
+  // Without `parent_seal_index`, the observer starts at the position of its first source.
+  Observer(const ObserverContext& context, const std::shared_ptr<ObserverInbox>& inbox,
+           const std::set<cluster::NodeId>& linked, const cluster::Layout& layout,
+           cluster::ShardNumber number, std::optional<std::uint64_t> parent_seal_index);
+  ~Observer();
+
+  const service::ShardRoute& route() const { return route_; }
+  bool is_sealed() const { return route_.observer->sealed; }
+  bool is_finished() const { return is_sealed() && client_.forwarder().empty(); }
+  // Returns a value once, after the seal.
+  std::optional<Succession> TakeSuccession() { return std::exchange(succession_, {}); }
+  // Returns whether the route or the readiness has changed since the last call.
+  bool TakeChange() { return std::exchange(has_changed_, false); }
+
+  void Add(service::PipelineRef pipeline);
+  // `linked` must already show the change.
+  void OnLinkChange(cluster::NodeId node);
+  void OnMessage(cluster::NodeId from, std::string_view bytes);
+  // `local` may be null.
+  void Update(const ShardMap& map, const LocalReplica* local);
+  // Sends what is due, and appends the pipelines that go back to their connections.
+  void Step(std::vector<service::PipelineRef>& answered);
+
+ private:
+  using Priority = cluster::SharedLinks::Priority;
+  // The local replica becomes the source if it applies `index` before the deadline.
+  struct CatchUp {
+    std::uint64_t index = 0;
+    std::uint64_t deadline = 0;
+  };
+
+  void Seal(Succession succession);
+  void NoteMembers(const ShardMap::Shard* shard);
+  bool reaches_leader() const { return route_.leader != 0 && linked_.contains(route_.leader); }
+  bool IsLinkedVoter(cluster::NodeId node) const;
+  // Returns one of the voters that this node reaches, or 0. Each sweep selects the next one.
+  cluster::NodeId AnyVoter() const;
+  bool IsLocalReplicaInStep();
+  cluster::NodeId ChooseSource();
+  // Returns the node that should answer the read, or 0 if it must wait.
+  cluster::NodeId ChooseReader(const service::Pipeline& pipeline) const;
+  bool MayForward() const;
+  void Send(cluster::NodeId to, Priority priority, std::string_view bytes);
+  void SendWrites();
+  void SendReads();
+  void Sweep();
+  void PublishState();
+
+  cluster::SharedLinks& links_;
+  const std::set<cluster::NodeId>& linked_;
+  const std::shared_ptr<ObserverPort> port_;
+  service::ShardRoute route_;
+  const cluster::NodeContext context_;
+
+  service::FairQueue writes_;  // These two queues hold the pipelines that no replica has yet.
+  service::FairQueue reads_;
+  std::vector<service::PipelineRef> answered_;
+  cluster::StepOutput output_{&writes_, &answered_, {}};
+  cluster::ClientSide client_{context_, output_};
+  cluster::DigestSubscription subscription_;
+  cluster::RemoteReader reader_{context_, output_, reads_};
+
+  cluster::Leadership leadership_;  // the latest leader, also while the map shows none
+  std::vector<cluster::NodeId> voters_;
+  std::uint64_t revision_ = 0;  // of the members in `voters_`
+  LocalReplica local_;
+  std::optional<CatchUp> catch_up_;
+  std::optional<Succession> succession_;
+  std::uint64_t served_at_ = context_.Now();  // when the observer last had a leader and a source
+  std::uint64_t sweep_at_ = 0;
+  std::uint64_t sweeps_ = 0;
+  bool has_changed_ = false;
+};
+
+}  // namespace beachdb::sharding
