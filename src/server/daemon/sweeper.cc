@@ -34,7 +34,8 @@ std::uint64_t Sweeper::Tick(std::uint64_t now) {
 std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
   const bool is_busy = has_more_ || has_cleanups_ || shard_.has_expiry_index != 0 ||
                        service::WantsExpiryEvents(shard_.keyspace_events);
-  const std::uint64_t interval = is_busy ? kBusyRoundInterval : kIdleRoundInterval;
+  const std::uint64_t interval =
+      is_busy && !shard_.sealed ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
   last_round_at_ = now;
   if (!thread_.idle()) return now + interval;
