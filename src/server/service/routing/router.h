@@ -8,6 +8,7 @@
 //                  one, and everything else through the shard's observer.
 //   run.h          waits for the parts, and divides again what a shard has returned.
 //   scatter.h      does the same for commands that span shards, which spanning.h describes.
+//   spanning_*.h   implement those commands, on the base class in spanning_command.h.
 //   slot_guard.h   checks on the shard that a command keeps to its slot.
 //
 // Invariants:
