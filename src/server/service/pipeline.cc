@@ -180,7 +180,7 @@ void Pipeline::Clear() {
   clear(args_);
   clear(lookups_);
   clear(replies);
-  next = first_expiry_ms = awaited_time_ms = 0;
+  next = first_expiry_ms = awaited_time_ms = served_by = 0;
   closed = has_awaited_time = rights_changed = reads_data = reads_latest = reads_bodies = false;
   cold_tries = 0;
   work_class = WorkClass::kShort;
