@@ -189,6 +189,7 @@ SHARDED_TEST(SpanningTest, ForeignKeysStayHiddenBeforeThePurge) {
 SHARDED_TEST(SpanningTest, AShardWithoutAQuorumStopsOnlyItsOwnSlots) {
   FormFixed();
   GrowTo(5);
+  AwaitSettled();
   Move(5, 1, 3);
   Move(5, 2, 4);
   AwaitSettled();

@@ -53,6 +53,7 @@ SHARDED_TEST(BalancingTest, ImpossibleRequestsAreRefused) {
 SHARDED_TEST(BalancingTest, ConcurrentMovesLeaveThreeReplicas) {
   FormFixed();
   GrowTo(5);
+  AwaitSettled();
   SteadyLoad load(*this, {0, 4});
   auto other = Spawn([this] { TryToOperate(MoveRequest(4, 1, 4), 1); });
   TryToOperate(MoveRequest(4, 0, 3), 0);
@@ -93,7 +94,7 @@ SHARDED_TEST(BalancingTest, ALargeShardSplitsByItself) {
   AwaitBalanced();
   SetEverywhere(&service::Settings::shard_size, 1u << 20);
   RespClient client = Connect(0);
-  for (std::uint64_t n = 0; n < 24; ++n) {
+  for (std::uint64_t n = 0; n < 32; ++n) {
     const std::string key = KeyIn(n % 2 == 0 ? 8 : 9, std::to_string(n));
     EXPECT_EQ(client.AskWords({"SET", key, RandomLetters(64u << 10, n)}), "OK");
   }

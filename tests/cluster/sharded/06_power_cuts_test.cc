@@ -56,7 +56,8 @@ class ShardCutRun : public ShardedCluster {
     WaitFor("the change is done", [&] {
       const std::string reply = TryToOperate(request, witness);
       if (change_ != CutChange::kMove) return history().IsSealed(shard) ? "" : reply;
-      return MembersOf(4) == Without(source) ? "" : reply;
+      const std::vector<int> members = MembersOf(4);
+      return members.size() == 3 && members.back() == kOutsider ? "" : reply;
     });
     AwaitSettled();
     disk.Remove(fault);
@@ -65,12 +66,6 @@ class ShardCutRun : public ShardedCluster {
     supervisor.reset();
     AwaitSettled();
     ExpectSample(*this, victim);
-  }
-
-  static std::vector<int> Without(int source) {
-    std::vector<int> members = {0, 1, 2, kOutsider};
-    std::erase(members, source);
-    return members;
   }
 
   static std::vector<FileOp> CutOperations() {

@@ -47,6 +47,7 @@ void ShardedCluster::RunChecked(const std::function<void()>& body) {
       if (result.total_part_count() == failures && invariants_.IsSealed(kRootShard))
         ExpectConsistentShards();
     }).reset();
+    seal_actions_.clear();
     is_done = true;
   });
 }
