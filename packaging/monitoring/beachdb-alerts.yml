@@ -282,6 +282,36 @@ groups:
             that of the other members.
           remedy: Run `beach cluster status`, which names each problem and its remedy.
 
+      - alert: BeachDBShardUnavailable
+        expr: min without (instance) (beachd_shard_has_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Shard {{ $labels.shard }} of {{ $labels.job }} has no leader.
+          cause: >-
+            A majority of the shard's replicas is down, or a node cannot reach its leader. Requests for its slots fail.
+          remedy: Run `beach cluster status`. Start the members that hold the shard, or repair the network.
+
+      - alert: BeachDBShardsDegraded
+        expr: min without (instance) (beachd_shards_degraded) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} shards of {{ $labels.job }} have too few working replicas."
+          cause: >-
+            A member is down or has lost replicas, and the balancer has not replaced them.
+          remedy: Run `beach cluster status`. Start the missing member, or add a node with enough space.
+
+      - alert: BeachDBBalancingTakesLong
+        expr: max without (instance) (beachd_shards_balanced) == 0
+        for: 6h
+        labels: {severity: warning}
+        annotations:
+          summary: The shards of {{ $labels.job }} have not come to rest for six hours.
+          cause: >-
+            A split, a purge or a move is slow or makes no progress.
+          remedy: Run `beach cluster status`, which shows each change. Check the disks, or raise snapshot-rate.
+
   - name: beachdb-archive
     rules:
       - alert: BeachDBArchiveLags

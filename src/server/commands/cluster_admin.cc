@@ -3,19 +3,20 @@
 
 #include "base/try.h"
 #include "cluster/cluster_control.h"
+#include "commands/shard_admin.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/status/archive_report.h"
 #include "service/status/cluster_report.h"
+#include "service/status/shard_facts.h"
 
 namespace beachdb::service {
 namespace {
 
 Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view subcommand) {
   using enum cluster::AdminRequest::What;
-  constexpr std::size_t kTargetBytesMax = 300;
   cluster::AdminRequest request;
   if (subcommand == "add") request.what = kAdd;
   if (subcommand == "remove") request.what = kRemove;
@@ -30,10 +31,7 @@ Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view 
   request.force = request.what == kRemove && call.Is(3, "force");
   if (call.args.size() > (request.force ? 4 : 3)) return SyntaxError();
   if (call.args.size() == 2) return request;
-  // An empty target would be a prefix of every member's ID.
-  if (call.args[2].empty() || call.args[2].size() > kTargetBytesMax)
-    return InvalidArgument("expected a member's ID or an address, of 1 to 300 bytes");
-  request.target = call.args[2];
+  ASSIGN_OR_RETURN(request.target, MemberArgument(call, 2));
   return request;
 }
 
@@ -49,14 +47,14 @@ Status AdministerCluster(Call& call) {
     const bool json = call.Is(2, "json");
     if (call.args.size() > (json ? 3 : 2)) return SyntaxError();
     const auto status = control->status();
-    return Call::Replied(
-        call.reply.Text(json ? WithArchiveJson(call.shard(), ClusterStatusJson(*status))
-                             : WithArchiveText(call.shard(), ClusterStatusText(*status))));
+    const auto sharding = ShardingStatusOf(call.service);
+    return Call::Replied(call.reply.Text(
+        json ? WithArchiveJson(call.shard(), ClusterStatusJson(*status, sharding.get()))
+             : WithArchiveText(call.shard(), ClusterStatusText(*status, sharding.get()))));
   }
+  if (ConcernsShards(call, subcommand)) return AdministerShards(call, subcommand);
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));
-  request.is_abandoned = [&pipeline = call.pipeline] {
-    return pipeline.abandoned() || pipeline.wait.end != WaitEnd::kNone;
-  };
+  request.is_abandoned = AbandonmentOf(call);
   ASSIGN_OR_RETURN(const std::string outcome, control->Administer(request));
   return Call::Replied(call.reply.Text(outcome));
 }

@@ -103,7 +103,7 @@ static constexpr CommandDoc kDocs[] = {
     {"readwrite", "connection", kDocFast, "Ends the effect of READONLY.", {}, {}, kConstant},
     {"wait", "connection", 0, "Returns at once how many other nodes have the acknowledged writes on disk.", {}, {}, kConstant},
     {"waitaof", "connection", 0, "Makes all buffered writes durable.", {}, {}, kOneSync},
-    {"asking", "connection", kDocFast, "Has no effect, because no node redirects clients. It needs redis-cluster-mode.", {}, {}, kConstant},
+    {"asking", "connection", kDocFast, "Has no effect, because no node sends ASK. It needs redis-cluster-mode or redis-cluster-port.", {}, {}, kConstant},
     {"command", "connection", 0, "Describes the commands of the server.", {}, {}, "O(m) for m described commands"},
 
     {"info", "server", kDocDangerous, "Returns the state and the statistics of the server.", {}, {}, "O(1), and a cached count of the keys for the section keyspace"},
@@ -117,7 +117,7 @@ static constexpr CommandDoc kDocs[] = {
     {"bgsave", "server", 0, "Makes all buffered writes durable, as SAVE does.", {}, {}, kOneSync},
     {"lastsave", "server", kDocFast, "Returns the Unix time of the latest SAVE, or of the start.", {}, {}, kConstant},
     {"role", "server", kDocFast, "Reports that the server is a master without replicas.", {}, {}, kConstant},
-    {"cluster", "server", 0, "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode.", {}, {}, "O(n) for n members"},
+    {"cluster", "server", 0, "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode or redis-cluster-port.", {}, {}, "O(n) for n members"},
     {"shutdown", "server", 0, "Makes all writes durable and stops the server.", {}, {}, kOneSync},
 
     {"beach.range", "beach", kDocReads, "Returns the keys and values of a range from one snapshot.", {}, {}, "O(b) for b bytes in the records that it reads"},

@@ -1,5 +1,6 @@
 // Implements INFO, which reports the state of the server in the format that Redis tools expect.
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -13,10 +14,36 @@
 #include "service/status/archive_report.h"
 #include "service/status/cluster_report.h"
 #include "service/status/metric_export.h"
+#include "service/status/node_stats.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {
+
+// Counts the keys of a database. A sharded node counts those of its replicas. On the cluster port,
+// it counts only the shards that it leads, because the clients add up the replies of all nodes.
+Result<KeyCount> CountLocalKeys(const Call& call, int database) {
+  const auto count = [&](Shard& shard, const Db& db, std::uint64_t now_ms) {
+    return shard.key_counts.Of(
+        db, database, call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
+        call.service.clock, now_ms, call.work());
+  };
+  const std::shared_ptr<const ShardView> view = call.service.shard_view();
+  if (view == nullptr) return count(call.shard(), *call.db(), call.now_ms());
+  const cluster::NodeId self = call.service.cluster->status()->self;
+  KeyCount sum;
+  for (const ShardRoute& route : view->shards) {
+    if (route.replica == nullptr || (call.pipeline.on_cluster_port && route.leader != self))
+      continue;
+    Shard& replica = *route.replica;
+    ASSIGN_OR_RETURN(const KeyCount part,
+                     count(replica, *replica.db.Current(), replica.log.EstimatedMs()));
+    sum.keys += part.keys;
+    sum.expiring += part.expiring;
+    sum.ttl_ms_sum += part.ttl_ms_sum;
+  }
+  return sum;
+}
 
 // Returns the Keyspace section of INFO. Some clients send INFO on every new connection, so it must
 // be cheap, and only a limited number of keys is counted. A read error appears as a line in the
@@ -24,10 +51,7 @@ namespace {
 std::string KeyspaceLines(const Call& call) {
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
-    const Result<KeyCount> count = call.shard().key_counts.Of(
-        *call.db(), database,
-        call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
-        call.service.clock, call.now_ms(), call.work());
+    const Result<KeyCount> count = CountLocalKeys(call, database);
     if (!count.ok()) {
       lines += fmt::format("unreadable_db{}:{}\r\n", database,
                            EscapeBytes(count.error().ToString(), 400));
@@ -92,15 +116,19 @@ std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& basel
 // WAL, and the rdb_* fields describe the SSTables.
 std::string PersistenceLines(const Service& service, const Stats& stats) {
   const Shard& shard = service.shard();
-  const bool tables_work = stats.background_error.empty() && shard.health.halted().ok();
+  bool tables_work = stats.background_error.empty();
+  bool writes_work = true;
+  for (const std::shared_ptr<Shard>& each : ShardsOfNode(service)) {
+    tables_work = tables_work && each->health.halted().ok();
+    writes_work = writes_work && each->health.writes_work();
+  }
   return fmt::format(
       "loading:0\r\nasync_loading:0\r\nrdb_changes_since_last_save:{}\r\n"
       "rdb_bgsave_in_progress:0\r\nrdb_last_save_time:{}\r\nrdb_last_bgsave_status:{}\r\n"
       "aof_enabled:1\r\naof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\n"
       "aof_last_write_status:{}\r\n{}",
       std::uint64_t{service.metrics.changes_since_sync}, std::uint64_t{service.last_save},
-      tables_work ? "ok" : "err", shard.health.writes_work() ? "ok" : "err",
-      ArchiveInfoLines(shard));
+      tables_work ? "ok" : "err", writes_work ? "ok" : "err", ArchiveInfoLines(shard));
 }
 
 std::string RateLines(const Service& service) {
@@ -122,7 +150,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
         "server_name:beachdb\r\nbeachdb_version:{}\r\narch_bits:64\r\n"
         "process_id:{}\r\nrun_id:{:040x}\r\ntcp_port:{}\r\n"
         "server_time_usec:{}\r\nuptime_in_days:{}\r\n",
-        kRedisVersion, service.redis_mode(), Version(), service.host.Usage().id, service.run_id,
+        kRedisVersion, call.redis_mode(), Version(), service.host.Usage().id, service.run_id,
         service.settings.port % kPortOff, service.clock.WallMicros(),
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
@@ -147,7 +175,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
            (service.cluster == nullptr ? "" : ClusterInfoLines(*service.cluster->status()));
   }
   if (section == "Cluster")
-    return fmt::format("cluster_enabled:{:d}\r\n", service.in_redis_cluster_mode());
+    return fmt::format("cluster_enabled:{:d}\r\n", call.in_redis_cluster_mode());
   if (section == "Engine") return EngineLines(service, stats);
   if (section == "Commandstats") return CommandLines(service.metrics);
   return section == "Keyspace" ? KeyspaceLines(call) : "";
@@ -158,9 +186,9 @@ Status Info(Call& call) {
     return std::any_of(call.args.begin() + 1, call.args.end(),
                        [&](std::string_view arg) { return protocol::Is(arg, word); });
   };
-  const Stats stats = call.db()->GetStats();
-  const std::vector<ExportedMetric> metrics =
-      CollectMetrics(call.service, stats, call.db()->GetValueStats());
+  const NodeStats node = StatsOfNode(call.service);
+  const Stats& stats = node.engine;
+  const std::vector<ExportedMetric> metrics = CollectMetrics(call.service, stats, node.values);
   std::string text;
   for (const std::string_view section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",

@@ -1,5 +1,6 @@
-// Implements CLUSTER and ASKING for clients of Redis Cluster. They see one shard that has all
-// slots. Every node serves every key, so no command is ever redirected with MOVED or ASK.
+// Implements CLUSTER and ASKING for clients of Redis Cluster. On the main port they see one shard
+// that has all slots. Every node serves every key there, so no command is redirected with MOVED or
+// ASK. cluster_port.h has the answers on redis-cluster-port.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -8,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "commands/cluster_port.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "protocol/hash_slot.h"
@@ -70,17 +72,20 @@ std::string ClusterNodesText(const cluster::ClusterStatus& status,
   return text;
 }
 
-std::string ClusterInfoText(const cluster::ClusterStatus& status, std::size_t nodes) {
+std::string ClusterInfoText(const Service& service, const cluster::ClusterStatus& status,
+                            std::size_t nodes) {
+  // The clients of a sharded cluster do not need the root's leader.
+  const bool works = service.is_sharded() ? service.ready() : status.leader != 0;
   return fmt::format(
       "cluster_state:{0}\r\ncluster_slots_assigned:{1}\r\ncluster_slots_ok:{1}\r\n"
       "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{2}\r\n"
       "cluster_size:{3}\r\ncluster_current_epoch:{4}\r\ncluster_my_epoch:{4}\r\n",
-      status.leader != 0 && nodes > 0 ? "ok" : "fail", nodes > 0 ? kHashSlots : 0, nodes,
-      nodes > 0 ? 1 : 0, status.term);
+      works && nodes > 0 ? "ok" : "fail", nodes > 0 ? kHashSlots : 0, nodes, nodes > 0 ? 1 : 0,
+      status.term);
 }
 
 Status RedisCluster(Call& call) {
-  const bool enabled = call.service.in_redis_cluster_mode();
+  const bool enabled = call.in_redis_cluster_mode();
   if (!enabled && FindSubcommand(*call.command.spec, call.args[1]) == nullptr)
     return ClusterSupportDisabled();
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
@@ -89,9 +94,11 @@ Status RedisCluster(Call& call) {
   if (subcommand == "keyslot") return ReplyKeySlot(call);
   const auto status = call.service.cluster->status();
   if (subcommand == "myid") return Call::Replied(call.reply.Bytes(RedisNodeId(status->self)));
+  if (call.pipeline.on_cluster_port)
+    return DescribeShardedCluster(call.service, subcommand, call.reply);
   const std::vector<TopologyNode> nodes = TopologyOf(*status);
   if (subcommand == "info")
-    return Call::Replied(call.reply.Text(ClusterInfoText(*status, nodes.size())));
+    return Call::Replied(call.reply.Text(ClusterInfoText(call.service, *status, nodes.size())));
   if (nodes.empty()) return TryAgain("this node knows no live member of a cluster");
   if (subcommand == "slots") WriteClusterSlots(nodes, call.reply);
   if (subcommand == "shards") WriteClusterShards(nodes, call.service.settings, call.reply);
@@ -100,7 +107,7 @@ Status RedisCluster(Call& call) {
 }
 
 Status Asking(Call& call) {
-  return call.service.in_redis_cluster_mode() ? call.ReplyOk() : ClusterSupportDisabled();
+  return call.in_redis_cluster_mode() ? call.ReplyOk() : ClusterSupportDisabled();
 }
 
 }  // namespace

@@ -31,7 +31,6 @@ std::map<std::string, std::string> RedisOptions(const Shard& shard) {
   std::map<std::string, std::string> options = {
       {"save", ""},
       {"dbfilename", ""},
-      {"cluster-enabled", service.in_redis_cluster_mode() ? "yes" : "no"},
       {"replica-read-only", "yes"},
       {"slave-read-only", "yes"},
       {"appendonly", "yes"},
@@ -65,6 +64,7 @@ Status ConfigGet(Call& call) {
     patterns.push_back(protocol::Lower(pattern));
   }
   std::map<std::string, std::string> options = RedisOptions(call.shard());
+  options["cluster-enabled"] = call.in_redis_cluster_mode() ? "yes" : "no";
   for (const Setting& setting : AllSettings()) {
     // Show beachd's own options only to admins. Never show secrets or the paths of secret files.
     if (!call.user().admin || setting.is_confidential()) continue;

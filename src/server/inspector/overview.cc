@@ -14,6 +14,7 @@
 #include "inspector/views.h"
 #include "service/service.h"
 #include "service/status/metric_export.h"
+#include "service/status/node_stats.h"
 #include "service/time_units.h"
 
 namespace beachdb::inspector {
@@ -49,11 +50,14 @@ Problem ProblemOf(const std::string& message, bool is_error) {
 void AddServerProblems(const service::Service& running, const Stats& stats,
                        std::vector<Problem>& problems) {
   const service::Shard& shard = running.shard();
-  const bool failing =
-      running.stopping || !shard.health.writes_work() || !stats.background_error.empty();
+  const bool failing = running.stopping || !stats.background_error.empty() ||
+                       std::ranges::any_of(service::ShardsOfNode(running), [](const auto& each) {
+                         return !each->health.writes_work();
+                       });
+  const bool is_ready = running.is_sharded() ? running.ready() : shard.log.ready();
   for (const std::string& message : service::MessagesOf(running, stats))
-    problems.push_back(ProblemOf(message, problems.empty() && (failing || !shard.log.ready())));
-  if (shard.log.ready() || !problems.empty()) return;
+    problems.push_back(ProblemOf(message, problems.empty() && (failing || !is_ready)));
+  if (is_ready || !problems.empty()) return;
   problems.push_back({false, "This node is not ready for clients yet.",
                       "Wait until it has caught up with the leader."});
 }
@@ -197,6 +201,23 @@ std::string ArchiveJson(const service::Service* running) {
       .Text();
 }
 
+// The overview of a sharded node covers all of its replicas.
+service::NodeStats StatsOf(const Subject& subject) {
+  if (subject.service != nullptr) return service::StatsOfNode(*subject.service);
+  if (!subject.db.ok()) return {};
+  return {(*subject.db)->GetStats(), (*subject.db)->GetValueStats()};
+}
+
+// REQUIRES: subject.db.ok().
+std::vector<MemTableStats> MemTablesOf(const Subject& subject) {
+  if (subject.service == nullptr) return (*subject.db)->MemTables();
+  std::vector<MemTableStats> all;
+  for (const auto& shard : service::ShardsOfNode(*subject.service)) {
+    for (const MemTableStats& memtable : shard->db.Current()->MemTables()) all.push_back(memtable);
+  }
+  return all;
+}
+
 std::uint64_t TableBytes(const Stats& stats, const ValueStats& values) {
   std::uint64_t bytes = values.bytes;
   for (const TableStats& table : stats.tables) bytes += table.bytes;
@@ -210,10 +231,10 @@ std::uint64_t UptimeMs(Clock& clock, std::uint64_t started) {
 }
 
 std::string SampleJson(service::Service& running) {
-  const std::shared_ptr<Db> db = running.shard().db.Current();
-  const Stats stats = db->GetStats();
+  const service::NodeStats node = service::StatsOfNode(running);
+  const Stats& stats = node.engine;
   JsonObject disk, engine;
-  disk.Add("table_bytes", TableBytes(stats, db->GetValueStats()));
+  disk.Add("table_bytes", TableBytes(stats, node.values));
   engine.Add("last_seqno", stats.last_seqno)
       .Add("compaction_debt_bytes", stats.pending_compaction_bytes);
   return JsonObject()
@@ -231,8 +252,9 @@ std::string SampleJson(service::Service& running) {
 
 Reply OverviewView(const Call& call) {
   const Subject& subject = call.subject();
-  const Stats stats = subject.db.ok() ? call.db().GetStats() : Stats();
-  const ValueStats values = subject.db.ok() ? call.db().GetValueStats() : ValueStats();
+  const service::NodeStats node = StatsOf(subject);
+  const Stats& stats = node.engine;
+  const ValueStats& values = node.values;
   const std::uint64_t table_bytes = TableBytes(stats, values);
   // The overview must answer even if the disk does not, so an error counts as unknown free space.
   const Result<std::uint64_t> measured = subject.fs.FreeSpace(subject.directory);
@@ -247,7 +269,7 @@ Reply OverviewView(const Call& call) {
   AddVerdict(FindProblems(subject, stats, free_bytes, table_bytes), json);
   service::Service* const running = subject.service;
   json.Raw("disk", disk.Text())
-      .Raw("engine", subject.db.ok() ? EngineJson(stats, values, call.db().MemTables()) : "null")
+      .Raw("engine", subject.db.ok() ? EngineJson(stats, values, MemTablesOf(subject)) : "null")
       .Raw("writer", JsonTextOrNull(subject.writer))
       .Raw("counters", running != nullptr ? CountersJson(*running, stats) : "null")
       .Add("stall_reason", stats.stall_reason)

@@ -12,6 +12,7 @@
 #include "inspector/views.h"
 #include "service/service.h"
 #include "service/status/cluster_report.h"
+#include "service/status/shard_facts.h"
 #include "text/encodings.h"
 
 namespace beachdb::inspector {
@@ -58,6 +59,7 @@ Reply SessionView(const Call& call) {
   return JsonReply(
       JsonObject()
           .Add("mode", mode)
+          .Add("sharded", running != nullptr && running->is_sharded())
           .Add("version", service::Version())
           .Raw("directory", user.admin ? JsonText(call.subject().directory) : "null")
           .Add("login", running != nullptr && running->users.WithoutPassword("") == nullptr)
@@ -87,7 +89,8 @@ Reply ClusterView(const Call& call) {
   return JsonReply(JsonObject()
                        .Add("now_ms", running->clock.WallMicros() / 1000)
                        .Raw("elections", JsonArray(elections))
-                       .Raw("status", service::ClusterStatusJson(*status))
+                       .Raw("status", service::ClusterStatusJson(
+                                          *status, service::ShardingStatusOf(*running).get()))
                        .Text());
 }
 

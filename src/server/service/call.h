@@ -98,6 +98,13 @@ class Call {
   std::size_t index() const { return index_; }  // the command's position in its pipeline
   bool in_turn() const { return evaluator_.place_.writes != nullptr; }
 
+  // Returns whether this client sees the server as a node of Redis Cluster.
+  bool in_redis_cluster_mode() const {
+    return pipeline.on_cluster_port || service.in_redis_cluster_mode();
+  }
+  // Returns the mode that INFO and HELLO report.
+  std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
+
   // Returns whether argument i exists and equals `lower`, ignoring case.
   bool Is(std::size_t i, std::string_view lower) const {
     return i < args.size() && protocol::Is(args[i], lower);

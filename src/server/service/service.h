@@ -31,6 +31,7 @@
 #include "service/shard.h"
 #include "service/status/metrics.h"
 #include "service/status/relaxed_atomic.h"
+#include "service/status/shard_audit.h"
 #include "service/status/slow_log.h"
 
 namespace beachdb::service {
@@ -115,8 +116,6 @@ struct Service {
   bool in_redis_cluster_mode() const {
     return cluster != nullptr && settings.redis_cluster_mode != 0;
   }
-  // Returns the mode that INFO and HELLO report.
-  std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
   // Returns the memory limit of the table of SCAN cursors.
   std::uint64_t CursorBytesMax() const { return settings.client_memory / 64; }
   std::uint64_t ScriptTextBytesMax() const { return settings.client_memory / 64; }
@@ -166,6 +165,7 @@ struct Service {
   SlowLog slow_log;
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters
+  ShardAudit shard_audit;
 
  private:
   // The shards come last, because they use the other fields.

@@ -99,9 +99,10 @@ constexpr Setting kSettings[] = {
          "Peer addresses (host:port) of other nodes, separated by commas. A node uses them to join "
          "a cluster, and to find the members again if their addresses have changed. It tries every "
          "IP address of a name."),
-    Count("cluster-size", &Settings::cluster_size, 1, 15, kAtStart,
+    Count("cluster-size", &Settings::cluster_size, 1, 32, kAtStart,
           "Number of nodes that --cluster auto expects. A new cluster forms only when that many "
-          "are present, and a new node replaces the silent members once that many are alive."),
+          "are present, and a new node replaces the silent members once that many are alive. "
+          "Only a cluster that is already sharded can grow beyond 15 nodes."),
     Choice("auto-rejoin", "no|yes", &Settings::auto_rejoin, kAtStart,
            "Lets a damaged node set its data aside and join its cluster again, once the other "
            "members have a quorum without it. A running node exits for that, so it needs a "

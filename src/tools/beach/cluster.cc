@@ -13,6 +13,7 @@
 #include "base/utf8.h"
 #include "io/clock.h"
 #include "text/numbers.h"
+#include "tools/beach/cluster_dry_run.h"
 #include "tools/beach/remote.h"
 
 namespace beachdb::tools {
@@ -83,8 +84,8 @@ std::string ConnectionOptions(const Common& common) {
 // operator can paste them. The node does not know the address and the login of its client.
 std::string CompleteRemedies(std::string text, const std::string& options) {
   constexpr std::string_view kProgram = "beach ";
-  for (const char* subcommand :
-       {"add", "compare", "remove", "replace", "status", "step-time", "transfer"}) {
+  for (const char* subcommand : {"add", "balance", "compare", "remove", "replace", "shard",
+                                 "status", "step-time", "transfer"}) {
     const std::string command = fmt::format("{}cluster {}", kProgram, subcommand);
     for (std::size_t at = text.find(command); at != std::string::npos;
          at = text.find(command, at + command.size())) {
@@ -101,6 +102,7 @@ struct ClusterHealth {
   std::string json;  // the node's complete report
   bool healthy = false;
   std::uint64_t voters = 0;
+  bool balanced = true;  // A cluster that is not sharded has nothing to balance.
 };
 
 Result<ClusterHealth> AskHealth(NodeConnection& node) {
@@ -108,6 +110,7 @@ Result<ClusterHealth> AskHealth(NodeConnection& node) {
   ASSIGN_OR_RETURN(health.json, node.Ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
   ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(health.json));
   health.healthy = report["healthy"] == true;
+  if (report["sharding"].is_object()) health.balanced = report["sharding"]["balanced"] == true;
   for (nlohmann::json& member : report["members"]) {
     if (member.is_object() && member["voter"] == true) ++health.voters;
   }
@@ -154,7 +157,9 @@ Outcome PrintClusterStatus(const Common& common, const ClusterArguments& argumen
     const std::uint64_t now = clock.MonotonicNanos();
     if ((now - start) / 1'000'000'000 >= common.wait) return true;
     if (!health.ok() && !IsTemporary(health.error())) return true;
-    if (!health.ok() || !health->healthy || health->voters < arguments.voters) unhealthy_at = now;
+    if (!health.ok() || !health->healthy || health->voters < arguments.voters ||
+        (arguments.balanced && !health->balanced))
+      unhealthy_at = now;
     return now - unhealthy_at >= kStableHealthNanos;
   };
   Result<ClusterHealth> health = AskHealth(node);
@@ -177,6 +182,10 @@ Outcome PrintClusterStatus(const Common& common, const ClusterArguments& argumen
     RETURN_IF_ERROR(console.Flush());
     return Error(Code::kConflict, fmt::format("the cluster has {}, but --voters requires {}",
                                               Counted(health->voters, "voter"), arguments.voters));
+  }
+  if (arguments.balanced && !health->balanced) {
+    RETURN_IF_ERROR(console.Flush());
+    return Error(Code::kConflict, "the shards are not balanced yet, which --balanced requires");
   }
   return health->healthy ? kExitDone : kExitNotFound;
 }
@@ -211,6 +220,30 @@ Outcome StepClusterTime(const Common& common, const ClusterArguments& arguments,
 Outcome CompareReplicas(const Common& common, const ClusterArguments& /*arguments*/,
                         Console& console) {
   return RunClusterOperation(common, "compare", {"BEACH.CLUSTER", "COMPARE"}, console);
+}
+
+Outcome ShardCluster(const Common& common, const ClusterArguments& arguments, Console& console) {
+  Client::Words words = {"BEACH.CLUSTER", "SHARD"};
+  words.insert(words.end(), arguments.hashed_databases.begin(), arguments.hashed_databases.end());
+  if (arguments.yes) return ChangeCluster(common, "shard", words, console);
+  words.emplace_back("DRY-RUN");
+  NodeConnection node(common, 0);
+  const auto ask = [&node](const Client::Words& request) { return node.Ask(request); };
+  return PrintShardingDryRun(common, ask, words, console);
+}
+
+Outcome SplitShard(const Common& common, const ClusterArguments& arguments, Console& console) {
+  return ChangeCluster(common, "split", {"BEACH.CLUSTER", "SPLIT", arguments.shard}, console);
+}
+
+Outcome MoveShard(const Common& common, const ClusterArguments& arguments, Console& console) {
+  return ChangeCluster(
+      common, "move",
+      {"BEACH.CLUSTER", "MOVE", arguments.shard, arguments.source, arguments.target}, console);
+}
+
+Outcome SwitchBalancer(const Common& common, const ClusterArguments& arguments, Console& console) {
+  return ChangeCluster(common, "balance", {"BEACH.CLUSTER", "BALANCE", arguments.balance}, console);
 }
 
 }  // namespace beachdb::tools

@@ -11,19 +11,24 @@
 namespace beachdb::tools {
 
 struct ClusterArguments {
-  // The peer address for `add`, or the member for `remove`, `replace` and `transfer`.
+  // The peer address for `add`, or the member for `remove`, `replace`, `transfer` and `move`.
   std::string target;
   bool force = false;        // remove a member that the quorum needs, or step the time
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
+  bool balanced = false;     // let `status` require that the shards are balanced
+  std::vector<std::string> hashed_databases;  // for `shard`
+  std::string shard;                          // for `split` and `move`
+  std::string source;                         // the member that `move` takes the replica from
+  std::string balance;                        // "on" or "off"
   // The data directory for `inspect`, `recover`, `leave` and `rejoin`.
   std::string directory;
   std::vector<std::string> other_directories;  // the survivors that `recover` compares it with
-  bool yes = false;                            // let `recover` change the directory
+  bool yes = false;                            // let `recover` or `shard` change anything
 };
 
 // Prints the state of the cluster. Returns the exit code 1 (kExitNotFound) if the cluster is
-// unhealthy or has too few voters. It first waits up to Common::wait seconds for a node to answer
-// and for that condition to clear.
+// unhealthy, has too few voters or is not balanced as required. It first waits up to Common::wait
+// seconds for a node to answer and for that condition to clear.
 Outcome PrintClusterStatus(const Common& common, const ClusterArguments& arguments,
                            Console& console);
 Outcome AddMember(const Common& common, const ClusterArguments& arguments, Console& console);
@@ -33,6 +38,11 @@ Outcome TransferLeadership(const Common& common, const ClusterArguments& argumen
                            Console& console);
 Outcome StepClusterTime(const Common& common, const ClusterArguments& arguments, Console& console);
 Outcome CompareReplicas(const Common& common, const ClusterArguments& arguments, Console& console);
+// Without --yes, ShardCluster makes a dry run (see cluster_dry_run.h).
+Outcome ShardCluster(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome SplitShard(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome MoveShard(const Common& common, const ClusterArguments& arguments, Console& console);
+Outcome SwitchBalancer(const Common& common, const ClusterArguments& arguments, Console& console);
 
 // The following commands work on the directory of a stopped member. InspectMember returns the exit
 // code 1 (kExitNotFound) if it reports a problem, and RecoverCluster does if it changes nothing.

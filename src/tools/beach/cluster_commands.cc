@@ -20,17 +20,19 @@ CLI::App* AddClusterCommand(CLI::App& cluster, CommandLine& line, const char* na
 
 void AddClusterStatus(CLI::App& cluster, CommandLine& line) {
   CLI::App* status = AddClusterCommand(
-      cluster, line, "status", "show the members, the leader and any problems",
+      cluster, line, "status", "show the members, the leader, any shards and any problems",
       "  beach --connect localhost:7001 cluster status\n"
       "  beach --connect localhost:7001 cluster status --wait 30 --voters 3\n"
       "  beach --connect localhost:7001 cluster status --json | jq -r '.problems[]'\n\n"
       "The report is the view of the node that answers, so it is available without a quorum.\n"
-      "Exit codes: 0 healthy; 1 unhealthy, or too few voters; 2 invalid command line, or not a\n"
-      "cluster; 4 no node answers.",
+      "Exit codes: 0 healthy; 1 unhealthy, too few voters or not balanced; 2 invalid command\n"
+      "line, or not a cluster; 4 no node answers.",
       PrintClusterStatus);
   AddNumber(*status, "--wait", 0, "seconds to wait for a node to answer and report good health",
             line.common.wait);
   AddNumber(*status, "--voters", 1, "also require at least N voters", line.cluster.voters);
+  status->add_flag("--balanced", line.cluster.balanced,
+                   "also require that no shard has to split or move");
 }
 
 void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
@@ -50,11 +52,12 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
   CLI::App* remove = AddClusterCommand(
       cluster, line, "remove", "remove a member from the cluster",
       "  beach --connect db1:6379 cluster remove MEMBER\n\n"
-      "The removal is refused if the remaining live voters would not form a quorum.",
+      "The removal is refused if the remaining live voters would not form a quorum. In a\n"
+      "sharded cluster, the command first waits until the member's replicas have moved away.",
       RemoveMember);
   remove->add_option("MEMBER", arguments.target, kMember)->required();
   remove->add_flag("--force", arguments.force,
-                   "remove the member even if that endangers the quorum");
+                   "remove the member at once, even if that endangers a quorum");
 
   CLI::App* replace = AddClusterCommand(
       cluster, line, "replace", "replace a dead member with a new node",
@@ -85,6 +88,52 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
       "Without --force, the command only says how large the step would be.",
       StepClusterTime)
       ->add_flag("--force", arguments.force, "step the time although TTLs end early");
+}
+
+void AddShardingCommands(CLI::App& cluster, CommandLine& line) {
+  constexpr const char* kShard = "the shard's number, as `cluster status` lists it";
+  ClusterArguments& arguments = line.cluster;
+  CLI::App* shard = AddClusterCommand(
+      cluster, line, "shard", "spread the data over the nodes, so that the cluster can grow",
+      "  beach --connect db1:6379 cluster shard --hash 0,3\n"
+      "  beach --connect db1:6379 cluster shard --hash 0,3 --yes\n\n"
+      "The keys of a hashed database spread over all shards, and an atomic request may use only\n"
+      "one hash slot. Every other database stays whole on one shard. The choice is permanent.\n"
+      "Without --yes, the command watches ten seconds of requests on all members, and lists those\n"
+      "that would be refused. It then exits with 1 if there are any.",
+      ShardCluster);
+  shard
+      ->add_option("--hash", arguments.hashed_databases,
+                   "the numbers of the databases to hash, separated by commas")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->type_name("DATABASES")
+      ->required();
+  shard->add_flag("--yes", arguments.yes, "turn sharding on, which cannot be undone");
+
+  AddClusterCommand(cluster, line, "split", "split a shard into two",
+                    "  beach --connect db1:6379 cluster split 5\n\n"
+                    "Shard N becomes the shards 2N and 2N+1. Shards never merge again.",
+                    SplitShard)
+      ->add_option("SHARD", arguments.shard, kShard)
+      ->required();
+
+  CLI::App* move = AddClusterCommand(
+      cluster, line, "move", "move a shard's replica to another member",
+      "  beach --connect db1:6379 cluster move 5 db1:6379 db4:6379\n\n"
+      "The balancer may move replicas back, unless `cluster balance off` has stopped it.",
+      MoveShard);
+  move->add_option("SHARD", arguments.shard, kShard)->required();
+  move->add_option("FROM", arguments.source, "the member that has the replica")->required();
+  move->add_option("TO", arguments.target, "the member that gets it")->required();
+
+  AddClusterCommand(cluster, line, "balance", "start or stop the automatic splits and moves",
+                    "  beach --connect db1:6379 cluster balance off\n\n"
+                    "Lost replicas are still replaced, and removed members still drain.",
+                    SwitchBalancer)
+      ->add_option("STATE", arguments.balance, "on or off")
+      ->check(CLI::IsMember({"on", "off"}))
+      ->required();
 }
 
 void AddOfflineCommands(CLI::App& cluster, CommandLine& line) {
@@ -131,6 +180,7 @@ void AddClusterCommands(CLI::App& app, CommandLine& line) {
                  "The commands that use --connect work through any node of the cluster.");
   cluster->require_subcommand(1);
   AddOnlineCommands(*cluster, line);
+  AddShardingCommands(*cluster, line);
   AddOfflineCommands(*cluster, line);
 }
 

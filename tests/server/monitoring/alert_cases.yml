@@ -439,6 +439,48 @@ tests:
           - {labels: '{alertname="BeachDBClusterUnhealthy", severity="warning", job="beachd"}', value: 1}
       - {eval_time: 11m, expr: *firing, exp_samples: []}
 
+  - name: BeachDBShardUnavailable
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x2}
+      - {series: 'beachd_shard_has_leader{job="beachd", instance="a", shard="5"}', values: 0x1 1}
+      - {series: 'beachd_shard_has_leader{job="calm", instance="c", shard="5"}', values: 1x2}
+    promql_expr_test:
+      - {eval_time: 0m, expr: *firing, exp_samples: []}
+      - eval_time: 1m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBShardUnavailable", severity="critical", job="beachd", shard="5"}', value: 1}
+      - {eval_time: 2m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBShardsDegraded
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x31}
+      - {series: 'beachd_shards_degraded{job="beachd", instance="a"}', values: 2x30 0}
+      - {series: 'beachd_shards_degraded{job="calm", instance="c"}', values: 0x31}
+    promql_expr_test:
+      - {eval_time: 29m, expr: *firing, exp_samples: []}
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBShardsDegraded", severity="warning", job="beachd"}', value: 1}
+      - {eval_time: 31m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBBalancingTakesLong
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x361}
+      - {series: 'beachd_shards_balanced{job="beachd", instance="a"}', values: 0x360 1}
+      - {series: 'beachd_shards_balanced{job="calm", instance="c"}', values: 1x361}
+    promql_expr_test:
+      - {eval_time: 359m, expr: *firing, exp_samples: []}
+      - eval_time: 360m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBBalancingTakesLong", severity="warning", job="beachd"}', value: 1}
+      - {eval_time: 361m, expr: *firing, exp_samples: []}
+
   - name: BeachDBArchiveLags
     interval: 1m
     input_series:

@@ -29,6 +29,15 @@ await_voters 1 2 3
 scrape "$(node_port 1)" "$(node_port 4)" > cluster.txt
 kill_cluster
 
+# Only a sharded cluster has the metrics of shards.
+use_cluster sharded "$first_port"
+start_node 1 init --http-port "$(node_port 4)"
+await_voters 1
+beach_at 1 cluster shard --hash 0 --yes > /dev/null
+beach_at 1 cluster status --wait 60 --balanced > /dev/null
+scrape "$(node_port 1)" "$(node_port 4)" | grep ^beachd_shard >> cluster.txt
+kill_cluster
+
 # Only a server with TLS reports the expiry of certificates.
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=server \
   -addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem 2> /dev/null

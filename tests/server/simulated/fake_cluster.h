@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "cluster/cluster_control.h"
+#include "tests/server/simulated/fake_sharding.h"
 #include "tests/server/simulated/sim_server.h"
 
 namespace beachdb::server_test {
@@ -49,6 +50,7 @@ struct FakeCluster final : cluster::ClusterControl {
 
 struct FakeClusterServer : SimServer {
   FakeCluster fake;
+  FakeSharding sharding;  // The server sees it only if the test sets Service::sharding.
 };
 
 // Like SIM_TEST, but the body can also use `fake`.

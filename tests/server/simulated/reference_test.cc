@@ -292,6 +292,7 @@ void AddEmptyArchive(service::Service& service) {
 
 FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
   AddEmptyArchive(service());
+  service().sharding = &sharding;
   // One command succeeds, one fails and one table is written, so that every label has a sample.
   Ask("SET a x\nINCR a");
   ASSERT_TRUE(db().Flush().ok());
@@ -316,6 +317,7 @@ FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
 
 FAKE_CLUSTER_TEST(ReferenceTest, TheSuggestedAlertsUseOnlyMetricsThatExist) {
   AddEmptyArchive(service());
+  service().sharding = &sharding;
   std::set<std::string> names;
   for (const MetricFamily& family : ParseMetricFamilies(service::MetricsText(service()))) {
     names.insert(family.name);

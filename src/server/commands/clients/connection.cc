@@ -70,7 +70,7 @@ Status Hello(Call& call) {
   protocol::Reply reply(greeting, session.dialect);
   reply.Map(7).Bytes("server").Bytes(kHelloServerName).Bytes("version").Bytes(kRedisVersion);
   reply.Bytes("proto").Integer(resp).Bytes("id").Integer(session.id());
-  reply.Bytes("mode").Bytes(call.service.redis_mode());
+  reply.Bytes("mode").Bytes(call.redis_mode());
   reply.Bytes("role").Bytes("master").Bytes("modules").Array(0);
   return Call::Replied(call.reply.Raw(greeting));
 }

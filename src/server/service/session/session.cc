@@ -272,6 +272,8 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     (allowed.ok() ? service_.metrics.Of(*spec).calls : service_.metrics.Of(*spec).rejected).Add();
   const std::size_t index = pipeline.commands().size();
   const bool is_shown = !service_.monitors->empty() && allowed.ok() && !transaction_.Queues(*spec);
+  const bool is_audited =
+      service_.shard_audit.is_running() && allowed.ok() && !transaction_.Queues(*spec);
   if (answered_here || !allowed.ok()) {
     std::string answer;
     protocol::Reply reply(answer, dialect);
@@ -282,6 +284,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     Add(*spec, request, pipeline);
   }
   if (is_shown && !needs_preparation) ShowToMonitors(*spec, args, pipeline, index);
+  if (is_audited) service_.shard_audit.Note({*spec, args, database_, pipeline, index, address_});
   if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
   pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
                     pipeline.size() >= Pipeline::kBytesMax;

@@ -24,7 +24,8 @@ constexpr std::uint64_t kVoterLagMax = 10'000;  // log entries
 
 class ClusterDiagnoser {
  public:
-  explicit ClusterDiagnoser(const ClusterStatus& status) : status_(status) {
+  ClusterDiagnoser(const ClusterStatus& status, const cluster::ShardingStatus* sharding)
+      : status_(status), sharding_(sharding) {
     for (const MemberStatus& member : status.members) {
       voters_ += member.member.voter ? 1 : 0;
       live_voters_ += member.member.voter && member.live ? 1 : 0;
@@ -40,9 +41,12 @@ class ClusterDiagnoser {
       for (const MemberStatus& member : status_.members)
         member.live ? CheckLiveMember(member) : ExplainSilence(member);
       CheckAgreement();
+      if (sharding_ != nullptr) AddShardProblems();
     }
     const bool healthy = problems_.empty();
     if (is_member) {
+      if (sharding_ != nullptr)
+        problems_.insert(problems_.end(), sharding_->advice.begin(), sharding_->advice.end());
       AdviseOnTime();
       AdviseOnVersions();
       AdviseOnVoters();
@@ -90,7 +94,23 @@ class ClusterDiagnoser {
     return problems_.empty();
   }
 
+  // An unavailable shard is the most urgent problem. Other problems of shards follow from those of
+  // the members.
+  void AddShardProblems() {
+    const bool is_urgent = std::ranges::any_of(
+        sharding_->shards, [](const auto& shard) { return !shard.is_sealed && shard.leader == 0; });
+    problems_.insert(is_urgent ? problems_.begin() : problems_.end(), sharding_->problems.begin(),
+                     sharding_->problems.end());
+  }
+
   void CheckQuorum() {
+    if (sharding_ != nullptr && status_.leader == 0) {
+      return Add(
+          "The root group has no leader: this node reaches {} of its {} voters, and a quorum needs "
+          "{}. Shards that have a leader still serve clients, but balancing and joining wait. If "
+          "this lasts, start the missing members or repair the network.",
+          live_voters_, voters_, majority());
+    }
     // A follower may have lost only its links to the other followers, so a known leader counts for
     // more than the number of live voters.
     if (status_.leader == 0 && live_voters_ < majority()) {
@@ -254,7 +274,7 @@ class ClusterDiagnoser {
       Add("The cluster has only {}, so it cannot tolerate a failure. Start {} with --cluster join.",
           voters_ == 1 ? "one voter" : "two voters",
           voters_ == 1 ? "two more nodes" : "a third node");
-    } else if (voters_ > 0 && voters_ % 2 == 0) {
+    } else if (voters_ > 0 && voters_ % 2 == 0 && sharding_ == nullptr) {
       Add("The cluster has an even number of voters: {} tolerate no more failures than {}. Start "
           "another node with --cluster join, or run `beach cluster remove ID`.",
           voters_, voters_ - 1);
@@ -262,6 +282,7 @@ class ClusterDiagnoser {
   }
 
   const ClusterStatus& status_;
+  const cluster::ShardingStatus* const sharding_;
   std::size_t voters_ = 0;
   std::size_t live_voters_ = 0;
   std::vector<std::string> problems_;
@@ -269,8 +290,9 @@ class ClusterDiagnoser {
 
 }  // namespace
 
-ClusterDiagnosis DiagnoseCluster(const ClusterStatus& status) {
-  return ClusterDiagnoser(status).Run();
+ClusterDiagnosis DiagnoseCluster(const ClusterStatus& status,
+                                 const cluster::ShardingStatus* sharding) {
+  return ClusterDiagnoser(status, sharding).Run();
 }
 
 std::string_view RoleName(cluster::Role role) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "cluster/cluster_control.h"
+#include "cluster/shard_status.h"
 
 namespace beachdb::service {
 
@@ -18,7 +19,10 @@ struct ClusterDiagnosis {
   bool healthy = true;
 };
 
-ClusterDiagnosis DiagnoseCluster(const cluster::ClusterStatus& status);
+// In a sharded cluster, `status` is that of the root, and `sharding` adds the problems of the
+// shards.
+ClusterDiagnosis DiagnoseCluster(const cluster::ClusterStatus& status,
+                                 const cluster::ShardingStatus* sharding = nullptr);
 
 std::string_view RoleName(cluster::Role role);
 // Returns the addresses that the member has last reported, or else those in the membership.

@@ -3,11 +3,14 @@
 #include <cstdint>
 
 #include "service/status/cluster_diagnosis.h"
+#include "service/status/shard_metrics.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
 
-void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<ExportedMetric>& all) {
+void CollectClusterMetrics(const cluster::ClusterStatus& status,
+                           const cluster::ShardingStatus* sharding,
+                           std::vector<ExportedMetric>& all) {
   std::uint64_t voters = 0;
   std::uint64_t live_voters = 0;
   for (const cluster::MemberStatus& member : status.members) {
@@ -19,7 +22,7 @@ void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<Exp
     all.push_back({"Replication", name, metric, static_cast<double>(value), help});
   };
   // clang-format off
-  add("raft_healthy", "raft_healthy", DiagnoseCluster(status).healthy,
+  add("raft_healthy", "raft_healthy", DiagnoseCluster(status, sharding).healthy,
       "1 if BEACH.CLUSTER STATUS on this node reports a healthy cluster, and 0 otherwise.");
   add("raft_cluster_version", "raft_cluster_version", status.version,
       "Version of the cluster's formats. It rises when all members run a newer release.");
@@ -62,6 +65,7 @@ void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<Exp
   add("raft_forwards", "raft_forwards_total", counters.forwards,
       "Number of pipelines of commands that this node forwarded to a leader.");
   // clang-format on
+  if (sharding != nullptr) CollectShardingMetrics(*sharding, all);
 }
 
 }  // namespace beachdb::service

@@ -8,7 +8,10 @@
 
 namespace beachdb::service {
 
-// Appends the current value of each of these metrics to `all`.
-void CollectClusterMetrics(const cluster::ClusterStatus& status, std::vector<ExportedMetric>& all);
+// Appends the current value of each of these metrics to `all`. `sharding` is null unless the
+// cluster is sharded.
+void CollectClusterMetrics(const cluster::ClusterStatus& status,
+                           const cluster::ShardingStatus* sharding,
+                           std::vector<ExportedMetric>& all);
 
 }  // namespace beachdb::service

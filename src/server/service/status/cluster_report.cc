@@ -1,8 +1,5 @@
 #include "service/status/cluster_report.h"
 
-#include <algorithm>
-#include <array>
-#include <cstddef>
 #include <cstdint>
 #include <string_view>
 #include <vector>
@@ -11,6 +8,8 @@
 
 #include "base/json_object.h"
 #include "service/status/cluster_diagnosis.h"
+#include "service/status/shard_report.h"
+#include "service/status/text_table.h"
 
 namespace beachdb::service {
 namespace {
@@ -18,7 +17,6 @@ namespace {
 using cluster::ClusterStatus;
 using cluster::IdText;
 using cluster::MemberStatus;
-using MemberRow = std::array<std::string, 8>;
 
 std::string_view MemberRole(const ClusterStatus& status, const MemberStatus& member) {
   if (member.member.id == status.self) return RoleName(status.role);
@@ -39,7 +37,7 @@ std::string_view MemberState(const MemberStatus& member) {
   return condition == cluster::Condition::kSlowSyncs ? "slow" : "live";
 }
 
-MemberRow MemberRowOf(const ClusterStatus& status, const MemberStatus& member) {
+TextRow MemberRowOf(const ClusterStatus& status, const MemberStatus& member) {
   const bool has_index = member.report || member.member.id == status.self;
   return {IdText(member.member.id),
           std::string(MemberRole(status, member)),
@@ -52,20 +50,10 @@ MemberRow MemberRowOf(const ClusterStatus& status, const MemberStatus& member) {
 }
 
 std::string MemberTable(const ClusterStatus& status) {
-  std::vector<MemberRow> rows = {
+  std::vector<TextRow> rows = {
       {"ID", "ROLE", "PEER ADDRESS", "CLIENT ADDRESS", "APPLIED", "LAG", "STATE", "CONFIG"}};
   for (const MemberStatus& member : status.members) rows.push_back(MemberRowOf(status, member));
-  std::array<std::size_t, std::tuple_size_v<MemberRow>> widths{};
-  for (const MemberRow& row : rows) {
-    for (std::size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
-  }
-  std::string text;
-  for (const MemberRow& row : rows) {
-    for (std::size_t i = 0; i + 1 < row.size(); ++i)
-      text += fmt::format("{:{}}  ", row[i], widths[i]);
-    text += row.back() + "\n";
-  }
-  return text;
+  return TextTable(rows);
 }
 
 std::string IdOrNone(std::uint64_t id) { return id == 0 ? "none" : IdText(id); }
@@ -125,26 +113,29 @@ std::string ClusterCountersJson(const cluster::ClusterCounters& counters) {
 
 }  // namespace
 
-std::string ClusterStatusText(const ClusterStatus& status) {
-  const ClusterDiagnosis diagnosis = DiagnoseCluster(status);
+std::string ClusterStatusText(const ClusterStatus& status,
+                              const cluster::ShardingStatus* sharding) {
+  const ClusterDiagnosis diagnosis = DiagnoseCluster(status, sharding);
   std::string text = fmt::format(
       "{}: cluster {}, term {}, leader {}, commit index {}; this node is {} ({})\n",
       diagnosis.healthy ? "Healthy" : "Not healthy", IdOrNone(status.cluster), status.term,
       IdOrNone(status.leader), status.commit_index, IdText(status.self), RoleName(status.role));
   if (!status.members.empty()) text += "\n" + MemberTable(status);
+  if (sharding != nullptr) text += "\n" + ShardingStatusText(*sharding);
   if (!diagnosis.problems.empty()) text += "\n";
   for (const std::string& problem : diagnosis.problems) text += "- " + problem + "\n";
   return text;
 }
 
-std::string ClusterStatusJson(const ClusterStatus& status) {
-  ClusterDiagnosis diagnosis = DiagnoseCluster(status);
+std::string ClusterStatusJson(const ClusterStatus& status,
+                              const cluster::ShardingStatus* sharding) {
+  ClusterDiagnosis diagnosis = DiagnoseCluster(status, sharding);
   for (std::string& problem : diagnosis.problems) problem = JsonQuote(problem);
   std::vector<std::string> members;
   members.reserve(status.members.size());
   for (const MemberStatus& member : status.members) members.push_back(MemberJson(status, member));
-  return JsonObject()
-      .Raw("cluster", IdOrNull(status.cluster))
+  JsonObject json;
+  json.Raw("cluster", IdOrNull(status.cluster))
       .Add("node", IdText(status.self))
       .Add("role", RoleName(status.role))
       .Add("term", status.term)
@@ -160,8 +151,9 @@ std::string ClusterStatusJson(const ClusterStatus& status) {
       .Add("cluster_version", status.version)
       .Add("clock_lead_ms", status.clock_lead_ms)
       .Raw("counters", ClusterCountersJson(status.counters))
-      .Raw("members", JsonArray(members))
-      .Text();
+      .Raw("members", JsonArray(members));
+  if (sharding != nullptr) json.Raw("sharding", ShardingStatusJson(*sharding));
+  return json.Text();
 }
 
 std::string ClusterInfoLines(const ClusterStatus& status) {

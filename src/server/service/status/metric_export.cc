@@ -12,6 +12,9 @@
 #include "service/status/cluster_diagnosis.h"
 #include "service/status/cluster_metrics.h"
 #include "service/status/cluster_report.h"
+#include "service/status/node_stats.h"
+#include "service/status/shard_facts.h"
+#include "service/status/shard_metrics.h"
 #include "service/time_units.h"
 #include "service/write/follow_guard.h"
 
@@ -124,6 +127,14 @@ void AddClusterFamilies(const cluster::ClusterStatus& status, const Metrics& met
             "Time from proposing a log entry until the leader has applied it, in seconds.",
             "histogram");
   AddHistogram(metrics.commit_latency, "", out);
+}
+
+void AddShardFamilies(const cluster::ShardingStatus& status, Exposition& out) {
+  for (const ShardMetric& metric : CollectShardMetrics(status)) {
+    out.Begin(metric.prometheus_name, metric.help);
+    for (const auto& [shard, value] : metric.samples)
+      out.Add(fmt::format("{{shard=\"{}\"}}", shard), value);
+  }
 }
 
 // Returns a command's counters after passing each one through `adjust(name, value)`. `name` is the
@@ -299,7 +310,8 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   add("write_amplification", "write_amplification", stats.write_amplification,
       "Bytes written to table files per byte of user data, since the database was opened.");
   // clang-format on
-  if (service.cluster != nullptr) CollectClusterMetrics(*service.cluster->status(), all);
+  if (service.cluster != nullptr)
+    CollectClusterMetrics(ClusterStatusOfNode(service), ShardingStatusOf(service).get(), all);
   CollectArchiveMetrics(shard, all);
   return all;
 }
@@ -307,6 +319,11 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
 std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) {
   const Shard& shard = service.shard();
   std::vector<std::string> messages = shard.health.Messages();
+  for (const std::shared_ptr<Shard>& replica : ShardsOfNode(service)) {
+    if (replica.get() == &shard) continue;
+    for (const std::string& message : replica->health.Messages())
+      messages.push_back(fmt::format("shard {}: {}", replica->number, message));
+  }
   if (service.stopping) messages.emplace(messages.begin(), "the server is stopping");
   if (IsBackgroundWorkFailing(shard, stats)) {
     messages.push_back("a flush or compaction failed and will be retried: " +
@@ -323,8 +340,9 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
         "or the open file limit (ulimit -n)");
   }
   if (service.cluster != nullptr) {
-    for (std::string& problem : DiagnoseCluster(*service.cluster->status()).problems)
-      messages.push_back(std::move(problem));
+    ClusterDiagnosis diagnosis =
+        DiagnoseCluster(*service.cluster->status(), ShardingStatusOf(service).get());
+    for (std::string& problem : diagnosis.problems) messages.push_back(std::move(problem));
   }
   AddArchiveMessage(shard, messages);
   return messages;
@@ -353,10 +371,10 @@ void ResetInfoCounters(Service& service) {
 }
 
 std::string MetricsText(Service& service) {
-  const std::shared_ptr<Db> db = service.shard().db.Current();
-  const Stats stats = db->GetStats();
+  const NodeStats node = StatsOfNode(service);
+  const Stats& stats = node.engine;
   Exposition out;
-  for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats())) {
+  for (const ExportedMetric& metric : CollectMetrics(service, stats, node.values)) {
     out.Begin(metric.prometheus_name, metric.help);
     out.Add("", metric.value);
   }
@@ -388,17 +406,18 @@ std::string MetricsText(Service& service) {
   AddFreeDiskSpace(service, out);
   if (service.cluster != nullptr)
     AddClusterFamilies(*service.cluster->status(), service.metrics, out);
+  if (const auto sharding = ShardingStatusOf(service)) AddShardFamilies(*sharding, out);
   return out.text();
 }
 
 std::string StatusJson(Service& service) {
-  const std::shared_ptr<Db> db = service.shard().db.Current();
-  const Stats stats = db->GetStats();
+  const NodeStats node = StatsOfNode(service);
+  const Stats& stats = node.engine;
   std::vector<std::string> messages = MessagesOf(service, stats);
   if (messages.empty()) messages.emplace_back("all is well");
   for (std::string& message : messages) message = JsonText(message);
   JsonObject metrics;
-  for (const ExportedMetric& metric : CollectMetrics(service, stats, db->GetValueStats()))
+  for (const ExportedMetric& metric : CollectMetrics(service, stats, node.values))
     metrics.Raw(metric.name, fmt::format("{}", metric.value));
   JsonObject status;
   status.Add("ready", service.ready())
@@ -406,7 +425,8 @@ std::string StatusJson(Service& service) {
       .Add("version", Version())
       .Raw("figures", metrics.Text());
   if (service.cluster != nullptr)
-    status.Raw("cluster", ClusterStatusJson(*service.cluster->status()));
+    status.Raw("cluster",
+               ClusterStatusJson(*service.cluster->status(), ShardingStatusOf(service).get()));
   return WithArchiveJson(service.shard(), status.Text());
 }
 

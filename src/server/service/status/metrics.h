@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "service/command_spec.h"
+#include "service/status/lasting_totals.h"
 #include "service/status/rates.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/status/stats_baseline.h"
@@ -50,9 +51,12 @@ struct Metrics {
 
   CommandMetrics& Of(const CommandSpec& spec) { return commands[table.IndexOf(spec)]; }
   // Updates the number of changes that are not yet synced, after a batch of writes has committed.
-  // Only the sequencer calls this function.
   void NoteCommitted(std::uint64_t changes, bool synced) {
-    changes_since_sync = synced ? 0 : changes_since_sync + changes;
+    if (synced) {
+      changes_since_sync = 0;
+    } else {
+      changes_since_sync.Add(changes);
+    }
   }
   void Add(KeyReads reads) {
     if (reads.hits > 0) keyspace_hits.Add(reads.hits);
@@ -81,6 +85,7 @@ struct Metrics {
   RelaxedAtomic last_backup;
   Rates rates;
   StatsBaseline baseline;
+  LastingTotals engine_totals, raft_totals;  // of the replicas of a sharded node (see node_stats.h)
   alignas(64) RelaxedAtomic turns;
   RelaxedAtomic changes_since_sync, keys_expired_by_commands, bodies_swept;
   RelaxedAtomic writes_refused, writes_unknown, writes_deferred;

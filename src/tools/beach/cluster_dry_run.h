@@ -1,0 +1,21 @@
+// Implements `beach cluster shard` without --yes, which asks all members at once for the requests
+// that a sharded cluster would refuse.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "beachdb/client.h"
+#include "tools/beach/commands.h"
+
+namespace beachdb::tools {
+
+// Sends a request to the node that --connect names, and returns the text of its reply.
+using AskNode = std::function<Result<std::string>(const Client::Words&)>;
+
+// Sends `request` to every member, and prints their findings. Returns the exit code 1
+// (kExitNotFound) if a request would be refused, and an error if a member could not be watched.
+Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Client::Words& request,
+                            Console& console);
+
+}  // namespace beachdb::tools
