@@ -28,6 +28,11 @@ export const lostSince = new Store<number | null>(null);
 /** Counts the replies with status 401. */
 export const rejections = new Store(0);
 
+/** Holds the shard whose data the page shows. It is undefined unless the cluster is sharded. */
+export const shownShard = new Store<number | undefined>(undefined);
+// These routes describe the whole node. All others read the data of one shard.
+const NODE_ROUTES = ["session", "overview", "samples", "cluster", "commands", "clients", "slowlog"];
+
 // The credentials stay in memory only, because browsers write their storage to disk.
 let authorization: string | undefined;
 
@@ -46,7 +51,9 @@ export function hasCredentials(): boolean {
 
 function urlOf(route: string, parameters: Parameters): string {
   const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(parameters)) {
+  const shard = NODE_ROUTES.includes(route) ? undefined : shownShard.get();
+  const all: Parameters = { ...parameters, shard };
+  for (const [name, value] of Object.entries(all)) {
     if (value !== undefined && value !== "") query.set(name, String(value));
   }
   const text = query.toString();

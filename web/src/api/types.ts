@@ -3,6 +3,7 @@
 
 export interface Session {
   mode: string;
+  sharded: boolean;
   version: string;
   directory: string | null;
   login: boolean;
@@ -346,6 +347,47 @@ export interface Election {
   leader: string | null;
 }
 
+export interface ShardReplica {
+  node: string;
+  voter: boolean;
+  state: string;
+  snapshot_bytes_done: number;
+  snapshot_bytes: number;
+}
+
+export interface Shard {
+  number: number;
+  first_slot: number;
+  last_slot: number;
+  whole_databases: number[];
+  state: string;
+  leader: string | null;
+  bytes: number;
+  keys: number;
+  commands_per_second: number;
+  replicas: ShardReplica[];
+}
+
+export interface ShardedNode {
+  id: string;
+  live: boolean;
+  draining: boolean;
+  zone: string;
+  replicas: number;
+  leaderships: number;
+  bytes: number;
+  free_bytes: number;
+  commands_per_second: number;
+}
+
+export interface Sharding {
+  hashed_databases: number[];
+  balancer: boolean;
+  balanced: boolean;
+  nodes: ShardedNode[];
+  shards: Shard[];
+}
+
 export interface Cluster {
   now_ms: number;
   elections: Election[];
@@ -360,6 +402,7 @@ export interface Cluster {
     log_bytes: number;
     counters: { snapshots_sent: number; snapshots_installed: number };
     members: Member[];
+    sharding?: Sharding;
   };
 }
 

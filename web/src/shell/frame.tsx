@@ -14,6 +14,8 @@ import { EventsView } from "../views/events/events-view";
 import { KeysView } from "../views/keys/keys-view";
 import { OverviewView } from "../views/overview/overview-view";
 import { catchUp, extend, follows, type Timeline } from "../views/overview/timeline";
+import { ShardScope } from "../views/shards/shard-scope";
+import { ShardsView } from "../views/shards/shards-view";
 import { TableView } from "../views/table/table-view";
 import { TreeView } from "../views/tree/tree-view";
 import { navigate, route } from "./browser";
@@ -113,15 +115,33 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
     case "overview":
       return <OverviewView timeline={timeline} />;
     case "tree":
-      return <TreeView parameters={route.parameters} />;
+      return (
+        <ShardScope>
+          <TreeView parameters={route.parameters} />
+        </ShardScope>
+      );
     case "table":
-      return <TableView parameters={route.parameters} />;
+      return (
+        <ShardScope>
+          <TableView parameters={route.parameters} />
+        </ShardScope>
+      );
     case "keys":
-      return <KeysView parameters={route.parameters} />;
+      return (
+        <ShardScope>
+          <KeysView parameters={route.parameters} />
+        </ShardScope>
+      );
     case "cluster":
       return <ClusterView />;
+    case "shards":
+      return <ShardsView />;
     case "events":
-      return <EventsView parameters={route.parameters} />;
+      return (
+        <ShardScope>
+          <EventsView parameters={route.parameters} />
+        </ShardScope>
+      );
     case "clients":
       return <ClientsView parameters={route.parameters} timeline={timeline} />;
     case "commands":

@@ -13,6 +13,7 @@ export const SECTIONS: { view: string; title: string; icon: IconName }[] = [
   { view: "events", title: "Events", icon: "list" },
   { view: "clients", title: "Clients", icon: "plug" },
   { view: "commands", title: "Commands", icon: "bars" },
+  { view: "shards", title: "Shards", icon: "slots" },
 ];
 
 const MODES: Record<string, string> = {
@@ -40,6 +41,7 @@ export function Sidebar({ section, verdict, lost, logOut }: Props) {
   const dark = useStore(theme) === "dark";
   const [tone, text] = health(verdict, lost);
   const themeLabel = dark ? "Switch to the light theme" : "Switch to the dark theme";
+  const sections = SECTIONS.filter(({ view }) => view !== "shards" || session.sharded);
   return (
     <header class="sidebar">
       <div class="brand">
@@ -50,7 +52,7 @@ export function Sidebar({ section, verdict, lost, logOut }: Props) {
         </span>
       </div>
       <nav aria-label="Views">
-        {SECTIONS.map(({ view, title, icon }, index) => (
+        {sections.map(({ view, title, icon }, index) => (
           <a
             key={view}
             href={href(view)}

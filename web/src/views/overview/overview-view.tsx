@@ -1,10 +1,11 @@
-import type { Overview } from "../../api/types";
+import type { Overview, Session } from "../../api/types";
 import { type Fact, Facts, Headline, PageHeader } from "../../components/layout";
 import { Message } from "../../components/message";
 import { Loaded, Notice } from "../../components/states";
 import { useKeyCounts } from "../../hooks/use-key-counts";
 import type { Query } from "../../hooks/use-query";
 import { amount, bytes, compact, duration, integer, percent, sentence } from "../../lib/format";
+import { href } from "../../lib/route";
 import { useSession } from "../../shell/session";
 import { ArchiveCard } from "./archive-card";
 import { Charts } from "./charts";
@@ -21,10 +22,13 @@ function KeyCount() {
   return <>{amount(keys, exact)}</>;
 }
 
-function figures(overview: Overview, readsAll: boolean): Fact[] {
+function figures(overview: Overview, session: Session): Fact[] {
   const { engine, disk, counters, connections, uptime_ms } = overview;
   const shared: Fact[] = [
-    [readsAll ? "Keys" : "Keys that you may read", <KeyCount />],
+    [
+      session.reads_all ? "Keys" : "Keys that you may read",
+      session.sharded ? <a href={href("shards")}>By shard</a> : <KeyCount />,
+    ],
     ["Stored entries", engine ? compact(engine.entries) : "–"],
     ["Size of the tables", bytes(disk.table_bytes)],
   ];
@@ -65,7 +69,8 @@ function Health({ overview }: { overview: Overview }) {
 }
 
 export function OverviewView({ timeline }: { timeline: Query<Timeline> }) {
-  const { mode, reads_all } = useSession();
+  const session = useSession();
+  const { mode } = session;
   return (
     <>
       <PageHeader title="Overview" />
@@ -73,7 +78,7 @@ export function OverviewView({ timeline }: { timeline: Query<Timeline> }) {
         {(data) => (
           <>
             <Health overview={data.latest} />
-            <Facts kind="stats" facts={figures(data.latest, reads_all)} />
+            <Facts kind="stats" facts={figures(data.latest, session)} />
             <Charts timeline={data} />
             {mode === "directory" ? (
               <Notice tone="info" title="This page reads the files of a directory">

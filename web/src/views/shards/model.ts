@@ -1,0 +1,57 @@
+// Derives the facts that the page shows from the state of the shards.
+import type { Shard, Sharding } from "../../api/types";
+import { bytes } from "../../lib/format";
+
+export const SLOTS = 16_384;
+
+/** Returns the shards that own slots. A sealed shard has passed its slots to its children. */
+export function leaves(sharding: Sharding): Shard[] {
+  return sharding.shards.filter((shard) => shard.state !== "sealed");
+}
+
+export function slotsOf(shard: Shard): string {
+  return `${shard.first_slot}–${shard.last_slot}`;
+}
+
+/** Returns the shards whose data the node can show. */
+export function readableOn(sharding: Sharding, node: string): Shard[] {
+  return leaves(sharding).filter((shard) =>
+    shard.replicas.some((replica) => replica.node === node && replica.state === "live"),
+  );
+}
+
+export interface Change {
+  shard: number;
+  kind: "Split" | "Copy" | "Purge";
+  text: string;
+  /** The progress from 0 to 1, if it is known. */
+  fraction?: number;
+}
+
+/** Lists the splits, moves and purges in progress. */
+export function changesOf(sharding: Sharding, nameOf: (node: string) => string): Change[] {
+  const changes: Change[] = [];
+  for (const { number: shard, state, replicas } of sharding.shards) {
+    if (state === "sealed" || state === "splitting") {
+      changes.push({ shard, kind: "Split", text: `Shard ${shard} is splitting in two.` });
+    } else if (state === "purging") {
+      const text = `Shard ${shard} is deleting the keys of its sibling.`;
+      changes.push({ shard, kind: "Purge", text });
+    }
+    for (const replica of replicas.filter(({ voter }) => !voter)) {
+      const { snapshot_bytes_done: done, snapshot_bytes: total } = replica;
+      const text = `Shard ${shard} is being copied to ${nameOf(replica.node)}`;
+      changes.push(
+        total > 0
+          ? {
+              shard,
+              kind: "Copy",
+              text: `${text}: ${bytes(done)} of ${bytes(total)}.`,
+              fraction: done / total,
+            }
+          : { shard, kind: "Copy", text: `${text}.` },
+      );
+    }
+  }
+  return changes;
+}
