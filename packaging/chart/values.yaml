@@ -8,10 +8,21 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# The number of nodes. Three survive the loss of one, and five the loss of two.
+# The number of nodes. Three survive the loss of one, and five the loss of two. A new release may
+# have up to 15, and a sharded cluster can then grow to 32. Before you lower the number, run
+# `beach cluster remove` for the last pod, which moves its replicas to the other nodes.
 replicas: 3
 # A damaged node sets its data aside and fetches a copy from the others.
 autoRejoin: true
+
+sharding:
+  # A list such as [0, 3] turns sharding on, and names the databases whose keys spread over the shards.
+  # Neither can be undone. Every other database stays whole on one shard.
+  hashedDatabases: []
+  # Opens the port 7379, on which clients of Redis Cluster reach the leader of each slot directly.
+  clusterPort: false
+  # The label of a pod that holds its zone. The replicas of a shard are spread over the zones.
+  zoneLabel: topology.kubernetes.io/zone
 
 # The server's defaults for memory and threads follow these limits.
 resources:

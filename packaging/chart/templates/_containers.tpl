@@ -1,7 +1,11 @@
+{{- define "beachdb.image" -}}
+{{- $repository := required "set image.repository to the image that you have built from the Containerfile" .Values.image.repository -}}
+{{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) }}
+{{- end -}}
+
 {{/* The server and the container that restores have these fields in common. */}}
 {{- define "beachdb.container" -}}
-{{- $repository := required "set image.repository to the image that you have built from the Containerfile" .Values.image.repository -}}
-image: {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+image: {{ include "beachdb.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 terminationMessagePolicy: FallbackToLogsOnError
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
@@ -45,7 +49,7 @@ volumeMounts:
 
 {{/* Turns the value "options" into variables. Helm would print a million as 1e+06 without int64. */}}
 {{- define "beachdb.options" -}}
-{{- $fixed := list "dir" "port" "http-port" "peer-port" "advertise-host" "cluster" "cluster-peers" "cluster-size" "auto-rejoin" "archive" "password-file" "password-hash" "peer-secret-file" "tls-cert" "tls-key" "peer-ca" -}}
+{{- $fixed := list "dir" "port" "http-port" "peer-port" "redis-cluster-port" "advertise-host" "cluster" "cluster-peers" "cluster-size" "auto-rejoin" "archive" "password-file" "password-hash" "peer-secret-file" "tls-cert" "tls-key" "peer-ca" -}}
 {{- range $option, $value := .Values.options }}
 {{- if has $option $fixed }}
 {{- fail (printf "options.%s is set by the chart: remove it, and see values.yaml for the value that controls it" $option) }}

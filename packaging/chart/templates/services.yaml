@@ -13,6 +13,9 @@ spec:
   selector: {{- include "beachdb.selector" . | nindent 4 }}
   ports:
     - {name: client, port: {{ .Values.service.port }}, targetPort: client}
+    {{- if .Values.sharding.clusterPort }}
+    - {name: redis-cluster, port: 7379, targetPort: redis-cluster}
+    {{- end }}
 ---
 # The nodes find each other through this Service. They must do so before they can become ready.
 apiVersion: v1
@@ -29,3 +32,6 @@ spec:
     - {name: client, port: 6379, targetPort: client}
     - {name: http, port: 8379, targetPort: http}
     - {name: peer, port: 16379, targetPort: peer}
+    {{- if .Values.sharding.clusterPort }}
+    - {name: redis-cluster, port: 7379, targetPort: redis-cluster}
+    {{- end }}

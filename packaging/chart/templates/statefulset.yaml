@@ -4,6 +4,10 @@
 {{- if and (or .Values.restore.at .Values.restore.timeline) (not .Values.restore.url) }}
 {{- fail "restore.at and restore.timeline need restore.url" }}
 {{- end }}
+{{- $sharding := .Values.sharding }}
+{{- if and (or (gt (int .Values.replicas) 15) $sharding.clusterPort) (not $sharding.hashedDatabases) }}
+{{- fail "more than 15 replicas, and sharding.clusterPort, need sharding.hashedDatabases" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -115,11 +119,21 @@ spec:
             - {name: BEACHD_TLS_KEY, value: /etc/beachdb/tls/tls.key}
             - {name: BEACHD_PEER_CA, value: /etc/beachdb/tls/ca.crt}
             {{- end }}
+            {{- if $sharding.clusterPort }}
+            - {name: BEACHD_REDIS_CLUSTER_PORT, value: "7379"}
+            {{- end }}
+            {{- if and $sharding.hashedDatabases $sharding.zoneLabel (not (hasKey .Values.options "zone")) }}
+            - name: BEACHD_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['{{ $sharding.zoneLabel }}']"}}
+            {{- end }}
             {{- include "beachdb.options" . | trim | nindent 12 }}
           ports:
             - {name: client, containerPort: 6379}
             - {name: http, containerPort: 8379}
             - {name: peer, containerPort: 16379}
+            {{- if $sharding.clusterPort }}
+            - {name: redis-cluster, containerPort: 7379}
+            {{- end }}
           # /health also answers during a long recovery, so the pod needs no startup probe.
           livenessProbe:
             httpGet: {path: /health, port: http, scheme: "{{ $scheme }}"}

@@ -34,7 +34,10 @@ EVERY_VALUE: Json = {
 MISTAKES: list[tuple[Json, str]] = [
     ({"image": {"repository": ""}}, "set image.repository"),
     ({"replica": 3}, "replica"),
-    ({"replicas": 16}, "replicas"),
+    ({"replicas": 16}, "need sharding.hashedDatabases"),
+    ({"replicas": 33, "sharding": {"hashedDatabases": [0]}}, "replicas"),
+    ({"sharding": {"clusterPort": True}}, "need sharding.hashedDatabases"),
+    ({"sharding": {"hashedDatabases": [16]}}, "hashedDatabases"),
     ({"archive": {"url": "/on/the/volume"}}, "archive"),
     ({"restore": {"at": "2026-01-31T09:30:00Z"}}, "need restore.url"),
     ({"options": {"cluster": "init"}}, "options.cluster is set by the chart"),
@@ -93,6 +96,22 @@ def check_every_value(helm: Helm) -> None:
         check(f"{container['name']} mounts every volume", {each["name"] for each in container["volumeMounts"]}, volumes)
 
 
+def check_sharding(helm: Helm) -> None:
+    values: Json = {"replicas": 20, "sharding": {"hashedDatabases": [0, 3], "clusterPort": True}}
+    helm.lint(values)
+    manifests = helm.render("shop", values)
+    (server,) = of_kind(manifests, "StatefulSet")["shop-beachdb"]["spec"]["template"]["spec"]["containers"]
+    env = {entry["name"]: entry.get("value", entry.get("valueFrom")) for entry in server["env"]}
+    check("the nodes open the cluster port", env["BEACHD_REDIS_CLUSTER_PORT"], "7379")
+    zone = "metadata.labels['topology.kubernetes.io/zone']"
+    check("they take their zone from a label", env["BEACHD_ZONE"]["fieldRef"]["fieldPath"], zone)
+    ports = [service["spec"]["ports"][-1]["port"] for service in of_kind(manifests, "Service").values()]
+    check("both Services offer that port", ports, [7379, 7379])
+    pod = of_kind(manifests, "Job")["shop-beachdb-shard"]["spec"]["template"]
+    check("no Service leads to the Job", "metadata" not in pod)
+    check("the Job hashes the databases", pod["spec"]["containers"][0]["env"][-1]["value"], "0,3")
+
+
 def refusal_of(helm: Helm, release: str, values: Json) -> str:
     try:
         helm.render(release, values)
@@ -108,6 +127,7 @@ def check_chart(helm: Helm) -> None:
     check_defaults(helm)
     check_secrets(helm)
     check_every_value(helm)
+    check_sharding(helm)
     for values, message in MISTAKES:
         check(f"the chart refuses {values}", message in refusal_of(helm, "shop", values))
     check("the chart refuses a name that is too long", "at most 52" in refusal_of(helm, "a" * 45, {}))
