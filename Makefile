@@ -49,11 +49,11 @@ serve: ## build, then run beachd in the foreground: Redis clients on port 6379; 
 	@exec bin/beachd $(ARGS)
 
 .PHONY: cluster
-cluster: ## build, then start three nodes on loopback: ports 7001 to 7003, or from PORT=
+cluster: ## build, then start three nodes on loopback, from port 7001 or PORT=; NODES=6 shards
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@scripts/build release beach beachd
-	@scripts/local-cluster start $(PORT)
+	@scripts/local-cluster start "$(PORT)" "$(NODES)"
 
 .PHONY: cluster-stop
 cluster-stop: ## stop the nodes of make cluster; their data stays in build/cluster

@@ -19,7 +19,7 @@ says() {  # CODE TEXT ARGUMENT...: checks the script's exit code and output.
 
 says 0 "No node is running" stop
 says 1 "PORT must be a number" start seven
-port=$(free_first_port 3)
+port=$(free_first_port 4)
 use_cluster "$BEACHDB_CLUSTER_DIR" "$port"
 says 0 "redis-cli -p $port " start "$port"
 beach_at 2 put conch spiral
@@ -32,7 +32,12 @@ says 0 "redis-cli -p $port " start "$port"
 says 1 "is running with PORT=$port" start $((port + 1))
 BEACHDB_CLUSTER_DIR=$work/other says 1 "another process uses port $port" start "$port"
 
-says 0 "Stopped the nodes 1 2 3" stop
+says 1 "NODES must be a number" start "$port" 2
+says 0 "Sharded: 4 shards" start "$port" 4
+[ "$(beach_at 4 get conch)" = spiral ] || fail "the new node does not serve the key"
+says 1 "the cluster has 4 nodes" start "$port" 3
+
+says 0 "Stopped the nodes 1 2 3 4" stop
 if taken_port "$port" $((port + 1)) $((port + 2)); then fail "a node is still listening"; fi
 
 # A recorded pid may belong to another process by now.
