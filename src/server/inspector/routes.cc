@@ -70,6 +70,8 @@ Reply RunRoute(const InspectorRoute& route, const Call& call, const server::Http
   if (route.needs == Needs::kAllKeys)
     RETURN_IF_ERROR(call.user().Check(service::Right::kRead, service::KeyRange()));
   for (const auto& [name, value] : request.query) {
+    // The server has used this parameter to choose the subject.
+    if (name == "shard" && call.subject().shard != nullptr) continue;
     if (name.empty() || std::count(route.parameters.begin(), route.parameters.end(), name) == 0)
       return service::InvalidArgument("no such parameter: " + EscapeBytes(name));
   }

@@ -81,6 +81,9 @@ SIM_TEST(InspectorAccessTest, EveryRouteNeedsItsRightAndWritesNothing) {
       EXPECT_THAT(reply, Not(HasSubstr("secret")));
     }
     EXPECT_THAT(get(std::string(name) + "?typo=1", "root:pw"), StartsWith("400 "));
+    const std::string with_shard = route + (route == name ? "?" : "&") + "shard=";
+    EXPECT_THAT(get(with_shard + "1", "root:pw"), StartsWith(name == "cluster" ? "404 " : "200 "));
+    EXPECT_THAT(get(with_shard + "2", "root:pw"), StartsWith("400 "));
   }
   EXPECT_EQ(db().GetStats().last_seqno, seqno);
 }
