@@ -5,7 +5,6 @@
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "archive/base_scheduler.h"
 #include "archive/lag_watch.h"
@@ -33,38 +32,41 @@ struct Archiver::Parts {
         net::Network& network, const Logger& logger, ArchiverOptions given)
       : options(std::move(given)),
         url(store.url()),
-        state(network, logger),
+        own_threads(network),
+        state(network, logger, options.threads != nullptr ? *options.threads : own_threads),
         context{source, store, environment, network, logger, options, state} {}
 
   // Waits until the writes so far can be restored, and returns false if that takes too long.
   Result<bool> Drain();
-  void JoinThreads() {
+  void EndSteps() {
     state.Exit();
     context.store.Cancel();
-    threads.clear();
+    state.RemoveSteps();
+    runs = false;
   }
 
   const ArchiverOptions options;
   const std::string url;
+  ArchiverThreads own_threads;
   WriterState state;
   const WriterContext context;
-  std::vector<std::unique_ptr<net::Thread>> threads;
+  bool runs = false;
+  std::optional<std::uint64_t> deadline_nanos;  // of the last uploads
 };
 
 Result<bool> Archiver::Parts::Drain() {
   if (!context.source.identity()) return true;
   ASSIGN_OR_RETURN(const Point latest, context.source.Latest());
-  state.Update([](WriterFacts& facts) { facts.is_stopping = true; });
   state.Wake(WriterThread::kSegments);
-  const std::uint64_t deadline = context.Nanos() + kArchiverStopNanos;
   for (;;) {
     const WriterFacts facts = state.facts();
+    if (facts.is_finished) return true;
     const bool is_stored = HasNoLagUpTo(facts.lag, latest.position) &&
                            !(facts.log.is_writer && facts.log.needs_base());
     // Until the head has been examined, the lag says nothing about an earlier process's writes.
     if (is_stored && (facts.lag.set_nanos != 0 || !state.problem().empty())) return true;
-    if (context.Nanos() >= deadline) return is_stored;
-    state.SleepUntil(WriterThread::kOwner, context.Nanos() + kArchiverStopPollNanos);
+    if (context.Nanos() >= *deadline_nanos) return is_stored;
+    context.network.clock().SleepNanos(kArchiverStopPollNanos);
   }
 }
 
@@ -75,7 +77,7 @@ Archiver::Archiver(LogSource& source, objects::ObjectStore& store, Environment& 
   CHECK(!parts_->options.checkpoint_folder.empty() && parts_->options.segment_bytes > 0);
 }
 
-Archiver::~Archiver() { parts_->JoinThreads(); }
+Archiver::~Archiver() { parts_->EndSteps(); }
 
 Status Archiver::Start() {
   const WriterContext& context = parts_->context;
@@ -85,21 +87,22 @@ Status Archiver::Start() {
   if (const std::optional<SourceIdentity> identity = context.source.identity();
       identity && !identity->is_cluster)
     context.state.Report(WriterTask::kLag, LookForLag(context));
-  const std::pair<const char*, void (*)(const WriterContext&)> bodies[] = {
-      {"archive", RunSegmentWriter},
-      {"archive-bases", RunBaseScheduler},
-      {"archive-lag", RunLagWatch}};
-  for (const auto& body : bodies) {
-    ASSIGN_OR_RETURN(
-        std::unique_ptr<net::Thread> thread,
-        context.network.Start(body.first, [&context, run = body.second] { run(context); }));
-    parts_->threads.push_back(std::move(thread));
-  }
-  return OkStatus();
+  parts_->runs = true;
+  RETURN_IF_ERROR(context.state.AddStep(WriterThread::kSegments, SegmentWriterStep(context)));
+  RETURN_IF_ERROR(context.state.AddStep(WriterThread::kBases, BaseSchedulerStep(context)));
+  return context.state.AddStep(WriterThread::kLag, LagWatchStep(context));
+}
+
+void Archiver::BeginStop() {
+  if (!parts_->runs || parts_->deadline_nanos) return;
+  parts_->deadline_nanos = parts_->context.Nanos() + kArchiverStopNanos;
+  parts_->state.Update([](WriterFacts& facts) { facts.is_stopping = true; });
+  parts_->state.Wake(WriterThread::kSegments);
 }
 
 void Archiver::Stop() {
-  if (parts_->threads.empty()) return;
+  if (!parts_->runs) return;
+  BeginStop();
   const Result<bool> drained = parts_->Drain();
   if (!drained.ok() || !*drained) {
     const std::string cause = drained.ok() ? parts_->state.problem() : drained.error().message();
@@ -107,8 +110,10 @@ void Archiver::Stop() {
         "the archive may lack the latest writes until the server starts again" +
         (cause.empty() ? cause : ": " + cause));
   }
-  parts_->JoinThreads();
+  parts_->EndSteps();
 }
+
+bool Archiver::is_finished() const { return parts_->state.facts().is_finished; }
 
 ArchiveStatus Archiver::status() const {
   const WriterFacts facts = parts_->state.facts();

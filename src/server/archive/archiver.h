@@ -1,11 +1,13 @@
-// Keeps the continuous backup of one server: it uploads segments and bases, and prunes old ones.
+// Keeps the continuous backup of one server or shard: it uploads segments and bases, and prunes old
+// ones.
 //
 //   Archiver archiver(source, store, environment, network, logger, options);
 //   RETURN_IF_ERROR(archiver.Start());  // before the server accepts writes
 //   ...
 //   archiver.Stop();  // after the last write, while the source still works
 //
-// Thread safety: any thread may call status(). Only the owner calls the other methods.
+// Thread safety: any thread may call status and is_finished. Only the owner calls the other
+// methods.
 //
 // Lifetime: all arguments of the constructor but the options must outlive the archiver. Stop and
 // the destructor cancel the store, so nothing else may use it afterwards.
@@ -43,7 +45,11 @@ class Archiver final : public ArchiveView {
   // the threads. It logs a warning if writes are left. It may be called again, or without Start.
   // The limit applies to the store. Like the rest of a shutdown, Stop waits for a stalled disk.
   void Stop();
+  // Starts those three seconds without waiting, so that many archivers can stop at the same time.
+  void BeginStop();
 
+  // Returns whether the source's shard is sealed, and the archive needs nothing more from it.
+  bool is_finished() const;
   ArchiveStatus status() const override;
 
  private:

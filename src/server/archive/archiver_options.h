@@ -10,6 +10,8 @@
 
 namespace beachdb::archive {
 
+struct ArchiverThreads;
+
 // Holds the values of archive-interval, archive-base-interval and archive-keep.
 struct ArchiveSchedule {
   std::uint64_t interval_nanos = 1'000'000'000;
@@ -23,8 +25,10 @@ struct ArchiverOptions {
   // The path of the checkpoint for a base, on the file system of the database. The archiver removes
   // whatever has this path, both when it starts and after each base.
   std::string checkpoint_folder = {};
-  // A segment ends when it has reached this size. Only tests change it.
+  // A segment ends when it has reached this size.
   std::size_t segment_bytes = kSegmentBytes;
+  // The threads, which must outlive the archiver. If this is null, it starts its own.
+  ArchiverThreads* threads = nullptr;
 };
 
 }  // namespace beachdb::archive

@@ -96,7 +96,7 @@ Status BaseAttempt::AwaitHead(std::uint64_t position) {
       return Error(Code::kIoError,
                    fmt::format("the segments have not reached position {} in time", position));
     }
-    context_.state.SleepUntil(WriterThread::kBases, context_.Nanos() + kOneSecondNanos);
+    context_.state.SleepUntil(context_.Nanos() + kOneSecondNanos);
   }
   context_.state.Update([](WriterFacts& facts) { facts.log.wanted_position = 0; });
   return OkStatus();
@@ -143,7 +143,7 @@ Status BaseAttempt::Retry(const std::function<Status()>& step) {
     if (outcome.ok() || outcome.error().code() != Code::kIoError || IsStalled()) return outcome;
     RETURN_IF_ERROR(guard_.outcome());
     context_.state.Report(WriterTask::kBases, outcome);
-    context_.state.SleepUntil(WriterThread::kBases, context_.Nanos() + backoff.Next());
+    context_.state.SleepUntil(context_.Nanos() + backoff.Next());
     RETURN_IF_ERROR(CheckMayContinue());
   }
 }

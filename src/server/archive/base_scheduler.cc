@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "archive/base_attempt.h"
+#include "archive/retired_logs.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
@@ -20,6 +23,7 @@ constexpr std::uint64_t kDamagePauseNanos = 3600 * kOneSecondNanos;
 constexpr std::uint64_t kSurveySoonNanos = 10 * kOneSecondNanos;
 constexpr std::uint64_t kSurveyWhileDueNanos = 60 * kOneSecondNanos;
 constexpr std::uint64_t kSurveyRarelyNanos = 600 * kOneSecondNanos;
+constexpr std::uint64_t kParentWaitNanos = 30 * kOneSecondNanos;
 // The pause between two rounds of pruning while the store is full.
 constexpr std::uint64_t kUrgentPruningNanos = 10 * kOneSecondNanos;
 // Entries without writes, such as messages of pub/sub, fill segments that only a base can replace.
@@ -31,6 +35,7 @@ BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
     : context_(context),
       catalog_(context.store, log),
       upload_(context.store, log, context.environment, context.network),
+      start_nanos_(context.Nanos()),
       survey_backoff_(kOneSecondNanos, kStoreBackoffMaxNanos),
       base_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos),
       round_nanos_(context.Nanos()),
@@ -66,8 +71,15 @@ Status BaseScheduler::KeepBases() {
 
   facts = context_.state.facts().log;
   if (is_full || facts.id != log() || !facts.makes_bases() || !IsBaseDue(facts)) return OkStatus();
+  // The parent's last segment usually arrives within a second, and then replaces a whole base.
+  if (awaits_parent_ && context_.Nanos() - start_nanos_ < kParentWaitNanos) return OkStatus();
+  if (!context_.state.threads().BeginUpload()) {
+    retry_nanos_ = context_.Nanos() + kSurveySoonNanos;
+    return OkStatus();
+  }
   failed_gap_end_.reset();
   Status made = MakeBase();
+  context_.state.threads().EndUpload();
   if (made.ok()) {
     // If each base is overtaken by a gap, the store is too slow, and more bases would not help.
     if (context_.state.facts().log.needs_base()) {
@@ -100,7 +112,8 @@ bool BaseScheduler::IsBaseDue(const LogFacts& facts) const {
                            (head.last_time_ms > facts.base_time_ms ||
                             head.last.position - facts.base_position > kIdlePositionsMax);
   const std::uint64_t interval_ms = context_.options.schedule().base_interval_nanos / 1'000'000;
-  return has_changed && now_ms >= facts.base_time_ms + interval_ms;
+  // The parent's log can expire only after the shard has a base of its own.
+  return (has_changed || facts.base_is_inherited) && now_ms >= facts.base_time_ms + interval_ms;
 }
 
 bool BaseScheduler::IsSurveyDue(const LogFacts& facts) const {
@@ -122,6 +135,7 @@ Status BaseScheduler::Survey() {
   if (!damage.empty() && damage != logged_damage_)
     context_.logger.Warning("the archive is damaged: " + damage + ": run `beach backup verify`");
   logged_damage_ = damage;
+  awaits_parent_ = survey.awaits_parent;
   successor_ms_.reset();
   for (std::size_t i = 1; i < survey.bases.size(); ++i)
     successor_ms_ = std::min(successor_ms_.value_or(UINT64_MAX), survey.bases[i].time_ms);
@@ -143,7 +157,8 @@ void BaseScheduler::PublishSurvey(const LogSurvey& survey) const {
     facts.gap_end = std::max(facts.gap_end, gap_end);
     facts.base_position = base.position;
     facts.base_time_ms = base.time_ms;
-    facts.restorable_from_ms = range.from_ms;
+    facts.base_is_inherited = base.is_inherited;
+    facts.restorable_from_ms = survey.latest_from_ms();
     facts.restorable_to_ms = range.to_ms;
     facts.ExtendRange();
   });
@@ -159,6 +174,7 @@ Status BaseScheduler::MakeBase() {
       facts.restorable_from_ms = facts.restorable_to_ms = base.time_ms;
     facts.base_position = base.position;
     facts.base_time_ms = base.time_ms;
+    facts.base_is_inherited = false;
     if (!facts.needs_base())
       facts.restorable_to_ms = std::max(facts.restorable_to_ms, base.time_ms);
     facts.ExtendRange();
@@ -197,13 +213,21 @@ void BaseScheduler::PlanPruning() {
 }
 
 void BaseScheduler::Prune() {
-  const Status pruned = pruner_->Run();
+  bool has_ancestors = false;
+  const auto prune = [&]() -> Status {
+    RETURN_IF_ERROR(pruner_->Run());
+    const std::uint64_t keep_ms = context_.options.schedule().keep_nanos / 1'000'000;
+    ASSIGN_OR_RETURN(has_ancestors,
+                     PruneAncestors(catalog_, context_.network, context_.WallMs(), keep_ms));
+    return OkStatus();
+  };
+  const Status pruned = prune();
   context_.state.Report(WriterTask::kPruning, pruned);
   if (!pruned.ok()) {
     prune_retry_nanos_ = context_.Nanos() + prune_backoff_.Next();
     return;
   }
-  may_have_garbage_ = pruner_->leaves_objects();
+  may_have_garbage_ = pruner_->leaves_objects() || has_ancestors;
   has_pruned_ = true;
   round_nanos_ = context_.Nanos();
   pruner_.reset();
@@ -212,13 +236,20 @@ void BaseScheduler::Prune() {
   context_.state.Wake(WriterThread::kBases);
 }
 
-void RunBaseScheduler(const WriterContext& context) {
-  const Status removed =
-      RemoveTree(context.environment.file_system(), context.options.checkpoint_folder);
-  if (!removed.ok())
-    context.logger.Warning("removing the archive's old checkpoint: " + removed.error().message());
-  std::optional<BaseScheduler> scheduler;
-  while (!context.state.exits()) {
+StepPool::Step BaseSchedulerStep(const WriterContext& context) {
+  struct Runner {
+    bool has_begun = false;
+    std::optional<BaseScheduler> scheduler;
+  };
+  return [&context, runner = std::make_shared<Runner>()] {
+    auto& [has_begun, scheduler] = *runner;
+    if (!std::exchange(has_begun, true)) {
+      const Status removed =
+          RemoveTree(context.environment.file_system(), context.options.checkpoint_folder);
+      if (!removed.ok())
+        context.logger.Warning("removing the archive's old checkpoint: " +
+                               removed.error().message());
+    }
     if (const std::optional<LogId> log = context.state.facts().log.id) {
       if (!scheduler || scheduler->log() != *log) {
         scheduler.emplace(context, *log);
@@ -226,8 +257,8 @@ void RunBaseScheduler(const WriterContext& context) {
       }
       scheduler->Step();
     }
-    context.state.SleepUntil(WriterThread::kBases, context.Nanos() + kOneSecondNanos);
-  }
+    return context.Nanos() + kOneSecondNanos;
+  };
 }
 
 }  // namespace beachdb::archive

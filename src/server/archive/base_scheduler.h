@@ -41,11 +41,13 @@ class BaseScheduler {
   const WriterContext& context_;
   const LogCatalog catalog_;
   BaseUpload upload_;
+  const std::uint64_t start_nanos_;
 
   std::optional<std::uint64_t> survey_nanos_;  // unset if a survey is needed
   std::uint64_t surveyed_changes_ = 0;         // LogFacts::outside_changes at the latest survey
   std::uint64_t seen_changes_ = 0;             // and at the latest step
   std::string logged_damage_;
+  bool awaits_parent_ = false;  // see LogSurvey
 
   GrowingPause survey_backoff_;
   GrowingPause base_backoff_;
@@ -64,8 +66,8 @@ class BaseScheduler {
   std::uint64_t prune_retry_nanos_ = 0;
 };
 
-// Removes the checkpoint of an earlier process, and then runs a BaseScheduler for each log of the
-// archiver, until it exits.
-void RunBaseScheduler(const WriterContext& context);
+// Returns the step that removes the checkpoint of an earlier process, and then runs a BaseScheduler
+// for each log of the archiver.
+StepPool::Step BaseSchedulerStep(const WriterContext& context);
 
 }  // namespace beachdb::archive

@@ -40,9 +40,16 @@ bool IsWholeDatabase(std::size_t database, std::string_view begin, std::string_v
 
 }  // namespace
 
-Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch) {
+Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch,
+                                            const std::optional<ChildShard>& child) {
   RETURN_IF_ERROR(ValidateBatch(batch));
   std::bitset<kLogicalDatabases> flushed;
+  std::bitset<kLogicalDatabases> owned;
+  for (std::size_t database = 0; database < kLogicalDatabases; ++database) {
+    const auto number = static_cast<int>(database);
+    owned[database] = !child || child->layout.IsHashed(number) ||
+                      cluster::SlotsOf(child->number).Contains(cluster::HomeSlot(number));
+  }
   bool deletes_range = false;
   BatchReader reader(batch);
   for (BatchOp op{}; reader.Next(op);) {
@@ -51,16 +58,16 @@ Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch) {
     if (!database) continue;
     if (IsWholeDatabase(*database, op.key, op.value)) {
       flushed.set(*database);
-    } else {
+    } else if (owned[*database]) {
       deletes_range = true;
     }
   }
   std::vector<LogEvent> events;
-  if (flushed.all()) {
+  if (flushed.all() && owned.any()) {
     events.push_back({.kind = LogEventKind::kFlushAll});
   } else if (flushed.any()) {
     for (std::uint32_t database = 0; database < kLogicalDatabases; ++database) {
-      if (flushed[database])
+      if (flushed[database] && owned[database])
         events.push_back({.kind = LogEventKind::kFlushDb, .database = database});
     }
   }

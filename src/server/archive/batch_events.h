@@ -2,9 +2,11 @@
 // the keys that a server stores.
 #pragma once
 
+#include <optional>
 #include <string_view>
 #include <vector>
 
+#include "archive/log_source.h"
 #include "archive/names.h"
 #include "beachdb/result.h"
 
@@ -12,6 +14,8 @@ namespace beachdb::archive {
 
 // Returns the flushes and the range delete of the clients' keys that an encoded batch holds, each
 // kind once. Their times and positions are 0. Returns kCorruption if the batch is malformed.
-Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch);
+// In the log of `child`, the deletion of a database that another shard owns is no event.
+Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch,
+                                            const std::optional<ChildShard>& child = {});
 
 }  // namespace beachdb::archive

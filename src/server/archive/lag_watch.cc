@@ -46,13 +46,12 @@ Status LookForLag(const WriterContext& context) {
   return OkStatus();
 }
 
-void RunLagWatch(const WriterContext& context) {
-  while (!context.state.exits()) {
+StepPool::Step LagWatchStep(const WriterContext& context) {
+  return [&context] {
     context.state.Report(WriterTask::kLag, LookForLag(context));
     const LagFacts lag = context.state.facts().lag;
-    const std::uint64_t pause = lag.scanned || lag.oldest ? kOneSecondNanos : kLagStartPollNanos;
-    context.state.SleepUntil(WriterThread::kLag, context.Nanos() + pause);
-  }
+    return context.Nanos() + (lag.scanned || lag.oldest ? kOneSecondNanos : kLagStartPollNanos);
+  };
 }
 
 }  // namespace beachdb::archive

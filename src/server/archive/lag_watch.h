@@ -10,8 +10,8 @@ namespace beachdb::archive {
 // Updates LagFacts unless they are recent. The first call starts the watch at the latest batch.
 Status LookForLag(const WriterContext& context);
 
-// Looks for a write once a second, until the archiver exits. It sends no requests, and does not
+// Returns the step that looks for a write once a second. It sends no requests, and does not
 // read the source as long as the thread of the segments keeps LagFacts up to date.
-void RunLagWatch(const WriterContext& context);
+StepPool::Step LagWatchStep(const WriterContext& context);
 
 }  // namespace beachdb::archive

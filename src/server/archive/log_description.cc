@@ -1,9 +1,11 @@
 #include "archive/log_description.h"
 
 #include <optional>
+#include <utility>
 
 #include <fmt/format.h>
 
+#include "archive/shard_logs.h"
 #include "archive/text_object.h"
 #include "base/hash.h"
 #include "base/try.h"
@@ -37,10 +39,11 @@ std::string_view SourceKindName(SourceKind source) {
 }
 
 std::string EncodeLogDescription(const LogDescription& description) {
-  return EndTextObject(BeginTextObject(kDescriptionLabel, description.id) +
-                       fmt::format("source {}\ndatabase {}\ncreated {}\n",
-                                   SourceKindName(description.source), description.database,
-                                   description.created_ms));
+  std::string text = BeginTextObject(kDescriptionLabel, description.id);
+  text += fmt::format("source {}\ndatabase {}\ncreated {}\n", SourceKindName(description.source),
+                      description.database, description.created_ms);
+  if (description.layout) text += fmt::format("layout {}\n", description.layout->kinds);
+  return EndTextObject(std::move(text));
 }
 
 Result<LogDescription> DecodeLogDescription(std::string_view text) {
@@ -52,8 +55,14 @@ Result<LogDescription> DecodeLogDescription(std::string_view text) {
   const Result<DatabaseId> uuid = ParseDatabaseId(database);
   if (!uuid.ok() || FormatDatabaseId(*uuid) != database) return lines.Malformed("a UUID");
   ASSIGN_OR_RETURN(const std::uint64_t created_ms, lines.TakeNumber("created"));
+  std::optional<cluster::Layout> layout;
+  if (IsLogOfChild(lines.log()) && !lines.at_end()) {
+    ASSIGN_OR_RETURN(const std::string_view kinds, lines.Take("layout"));
+    layout = cluster::Layout{std::string(kinds)};
+    if (!layout->is_valid()) return lines.Malformed("the letter w or h for each database");
+  }
   if (!lines.at_end()) return lines.Malformed("no further line after this one");
-  return LogDescription{lines.log(), *source, std::string(database), created_ms};
+  return LogDescription{lines.log(), *source, std::string(database), created_ms, std::move(layout)};
 }
 
 std::uint64_t TimelineOfBackups(std::string_view database) { return Hash64(database); }

@@ -6,15 +6,18 @@
 //   source cluster
 //   database 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6
 //   created 1767225600000
+//   layout hwwwwwwwwwwwwwww          only in the log of a shard other than the root
 //   end <CRC-32C of the lines above>
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
 #include "archive/names.h"
 #include "beachdb/result.h"
+#include "cluster/slots.h"
 
 namespace beachdb::archive {
 
@@ -28,6 +31,7 @@ struct LogDescription {
   SourceKind source = SourceKind::kServer;
   std::string database;  // the UUID, in lower case
   std::uint64_t created_ms = 0;
+  std::optional<cluster::Layout> layout = {};
 
   friend bool operator==(const LogDescription&, const LogDescription&) = default;
 };

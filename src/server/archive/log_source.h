@@ -12,6 +12,7 @@
 
 #include "beachdb/db.h"
 #include "beachdb/result.h"
+#include "cluster/slots.h"
 
 namespace beachdb::archive {
 
@@ -51,10 +52,18 @@ struct TimedBatch {
   friend bool operator==(const TimedBatch&, const TimedBatch&) = default;
 };
 
+// Describes a shard that has come from a split.
+struct ChildShard {
+  cluster::ShardNumber number = 0;
+  cluster::Layout layout = {};
+  Point origin = {};  // The shard's first entry follows this point.
+};
+
 struct SourceIdentity {
   bool is_cluster = false;
   std::uint64_t timeline = 0;
   std::string database;  // the UUID
+  std::optional<ChildShard> child = {};
 };
 
 struct SourceRead {
@@ -83,6 +92,9 @@ class LogSource {
   virtual Status StartNewTimeline() = 0;
   // Returns true on a standalone server, and on a node that believes it is the leader.
   virtual bool leads() = 0;
+  // Returns the position of the shard's seal, if it has one. Read returns the seal as a batch,
+  // which may be empty, and no batch after it.
+  virtual std::optional<std::uint64_t> seal_position() { return std::nullopt; }
 
   // Returns the point after the latest batch that is durable, committed and applied. Its position
   // is above 0.
@@ -101,6 +113,7 @@ class LogSource {
 
   // Creates a checkpoint in `directory`, which does not exist, and returns the position of its last
   // batch. ReadCheckpointSummary in checkpoint_files.h reads that from the checkpoint itself.
+  // Returns kConflict if the shard is sealed.
   virtual Result<std::uint64_t> Checkpoint(const std::string& directory) = 0;
 };
 

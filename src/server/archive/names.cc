@@ -42,6 +42,11 @@ std::optional<std::uint64_t> ParseTimeline(std::string_view text) {
   return ParseHexDigits(text, 16);
 }
 
+std::string TimelineAndShardText(LogId log) {
+  const std::string timeline = "timeline " + TimelineText(log.timeline);
+  return log.log == 0 ? timeline : fmt::format("{}, shard {},", timeline, log.log);
+}
+
 std::string LogText(LogId log) { return fmt::format("{:016x}-{}", log.timeline, log.log); }
 
 std::optional<LogId> ParseLogText(std::string_view text) {

@@ -29,6 +29,8 @@ struct LogId {
 // Returns the 16 hex digits of a timeline's ID.
 std::string TimelineText(std::uint64_t timeline);
 std::optional<std::uint64_t> ParseTimeline(std::string_view text);
+// Returns "timeline ID", followed by the shard if the log is not 0. It is for messages.
+std::string TimelineAndShardText(LogId log);
 // Returns LOG, such as "9f86d081884c7d65-0".
 std::string LogText(LogId log);
 std::optional<LogId> ParseLogText(std::string_view text);

@@ -22,6 +22,7 @@ SegmentPacker::SegmentPacker(LogSource& source, const SourceIdentity& identity,
                              const SegmentHeader& head, std::size_t segment_bytes)
     : source_(source),
       is_cluster_(identity.is_cluster),
+      child_(identity.child),
       log_(head.log),
       segment_bytes_(segment_bytes),
       read_bytes_(kPackerReadBytes),
@@ -102,7 +103,7 @@ std::size_t SegmentPacker::FindWrongTime(const std::vector<TimedBatch>& batches)
 
 Status SegmentPacker::Add(const SourceRead& read) {
   for (const TimedBatch& batch : read.batches) {
-    const Result<std::vector<LogEvent>> events = EventsOfBatch(batch.bytes);
+    const Result<std::vector<LogEvent>> events = EventsOfBatch(batch.bytes, child_);
     if (!events.ok()) {
       StartDraft();
       return events.error().WithContext(fmt::format("the batch at position {}: ", batch.position));

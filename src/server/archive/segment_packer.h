@@ -71,6 +71,7 @@ class SegmentPacker {
 
   LogSource& source_;
   const bool is_cluster_;
+  const std::optional<ChildShard> child_;
   const LogId log_;
   const std::size_t segment_bytes_;
   std::size_t read_bytes_;      // the limit of one read

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "archive/admission.h"
+#include "archive/shard_logs.h"
 #include "base/try.h"
 
 namespace beachdb::archive {
@@ -36,7 +37,7 @@ constexpr std::string_view kGapOfWrongClock =
 SegmentWriter::SegmentWriter(const WriterContext& context, SourceIdentity identity)
     : context_(context),
       identity_(std::move(identity)),
-      catalog_(context.store, {identity_.timeline, 0}) {
+      catalog_(context.store, {identity_.timeline, identity_.child ? identity_.child->number : 0}) {
   context_.state.Update([&](WriterFacts& facts) {
     facts.log = LogFacts();
     facts.log.id = catalog_.log();
@@ -52,6 +53,8 @@ Result<std::uint64_t> SegmentWriter::Step() {
   // A follower's head is usually some seconds old.
   if (leads_ && !has_led) knows_head_ = false;
   if (leads_) has_taken_over_ = false;
+  const bool was_sealed = std::exchange(seal_, context_.source.seal_position()).has_value();
+  if (seal_ && !was_sealed) knows_head_ = false;
   next_step_nanos_ = context_.Nanos() + std::min(interval_nanos_, kOneSecondNanos);
 
   const Status stepped = TryStep();
@@ -63,6 +66,14 @@ Result<std::uint64_t> SegmentWriter::Step() {
 }
 
 Status SegmentWriter::TryStep() {
+  if (seal_) {
+    // This comes before the registration, which would bring back a log that has expired.
+    if (!knows_head_) RETURN_IF_ERROR(ReadHead());
+    if (head_ ? head_->last.position >= *seal_ : !identity_.child) {
+      Finish();
+      return OkStatus();
+    }
+  }
   if (const Status registered = is_registered_ ? OkStatus() : Register(); !registered.ok()) {
     // A full store also refuses the test of conditional writes. Pruning frees space, but only in a
     // log whose head is known to be this server's own.
@@ -77,14 +88,21 @@ Status SegmentWriter::TryStep() {
   return Upload();
 }
 
+void SegmentWriter::Finish() {
+  context_.source.Release({.position = UINT64_MAX});
+  context_.state.Update([](WriterFacts& facts) { facts.is_finished = true; });
+}
+
 // ---- the head -----------------------------------------------------------------------------------
 
 Status SegmentWriter::Register() {
   RETURN_IF_ERROR(RegisterLog(
-      context_.store, {.id = catalog_.log(),
-                       .source = identity_.is_cluster ? SourceKind::kCluster : SourceKind::kServer,
-                       .database = identity_.database,
-                       .created_ms = context_.WallMs()}));
+      context_.store,
+      {.id = catalog_.log(),
+       .source = identity_.is_cluster ? SourceKind::kCluster : SourceKind::kServer,
+       .database = identity_.database,
+       .created_ms = context_.WallMs(),
+       .layout = identity_.child ? std::optional(identity_.child->layout) : std::nullopt}));
   is_registered_ = true;
   context_.state.Update([](WriterFacts& facts) { ++facts.log.outside_changes; });
   return OkStatus();
@@ -118,7 +136,7 @@ Status SegmentWriter::ReadHead() {
   const std::uint64_t nanos = context_.Nanos();
   const std::uint64_t time_ms = context_.WallMs();
   ASSIGN_OR_RETURN(const std::optional<SegmentHeader> head, FindHead());
-  if (head_ && !head) {
+  if (head_ && !head && !seal_) {
     // Someone has emptied the archive, and probably removed the description too.
     is_registered_ = false;
     RETURN_IF_ERROR(Register());
@@ -147,8 +165,10 @@ void SegmentWriter::Advance() {
   head_ = head;
   poll_nanos_.reset();
   still_polls_ = 0;
-  const std::uint64_t earliest_ms =
+  const std::uint64_t begin_ms =
       head.after.position == 0 ? head.last_time_ms : head.previous_time_ms;
+  // A shard's log has no time before its first write.
+  const std::uint64_t earliest_ms = begin_ms != 0 ? begin_ms : context_.WallMs();
   context_.state.Update([&](WriterFacts& facts) {
     ++facts.segments;
     facts.uploaded_bytes += bytes;
@@ -201,7 +221,7 @@ void SegmentWriter::Publish() const {
     const bool has_moved = log.head != head_ || log.head_is_own != head_is_own_;
     log.head = head_;
     log.head_is_own = head_is_own_;
-    log.is_writer = leads_ || has_taken_over_;
+    log.is_writer = (leads_ || has_taken_over_) && !seal_;
     log.is_paused = is_paused_;
     log.ExtendRange();
     wakes_bases =
@@ -221,7 +241,7 @@ Status SegmentWriter::Prepare() {
   using enum SourceRead::Outcome;
   if (!packer_) {
     ASSIGN_OR_RETURN(const bool may_write, MayWrite());
-    return may_write ? PrepareGap({}) : OkStatus();
+    return may_write ? PrepareFirstSegment() : OkStatus();
   }
   ASSIGN_OR_RETURN(
       const SourceRead::Outcome outcome,
@@ -235,6 +255,15 @@ Status SegmentWriter::Prepare() {
   // A foreign head must not be followed by a gap when the log no longer reaches back to it.
   if (head_was_foreign_) return ForeignHead();
   return outcome == kNotYet ? AwaitOwnLog() : AwaitBatchesOfOthers();
+}
+
+Status SegmentWriter::PrepareFirstSegment() {
+  if (!identity_.child) return PrepareGap({});
+  const Point origin = identity_.child->origin;
+  ASSIGN_OR_RETURN(const SourceRead read, context_.source.Read(origin, 1));
+  if (read.outcome != SourceRead::Outcome::kRead) return PrepareGap({});
+  ready_.push_back({EncodeGap(catalog_.log(), {}, origin, 0, 0)});
+  return OkStatus();
 }
 
 Status SegmentWriter::PrepareSegment() {
@@ -253,7 +282,8 @@ Status SegmentWriter::PrepareSegment() {
   }
   if (packer_->meets_wrong_time() && !packer_->first_write()) return PrepareGap(kGapOfWrongClock);
   const std::uint64_t due_nanos = upload_nanos_ ? *upload_nanos_ + interval_nanos_ : 0;
-  if (context_.Nanos() < due_nanos && !packer_->is_full() && !is_wanted && !is_stopping_) {
+  if (context_.Nanos() < due_nanos && !packer_->is_full() && !is_wanted && !is_stopping_ &&
+      !seal_) {
     next_step_nanos_ = std::min(next_step_nanos_, due_nanos);
     return OkStatus();
   }
@@ -388,6 +418,11 @@ Status SegmentWriter::Upload() {
 }
 
 Result<objects::Creation> SegmentWriter::Create(const PackedSegment& segment) const {
+  // A restore finds the segments of a shard only through a base.
+  if (head_ && IsOrigin(*head_)) {
+    const BaseRecord base = InheritedBase(*head_);
+    RETURN_IF_ERROR(context_.store.Create(BaseName(base.log, base.number), EncodeBaseRecord(base)));
+  }
   for (const LogEvent& event : segment.events)
     RETURN_IF_ERROR(context_.store.Create(EventName(catalog_.log(), event), {}));
   return context_.store.Create(SegmentName(catalog_.log(), segment.encoded.header.after.position),
@@ -410,30 +445,30 @@ Result<objects::Creation> SegmentWriter::CreateWhilePacking() {
   return creation;
 }
 
-void RunSegmentWriter(const WriterContext& context) {
-  std::optional<SegmentWriter> writer;
-  GrowingPause backoff(kSegmentBackoffMinNanos, kStoreBackoffMaxNanos);
-  while (!context.state.exits()) {
+StepPool::Step SegmentWriterStep(const WriterContext& context) {
+  struct Runner {
+    std::optional<SegmentWriter> writer;
+    GrowingPause backoff{kSegmentBackoffMinNanos, kStoreBackoffMaxNanos};
+  };
+  return [&context, runner = std::make_shared<Runner>()] {
+    auto& [writer, backoff] = *runner;
     const std::optional<SourceIdentity> identity = context.source.identity();
     if (!identity) {
       context.state.Update([](WriterFacts& facts) { facts.log.is_writer = false; });
-      context.state.SleepUntil(WriterThread::kSegments, context.Nanos() + kIdentityPollNanos);
-      continue;
+      return context.Nanos() + kIdentityPollNanos;
     }
     if (!writer || writer->timeline() != identity->timeline) writer.emplace(context, *identity);
     const Result<std::uint64_t> next = writer->Step();
     if (next.ok()) {
       backoff.Reset();
       context.state.Report(WriterTask::kSegments, OkStatus());
-      context.state.SleepUntil(WriterThread::kSegments, *next);
-      continue;
+      return *next;
     }
     context.state.Report(WriterTask::kSegments, next.error());
     const Code code = next.error().code();
     const bool is_refusal = code == Code::kConflict || code == Code::kNotSupported;
-    context.state.SleepUntil(WriterThread::kSegments,
-                             context.Nanos() + (is_refusal ? kRefusalPauseNanos : backoff.Next()));
-  }
+    return context.Nanos() + (is_refusal ? kRefusalPauseNanos : backoff.Next());
+  };
 }
 
 }  // namespace beachdb::archive

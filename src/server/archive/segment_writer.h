@@ -42,8 +42,11 @@ class SegmentWriter {
 
  private:
   Status TryStep();
-  // A follower that stops writes too, because it may have been the leader a moment ago.
-  bool writes() const { return leads_ || has_taken_over_ || (is_stopping_ && head_); }
+  // A follower that stops writes too, because it may have been the leader a moment ago. After a
+  // seal, every replica writes, because all of them will soon be deleted.
+  bool writes() const { return leads_ || has_taken_over_ || seal_ || (is_stopping_ && head_); }
+  // Ends the archiver's work, because the log has reached its seal.
+  void Finish();
 
   Status Register();
   // Finds out whether the head is this server's own, without writing anything.
@@ -62,6 +65,7 @@ class SegmentWriter {
 
   // These functions may add a segment to `ready_`.
   Status Prepare();
+  Status PrepareFirstSegment();
   Status PrepareSegment();
   Status PrepareGap(std::string_view cause);
   Status PrepareGapOrPause();
@@ -86,6 +90,7 @@ class SegmentWriter {
   std::uint64_t interval_nanos_ = 0;
   bool leads_ = false;
   bool is_stopping_ = false;
+  std::optional<std::uint64_t> seal_;  // its position
   std::uint64_t wanted_position_ = 0;
   std::uint64_t next_step_nanos_ = 0;
 
@@ -109,7 +114,7 @@ class SegmentWriter {
   std::optional<std::uint64_t> behind_nanos_;  // since when the head is ahead of the leader's log
 };
 
-// Runs a SegmentWriter for each timeline of the source, until the archiver exits.
-void RunSegmentWriter(const WriterContext& context);
+// Returns the step that runs a SegmentWriter for each timeline of the source.
+StepPool::Step SegmentWriterStep(const WriterContext& context);
 
 }  // namespace beachdb::archive

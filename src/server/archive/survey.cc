@@ -7,7 +7,9 @@
 #include <tuple>
 #include <utility>
 
+#include "archive/shard_logs.h"
 #include "base/try.h"
+#include "raft_store/entry.h"
 
 namespace beachdb::archive {
 namespace {
@@ -32,7 +34,8 @@ BaseSummary SummaryOfBase(const BaseRecord& record) {
                       .time_ms = record.time_ms,
                       .segment = record.segment,
                       .files = record.files.size(),
-                      .bytes = record.bytes()};
+                      .bytes = record.bytes(),
+                      .is_inherited = IsInherited(record)};
   for (const BaseFile& file : record.files) {
     if (file.folder.number == record.number) summary.new_bytes += file.size;
   }
@@ -50,6 +53,23 @@ Status SurveyBases(const LogCatalog& catalog, LogSurvey& survey) {
         const std::optional<BaseRecord> record,
         NoteIfDamaged(catalog.ReadBase(number), BaseName(catalog.log(), number), survey));
     if (record) survey.bases.push_back(SummaryOfBase(*record));
+  }
+  return OkStatus();
+}
+
+// Gives an inherited base its time, or omits it.
+Status SurveyParent(const LogCatalog& catalog, LogSurvey& survey) {
+  if (survey.bases.empty() || !survey.bases.front().is_inherited) return OkStatus();
+  BaseSummary& base = survey.bases.front();
+  ASSIGN_OR_RETURN(const LogSurvey parent,
+                   SurveyLog(LogCatalog(catalog.store(), ParentLogOf(catalog.log()))));
+  const bool is_open = parent.head && !parent.ranges.empty() && !parent.ranges.back().gap;
+  if (is_open && cluster::StartOfChild(parent.head->last.position).index >= base.position) {
+    base.time_ms = parent.ranges.back().to_ms;
+    survey.inherited_from_ms = parent.latest_from_ms();
+  } else {
+    survey.awaits_parent = is_open || parent.awaits_parent;
+    survey.bases.erase(survey.bases.begin());
   }
   return OkStatus();
 }
@@ -104,7 +124,7 @@ void SurveyRanges(LogSurvey& survey) {
       stop = gap->after.position;
       to_ms = gap->previous_time_ms;
       // The base holds no batch of the gap, so none of its batches is later than that.
-      base.time_ms = std::min(base.time_ms, to_ms);
+      if (!base.is_inherited) base.time_ms = std::min(base.time_ms, to_ms);
     }
     if (survey.ranges.empty() || survey.ranges.back().gap != stop)
       survey.ranges.push_back({base.time_ms, to_ms, base.number, base.number, stop});
@@ -174,10 +194,17 @@ std::uint64_t LogSurvey::end_ms() const {
   return std::max(head ? head->last_time_ms : 0, bases.empty() ? 0 : bases.back().time_ms);
 }
 
+std::uint64_t LogSurvey::latest_from_ms() const {
+  if (ranges.empty()) return 0;
+  return ranges.size() == 1 && bases.front().is_inherited ? inherited_from_ms
+                                                          : ranges.back().from_ms;
+}
+
 Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {
   LogSurvey survey;
   // A base is recorded after its segments, so this order finds no base beyond the head.
   RETURN_IF_ERROR(SurveyBases(catalog, survey));
+  RETURN_IF_ERROR(SurveyParent(catalog, survey));
   RETURN_IF_ERROR(SurveyHead(catalog, survey));
   RETURN_IF_ERROR(SurveyGaps(catalog, survey));
   RETURN_IF_ERROR(SurveyDescription(catalog, survey));

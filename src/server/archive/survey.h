@@ -28,6 +28,7 @@ struct BaseSummary {
   std::uint64_t files = 0;
   std::uint64_t bytes = 0;
   std::uint64_t new_bytes = 0;  // the part of `bytes` that was uploaded for this base
+  bool is_inherited = false;    // see shard_logs.h; its time is that of the parent's seal
 };
 
 // A span of time, including both ends, in which every moment can be restored.
@@ -57,7 +58,13 @@ struct LogSurvey {
   // The ranges are in the log's order. Their times can overlap after a wrong clock.
   std::vector<RestorableRange> ranges;
   std::vector<ObjectProblem> problems;
+  // If the first base is inherited, the logs of the ancestors extend its range back to this time.
+  std::uint64_t inherited_from_ms = 0;
+  // The inherited base is omitted only because the parent's log has not reached its seal yet.
+  bool awaits_parent = false;
 
+  // Returns the start of the last range, including the ancestors' logs, or 0 if there is no range.
+  std::uint64_t latest_from_ms() const;
   // Returns the time of the last write or base, or that of the log's creation if it has neither.
   std::uint64_t end_ms() const;
 };
@@ -65,6 +72,7 @@ struct LogSurvey {
 // Surveys a log, and reads each of its base records for that. Damaged and missing objects are
 // listed in the result. If the description is one of them, the survey infers its fields, and
 // leaves `database` empty. An error comes from the store, or is kNotSupported for a newer format.
+// An inherited base is usable only if a survey of the parent's log reaches the seal.
 Result<LogSurvey> SurveyLog(const LogCatalog& catalog);
 
 // Surveys all logs, or those of one timeline, in the order of their creation. This includes a log

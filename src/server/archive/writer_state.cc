@@ -21,33 +21,49 @@ std::string WriterProblemText(std::size_t task, const Error& error) {
 
 }  // namespace
 
+WriterState::WriterState(net::Network& network, const Logger& logger, ArchiverThreads& threads)
+    : network_(network),
+      logger_(logger),
+      threads_(threads),
+      places_{Place{threads.segments}, Place{threads.bases}, Place{threads.lag}} {}
+
 Status WriterState::Open() {
-  for (std::unique_ptr<net::Poller>& poller : pollers_) {
-    ASSIGN_OR_RETURN(poller, network_.NewPoller());
-  }
+  ASSIGN_OR_RETURN(poller_, network_.NewPoller());
   return OkStatus();
 }
 
-void WriterState::SleepUntil(WriterThread thread, std::uint64_t nanos) {
-  const auto index = static_cast<std::size_t>(thread);
+Status WriterState::AddStep(WriterThread thread, StepPool::Step step) {
+  const Place& place = places_[static_cast<std::size_t>(thread)];
+  return place.pool.Add(place.id, [this, step = std::move(step)] {
+    return exits() || facts().is_finished ? StepPool::kNever : step();
+  });
+}
+
+void WriterState::RemoveSteps() {
+  for (const Place& place : places_) place.pool.Remove(place.id);
+}
+
+void WriterState::SleepUntil(std::uint64_t nanos) {
   for (;;) {
     {
       MutexLock lock(mu_);
-      if (std::exchange(woken_[index], false) || exits_) return;
+      if (std::exchange(woken_, false) || exits_) return;
     }
     const std::uint64_t now = network_.clock().MonotonicNanos();
     if (now >= nanos) return;
-    pollers_[index]->AwaitWake(nanos - now);
+    poller_->AwaitWake(nanos - now);
   }
 }
 
 void WriterState::Wake(WriterThread thread) {
-  const auto index = static_cast<std::size_t>(thread);
+  const Place& place = places_[static_cast<std::size_t>(thread)];
+  place.pool.Wake(place.id);
+  if (thread != WriterThread::kBases) return;
   {
     MutexLock lock(mu_);
-    woken_[index] = true;
+    woken_ = true;
   }
-  pollers_[index]->Wake();
+  poller_->Wake();
 }
 
 void WriterState::Exit() {
@@ -55,9 +71,7 @@ void WriterState::Exit() {
     MutexLock lock(mu_);
     exits_ = true;
   }
-  for (const std::unique_ptr<net::Poller>& poller : pollers_) {
-    if (poller != nullptr) poller->Wake();
-  }
+  if (poller_ != nullptr) poller_->Wake();
 }
 
 bool WriterState::exits() const {

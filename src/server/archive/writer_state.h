@@ -1,4 +1,4 @@
-// The state that the three threads of an Archiver share, and their way to sleep.
+// The state that the three steps of an Archiver share, and their place in the pools of threads.
 //
 // Thread safety: thread-safe. The lock is never held during a call of the source, the store or the
 // logger.
@@ -12,9 +12,11 @@
 #include <string>
 
 #include "archive/archiver_options.h"
+#include "archive/archiver_threads.h"
 #include "archive/log_source.h"
 #include "archive/segment.h"
 #include "archive/segment_packer.h"
+#include "archive/shard_logs.h"
 #include "base/logger.h"
 #include "base/mutex.h"
 #include "beachdb/result.h"
@@ -44,13 +46,15 @@ struct LogFacts {
   std::uint64_t gap_time_ms = 0;      // the time of the first write that no base has made up for
   std::uint64_t base_position = 0;
   std::uint64_t base_time_ms = 0;
+  bool base_is_inherited = false;
   std::uint64_t restorable_from_ms = 0;
   std::uint64_t restorable_to_ms = 0;
 
   // Returns whether this server may make a base. One that knows only an old head would make a base
-  // that is of no use.
+  // that is of no use, and the segment after an origin comes with a base.
   bool makes_bases() const {
-    return is_writer && head_is_own && head->last.position >= std::max(gap_end, base_position);
+    return is_writer && head_is_own && !IsOrigin(*head) &&
+           head->last.position >= std::max(gap_end, base_position);
   }
   // Returns whether the latest writes cannot be restored until there is a new base.
   bool needs_base() const { return gap_end > base_position; }
@@ -74,6 +78,7 @@ struct WriterFacts {
   LogFacts log;
   LagFacts lag;
   bool is_stopping = false;  // Every node uploads its writes at once.
+  bool is_finished = false;  // The shard is sealed, and the archive needs nothing more from it.
   bool uploads_base = false;
   std::uint64_t segments = 0;
   std::uint64_t bases = 0;
@@ -82,16 +87,21 @@ struct WriterFacts {
   std::uint64_t failures = 0;
 };
 
-enum class WriterThread : std::uint8_t { kSegments, kBases, kLag, kOwner };
+enum class WriterThread : std::uint8_t { kSegments, kBases, kLag };
 // The tasks that can have a problem, from the most to the least urgent.
 enum class WriterTask : std::uint8_t { kSegments, kBases, kLag, kPruning };
 
 class WriterState {
  public:
-  WriterState(net::Network& network, const Logger& logger) : network_(network), logger_(logger) {}
+  WriterState(net::Network& network, const Logger& logger, ArchiverThreads& threads);
 
-  // Prepares Sleep and Wake. The owner calls it once, before it starts the threads.
+  // Prepares SleepUntil and Wake. The owner calls it once, before it starts the steps.
   Status Open();
+  // Runs a step on one of the three pools, until RemoveSteps.
+  Status AddStep(WriterThread thread, StepPool::Step step);
+  // Waits for the running steps. REQUIRES: Exit has been called.
+  void RemoveSteps();
+  ArchiverThreads& threads() const { return threads_; }
 
   WriterFacts facts() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -104,10 +114,12 @@ class WriterState {
     change(facts_);
   }
 
-  // Sleeps until the monotonic time `nanos`, or until Wake or Exit. A Wake before the call ends it.
-  void SleepUntil(WriterThread thread, std::uint64_t nanos) EXCLUDES(mu_);
+  // Sleeps within the step of the bases, until the monotonic time `nanos`, Exit, or a Wake of that
+  // step. A Wake before the call ends it too.
+  void SleepUntil(std::uint64_t nanos) EXCLUDES(mu_);
+  // Makes a step due.
   void Wake(WriterThread thread) EXCLUDES(mu_);
-  // Tells all threads to return.
+  // Tells all steps to return.
   void Exit() EXCLUDES(mu_);
   bool exits() const EXCLUDES(mu_);
 
@@ -120,13 +132,20 @@ class WriterState {
   bool LacksSpace(WriterTask task) const EXCLUDES(mu_);
 
  private:
+  struct Place {
+    StepPool& pool;
+    std::uint64_t id = pool.NewId();
+  };
+
   net::Network& network_;
   const Logger& logger_;
-  std::array<std::unique_ptr<net::Poller>, 4> pollers_;  // by thread; constant after Open
+  ArchiverThreads& threads_;
+  const std::array<Place, 3> places_;    // by WriterThread
+  std::unique_ptr<net::Poller> poller_;  // for SleepUntil; constant after Open
 
   mutable Mutex mu_;
   WriterFacts facts_ GUARDED_BY(mu_);
-  std::array<bool, 4> woken_ GUARDED_BY(mu_){};
+  bool woken_ GUARDED_BY(mu_) = false;
   std::array<Status, 4> outcomes_ GUARDED_BY(mu_);  // by task
   bool exits_ GUARDED_BY(mu_) = false;
 };

@@ -37,8 +37,13 @@ Status AddSliceTo(const LogSlice& slice, std::size_t bytes_max, archive::SourceR
     if (entry.kind != EntryKind::kData) continue;
     const Result<Entry> content = DecodeEntry(*entry.payload);
     if (!content.ok()) return content.error().WithContext(fmt::format("entry {}: ", entry.index));
-    if (!content->batch.empty())
+    if (!content->batch.empty()) {
       read.batches.push_back({entry.index, system_ms, std::string(content->batch)});
+    } else if (content->seal) {
+      // The time of this batch is the time of the split.
+      read.batches.push_back(
+          {entry.index, content->time_ms != 0 ? system_ms : 0, std::string(WriteBatch().bytes())});
+    }
   }
   if (last != nullptr) read.last = PointOfEntry(*last);
   return OkStatus();
@@ -65,24 +70,35 @@ std::optional<archive::SourceIdentity> RaftLogSource::identity() {
   const std::shared_ptr<const ClusterStatus> status = shared.status.Get();
   // Until a new cluster has committed an entry, its nodes may still give it up and form another.
   if (!shared.has_data || status->applied_index == 0 || shared.applied_term < 2 ||
-      AwaitsItsPeers(*status))
+      (context_.shard.number == kRootShard && AwaitsItsPeers(*status)))
     return std::nullopt;
-  std::string database = DatabaseUuid();
-  if (database.empty()) return std::nullopt;
-  return archive::SourceIdentity{true, status->cluster, std::move(database)};
-}
-
-std::string RaftLogSource::DatabaseUuid() {
-  if (MutexLock lock(mu_); !database_.empty()) return database_;
-  const Result<std::string> read = archive::ReadDatabaseUuid(context_.shard.db);
+  if (MutexLock lock(mu_); identity_) return identity_;
+  const Result<archive::SourceIdentity> read = ReadIdentity();
   MutexLock lock(mu_);
   if (read.ok()) {
-    database_ = *read;
+    identity_ = *read;
   } else if (!std::exchange(reported_unreadable_, true)) {
-    context_.service.logger.Warning("the archive waits for the identity of the database: " +
-                                    read.error().message());
+    context_.logger.Warning("the archive waits for the identity of the database: " +
+                            read.error().message());
   }
-  return database_;
+  return identity_;
+}
+
+Result<archive::SourceIdentity> RaftLogSource::ReadIdentity() const {
+  ASSIGN_OR_RETURN(const AppliedState state, ReadAppliedState(*context_.shard.db.Current()));
+  if (state.cluster == 0) return service::TryAgain("the database has no data yet");
+  ASSIGN_OR_RETURN(std::string database, archive::ReadDatabaseUuid(context_.shard.db));
+  archive::SourceIdentity identity{true, state.cluster, std::move(database)};
+  if (state.shard) {
+    const archive::Point origin{state.shard->first_index, archive::ClusterHistory(1, std::nullopt)};
+    identity.child = archive::ChildShard{state.shard->number, state.shard->layout, origin};
+  }
+  return identity;
+}
+
+std::optional<std::uint64_t> RaftLogSource::seal_position() {
+  const std::optional<SealRecord> seal = context_.shared.seal.Get();
+  return seal ? std::optional(seal->index) : std::nullopt;
 }
 
 Status RaftLogSource::StartNewTimeline() {
@@ -147,6 +163,8 @@ Result<archive::SourceRead> RaftLogSource::Read(archive::Point after, std::size_
 Result<std::uint64_t> RaftLogSource::Checkpoint(const std::string& directory) {
   ASSIGN_OR_RETURN(const archive::CheckpointSummary summary,
                    archive::CreateCheckpoint(context_.shard.db, directory));
+  // The root deletes its keys after the seal, and no batch shows that.
+  if (context_.shard.sealed) return Error(Code::kConflict, "the shard has split");
   return summary.applied_index;
 }
 

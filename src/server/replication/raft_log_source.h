@@ -1,6 +1,6 @@
-// The LogSource of a cluster's node. The Raft loop owns the log, so the source asks it for slices
-// (log_slices.h), and decodes and hashes their entries on the caller's thread. LogRetention keeps
-// the entries that the archive has not released.
+// The LogSource of one Raft group on a node. The Raft loop owns the log, so the source asks it for
+// slices (log_slices.h), and decodes and hashes their entries on the caller's thread. LogRetention
+// keeps the entries that the archive has not released.
 //
 // The source holds no database and no file, so a snapshot may replace both at any time.
 //
@@ -30,6 +30,7 @@ class RaftLogSource final : public archive::LogSource {
   std::optional<archive::SourceIdentity> identity() override EXCLUDES(mu_);
   Status StartNewTimeline() override;
   bool leads() override { return context_.shared.status.Get()->role == Role::kLeader; }
+  std::optional<std::uint64_t> seal_position() override;
   Result<archive::Point> Latest() override EXCLUDES(mu_);
   Result<archive::SourceRead> Read(archive::Point after, std::size_t bytes_max) override
       EXCLUDES(mu_);
@@ -43,8 +44,8 @@ class RaftLogSource final : public archive::LogSource {
   Result<SliceRef> Fetch(std::uint64_t first) EXCLUDES(mu_);
   // Works like Fetch, but may return an earlier slice that has the entry `index` and a later one.
   Result<SliceRef> SliceAround(std::uint64_t index) EXCLUDES(mu_);
-  // Returns the UUID, which a snapshot does not change, or an empty string if it cannot be read.
-  std::string DatabaseUuid() EXCLUDES(mu_);
+  // Reads the identity from the database. A snapshot does not change it.
+  Result<archive::SourceIdentity> ReadIdentity() const;
 
   const NodeContext& context_;
   Mutex mu_;
@@ -53,7 +54,7 @@ class RaftLogSource final : public archive::LogSource {
   // The slice that the latest read has not used up. Each request may wait for a sync of the loop,
   // so short reads could not otherwise keep up with a busy leader.
   SliceRef unfinished_ GUARDED_BY(mu_);
-  std::string database_ GUARDED_BY(mu_);
+  std::optional<archive::SourceIdentity> identity_ GUARDED_BY(mu_);
   bool reported_unreadable_ GUARDED_BY(mu_) = false;
 };
 

@@ -11,6 +11,7 @@
 
 #include "archive/catalog.h"
 #include "archive/restore/request_window.h"
+#include "archive/restore/shard_tree.h"
 #include "archive/restore/time_text.h"
 #include "base/check.h"
 #include "base/try.h"
@@ -59,6 +60,16 @@ class ObjectRemover {
     return OkStatus();
   }
 
+  // Removes the description last, so that an interrupted removal is found again.
+  Status RemoveObjects(LogId log) {
+    const auto is_of_log = [&](const std::string& name) { return IsObjectOfLog(log, name); };
+    RETURN_IF_ERROR(RemoveFrom(LogFolder(log), is_of_log));
+    const auto describes_log = [&](const std::string& name) {
+      return name == DescriptionName(log);
+    };
+    return RemoveFrom(std::string(kLogsFolder), describes_log);
+  }
+
  private:
   void Count(const objects::ObjectInfo& object) {
     ++removal_.objects;
@@ -96,11 +107,14 @@ Status CheckHasEnded(const LogSurvey& log, std::span<const LogSurvey> logs, std:
 Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogSurvey> logs,
                                std::uint64_t timeline, std::uint64_t now_ms,
                                const RemovalOptions& options) {
+  const std::vector<LogSurvey> timelines = SummarizeTimelines(logs);
+  for (const LogSurvey& summary : timelines) {
+    if (summary.description.id.timeline == timeline)
+      RETURN_IF_ERROR(CheckHasEnded(summary, timelines, now_ms));
+  }
   std::vector<LogId> ids;
   for (const LogSurvey& log : logs) {
-    if (log.description.id.timeline != timeline) continue;
-    RETURN_IF_ERROR(CheckHasEnded(log, logs, now_ms));
-    ids.push_back(log.description.id);
+    if (log.description.id.timeline == timeline) ids.push_back(log.description.id);
   }
   if (ids.empty()) {
     return Error(Code::kInvalidArgument,
@@ -109,13 +123,19 @@ Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogS
   }
   ObjectRemover remover(store, options);
   for (const LogId id : ids) RETURN_IF_ERROR(remover.RemoveRecords(id, UINT64_MAX));
-  for (const LogId id : ids) {
-    const auto is_of_log = [&](const std::string& name) { return IsObjectOfLog(id, name); };
-    RETURN_IF_ERROR(remover.RemoveFrom(LogFolder(id), is_of_log));
-    const auto describes_log = [&](const std::string& name) { return name == DescriptionName(id); };
-    RETURN_IF_ERROR(remover.RemoveFrom(std::string(kLogsFolder), describes_log));
-  }
+  for (const LogId id : ids) RETURN_IF_ERROR(remover.RemoveObjects(id));
   return remover.removal();
+}
+
+Result<Removal> RemoveRecordsOfLog(objects::ObjectStore& store, LogId log,
+                                   const RemovalOptions& options) {
+  ObjectRemover remover(store, options);
+  RETURN_IF_ERROR(remover.RemoveRecords(log, UINT64_MAX));
+  return remover.removal();
+}
+
+Status RemoveObjectsOfLog(objects::ObjectStore& store, LogId log, const RemovalOptions& options) {
+  return ObjectRemover(store, options).RemoveObjects(log);
 }
 
 Result<Removal> RemoveOldBackups(objects::ObjectStore& store, LogId log, std::uint64_t keep,

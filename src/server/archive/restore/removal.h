@@ -37,6 +37,12 @@ Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogS
                                std::uint64_t timeline, std::uint64_t now_ms,
                                const RemovalOptions& options);
 
+// These functions are the two stages of the removal of one log. They do not check that it has
+// ended.
+Result<Removal> RemoveRecordsOfLog(objects::ObjectStore& store, LogId log,
+                                   const RemovalOptions& options);
+Status RemoveObjectsOfLog(objects::ObjectStore& store, LogId log, const RemovalOptions& options);
+
 // Removes all but the newest `keep` backups of a log, and the pieces that no other backup needs. A
 // backup may be created meanwhile. Returns kCorruption, and removes nothing, if a record that must
 // stay is damaged. REQUIRES: the log's source is kBackups, and `keep` is at least 1.

@@ -14,6 +14,7 @@
 #include "archive/restore/restore_target.h"
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_text.h"
+#include "archive/shard_logs.h"
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
@@ -42,6 +43,7 @@ class Restorer {
   Restorer(objects::ObjectStore& store, const RestorePlan& plan, const RestoreOptions& options)
       : catalog_(store, plan.survey.description.id),
         plan_(plan),
+        parent_(plan.parent ? std::make_unique<Restorer>(store, *plan.parent, options) : nullptr),
         options_(options),
         fs_(options.database.environment->file_system()),
         until_ms_(plan.until_ms.value_or(UINT64_MAX)) {
@@ -65,7 +67,9 @@ class Restorer {
     if (options_.progress) options_.progress(progress);
   }
 
+  // ReadRecord and Download concern the base of the oldest ancestor, which has the files.
   Result<BaseRecord> ReadRecord() const {
+    if (parent_ != nullptr) return parent_->ReadRecord();
     const std::string name = BaseName(catalog_.log(), plan_.base.number);
     ASSIGN_OR_RETURN(std::optional<BaseRecord> record, catalog_.ReadBase(plan_.base.number));
     if (!record) return Error(Code::kCorruption, name + ": it is missing");
@@ -80,6 +84,7 @@ class Restorer {
   }
 
   Status Download(const BaseRecord& record, const std::string& folder) {
+    if (parent_ != nullptr) return parent_->Download(record, folder);
     BaseReader reader(catalog_, *options_.network, record.files);
     for (const BaseFile& file : record.files) {
       ASSIGN_OR_RETURN(const std::unique_ptr<File> out,
@@ -124,6 +129,7 @@ class Restorer {
   }
 
   Status Replay(Db& db) {
+    if (parent_ != nullptr) RETURN_IF_ERROR(ReplayParent(db));
     SegmentChain chain(catalog_, *options_.network, plan_.survey, plan_.base);
     const std::uint64_t span_ms = std::min(until_ms_, plan_.range.to_ms) - plan_.base.time_ms;
     for (;;) {
@@ -143,12 +149,28 @@ class Restorer {
     return WritePending(db);
   }
 
+  Status ReplayParent(Db& db) {
+    RETURN_IF_ERROR(parent_->Replay(db));
+    const RestoreReport& inherited = parent_->report_;
+    // The only warning is that of a gap. The plan did not know it, so its event is missing.
+    if (!inherited.warnings.empty()) {
+      return Error(Code::kCorruption,
+                   fmt::format("the log {} has a gap before its seal: restore a time up to {}, or "
+                               "that of a later base",
+                               LogText(parent_->catalog_.log()), TimeText(inherited.time_ms)));
+    }
+    report_.bytes += inherited.bytes;
+    report_.batches += inherited.batches;
+    return OkStatus();
+  }
+
   // Applies the batches of a segment that come after the position `after` and are not too late.
   Status Apply(SegmentDecoder& segment, std::uint64_t after, Db& db) {
     for (BatchView batch; segment.Next(batch);) {
       if (batch.position <= after) continue;
       if (batch.time_ms > until_ms_) break;
       ASSIGN_OR_RETURN(WriteBatch writes, DecodeArchivedBatch(segment.header(), batch));
+      const bool has_writes = !writes.empty();  // A seal has none.
       if (pending_.bytes().size() + batch.bytes.size() > kReplayWriteBytes)
         RETURN_IF_ERROR(WritePending(db));
       if (pending_.empty()) {
@@ -156,7 +178,7 @@ class Restorer {
       } else {
         RETURN_IF_ERROR(pending_.Append(writes));
       }
-      ++report_.batches;
+      report_.batches += has_writes ? 1 : 0;
       report_.position = batch.position;
       report_.time_ms = std::max(report_.time_ms, batch.time_ms);
     }
@@ -171,14 +193,16 @@ class Restorer {
   }
 
   Status StopAtGap(const SegmentHeader& gap) {
-    const std::string begin = TimeText(gap.previous_time_ms);
+    // A shard's log has no time before its first write.
+    const std::uint64_t begin_ms = std::max(gap.previous_time_ms, parent_ ? plan_.base.time_ms : 0);
+    const std::string begin = TimeText(begin_ms);
     if (!plan_.until_ms) {
-      report_.time_ms = std::min(report_.time_ms, gap.previous_time_ms);
+      report_.time_ms = std::min(report_.time_ms, begin_ms);
       report_.warnings.push_back(
           fmt::format("the writes after {} are lost, because the archive has a gap there and no "
                       "later base",
                       begin));
-    } else if (*plan_.until_ms > gap.previous_time_ms) {
+    } else if (*plan_.until_ms > begin_ms) {
       // The plan knows every gap that has its event.
       return Error(Code::kInvalidArgument,
                    fmt::format("{} is inside the gap that begins after {}: restore that time, or "
@@ -190,9 +214,10 @@ class Restorer {
 
   Error BrokenChain(const ChainLink& link) const {
     // The unreadable batches may have the same time as the last readable one.
-    const std::string remedy = link.previous_time_ms > plan_.base.time_ms
-                                   ? "--at " + TimeText(link.previous_time_ms - 1)
-                                   : fmt::format("--id {} and no --at", plan_.base.number);
+    const std::string remedy =
+        link.previous_time_ms > plan_.base.time_ms ? "--at " + TimeText(link.previous_time_ms - 1)
+        : IsLogOfChild(catalog_.log())             ? "--at " + TimeText(plan_.base.time_ms - 1)
+                                       : fmt::format("--id {} and no --at", plan_.base.number);
     return {Code::kCorruption,
             fmt::format("{}; restore the state before it with {}, and run beach backup verify to "
                         "find all damage",
@@ -201,6 +226,7 @@ class Restorer {
 
   const LogCatalog catalog_;
   const RestorePlan& plan_;
+  const std::unique_ptr<Restorer> parent_;  // is set if the base is inherited
   const RestoreOptions& options_;
   FileSystem& fs_;
   const std::uint64_t until_ms_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -27,11 +28,13 @@ struct RestorePlan {
   bool replays = false;   // whether the restore applies the batches after the base
   std::optional<std::uint64_t> until_ms;
   std::vector<std::string> warnings;
+  std::shared_ptr<const RestorePlan> parent;  // restores the state of an inherited base
 };
 
 // Returns the plan for a request. `logs` is the result of SurveyArchive. Returns kInvalidArgument,
 // with the choices that exist, if the request fits no state or several. Returns kCorruption if it
-// needs a damaged record, and kNotSupported for a timeline with several logs.
+// needs a damaged record, and kNotSupported for a timeline with several logs, which needs
+// timeline_plan.h.
 Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRequest& request,
                                 std::uint64_t now_ms);
 

@@ -13,6 +13,7 @@
 #include "archive/restore/base_reader.h"
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_text.h"
+#include "archive/restore/timeline_plan.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
 #include "format/file_names.h"
@@ -77,8 +78,9 @@ class ArchiveVerifier {
   Result<ArchiveCheckReport> Run(std::span<const LogSurvey> logs) {
     const std::uint64_t now_ms = environment_.clock().WallMicros() / 1000;
     if (check_.only) {
-      ASSIGN_OR_RETURN(const RestorePlan plan, PlanRestore(logs, *check_.only, now_ms));
-      RETURN_IF_ERROR(CheckOneRestore(plan));
+      ASSIGN_OR_RETURN(const TimelinePlan plan, PlanTimeline(logs, *check_.only, now_ms));
+      report_.warnings = plan.warnings;
+      for (const auto& [shard, one] : plan.shards) RETURN_IF_ERROR(CheckOneRestore(one));
       return std::move(report_);
     }
     std::set<std::uint64_t> timelines;
@@ -90,9 +92,12 @@ class ArchiveVerifier {
       Note({"", "nothing can be restored, because there is no readable base"}, std::nullopt);
     if (check_.scratch.empty()) return std::move(report_);
     for (const std::uint64_t timeline : timelines) {
-      const Result<RestorePlan> plan = PlanRestore(logs, {.timeline = timeline}, now_ms);
+      const Result<TimelinePlan> plan = PlanTimeline(logs, {.timeline = timeline}, now_ms);
       if (plan.ok()) {
-        RETURN_IF_ERROR(Try(*plan));
+        if (plan->is_sharded())
+          report_.warnings.insert(report_.warnings.end(), plan->warnings.begin(),
+                                  plan->warnings.end());
+        for (const auto& [shard, one] : plan->shards) RETURN_IF_ERROR(Try(one));
       } else {
         report_.warnings.push_back("no trial restore: " + plan.error().message());
       }
@@ -145,12 +150,17 @@ class ArchiveVerifier {
   }
 
   Status CheckOneRestore(const RestorePlan& plan) {
-    report_.warnings = plan.warnings;
     // A trial restore checks all that it reads, but stops at the first damaged object.
     if (!check_.scratch.empty()) {
+      const std::size_t problems = report_.problems.size();
       RETURN_IF_ERROR(Try(plan));
-      if (report_.problems.empty()) return OkStatus();
+      if (report_.problems.size() == problems) return OkStatus();
     }
+    return CheckObjectsOf(plan);
+  }
+
+  Status CheckObjectsOf(const RestorePlan& plan) {
+    if (plan.parent) RETURN_IF_ERROR(CheckObjectsOf(*plan.parent));
     CheckedFiles checked;
     RETURN_IF_ERROR(CheckBase(plan.survey, plan.base, checked));
     if (!plan.replays) return OkStatus();
@@ -261,8 +271,8 @@ class ArchiveVerifier {
     const std::vector<std::string> messages =
         problems.ok() ? *problems : std::vector<std::string>{problems.error().message()};
     for (const std::string& message : messages) {
-      Note({"", fmt::format("the trial restore of timeline {} at {}: {}",
-                            TimelineText(plan.survey.description.id.timeline), TimeText(time_ms),
+      Note({"", fmt::format("the trial restore of {} at {}: {}",
+                            TimelineAndShardText(plan.survey.description.id), TimeText(time_ms),
                             message)},
            TimeSpan{time_ms, time_ms});
     }

@@ -13,6 +13,7 @@
 #include "archive/names.h"
 #include "archive/restore/restore.h"
 #include "archive/restore/restore_plan.h"
+#include "archive/restore/shard_tree.h"
 #include "archive/survey.h"
 #include "beachdb/db.h"
 #include "beachdb/result.h"
@@ -23,22 +24,13 @@ namespace beachdb::archive {
 struct ArchiveCheck {
   RestoreOptions restore;
   // The one restore to check. Without it, the check reads the objects of all restorable ranges,
-  // and makes a trial restore of the latest state of each timeline.
+  // and makes a trial restore of the latest state of each timeline, shard by shard.
   std::optional<RestoreRequest> only = {};
   // Each trial restore uses, and then removes, a new subdirectory of this directory. If the name is
   // empty, there is no trial restore.
   std::string scratch = {};
   // An optional further check of the restored database, which returns the problems that it finds.
   std::function<Result<std::vector<std::string>>(const Db&)> check_database = {};
-};
-
-struct TimeSpan {
-  static constexpr std::uint64_t kNoEnd = UINT64_MAX;
-
-  std::uint64_t from_ms = 0;
-  std::uint64_t to_ms = 0;  // included; kNoEnd if the span includes the latest state
-
-  friend bool operator==(const TimeSpan&, const TimeSpan&) = default;
 };
 
 struct ArchiveProblem {
@@ -67,7 +59,7 @@ struct ArchiveCheckReport {
 };
 
 // Checks `logs`, which is the result of SurveyArchive, and returns the damage in the report. An
-// error means that the check could not run, or that PlanRestore refuses `check.only`.
+// error means that the check could not run, or that PlanTimeline refuses `check.only`.
 Result<ArchiveCheckReport> VerifyArchive(objects::ObjectStore& store,
                                          std::span<const LogSurvey> logs,
                                          const ArchiveCheck& check);

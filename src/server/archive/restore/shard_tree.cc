@@ -1,0 +1,120 @@
+#include "archive/restore/shard_tree.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "archive/shard_logs.h"
+
+namespace beachdb::archive {
+namespace {
+
+using cluster::ShardNumber;
+
+std::vector<TimeSpan> MergeSpans(std::vector<TimeSpan> spans) {
+  std::ranges::sort(spans, {}, &TimeSpan::from_ms);
+  std::vector<TimeSpan> merged;
+  for (const TimeSpan& span : spans) {
+    if (merged.empty() || span.from_ms > merged.back().to_ms) merged.push_back(span);
+    merged.back().to_ms = std::max(merged.back().to_ms, span.to_ms);
+  }
+  return merged;
+}
+
+std::vector<TimeSpan> IntersectSpans(const std::vector<TimeSpan>& first,
+                                     const std::vector<TimeSpan>& second) {
+  std::vector<TimeSpan> common;
+  for (const TimeSpan& a : first) {
+    for (const TimeSpan& b : second) {
+      const TimeSpan both{std::max(a.from_ms, b.from_ms), std::min(a.to_ms, b.to_ms)};
+      if (both.from_ms <= both.to_ms) common.push_back(both);
+    }
+  }
+  return common;
+}
+
+}  // namespace
+
+ShardTree::ShardTree(std::span<const LogSurvey> logs, std::uint64_t timeline)
+    : timeline_(timeline) {
+  for (const LogSurvey& log : logs) {
+    const LogId id = log.description.id;
+    if (id.timeline == timeline && (id.log == 0 || IsLogOfChild(id))) logs_[ShardOfLog(id)] = &log;
+  }
+}
+
+bool ShardTree::HasSplit(ShardNumber shard) const {
+  return std::ranges::any_of(
+      logs_, [shard](const auto& log) { return cluster::DescendsFrom(log.first, shard); });
+}
+
+const LogSurvey* ShardTree::Find(ShardNumber shard) const {
+  const auto found = logs_.find(shard);
+  return found == logs_.end() ? nullptr : found->second;
+}
+
+std::optional<cluster::Layout> ShardTree::layout() const {
+  for (const auto& [shard, log] : logs_) {
+    if (log->description.layout) return log->description.layout;
+  }
+  return std::nullopt;
+}
+
+std::vector<TimeSpan> ShardTree::SpansOf(ShardNumber shard) const {
+  const bool has_split = HasSplit(shard);
+  std::vector<TimeSpan> spans;
+  if (has_split)
+    spans = IntersectSpans(SpansOf(cluster::LowerChildOf(shard)),
+                           SpansOf(cluster::UpperChildOf(shard)));
+  if (const LogSurvey* const log = Find(shard)) {
+    // An idle shard archives nothing, so its log has no end until it has split.
+    for (const RestorableRange& range : log->ranges)
+      spans.push_back({range.from_ms, range.gap || has_split ? range.to_ms : TimeSpan::kNoEnd});
+  }
+  return MergeSpans(std::move(spans));
+}
+
+bool ShardTree::Covers(ShardNumber shard, std::uint64_t time_ms) const {
+  return std::ranges::any_of(SpansOf(shard), [time_ms](const TimeSpan& span) {
+    return span.from_ms <= time_ms && time_ms <= span.to_ms;
+  });
+}
+
+LogSurvey ShardTree::Summary() const {
+  LogSurvey summary;
+  LogDescription& description = summary.description;
+  description = {{timeline_, 0}, SourceKind::kCluster, "", UINT64_MAX, layout()};
+  std::uint64_t end_ms = 0;
+  for (const auto& [shard, log] : logs_) {
+    if (description.database.empty()) description.database = log->description.database;
+    // A log that has lost both its description and its bases has no time.
+    if (log->description.created_ms != 0)
+      description.created_ms = std::min(description.created_ms, log->description.created_ms);
+    end_ms = std::max(end_ms, log->end_ms());
+  }
+  description.created_ms = std::min(description.created_ms, end_ms);
+  summary.head = SegmentHeader{.log = description.id, .last_time_ms = end_ms};
+  for (const TimeSpan& span : SpansOf(cluster::kRootShard)) {
+    const std::uint64_t number = summary.bases.size() + 1;
+    const bool is_open = span.to_ms == TimeSpan::kNoEnd;
+    summary.bases.push_back({.number = number, .time_ms = span.from_ms});
+    summary.ranges.push_back({span.from_ms, is_open ? end_ms : span.to_ms, number, number,
+                              is_open ? std::nullopt : std::optional(number)});
+  }
+  return summary;
+}
+
+std::vector<LogSurvey> SummarizeTimelines(std::span<const LogSurvey> logs) {
+  std::vector<LogSurvey> summaries;
+  std::set<std::uint64_t> summarized;
+  for (const LogSurvey& log : logs) {
+    const std::uint64_t timeline = log.description.id.timeline;
+    if (summarized.contains(timeline)) continue;
+    const ShardTree tree(logs, timeline);
+    if (tree.is_sharded()) summarized.insert(timeline);
+    summaries.push_back(tree.is_sharded() ? tree.Summary() : log);
+  }
+  return summaries;
+}
+
+}  // namespace beachdb::archive

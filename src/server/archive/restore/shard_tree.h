@@ -1,0 +1,58 @@
+// Works out which times the logs of a sharded cluster's timeline can restore together. It works on
+// surveys, and sends no request.
+//
+// Lifetime: the surveys must outlive the tree.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "archive/survey.h"
+#include "cluster/slots.h"
+
+namespace beachdb::archive {
+
+struct TimeSpan {
+  static constexpr std::uint64_t kNoEnd = UINT64_MAX;
+
+  std::uint64_t from_ms = 0;
+  std::uint64_t to_ms = 0;  // included; kNoEnd if the span includes the latest state
+
+  friend bool operator==(const TimeSpan&, const TimeSpan&) = default;
+};
+
+class ShardTree {
+ public:
+  // `logs` is the result of SurveyArchive. The tree ignores the logs of other timelines.
+  ShardTree(std::span<const LogSurvey> logs, std::uint64_t timeline);
+
+  bool is_sharded() const { return HasSplit(cluster::kRootShard); }
+  // Returns whether the timeline has the log of a descendant.
+  bool HasSplit(cluster::ShardNumber shard) const;
+  // Returns the shard's log, or null.
+  const LogSurvey* Find(cluster::ShardNumber shard) const;
+  // Returns the layout, or nullopt if no description of a shard can be read.
+  std::optional<cluster::Layout> layout() const;
+
+  // Returns whether all slots of the shard can be restored at that time, from its own log or from
+  // those of its descendants.
+  bool Covers(cluster::ShardNumber shard, std::uint64_t time_ms) const;
+  // Returns the survey of an imaginary log that can restore the same times as the whole timeline.
+  // It has one base for each range. REQUIRES: is_sharded().
+  LogSurvey Summary() const;
+
+ private:
+  // Returns the times that Covers accepts, sorted and without overlaps.
+  std::vector<TimeSpan> SpansOf(cluster::ShardNumber shard) const;
+
+  std::uint64_t timeline_;
+  std::map<cluster::ShardNumber, const LogSurvey*> logs_;
+};
+
+// Returns the surveys in their order, but only the summary for each timeline that is sharded.
+std::vector<LogSurvey> SummarizeTimelines(std::span<const LogSurvey> logs);
+
+}  // namespace beachdb::archive
