@@ -35,17 +35,28 @@ struct Member {
   static void Fields(auto& self, auto& visit) { visit(self.id, self.voter, self.addresses); }
 };
 
+// The shards that a restore has given to one node. The node starts them only after the root has
+// made it their owner, so a part that was restored twice never runs twice.
+struct RestoredPart {
+  std::vector<ShardNumber> shards;  // in ascending order
+  NodeId owner = 0;                 // 0 until a node has claimed the part
+
+  friend bool operator==(const RestoredPart&, const RestoredPart&) = default;
+  static void Fields(auto& self, auto& visit) { visit(self.shards, self.owner); }
+};
+
 // The settings of a sharded cluster. They are part of the root's members.
 struct ShardingSettings {
   Layout layout;
   std::uint32_t replicas = 3;  // of each shard
   bool balances = true;
-  std::vector<NodeId> draining = {};  // The replicas of these nodes move to other nodes.
-  std::vector<NodeId> banned = {};    // These nodes were lost, and no node links to them.
+  std::vector<NodeId> draining = {};     // The replicas of these nodes move to other nodes.
+  std::vector<NodeId> banned = {};       // These nodes were lost, and no node links to them.
+  std::vector<RestoredPart> parts = {};  // of the restore that has created the cluster
 
   friend bool operator==(const ShardingSettings&, const ShardingSettings&) = default;
   static void Fields(auto& self, auto& visit) {
-    visit(self.layout, self.replicas, self.balances, self.draining, self.banned);
+    visit(self.layout, self.replicas, self.balances, self.draining, self.banned, self.parts);
   }
 };
 

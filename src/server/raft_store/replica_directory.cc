@@ -1,5 +1,6 @@
 #include "raft_store/replica_directory.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include <fmt/format.h>
@@ -82,6 +83,26 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
   RETURN_IF_ERROR(InheritClock(environment.file_system(), parent_directory, child.path));
   RETURN_IF_ERROR(FinishReplica(environment.file_system(), child, db, state.members.version));
   return true;
+}
+
+Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layout,
+                             const Options& options) {
+  Environment& environment = *options.environment;
+  Options existing = options;
+  existing.create_if_missing = false;
+  existing.log_owner = LogOwner::kCaller;
+  ASSIGN_OR_RETURN(Db db, Db::Open(replica.path, existing));
+  ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
+  const LogPosition start{db.AppliedIndex() + 1, 1};
+  // A key that has expired must not reappear.
+  const std::uint64_t time_ms = std::max(old.time_ms, environment.clock().WallMicros() / 1000);
+  const Membership members{
+      {Member{replica.node, true, {}, kFirstGeneration}}, kShardsVersion, kFirstGeneration};
+  RETURN_IF_ERROR(ResetAppliedState(db, {replica.cluster, start, time_ms, members,
+                                         ShardRecord{replica.shard, layout, start.index}}));
+  RETURN_IF_ERROR(db.Flush());
+  RETURN_IF_ERROR(CreateRaftFiles(environment, replica, start));
+  return FinishReplica(environment.file_system(), replica, db, kShardsVersion);
 }
 
 Status MakeEmptyReplicaDirectory(const ReplicaDirectory& replica, const Options& options) {

@@ -30,6 +30,11 @@ struct ReplicaDirectory {
 Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string& parent_directory,
                                 const Options& options);
 
+// Turns `replica.path`, which holds a database with all keys of the shard, into the durable
+// directory of the shard's only voter. The shard purges any other keys after it has started.
+Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layout,
+                             const Options& options);
+
 // Creates the durable directory of a replica that has no data, and waits for a snapshot.
 Status MakeEmptyReplicaDirectory(const ReplicaDirectory& replica, const Options& options);
 

@@ -15,6 +15,8 @@ inline constexpr std::string_view kNodeName = "NODE";
 inline constexpr std::string_view kNodeLabel = "beachdb-node ";
 inline constexpr std::string_view kEngineName = "ENGINE";
 inline constexpr std::string_view kEngineLabel = "beachdb-engine ";
+// This folder holds the replicas from a restore, until the root has made the node their owner.
+inline constexpr std::string_view kRestoredFolder = "restored-shards";
 // In a member's directory, LOCK is a subdirectory, which makes older builds fail before they write.
 // A database in the member's directory itself locks this file instead.
 inline constexpr std::string_view kInnerLockName = "LOCK/LOCK";

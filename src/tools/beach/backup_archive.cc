@@ -8,9 +8,11 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "archive/restore/removal.h"
 #include "archive/restore/restore.h"
+#include "archive/restore/sharded_restore.h"
 #include "archive/restore/time_text.h"
 #include "archive/restore/verify.h"
 #include "base/json_object.h"
@@ -37,6 +39,7 @@ std::uint64_t SystemTimeMs() { return SystemClock().WallMicros() / 1000; }
 const char* OptionOfArchives(const BackupArguments& arguments) {
   if (arguments.at) return "--at";
   if (arguments.timeline) return "--timeline";
+  if (arguments.part.count > 1) return "--part";
   if (arguments.events) return "--events";
   if (arguments.latest) return "--latest";
   if (arguments.no_restore) return "--no-restore";
@@ -125,6 +128,59 @@ std::string RestoredText(const SurveyedArchive& opened, const BackupArguments& a
   return text;
 }
 
+Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
+                      const SurveyedArchive& opened, const archive::TimelinePlan& plan,
+                      Console& console) {
+  const auto restore = [&] {
+    StageProgress progress(console, "restoring");
+    return archive::RestorePartFromArchive(*opened.store, plan, arguments.part, arguments.directory,
+                                           RestoreOptionsWith(progress));
+  };
+  ASSIGN_OR_RETURN(const archive::PartReport report, restore());
+  const archive::RestoreReport& total = report.total;
+  std::vector<std::string> warnings = plan.warnings;
+  warnings.insert(warnings.end(), total.warnings.begin(), total.warnings.end());
+  for (const cluster::ShardNumber shard : report.node.shards) {
+    for (const archive::ObjectProblem& problem : plan.shards.at(shard).survey.problems)
+      warnings.push_back(problem.message);
+  }
+  const std::string warnings_json = SayWarnings(warnings);
+  const std::string timeline = archive::TimelineText(plan.timeline);
+  const std::string time = archive::TimeText(total.time_ms);
+  const std::string cluster_id = cluster::IdText(report.node.cluster);
+  const archive::PartChoice& part = arguments.part;
+  if (common.json) {
+    console.WriteLine(JsonObject()
+                          .Bytes("directory", arguments.directory)
+                          .Add("timeline", timeline)
+                          .Add("time", time)
+                          .Add("time_ms", total.time_ms)
+                          .Add("end_ms", plan.end_ms)
+                          .Add("commits", total.batches)
+                          .Add("bytes", total.bytes)
+                          .Add("cluster_id", cluster_id)
+                          .Add("part", part.number)
+                          .Add("parts", part.count)
+                          .Raw("shards", fmt::format("[{}]", fmt::join(report.node.shards, ",")))
+                          .Raw("warnings", warnings_json)
+                          .Text());
+    return kExitDone;
+  }
+  console.WriteLine(fmt::format(
+      "restored part {}/{} of timeline {} as of {} to {}: {} ({}), {}", part.number, part.count,
+      timeline, time, Readable(arguments.directory), Counted(report.node.shards.size(), "shard"),
+      fmt::join(report.node.shards, ", "), FormatBytes(total.bytes)));
+  if (part.number == 1 && part.count > 1) {
+    console.WriteLine(
+        fmt::format("restore each other part K on its own node with:\n"
+                    "  beach backup restore {} DIR --timeline {}{} --part K/{} --cluster-id {}",
+                    Readable(arguments.repository), timeline, arguments.at ? " --at " + time : "",
+                    part.count, cluster_id));
+  }
+  console.WriteLine("start this node of the new cluster " + cluster_id + " with --cluster join");
+  return kExitDone;
+}
+
 // Creates a directory that only this user can read, because a trial restore holds all data.
 Result<std::string> MakeScratchDirectory(std::string parent) {
   const char* const variable = ::getenv("TMPDIR");
@@ -170,6 +226,7 @@ std::string ArchiveCheckJson(const archive::ArchiveCheckReport& report,
   for (const archive::TrialRestore& trial : report.restores) {
     restores.push_back(JsonObject()
                            .Add("timeline", archive::TimelineText(trial.log.timeline))
+                           .Add("log", trial.log.log)
                            .Add("id", trial.base)
                            .Add("time", archive::TimeText(trial.time_ms))
                            .Add("time_ms", trial.time_ms)
@@ -210,7 +267,7 @@ void PrintArchiveCheck(const archive::ArchiveCheckReport& report, Console& conso
   }
   for (const archive::TrialRestore& trial : report.restores) {
     console.WriteLine(fmt::format(
-        "restored and verified timeline {} as of {}: {}", archive::TimelineText(trial.log.timeline),
+        "restored and verified {} as of {}: {}", archive::TimelineAndShardText(trial.log),
         archive::TimeText(trial.time_ms), Counted(trial.entries, "entry")));
   }
   std::string summary =
@@ -302,9 +359,16 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
   ASSIGN_OR_RETURN(const archive::RestoreRequest request, RestoreRequestOf(arguments));
   ASSIGN_OR_RETURN(const SurveyedArchive opened,
                    OpenArchive(arguments.repository, arguments.timeline));
-  ASSIGN_OR_RETURN(const archive::RestorePlan plan,
-                   archive::PlanRestore(opened.logs, request, SystemTimeMs()));
+  ASSIGN_OR_RETURN(const archive::TimelinePlan whole,
+                   archive::PlanTimeline(opened.logs, request, SystemTimeMs()));
   NoteOtherOwner(arguments.directory);
+  if (whole.is_sharded()) return RestoreShards(common, arguments, opened, whole, console);
+  if (arguments.part.count > 1) {
+    return Error(Code::kInvalidArgument,
+                 "this state is not sharded, so it has no parts: restore it once without --part, "
+                 "and leave the directories of the other nodes empty");
+  }
+  const archive::RestorePlan& plan = whole.shards.at(cluster::kRootShard);
   const auto restore = [&] {
     StageProgress progress(console, request.time_ms
                                         ? "restoring " + archive::TimeText(*request.time_ms)
@@ -313,7 +377,7 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
                                        RestoreOptionsWith(progress));
   };
   ASSIGN_OR_RETURN(const archive::RestoreReport report, restore());
-  std::vector<std::string> warnings = plan.warnings;
+  std::vector<std::string> warnings = whole.warnings;
   warnings.insert(warnings.end(), report.warnings.begin(), report.warnings.end());
   for (const archive::ObjectProblem& problem : plan.survey.problems)
     warnings.push_back(problem.message);

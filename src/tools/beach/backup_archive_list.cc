@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "archive/catalog.h"
+#include "archive/restore/shard_tree.h"
 #include "archive/restore/time_text.h"
 #include "base/json_object.h"
 #include "base/strings.h"
@@ -65,7 +66,9 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
   const auto fill_base = [](const archive::BaseSummary& base, JsonObject& json) {
     AddTimeFields(json.Add("id", base.number), "time", base.time_ms);
     json.Add("position", base.position).Add("files", base.files);
-    json.Add("bytes", base.bytes).Add("new_bytes", base.new_bytes);
+    json.Add("bytes", base.bytes)
+        .Add("new_bytes", base.new_bytes)
+        .Add("inherited", base.is_inherited);
   };
   const auto fill_event = [&log](const archive::LogEvent& event, JsonObject& json) {
     AddTimeFields(json.Add("kind", archive::EventKindText(event)), "time", event.time_ms);
@@ -110,6 +113,12 @@ void PrintArchiveBases(const archive::LogSurvey& log, Console& console) {
                                 IsLogOfBackups(log) ? "backup made" : "base made", "files", "size",
                                 "new"));
   for (const archive::BaseSummary& base : log.bases) {
+    if (base.is_inherited) {
+      console.WriteLine(fmt::format("  {:>6}  {:<24}  the last state of shard {}", base.number,
+                                    archive::TimeText(base.time_ms),
+                                    cluster::ParentOf(log.description.id.log)));
+      continue;
+    }
     console.WriteLine(fmt::format("  {:>6}  {:<24}  {:>7}  {:>10}  {:>10}", base.number,
                                   archive::TimeText(base.time_ms), base.files,
                                   FormatBytes(base.bytes), FormatBytes(base.new_bytes)));
@@ -148,6 +157,32 @@ void PrintArchiveLog(const archive::LogSurvey& log, const archive::EventList& li
     console.WriteLine(ForTerminal("damaged: " + problem.message));
 }
 
+// Returns the summaries of the sharded timelines.
+std::vector<archive::LogSurvey> ShardedTimelines(const SurveyedArchive& opened) {
+  std::vector<archive::LogSurvey> summaries = archive::SummarizeTimelines(opened.logs);
+  std::erase_if(summaries, [&](const archive::LogSurvey& summary) {
+    return !archive::ShardTree(opened.logs, summary.description.id.timeline).is_sharded();
+  });
+  return summaries;
+}
+
+void FillShardedTimeline(const archive::LogSurvey& summary, JsonObject& object) {
+  const auto fill_range = [](const archive::RestorableRange& range, JsonObject& json) {
+    AddTimeFields(json, "from", range.from_ms);
+    AddTimeFields(json, "to", range.to_ms);
+  };
+  object.Add("timeline", archive::TimelineText(summary.description.id.timeline))
+      .Raw("ranges", JsonArrayOfObjects(summary.ranges, fill_range));
+}
+
+void PrintShardedTimeline(const archive::LogSurvey& summary, Console& console) {
+  console.WriteLine(fmt::format("\ntimeline {}, all shards together:",
+                                archive::TimelineText(summary.description.id.timeline)));
+  if (summary.ranges.empty())
+    console.WriteLine("  a shard has no base, so nothing can be restored");
+  PrintArchiveRanges(summary, console);
+}
+
 }  // namespace
 
 Outcome ListArchive(const Common& common, const BackupArguments& arguments, Console& console) {
@@ -167,7 +202,16 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
     if (&log != &opened.logs.front()) console.WriteLine("");
     PrintArchiveLog(log, list, console);
   }
-  if (common.json) console.WriteLine(JsonObject().Raw("logs", JsonArray(logs)).Text());
+  const std::vector<archive::LogSurvey> sharded = ShardedTimelines(opened);
+  if (common.json) {
+    console.WriteLine(
+        JsonObject()
+            .Raw("logs", JsonArray(logs))
+            .Raw("sharded_timelines", JsonArrayOfObjects(sharded, FillShardedTimeline))
+            .Text());
+  } else {
+    for (const archive::LogSurvey& summary : sharded) PrintShardedTimeline(summary, console);
+  }
   return code;
 }
 

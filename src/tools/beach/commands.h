@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/restore/part_directory.h"
 #include "beachdb/client.h"
 #include "beachdb/result.h"
 #include "tools/beach/completion.h"
@@ -150,6 +151,7 @@ struct BackupArguments {
   bool latest = false;                  // verify only the restore of the latest state
   bool no_restore = false;              // verify without a trial restore
   std::string temp_directory;           // the place of the trial restore
+  archive::PartChoice part;  // the share of a sharded cluster that `backup restore` restores
 };
 
 struct VerifyArguments {

@@ -1,7 +1,9 @@
 // Declares the maintenance commands: compact, flush, checkpoint, backup, verify and salvage.
 #include <CLI/CLI.hpp>
+#include <fmt/format.h>
 
 #include "archive/names.h"
+#include "archive/text_object.h"
 #include "base/strings.h"
 #include "tools/beach/declarations.h"
 #include "tools/cli/option_value.h"
@@ -73,6 +75,40 @@ void AddTimelineOption(CLI::App& command, BackupArguments& backup, const char* a
 CLI::Option* AddAtOption(CLI::App& command, BackupArguments& backup, const char* about) {
   const auto take = [&backup](const std::string& text) { backup.at = text; };
   return command.add_option_function<std::string>("--at", take, about)->type_name("TIME");
+}
+
+void AddPartOptions(CLI::App& command, archive::PartChoice& part) {
+  const auto take_part = [&part](const std::string& text) {
+    std::string_view rest = text;
+    const auto number = archive::ParsePlainNumber(archive::TakeField(rest, '/'));
+    const auto count = archive::ParsePlainNumber(rest);
+    if (!number || !count || *number == 0 || *number > *count ||
+        *count > cluster::kShardedNodesMax) {
+      throw CLI::ValidationError(
+          "--part",
+          fmt::format("expected K/N, such as 2/6, with K from 1 to N and N at most {}, found '{}'",
+                      cluster::kShardedNodesMax, EscapeBytes(text, 40)));
+    }
+    part.number = static_cast<std::uint32_t>(*number);
+    part.count = static_cast<std::uint32_t>(*count);
+  };
+  const auto take_id = [&part](const std::string& text) {
+    part.cluster = archive::ParseHexDigits(text, 16);
+    if (part.cluster) return;
+    throw CLI::ValidationError(
+        "--cluster-id", "expected 16 hex digits, as the restore of part 1 prints them, found '" +
+                            EscapeBytes(text, 40) + "'");
+  };
+  CLI::Option* const option =
+      command
+          .add_option_function<std::string>("--part", take_part,
+                                            "restore the share of node K of N of a sharded cluster")
+          ->type_name("K/N");
+  command
+      .add_option_function<std::string>("--cluster-id", take_id,
+                                        "the ID that the restore of part 1 has printed")
+      ->type_name("ID")
+      ->needs(option);
 }
 
 void AddBackupCreate(CLI::App& parent, CommandLine& line) {
@@ -156,8 +192,11 @@ void AddBackupRestore(CLI::App& parent, CommandLine& line) {
       "The result starts as a standalone server or as the first node of a new cluster. If a\n"
       "restore from an archive fails or is interrupted, nothing opens DIR, and you can run it\n"
       "again. For an archive, DIR may hold lost+found, and needs free space for the base, the\n"
-      "later writes and 64 MiB.",
+      "later writes and 64 MiB.\n\n"
+      "A sharded cluster is restored as one node, or with --part as several. Restore part 1\n"
+      "first. It prints the command for the other parts.",
       RestoreBackup);
+  AddPartOptions(command, line.backup.part);
   BackupArguments& backup = line.backup;
   command.add_option("DIR", backup.directory, "the target; must be empty or not exist yet")
       ->required();

@@ -123,6 +123,15 @@ class Restorer {
     // Nothing expires at the time 0, so no compaction drops a key. The clock of the program that
     // opens the database decides that later.
     RETURN_IF_ERROR(db.SetClockMs([] { return std::uint64_t{0}; }));
+    ASSIGN_OR_RETURN(const cluster::AppliedState state, cluster::ReadAppliedState(db));
+    if (!IsLogOfChild(catalog_.log()) &&
+        (state.shard || state.life() == cluster::ShardLife::kRetired)) {
+      return Error(
+          Code::kInvalidArgument,
+          fmt::format(
+              "this backup holds only shard {} of a cluster: restore a backup of the whole cluster",
+              state.shard_number()));
+    }
     if (plan_.replays) RETURN_IF_ERROR(Replay(db));
     RETURN_IF_ERROR(RemoveClusterState(db));
     return db.Flush();

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "cluster/data_directory.h"
 #include "format/file_names.h"
+#include "format/member_files.h"
 
 namespace beachdb::archive {
 namespace {
@@ -25,6 +26,9 @@ std::string ParentOfPath(const std::string& path) {
 }
 
 bool IsLeftByRestore(const std::string& name) {
+  // The restore of a sharded cluster adds the replicas and the file NODE.
+  if (name == kRestoredFolder || name == kNodeName || name == std::string(kNodeName) + ".new")
+    return true;
   return name == RestoreTarget::kWorkName || (IsEngineFile(name) && name != kRestoringName);
 }
 

@@ -1,0 +1,160 @@
+#include "archive/restore/part_directory.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "archive/restore/restore_target.h"
+#include "base/hash.h"
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "cluster/codec.h"
+#include "cluster/membership.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
+#include "io/environment.h"
+#include "raft_store/applied_state.h"
+#include "raft_store/node_file.h"
+#include "raft_store/replica_directory.h"
+
+namespace beachdb::archive {
+namespace {
+
+using cluster::ShardNumber;
+
+constexpr std::uint64_t kPlanHashMask = 0xffff'ffff;
+
+Error RefusedPart(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }
+
+Status CheckPartChoice(const ShardedState& state, const PartChoice& choice) {
+  std::size_t slots = 0;
+  for (const auto& [shard, weight] : state.weights) {
+    if (!cluster::IsShardNumber(shard) || shard == cluster::kRootShard)
+      return Error(Code::kCorruption,
+                   fmt::format("the backup names the impossible shard {}", shard));
+    slots += cluster::SlotsOf(shard).size();
+  }
+  if (slots != cluster::kSlots)
+    return Error(Code::kCorruption, "the shards of the backup do not cover each slot once");
+  const std::size_t count_max = std::min(state.weights.size(), cluster::kShardedNodesMax);
+  if (choice.number == 0 || choice.number > choice.count || choice.count > count_max) {
+    return RefusedPart(fmt::format(
+        "there is no part {}/{}, because this state has {} shards: restore at most {} parts, and "
+        "let further nodes join with empty directories",
+        choice.number, choice.count, state.weights.size(), count_max));
+  }
+  if ((choice.number == 1) == !choice.cluster) return OkStatus();
+  return RefusedPart(choice.cluster
+                         ? "part 1 creates the cluster, and chooses its ID: omit --cluster-id"
+                         : fmt::format("part {} needs the ID of the new cluster: restore part 1/{} "
+                                       "first, and add the --cluster-id that it prints",
+                                       choice.number, choice.count));
+}
+
+// Gives each shard, from the heaviest to the lightest, to the part that is lightest so far.
+std::vector<cluster::RestoredPart> DivideShards(const ShardedState& state, std::size_t count) {
+  std::vector<std::pair<ShardNumber, std::uint64_t>> shards(state.weights.begin(),
+                                                            state.weights.end());
+  std::ranges::stable_sort(shards,
+                           [](const auto& a, const auto& b) { return a.second > b.second; });
+  std::vector<cluster::RestoredPart> parts(count);
+  std::vector<std::uint64_t> sums(count);
+  for (const auto& [shard, weight] : shards) {
+    const auto lightest = static_cast<std::size_t>(std::ranges::min_element(sums) - sums.begin());
+    sums[lightest] += std::max<std::uint64_t>(weight, 1);
+    parts[lightest].shards.push_back(shard);
+  }
+  for (cluster::RestoredPart& part : parts) std::ranges::sort(part.shards);
+  return parts;
+}
+
+Result<cluster::ClusterId> ChooseClusterId(const PartChoice& choice, std::uint64_t plan_hash,
+                                           Environment& environment) {
+  // The highest bit keeps the ID from being 0.
+  if (!choice.cluster)
+    return ((environment.Seed() | std::uint64_t{1} << 63) & ~kPlanHashMask) |
+           (plan_hash & kPlanHashMask);
+  if (((*choice.cluster ^ plan_hash) & kPlanHashMask) == 0) return *choice.cluster;
+  return RefusedPart(fmt::format(
+      "part 1 of the cluster {} was restored from another state, or with another number of parts: "
+      "use the options that part 1 has printed, and if the old cluster has written since, stop it "
+      "and restore part 1 again",
+      cluster::IdText(*choice.cluster)));
+}
+
+// The root starts as it would be after its split: it has no keys, and creates no children.
+cluster::AppliedState StateOfRestoredRoot(const RestoredNode& node,
+                                          cluster::ShardingSettings settings,
+                                          std::uint64_t time_ms) {
+  const cluster::Seal seal{settings.layout, cluster::LowerChildOf(cluster::kRootShard),
+                           cluster::UpperChildOf(cluster::kRootShard)};
+  settings.parts.front().owner = node.node;
+  cluster::Membership members{
+      {cluster::Member{node.node, true, {}}}, cluster::kShardsVersion, 0, std::move(settings)};
+  return {node.cluster,
+          {1, 1},
+          time_ms,
+          std::move(members),
+          std::nullopt,
+          cluster::SealRecord{.seal = seal, .index = 1, .time_ms = time_ms, .is_retired = true}};
+}
+
+// Without `state`, the database stays empty, and the node gets the root's state when it joins.
+Status CreateRootDatabase(const std::string& folder, Options options,
+                          const std::optional<cluster::AppliedState>& state) {
+  options.create_if_missing = true;
+  options.log_owner = LogOwner::kCaller;
+  ASSIGN_OR_RETURN(Db db, Db::Open(folder, options));
+  if (state) {
+    RETURN_IF_ERROR(cluster::WriteAppliedState(db, *state));
+    RETURN_IF_ERROR(db.Flush());
+  }
+  return db.Close();
+}
+
+}  // namespace
+
+Result<RestoredNode> RestorePart(const ShardedState& state, const PartChoice& choice,
+                                 const std::string& directory, const Options& options,
+                                 const ShardFiller& fill) {
+  Environment& environment = *options.environment;
+  FileSystem& fs = environment.file_system();
+  RETURN_IF_ERROR(CheckPartChoice(state, choice));
+  const cluster::ShardingSettings settings{.layout = state.layout,
+                                           .replicas = state.replicas,
+                                           .parts = DivideShards(state, choice.count)};
+  RestoredNode node{.node = cluster::RandomId(environment),
+                    .shards = settings.parts[choice.number - 1].shards};
+  ASSIGN_OR_RETURN(
+      node.cluster,
+      ChooseClusterId(choice, Hash64(cluster::Encode(state.fingerprint, settings)), environment));
+
+  RestoreTarget target(fs, directory);
+  RETURN_IF_ERROR(target.Begin(0));
+  const std::string replicas = JoinPath(directory, kRestoredFolder);
+  RETURN_IF_ERROR(fs.CreateDirectory(replicas));
+  for (const ShardNumber shard : node.shards) {
+    const std::string folder = JoinPath(replicas, std::to_string(shard));
+    const std::string context = fmt::format("shard {}: ", shard);
+    RETURN_IF_ERROR(fill(shard, folder).WithContext(context));
+    RETURN_IF_ERROR(cluster::MakeRestoredDirectory({folder, node.cluster, node.node, shard},
+                                                   state.layout, options)
+                        .WithContext(context));
+  }
+  std::optional<cluster::AppliedState> root;
+  if (choice.number == 1)
+    root = StateOfRestoredRoot(node, settings, environment.clock().WallMicros() / 1000);
+  RETURN_IF_ERROR(CreateRootDatabase(target.work(), options, root));
+  // NODE comes before the database, which would otherwise pass for an empty standalone one.
+  RETURN_IF_ERROR(cluster::WriteNodeIdentity(fs, directory,
+                                             {.node = node.node,
+                                              .cluster = node.cluster,
+                                              .version = cluster::kShardsVersion,
+                                              .sharded = true}));
+  RETURN_IF_ERROR(target.Publish());
+  return node;
+}
+
+}  // namespace beachdb::archive
