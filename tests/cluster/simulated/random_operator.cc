@@ -99,7 +99,7 @@ void RandomOperator::Remove(const Voter& voter, const std::string& command) {
     const std::string reply =
         cluster_.Connect(asked, 2 * kSecond).Ask("BEACH.CLUSTER " + command + " " + voter.id);
     cluster_.Note(fmt::format("operator: node {} answers {}", asked, reply));
-    return reply.find("was removed") != std::string::npos ||
+    return reply.find("removed. Stop its process") != std::string::npos ||
            (std::exchange(was_sent, true) && asks_leader &&
             reply.find("names no member") != std::string::npos);
   });
