@@ -322,6 +322,8 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "the new NODE or ENGINE is durably in place before anything depends on it"},
     {"member_recover_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
      "a NODE or ENGINE that an earlier process left unsynced is durable before it is used"},
+    {"replica_parent_sync", FailpointKind::kSync, "server/raft_store/replica_directory.cc",
+     "the directory of a shard's replica itself survives a power cut"},
     {"member_guard_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
      "the subdirectory LOCK, which stops older builds, survives a power cut"},
     {"snapshot_file_sync", FailpointKind::kSync, "server/snapshots/download.cc",

@@ -97,6 +97,11 @@ void Core::CampaignIfAlone() {
   UpdateState();
 }
 
+void Core::CampaignIfLeaderless() {
+  shim::beachdb_raft_campaign_if_leaderless(node_);
+  UpdateState();
+}
+
 bool Core::Propose(std::span<const std::uint32_t> sizes) {
   const bool appended =
       shim::beachdb_raft_propose(node_, EntryKind::kData, {sizes.data(), sizes.size()});

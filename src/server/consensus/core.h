@@ -141,6 +141,8 @@ class Core {
                     const Membership& members);
   // Starts an election at once if this node is the only voter.
   void CampaignIfAlone();
+  // Starts a pre-vote at once if this voter knows no leader, and is not a candidate already.
+  void CampaignIfLeaderless();
 
   // Appends entries of these sizes after state().last_index, in the current term. Returns false,
   // and appends nothing, unless this node is the leader and no transfer is in progress.

@@ -78,6 +78,7 @@ Core::StepResult beachdb_raft_step(Node* node, const Header* header, Array<Entry
 void beachdb_raft_step_snapshot(Node* node, NodeId leader, std::uint64_t term,
                                 const LogPosition* position, Array<Member> members);
 void beachdb_raft_campaign_if_alone(Node* node);
+void beachdb_raft_campaign_if_leaderless(Node* node);
 bool beachdb_raft_propose(Node* node, EntryKind kind, Array<std::uint32_t> sizes);
 void beachdb_raft_read(Node* node, std::uint64_t number);
 void beachdb_raft_ping(Node* node);

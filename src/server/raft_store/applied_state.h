@@ -44,6 +44,11 @@ struct SealRecord {
   }
 };
 
+inline ShardLife LifeOf(const std::optional<SealRecord>& seal) {
+  if (!seal) return ShardLife::kOpen;
+  return seal->is_retired ? ShardLife::kRetired : ShardLife::kSealed;
+}
+
 // Says which shard a database holds. Only the children of a split have this record.
 struct ShardRecord {
   ShardNumber number = 0;
@@ -58,10 +63,7 @@ struct ShardRecord {
 
 struct AppliedState {
   ShardNumber shard_number() const { return shard ? shard->number : kRootShard; }
-  ShardLife life() const {
-    if (!seal) return ShardLife::kOpen;
-    return seal->is_retired ? ShardLife::kRetired : ShardLife::kSealed;
-  }
+  ShardLife life() const { return LifeOf(seal); }
 
   ClusterId cluster = 0;
   LogPosition position;       // of the last applied entry

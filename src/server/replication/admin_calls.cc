@@ -146,7 +146,7 @@ AdminCalls::Outcome AdminCalls::Ask(Open& open, ChangeRequest::What what) {
 
 AdminCalls::Outcome AdminCalls::AdvanceAdd(const Open& open) const {
   for (const NodeId node : peers_.Linked()) {
-    const PeerIdentity* const peer = transport_.IdentityOf(node);
+    const PeerIdentity* const peer = links_.IdentityOf(node);
     if (peer == nullptr || peer->address != open.call.request.target ||
         peer->version >= group_.members().version)
       continue;
@@ -274,7 +274,7 @@ Error AdminCalls::TimedOut(const Open& open) const {
             "one again; run: beach cluster status"};
   }
   if (request.what == AdminWhat::kAdd) {
-    const std::string why = transport_.ErrorOf(request.target);
+    const std::string why = links_.ErrorOf(request.target);
     return service::InvalidArgument(fmt::format(
         "no node that advertises {} has joined{}; start beachd there with --cluster join and an "
         "empty directory, and name its peer-port",

@@ -19,9 +19,9 @@ namespace beachdb::cluster {
 
 class AdminCalls {
  public:
-  AdminCalls(const NodeContext& context, Transport& transport, RaftGroup& group, PeerTable& peers,
+  AdminCalls(const NodeContext& context, GroupLinks& links, RaftGroup& group, PeerTable& peers,
              MembershipChanges& changes)
-      : context_(context), transport_(transport), group_(group), peers_(peers), changes_(changes) {}
+      : context_(context), links_(links), group_(group), peers_(peers), changes_(changes) {}
 
   void Begin(AdminCall call);
   void OnRefusal(const ChangeRefusal& refusal);
@@ -68,7 +68,7 @@ class AdminCalls {
   bool IsAbandoned(const Open& open) const;
 
   const NodeContext& context_;
-  Transport& transport_;
+  GroupLinks& links_;
   RaftGroup& group_;
   PeerTable& peers_;
   MembershipChanges& changes_;

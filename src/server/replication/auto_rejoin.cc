@@ -78,7 +78,7 @@ RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
                          const RejoinRequest& request) {
   const CoreState& state = group.state();
   const Membership& members = group.members();
-  // An idle leader also appends an entry every second.
+  // An idle leader also appends an entry every second, and a sealed one when it gives this answer.
   if (request.term != state.term)
     return {state.term, state.last_index + 1, false, "the leader has only begun to check that"};
   RejoinReply reply{request.term, request.index};
@@ -87,13 +87,16 @@ RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
            VouchesFor(peers.LiveReport(member.id), request);
   };
   const auto intact = static_cast<std::size_t>(std::ranges::count_if(members.members, vouches));
+  // A sharded node also loses its replicas, whose shards may have any other node as a member.
+  const std::size_t needed =
+      members.sharding ? std::max(members.majority(), members.voters() - 1) : members.majority();
   if (members.Find(request.node) == nullptr) {
     reply.obstacle = "it is not a member; to add it, start it with an empty directory";
   } else if (state.change_pending) {
     reply.obstacle = "the members are changing";
-  } else if (intact < members.majority()) {
+  } else if (intact < needed) {
     reply.obstacle = fmt::format("only {} other voters are known to be intact, and {} are needed",
-                                 intact, members.majority());
+                                 intact, needed);
   } else {
     reply.granted = true;
   }

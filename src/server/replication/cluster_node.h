@@ -86,7 +86,8 @@ class ClusterNode final : public GroupNode {
 
   Clock& clock_;
   NodeOptions options_;
-  SharedLinks links_{[this] { shared().loop_inbox.Notify(); }};
+  SharedLinks links_{[this] { shared().loop_inbox.Notify(); },
+                     [this](std::string_view name) { context().service.NoteHazard(name); }};
   LobbyWait lobby_wait_;  // is empty if Open has opened the directory
   std::atomic<bool> is_in_lobby_{false};
   std::unique_ptr<RootLoop> loop_;

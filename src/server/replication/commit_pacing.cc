@@ -31,9 +31,11 @@ void CommitPacing::Advance() {
   const bool has_ticked = std::exchange(has_ticked_, false);
   if (has_ticked)
     std::erase_if(reads_until_, [this](const auto& read) { return read.second < context_.Now(); });
+  // The clients of a sealed shard wait until the members have created its children.
+  const bool is_due = has_ticked || group_.life() != ShardLife::kOpen;
   if (group_.state().role == CoreState::Role::kLeader) {
     for (const Member& member : group_.members().members) {
-      if (member.id != context_.id && (has_ticked || IsWaitedFor(member.id)))
+      if (member.id != context_.id && (is_due || IsWaitedFor(member.id)))
         group_.AnnounceCommit(member.id);
     }
     return;
@@ -43,7 +45,7 @@ void CommitPacing::Advance() {
   SharedState& shared = context_.shared;
   if (woken_for_index_ == group_.passed().index) return;
   // The first entry of a term decides what has become of the forwards to the previous leader.
-  if (has_ticked || group_.unapplied_bytes() >= kBatchBytes ||
+  if (is_due || group_.unapplied_bytes() >= kBatchBytes ||
       group_.passed().term != shared.applied_term ||
       !shared.barriers.HasPassed(shared.barriers.requested()) ||
       shared.wanted_time_ms > shared.applied_time_ms || HasLiveReaders()) {

@@ -54,7 +54,7 @@ Result<std::string> FindMember(service::Service& service, net::Network& network,
 
 Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& applied) {
   if (context.service.settings.cluster != service::kClusterInit ||
-      applied.members.members.size() != 1)
+      applied.members.members.size() != 1 || applied.seal)
     return false;
   const std::shared_ptr<Db> db = context.shard.db.Current();
   Iterator keys = db->NewIterator();

@@ -40,6 +40,9 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
   if (leader != nullptr) delay_.Update(now, leader->last_index, shared.applied_index);
   // The wait for a leader lasts until that leader has committed something.
   if (!has_leader) delay_.Update(now, state.commit + 1, shared.applied_index);
+  // A sealed group gets no further entry that would end these waits.
+  if (has_leader && group_.life() != ShardLife::kOpen && shared.applied_index >= state.commit)
+    delay_.Update(now, std::nullopt, UINT64_MAX);
   syncs_.Update(now, group_.counters(), PeersSyncMicros());
   const bool has_applied_term = has_leader && shared.applied_term == state.term;
   has_caught_up_ = has_caught_up_ || (has_applied_term && backlog_.has_caught_up());

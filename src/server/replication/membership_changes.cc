@@ -106,7 +106,7 @@ void MembershipChanges::TransferTo(NodeId to) {
   // Writes wait during a transfer, so they get time to run between two attempts.
   if (group_.state().transferee != 0 || context_.Now() < next_transfer_at_) return;
   next_transfer_at_ = context_.Now() + 2 * context_.service.settings.election_timeout;
-  context_.service.logger.Info("transferring the leadership to node " + IdText(to));
+  context_.logger.Info("transferring the leadership to node " + IdText(to));
   group_.core().Transfer(to);
   group_.Drain();
 }
@@ -137,6 +137,14 @@ Status MembershipChanges::Remove(NodeId node, bool force) {
 }
 
 Status MembershipChanges::OnRequest(const ChangeRequest& request) {
+  const bool needs_entry = request.what == ChangeRequest::What::kCompare ||
+                           request.what == ChangeRequest::What::kStepTime;
+  if (needs_entry && group_.life() != ShardLife::kOpen) {
+    return service::InvalidArgument(
+        "the data has moved to other shards, and each of them has its own replicas and time");
+  }
+  if (request.what == ChangeRequest::What::kRemove && context_.shard.number != kRootShard)
+    return service::InvalidArgument("a shard's replicas are moved with: beach cluster move");
   if (request.what == ChangeRequest::What::kCompare) {
     context_.shared.sequencer_inbox.Post([](SequencerInput& input) { input.compare = true; });
     return OkStatus();
@@ -172,9 +180,9 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
         "this node was removed; to add it again, start it with an empty directory");
   } else if (next.Find(request.node) == nullptr) {
     next.members.push_back({request.node, false, request.addresses});
-    if (next.members.size() <= Membership::kMembersMax) return group_.ProposeMembers(next);
+    if (next.members.size() <= next.size_max()) return group_.ProposeMembers(next);
     outcome = service::InvalidArgument(
-        fmt::format("a cluster has at most {} members; remove one first", Membership::kMembersMax));
+        fmt::format("a cluster has at most {} members; remove one first", next.size_max()));
   }
   if (!outcome.ok()) peers_.Send(request.node, ChangeRefusal{0, outcome.error().message()});
 }
@@ -193,11 +201,13 @@ void MembershipChanges::Advance() {
   if (group_.state().leader != context_.id || HandOverIfUnfit() || !group_.leads()) return;
 
   Membership next = group_.members();
-  next.version = std::max(next.version, CommonVersion());
+  // A shard takes its addresses from the root's links, and a new revision would only delay moves.
+  const bool is_root = context_.shard.number == kRootShard;
+  if (is_root) next.version = std::max(next.version, CommonVersion());
   for (Member& member : next.members) {
     const NodeReport* const report = peers_.LiveReport(member.id);
     if (report == nullptr) continue;
-    member.addresses = report->addresses;
+    if (is_root) member.addresses = report->addresses;
     if (member.voter || report->diverged || report->stopping || report->applied_index == 0 ||
         group_.core().Matched(member.id) < caught_up)
       continue;

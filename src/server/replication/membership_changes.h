@@ -21,8 +21,11 @@ class MembershipChanges {
       : context_(context), group_(group), peers_(peers) {}
 
   void OnJoin(NodeId from, const JoinRequest& request);
-  // Returns an error with the reason if the request is refused.
+  // The next three functions return an error with the reason if the request is refused.
   Status OnRequest(const ChangeRequest& request);
+  // These two require that this node leads.
+  Status Remove(NodeId node, bool force);
+  Status OnTransferRequest(NodeId to);  // `to` is 0 for the best successor.
 
   // Promotes a learner that has caught up, records a changed address, raises the cluster version,
   // or hands the leadership to a voter with a better verdict or better links. The loop calls this
@@ -37,8 +40,6 @@ class MembershipChanges {
   // Returns the newest version that all members know. It is 0 while one of them is silent, because
   // that member may come back with any release.
   std::uint32_t CommonVersion() const;
-  Status Remove(NodeId node, bool force);
-  Status OnTransferRequest(NodeId to);  // `to` is 0 for the best successor.
   // Starts a transfer, and returns true, if another voter has a better verdict than this node.
   bool HandOverIfUnfit();
   // Returns a voter that is as fit as this node and hears more of the voters, or 0.

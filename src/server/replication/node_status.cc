@@ -27,8 +27,10 @@ void NodeStatus::SetCondition(Condition condition, bool keeps_up) {
   }
   shared.ready = keeps_up && !refuses;
   if (shared.unavailable.exchange(refuses) == refuses) return;
-  refuses ? context_.service.logger.Warning("refusing reads and writes: " + why)
-          : context_.service.logger.Info("this node serves clients again");
+  // The clients of a sharded node do not depend on any one of its groups.
+  const LogLevel level = context_.service.is_sharded() ? LogLevel::kInfo : LogLevel::kWarning;
+  refuses ? context_.logger.Log(level, "refusing reads and writes: " + why)
+          : context_.logger.Info("this node serves clients again");
   if (context_.callbacks.wake_readers) context_.callbacks.wake_readers();
 }
 
@@ -64,7 +66,7 @@ void NodeStatus::Publish(ClusterStatus status) {
   leadership_ = {status.term, status.leader};
   if (status.leader != 0 && std::exchange(latest_leader_, leadership_) != leadership_) {
     ++leader_changes_;
-    context_.service.logger.Info(fmt::format(
+    context_.logger.Info(fmt::format(
         "{} is the leader in term {}",
         status.leader == status.self ? "this node" : "node " + IdText(status.leader), status.term));
   }

@@ -25,13 +25,13 @@ void PeerTable::ForgetStrangers(const Membership& members) {
 }
 
 void PeerTable::Send(NodeId to, const PeerMessage& message) {
-  transport_.Send(to, Transport::Priority::kUrgent, EncodeMessage(message));
+  links_.Send(to, GroupLinks::Priority::kUrgent, EncodeMessage(message));
 }
 
 void PeerTable::SendToLinked(const PeerMessage& message) {
   const std::string bytes = EncodeMessage(message);
   for (const auto& [node, peer] : peers_) {
-    if (peer.linked) transport_.Send(node, Transport::Priority::kUrgent, bytes);
+    if (peer.linked) links_.Send(node, GroupLinks::Priority::kUrgent, bytes);
   }
 }
 
@@ -134,7 +134,7 @@ std::vector<MemberStatus> PeerTable::StatusOf(const Membership& members) const {
     if (member.id == context_.id) continue;
     const std::uint64_t heard_at = std::max(started_, peer != nullptr ? peer->heard_at : 0);
     status.silent_ms = (context_.Now() - heard_at) / kMillisecond;
-    if (!status.live) status.link_error = transport_.ErrorOf(AddressOf(member));
+    if (!status.live) status.link_error = links_.ErrorOf(AddressOf(member));
   }
   return all;
 }

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "cluster/cluster_control.h"
-#include "peers/transport.h"
+#include "peers/group_links.h"
 #include "replication/messages.h"
 #include "replication/shared_state.h"
 
@@ -17,8 +17,8 @@ namespace beachdb::cluster {
 
 class PeerTable {
  public:
-  PeerTable(const NodeContext& context, Transport& transport)
-      : context_(context), transport_(transport), started_(context.Now()) {}
+  PeerTable(const NodeContext& context, GroupLinks& links)
+      : context_(context), links_(links), started_(context.Now()) {}
 
   void NoteLinkUp(const PeerIdentity& identity);
   void NoteLinkDown(NodeId node);
@@ -26,6 +26,7 @@ class PeerTable {
   // `node` may be this node.
   void NoteReport(NodeId node, const NodeReport& report) { peers_[node].report = report; }
   void NoteSyncTime(NodeId node, std::uint64_t nanos) { peers_[node].sync_nanos = nanos; }
+  void ForgetReport(NodeId node) { peers_[node].report.reset(); }
   void ForgetStrangers(const Membership& members);  // keeps members and linked nodes
 
   // Sends a small message ahead of any large ones. It is dropped if there is no link.
@@ -75,7 +76,7 @@ class PeerTable {
   const Peer* Find(NodeId node) const;
 
   const NodeContext& context_;
-  Transport& transport_;
+  GroupLinks& links_;
   const std::uint64_t started_;
   std::map<NodeId, Peer> peers_;
 };

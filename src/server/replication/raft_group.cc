@@ -24,6 +24,8 @@ constexpr std::uint64_t kUnappliedBytesMax = 16u << 20;  // waiting for the sequ
 constexpr std::uint64_t kEntryOverheadBytes = 128;
 
 Error LostData(const NodeContext& context, const std::string& what) {
+  if (context.shard.number != kRootShard)
+    return {Code::kCorruption, what + "; the replica was damaged, or restored from an old copy"};
   return {Code::kCorruption,
           fmt::format("{}; the directory was damaged, or restored from an old copy. Stop the node "
                       "and run: beach cluster rejoin {}",
@@ -34,23 +36,25 @@ Error LostData(const NodeContext& context, const std::string& what) {
 
 // ---- starting -----------------------------------------------------------------------------------
 
-RaftGroup::RaftGroup(const NodeContext& context, Transport& transport, StoredIdentity& identity,
+RaftGroup::RaftGroup(const NodeContext& context, GroupLinks& links, StoredIdentity& identity,
                      const AppliedState& applied)
     : context_(context),
-      transport_(transport),
+      links_(links),
       identity_(identity),
       members_(applied.members),
       members_index_(applied.position.index),
+      life_(applied.life()),
+      shard_record_(applied.shard),
       passed_(applied.position),
       passed_time_ms_(applied.time_ms) {}
 
-Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, Transport& transport,
+Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, GroupLinks& links,
                                                    StoredIdentity& identity,
                                                    const AppliedState& applied) {
-  std::unique_ptr<RaftGroup> opened(new RaftGroup(context, transport, identity, applied));
+  std::unique_ptr<RaftGroup> opened(new RaftGroup(context, links, identity, applied));
   RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster, context.shard.number}));
   ASSIGN_OR_RETURN(opened->appended_time_, opened->LastStoredTime());
-  opened->outbox_.emplace(context, transport, *opened->log_);
+  opened->outbox_.emplace(context, links, *opened->log_);
   const RaftLog& log = *opened->log_;
   opened->synced_commit_ = log.commit();
   const std::vector<EntryOutline> outline = log.Outline();
@@ -68,12 +72,12 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, T
 }
 
 Status RaftGroup::OpenFiles(GroupId group) {
-  const service::Settings& settings = context_.service.settings;
+  const std::uint64_t size_max = context_.LogBytesMax();
   Environment& environment = context_.service.environment;
   const std::string directory = RaftDirectory(context_.shard.directory);
   const RaftLogOptions options{
-      .file_bytes = std::clamp<std::uint64_t>(settings.raft_log_size / 8, 16u << 10, 8u << 20),
-      .cache_bytes = std::min<std::size_t>(settings.raft_log_size / 8, 16u << 20)};
+      .file_bytes = std::clamp<std::uint64_t>(size_max / 8, 16u << 10, 8u << 20),
+      .cache_bytes = std::min<std::size_t>(size_max / 8, 16u << 20)};
   ASSIGN_OR_RETURN(log_, RaftLog::Open(environment, directory, group, options));
   ASSIGN_OR_RETURN(vote_, VoteFile::Open(environment.file_system(), directory, group));
 
@@ -113,7 +117,7 @@ std::uint64_t RaftGroup::TickNanos() const {
   const std::uint64_t usual = context_.service.settings.election_timeout / Core::kElectionTicks;
   // A slow node refuses its vote for 30 of its ticks, which must not delay an obvious failover.
   const NodeId leader = state().leader;
-  if (leader != 0 && leader != context_.id && !transport_.IsLinked(leader)) return usual;
+  if (leader != 0 && leader != context_.id && !links_.IsLinked(leader)) return usual;
   const std::uint64_t sync_nanos = std::max(RecentSyncNanos(), quorum_sync_nanos_);
   return std::max(usual, std::min(sync_nanos / 3, kSecond / 2));
 }
@@ -149,7 +153,7 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
   const SharedState& shared = context_.shared;
   if (!payloads.empty() && unapplied_bytes_ > 0 &&
       (shared.engine_hangs || !shared.apply_error.Get().ok()) &&
-      log_->BytesAfter(passed_.index) > context_.service.settings.raft_log_size)
+      log_->BytesAfter(passed_.index) > context_.LogBytesMax())
     return;
   // Without room in the log, the message counts as lost, and the leader sends it again.
   if (!payloads.empty() && !HasRoomFor(payloads.size(), bytes)) return;
@@ -157,7 +161,7 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
   if (message.type == MessageType::kAppendResponse && message.reject) outbox_->Forget(from);
   const Core::StepResult result = core_->Step(message);
   if (result == Core::StepResult::kInvalid)
-    context_.service.logger.Warning("ignoring an invalid Raft message from node " + IdText(from));
+    context_.logger.Warning("ignoring an invalid Raft message from node " + IdText(from));
   if (result == Core::StepResult::kLogLost) {
     Check(LostData(context_, fmt::format("this node has acknowledged entry {} to the leader, but "
                                          "its log ends at entry {}",
@@ -206,7 +210,18 @@ void RaftGroup::Propose(std::vector<ProposedEntry>& proposals) {
   DrainWith(first_index, payloads);
 }
 
-void RaftGroup::ProposeMembers(const Membership& members) {
+// The root's sharding settings announce its seal.
+bool RaftGroup::members_are_frozen() const {
+  if (life_ != ShardLife::kOpen) return life_ == ShardLife::kSealed;
+  return members_.sharding || (frozen_term_ != 0 && frozen_term_ == state().term);
+}
+
+void RaftGroup::ProposeMembers(Membership members) {
+  if (members_are_frozen()) return context_.service.NoteHazard("change-after-seal");
+  if (members_.revision != 0) members.revision = members_.revision + 1;
+  for (Member& member : members.members) {
+    if (members_.Find(member.id) == nullptr) member.generation = members.revision;
+  }
   const Payload payload = EncodeMembers(members);
   const std::uint64_t index = state().last_index + 1;
   if (leads() && HasRoomFor(1, payload->size()) &&
@@ -214,8 +229,17 @@ void RaftGroup::ProposeMembers(const Membership& members) {
     DrainWith(index, {&payload, 1});
 }
 
+void RaftGroup::ProposeEmpty() {
+  constexpr std::uint32_t kEmptyEntry[] = {0};
+  if (leads() && HasRoomFor(1, 0) && core_->Propose(kEmptyEntry)) Drain();
+}
+
+void RaftGroup::SettleMembers() {
+  if (settling_.term == state().term && settling_.index > state().last_index) ProposeEmpty();
+}
+
 bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status()>& install) {
-  identity_.RequireVersion(snapshot.members.version);
+  identity_.RequireFormatsOf(snapshot.members);
   Persist();
   core_->StepSnapshot(state().leader, state().term, snapshot.position, snapshot.members);
   Drain();
@@ -225,6 +249,8 @@ bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status
     return false;
   members_ = snapshot.members;
   members_index_ = synced_commit_ = snapshot.position.index;
+  life_ = snapshot.life();
+  shard_record_ = snapshot.shard;
   passed_ = snapshot.position;
   passed_time_ms_ = snapshot.time_ms;
   appended_time_ = {passed_.term, passed_time_ms_, context_.TtlNow()};
@@ -301,7 +327,7 @@ void RaftGroup::SendKeepAlives() {
   }
   if (state().leader != 0 && state().leader != context_.id)
     Send({.type = MessageType::kHeartbeatResponse, .to = state().leader, .term = state().term});
-  transport_.Flush();
+  links_.Flush();
 }
 
 Status RaftGroup::StoreVote() {
@@ -316,7 +342,7 @@ Status RaftGroup::StoreVote() {
 void RaftGroup::Persist() {
   if (unconfirmed_ == 0 || context_.shared.failed) return;
   if (has_unsynced_entries_ || Vote{state().term, state().vote} != vote_->vote()) {
-    transport_.Flush();  // The followers write the entries while the leader does.
+    links_.Flush();  // The followers write the entries while the leader does.
     const std::uint64_t began = context_.Now();
     std::uint64_t pieces = 1;
     const auto between_pieces = [&] {
@@ -340,19 +366,20 @@ void RaftGroup::Persist() {
 void RaftGroup::ApplyMembers(const LogEntry& entry) {
   Result<Membership> next = DecodeMembers(*entry.payload);
   if (!next.ok()) return context_.Fail(next.error());
-  identity_.RequireVersion(next->version);
+  identity_.RequireFormatsOf(*next);
   if (next->version > members_.version)
-    context_.service.logger.Info(fmt::format("the cluster version is now {}", next->version));
+    context_.logger.Info(fmt::format("the cluster version is now {}", next->version));
   const auto change = [this](Core::Change what, const Member& member, const char* text) {
     core_->ApplyChange(what, member.id);
-    context_.service.logger.Info(
+    context_.logger.Info(
         fmt::format("node {} at {} {}", IdText(member.id), member.addresses.peer, text));
   };
   for (const Member& member : next->members) {
     if (member.voter && !members_.IsVoter(member.id))
       change(Core::Change::kMakeVoter, member, "is now a voter");
-    if (!member.voter && members_.Find(member.id) == nullptr)
-      change(Core::Change::kMakeLearner, member, "has joined as a learner");
+    if (member.voter || members_.Find(member.id) != nullptr) continue;
+    outbox_->Forget(member.id);  // The node may have been a member of the shard before.
+    change(Core::Change::kMakeLearner, member, "has joined as a learner");
   }
   for (const Member& member : members_.members) {
     if (next->Find(member.id) != nullptr) continue;
@@ -362,13 +389,8 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
   if (next->voters() > members_.voters()) promoted_at_ = context_.Now();
   members_ = *std::move(next);
   members_index_ = members_changed_at_ = entry.index;
-}
-
-// The commit index reaches the disk only with a later entry. Without one, the nodes would restart
-// with the old members, and might wait for a vote that the new members do not need.
-void RaftGroup::RecordCommit() {
-  constexpr std::uint32_t kEmptyEntry[] = {0};
-  if (leads() && HasRoomFor(1, 0) && core_->Propose(kEmptyEntry)) Drain();
+  // A node that leads later appends its first entry after this change.
+  if (state().role == CoreState::Role::kLeader) settling_ = {state().last_index + 1, state().term};
 }
 
 void RaftGroup::PassCommitted() {
@@ -388,6 +410,10 @@ void RaftGroup::PassCommitted() {
     if (!entry.ok()) return context_.Fail(entry.error());
     if (entry->kind == EntryKind::kMembers) ApplyMembers(*entry);
     if (context_.shared.failed) return;
+    const Result<ShardLife> life = LifeAfter(*entry, life_);
+    if (!life.ok())
+      return context_.Fail(life.error().WithContext(fmt::format("entry {}: ", entry->index)));
+    life_ = *life;
     passed_ = {entry->index, entry->term};
     passed_time_ms_ = std::max(passed_time_ms_, TimeOf(*entry));
     bytes += entry->payload->size() + kEntryOverheadBytes;
@@ -400,7 +426,9 @@ void RaftGroup::PassCommitted() {
     // The followers resend their undecided writes once they have applied the leader's first entry.
     if (!led && leads()) core_->Ping();
     Drain();
-    if (members_index_ >= entries.front().index) RecordCommit();
+    // The commit index reaches the disk only with a later entry. Without one, the nodes would
+    // restart with the old members, and might wait for a vote that the new members do not need.
+    if (members_index_ >= entries.front().index) ProposeEmpty();
   }
   has_backlog_ = may_pass();
 
@@ -408,6 +436,11 @@ void RaftGroup::PassCommitted() {
   const bool has_new_leader = std::exchange(passed_leadership_, leadership()) != leadership();
   context_.shared.sequencer_inbox.PostQuietly([&](SequencerInput& input) {
     input.leadership = passed_leadership_;
+    // A request for a seal holds only for the leadership under which the members were frozen.
+    if (has_new_leader) {
+      input.seal.reset();
+      input.empties_root = false;
+    }
     std::move(entries.begin(), entries.end(), std::back_inserter(input.committed));
   });
   if (has_new_leader || state().role == CoreState::Role::kLeader)

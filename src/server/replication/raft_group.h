@@ -11,6 +11,9 @@
 //      applies an entry of a later term.
 //   5. Entries are read from the log when they are sent, so a slow follower costs no memory.
 //   6. For the core, "applied" means passed to the sequencer, so a slow engine delays no election.
+//   7. No change of the members follows a seal in the log, or is pending when a seal is appended.
+//      A leader freezes the members before it asks for a seal, and a later leader passes that seal
+//      before it leads.
 #pragma once
 
 #include <array>
@@ -25,7 +28,7 @@
 #include <vector>
 
 #include "consensus/core.h"
-#include "peers/transport.h"
+#include "peers/group_links.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/vote_file.h"
 #include "replication/messages.h"
@@ -38,7 +41,7 @@ namespace beachdb::cluster {
 class RaftGroup {
  public:
   // Opens the log and the vote file, and starts the core from the database's state `applied`.
-  static Result<std::unique_ptr<RaftGroup>> Open(const NodeContext& context, Transport& transport,
+  static Result<std::unique_ptr<RaftGroup>> Open(const NodeContext& context, GroupLinks& links,
                                                  StoredIdentity& identity,
                                                  const AppliedState& applied);
 
@@ -55,6 +58,12 @@ class RaftGroup {
   // Returns whether the log durably records that the latest change of the members is committed.
   // Until then, a restart would bring back the earlier members.
   bool has_stored_members() const { return members_changed_at_ <= synced_commit_; }
+  // Returns whether this node leads, no change of the members is in progress, and a majority has
+  // stored that the latest change is committed. No restart can then bring back earlier members.
+  bool members_are_settled() const {
+    return leads() && !state().change_pending &&
+           (settling_.term != state().term || settling_.index <= passed_.index);
+  }
   // Returns when this process last saw a member become a voter, or 0.
   std::uint64_t promoted_at() const { return promoted_at_; }
   // Returns the nodes whose removal this process has seen.
@@ -64,6 +73,11 @@ class RaftGroup {
   bool leads() const {
     return state().role == CoreState::Role::kLeader && passed_.term == state().term;
   }
+  // The next two functions describe the group as of the last entry that was passed.
+  ShardLife life() const { return life_; }
+  const std::optional<ShardRecord>& shard_record() const { return shard_record_; }
+  // Returns whether a seal keeps the members from changing.
+  bool members_are_frozen() const;
   // Returns whether there is work that does not wait for any event.
   bool has_work() const { return unconfirmed_ != 0 || has_backlog_; }
   // Returns the size of the entries that were passed, but are not applied yet.
@@ -87,8 +101,16 @@ class RaftGroup {
   void StartRead(std::uint64_t number, std::span<const NodeId> voters);
   void Propose(std::vector<ProposedEntry>& proposals);  // may be empty, to retry waiting ones
   // Proposes new members, which differ from the current ones in at most one member. Does nothing if
-  // another change or a transfer of leadership is in progress.
-  void ProposeMembers(const Membership& members);
+  // another change or a transfer of leadership is in progress, or if the members are frozen. In a
+  // shard, it sets the revision, and the generation of a new member.
+  void ProposeMembers(Membership members);
+  // Freezes the members for the rest of this term. REQUIRES: leads(), and no change is pending.
+  void FreezeMembers() { frozen_term_ = state().term; }
+  // Appends an entry without content, if this node leads.
+  void ProposeEmpty();
+  // Appends the entry that settles the members, if the first attempt has failed. Only a sealed
+  // group needs this, because any other soon logs its time.
+  void SettleMembers();
 
   // Offers a fetched snapshot to the core. If the core wants it, this calls `install`, which must
   // switch the database durably, and returns true.
@@ -117,7 +139,7 @@ class RaftGroup {
   std::vector<NodeId> TakeSnapshotNeeds() { return std::exchange(snapshot_needs_, {}); }
 
  private:
-  RaftGroup(const NodeContext& context, Transport& transport, StoredIdentity& identity,
+  RaftGroup(const NodeContext& context, GroupLinks& links, StoredIdentity& identity,
             const AppliedState& applied);
 
   Status OpenFiles(GroupId group);
@@ -130,10 +152,9 @@ class RaftGroup {
   void SendKeepAlives();
   Status StoreVote();
   void ApplyMembers(const LogEntry& entry);
-  void RecordCommit();
 
   const NodeContext& context_;
-  Transport& transport_;
+  GroupLinks& links_;
   StoredIdentity& identity_;
   std::unique_ptr<RaftLog> log_;
   std::unique_ptr<VoteFile> vote_;
@@ -159,6 +180,10 @@ class RaftGroup {
   std::uint64_t members_index_;
   std::uint64_t members_changed_at_ = 0;  // the index of the latest change that was passed
   std::uint64_t synced_commit_ = 0;       // the highest commit index that the log has on disk
+  LogPosition settling_;  // On a leader, this entry is the first one after the latest change.
+  std::uint64_t frozen_term_ = 0;
+  ShardLife life_;
+  std::optional<ShardRecord> shard_record_;
   LogPosition passed_;
   std::uint64_t passed_time_ms_;
   Leadership passed_leadership_;

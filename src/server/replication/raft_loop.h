@@ -1,5 +1,5 @@
-// The thread that owns the consensus core, the Raft log, the links and the timers. Each iteration
-// has these steps:
+// The work of the thread that owns one group's consensus core, Raft log and timers. root_loop.h and
+// replica_loop.h run it, and add the links. Each iteration has these steps:
 //
 //   1. Wait for input, and step every message that has arrived.
 //   2. Tick at most once. Ticks that were missed during a sync are dropped.
@@ -7,30 +7,28 @@
 //   4. Persist the term, the vote and all new entries, with one write and one sync of the log.
 //   5. Pass the committed entries to the sequencer.
 //
-// Ten times per second the loop also sends this node's report and does its periodic work.
+// Ten times per second the loop also sends this node's report and does its periodic work. An idle
+// group of a sharded node sleeps from one heartbeat to the next, and then runs those ticks
+// together.
 #pragma once
 
 #include <cstdint>
 #include <memory>
-#include <optional>
-#include <string>
+#include <utility>
 #include <vector>
 
-#include "peers/transport.h"
+#include "peers/group_links.h"
 #include "replication/admin_calls.h"
-#include "replication/auto_rejoin.h"
 #include "replication/commit_pacing.h"
-#include "replication/forming_watch.h"
 #include "replication/health_monitor.h"
-#include "replication/join_requests.h"
 #include "replication/log_retention.h"
 #include "replication/log_slices.h"
 #include "replication/membership_changes.h"
-#include "replication/message_relay.h"
 #include "replication/node_status.h"
 #include "replication/peer_table.h"
 #include "replication/raft_group.h"
 #include "replication/read_rounds.h"
+#include "replication/shard_changes.h"
 #include "replication/snapshot_exchange.h"
 #include "replication/stored_identity.h"
 #include "replication/task_thread.h"
@@ -38,78 +36,125 @@
 
 namespace beachdb::cluster {
 
-class RaftLoop final : private PeerHandler {
+class RaftLoop {
  public:
-  // `seeds` are the peer addresses of the option cluster-peers.
-  RaftLoop(const NodeContext& context, NodeStatus& status, NodeIdentity identity,
-           PeerSecurity security, std::vector<std::string> seeds);
-  ~RaftLoop() override;
+  static constexpr std::uint64_t kPeriod = 100 * kMillisecond;
 
-  Status Open(std::vector<std::unique_ptr<net::Listener>> listeners, const AppliedState& applied);
-
-  // Runs until the node stops or fails.
-  void Run();
-
- private:
-  // The parts that exist once the node knows its cluster.
-  struct Parts {
-    Parts(RaftLoop& loop, std::unique_ptr<RaftGroup> raft_group);
-
-    const std::unique_ptr<RaftGroup> group;
-    MessageRelay relay;
-    CommitPacing pacing;
-    ReadRounds reads;
-    MembershipChanges changes;
-    JoinRequests join;
-    FormingWatch forming;
-    AdminCalls admin;
-    LogRetention retention;
-    SnapshotExchange snapshots;
-    TimeKeeper time;
-    LogSlices slices;
-    HealthMonitor monitor;
-    TaskThread housekeeping;  // is declared last, because its tasks use the other parts
+  // The work in which the root and a shard's replica differ.
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    // Handles the fields of the input that the loop does not know. The loop calls this in step 3.
+    virtual void OnInput(LoopInput& input) = 0;
+    virtual std::vector<NodeId> ReportReceivers() const = 0;
+    virtual void DoPeriodicWork() = 0;
+    // Adds the owner's own problems.
+    virtual void Describe(ClusterStatus& status) const = 0;
+    // Is called ten times per second, and before each call of NodeCallbacks::on_change.
+    virtual void Publish() {}
   };
 
-  void OnLinkUp(const PeerIdentity& peer) override;
-  void OnLinkDown(NodeId peer) override;
-  void OnMessage(NodeId from, std::string_view bytes) override;
-  void OnChannel(std::unique_ptr<Channel> channel) override;
-  void Handle(NodeId from, const PeerMessage& message);
-  void OnReport(NodeId from, const NodeReport& report, const ClockReport* clock);
+  // All references must outlive the loop.
+  struct Surroundings {
+    const NodeContext& context;
+    Owner& owner;
+    NodeStatus& status;
+    StoredIdentity& identity;
+    GroupLinks& links;
+    PeerTable& peers;
+    PeerIdentity self;  // for the channels of snapshots
+    PeerSecurity security;
+  };
 
-  PeerIdentity Self() const;
-  Status OpenGroup(const AppliedState& applied);
-  Status JoinCluster(ClusterId cluster);
-  void Iterate(LoopInput input);
+  // Does not call the owner, which must call Refresh once it is complete.
+  static Result<std::unique_ptr<RaftLoop>> Open(Surroundings around, const AppliedState& applied);
+  // Determines and publishes the group's condition and status.
+  void Refresh();
+
+  // The owner calls these functions in step 1, after it has updated the links and the peers.
+  void OnLinkUp(NodeId node);
+  void OnLinkDown(NodeId node);
+  void OnChannel(std::unique_ptr<Channel> channel) { snapshots_.OnChannel(std::move(channel)); }
+  // Ignores the messages that only the root or only the sequencer knows.
+  void Handle(NodeId from, const PeerMessage& message);
+  // Passes the event on after any change of leadership that has preceded it.
+  void TellSequencer(PeerEvent event) { peer_events_.push_back(std::move(event)); }
+  void NoteNotMember(std::uint64_t index) { not_member_at_ = index; }
+  void SendReport(NodeId to);
+
+  // Returns for how long step 1 may wait, if there is no input.
+  std::uint64_t PlanSleep();
+  // Runs the steps from 2 on.
+  void Iterate(LoopInput& input);
+
+  RaftGroup& group() { return *group_; }
+  MembershipChanges& changes() { return changes_; }
+  ShardChanges& shard_changes() { return shard_changes_; }
+  AdminCalls& admin() { return admin_; }
+  LogRetention& retention() { return retention_; }
+  const NodeHealth& health() const { return health_; }
+  Role role() const;
+  SnapshotFetcher::Progress fetch_progress() const { return snapshots_.progress(); }
+  // Returns whether the shard has committed an entry since its creation.
+  bool has_committed() const;
+  // Returns the shard's life as far as the sequencer has applied it.
+  ShardLife applied_life() const { return applied_life_; }
+
+ private:
+  // The facts whose changes NodeCallbacks::on_change announces.
+  struct Milestones {
+    Leadership leadership;
+    std::uint64_t members_index = 0;
+    bool members_are_settled = false;
+    bool has_committed = false;
+    ShardLife life = ShardLife::kOpen;
+    Condition condition = Condition::kStarting;
+
+    friend bool operator==(const Milestones&, const Milestones&) = default;
+  };
+
+  RaftLoop(Surroundings around, std::unique_ptr<RaftGroup> group);
+
+  void OnReport(NodeId from, const NodeReport& report, const ClockReport* clock);
+  bool IsIdle() const;
+  void Tick();
   void PostPeerEvents();
   void DoPeriodicWork();
   NodeReport Report() const;
-  void SendReport(NodeId to);
   void UpdateHealth();
-  void UpdateTargets();
   void CheckChecksums();
-  bool WantsToRejoin() const;
-  void AskToRejoin();
   void PublishStatus();
+  void AnnounceMilestones();
 
   const NodeContext& context_;
-  StoredIdentity identity_;
-  const PeerSecurity security_;
-  const std::vector<std::string> seeds_;
-  std::unique_ptr<Transport> transport_;
-  std::optional<PeerTable> peers_;
-  std::unique_ptr<Parts> parts_;
+  Owner& owner_;
   NodeStatus& status_;
-  RejoinPermit rejoin_{context_, context_.id};
-  NodeHealth health_;
+  StoredIdentity& identity_;
+  PeerTable& peers_;
 
+  NodeHealth health_;
   std::uint64_t now_ = 0;  // when the current iteration began to handle input
   std::uint64_t tick_at_ = 0;
+  std::uint64_t ticks_slept_ = 1;   // the number of ticks that the latest sleep was meant to cover
+  std::uint64_t ticked_index_ = 0;  // the end of the log at the latest tick
   std::uint64_t periodic_at_ = 0;
   std::vector<PeerEvent> peer_events_;
-  std::vector<Transport::Target> targets_;
   std::uint64_t not_member_at_ = 0;  // the index in the latest NotMember message
+  ShardLife applied_life_ = ShardLife::kOpen;
+  Milestones announced_;
+
+  const std::unique_ptr<RaftGroup> group_;
+  CommitPacing pacing_;
+  ReadRounds reads_;
+  MembershipChanges changes_;
+  ShardChanges shard_changes_;
+  AdminCalls admin_;
+  LogRetention retention_;
+  SnapshotExchange snapshots_;
+  TimeKeeper time_;
+  LogSlices slices_;
+  HealthMonitor monitor_;
+  TaskThread housekeeping_;  // is declared last, because its tasks use the other parts
 };
 
 }  // namespace beachdb::cluster

@@ -29,7 +29,7 @@ RaftOutbox::Follower& RaftOutbox::FollowerIn(NodeId node, std::uint64_t term) {
 }
 
 void RaftOutbox::Send(RaftMessage message) {
-  if (!transport_.IsLinked(message.to)) return;
+  if (!links_.IsLinked(message.to)) return;
   if (message.type == kHeartbeat) {
     std::uint64_t& told = FollowerIn(message.to, message.term).told_commit;
     told = std::max(told, message.commit);
@@ -64,7 +64,7 @@ void RaftOutbox::SendWaiting() {
 void RaftOutbox::SendWaitingTo(Follower& follower) {
   for (; !follower.waiting.empty(); follower.waiting.pop_front()) {
     const RaftMessage& message = follower.waiting.front();
-    if (!message.entries.empty() && transport_.Queued(message.to) >= kLinkQueueBytesMax) return;
+    if (!message.entries.empty() && links_.Queued(message.to) >= kLinkQueueBytesMax) return;
     Transmit(message);
     follower.told_commit = std::max(
         follower.told_commit, std::min(message.commit, message.index + message.entries.size()));
@@ -82,20 +82,20 @@ void RaftOutbox::Transmit(const RaftMessage& message) {
     if (!entry.ok()) return context_.Fail(entry.error());
     frame.entries.push_back({entry->term, entry->kind, *payloads.emplace_back(entry->payload)});
   }
-  transport_.Send(message.to,
-                  IsBulk(message) ? Transport::Priority::kBulk : Transport::Priority::kUrgent,
-                  EncodeMessage(wrapped));
+  links_.Send(message.to,
+              IsBulk(message) ? GroupLinks::Priority::kBulk : GroupLinks::Priority::kUrgent,
+              EncodeMessage(wrapped));
 }
 
 void RaftOutbox::AnnounceCommit(NodeId to, std::uint64_t term, std::uint64_t index) {
-  const PeerIdentity* const peer = transport_.IdentityOf(to);
+  const PeerIdentity* const peer = links_.IdentityOf(to);
   if (peer == nullptr) return;
   std::uint64_t& told = FollowerIn(to, term).told_commit;
   if (told >= index) return;
   told = index;
   if (std::min(peer->version, context_.version) == kFirstVersion)
     return Transmit({.type = kHeartbeat, .to = to, .term = term, .commit = index});
-  transport_.Send(to, Transport::Priority::kUrgent, EncodeMessage(CommitNotice{term, index}));
+  links_.Send(to, GroupLinks::Priority::kUrgent, EncodeMessage(CommitNotice{term, index}));
 }
 
 }  // namespace beachdb::cluster

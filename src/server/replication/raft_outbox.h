@@ -17,7 +17,7 @@
 #include <map>
 
 #include "consensus/core.h"
-#include "peers/transport.h"
+#include "peers/group_links.h"
 #include "raft_store/raft_log.h"
 #include "replication/shared_state.h"
 
@@ -25,8 +25,8 @@ namespace beachdb::cluster {
 
 class RaftOutbox {
  public:
-  RaftOutbox(const NodeContext& context, Transport& transport, RaftLog& log)
-      : context_(context), transport_(transport), log_(log) {}
+  RaftOutbox(const NodeContext& context, GroupLinks& links, RaftLog& log)
+      : context_(context), links_(links), log_(log) {}
 
   void Send(RaftMessage message);
   // Sends the waiting appends for which the links have room again.
@@ -54,7 +54,7 @@ class RaftOutbox {
   void Transmit(const RaftMessage& message);
 
   const NodeContext& context_;
-  Transport& transport_;
+  GroupLinks& links_;
   RaftLog& log_;
   std::map<NodeId, Follower> followers_;
 };

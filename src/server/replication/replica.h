@@ -1,11 +1,12 @@
 // One replica of a shard: a Raft group with its own directory, database, log and threads, which
-// uses the root's links. Its owner calls Open, Start, HandOver (only for a graceful stop) and Stop,
-// in that order and on one thread. It then stops calling Step, waits until no pipeline holds
-// shard(), and destroys the replica. The other functions are thread-safe, and do not block.
+// uses the root's links. Its owner calls Open, Start, HandOver (only for a graceful stop), Stop and
+// Close, in that order and on one thread. It then waits until no other thread holds shard(), and
+// destroys the replica. The other functions are thread-safe, and may be called at any time.
 //
 // ready() and Available() describe only this replica. A node's readiness depends on its observers.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -49,6 +50,8 @@ class Replica final : public GroupNode {
   Status Start(NodeCallbacks callbacks);
   // Ends the replica's reads, its requests from operators and its Raft loop.
   void Stop();
+  // Drops the pipelines that the replica still has. REQUIRES: no thread calls Step any more.
+  void Close();
 
   // The owner sets the shard's queue before Start.
   const std::shared_ptr<service::Shard>& shard() const { return shard_; }
@@ -57,7 +60,8 @@ class Replica final : public GroupNode {
   // Returns the fields that Raft knows. The others are `bytes`, `keys`, `commands_per_second`,
   // `is_purged` and `is_prepared`.
   ReplicaReport report() const;
-  // Returns whether the replica is a voter with valid data, so that it may serve its own node.
+  // Returns whether the replica is a voter with valid data that can apply entries, so that it may
+  // serve its own node.
   bool is_usable() const;
   // Returns whether this replica leads, and knows that the shard has removed that member and will
   // never need its vote again. The member's node may then delete its replica.
@@ -77,6 +81,7 @@ class Replica final : public GroupNode {
 
   Result<NodeIdentity> ReadIdentity(FileSystem& fs) const;
   Status OpenGroup(service::Service& service, net::Network& network);
+  void EndReads();
   void Receive(LinkEvent event);
 
   SharedLinks& links_;
@@ -84,6 +89,7 @@ class Replica final : public GroupNode {
   std::shared_ptr<service::Shard> shard_;
   std::unique_ptr<ReplicaLoop> loop_;
   bool is_attached_ = false;
+  std::atomic<bool> is_corrupt_{false};
 };
 
 }  // namespace beachdb::cluster

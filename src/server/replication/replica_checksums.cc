@@ -37,7 +37,7 @@ void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) 
     checksum.hash = Hash64(record);
   }
   if (const Status read = at.status(); !read.ok()) {
-    context.service.logger.Log(LogLevel::kError, "cannot compare the data: " + read.ToString());
+    context.logger.Log(LogLevel::kError, "cannot compare the data: " + read.ToString());
     if (read.error().code() != Code::kCorruption) {
       shared.comparing_index.compare_exchange_strong(index, 0);
       return;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "replication/observer_frames.h"
 #include "service/errors.h"
 #include "service/notify/key_events.h"
 #include "service/write/follow_guard.h"
@@ -64,6 +65,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
 
 void ReplicatedSequencer::PostToLoop() {
   LoopInput& own = output_.to_loop;
+  if (context_.links != nullptr && !own.messages.empty()) SendToObservers(context_, own.messages);
   if (own.proposals.empty() && own.messages.empty()) return;
   context_.shared.loop_inbox.Post([&own](LoopInput& input) {
     std::move(own.proposals.begin(), own.proposals.end(), std::back_inserter(input.proposals));

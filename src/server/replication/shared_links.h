@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -38,8 +39,11 @@ class SharedLinks {
   // Bulk frames stay in their shards' queues while the link itself has this many bytes queued.
   static constexpr std::size_t kLinkBytesMax = 512u << 10;
 
-  // `wake` makes the root's Raft loop call MoveTo.
-  explicit SharedLinks(std::function<void()> wake) : wake_(std::move(wake)) {}
+  // `wake` makes the root's Raft loop call MoveTo. `on_hazard` works like Service::NoteHazard.
+  explicit SharedLinks(
+      std::function<void()> wake,
+      std::function<void(std::string_view)> on_hazard = [](std::string_view) {})
+      : wake_(std::move(wake)), on_hazard_(std::move(on_hazard)) {}
 
   // Sets the receiver of all frames for `to`, which is kNode or kObserver. Like every new receiver,
   // it first gets kLinkUp for the own node and for each link. The receiver for kNode also gets each
@@ -51,7 +55,7 @@ class SharedLinks {
   void DetachReplica(ShardNumber shard) EXCLUDES(mu_);
 
   // Queues the frame until the next Flush, or delivers it at once if `to` is this node. Returns
-  // false, and drops the frame, if there is no link. `held` is kept until the frame has left.
+  // false, and drops the frame, if there is no link. `held` is kept until a bulk frame has left.
   bool Send(NodeId to, Priority priority, const ShardFrame& frame,
             std::shared_ptr<void> held = nullptr) EXCLUDES(mu_);
   // Wakes the root's Raft loop if frames were queued since the last call.
@@ -79,7 +83,7 @@ class SharedLinks {
   };
   struct Link {
     PeerIdentity peer;
-    std::vector<QueuedFrame> urgent = {};
+    std::vector<std::string> urgent = {};
     std::map<ShardNumber, std::deque<QueuedFrame>> bulk = {};  // has no empty queue
     ShardNumber served = 0;                                    // the queue that had the last turn
     std::deque<QueuedFrame> leaving = {};  // the bulk frames that the link itself has queued
@@ -94,18 +98,22 @@ class SharedLinks {
   struct Moved {
     NodeId to = 0;
     Priority priority = Priority::kUrgent;
-    QueuedFrame frame;
+    std::string bytes;
   };
 
   void Greet(const Receiver& receiver) const REQUIRES(mu_);
   void TellAll(LinkEvent::What what, const PeerIdentity& peer) const REQUIRES(mu_);
   // Returns the receiver of the frame, or nullptr if the frame must be dropped.
   const Receiver* ReceiverOf(const LinkEvent& frame) const REQUIRES(mu_);
+  // Takes the next bulk frame of the link. REQUIRES: it has one.
+  static std::string TakeTurn(Link& link);
   std::vector<Moved> TakeFrames(const GroupLinks& links) EXCLUDES(mu_);
   // Forgets the frames that have left, and returns what MoveTo returns.
   bool NoteProgress(const GroupLinks& links) EXCLUDES(mu_);
 
   const std::function<void()> wake_;
+  const std::function<void(std::string_view)> on_hazard_;
+  std::atomic<NodeId> own_id_{0};
   std::atomic<bool> needs_flush_{false};
   std::atomic<bool> has_frames_{false};
 

@@ -282,7 +282,9 @@ struct NodeContext {
   std::uint32_t version = kProtocolVersion;  // see NodeOptions::version
   NodeCallbacks callbacks = {};
   Logger logger = service.logger;  // In a replica, it names the shard in each line.
-  SharedLinks* links = nullptr;    // is set only in a shard's replica
+  // These two fields are set only in a shard's replica.
+  SharedLinks* links = nullptr;
+  std::uint64_t generation = 0;  // see Member::generation
 };
 
 }  // namespace beachdb::cluster

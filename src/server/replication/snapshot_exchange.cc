@@ -24,10 +24,9 @@ SnapshotExchange::SnapshotExchange(const NodeContext& context, RaftGroup& group,
       security_(std::move(security)),
       sender_(
           context.network, context.shard.db, context.shard.directory,
-          [&context]() -> std::uint64_t { return context.service.settings.snapshot_rate; },
-          context.service.logger),
+          [&context] { return context.SnapshotRate(); }, context.logger),
       fetcher_(context.service.environment, context.network, context.shard.directory,
-               context.service.logger, [this] {
+               context.logger, [this] {
                  has_result_ = true;
                  context_.shared.loop_inbox.Notify();
                }) {}
@@ -82,13 +81,27 @@ void SnapshotExchange::Advance() {
     Install(*std::exchange(fetched_, std::nullopt));
 }
 
+bool SnapshotExchange::IsMeantForThisNode(const AppliedState& snapshot) const {
+  const Member* const self = snapshot.members.Find(context_.id);
+  return snapshot.shard_number() == context_.shard.number && self != nullptr &&
+         self->generation == context_.generation;
+}
+
+Status SnapshotExchange::Switch(const FetchedSnapshot& snapshot) const {
+  service::Shard& shard = context_.shard;
+  // A read that sees the new database must also see that its keys have moved to the children.
+  if (snapshot.state.seal) {
+    shard.sealed = true;
+    shard.serves_reads = false;
+  }
+  return shard.db.Replace(snapshot.folder);
+}
+
 void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
   ServedDb& served = context_.shard.db;
   Replaced old{served.Current(), served.path()};
-  const bool is_useful =
-      group_.state().leader != context_.id && snapshot.state.members.Find(context_.id) != nullptr;
-  if (!is_useful ||
-      !group_.Restore(snapshot.state, [&] { return served.Replace(snapshot.folder); })) {
+  const bool is_useful = group_.state().leader != context_.id && IsMeantForThisNode(snapshot.state);
+  if (!is_useful || !group_.Restore(snapshot.state, [&] { return Switch(snapshot); })) {
     // After a failure it is unknown which database is the current one, so both must stay.
     if (!context_.shared.failed)
       replaced_.push_back({nullptr, context_.shard.directory + "/" + snapshot.folder});
@@ -102,8 +115,8 @@ void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
     input.committed.clear();
     input.installed = std::move(installed);
   });
-  context_.service.logger.Info(fmt::format("installed a snapshot of the data as of entry {}",
-                                           snapshot.state.position.index));
+  context_.logger.Info(fmt::format("installed a snapshot of the data as of entry {}",
+                                   snapshot.state.position.index));
 }
 
 void SnapshotExchange::Sweep() {

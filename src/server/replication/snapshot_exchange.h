@@ -47,6 +47,8 @@ class SnapshotExchange {
     std::string path;
   };
 
+  bool IsMeantForThisNode(const AppliedState& snapshot) const;
+  Status Switch(const FetchedSnapshot& snapshot) const;
   void Install(const FetchedSnapshot& snapshot);
 
   const NodeContext& context_;

@@ -28,9 +28,10 @@ class StoredIdentity {
     if (!stored.ok()) context_.Fail(stored.error());
   }
 
-  // Makes older builds refuse the directory. Call it before the database gets data of `version`.
-  void RequireVersion(std::uint32_t version) {
-    Set(&NodeIdentity::version, std::max(version, identity_.version));
+  // Makes older builds refuse the directory. Call it before the database gets these members.
+  void RequireFormatsOf(const Membership& members) {
+    Set(&NodeIdentity::version, std::max(members.version, identity_.version));
+    if (members.sharding) Set(&NodeIdentity::sharded, true);
   }
 
  private:

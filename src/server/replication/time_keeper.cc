@@ -36,8 +36,8 @@ std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
   const service::Shard& shard = context_.shard;
   const Result<std::int64_t> ahead_ms = ReadClockFile(shard.db.fs(), shard.directory);
   if (!ahead_ms.ok()) {
-    context_.service.logger.Warning("this node cannot tell for how long it was down: " +
-                                    ahead_ms.error().message());
+    context_.logger.Warning("this node cannot tell for how long it was down: " +
+                            ahead_ms.error().message());
   }
   stored_ahead_ms_ =
       ahead_ms.ok() ? std::clamp(*ahead_ms, -kUnboundedMs, kUnboundedMs) : kUnboundedMs;
@@ -114,7 +114,7 @@ void TimeKeeper::TakeOver() {
     const std::uint64_t before_ms = clock_.NowMs(now);
     clock_.Resume(now, voters, members.majority());
     if (const std::uint64_t seconds = (clock_.NowMs(now) - before_ms) / 1000; seconds > 0)
-      context_.service.logger.Info(
+      context_.logger.Info(
           fmt::format("the cluster's time advances by a downtime of {} s", seconds));
   }
   CompareClocks();  // The first turn may already convert absolute times.
@@ -128,7 +128,8 @@ void TimeKeeper::RequestEntry() {
   SharedState& shared = context_.shared;
   std::uint64_t wanted_ms = shared.wanted_time_ms;
   const NodeId leader = group_.state().leader;
-  if (wanted_ms <= group_.passed_time_ms() || leader == 0) return;
+  if (wanted_ms <= group_.passed_time_ms() || leader == 0 || group_.life() != ShardLife::kOpen)
+    return;
   // The request may stem from an estimate that the leader has corrected since.
   const std::uint64_t now = context_.Now();
   const std::uint64_t now_ms = clock_.Estimate(context_.TtlNow()).now_ms;
@@ -214,8 +215,8 @@ void TimeKeeper::StoreSystemClock() {
     const Status stored = WriteClockFile(shard.db.fs(), shard.directory, ahead_ms);
     if (stored.ok()) stored_ahead_ms_ = ahead_ms;
     if (std::exchange(store_outcome_, stored).ok() && !stored.ok())
-      context_.service.logger.Warning("cannot store the system clock's offset: " +
-                                      stored.error().message());
+      context_.logger.Warning("cannot store the system clock's offset: " +
+                              stored.error().message());
   });
 }
 

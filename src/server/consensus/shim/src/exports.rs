@@ -103,6 +103,11 @@ pub extern "C" fn beachdb_raft_campaign_if_alone(node: &mut Node) {
 }
 
 #[unsafe(no_mangle)]
+pub extern "C" fn beachdb_raft_campaign_if_leaderless(node: &mut Node) {
+    node.campaign_if_leaderless();
+}
+
+#[unsafe(no_mangle)]
 pub extern "C" fn beachdb_raft_read(node: &mut Node, number: u64) {
     node.read(number);
 }

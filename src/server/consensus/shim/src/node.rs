@@ -122,6 +122,14 @@ impl Node {
         }
     }
 
+    pub fn campaign_if_leaderless(&mut self) {
+        let raft = &self.raw.raft;
+        let is_waiting = raft.leader_id == raft::INVALID_ID && raft.state != StateRole::Candidate;
+        if raft.promotable() && is_waiting && self.may_campaign() {
+            self.raw.campaign().expect("raft-rs never refuses a campaign with an error");
+        }
+    }
+
     pub fn propose(&mut self, kind: u8, sizes: &[u32]) -> bool {
         let raft = &self.raw.raft;
         // raft-rs would silently turn a second pending change into an empty entry (rule 4).

@@ -1,0 +1,158 @@
+#include "replication/group_node.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "replication/raft_log_source.h"
+#include "replication/replicated_sequencer.h"
+#include "service/errors.h"
+#include "snapshots/old_engines.h"
+
+namespace beachdb::cluster {
+
+GroupNode::GroupNode() { shared_.status.Set(std::make_shared<const ClusterStatus>()); }
+
+GroupNode::~GroupNode() = default;
+
+void GroupNode::SetContext(NodeContext context) {
+  context_.emplace(std::move(context));
+  node_status_.emplace(*context_);
+}
+
+Result<AppliedState> GroupNode::OpenDatabase(const NodeIdentity& identity) {
+  service::Shard& shard = context_->shard;
+  RETURN_IF_ERROR(shard.db.Open());
+  RETURN_IF_ERROR(RemoveOldEngines(shard.db.fs(), shard.directory, shard.db.path()));
+  ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*shard.db.Current()));
+  if (applied.cluster != 0 && applied.cluster != identity.cluster) {
+    return Error(Code::kCorruption,
+                 fmt::format("{} belongs to the cluster {}, but its database to the cluster {}",
+                             shard.directory, IdText(identity.cluster), IdText(applied.cluster)));
+  }
+  if (applied.cluster != 0 && applied.shard_number() != shard.number) {
+    // A server that was started on a replica's directory must not take that for damage.
+    return Error(shard.number == kRootShard ? Code::kInvalidArgument : Code::kCorruption,
+                 fmt::format("{} holds a replica of shard {}, which only the node of its own data "
+                             "directory can open",
+                             shard.directory, applied.shard_number()));
+  }
+  return applied;
+}
+
+void GroupNode::CreateSequencer(AppliedState applied) {
+  sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, std::move(applied));
+}
+
+Status GroupNode::StartThreads(NodeCallbacks callbacks, std::function<void()> run_loop) {
+  context_->callbacks = std::move(callbacks);
+  shared_.sequencer_inbox.SetWake(context_->callbacks.wake_sequencer);
+  RETURN_IF_ERROR(sequencer_->Start());
+  archive_source_ = std::make_unique<RaftLogSource>(*context_);
+  const auto run = [this, body = std::move(run_loop)] {
+    body();
+    archive_source_->Cancel();
+  };
+  ASSIGN_OR_RETURN(thread_, context_->network.Start("beachd-raft", run));
+  return OkStatus();
+}
+
+archive::LogSource& GroupNode::archive_source() { return *archive_source_; }
+
+bool GroupNode::Step(service::FairQueue& waiting, std::vector<service::PipelineRef>& answered) {
+  return sequencer_->Step(waiting, answered);
+}
+
+void GroupNode::HandOver() {
+  BeginHandOver();
+  Clock& clock = context_->service.clock;
+  const std::shared_ptr<const ClusterStatus> before = status();
+  if (before->role != Role::kLeader) return;
+  const auto has_successor = [&] {
+    const std::shared_ptr<const ClusterStatus> now = status();
+    return std::any_of(now->members.begin(), now->members.end(), [&](const MemberStatus& other) {
+      return other.member.id != now->self && other.member.voter && other.live;
+    });
+  };
+  // Once this node has applied the successor's first entry, all of its own turns are decided.
+  const std::uint64_t deadline =
+      clock.MonotonicNanos() + 8 * context_->service.settings.election_timeout;
+  while (shared_.applied_term <= before->term && !shared_.failed && has_successor() &&
+         clock.MonotonicNanos() < deadline)
+    clock.SleepNanos(5 * kMillisecond);
+}
+
+void GroupNode::CancelAdministration() {
+  MutexLock lock(mu_);
+  cancelled_ = true;
+  call_finished_.NotifyAll();
+}
+
+void GroupNode::JoinLoop() {
+  shared_.stopping = true;
+  shared_.loop_inbox.Notify();
+  thread_.reset();
+  shared_.sequencer_inbox.SetWake(nullptr);
+}
+
+void GroupNode::CloseSequencer() {
+  sequencer_.reset();
+  // This releases the database of a snapshot that was just installed.
+  shared_.sequencer_inbox.Take();
+}
+
+std::uint64_t GroupNode::RequestBarrier() {
+  const std::uint64_t barrier = shared_.barriers.Request();
+  shared_.loop_inbox.Notify();
+  return barrier;
+}
+
+std::uint64_t GroupNode::EstimatedMs() {
+  // A node that has not joined a cluster knows no time.
+  const std::uint64_t logged_ms = NowMs();
+  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.ClusterMs(context_->TtlNow()));
+}
+
+void GroupNode::RequestTime(std::uint64_t time_ms) {
+  for (std::uint64_t wanted_ms = shared_.wanted_time_ms; wanted_ms < time_ms;) {
+    if (shared_.wanted_time_ms.compare_exchange_weak(wanted_ms, time_ms))
+      return shared_.loop_inbox.Notify();
+  }
+}
+
+Status GroupNode::Available() const {
+  if (shared_.failed || shared_.stopping) return service::TryAgain("the server is stopping");
+  return shared_.unavailable ? shared_.availability.Get() : OkStatus();
+}
+
+Status GroupNode::AvailableForStaleReads() const {
+  if (shared_.has_data && shared_.applied_index != 0) return OkStatus();
+  return service::TryAgain(
+      "this node has no valid copy of the data; try another node, or see: beach cluster status");
+}
+
+Result<std::string> GroupNode::Administer(const AdminRequest& request) {
+  const auto outcome = std::make_shared<std::optional<Result<std::string>>>();
+  const auto finish = [this, outcome](Result<std::string> result) {
+    MutexLock lock(mu_);
+    *outcome = std::move(result);
+    call_finished_.NotifyAll();
+  };
+  AdminCall call{request, finish};
+  // After a cancellation, this function may have returned and `request` may be gone.
+  call.request.is_abandoned = [this, &request] {
+    MutexLock lock(mu_);
+    return !cancelled_ && request.is_abandoned && request.is_abandoned();
+  };
+  shared_.loop_inbox.Post([&](LoopInput& input) { input.calls.push_back(std::move(call)); });
+  MutexLock lock(mu_);
+  while (!*outcome && !cancelled_) context_->network.Wait(mu_, call_finished_);
+  if (*outcome) return **outcome;
+  return Error(
+      Code::kIoError,
+      "UNKNOWN the server is stopping, and the request may still take effect; ask another node");
+}
+
+}  // namespace beachdb::cluster

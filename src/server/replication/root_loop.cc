@@ -1,0 +1,310 @@
+#include "replication/root_loop.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "replication/watchdog.h"
+#include "service/errors.h"
+
+namespace beachdb::cluster {
+
+// ---- starting -----------------------------------------------------------------------------------
+
+RootLoop::Parts::Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop)
+    : raft(std::move(raft_loop)),
+      group(raft->group()),
+      relay(*loop.transport_),
+      join(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, raft->changes(),
+           loop.seeds_),
+      forming(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, loop.seeds_) {}
+
+RootLoop::RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
+                   NodeIdentity identity, PeerSecurity security, std::vector<std::string> seeds)
+    : context_(context),
+      status_(status),
+      shared_links_(shared_links),
+      identity_(context, identity),
+      security_(std::move(security)),
+      seeds_(std::move(seeds)) {}
+
+RootLoop::~RootLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
+
+PeerIdentity RootLoop::Self() const {
+  return {{identity_.get().cluster},
+          context_.id,
+          context_.process,
+          context_.addresses.peer,
+          context_.version};
+}
+
+Status RootLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
+                      const AppliedState& applied) {
+  service::Service& service = context_.service;
+  context_.shared.diverged = identity_.get().diverged;
+  ASSIGN_OR_RETURN(transport_,
+                   Transport::Start(context_.network, std::move(listeners), Self(), security_,
+                                    service.environment.Seed(), service.logger, *this));
+  peers_.emplace(context_, *transport_);
+  context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
+  shared_links_.SetSelf(Self());
+  if (identity_.get().cluster == 0) {
+    PublishWithoutCluster();
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(OpenGroup(applied));
+  parts_->raft->Refresh();
+  return OkStatus();
+}
+
+Status RootLoop::OpenGroup(const AppliedState& applied) {
+  ASSIGN_OR_RETURN(auto raft, RaftLoop::Open({context_, *this, status_, identity_, *transport_,
+                                              *peers_, Self(), security_},
+                                             applied));
+  parts_ = std::make_unique<Parts>(*this, std::move(raft));
+  return OkStatus();
+}
+
+Status RootLoop::JoinCluster(ClusterId cluster) {
+  identity_.Set(&NodeIdentity::cluster, cluster);
+  if (context_.shared.failed) return OkStatus();
+  transport_->JoinCluster(cluster);
+  shared_links_.SetSelf(Self());
+  context_.logger.Info("joining the cluster " + IdText(cluster));
+  return OpenGroup({});
+}
+
+// ---- input from peers ---------------------------------------------------------------------------
+
+void RootLoop::TellSequencer(PeerEvent event) {
+  if (parts_ != nullptr) return parts_->raft->TellSequencer(std::move(event));
+  context_.shared.sequencer_inbox.Post(
+      [&event](SequencerInput& input) { input.peer_events.push_back(std::move(event)); });
+}
+
+void RootLoop::OnLinkUp(const PeerIdentity& peer) {
+  peers_->NoteLinkUp(peer);
+  TellSequencer({PeerEvent::What::kLinkUp, peer.node});
+  peers_->VersionOf(peer.node) >= kShardsVersion ? shared_links_.OnLinkUp(peer)
+                                                 : shared_links_.OnLinkDown(peer.node);
+  if (identity_.get().cluster == 0 && peer.group.cluster != 0) {
+    if (const Status joined = JoinCluster(peer.group.cluster); !joined.ok())
+      context_.Fail(joined.error());
+  }
+  if (parts_ == nullptr) return;
+  parts_->raft->OnLinkUp(peer.node);
+  parts_->raft->SendReport(peer.node);
+}
+
+void RootLoop::OnLinkDown(NodeId peer) {
+  peers_->NoteLinkDown(peer);
+  TellSequencer({PeerEvent::What::kLinkDown, peer});
+  shared_links_.OnLinkDown(peer);
+  if (parts_ != nullptr) parts_->raft->OnLinkDown(peer);
+}
+
+void RootLoop::OnChannel(std::unique_ptr<Channel> channel) {
+  if (channel->peer().group.group != kRootShard) return shared_links_.OnChannel(std::move(channel));
+  if (parts_ != nullptr) parts_->raft->OnChannel(std::move(channel));
+}
+
+void RootLoop::OnMessage(NodeId from, std::string_view bytes) {
+  peers_->NoteHeard(from, context_.Now());
+  if (parts_ == nullptr || context_.shared.failed) return;
+  if (VersionOfMessage(bytes) > peers_->VersionOf(from)) {
+    return context_.logger.Warning("ignoring a message that its link's version lacks, from node " +
+                                   IdText(from));
+  }
+  if (IsForSequencer(bytes))
+    return TellSequencer({PeerEvent::What::kMessage, from, std::string(bytes)});
+  if (const std::optional<PeerMessage> message = DecodeMessage(bytes))
+    return Handle(from, *message);
+  context_.logger.Warning("ignoring a malformed message from node " + IdText(from));
+}
+
+void RootLoop::Handle(NodeId from, const PeerMessage& message) {
+  if (const auto* frame = std::get_if<ShardFrame>(&message))
+    return shared_links_.OnFrame(from, *frame);
+  RaftLoop& raft = *parts_->raft;
+  raft.Handle(from, message);
+  if (std::holds_alternative<NodeReport>(message) ||
+      std::holds_alternative<HealthReport>(message)) {
+    OnReport(from, *peers_->LatestReport(from));
+  } else if (const auto* join = std::get_if<JoinRequest>(&message)) {
+    raft.changes().OnJoin(from, *join);
+  } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
+    if (refusal->number == 0) parts_->join.OnRefusal(refusal->reason);
+  } else if (const auto* rejoin = std::get_if<RejoinRequest>(&message)) {
+    OnRejoinRequest(from, *rejoin);
+  } else if (const auto* permit = std::get_if<RejoinReply>(&message)) {
+    rejoin_.OnReply(*permit);
+  } else if (const auto* not_member = std::get_if<NotMember>(&message)) {
+    raft.NoteNotMember(not_member->index);
+  } else if (const auto* change = std::get_if<ShardingChange>(&message)) {
+    raft.shard_changes().OnChange(*change);
+  } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
+    service::Service& service = context_.service;
+    service.cursors.Adopt(shared->cursor, std::string(shared->key), service.CursorBytesMax());
+  }
+}
+
+void RootLoop::OnReport(NodeId from, const NodeReport& report) {
+  const RaftGroup& group = parts_->group;
+  if (!group.leads()) return;
+  if (report.applied_index != 0 && group.members().Find(from) == nullptr)
+    peers_->Send(from, NotMember{group.passed().index});
+  if (report.condition() == Condition::kEngineHangs)
+    TellSequencer({PeerEvent::What::kPeerHangs, from});
+}
+
+void RootLoop::OnRejoinRequest(NodeId from, const RejoinRequest& request) {
+  RaftGroup& group = parts_->group;
+  if (!group.leads()) return;
+  const RejoinReply reply = AnswerRejoin(group, *peers_, request);
+  if (group.life() != ShardLife::kOpen && reply.index > group.state().last_index)
+    group.ProposeEmpty();
+  peers_->Send(from, reply);
+}
+
+// ---- the loop -----------------------------------------------------------------------------------
+
+void RootLoop::Run() {
+  SharedState& shared = context_.shared;
+  Watchdog watchdog(context_, status_);
+  if (const Status started = watchdog.Start(); !started.ok()) return context_.Fail(started.error());
+  if (parts_ != nullptr) {
+    parts_->group.core().CampaignIfAlone();
+    parts_->group.Drain();
+  }
+  while (!shared.stopping && !shared.failed) {
+    UpdateBans();
+    const bool has_frames = shared_links_.MoveTo(*transport_);
+    const std::uint64_t nanos = parts_ != nullptr
+                                    ? parts_->raft->PlanSleep()
+                                    : periodic_at_ - std::min(periodic_at_, context_.Now());
+    transport_->Poll(!has_frames && nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
+    shared.loop_progress.Advance();
+    LoopInput input = shared.loop_inbox.Take();
+    parts_ != nullptr ? parts_->raft->Iterate(input) : IterateWithoutCluster(input);
+  }
+  if (shared.failed || parts_ == nullptr) return;
+  // Send the last replies to forwarded writes.
+  LoopInput last = shared.loop_inbox.Take();
+  parts_->relay.Send(last.messages, parts_->group.members());
+  shared_links_.MoveTo(*transport_);
+  transport_->Flush();
+}
+
+void RootLoop::IterateWithoutCluster(const LoopInput& input) {
+  for (const AdminCall& call : input.calls)
+    call.finish(service::TryAgain("this node has not found a cluster yet; ask a member"));
+  if (context_.Now() < periodic_at_) return;
+  periodic_at_ = context_.Now() + RaftLoop::kPeriod;
+  UpdateTargets();
+  PublishWithoutCluster();
+  context_.shared.sequencer_inbox.Post([](SequencerInput& timed) { timed.timer = true; });
+}
+
+void RootLoop::PublishWithoutCluster() {
+  status_.SetCondition(Condition::kJoining, false);
+  ClusterStatus status{.cluster = identity_.get().cluster, .self = context_.id};
+  Describe(status);
+  status_.Publish(std::move(status));
+}
+
+void RootLoop::OnInput(LoopInput& input) {
+  parts_->relay.Send(input.messages, parts_->group.members());
+  for (std::string& bytes : input.for_leader) {
+    const NodeId leader = parts_->group.state().leader;
+    if (leader == context_.id) {
+      Handle(leader, *DecodeMessage(bytes));
+    } else if (peers_->VersionOf(leader) >= VersionOfMessage(bytes)) {
+      transport_->Send(leader, Transport::Priority::kUrgent, std::move(bytes));
+    }
+  }
+}
+
+void RootLoop::UpdateBans() {
+  if (parts_ == nullptr) return;
+  const std::optional<ShardingSettings>& settings = parts_->group.members().sharding;
+  if (settings && settings->banned != banned_) transport_->Ban(banned_ = settings->banned);
+}
+
+// ---- periodic work ------------------------------------------------------------------------------
+
+void RootLoop::DoPeriodicWork() {
+  const bool engine_hangs = parts_->raft->health().condition == Condition::kEngineHangs;
+  if (std::exchange(engine_hung_, engine_hangs) && !engine_hangs) {
+    for (const Member& member : parts_->group.members().members)
+      TellSequencer({PeerEvent::What::kRecovered, member.id});
+  }
+  parts_->join.Advance();
+  parts_->forming.Advance();
+  if (WantsToRejoin()) AskToRejoin();
+  parts_->relay.Sweep();
+  UpdateTargets();
+}
+
+void RootLoop::UpdateTargets() {
+  std::vector<Transport::Target> targets;
+  bool needs_seeds = parts_ == nullptr || parts_->group.members().members.empty();
+  if (parts_ != nullptr) {
+    for (const Member& member : parts_->group.members().members) {
+      if (member.id == context_.id || std::ranges::count(banned_, member.id) > 0) continue;
+      targets.push_back({member.id, peers_->AddressOf(member)});
+      needs_seeds = needs_seeds || !transport_->IsLinked(member.id);
+    }
+    for (std::string& address : parts_->raft->admin().Invitations())
+      targets.push_back({0, std::move(address)});
+  }
+  for (const std::string& seed : seeds_) {
+    const auto has_seed = [&](const Transport::Target& target) { return target.address == seed; };
+    if (needs_seeds && seed != context_.addresses.peer &&
+        std::none_of(targets.begin(), targets.end(), has_seed))
+      targets.push_back({0, seed});
+  }
+  if (targets != targets_) transport_->SetTargets(targets_ = std::move(targets));
+}
+
+// The node asks only once its own reports show the damage (see auto_rejoin.h).
+bool RootLoop::WantsToRejoin() const {
+  const SharedState& shared = context_.shared;
+  return context_.service.settings.auto_rejoin != 0 && !shared.handing_over &&
+         (parts_->raft->health().is_damaged || shared.diverged);
+}
+
+void RootLoop::AskToRejoin() {
+  if (rejoin_.granted()) {
+    const Status damage = context_.shard.health.damage();
+    return context_.Fail({Code::kCorruption, damage.ok() ? "its data differs from the majority's"
+                                                         : damage.error().message()});
+  }
+  const NodeId leader = parts_->group.state().leader;
+  if (leader != context_.id && peers_->VersionOf(leader) > kFirstVersion)
+    peers_->Send(leader, rejoin_.request());
+}
+
+void RootLoop::Describe(ClusterStatus& status) const {
+  if (parts_ != nullptr) {
+    if (!parts_->join.refusal().empty())
+      status.problems.push_back("The leader refuses: " + parts_->join.refusal());
+    if (WantsToRejoin()) status.problems.push_back(rejoin_.Describe());
+  }
+  if (parts_ != nullptr && parts_->forming.is_founding()) {
+    status.problems.push_back(parts_->forming.Describe());
+  } else if (identity_.get().awaits_peers) {
+    status.problems.emplace_back(
+        "This node has started a new, empty cluster, and serves no clients until one of "
+        "cluster-peers joins. If those nodes already have a cluster, stop this node, empty its "
+        "directory, and start it with --cluster join.");
+  }
+  for (const std::string& seed : seeds_) {
+    const std::string why = status.role == Role::kJoining ? transport_->ErrorOf(seed) : "";
+    if (!why.empty()) status.problems.push_back(fmt::format("{} cannot be joined: {}", seed, why));
+  }
+}
+
+}  // namespace beachdb::cluster

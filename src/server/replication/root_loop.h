@@ -1,0 +1,88 @@
+// The thread of a node's first Raft group, which is its only one without sharding. Besides running
+// raft_loop.h, it owns the sockets, dials the peers, and joins, forms or rejoins the cluster. In a
+// sharded cluster it also carries the frames of shared_links.h.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "peers/transport.h"
+#include "replication/auto_rejoin.h"
+#include "replication/forming_watch.h"
+#include "replication/join_requests.h"
+#include "replication/message_relay.h"
+#include "replication/raft_loop.h"
+#include "replication/shared_links.h"
+
+namespace beachdb::cluster {
+
+class RootLoop final : private PeerHandler, private RaftLoop::Owner {
+ public:
+  // `seeds` are the peer addresses of the option cluster-peers.
+  RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
+           NodeIdentity identity, PeerSecurity security, std::vector<std::string> seeds);
+  ~RootLoop() override;
+
+  Status Open(std::vector<std::unique_ptr<net::Listener>> listeners, const AppliedState& applied);
+
+  // Runs until the node stops or fails.
+  void Run();
+
+ private:
+  // The parts that exist once the node knows its cluster.
+  struct Parts {
+    Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop);
+
+    const std::unique_ptr<RaftLoop> raft;
+    RaftGroup& group;
+    MessageRelay relay;
+    JoinRequests join;
+    FormingWatch forming;
+  };
+
+  void OnLinkUp(const PeerIdentity& peer) override;
+  void OnLinkDown(NodeId peer) override;
+  void OnMessage(NodeId from, std::string_view bytes) override;
+  void OnChannel(std::unique_ptr<Channel> channel) override;
+  void Handle(NodeId from, const PeerMessage& message);
+  void OnReport(NodeId from, const NodeReport& report);
+  void OnRejoinRequest(NodeId from, const RejoinRequest& request);
+  void TellSequencer(PeerEvent event);
+
+  void OnInput(LoopInput& input) override;
+  std::vector<NodeId> ReportReceivers() const override { return peers_->Linked(); }
+  void DoPeriodicWork() override;
+  void Describe(ClusterStatus& status) const override;
+
+  PeerIdentity Self() const;
+  Status OpenGroup(const AppliedState& applied);
+  Status JoinCluster(ClusterId cluster);
+  void IterateWithoutCluster(const LoopInput& input);
+  void PublishWithoutCluster();
+  void UpdateBans();
+  void UpdateTargets();
+  bool WantsToRejoin() const;
+  void AskToRejoin();
+
+  const NodeContext& context_;
+  NodeStatus& status_;
+  SharedLinks& shared_links_;
+  StoredIdentity identity_;
+  const PeerSecurity security_;
+  const std::vector<std::string> seeds_;
+  std::unique_ptr<Transport> transport_;
+  std::optional<PeerTable> peers_;
+  std::unique_ptr<Parts> parts_;
+  RejoinPermit rejoin_{context_, context_.id};
+
+  std::uint64_t periodic_at_ = 0;  // is used until the node knows its cluster
+  bool engine_hung_ = false;       // at the latest periodic work
+  std::vector<Transport::Target> targets_;
+  std::vector<NodeId> banned_;
+};
+
+}  // namespace beachdb::cluster
