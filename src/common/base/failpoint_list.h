@@ -326,6 +326,8 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "the directory of a shard's replica itself survives a power cut"},
     {"member_guard_sync", FailpointKind::kSync, "server/cluster/data_directory.cc",
      "the subdirectory LOCK, which stops older builds, survives a power cut"},
+    {"shards_recover_sync", FailpointKind::kSync, "server/sharding/replica_directories.cc",
+     "the file SHARDS that a start has read is durable before any replica is removed"},
     {"snapshot_file_sync", FailpointKind::kSync, "server/snapshots/download.cc",
      "the contents of a fetched file are durable before the snapshot is published"},
     {"snapshot_folder_sync", FailpointKind::kSync, "server/snapshots/snapshot_fetcher.cc",

@@ -70,6 +70,12 @@ Result<std::string> AdvertisedHost(const Settings& settings) {
       EscapeBytes(settings.advertise_host)));
 }
 
+// Returns an empty string if the port is off.
+std::string AddressWithPort(const std::string& host, std::uint64_t port) {
+  if (port == service::kPortOff) return "";
+  return net::Address{host, static_cast<std::uint16_t>(port)}.ToString();
+}
+
 Result<std::string> ReadPeerSecret(const std::string& path) {
   Result<std::string> secret =
       SystemEnvironment().file_system().ReadFile(path, kPeerSecretFileBytesMax);
@@ -142,13 +148,14 @@ Result<cluster::PeerSecurity> LoadPeerSecurity(const Settings& settings) {
 
 Result<cluster::Addresses> AdvertisedAddresses(const Settings& settings) {
   ASSIGN_OR_RETURN(const std::string host, AdvertisedHost(settings));
-  const auto with_port = [&host](std::uint64_t port) {
-    return port == service::kPortOff
-               ? std::string()
-               : net::Address{host, static_cast<std::uint16_t>(port)}.ToString();
-  };
-  return cluster::Addresses{with_port(settings.peer_port), with_port(settings.port),
-                            with_port(settings.sentinel_port)};
+  return cluster::Addresses{AddressWithPort(host, settings.peer_port),
+                            AddressWithPort(host, settings.port),
+                            AddressWithPort(host, settings.sentinel_port)};
+}
+
+Result<std::string> AdvertisedClusterAddress(const Settings& settings) {
+  ASSIGN_OR_RETURN(const std::string host, AdvertisedHost(settings));
+  return AddressWithPort(host, settings.redis_cluster_port);
 }
 
 Result<std::vector<std::string>> ClusterPeers(const Settings& settings) {

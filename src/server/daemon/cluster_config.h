@@ -19,6 +19,8 @@ Result<cluster::PeerSecurity> LoadPeerSecurity(const service::Settings& settings
 // Returns the addresses at which other nodes and clients reach this node. Call it after the ports
 // are bound, because binding replaces a port of 0 in `settings`.
 Result<cluster::Addresses> AdvertisedAddresses(const service::Settings& settings);
+// Works like AdvertisedAddresses for redis-cluster-port. Returns an empty string if that is off.
+Result<std::string> AdvertisedClusterAddress(const service::Settings& settings);
 // Returns the distinct addresses of the option cluster-peers, each as "host:port".
 Result<std::vector<std::string>> ClusterPeers(const service::Settings& settings);
 

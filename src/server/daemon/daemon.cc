@@ -139,9 +139,13 @@ class Daemon {
   static constexpr std::uint64_t kReleaseInterval = 2 * service::kSecond;
 
   std::uint64_t AccountedMemory() {
-    const Stats stats = server_.service().shard().db.Current()->GetStats();
-    return stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes +
-           server_.service().memory.used();
+    const auto memory_of = [](const service::Shard& shard) {
+      const Stats stats = shard.db.Current()->GetStats();
+      return stats.memtable_bytes + stats.table_memory_bytes + stats.block_cache_bytes;
+    };
+    std::uint64_t bytes = server_.service().memory.used() + memory_of(server_.service().shard());
+    for (const auto& replica : server_.replicas()) bytes += memory_of(*replica);
+    return bytes;
   }
 
   // Ends a node of a cluster that cannot go on. A graceful stop could wait for a broken disk, and

@@ -1,6 +1,7 @@
 #include "daemon/server.h"
 
 #include <algorithm>
+#include <iterator>
 #include <sstream>
 #include <string>
 #include <utility>
@@ -9,6 +10,7 @@
 #include "commands/table.h"
 #include "daemon/cluster_config.h"
 #include "daemon/rdb_sender.h"
+#include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "replication/cluster_node.h"
 #include "service/notify/key_events.h"
@@ -16,6 +18,7 @@
 #include "service/status/relaxed_atomic.h"
 #include "service/write/follow_guard.h"
 #include "service/write/sequencer.h"
+#include "sharding/sharded_node.h"
 
 namespace beachdb::server {
 namespace {
@@ -24,6 +27,21 @@ namespace {
 void RemoveLeftoverCheckpoints(service::Shard& shard) {
   shard.service.downloads->RemoveLeftovers();
   RemoveArchiveLeftovers(shard);
+}
+
+Error PartOfShardedCluster(const std::string& directory) {
+  return service::InvalidArgument(
+      directory +
+      " holds only a part of a sharded cluster's data: start the node's own data directory with "
+      "--cluster join, or copy all keys from the running cluster with: beach export");
+}
+
+// A checkpoint of a replica has no file NODE, but its database says that it is a shard. A database
+// of the library may have any records under those keys, so malformed ones prove nothing.
+Status RefuseCopyOfShard(const service::Shard& shard) {
+  const Result<cluster::AppliedState> state = cluster::ReadAppliedState(*shard.db.Current());
+  if (state.ok() && (state->shard || state->seal)) return PartOfShardedCluster(shard.directory);
+  return OkStatus();
 }
 
 }  // namespace
@@ -54,10 +72,11 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
     // error, because its exit code tells a supervisor such as systemd to restart the server.
     if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
     if (code == Code::kBusy) {
-      const char* option = &port == &settings.http_port       ? "--http-port"
-                           : &port == &settings.peer_port     ? "--peer-port"
-                           : &port == &settings.sentinel_port ? "--sentinel-port"
-                                                              : "--port";
+      const char* option = &port == &settings.http_port            ? "--http-port"
+                           : &port == &settings.peer_port          ? "--peer-port"
+                           : &port == &settings.sentinel_port      ? "--sentinel-port"
+                           : &port == &settings.redis_cluster_port ? "--redis-cluster-port"
+                                                                   : "--port";
       return Error(code, listener.error().message() + "; choose another port with " + option);
     }
     if (!listener.ok()) return listener.error();
@@ -74,8 +93,10 @@ Server::Server(service::Settings& settings, ServerContext context)
                 : std::make_unique<cluster::ClusterNode>(context_.environment.clock())),
       service_(service::BuiltinCommands(), settings, context_.environment,
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
-               context_.sink) {
+               context_.sink),
+      sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr) {
   service_.cluster = node_.get();
+  service_.sharding = sharding_.get();
   service_.on_hazard = context_.on_hazard;
   shard_.group = node_.get();
   if (!settings.archive.empty())
@@ -85,7 +106,10 @@ Server::Server(service::Settings& settings, ServerContext context)
 
 Server::~Server() {
   // Without a call of Stop, the reactors need not wait for the cluster to decide pending writes.
-  if (node_ != nullptr) node_->StopThreads();
+  if (node_ != nullptr) {
+    sharding_->StopThreads();
+    node_->StopThreads();
+  }
   StopThreads();
 }
 
@@ -96,6 +120,10 @@ Status Server::Start(const Access& access) {
   net::Network& network = context_.network;
   ReplaceAccess(access);
   ASSIGN_OR_RETURN(auto listeners, ListenOn(network, settings, settings.port));
+  if (node_ != nullptr) {
+    ASSIGN_OR_RETURN(auto more, ListenOn(network, settings, settings.redis_cluster_port));
+    std::ranges::move(more, std::back_inserter(listeners));
+  }
   if (!settings.unix_socket.empty()) {
     ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
   }
@@ -111,6 +139,7 @@ Status Server::Start(const Access& access) {
       reactors_.front()->Listen(std::move(listeners), std::bind_front(&Server::OnAccept, this)));
   RETURN_IF_ERROR(StartWorkers());
   RETURN_IF_ERROR(StartCommitting());
+  RETURN_IF_ERROR(StartSharding());
   RETURN_IF_ERROR(StartArchive());
   RETURN_IF_ERROR(StartSweeper());
   rdb_sender_ = std::make_unique<RdbSender>(service_, network);
@@ -132,9 +161,11 @@ Status Server::OpenDatabase() {
     if (!identity) {
       if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart());
       RETURN_IF_ERROR(shard_.db.Open());
+      RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
       return service::LoadKeyEventState(shard_);
     }
+    if (identity->sharded) return PartOfShardedCluster(settings.dir);
     return service::InvalidArgument(
         settings.dir +
         " belongs to a node of a cluster: start it with --cluster join, or make it "
@@ -162,8 +193,8 @@ Status Server::StartWorkers() {
   for (auto& workers : workers_)
     workers.emplace(service_, context_.network, std::bind_front(&Server::Complete, this));
   unbounded_workers_.emplace(service_, context_.network, std::bind_front(&Server::Complete, this));
+  shard_.queue = &WorkersFor(kWrite);
   WorkersFor(kRead).ForwardTo(service::WorkClass::kLong, WorkersFor(kScan));
-  WorkersFor(kRead).ReturnWritesTo(WorkersFor(kWrite));
   WorkersFor(kScan).ForwardTo(service::WorkClass::kUnbounded, *unbounded_workers_);
   RETURN_IF_ERROR(unbounded_workers_->StartPool("beachd-explain", 1));
   const std::size_t readers = service_.settings.read_threads;
@@ -175,14 +206,13 @@ Status Server::StartWorkers() {
 
 Status Server::StartCommitting() {
   Workers& sequencer = WorkersFor(service::Route::kWrite);
-  const auto wake_reactors = [this] {
-    for (const auto& reactor : reactors_) reactor->Wake();
-  };
+  const auto wake_reactors = std::bind_front(&Server::WakeReactors, this);
   if (node_ != nullptr) {
     RETURN_IF_ERROR(node_->Start({.wake_sequencer = [&sequencer] { sequencer.Wake(); },
                                   .wake_readers = wake_reactors,
                                   .on_fatal = context_.on_fatal,
-                                  .on_applied = OnAppliedIn(cluster::kRootShard)}));
+                                  .on_applied = OnAppliedIn(cluster::kRootShard),
+                                  .on_change = [this] { sharding_->OnRootChange(); }}));
     return sequencer.StartSequencer(std::bind_front(&cluster::ClusterNode::Step, node_.get()));
   }
   context_.log.OnProgress([&sequencer, wake_reactors] {
@@ -238,7 +268,10 @@ void Server::ReplaceAccess(const Access& access) {
 
 void Server::StopThreads(const std::function<void()>& after_clients) {
   service_.stopping = true;  // Closing scans then submit nothing (see spanning_snapshots.h).
-  if (node_ != nullptr) node_->CancelAdministration();
+  if (node_ != nullptr) {
+    node_->CancelAdministration();
+    sharding_->CancelAdministration();
+  }
   // The first reactor accepts all connections, so it stops first. Otherwise it could hand a
   // connection to a reactor that has already exited.
   if (!reactors_.empty()) {
@@ -253,7 +286,10 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   if (archive_ != nullptr) archive_->Stop();
   context_.log.OnProgress([] {});
   // The node's threads wake the workers, and the sequencer's thread uses the node.
-  if (node_ != nullptr) node_->StopThreads();
+  if (node_ != nullptr) {
+    sharding_->StopThreads();  // It comes first, because the root sends the replicas' last replies.
+    node_->StopThreads();
+  }
   // The workers hand pipelines to each other, so all of them stop before any is destroyed.
   for (auto& workers : workers_) {
     if (workers) workers->Stop();
@@ -262,23 +298,29 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   service_.downloads->RemoveAll();
   if (node_ != nullptr) node_->Close();
   unbounded_workers_.reset();
+  if (service_.shard_view() != nullptr) service_.PublishShardView(nullptr);
   reactors_.clear();
 }
 
 Status Server::Stop(const std::function<void()>& before_closing) {
   service_.stopping = true;
   service_.clock.SleepNanos(service_.settings.drain_time);
-  if (node_ != nullptr) node_->HandOver();
+  if (node_ != nullptr) {
+    sharding_->HandOver();
+    node_->HandOver();
+  }
   // The upload follows the handover, so that a slow store does not keep this node the leader.
   StopThreads([this] {
     if (archive_ != nullptr) archive_->UploadRest();
   });
   before_closing();
+  const Status replicas_closed = sharding_ != nullptr ? sharding_->CloseDatabases() : OkStatus();
   const std::shared_ptr<Db> db = shard_.db.Current();
   // Sync the WAL explicitly. Close normally makes all writes durable by flushing the memtables, but
   // it cannot flush when the disk is full.
   const Status synced = db->SyncWal();
   RETURN_IF_ERROR(db->Close());
+  RETURN_IF_ERROR(replicas_closed);
   return synced;
 }
 
@@ -298,20 +340,29 @@ void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream
   service_.metrics.connections.Add();
   service_.metrics.connections_accepted.Add();
   const std::uint64_t id = service_.last_connection.Add();
-  ReactorOf(id).Adopt(id, *std::move(wrapped));
+  const bool is_cluster_port = node_ != nullptr && listener.address().path.empty() &&
+                               listener.address().port == service_.settings.redis_cluster_port;
+  ReactorOf(id).Adopt(id, *std::move(wrapped), is_cluster_port ? Port::kRedisCluster : Port::kMain);
+}
+
+void Server::WakeReactors() {
+  for (const auto& reactor : reactors_) reactor->Wake();
+}
+
+service::PipelineQueue* Server::QueueOf(const service::Pipeline& pipeline) {
+  using enum service::Route;
+  if (pipeline.route == kWrite || pipeline.shard->is_observer) return pipeline.shard->queue;
+  const bool is_long_read =
+      pipeline.route == kRead && pipeline.work_class != service::WorkClass::kShort;
+  return &WorkersFor(is_long_read ? kScan : pipeline.route);
 }
 
 void Server::SubmitAll(std::vector<service::PipelineRef>& pipelines) {
-  const auto pool_of = [](const service::PipelineRef& pipeline) {
-    const bool is_long_read = pipeline->route == service::Route::kRead &&
-                              pipeline->work_class != service::WorkClass::kShort;
-    return is_long_read ? service::Route::kScan : pipeline->route;
-  };
   for (auto first = pipelines.begin(); first != pipelines.end();) {
-    const service::Route route = pool_of(*first);
+    service::PipelineQueue* const queue = QueueOf(**first);
     const auto last = std::find_if(
-        first, pipelines.end(), [&](const auto& pipeline) { return pool_of(pipeline) != route; });
-    WorkersFor(route).Add({std::exchange(first, last), last});
+        first, pipelines.end(), [&](const auto& pipeline) { return QueueOf(*pipeline) != queue; });
+    queue->Add({std::exchange(first, last), last});
   }
   pipelines.clear();
 }

@@ -10,6 +10,9 @@
 // one kind of work never waits for another. A read that turns out to be expensive moves to the pool
 // for scans, where it runs in slices (see service/limits/work.h).
 //
+// In a sharded cluster, each replica has a sequencer of its own (see replica_workers.h), and the
+// clients' writes reach it through the shard's observer (see sharding/README.md).
+//
 // One thread must call Start, Stop and the destructor. Any thread may call the other methods.
 #pragma once
 
@@ -36,6 +39,10 @@
 
 namespace beachdb::cluster {
 class ClusterNode;
+}
+
+namespace beachdb::sharding {
+class ShardedNode;
 }
 
 namespace beachdb::server {
@@ -88,7 +95,7 @@ class Server final : private service::Host {
   // secret of the peer port is not replaced.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
-  // for drain-time. A cluster's leader then hands over to another node. The server then refuses new
+  // for drain-time. A cluster's node then hands over each leadership. The server then refuses new
   // requests, finishes the running ones, uploads them to the archive, and syncs and closes the
   // database. `before_closing` runs just before the sync, and must stop all other users of it.
   Status Stop(const std::function<void()>& before_closing = [] {});
@@ -114,9 +121,7 @@ class Server final : private service::Host {
     std::vector<service::PipelineRef> one = {std::move(pipeline)};
     SubmitAll(one);
   }
-  void WakeSequencer(service::Shard& /*shard*/) override {
-    WorkersFor(service::Route::kWrite).Wake();
-  }
+  void WakeSequencer(service::Shard& shard) override { shard.queue->Wake(); }
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
 
@@ -124,9 +129,12 @@ class Server final : private service::Host {
   Status StartWorkers();
   Status StartCommitting();
   std::function<void(const cluster::LogEntry&)> OnAppliedIn(cluster::ShardNumber shard) const;
+  Status StartSharding() EXCLUDES(mu_);
   Status StartArchive();
   Status StartSweeper();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
+  void WakeReactors();
+  service::PipelineQueue* QueueOf(const service::Pipeline& pipeline);
   void SubmitAll(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);
   // `after_clients` runs when the last client has its reply, and the commit path still works.
@@ -138,7 +146,8 @@ class Server final : private service::Host {
   const std::unique_ptr<cluster::ClusterNode> node_;  // null on a standalone server
   service::Service service_;
   service::Shard& shard_ = service_.shard();
-  std::unique_ptr<ServerArchive> archive_;  // null without the option `archive`
+  const std::unique_ptr<sharding::ShardedNode> sharding_;  // null on a standalone server
+  std::unique_ptr<ServerArchive> archive_;                 // null without the option `archive`
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   // The node's transport and channels use copies of these contexts, which share their certificates.

@@ -11,9 +11,11 @@
 namespace beachdb::server {
 
 void Workers::Stop() {
+  service::FairQueue dropped;  // The pipelines are destroyed without the lock.
   {
     MutexLock lock(mu_);
     stopping_ = true;
+    std::swap(dropped, waiting_);
   }
   WakeSome(threads_.size());
   threads_.clear();
@@ -40,6 +42,7 @@ Status Workers::StartPool(const char* name, std::size_t threads) {
 void Workers::Add(std::span<service::PipelineRef> pipelines) {
   {
     MutexLock lock(mu_);
+    if (stopping_) return;
     for (service::PipelineRef& pipeline : pipelines) waiting_.Push(std::move(pipeline));
     // Remove the pipelines whose deadlines have passed. If the disk hangs, no worker empties the
     // queue, and they would accumulate.
@@ -150,11 +153,12 @@ void Workers::RunInPool(CondVar& wakeup) {
       const bool writes = pipeline->route == service::Route::kWrite;
       if (!writes && pipeline->work_class == service::WorkClass::kShort) continue;
       // The next command is expensive or unfinished. Queue the pipeline again, so that other
-      // connections get to run first.
-      Workers& pool = writes                                     ? *sequencer_
-                      : pipeline->work_class == forwarded_class_ ? *forwarded_to_
-                                                                 : *this;
-      if (pipeline->Requeue()) pool.Add({&pipeline, 1});
+      // connections get to run first. A write returns to its shard's sequencer after its cold read.
+      Workers* const pool = pipeline->work_class == forwarded_class_ ? forwarded_to_ : this;
+      service::PipelineQueue* const queue = writes ? pipeline->shard->queue : pool;
+      // The sequencer may release the pipeline, and with it the queue, before Add has returned.
+      const std::shared_ptr<service::Shard> owner = pipeline->shard->shared_from_this();
+      if (pipeline->Requeue()) queue->Add({&pipeline, 1});
       pipeline.reset();
     }
     std::erase(taken, nullptr);

@@ -19,7 +19,7 @@
 
 namespace beachdb::server {
 
-class Workers {
+class Workers final : public service::PipelineQueue {
  public:
   // A callback that returns pipelines to their reactors and leaves the vector empty.
   using Complete = std::function<void(std::vector<service::PipelineRef>&)>;
@@ -29,9 +29,10 @@ class Workers {
 
   Workers(service::Service& service, net::Network& network, Complete complete)
       : service_(service), network_(network), complete_(std::move(complete)) {}
-  ~Workers() { Stop(); }
+  ~Workers() override { Stop(); }
 
-  // Waits for the pipelines that are already running, and ends the threads.
+  // Waits for the pipelines that are already running, and ends the threads. The waiting pipelines
+  // are dropped, and so are those of later calls of Add.
   void Stop() EXCLUDES(mu_);
 
   // StartSequencer and StartPool start the threads. Call exactly one of them.
@@ -46,14 +47,10 @@ class Workers {
     forwarded_to_ = &pool;
   }
 
-  // Makes this pool return the write pipelines whose cold reads it has performed to `sequencer`.
-  // REQUIRES: no thread has started.
-  void ReturnWritesTo(Workers& sequencer) { sequencer_ = &sequencer; }
-
   // Moves the pipelines into the queue, and wakes a thread.
-  void Add(std::span<service::PipelineRef> pipelines) EXCLUDES(mu_);
+  void Add(std::span<service::PipelineRef> pipelines) override EXCLUDES(mu_);
   // Wakes the sequencer thread, so that it notices progress in the commit log.
-  void Wake() EXCLUDES(mu_);
+  void Wake() override EXCLUDES(mu_);
 
  private:
   enum class IfNone : std::uint8_t { kWait, kReturn };
@@ -77,7 +74,6 @@ class Workers {
   Step step_;
   service::WorkClass forwarded_class_ = service::WorkClass::kUnbounded;
   Workers* forwarded_to_ = this;
-  Workers* sequencer_ = nullptr;
 
   Mutex mu_;
   service::FairQueue waiting_ GUARDED_BY(mu_);

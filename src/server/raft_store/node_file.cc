@@ -22,7 +22,6 @@ constexpr std::array<std::string_view, 4> kUnfinishedNames = {"none", "recover",
 constexpr std::string_view kAwaitsPeersSuffix = " awaits-peers";
 constexpr std::string_view kDamagedSuffix = " damaged";
 constexpr std::string_view kNewcomerSuffix = " newcomer";
-constexpr std::string_view kShardedSuffix = " sharded";
 constexpr std::string_view kDamagedNodeRemedy =
     "; start the node with an empty data directory, so that it joins as a new member";
 

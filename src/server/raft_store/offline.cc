@@ -131,6 +131,7 @@ class StoppedMember {
     ASSIGN_OR_RETURN(std::vector<std::string> names, fs_.List(directory_));
     std::erase_if(names, [this](const std::string& name) {
       return !IsEngineFile(name) && !IsEngineFolderName(name) && name != kEngineName &&
+             name != kShardsName && name != kShardsFolder &&
              directory_ + "/" + name != RaftDirectory(directory_);
     });
     RETURN_IF_ERROR(LinkAll(directory_, names, aside));
@@ -235,6 +236,11 @@ class StoppedMember {
   // Returns the report, or an error unless `operation` can read both the database and the log.
   Result<MemberReport> SoundReport(Unfinished operation) const {
     RETURN_IF_ERROR(CheckNoOtherIsUnfinished(operation));
+    if (node_.identity.sharded) {
+      return Refusal(
+          "this directory holds only a part of a sharded cluster's data, and cannot become a "
+          "cluster or a database of its own: restore a backup, or use beach export");
+    }
     MemberReport report = Report();
     RETURN_IF_ERROR(report.database);
     if (report.log.ok()) return report;

@@ -12,6 +12,7 @@
 #include "format/member_files.h"
 #include "format/text_line.h"
 #include "raft_store/raft_log.h"
+#include "raft_store/set_aside.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 
@@ -234,6 +235,33 @@ TEST(MemberDirectoryTest, TheLibraryReadsAMembersDirectoryButDoesNotWriteToIt) {
     EXPECT_TRUE(IsRefused(Db::Open(path, m.options()), "beach cluster leave"));
     EXPECT_EQ(*m.disk.KindOf("/d/LOCK"), NameKind::kDirectory) << "this stops older builds";
   }
+}
+
+TEST(MemberDirectoryTest, NoToolPresentsAPartOfAShardedClusterAsTheWhole) {
+  Machine m;
+  NodeIdentity identity = m.MakeMember(false, true);
+  identity.sharded = true;
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
+  for (const std::string& path : {std::string("/d"), "/d/" + EngineFolderName(7)}) {
+    EXPECT_TRUE(IsRefused(Db::Open(path, m.options()), "part of a sharded cluster"));
+    EXPECT_TRUE(IsRefused(Db::OpenReadOnly(path, m.options()), "part of a sharded cluster"));
+  }
+  EXPECT_TRUE(IsRefused(Leave("/d", m.options()), "part of a sharded cluster"));
+  EXPECT_TRUE(IsRefused(Recover("/d", m.options()), "part of a sharded cluster"));
+  EXPECT_TRUE(Inspect("/d", m.options())->database.ok());
+}
+
+TEST(OfflineTest, RejoinAlsoMovesTheReplicasOfShardsAside) {
+  Machine m;
+  m.MakeMember(true, false);
+  ASSERT_TRUE(m.disk.CreateDirectory("/d/shards/2").ok());
+  ASSERT_TRUE(m.disk.WriteFileSynced("/d/shards/2/NODE", "replica").ok());
+  ASSERT_TRUE(m.disk.WriteFileSynced("/d/SHARDS", "list").ok());
+  const std::string aside = "/d/" + OldCopyName(IdentityOn(m).node);
+  ASSERT_TRUE(Rejoin("/d", m.options()).ok());
+  EXPECT_FALSE(*m.disk.Exists("/d/SHARDS") || *m.disk.Exists("/d/shards"));
+  EXPECT_EQ(m.disk.Contents(aside + "/SHARDS"), "list");
+  EXPECT_EQ(m.disk.Contents(aside + "/shards/2/NODE"), "replica");
 }
 
 TEST(MemberDirectoryTest, UnrelatedFilesNamedNodeOrEngineHaveNoEffectAndAreKept) {

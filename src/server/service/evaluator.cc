@@ -242,6 +242,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   const KeyReads reads_before = key_reads_;
   Status done = pipeline.rights_changed ? CheckRights(pipeline) : OkStatus();
   if (shard_.layout && done.ok()) [[unlikely]] {
+    if (resumed == nullptr) shard_.commands.Add();
     done =
         slot_guard_.Begin(pipeline, resumed ? SlotGuard::Start::kResumed : SlotGuard::Start::kNew);
   }

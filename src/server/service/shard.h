@@ -73,7 +73,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // The queue of the sequencer, or of the observer. It is set like `group`.
   PipelineQueue* queue = nullptr;
 
-  // The next six fields concern a sharded cluster (see routing/router.h). The first two are set
+  // The next seven fields concern a sharded cluster (see routing/router.h). The first two are set
   // like `group`.
   // An observer has no database. Its queue takes all pipelines, and forwards them to a replica.
   bool is_observer = false;
@@ -86,6 +86,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   std::atomic<bool> serves_reads{true};
   std::atomic<bool> may_purge{false};  // The sweeper may delete the keys of other shards.
   std::atomic<bool> is_purged{false};  // The database has no keys of other shards.
+  RelaxedAtomic commands;  // A replica counts the commands that it runs, to report its load.
 
   Health health;
   Watches watches;

@@ -38,7 +38,13 @@ Observer::Observer(const ObserverContext& context, const std::shared_ptr<Observe
                                       : std::nullopt) {}
 
 // An interrupted pipeline and its Shard would keep each other alive.
-Observer::~Observer() { context_.shard.waiters.TakeInterrupted(); }
+Observer::~Observer() {
+  context_.shard.waiters.TakeInterrupted();
+  if (is_finished()) return;
+  // The connections must not wait for the pipelines that are dropped here.
+  context_.shared.availability.Set(service::TryAgain("the server is stopping"));
+  context_.shared.unavailable = true;
+}
 
 // ---- input --------------------------------------------------------------------------------------
 

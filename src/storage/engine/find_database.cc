@@ -33,6 +33,16 @@ std::string DataDirectoryOf(const std::string& directory) {
   return name == 0 ? "." : path.substr(0, name == 1 ? 1 : name - 1);
 }
 
+Status RefuseIfSharded(const std::string& data, const std::optional<std::string>& node) {
+  if (!node || node->find(kShardedSuffix) == std::string::npos) return OkStatus();
+  return Error(
+      Code::kInvalidArgument,
+      "the directory holds only a part of a sharded cluster's data (see " +
+          JoinPath(data, kNodeName) +
+          "): start the node with its cluster options, and read or export the keys through "
+          "it (beach --connect)");
+}
+
 }  // namespace
 
 Result<std::string> FindDatabase(FileSystem& fs, const std::string& directory) {
@@ -46,11 +56,19 @@ Status RefuseMemberDirectory(FileSystem& fs, const std::string& directory) {
   const std::string data = DataDirectoryOf(directory);
   ASSIGN_OR_RETURN(const auto node, ReadMemberFile(fs, data, kNodeName, kNodeLabel));
   if (!node) return OkStatus();
+  RETURN_IF_ERROR(RefuseIfSharded(data, node));
   return Error(Code::kInvalidArgument,
                "the directory belongs to a cluster member (see " + JoinPath(data, kNodeName) +
                    "), and only the cluster may change it: write through a running node (beach "
                    "--connect), start beachd with its cluster options, open the directory "
                    "read-only, or make the last member standalone (beach cluster leave)");
+}
+
+Status RefuseShardedDirectory(FileSystem& fs, const std::string& directory, LogOwner log_owner) {
+  if (log_owner == LogOwner::kCaller) return OkStatus();
+  const std::string data = DataDirectoryOf(directory);
+  ASSIGN_OR_RETURN(const auto node, ReadMemberFile(fs, data, kNodeName, kNodeLabel));
+  return RefuseIfSharded(data, node);
 }
 
 Result<std::string> FindDatabaseToWrite(FileSystem& fs, const std::string& directory,

@@ -19,6 +19,10 @@ Result<std::string> FindDatabase(FileSystem& fs, const std::string& directory);
 // subdirectory of a member's database.
 Status RefuseMemberDirectory(FileSystem& fs, const std::string& directory);
 
+// Returns kInvalidArgument, with the remedy, if `directory` holds only a part of a sharded
+// cluster's data, unless the caller owns the log.
+Status RefuseShardedDirectory(FileSystem& fs, const std::string& directory, LogOwner log_owner);
+
 // Works like FindDatabase, but refuses a member's directory unless the caller owns the log. It also
 // refuses an ENGINE file that names no database, so that no empty one is created in its place.
 Result<std::string> FindDatabaseToWrite(FileSystem& fs, const std::string& directory,

@@ -181,6 +181,7 @@ Result<std::unique_ptr<Engine>> Engine::OpenReadOnly(const std::string& director
   std::unique_ptr<Engine> engine;
   const auto open = [&]() -> Status {
     engine.reset();
+    RETURN_IF_ERROR(RefuseShardedDirectory(world.file_system(), directory, options.log_owner));
     ASSIGN_OR_RETURN(const std::string path, FindDatabase(world.file_system(), directory));
     ASSIGN_OR_RETURN(auto entered, EnterToRead(world.file_system(), path));
     engine.reset(new Engine(path, WithoutWarnings(options),

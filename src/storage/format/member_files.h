@@ -13,10 +13,16 @@ namespace beachdb {
 
 inline constexpr std::string_view kNodeName = "NODE";
 inline constexpr std::string_view kNodeLabel = "beachdb-node ";
+// NODE has this word if the directory holds only a part of the data of a sharded cluster.
+inline constexpr std::string_view kShardedSuffix = " sharded";
 inline constexpr std::string_view kEngineName = "ENGINE";
 inline constexpr std::string_view kEngineLabel = "beachdb-engine ";
 // This folder holds the replicas from a restore, until the root has made the node their owner.
 inline constexpr std::string_view kRestoredFolder = "restored-shards";
+// A node of a sharded cluster lists its replicas in SHARDS, and keeps each in a folder of shards/.
+inline constexpr std::string_view kShardsName = "SHARDS";
+inline constexpr std::string_view kShardsLabel = "beachdb-shards ";
+inline constexpr std::string_view kShardsFolder = "shards";
 // In a member's directory, LOCK is a subdirectory, which makes older builds fail before they write.
 // A database in the member's directory itself locks this file instead.
 inline constexpr std::string_view kInnerLockName = "LOCK/LOCK";

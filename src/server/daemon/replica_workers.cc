@@ -1,0 +1,46 @@
+#include "daemon/replica_workers.h"
+
+#include <functional>
+#include <utility>
+
+#include "base/try.h"
+#include "service/time_units.h"
+
+namespace beachdb::server {
+
+ReplicaWorkers::ReplicaWorkers(cluster::Replica& replica, net::Network& network,
+                               Workers::Complete complete)
+    : replica_(replica),
+      network_(network),
+      sequencer_(replica.shard()->service, network, std::move(complete)) {
+  replica.shard()->queue = &sequencer_;
+}
+
+Status ReplicaWorkers::Start() {
+  RETURN_IF_ERROR(sequencer_.StartSequencer(std::bind_front(&cluster::Replica::Step, &replica_)));
+  auto sweeper =
+      std::make_unique<Sweeper>(*replica_.shard(), network_, [this](service::PipelineRef pipeline) {
+        sequencer_.Add({&pipeline, 1});
+      });
+  RETURN_IF_ERROR(sweeper->Start());
+  MutexLock lock(mu_);
+  sweeper_ = std::move(sweeper);
+  return OkStatus();
+}
+
+std::uint64_t ReplicaWorkers::Tick(std::uint64_t now) {
+  MutexLock lock(mu_);
+  return sweeper_ != nullptr ? sweeper_->Tick(now) : service::kForever;
+}
+
+void ReplicaWorkers::Stop() {
+  std::unique_ptr<Sweeper> sweeper;
+  {
+    MutexLock lock(mu_);
+    sweeper.swap(sweeper_);
+  }
+  sweeper.reset();  // This joins its threads, which must not delay Tick.
+  sequencer_.Stop();
+}
+
+}  // namespace beachdb::server

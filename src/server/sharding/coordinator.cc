@@ -1,0 +1,271 @@
+#include "sharding/coordinator.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "replication/messages.h"
+#include "service/routing/shard_view.h"
+#include "service/time_units.h"
+#include "sharding/balancer.h"
+#include "sharding/node_sender.h"
+#include "sharding/own_report.h"
+
+namespace beachdb::sharding {
+namespace {
+
+using cluster::LinkEvent;
+using cluster::NodeId;
+using cluster::ShardNumber;
+
+constexpr std::uint64_t kReportInterval = 100 * service::kMillisecond;
+
+}  // namespace
+
+Coordinator::Coordinator(const ShardingContext& context, const ShardsFile& file)
+    : context_(context),
+      links_(context.root.links()),
+      layout_(file.layout),
+      thread_(context.network, context.service.clock),
+      keeper_(context, file, [this] { NoteLocalChange(); }),
+      now_(context.Now()),
+      map_(file.node, now_),
+      holdings_(keeper_.holdings()) {
+  for (const ShardNumber shard : file.LatestRetired()) map_.Retire(shard);
+}
+
+Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {
+  observers_.emplace(ObserverContext{
+      .service = context_.service,
+      .network = context_.network,
+      .ttl_clock = context_.ttl_clock != nullptr ? *context_.ttl_clock : context_.service.clock,
+      .links = links_,
+      .self = map_.self(),
+      .sink = context_.sink,
+      .wake = [this] { thread_.Notify(); },
+      .wake_readers = context_.wake_readers});
+  observers_->Begin(layout_, root_seal_index);
+  // A node that has served the root stays ready while the root's children elect their leaders.
+  is_ready_ = root_seal_index && context_.root.ready();
+  ready_until_ = is_ready_ ? now_ + context_.StallNanos() : 0;
+  map_.SetRoot(context_.root.members(), now_);
+  map_.Refresh(now_);
+  published_map_.Set(std::make_shared<const ShardMap>(map_));
+  PublishView();
+
+  links_.Attach(cluster::ShardFrame::To::kNode, [this](LinkEvent event) {
+    thread_.Post([&](Input& input) { input.for_node.push_back(std::move(event)); });
+  });
+  links_.Attach(cluster::ShardFrame::To::kObserver, [this](LinkEvent event) {
+    thread_.Post([&](Input& input) { input.for_observers.push_back(std::move(event)); });
+  });
+  RETURN_IF_ERROR(keeper_.Start());
+  return thread_.Start("beachd-shards", std::bind_front(&Coordinator::Iterate, this));
+}
+
+void Coordinator::Stop() {
+  links_.Detach(cluster::ShardFrame::To::kNode);
+  links_.Detach(cluster::ShardFrame::To::kObserver);
+  thread_.Stop();
+  observers_.reset();
+  holdings_.reset();
+  keeper_.Stop();
+}
+
+void Coordinator::OnRootChange() {
+  keeper_.Wake();
+  NoteLocalChange();
+}
+
+void Coordinator::NoteLocalChange() {
+  thread_.Post([](Input& input) { input.has_local_change = true; });
+}
+
+// Most iterations only pass writes and digests through the observers, and skip the map.
+std::uint64_t Coordinator::Iterate(Input input) {
+  now_ = context_.Now();
+  const bool is_periodic = now_ >= periodic_at_;
+  if (is_periodic) periodic_at_ = now_ + kReportInterval;
+  for (const LinkEvent& event : input.for_observers) observers_->OnEvent(event);
+
+  const bool reports = is_periodic || input.has_local_change;
+  if (reports || !input.for_node.empty()) {
+    holdings_ = keeper_.holdings();
+    for (const LinkEvent& event : input.for_node) OnNodeEvent(event);
+    if (reports) Report();
+    const bool has_changed = RefreshMap();
+    for (const cluster::ShardStep& step : std::exchange(steps_, {}))
+      leader_duties_.OnStep(*holdings_, step);
+    for (const NodeId node : std::exchange(reporters_, {}))
+      leader_duties_.SendNotices(*holdings_, node);
+    leader_duties_.Advance(*holdings_);
+    if (reports || has_changed) {
+      UpdateObservers();
+      published_map_.Set(std::make_shared<const ShardMap>(map_));
+    }
+  }
+  if (is_periodic) {
+    root_duties_.Advance();
+    AllowPurges();
+  }
+
+  std::vector<service::PipelineRef> answered;
+  const bool has_work = observers_->Step(answered);
+  const bool was_ready = is_ready_;
+  if (reports || !is_ready_) UpdateReadiness();
+  // The router needs the children of a sealed shard before it gets that shard's pipelines back.
+  if (observers_->TakeChange() || is_ready_ != was_ready) PublishView();
+  if (!answered.empty()) context_.complete(answered);
+  links_.Flush();
+
+  const std::uint64_t due = has_work ? 0 : periodic_at_;
+  if (now_ >= sweep_at_ || reports) {
+    sweep_at_ = UINT64_MAX;
+    for (const auto& [shard, open] : holdings_->open)
+      sweep_at_ = std::min(sweep_at_, open->Tick(now_));
+  }
+  return std::min(due, sweep_at_);
+}
+
+// ---- input from other nodes ---------------------------------------------------------------------
+
+void Coordinator::OnNodeEvent(const LinkEvent& event) {
+  if (event.what == LinkEvent::What::kLinkUp) {
+    if (event.node == map_.self() || event.peer.version < cluster::kShardsVersion) return;
+    linked_.insert(event.node);
+    NoteLocalChange();  // The node needs a report at once.
+  } else if (event.what == LinkEvent::What::kLinkDown) {
+    linked_.erase(event.node);
+    map_.NoteLinkDown(event.node);
+  } else if (event.to == cluster::ShardFrame::To::kReplica) {
+    OnFrameWithoutReplica(event);
+  } else if (std::optional<NodeMessage> message = DecodeNodeMessage(event.bytes)) {
+    OnMessage(event.node, *std::move(message));
+  } else {
+    WarnAbout(event.node, "it is malformed, or of a newer release");
+  }
+}
+
+void Coordinator::OnMessage(NodeId from, NodeMessage message) {
+  if (auto* report = std::get_if<cluster::ShardsReport>(&message)) {
+    const Status noted = map_.NoteReport(from, std::move(*report), now_);
+    if (!noted.ok()) return WarnAbout(from, noted.error().message());
+    reporters_.push_back(from);
+  } else if (const auto* step = std::get_if<cluster::ShardStep>(&message)) {
+    steps_.push_back(*step);
+  } else if (const auto* prepare = std::get_if<PrepareSplit>(&message)) {
+    if (holdings_->Find(prepare->shard) != nullptr) keeper_.Prepare(prepare->shard);
+  } else if (const auto* notice = std::get_if<RemovalNotice>(&message)) {
+    const std::uint64_t generation = holdings_->file.GenerationOf(notice->shard);
+    if (notice->generation < generation) context_.service.NoteHazard("outdated-notice");
+    if (notice->generation == generation && holdings_->file.Holds(notice->shard))
+      keeper_.Delete(notice->shard, generation);
+  }
+}
+
+// Until the parent is retired, a member gets a child's data from its replica of the parent.
+void Coordinator::OnFrameWithoutReplica(const LinkEvent& frame) {
+  const ShardNumber shard = frame.shard;
+  if (!cluster::IsShardNumber(shard) || shard == cluster::kRootShard || map_.IsRetired(shard) ||
+      !map_.IsRetired(cluster::ParentOf(shard)) ||
+      frame.generation <= holdings_->file.GenerationOf(shard))
+    return;
+  const std::optional<cluster::PeerMessage> message = cluster::DecodeMessage(frame.bytes);
+  const auto* const raft = message ? std::get_if<cluster::RaftFrame>(&*message) : nullptr;
+  if (raft == nullptr) return;
+  using enum cluster::RaftMessage::Type;
+  if (raft->header.type == kPreVote || raft->header.type == kVote)
+    context_.service.NoteHazard("empty-replica-for-vote");
+  keeper_.CreateEmpty(shard, frame.generation);
+}
+
+void Coordinator::WarnAbout(NodeId node, std::string_view fault) {
+  constexpr std::uint64_t kWarningInterval = 60 * service::kSecond;
+  if (now_ < next_warning_at_) return;
+  next_warning_at_ = now_ + kWarningInterval;
+  context_.service.logger.Warning(fmt::format("ignoring a message about shards from node {}: {}",
+                                              cluster::IdText(node), fault));
+}
+
+// ---- the map ------------------------------------------------------------------------------------
+
+void Coordinator::Report() {
+  map_.SetRoot(context_.root.members(), now_);
+  if (const auto seal = context_.root.seal(); seal && seal->is_retired)
+    map_.Retire(cluster::kRootShard);
+  cluster::ShardsReport report = MakeOwnReport(context_, *holdings_, map_, observers_->seals());
+  const std::string encoded = EncodeNodeMessage(report);
+  for (const NodeId node : linked_) SendToNode(links_, node, encoded);
+  if (const Status noted = map_.NoteReport(map_.self(), std::move(report), now_); !noted.ok())
+    WarnAbout(map_.self(), noted.error().message());
+}
+
+bool Coordinator::RefreshMap() {
+  bool has_changed = map_.Refresh(now_);
+  for (const ShardNumber shard : map_.ShardsToRetire()) {
+    map_.Retire(shard);
+    has_changed |= map_.Refresh(now_);
+  }
+
+  if (std::vector<ShardNumber> retired = map_.LatestRetired(); retired != retired_) {
+    retired_ = std::move(retired);
+    keeper_.Retire(retired_);
+    NoteLocalChange();
+  }
+  return has_changed;
+}
+
+void Coordinator::AllowPurges() {
+  const bool all_are_purged = std::ranges::all_of(
+      holdings_->open, [](const auto& entry) { return entry.second->shard().is_purged.load(); });
+  const std::vector<ShardNumber> waiting =
+      all_are_purged ? std::vector<ShardNumber>()
+                     : ShardsWhosePurgeWaits(map_, BalancerOptionsOf(context_.service.settings));
+  for (const auto& [shard, open] : holdings_->open) {
+    open->shard().may_purge =
+        map_.IsRetired(cluster::ParentOf(shard)) && std::ranges::count(waiting, shard) == 0;
+  }
+}
+
+// ---- the clients' side --------------------------------------------------------------------------
+
+void Coordinator::UpdateObservers() {
+  LocalReplicas sources;
+  for (const auto& [shard, open] : holdings_->open) {
+    const cluster::Replica& replica = open->replica();
+    if (replica.is_usable()) sources[shard] = {replica.shard(), replica.report().applied_index};
+  }
+  observers_->Update(map_, sources);
+}
+
+bool Coordinator::ReachesLeaders() const {
+  bool reaches_one = false;
+  for (const auto& [number, shard] : map_.shards()) {
+    if (shard.is_sealed) continue;
+    if (shard.has_unheard_leader || (shard.leader != 0 && !observers_->IsReady(number)))
+      return false;
+    reaches_one = reaches_one || shard.leader != 0;
+  }
+  return reaches_one;
+}
+
+// An election or a split only delays requests, so it must not take the node out of service.
+void Coordinator::UpdateReadiness() {
+  if (context_.root.status()->role == cluster::Role::kRemoved) {
+    ready_until_ = 0;
+  } else if (ReachesLeaders()) {
+    ready_until_ = now_ + context_.StallNanos();
+  }
+  is_ready_ = now_ < ready_until_;
+}
+
+void Coordinator::PublishView() {
+  context_.service.PublishShardView(std::make_shared<const service::ShardView>(
+      service::ShardView{layout_, observers_->Routes(), is_ready_}));
+}
+
+}  // namespace beachdb::sharding

@@ -1,0 +1,39 @@
+#include "sharding/node_messages.h"
+
+#include <cstddef>
+#include <utility>
+
+#include "cluster/codec.h"
+
+namespace beachdb::sharding {
+namespace {
+
+template <std::size_t kKind = 0>
+std::optional<NodeMessage> DecodeNodeFields(std::size_t kind, std::string_view fields) {
+  if constexpr (kKind < std::variant_size_v<NodeMessage>) {
+    if (kind != kKind) return DecodeNodeFields<kKind + 1>(kind, fields);
+    if (auto message = cluster::Decode<std::variant_alternative_t<kKind, NodeMessage>>(fields))
+      return NodeMessage(*std::move(message));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::string EncodeNodeMessage(const NodeMessage& message) {
+  return std::visit([&](const auto& fields) { return cluster::Encode(message.index(), fields); },
+                    message);
+}
+
+std::optional<NodeMessage> DecodeNodeMessage(std::string_view bytes) {
+  cluster::Decoder decoder(bytes);
+  std::size_t kind = 0;
+  decoder(kind);
+  if (!decoder.ok()) return std::nullopt;
+  std::optional<NodeMessage> message = DecodeNodeFields(kind, decoder.rest());
+  const auto* const step = message ? std::get_if<cluster::ShardStep>(&*message) : nullptr;
+  if (step != nullptr && step->what > cluster::ShardStep::What::kSplit) message.reset();
+  return message;
+}
+
+}  // namespace beachdb::sharding

@@ -1,0 +1,35 @@
+#include "sharding/node_messages.h"
+
+#include <string>
+
+#include <gtest/gtest.h>
+
+namespace beachdb::sharding::node_messages_test {
+namespace {
+
+TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
+  const NodeMessage messages[] = {
+      cluster::ShardsReport{.replicas = {{.shard = 2, .members = {{7, 1, true}}, .bytes = 300}},
+                            .sealed = {2},
+                            .retired = {1},
+                            .zone = "a"},
+      cluster::ShardStep{cluster::ShardStep::What::kSplit, 5, 0, 9}, PrepareSplit{5},
+      RemovalNotice{5, 3}};
+  for (const NodeMessage& message : messages) {
+    const std::string bytes = EncodeNodeMessage(message);
+    EXPECT_TRUE(DecodeNodeMessage(bytes) == message);
+    EXPECT_FALSE(DecodeNodeMessage(bytes + '\0'));
+    for (std::size_t size = 0; size < bytes.size(); ++size)
+      EXPECT_FALSE(DecodeNodeMessage(bytes.substr(0, size)));
+  }
+}
+
+TEST(NodeMessagesTest, TheBytesAreAsDocumentedAndUnknownKindsAreRefused) {
+  EXPECT_EQ(EncodeNodeMessage(RemovalNotice{5, 3}), "\x03\x05\x03");
+  EXPECT_FALSE(DecodeNodeMessage("\x04\x05"));
+  EXPECT_TRUE(DecodeNodeMessage("\x01\x03\x05\x01\x09"));
+  EXPECT_FALSE(DecodeNodeMessage("\x01\x04\x05\x01\x09"));
+}
+
+}  // namespace
+}  // namespace beachdb::sharding::node_messages_test

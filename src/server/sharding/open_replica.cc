@@ -1,0 +1,91 @@
+#include "sharding/open_replica.h"
+
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "service/time_units.h"
+
+namespace beachdb::sharding {
+
+std::uint64_t SizeOfDatabase(const Db& db) {
+  const Stats stats = db.GetStats();
+  std::uint64_t bytes = stats.memtable_bytes + db.GetValueStats().bytes;
+  for (const LevelStats& level : stats.levels) bytes += level.bytes;
+  return bytes;
+}
+
+OpenReplica::~OpenReplica() { Stop(); }
+
+Status OpenReplica::Start(const ShardingContext& context, std::function<void()> on_change) {
+  threads_ = context.make_threads(*replica_);
+  cluster::NodeCallbacks callbacks{.wake_sequencer = [queue = shard().queue] { queue->Wake(); },
+                                   .wake_readers = context.wake_readers,
+                                   .on_fatal = context.on_fatal,
+                                   .on_change = std::move(on_change)};
+  if (context.on_applied)
+    callbacks.on_applied = std::bind_front(context.on_applied, shard().number);
+  RETURN_IF_ERROR(replica_->Start(std::move(callbacks)));
+  return threads_->Start();
+}
+
+void OpenReplica::Stop() {
+  if (std::exchange(is_stopped_, true)) return;
+  // The Raft loop wakes the sequencer's thread, and that thread uses the replica.
+  replica_->Stop();
+  if (threads_ != nullptr) threads_->Stop();
+  replica_->Close();
+}
+
+Status OpenReplica::CloseDatabase() {
+  shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
+  return shard().db.Current()->Close();
+}
+
+bool OpenReplica::Release() {
+  shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
+  // Each copy adds one owner, and orders this thread after those that have released theirs.
+  const std::shared_ptr<Db> db = shard().db.Current();
+  return db.use_count() == 2 && std::shared_ptr(replica_->shard()).use_count() == 2;
+}
+
+cluster::ReplicaReport OpenReplica::Report() const {
+  cluster::ReplicaReport report = replica_->report();
+  report.bytes = bytes_;
+  report.keys = keys_;
+  report.commands_per_second = commands_per_second_;
+  report.is_purged = shard().is_purged;
+  report.is_prepared = is_prepared;
+  return report;
+}
+
+void OpenReplica::Measure(std::uint64_t now) {
+  const std::shared_ptr<Db> db = shard().db.Current();
+  bytes_ = SizeOfDatabase(*db);
+  measured_seqno_ = db->GetSnapshot().seqno();
+  if (const std::uint64_t elapsed_ms = (now - measured_at_) / service::kMillisecond;
+      elapsed_ms >= 500) {
+    const std::uint64_t commands = shard().commands;
+    commands_per_second_ =
+        (commands - std::exchange(measured_commands_, commands)) * 1000 / elapsed_ms;
+    measured_at_ = now;
+  }
+}
+
+Status OpenReplica::CountKeys(std::uint64_t now) {
+  constexpr std::uint64_t kCountInterval = 5 * service::kSecond;
+  next_count_at_ = now + kCountInterval;
+  counted_seqno_ = measured_seqno_;
+  service::Shard& counted = shard();
+  const std::shared_ptr<Db> db = counted.db.Current();
+  std::uint64_t keys = 0;
+  std::uint64_t work = 0;
+  for (int database = 0; database < cluster::Layout::kDatabases; ++database) {
+    ASSIGN_OR_RETURN(const service::KeyCount count,
+                     counted.key_counts.Of(*db, database, service::KeyCounts::Effort::kQuick,
+                                           counted.service.clock, counted.log.NowMs(), work));
+    keys += count.keys;
+  }
+  keys_ = keys;
+  return OkStatus();
+}
+
+}  // namespace beachdb::sharding

@@ -1,0 +1,431 @@
+#include "sharding/replica_keeper.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "raft_store/replica_directory.h"
+#include "service/time_units.h"
+
+namespace beachdb::sharding {
+namespace {
+
+using cluster::ShardNumber;
+
+constexpr std::uint64_t kMeasureInterval = service::kSecond;
+constexpr std::uint64_t kRetryInterval = 500 * service::kMillisecond;
+constexpr std::uint64_t kClosingInterval = 100 * service::kMillisecond;
+// A failure is forgotten if its step has not been wanted for this long.
+constexpr std::uint64_t kFailureNanos = 10 * service::kSecond;
+constexpr std::uint64_t kPreparationNanos = 10 * service::kSecond;
+// A file system may report unlimited space, and the balancer adds up the reported sizes.
+constexpr std::uint64_t kFreeBytesMax = std::uint64_t{1} << 48;
+
+bool MaySendSnapshot(const cluster::ClusterControl& group) {
+  const std::shared_ptr<const cluster::ClusterStatus> status = group.status();
+  return status->role == cluster::Role::kLeader &&
+         std::ranges::any_of(status->members, [](const cluster::MemberStatus& other) {
+           return other.live &&
+                  (!other.member.voter || (other.report && other.report->snapshot_bytes > 0));
+         });
+}
+
+}  // namespace
+
+const OpenReplica* Holdings::Find(ShardNumber shard) const {
+  const auto found = open.find(shard);
+  return found == open.end() ? nullptr : found->second.get();
+}
+
+ReplicaKeeper::ReplicaKeeper(const ShardingContext& context, ShardsFile file,
+                             std::function<void()> on_change)
+    : context_(context),
+      on_change_(std::move(on_change)),
+      directories_(context.service.shard().db.fs(), context.service.shard().directory, file),
+      thread_(context.network, context.service.clock) {
+  holdings_.Set(std::make_shared<const Holdings>(Holdings{std::move(file)}));
+}
+
+Status ReplicaKeeper::Start() {
+  return thread_.Start("beachd-replicas", std::bind_front(&ReplicaKeeper::RunRound, this));
+}
+
+void ReplicaKeeper::Stop() {
+  thread_.Stop();
+  for (const auto& [shard, open] : state_.open) open->Stop();
+}
+
+// ---- requests from other threads ----------------------------------------------------------------
+
+void ReplicaKeeper::Retire(std::vector<ShardNumber> shards) {
+  thread_.Post([&](Requests& requests) { requests.retired = std::move(shards); });
+}
+
+void ReplicaKeeper::CreateEmpty(ShardNumber shard, std::uint64_t generation) {
+  thread_.Post([&](Requests& requests) {
+    requests.empty[shard] = std::max(requests.empty[shard], generation);
+  });
+}
+
+void ReplicaKeeper::Delete(ShardNumber shard, std::uint64_t generation) {
+  thread_.Post([&](Requests& requests) {
+    requests.removed[shard] = std::max(requests.removed[shard], generation);
+  });
+}
+
+void ReplicaKeeper::Prepare(ShardNumber shard) {
+  thread_.Post([&](Requests& requests) { requests.prepared.insert(shard); });
+}
+
+// ---- a round ------------------------------------------------------------------------------------
+
+std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
+  if (!requests.retired.empty()) retired_ = std::move(requests.retired);
+  has_recovered_ =
+      has_recovered_ || Attempt("prepare its directory for shards", [this] { return Recover(); });
+  if (has_recovered_) {
+    // Clients wait for the children of a split, so those come before all other work.
+    OpenHeld();
+    SplitSealed();
+    OpenHeld();
+    ServeRequests(requests);
+    OpenHeld();
+    ExpirePreparations();
+    RemoveClosed();
+    if (context_.Now() >= measure_at_) Measure();
+  }
+  const std::uint64_t now = context_.Now();
+  std::erase_if(failures_, [now](const auto& failure) {
+    return now > failure.second.retry_at + kFailureNanos;
+  });
+  Publish();
+  if (!closing_.empty()) return now + kClosingInterval;
+  return failures_.empty() ? measure_at_ : now + kRetryInterval;
+}
+
+bool ReplicaKeeper::Attempt(const std::string& action, const std::function<Status()>& step) {
+  const auto earlier = failures_.find(action);
+  const bool has_failed = earlier != failures_.end();
+  if (thread_.is_stopping() || (has_failed && context_.Now() < earlier->second.retry_at))
+    return false;
+  const Status done = step();
+  if (done.ok()) {
+    failures_.erase(action);
+    return true;
+  }
+  std::string problem = fmt::format("This node cannot {}: {}. {}", action, done.error().message(),
+                                    done.error().code() == Code::kNoSpace
+                                        ? "Free some disk space, and the node continues by itself."
+                                        : "Check its disk. The node keeps trying.");
+  if (!has_failed) context_.service.logger.Warning(problem);
+  failures_[action] = {std::move(problem), context_.Now() + kRetryInterval};
+  return false;
+}
+
+void ReplicaKeeper::Publish() {
+  auto next = std::make_shared<Holdings>(state_);
+  next->file = directories_.file();
+  for (const auto& [action, failure] : failures_) next->problems.push_back(failure.problem);
+  for (const auto& [shard, damage] : state_.damaged) {
+    next->problems.push_back(fmt::format(
+        "This node's replica of shard {} is damaged: {}. The balancer replaces it while the shard "
+        "has a quorum, and its files stay until then.",
+        shard, damage));
+  }
+  const std::shared_ptr<const Holdings> last = holdings_.Get();
+  const bool has_changed = next->file != last->file || next->open != last->open ||
+                           next->damaged != last->damaged || next->split != last->split;
+  holdings_.Set(std::move(next));
+  if (has_changed) on_change_();
+}
+
+// ---- opening ------------------------------------------------------------------------------------
+
+Status ReplicaKeeper::Recover() {
+  const Result<std::vector<ShardNumber>> missing = directories_.Recover();
+  if (!missing.ok()) {
+    if (missing.error().code() == Code::kCorruption && context_.on_fatal)
+      context_.on_fatal(missing.error());
+    return missing.error();
+  }
+  for (const ShardNumber shard : *missing) {
+    context_.service.logger.Log(
+        LogLevel::kError,
+        fmt::format("shard {}: the directory {} is missing or empty, so this replica counts as "
+                    "deleted; the balancer replaces it while the shard has a quorum",
+                    shard, directories_.PathOf(shard)));
+  }
+  return OkStatus();
+}
+
+void ReplicaKeeper::OpenHeld() {
+  for (const auto& listed : directories_.file().shards) {
+    const ShardNumber shard = listed.first;
+    if (listed.second.state != ShardsFile::State::kHeld || state_.open.contains(shard) ||
+        state_.damaged.contains(shard))
+      continue;
+    Attempt(fmt::format("open its replica of shard {}", shard), [&] { return Open(shard); });
+  }
+}
+
+Status ReplicaKeeper::Open(ShardNumber shard) {
+  auto opened = OpenDirectory(shard, directories_.file().GenerationOf(shard), /*is_new=*/false);
+  if (!opened.ok() && opened.error().code() == Code::kCorruption) {
+    state_.damaged[shard] = opened.error().message();
+    context_.service.logger.Log(
+        LogLevel::kError,
+        fmt::format("shard {}: this replica is damaged: {}", shard, opened.error().message()));
+    return OkStatus();
+  }
+  RETURN_IF_ERROR(opened);
+  auto open = std::make_shared<OpenReplica>(*std::move(opened));
+  open->Measure(context_.Now());
+  RETURN_IF_ERROR(open->Start(context_, [this] {
+    Wake();
+    on_change_();
+  }));
+  state_.open[shard] = std::move(open);
+  measure_at_ = 0;
+  Publish();
+  return OkStatus();
+}
+
+Shares ReplicaKeeper::SharesForAnother() const {
+  GroupCounts counts = CountGroups();
+  ++counts.replicas;
+  return SharesOf(context_.service.settings, counts);
+}
+
+Options ReplicaKeeper::EngineOptionsWith(const Shares& shares) const {
+  service::Service& service = context_.service;
+  Options options = service::EngineOptions(service.settings, service.environment, context_.sink);
+  options.memory_budget = shares.memory;
+  options.write_buffer = shares.write_buffer;
+  return options;
+}
+
+Result<std::unique_ptr<cluster::Replica>> ReplicaKeeper::OpenDirectory(ShardNumber shard,
+                                                                       std::uint64_t generation,
+                                                                       bool is_new) {
+  const Shares shares = SharesForAnother();
+  return cluster::Replica::Open(context_.service, context_.network, context_.root.links(),
+                                {.shard = shard,
+                                 .generation = generation,
+                                 .cluster = context_.root.status()->cluster,
+                                 .node = directories_.file().node,
+                                 .addresses = context_.addresses,
+                                 .directory = directories_.PathOf(shard),
+                                 .is_new = is_new,
+                                 .layout = directories_.file().layout,
+                                 .engine = EngineOptionsWith(shares),
+                                 .shares = shares.replica,
+                                 .version = context_.version,
+                                 .ttl_clock = context_.ttl_clock,
+                                 .security = context_.security});
+}
+
+// ---- splitting ----------------------------------------------------------------------------------
+
+void ReplicaKeeper::SplitSealed() {
+  const auto split = [this](service::Shard& parent, const cluster::GroupNode& group) {
+    const std::optional<cluster::SealRecord> seal = group.seal();
+    if (!seal || state_.split.contains(parent.number)) return;
+    // Invalid data must not spread. Such a node gets the children by snapshots instead.
+    if (!group.AvailableForStaleReads().ok() || !parent.health.damage().ok()) return;
+    if (Attempt(fmt::format("create the children of shard {}", parent.number),
+                [&] { return CreateChildren(parent, *seal); }))
+      state_.split.insert(parent.number);
+  };
+  split(context_.service.shard(), context_.root);
+  for (const auto& [shard, open] : state_.open) split(open->shard(), open->replica());
+}
+
+Status ReplicaKeeper::CreateChildren(service::Shard& parent, const cluster::SealRecord& seal) {
+  const cluster::NodeId self = directories_.file().node;
+  RETURN_IF_ERROR(directories_.Release(parent.number));
+  if (seal.is_retired || directories_.file().IsRetired(parent.number) ||
+      std::ranges::count(seal.members, self, &cluster::Member::id) == 0)
+    return OkStatus();
+  for (const ShardNumber child : {seal.seal.lower, seal.seal.upper}) {
+    if (!directories_.MayCreate(child, cluster::kFirstGeneration)) continue;
+    const Result<bool> created = directories_.Create(
+        child, cluster::kFirstGeneration, [&](const std::string& path) -> Result<bool> {
+          RETURN_IF_ERROR(parent.db.Current()->Checkpoint(path));
+          return cluster::MakeChildDirectory({path, context_.root.status()->cluster, self, child},
+                                             parent.directory,
+                                             EngineOptionsWith(SharesForAnother()));
+        });
+    RETURN_IF_ERROR(created);
+    if (*created) {
+      context_.service.logger.Info(
+          fmt::format("shard {}: created a replica from shard {}", child, parent.number));
+    }
+  }
+  return OkStatus();
+}
+
+Status ReplicaKeeper::PrepareNow(OpenReplica& open) {
+  const ShardNumber shard = open.shard().number;
+  if (!open.is_prepared) {
+    RETURN_IF_ERROR(open.shard().db.Current()->Flush());
+    RETURN_IF_ERROR(directories_.Reserve(shard, SharesForAnother().ballast_bytes));
+    open.is_prepared = true;
+    on_change_();
+  }
+  prepared_until_[shard] = context_.Now() + kPreparationNanos;
+  return OkStatus();
+}
+
+void ReplicaKeeper::ExpirePreparations() {
+  std::erase_if(prepared_until_, [this](const auto& entry) {
+    const ShardNumber shard = entry.first;
+    const auto open = state_.open.find(shard);
+    const bool is_open = open != state_.open.end();
+    if (is_open && !state_.split.contains(shard) && context_.Now() < entry.second) return false;
+    if (is_open) open->second->is_prepared = false;
+    return Attempt(fmt::format("release the space for a split of shard {}", shard),
+                   [&] { return directories_.Release(shard); });
+  });
+}
+
+// ---- moving and retiring ------------------------------------------------------------------------
+
+void ReplicaKeeper::ServeRequests(const Requests& requests) {
+  for (const ShardNumber shard : retired_) {
+    if (directories_.file().IsRetired(shard)) continue;
+    Attempt(fmt::format("record that shard {} is retired", shard),
+            [&] { return RetireNow(shard); });
+  }
+  for (const auto& removed : requests.removed) {
+    const ShardNumber shard = removed.first;
+    if (!directories_.file().Holds(shard) ||
+        directories_.file().GenerationOf(shard) != removed.second)
+      continue;
+    Attempt(fmt::format("delete its replica of shard {}", shard), [&] { return DeleteNow(shard); });
+  }
+  for (const auto& empty : requests.empty) {
+    if (!directories_.MayCreate(empty.first, empty.second)) continue;
+    Attempt(fmt::format("create a replica of shard {}", empty.first),
+            [&] { return CreateEmptyNow(empty.first, empty.second); });
+  }
+  for (const ShardNumber shard : requests.prepared) {
+    const auto open = state_.open.find(shard);
+    if (open == state_.open.end() || open->second->replica().seal()) continue;
+    Attempt(fmt::format("prepare the split of shard {}", shard),
+            [&] { return PrepareNow(*open->second); });
+  }
+}
+
+Status ReplicaKeeper::CreateEmptyNow(ShardNumber shard, std::uint64_t generation) {
+  // A node is a member at most once, so the shard has removed the older generation.
+  if (directories_.file().Holds(shard)) RETURN_IF_ERROR(DeleteNow(shard));
+  if (closing_.contains(shard)) return OkStatus();  // A later message repeats the request.
+  RETURN_IF_ERROR(
+      directories_.Create(shard, generation, [&](const std::string& /*path*/) -> Result<bool> {
+        RETURN_IF_ERROR(OpenDirectory(shard, generation, /*is_new=*/true));
+        return true;
+      }));
+  context_.service.logger.Info(
+      fmt::format("shard {}: created an empty replica of generation {}", shard, generation));
+  return OkStatus();
+}
+
+Status ReplicaKeeper::DeleteNow(ShardNumber shard) {
+  RETURN_IF_ERROR(directories_.MarkDeleted(shard));
+  context_.service.logger.Info(
+      fmt::format("shard {}: deleting this replica, because the shard has removed it", shard));
+  Dismiss(shard);
+  return OkStatus();
+}
+
+Status ReplicaKeeper::RetireNow(ShardNumber shard) {
+  const ShardsFile before = directories_.file();
+  RETURN_IF_ERROR(directories_.Retire(shard));
+  context_.service.logger.Info(fmt::format("shard {}: retired after its split", shard));
+  for (const auto& [listed, entry] : before.shards) {
+    if (before.Holds(listed) && !directories_.file().Holds(listed)) Dismiss(listed);
+  }
+  return OkStatus();
+}
+
+void ReplicaKeeper::Dismiss(ShardNumber shard) {
+  std::shared_ptr<OpenReplica>& closing = closing_[shard];
+  if (auto open = state_.open.extract(shard)) closing = std::move(open.mapped());
+  state_.damaged.erase(shard);
+  state_.split.erase(shard);
+  measure_at_ = 0;
+  Publish();
+  if (closing != nullptr) closing->Stop();
+}
+
+// A replica closes here, and never on a reactor, because that waits for the disk.
+void ReplicaKeeper::RemoveClosed() {
+  for (auto& [shard, open] : closing_) {
+    if (open.use_count() == 1 && open->Release()) open.reset();
+  }
+  std::erase_if(closing_, [this](const auto& entry) {
+    return entry.second == nullptr &&
+           Attempt(fmt::format("remove the files of shard {}", entry.first),
+                   [&] { return directories_.Remove(entry.first); });
+  });
+}
+
+// ---- resources ----------------------------------------------------------------------------------
+
+GroupCounts ReplicaKeeper::CountGroups() const {
+  GroupCounts counts{.replicas = state_.open.size(),
+                     .senders = MaySendSnapshot(context_.root) ? 1u : 0u};
+  for (const auto& [shard, open] : state_.open)
+    counts.senders += MaySendSnapshot(open->replica()) ? 1 : 0;
+  return counts;
+}
+
+// A snapshot replaces a database with one that has its first budget, so this is repeated.
+Status ReplicaKeeper::ApplyShares() {
+  const Shares shares = SharesOf(context_.service.settings, CountGroups());
+  const service::Shard& root = context_.service.shard();
+  context_.root.SetShares(shares.root);
+  std::vector<std::pair<std::shared_ptr<Db>, std::uint64_t>> budgets = {
+      {root.db.Current(), shares.root_memory}};
+  for (const auto& [shard, open] : state_.open) {
+    open->replica().SetShares(shares.replica);
+    budgets.emplace_back(open->shard().db.Current(), shares.memory);
+  }
+  std::vector<std::pair<std::shared_ptr<Db>, std::uint64_t>> growing;
+  for (const auto& [db, bytes] : budgets) {
+    const std::uint64_t current = db->GetStats().memory_budget;
+    if (current > bytes) RETURN_IF_ERROR(db->SetMemoryBudget(bytes));
+    if (current < bytes) growing.emplace_back(db, bytes);
+  }
+  for (const auto& [db, bytes] : growing) RETURN_IF_ERROR(db->SetMemoryBudget(bytes));
+
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes, root.db.fs().FreeSpace(root.directory));
+  state_.free_bytes =
+      std::min(free_bytes - std::min(free_bytes, shares.root.reserve_bytes), kFreeBytesMax);
+  return OkStatus();
+}
+
+void ReplicaKeeper::Measure() {
+  const std::uint64_t now = context_.Now();
+  measure_at_ = now + kMeasureInterval;
+  Attempt("divide its resources among its replicas", [this] { return ApplyShares(); });
+  for (const auto& [shard, open] : state_.open) open->Measure(now);
+  // The engine drops the emptied root's tables only after it has flushed their deletion.
+  if (const auto seal = context_.root.seal(); seal && seal->is_retired && !has_released_root_) {
+    has_released_root_ = Attempt("free the space of shard 1",
+                                 [this] { return context_.service.shard().db.Current()->Flush(); });
+  }
+
+  // A count may read from the disk, so it must not delay the children of a split.
+  if (!prepared_until_.empty()) return;
+  const auto due = std::ranges::min_element(
+      state_.open, {}, [](const auto& entry) { return entry.second->keys_due_at(); });
+  if (due == state_.open.end() || due->second->keys_due_at() > now) return;
+  Attempt(fmt::format("count the keys of shard {}", due->first),
+          [&] { return due->second->CountKeys(now); });
+}
+
+}  // namespace beachdb::sharding

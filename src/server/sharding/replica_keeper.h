@@ -1,0 +1,135 @@
+// Creates, opens and deletes a node's replicas on one thread, and divides the node's resources
+// among them. Each round compares the replicas with what is wanted, so a step that a crash or a
+// full disk has interrupted is simply taken again.
+//
+//   from      to        when                                         function
+//   (none)    held      the parent's seal names this node            CreateChildren
+//   any       held      a Raft message names a newer generation      CreateEmpty
+//   held      deleted   the shard's leader has removed the member    Delete
+//   held      deleted   the directory is missing at the start        Recover
+//   any       retired   the coordinator has heard of it              Retire
+//
+// A damaged replica stays held, and is reported as diverged. Its files may be the last copy, so
+// they too are deleted only after the leader's notice.
+//
+// Thread safety: one thread calls Start, Stop and the destructor. The other functions are
+// thread-safe, and do not block.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "sharding/loop_thread.h"
+#include "sharding/open_replica.h"
+#include "sharding/replica_directories.h"
+#include "sharding/sharding_context.h"
+#include "sharding/shares.h"
+
+namespace beachdb::sharding {
+
+// The replicas of a node at one moment. They cannot be deleted until this object is gone.
+struct Holdings {
+  // Returns null unless the replica is open.
+  const OpenReplica* Find(cluster::ShardNumber shard) const;
+
+  ShardsFile file;
+  std::map<cluster::ShardNumber, std::shared_ptr<OpenReplica>> open = {};
+  // The replicas that are held but do not open, with the damage that each has.
+  std::map<cluster::ShardNumber, std::string> damaged = {};
+  // The sealed shards, including the root, from which this node has no children left to create.
+  std::set<cluster::ShardNumber> split = {};
+  std::uint64_t free_bytes = 0;            // see ShardsReport
+  std::vector<std::string> problems = {};  // see ShardingStatus
+};
+
+class ReplicaKeeper {
+ public:
+  // `on_change` is called, on any thread, after a change of the holdings or of a replica's state.
+  ReplicaKeeper(const ShardingContext& context, ShardsFile file, std::function<void()> on_change);
+  ~ReplicaKeeper() { Stop(); }
+
+  Status Start();
+  // Ends the keeper's thread and those of all replicas. The databases stay open.
+  void Stop();
+
+  std::shared_ptr<const Holdings> holdings() const { return holdings_.Get(); }
+
+  // Makes the keeper look for a new seal.
+  void Wake() { thread_.Notify(); }
+  // Records the retirement of these shards and their ancestors, and deletes their replicas.
+  void Retire(std::vector<cluster::ShardNumber> shards);
+  // The keeper may drop the next three requests, because their senders repeat them.
+  //
+  // Creates an empty replica, unless the node has had this generation or a later one.
+  // REQUIRES: the shard's parent is retired.
+  void CreateEmpty(cluster::ShardNumber shard, std::uint64_t generation);
+  void Delete(cluster::ShardNumber shard, std::uint64_t generation);
+  // Prepares the replica for a split. The preparation expires unless the request is repeated.
+  void Prepare(cluster::ShardNumber shard);
+
+ private:
+  struct Requests {
+    std::vector<cluster::ShardNumber> retired;
+    std::map<cluster::ShardNumber, std::uint64_t> empty;    // with their generations
+    std::map<cluster::ShardNumber, std::uint64_t> removed;  // with their generations
+    std::set<cluster::ShardNumber> prepared;
+  };
+  struct Failure {
+    std::string problem;
+    std::uint64_t retry_at = 0;
+  };
+
+  std::uint64_t RunRound(Requests requests);
+  // Runs `step` unless it has just failed, and logs and reports its error. `action` completes the
+  // words "This node cannot". Returns whether the step has succeeded.
+  bool Attempt(const std::string& action, const std::function<Status()>& step);
+
+  Status Recover();
+  void OpenHeld();
+  Status Open(cluster::ShardNumber shard);
+  Shares SharesForAnother() const;
+  Options EngineOptionsWith(const Shares& shares) const;
+  Result<std::unique_ptr<cluster::Replica>> OpenDirectory(cluster::ShardNumber shard,
+                                                          std::uint64_t generation, bool is_new);
+  void SplitSealed();
+  Status CreateChildren(service::Shard& parent, const cluster::SealRecord& seal);
+  void ServeRequests(const Requests& requests);
+  Status CreateEmptyNow(cluster::ShardNumber shard, std::uint64_t generation);
+  Status DeleteNow(cluster::ShardNumber shard);
+  Status RetireNow(cluster::ShardNumber shard);
+  Status PrepareNow(OpenReplica& open);
+  void ExpirePreparations();
+  // Stops a replica that is no longer held. RemoveClosed removes its files once nothing uses them.
+  void Dismiss(cluster::ShardNumber shard);
+  void RemoveClosed();
+  Status ApplyShares();
+  void Measure();
+  GroupCounts CountGroups() const;
+  void Publish();
+
+  const ShardingContext& context_;
+  const std::function<void()> on_change_;
+  cluster::Published<std::shared_ptr<const Holdings>> holdings_;
+
+  // Only the keeper's thread uses the following fields, until it has stopped.
+  ReplicaDirectories directories_;
+  bool has_recovered_ = false;
+  Holdings state_;  // Its file and its problems are set only in the published copies.
+  std::vector<cluster::ShardNumber> retired_;
+  // The replicas whose files are still to be removed. The pointer is null once one is closed.
+  std::map<cluster::ShardNumber, std::shared_ptr<OpenReplica>> closing_;
+  std::map<cluster::ShardNumber, std::uint64_t> prepared_until_;
+  std::map<std::string, Failure> failures_;  // by action
+  std::uint64_t measure_at_ = 0;
+  bool has_released_root_ = false;
+
+  LoopThread<Requests> thread_;
+};
+
+}  // namespace beachdb::sharding

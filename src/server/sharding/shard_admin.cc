@@ -1,0 +1,317 @@
+#include "sharding/shard_admin.h"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "beachdb/db.h"
+#include "service/errors.h"
+#include "service/time_units.h"
+#include "sharding/node_sender.h"
+#include "sharding/open_replica.h"
+#include "sharding/shares.h"
+#include "types/transfer/follow_state.h"
+
+namespace beachdb::sharding {
+namespace {
+
+using cluster::IdText;
+using cluster::NodeId;
+using service::InvalidArgument;
+
+constexpr std::uint64_t kAdminPollInterval = 50 * service::kMillisecond;
+constexpr std::string_view kContinuesByItself = "the request continues by itself";
+constexpr std::string_view kRepeatRequest =
+    "the request may still take effect, and can be repeated";
+
+bool NamesMember(const std::string& name, const cluster::Member& member) {
+  return name == member.addresses.peer || name == member.addresses.client ||
+         (name.size() >= 4 && IdText(member.id).starts_with(name));
+}
+
+void AddOnce(std::vector<NodeId>& nodes, NodeId node) {
+  if (std::ranges::count(nodes, node) == 0) nodes.push_back(node);
+}
+
+// Returns why the shard can take no step, or an empty string.
+std::string ObstacleIn(const ShardMap& map, cluster::ShardNumber number) {
+  const ShardMap::Shard* const shard = map.FindShard(number);
+  if (shard == nullptr) return "";
+  if (!shard->is_sealed)
+    return shard->leader == 0 ? fmt::format("shard {} has no leader", number) : "";
+  const std::string lower = ObstacleIn(map, cluster::LowerChildOf(number));
+  return lower.empty() ? ObstacleIn(map, cluster::UpperChildOf(number)) : lower;
+}
+
+Status CheckMemberCanShard(const cluster::MemberStatus& status, std::uint64_t database_bytes) {
+  const std::string name = IdText(status.member.id);
+  if (!status.live || !status.member.voter || !status.report) {
+    return InvalidArgument(fmt::format(
+        "node {} is silent or is not a voter yet; wait for it, or remove it, and then try again",
+        name));
+  }
+  const cluster::ConditionTraits& traits = cluster::TraitsOf(status.report->condition());
+  if (traits.verdict > cluster::Verdict::kCatchingUp)
+    return InvalidArgument(fmt::format("node {} {}. {}", name, traits.description, traits.remedy));
+  // The two children stop sharing their files while they delete each other's keys.
+  const std::uint64_t needed = database_bytes / 2 * 3;
+  if (status.report->health && status.report->health->free_bytes < needed) {
+    return InvalidArgument(
+        fmt::format("node {} has {} of free space, but the first split needs {}; enlarge its disk",
+                    name, FormatBytes(status.report->health->free_bytes), FormatBytes(needed)));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<std::string> ShardAdmin::Run() {
+  using enum cluster::ShardingRequest::What;
+  if (request_.what == kShard) return Shard();
+  if (hooks_.map() == nullptr)
+    return InvalidArgument("this cluster is not sharded; first run: beach cluster shard");
+  return request_.what == kSplit     ? Split()
+         : request_.what == kMove    ? Move()
+         : request_.what == kBalance ? Balance()
+                                     : Remove();
+}
+
+Status ShardAdmin::Await(std::string_view sequel,
+                         const std::function<Result<Progress>()>& advance) {
+  const auto interrupted = [sequel](std::string_view cause) {
+    return Error(Code::kIoError,
+                 fmt::format("UNKNOWN {}; {}; see: beach cluster status", cause, sequel));
+  };
+  const std::uint64_t timeout =
+      std::max(10 * service::kSecond, 20 * context_.service.settings.election_timeout);
+  for (std::uint64_t advanced_at = context_.Now();;) {
+    ASSIGN_OR_RETURN(const Progress progress, advance());
+    if (progress.is_done) return OkStatus();
+    const std::uint64_t now = context_.Now();
+    if (progress.obstacle.empty()) advanced_at = now;
+    if (now - advanced_at > timeout) return interrupted(progress.obstacle);
+    if (hooks_.is_cancelled()) return interrupted("the server is stopping");
+    // A client may close its side of the connection after the request, and still read the reply.
+    if (now - began_at_ > service::kSecond && request_.is_abandoned && request_.is_abandoned())
+      return interrupted("the client has stopped waiting");
+    context_.service.clock.SleepNanos(kAdminPollInterval);
+  }
+}
+
+Result<ShardAdmin::Progress> ShardAdmin::Follow(const ShardMap& map,
+                                                const Result<Guidance>& guidance) {
+  RETURN_IF_ERROR(guidance);
+  if (guidance->step) {
+    SendToLeader(context_.root.links(), map, *guidance->step);
+    context_.root.links().Flush();
+  }
+  return Progress{guidance->is_done, ObstacleIn(map, request_.shard)};
+}
+
+Status ShardAdmin::ChangeSettings(const std::function<Status(cluster::ShardingSettings&)>& change) {
+  cluster::ClusterNode& root = context_.root;
+  return Await(kRepeatRequest, [&]() -> Result<Progress> {
+    const std::optional<cluster::ShardingSettings> current = root.members().sharding;
+    if (!current) return Progress{.obstacle = "this node has not caught up with the root"};
+    cluster::ShardingSettings wanted = *current;
+    RETURN_IF_ERROR(change(wanted));
+    if (wanted == *current) return Progress{.is_done = true};
+    root.ChangeSettings(*current, wanted);
+    if (root.status()->leader == 0) return Progress{.obstacle = "the root has no leader"};
+    // The root accepts no change until it is emptied, which may wait a minute for a silent node.
+    const std::shared_ptr<const ShardMap> map = hooks_.map();
+    return Progress{.obstacle = map->IsRetired(cluster::kRootShard)
+                                    ? "the root has not stored the change"
+                                    : ObstacleIn(*map, cluster::kRootShard)};
+  });
+}
+
+Result<NodeId> ShardAdmin::Resolve(const std::string& name) const {
+  std::vector<NodeId> found;
+  for (const cluster::Member& member : context_.root.members().members) {
+    if (NamesMember(name, member)) found.push_back(member.id);
+  }
+  if (found.size() == 1) return found.front();
+  return InvalidArgument(fmt::format(
+      "'{}' names {}; use an ID, or at least its first four digits, from: beach cluster status",
+      EscapeBytes(name), found.empty() ? "no member" : "several members"));
+}
+
+// ---- turning sharding on ------------------------------------------------------------------------
+
+Status ShardAdmin::CheckBeforeSharding() const {
+  const service::Settings& settings = context_.service.settings;
+  if (!settings.archive.empty()) {
+    return InvalidArgument(
+        "a sharded cluster cannot keep an archive; restart all nodes without the option archive");
+  }
+  if (ReplicasMax(settings) < 2) {
+    return InvalidArgument(fmt::format(
+        "each replica of a shard needs {} of the option memory; restart all nodes with at least {}",
+        FormatBytes(kMemoryPerReplicaMin), FormatBytes(2 * kMemoryPerReplicaMin)));
+  }
+  const std::shared_ptr<const cluster::ClusterStatus> status = context_.root.status();
+  if (status->leader == 0 || status->members.empty())
+    return service::TryAgain("this node has no leader; see: beach cluster status");
+  if (status->version < cluster::kShardsVersion) {
+    return InvalidArgument(fmt::format(
+        "sharding needs cluster version {}, but this cluster has version {}; upgrade all nodes",
+        cluster::kShardsVersion, status->version));
+  }
+  const std::shared_ptr<Db> db = context_.service.shard().db.Current();
+  const std::uint64_t bytes = SizeOfDatabase(*db);
+  for (const cluster::MemberStatus& member : status->members)
+    RETURN_IF_ERROR(CheckMemberCanShard(member, bytes));
+  KeyLookup record{types::kFollowKey};
+  db->LookupMany({&record, 1});
+  RETURN_IF_ERROR(record.status);
+  if (!record.value) return OkStatus();
+  return InvalidArgument(
+      "a migration from Redis is unfinished; complete it with `beach follow REDIS --finish`, or "
+      "end "
+      "it with `beach follow --detach`");
+}
+
+Result<std::string> ShardAdmin::Shard() {
+  cluster::ClusterNode& root = context_.root;
+  if (!request_.layout.is_valid()) return InvalidArgument("expected a layout of 16 databases");
+  const bool was_sharded = root.members().sharding.has_value();
+  if (!was_sharded) RETURN_IF_ERROR(CheckBeforeSharding());
+  RETURN_IF_ERROR(Await(kRepeatRequest, [&]() -> Result<Progress> {
+    const std::optional<cluster::ShardingSettings> settings = root.members().sharding;
+    if (!settings) {
+      root.BeginSharding(request_.layout);
+      return Progress{.obstacle = "the leader has not begun, because it does not hear all members"};
+    }
+    if (settings->layout == request_.layout) return Progress{.is_done = true};
+    return InvalidArgument(
+        "this cluster is already sharded with other hashed databases, which cannot change; see: "
+        "beach cluster status");
+  }));
+  RETURN_IF_ERROR(Await(kContinuesByItself, [&]() -> Result<Progress> {
+    const std::shared_ptr<const ShardMap> map = hooks_.map();
+    const std::optional<cluster::SealRecord> seal = root.seal();
+    if (map == nullptr || !seal) return Progress{.obstacle = "the root has not been sealed"};
+    return Progress{seal->is_retired, map->IsRetired(cluster::kRootShard)
+                                          ? "the root has not been emptied"
+                                          : ObstacleIn(*map, cluster::kRootShard)};
+  }));
+  if (was_sharded) return std::string("The cluster is already sharded with these databases.");
+  return fmt::format(
+      "The cluster is sharded, with up to {} replicas of each shard. The balancer now splits and "
+      "spreads the shards.",
+      root.members().sharding.value_or(cluster::ShardingSettings()).replicas);
+}
+
+// ---- overriding the balancer --------------------------------------------------------------------
+
+Result<std::string> ShardAdmin::Split() {
+  const cluster::ShardNumber shard = request_.shard;
+  if (hooks_.map()->IsRetired(shard)) return fmt::format("Shard {} has already split.", shard);
+  RETURN_IF_ERROR(Await(kRepeatRequest, [&] {
+    const std::shared_ptr<const ShardMap> map = hooks_.map();
+    return Follow(*map, GuideSplit(*map, shard));
+  }));
+  return fmt::format("Shard {} has split into the shards {} and {}.", shard,
+                     cluster::LowerChildOf(shard), cluster::UpperChildOf(shard));
+}
+
+Result<std::string> ShardAdmin::Move() {
+  ASSIGN_OR_RETURN(const NodeId from, Resolve(request_.from));
+  ASSIGN_OR_RETURN(const NodeId to, Resolve(request_.to));
+  if (from == to) return InvalidArgument("a move needs two different members");
+  const std::shared_ptr<const ShardMap> first = hooks_.map();
+  // A repeated request finds the new replica as a surplus member, or finds the move complete.
+  const ShardMap::Shard* const shard = first->FindShard(request_.shard);
+  const bool has_begun = shard != nullptr && shard->Find(to) != nullptr &&
+                         (shard->Find(from) == nullptr || !shard->Find(to)->voter ||
+                          shard->members.size() > first->settings().replicas);
+  if (!has_begun) RETURN_IF_ERROR(CheckMove(*first, request_.shard, from, to));
+  RETURN_IF_ERROR(Await(kRepeatRequest, [&] {
+    const std::shared_ptr<const ShardMap> map = hooks_.map();
+    return Follow(*map, GuideMove(*map, request_.shard, from, to));
+  }));
+  return fmt::format(
+      "Shard {} has a replica on node {}, and none on node {}.{}", request_.shard, IdText(to),
+      IdText(from),
+      first->settings().balances
+          ? " The balancer may move it again, unless you run: beach cluster balance off"
+          : "");
+}
+
+Result<std::string> ShardAdmin::Balance() {
+  RETURN_IF_ERROR(ChangeSettings([this](cluster::ShardingSettings& settings) {
+    settings.balances = request_.on;
+    return OkStatus();
+  }));
+  return std::string(
+      request_.on ? "The balancer is on."
+                  : "The balancer is off. It still replaces lost replicas and drains nodes.");
+}
+
+// ---- removing a node ----------------------------------------------------------------------------
+
+Status ShardAdmin::Drain(NodeId node) {
+  return ChangeSettings([&](cluster::ShardingSettings& settings) -> Status {
+    const cluster::Membership members = context_.root.members();
+    if (members.Find(node) == nullptr || std::ranges::count(settings.draining, node) > 0)
+      return OkStatus();
+    // The map may not show another request's draining node yet.
+    ShardMap map = *hooks_.map();
+    map.SetRoot(members, map.now());
+    map.Refresh(map.now());
+    RETURN_IF_ERROR(CheckDrain(map, node));
+    settings.draining.push_back(node);
+    return OkStatus();
+  });
+}
+
+Status ShardAdmin::Ban(NodeId node) {
+  const std::shared_ptr<const ShardMap> map = hooks_.map();
+  const ShardMap::Node* const lost = map->FindNode(node);
+  if (node == map->self() || (lost != nullptr && lost->live)) {
+    return InvalidArgument(fmt::format(
+        "node {} is alive, and --force would discard its replicas; remove it without --force, "
+        "which moves them first",
+        IdText(node)));
+  }
+  return ChangeSettings([node](cluster::ShardingSettings& settings) {
+    AddOnce(settings.banned, node);
+    return OkStatus();
+  });
+}
+
+// The root's leader does the rest (see root_duties.h).
+Result<std::string> ShardAdmin::Remove() {
+  ASSIGN_OR_RETURN(const NodeId node, Resolve(request_.from));
+  RETURN_IF_ERROR(request_.force ? Ban(node) : Drain(node));
+  RETURN_IF_ERROR(Await(kContinuesByItself, [&]() -> Result<Progress> {
+    const std::shared_ptr<const cluster::ClusterStatus> status = context_.root.status();
+    if (context_.root.members().Find(node) == nullptr ||
+        (node == status->self && status->role == cluster::Role::kRemoved))
+      return Progress{.is_done = true};
+    if (status->leader == 0) return Progress{.obstacle = "the root has no leader"};
+    const std::shared_ptr<const ShardMap> map = hooks_.map();
+    if (request_.force || IsDrained(*map, node))
+      return Progress{.obstacle = "the root has not removed the node"};
+    for (const auto& [number, shard] : map->shards()) {
+      if (shard.Find(node) != nullptr && shard.leader == 0)
+        return Progress{.obstacle = ObstacleIn(*map, number)};
+    }
+    return Progress{};
+  }));
+  if (!request_.force) {
+    return fmt::format("Node {} was drained and removed. Stop its process if it still runs.",
+                       IdText(node));
+  }
+  return fmt::format(
+      "Node {} was removed and banned. The balancer replaces its replicas in each shard that has a "
+      "quorum.",
+      IdText(node));
+}
+
+}  // namespace beachdb::sharding
