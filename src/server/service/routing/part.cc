@@ -104,6 +104,7 @@ bool Part::EndIfUnavailable() {
     return true;
   }
   if (!context_->service.FollowsCluster()) context_->client.CloseWhenAnswered();
+  was_unavailable_ = true;
   Refuse(available.error(), UnknownOutcome("this node has lost contact with the shard's leader"));
   return true;
 }

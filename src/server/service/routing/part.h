@@ -60,6 +60,8 @@ class Part {
   bool polls() const { return state_ == State::kAwaitsBarrier || state_ == State::kAwaitsTime; }
   // If it is true, another thread may still own the pipeline, and only its commands may be read.
   bool was_refused() const { return was_refused_; }
+  // Returns whether the part was refused because its shard is unavailable.
+  bool was_unavailable() const { return was_unavailable_; }
   const PipelineRef& pipeline() const { return pipeline_; }
   cluster::ShardNumber shard() const { return shard_; }  // 0 if the part touches no data
   std::size_t from() const { return from_; }
@@ -88,6 +90,7 @@ class Part {
   std::size_t from_;
   State state_ = State::kNew;
   bool was_refused_ = false;
+  bool was_unavailable_ = false;
   std::vector<std::pair<std::shared_ptr<Shard>, std::uint64_t>> barriers_;
   std::string refusals_;
 };

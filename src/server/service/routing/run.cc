@@ -73,7 +73,7 @@ void Run::EndWaits(WaitEnd why) {
 bool Run::MustCloseAfter(Part& part) const {
   if (!protocol::IsResp(pipeline_->dialect) || !part.replies().starts_with('-')) return false;
   if (!part.was_refused()) return blocked_->end == WaitEnd::kStopping;
-  return context_.loop.is_stopping || !context_.service.FollowsCluster();
+  return part.was_unavailable() || context_.loop.is_stopping;
 }
 
 // ---- starting parts -----------------------------------------------------------------------------
@@ -113,7 +113,11 @@ bool Run::Advance() {
     }
     if (parts_.empty() && !Divide()) {
       if (!context_.loop.is_stopping) return false;
-      GiveUp(TryAgain("the server is stopping"));
+      if (blocked_ && protocol::IsResp(pipeline_->dialect)) {
+        context_.session.closing = true;  // See MustCloseAfter.
+      } else {
+        GiveUp(TryAgain("the server is stopping"));
+      }
       break;
     }
     for (Part& part : parts_) part.Advance();

@@ -67,7 +67,7 @@ class Run {
   void Collect(Part& part);
   // Notes the times of a part, and the database that its transactions have selected.
   void Summarize(const Part& part);
-  // Returns whether the blocking command has failed because the client should use another node.
+  // Returns whether the blocking command has failed because its shard or this node is unavailable.
   bool MustCloseAfter(Part& part) const;
   // Answers all remaining commands of the pipeline with `why`.
   void GiveUp(const Error& why);
