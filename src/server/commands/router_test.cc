@@ -329,8 +329,20 @@ TEST(RouterTest, EvalshaFindsAScriptThatAnotherShardHasRun) {
                         {"EVAL", "return 1", "1", "b"},
                         {"EVALSHA", digest, "1", "a"}}),
               ElementsAre(StartsWith("-NOSCRIPT"), ":1", ":1"));
-  EXPECT_EQ(node.service.script_texts.MissingOn(3, digest), nullptr);
-  EXPECT_NE(node.service.script_texts.MissingOn(6, digest), nullptr);
+  EXPECT_FALSE(node.service.script_texts.MissingOn(3, digest));
+  EXPECT_TRUE(node.service.script_texts.MissingOn(6, digest));
+}
+
+TEST(RouterTest, EvalshaFindsAScriptOfItsOwnPipelineInSlotOrderAndAcrossASplit) {
+  Node node;
+  node.session.order = Session::Order::kSlot;
+  const Words evalsha = {"EVALSHA", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "1", "a"};
+  node.Send({{"EVAL", "return 1", "1", "b"}, evalsha, evalsha});
+  node.Complete(0);
+  node.Split(2);
+  node.Complete(0);
+  node.Publish();
+  EXPECT_THAT(node.Ask({}), ElementsAre(":1", ":1", ":1"));
 }
 
 TEST(RouterTest, AReplicaThatServesNoReadsReturnsThem) {

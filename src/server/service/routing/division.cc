@@ -53,6 +53,7 @@ Division::Outcome Division::Divide(std::vector<Part>& parts) {
     has_gap_ = has_gap_ || held_.Has(i);
     if (blocks_) break;
   }
+  if (unconfirmed_) return CheckScript(parts);
   if (IsWholePipeline()) {
     AddPart(parts, pipeline_, first_route_);
   } else {
@@ -128,8 +129,8 @@ bool Division::Assign(std::size_t index) {
   const Assignment assignment{index, &route, is_write};
   if (!OrderAllows(assignment, pipeline.in_slot_order && FollowsAllEarlier(pipeline, index)))
     return false;
+  if (is_write && !NoteScripts(index, route)) return false;
   assignments_.push_back(assignment);
-  if (is_write) NoteScripts(index, route);
   return true;
 }
 
@@ -174,18 +175,40 @@ bool Division::OrderAllows(const Assignment& next, bool follows_all) {
   return true;
 }
 
-void Division::NoteScripts(std::size_t index, const ShardRoute& route) {
+bool Division::NoteScripts(std::size_t index, const ShardRoute& route) {
   const Pipeline& pipeline = *pipeline_;
   Service& service = context_.service;
+  const bool follows_eval = has_eval_;
   for (std::size_t i = index; i < pipeline.After(index); ++i) {
     const Command& command = pipeline.commands()[i];
     if (SendsScriptText(command.spec)) {
       service.script_texts.Remember(pipeline.ArgsOf(command)[1], service.ScriptTextBytesMax());
-    } else if (SendsScriptDigest(command.spec)) {
-      if (auto text = service.script_texts.MissingOn(route.number, pipeline.ArgsOf(command)[1]))
-        texts_.emplace_back(i, std::move(text));
+      has_eval_ = true;
+    }
+    if (!SendsScriptDigest(command.spec)) continue;
+    const std::string_view digest = pipeline.ArgsOf(command)[1];
+    auto missing = service.script_texts.MissingOn(route.number, digest);
+    if (!missing) continue;
+    if (missing->source == 0) {
+      // An earlier command of this run may be about to store the text.
+      if (follows_eval) return false;
+    } else if (script_check_.IsConfirmed(missing->text)) {
+      texts_.emplace_back(i, std::move(missing->text));
+    } else {
+      if (index == pipeline.next) unconfirmed_ = {digest, *std::move(missing)};
+      return false;
     }
   }
+  return true;
+}
+
+// The children of a shard inherit its scripts, so any of them can answer.
+Division::Outcome Division::CheckScript(std::vector<Part>& parts) {
+  const auto& [digest, missing] = *unconfirmed_;
+  const ShardRoute& source = view_->RouteOf(cluster::SlotsOf(missing.source).first);
+  if (HasSplit(source)) return Outcome::kAwaitsView;
+  parts.push_back(script_check_.Begin(context_, *pipeline_, source, digest, missing.text));
+  return Outcome::kDivided;
 }
 
 // Reads that follow a write in their pipeline run like any other reads if their part has no write.

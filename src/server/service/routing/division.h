@@ -21,6 +21,8 @@
 #include "service/routing/part.h"
 #include "service/routing/placement.h"
 #include "service/routing/routing_context.h"
+#include "service/routing/script_check.h"
+#include "service/routing/script_texts.h"
 
 namespace beachdb::service {
 
@@ -42,10 +44,11 @@ class Division {
   };
 
   // Commands that are refused or redirected get their replies in `held`, and commands that have a
-  // reply there are skipped. `view` may be null.
+  // reply there are skipped. `view` may be null. If the first command needs a check of its script,
+  // the only part is that of `script_check`.
   Division(RoutingContext& context, const PipelineRef& pipeline, const ShardView* view,
-           HeldReplies& held, Options options)
-      : context_(context), pipeline_(pipeline), view_(view), held_(held), options_(options) {}
+           HeldReplies& held, ScriptCheck& script_check, Options options)
+      : context_(context), pipeline_(pipeline), view_(view), held_(held), script_check_(script_check), options_(options) {}
 
   // Appends the parts for the commands from Pipeline::next on.
   Outcome Divide(std::vector<Part>& parts);
@@ -56,6 +59,10 @@ class Division {
     const ShardRoute* route;  // null if the command touches no data
     bool is_write;
   };
+  struct UnconfirmedScript {
+    std::string_view digest;
+    ScriptTexts::Missing missing;
+  };
 
   // Adds the command to the run, or answers it. Returns false if the run ends before it.
   bool Assign(std::size_t index);
@@ -65,8 +72,9 @@ class Division {
   Status CheckLeader(const Command& command, const Placement& placement, const ShardRoute& route);
   bool OrderAllows(const Assignment& next, bool follows_all);
   // Remembers the texts of EVAL in the command or its transaction, and notes each EVALSHA that must
-  // become an EVAL.
-  void NoteScripts(std::size_t index, const ShardRoute& route);
+  // become an EVAL. Returns false if the run must end before the command.
+  bool NoteScripts(std::size_t index, const ShardRoute& route);
+  Outcome CheckScript(std::vector<Part>& parts);
   Route RouteOf(const ShardRoute* shard) const;
   bool IsWholePipeline() const;
   void CopyInto(std::vector<Part>& parts);
@@ -77,6 +85,7 @@ class Division {
   const PipelineRef& pipeline_;
   const ShardView* const view_;
   HeldReplies& held_;
+  ScriptCheck& script_check_;
   const Options options_;
   Outcome outcome_ = Outcome::kDivided;
   std::vector<Assignment> assignments_;
@@ -86,6 +95,8 @@ class Division {
   bool keeps_order_ = false;  // The run has a command that must follow all earlier ones.
   bool has_gap_ = false;      // The run has skipped a command.
   bool blocks_ = false;
+  bool has_eval_ = false;
+  std::optional<UnconfirmedScript> unconfirmed_;  // of the first command
   // The indexes of the EVALSHA commands that become EVAL, with their texts.
   std::vector<std::pair<std::size_t, std::shared_ptr<const std::string>>> texts_;
   std::shared_ptr<const cluster::ShardingStatus> status_;  // It is loaded for the first MOVED.

@@ -6,6 +6,7 @@
 //   division.h     chooses the commands that may run together, and divides them into parts.
 //   part.h         takes one part through a shard: a read through the local replica if there is
 //                  one, and everything else through the shard's observer.
+//   script_check.h confirms a script before EVALSHA takes its text to another shard.
 //   run.h          waits for the parts, and divides again what a shard has returned.
 //   scatter.h      does the same for commands that span shards, which spanning.h describes.
 //   spanning_*.h   implement those commands, on the base class in spanning_command.h.

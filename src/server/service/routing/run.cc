@@ -87,12 +87,12 @@ bool Run::Divide() {
   }
   // A command that has begun to wait would start anew on another node.
   Division::Options options{.may_redirect = !blocked_ || !blocked_->has_begun};
-  Division::Outcome outcome = Division(context_, pipeline_, view, held_, options).Divide(parts_);
+  Division::Outcome outcome = Division(context_, pipeline_, view, held_, script_check_, options).Divide(parts_);
   if (outcome == Division::Outcome::kSpans) {
     scatter_ = Scatter::Begin(context_, *pipeline_, *view, held_);
     if (scatter_ != nullptr) return scatter_->Divide(*view, parts_);
     options.ignores_span = true;
-    outcome = Division(context_, pipeline_, view, held_, options).Divide(parts_);
+    outcome = Division(context_, pipeline_, view, held_, script_check_, options).Divide(parts_);
   }
   if (blocked_ && !parts_.empty()) {
     Wait& wait = parts_.front().pipeline()->wait;
@@ -159,6 +159,10 @@ bool Run::Expire() {
 // ---- replies ------------------------------------------------------------------------------------
 
 void Run::Collect() {
+  if (script_check_.is_open()) {
+    script_check_.End(context_.service, parts_.front());
+    return parts_.clear();
+  }
   for (const Part& part : parts_) Summarize(part);
   if (scatter_ != nullptr) {
     scatter_->Collect(parts_);

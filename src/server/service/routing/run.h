@@ -17,6 +17,7 @@
 #include "service/routing/part.h"
 #include "service/routing/routing_context.h"
 #include "service/routing/scatter.h"
+#include "service/routing/script_check.h"
 
 namespace beachdb::service {
 
@@ -90,6 +91,7 @@ class Run {
   std::optional<Blocked> blocked_;
   std::optional<std::uint64_t> waits_until_;  // It is set while the command may block.
   std::unique_ptr<Scatter> scatter_;
+  ScriptCheck script_check_;
   std::vector<Part> parts_;
 };
 

@@ -30,12 +30,11 @@ ScriptTexts::Script* ScriptTexts::Use(const Index& index, std::string_view name)
   return &scripts_.back();
 }
 
-void ScriptTexts::EvictOldest() {
-  const Script& oldest = scripts_.front();
-  by_text_.erase(*oldest.text);
-  by_digest_.erase(oldest.digest);
-  charge_.Set(charge_.bytes() - RememberedBytesOf(*oldest.text));
-  scripts_.pop_front();
+void ScriptTexts::Erase(Scripts::iterator script) {
+  by_text_.erase(*script->text);
+  by_digest_.erase(script->digest);
+  charge_.Set(charge_.bytes() - RememberedBytesOf(*script->text));
+  scripts_.erase(script);
 }
 
 void ScriptTexts::Remember(std::string_view text, std::size_t bytes_max) {
@@ -43,7 +42,7 @@ void ScriptTexts::Remember(std::string_view text, std::size_t bytes_max) {
   if (bytes > bytes_max) return;
   MutexLock lock(mu_);
   if (Use(by_text_, text) != nullptr) return;
-  while (scripts_.size() >= kScriptsMax || charge_.bytes() + bytes > bytes_max) EvictOldest();
+  while (scripts_.size() >= kScriptsMax || charge_.bytes() + bytes > bytes_max) Erase(scripts_.begin());
   const auto added = scripts_.insert(
       scripts_.end(), {std::make_shared<const std::string>(text), ScriptDigestOf(text)});
   by_text_.emplace(*added->text, added);
@@ -53,21 +52,30 @@ void ScriptTexts::Remember(std::string_view text, std::size_t bytes_max) {
 
 void ScriptTexts::NoteStored(std::string_view text, cluster::ShardNumber shard) {
   MutexLock lock(mu_);
-  if (Script* const script = Use(by_text_, text)) script->stored_on.insert(shard);
+  Script* const script = Use(by_text_, text);
+  if (script == nullptr) return;
+  script->stored_on.insert(shard);
+  script->source = shard;
 }
 
-std::shared_ptr<const std::string> ScriptTexts::MissingOn(cluster::ShardNumber shard,
+std::optional<ScriptTexts::Missing> ScriptTexts::MissingOn(cluster::ShardNumber shard,
                                                           std::string_view digest) {
-  if (digest.size() != std::size_t{2} * SHA_DIGEST_LENGTH) return nullptr;
+  if (digest.size() != std::size_t{2} * SHA_DIGEST_LENGTH) return std::nullopt;
   const std::string lower = protocol::Lower(digest);
   MutexLock lock(mu_);
   const Script* const script = Use(by_digest_, lower);
-  return script == nullptr || script->stored_on.contains(shard) ? nullptr : script->text;
+  if (script == nullptr || script->stored_on.contains(shard)) return std::nullopt;
+  return Missing{script->text, script->source};
+}
+
+void ScriptTexts::Forget(std::string_view text) {
+  MutexLock lock(mu_);
+  if (const auto found = by_text_.find(text); found != by_text_.end()) Erase(found->second);
 }
 
 void ScriptTexts::Clear() {
   MutexLock lock(mu_);
-  while (!scripts_.empty()) EvictOldest();
+  while (!scripts_.empty()) Erase(scripts_.begin());
 }
 
 }  // namespace beachdb::service
