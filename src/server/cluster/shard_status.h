@@ -25,6 +25,19 @@ struct ShardMember {
   static void Fields(auto& self, auto& visit) { visit(self.node, self.generation, self.voter); }
 };
 
+// An estimate of the keys of one database that a shard owns, for INFO.
+struct DatabaseReport {
+  std::uint8_t database = 0;
+  std::uint64_t keys = 0;
+  std::uint64_t expiring = 0;  // keys with a TTL
+  std::uint64_t average_ttl_ms = 0;
+
+  friend bool operator==(const DatabaseReport&, const DatabaseReport&) = default;
+  static void Fields(auto& self, auto& visit) {
+    visit(self.database, self.keys, self.expiring, self.average_ttl_ms);
+  }
+};
+
 // The state of one replica, as its node reports it.
 struct ReplicaReport {
   enum class State : std::uint8_t {
@@ -60,6 +73,7 @@ struct ReplicaReport {
   bool is_purged = false;    // The replica has no foreign keys.
   bool is_prepared = false;  // The replica has flushed, and has reserved space for a split.
   bool is_sealed = false;
+  std::vector<DatabaseReport> databases = {};  // omits the empty ones
 
   friend bool operator==(const ReplicaReport&, const ReplicaReport&) = default;
   static void Fields(auto& self, auto& visit) {
@@ -67,7 +81,7 @@ struct ReplicaReport {
           self.revision, self.members, self.members_are_settled, self.commit_index,
           self.applied_index, self.has_committed, self.snapshot_bytes_done, self.snapshot_bytes,
           self.bytes, self.parent_bytes, self.keys, self.commands_per_second, self.is_purged,
-          self.is_prepared, self.is_sealed);
+          self.is_prepared, self.is_sealed, self.databases);
   }
 };
 

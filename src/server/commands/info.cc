@@ -15,14 +15,29 @@
 #include "service/status/cluster_report.h"
 #include "service/status/metric_export.h"
 #include "service/status/node_stats.h"
+#include "service/status/shard_facts.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {
 
-// Counts the keys of a database. A sharded node counts those of its replicas. On the cluster port,
+KeyCount ReportedKeyCount(const std::vector<ShardFacts>& shards, cluster::ShardNumber number,
+                          int database) {
+  const auto facts =
+      std::ranges::find(shards, number, [](const ShardFacts& each) { return each.shard->number; });
+  if (facts == shards.end()) return {};
+  const auto found =
+      std::ranges::find(facts->databases, database, &cluster::DatabaseReport::database);
+  if (found == facts->databases.end()) return {};
+  return {found->keys, found->expiring,
+          static_cast<double>(found->average_ttl_ms) * static_cast<double>(found->expiring)};
+}
+
+// Counts the keys of a database. INFO must not wait for other nodes, so a sharded node counts the
+// keys of its replicas, and adds the reported estimates of the other shards. On the cluster port,
 // it counts only the shards that it leads, because the clients add up the replies of all nodes.
-Result<KeyCount> CountLocalKeys(const Call& call, int database) {
+Result<KeyCount> CountKeysForInfo(const Call& call, const std::vector<ShardFacts>& shards,
+                                  int database) {
   const auto count = [&](Shard& shard, const Db& db, std::uint64_t now_ms) {
     return shard.key_counts.Of(
         db, database, call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
@@ -33,11 +48,12 @@ Result<KeyCount> CountLocalKeys(const Call& call, int database) {
   const cluster::NodeId self = call.service.cluster->status()->self;
   KeyCount sum;
   for (const ShardRoute& route : view->shards) {
-    if (route.replica == nullptr || (call.pipeline.on_cluster_port && route.leader != self))
-      continue;
-    Shard& replica = *route.replica;
+    if (call.pipeline.on_cluster_port && route.leader != self) continue;
+    Shard* const replica = route.replica.get();
     ASSIGN_OR_RETURN(const KeyCount part,
-                     count(replica, *replica.db.Current(), replica.log.EstimatedMs()));
+                     replica != nullptr
+                         ? count(*replica, *replica->db.Current(), replica->log.EstimatedMs())
+                         : ReportedKeyCount(shards, route.number, database));
     sum.keys += part.keys;
     sum.expiring += part.expiring;
     sum.ttl_ms_sum += part.ttl_ms_sum;
@@ -49,16 +65,18 @@ Result<KeyCount> CountLocalKeys(const Call& call, int database) {
 // be cheap, and only a limited number of keys is counted. A read error appears as a line in the
 // section instead of failing the command, because INFO must still work on a damaged disk.
 std::string KeyspaceLines(const Call& call) {
+  const auto sharding = ShardingStatusOf(call.service);
+  const auto shards = sharding != nullptr ? FactsOfShards(*sharding) : std::vector<ShardFacts>();
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
-    const Result<KeyCount> count = CountLocalKeys(call, database);
+    const Result<KeyCount> count = CountKeysForInfo(call, shards, database);
     if (!count.ok()) {
       lines += fmt::format("unreadable_db{}:{}\r\n", database,
                            EscapeBytes(count.error().ToString(), 400));
     } else if (count->keys > 0) {
       lines += fmt::format(
           "db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, count->keys, count->expiring,
-          count->ttl_ms_sum / static_cast<double>(std::max<std::uint64_t>(count->expiring, 1)));
+          count->AverageTtlMs());
     }
   }
   return lines;

@@ -58,7 +58,7 @@ class Replica final : public GroupNode {
   std::uint64_t generation() const { return options_.generation; }
 
   // Returns the fields that Raft knows. The others are `bytes`, `keys`, `commands_per_second`,
-  // `is_purged` and `is_prepared`.
+  // `is_purged`, `is_prepared` and `databases`.
   ReplicaReport report() const;
   // Returns whether the replica is a voter with valid data that can apply entries, so that it may
   // serve its own node.

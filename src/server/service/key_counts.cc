@@ -155,6 +155,10 @@ void KeyCount::Add(const Iterator& entry, std::uint64_t now_ms) {
   ttl_ms_sum += static_cast<double>(expires_at_ms - std::min(expires_at_ms, now_ms));
 }
 
+double KeyCount::AverageTtlMs() const {
+  return ttl_ms_sum / static_cast<double>(std::max<std::uint64_t>(expiring, 1));
+}
+
 Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint64_t counted) {
   const KeyRange stored = StoredRanges(database, {}).back();
   const Stats stats = db.GetStats();
@@ -217,7 +221,7 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   if (cached && began < cached->valid_until && seqno - cached->seqno < cached->count.keys / 8)
     return cached->count;
   const bool thorough = effort == Effort::kThorough && !counting_.exchange(true);
-  if (!thorough && cached) return cached->count;
+  if (!thorough && cached && effort != Effort::kEstimate) return cached->count;
   if (thorough) {
     // Do not count this scan against the command's work limit. Its result is cached for all
     // clients, and only one thread at a time runs such a scan.

@@ -22,6 +22,7 @@ struct Shard;
 
 struct KeyCount {
   void Add(const Iterator& entry, std::uint64_t now_ms);
+  double AverageTtlMs() const;
 
   std::uint64_t keys = 0;
   std::uint64_t expiring = 0;  // keys with a TTL
@@ -32,7 +33,12 @@ struct KeyCount {
 class KeyCounts {
  public:
   static constexpr std::uint64_t kKeysCountedMax = 1'000'000;
-  enum class Effort : std::uint8_t { kQuick, kThorough };
+  // The effort matters only for a large database whose cached result is outdated.
+  enum class Effort : std::uint8_t {
+    kQuick,     // Returns the cached result, and estimates only if there is none.
+    kEstimate,  // Makes a new estimate.
+    kThorough,  // Counts the keys up to the work limit.
+  };
 
   // Only the keys that `shard` owns count. The shard may still be under construction.
   explicit KeyCounts(const Shard& shard) : shard_(shard) {}

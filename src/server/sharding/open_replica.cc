@@ -50,7 +50,8 @@ bool OpenReplica::Release() {
 cluster::ReplicaReport OpenReplica::Report() const {
   cluster::ReplicaReport report = replica_->report();
   report.bytes = bytes_;
-  report.keys = keys_;
+  report.databases = databases_.Get();
+  for (const cluster::DatabaseReport& database : report.databases) report.keys += database.keys;
   report.commands_per_second = commands_per_second_;
   report.is_purged = shard().is_purged;
   report.is_prepared = is_prepared;
@@ -76,15 +77,17 @@ Status OpenReplica::CountKeys(std::uint64_t now) {
   counted_seqno_ = measured_seqno_;
   service::Shard& counted = shard();
   const std::shared_ptr<Db> db = counted.db.Current();
-  std::uint64_t keys = 0;
+  std::vector<cluster::DatabaseReport> databases;
   std::uint64_t work = 0;
   for (int database = 0; database < cluster::Layout::kDatabases; ++database) {
     ASSIGN_OR_RETURN(const service::KeyCount count,
-                     counted.key_counts.Of(*db, database, service::KeyCounts::Effort::kQuick,
+                     counted.key_counts.Of(*db, database, service::KeyCounts::Effort::kEstimate,
                                            counted.service.clock, counted.log.NowMs(), work));
-    keys += count.keys;
+    if (count.keys == 0) continue;
+    databases.push_back({static_cast<std::uint8_t>(database), count.keys, count.expiring,
+                         static_cast<std::uint64_t>(count.AverageTtlMs())});
   }
-  keys_ = keys;
+  databases_.Set(std::move(databases));
   return OkStatus();
 }
 

@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "replication/replica.h"
 #include "sharding/sharding_context.h"
@@ -55,7 +56,7 @@ class OpenReplica {
   bool is_stopped_ = false;
 
   service::RelaxedAtomic bytes_;
-  service::RelaxedAtomic keys_;
+  cluster::Published<std::vector<cluster::DatabaseReport>> databases_;
   service::RelaxedAtomic commands_per_second_;
   std::uint64_t measured_at_ = 0;
   std::uint64_t measured_commands_ = 0;

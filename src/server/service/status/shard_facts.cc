@@ -54,6 +54,7 @@ ShardFacts FactsOfShard(const ShardingStatus& status, const ShardingStatus::Shar
   if (const ReplicaFacts* leader = facts.On(shard.leader); leader != nullptr && leader->report)
     model = leader->report;
   if (model != nullptr) {
+    facts.databases = model->databases;
     facts.bytes = model->bytes;
     facts.keys = model->keys;
   }

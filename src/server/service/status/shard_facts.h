@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string_view>
 #include <vector>
 
@@ -34,7 +35,8 @@ struct ShardFacts {
   std::size_t working_voters = 0;  // They are live, and have valid data.
   bool is_degraded = false;        // The shard has fewer working voters than it should have.
   bool is_changing = false;        // It is splitting, moving or purging.
-  // The size and the keys are those of the leader, or else of the largest replica.
+  // The next three fields are those of the leader, or else of the largest replica.
+  std::span<const cluster::DatabaseReport> databases = {};
   std::uint64_t bytes = 0;
   std::uint64_t keys = 0;
   std::uint64_t commit_index = 0;
