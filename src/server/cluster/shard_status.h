@@ -66,9 +66,9 @@ struct ReplicaReport {
   std::uint64_t snapshot_bytes_done = 0;
   std::uint64_t snapshot_bytes = 0;
 
-  std::uint64_t bytes = 0;            // of its database
-  std::uint64_t parent_bytes = 0;     // see Seal::bytes
-  std::uint64_t keys = 0;             // an estimate of the keys that the shard owns
+  std::uint64_t bytes = 0;         // of its database
+  std::uint64_t parent_bytes = 0;  // see Seal::bytes
+  std::uint64_t keys = 0;          // an estimate of the keys that the shard owns
   std::uint64_t commands_per_second = 0;
   bool is_purged = false;    // The replica has no foreign keys.
   bool is_prepared = false;  // The replica has flushed, and has reserved space for a split.
@@ -161,6 +161,9 @@ struct ShardingRequest {
     kMove,     // Moves the replica of `shard` from the node `from` to the node `to`.
     kBalance,  // Switches the balancer on or off.
     kRemove,   // Drains the node `from` and removes it. With `force`, bans it without draining.
+    // Makes the node `to`, or any other voter if that is empty, the leader of `shard`. If `shard`
+    // is 0, the request concerns the root and every shard in which the node is a voter.
+    kTransfer,
   };
 
   What what = What::kShard;

@@ -28,11 +28,27 @@ Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view 
     if (call.args.size() > (request.force ? 3 : 2)) return SyntaxError();
     return request;
   }
+  if (call.args.size() >= 4 && call.Is(call.args.size() - 2, "shard") &&
+      (request.what == kCompare || request.what == kTransfer))
+    return NotShardedError();
+  if (request.what == kCompare && call.args.size() > 2) return SyntaxError();
   request.force = request.what == kRemove && call.Is(3, "force");
   if (call.args.size() > (request.force ? 4 : 3)) return SyntaxError();
   if (call.args.size() == 2) return request;
   ASSIGN_OR_RETURN(request.target, MemberArgument(call, 2));
   return request;
+}
+
+// Carries out COMPARE or STEP-TIME for one shard of a sharded cluster (see spanning_admin.h).
+Result<std::string> AdministerOwnShard(const Call& call, cluster::AdminRequest request) {
+  const Shard& shard = call.shard();
+  request.is_abandoned = [&shard, has_left = request.is_abandoned] {
+    return shard.sealed || has_left();
+  };
+  Result<std::string> outcome = shard.group->Administer(request);
+  if (outcome.ok() || outcome.error().code() == Code::kCorruption || shard.serves_reads)
+    return outcome;
+  return TryAgain("it has split, or its replica has moved; repeat the command");
 }
 
 Status AdministerCluster(Call& call) {
@@ -55,7 +71,9 @@ Status AdministerCluster(Call& call) {
   if (ConcernsShards(call, subcommand)) return AdministerShards(call, subcommand);
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));
   request.is_abandoned = AbandonmentOf(call);
-  ASSIGN_OR_RETURN(const std::string outcome, control->Administer(request));
+  ASSIGN_OR_RETURN(const std::string outcome, call.shard().layout
+                                                  ? AdministerOwnShard(call, request)
+                                                  : control->Administer(request));
   return Call::Replied(call.reply.Text(outcome));
 }
 

@@ -74,9 +74,8 @@ std::string KeyspaceLines(const Call& call) {
       lines += fmt::format("unreadable_db{}:{}\r\n", database,
                            EscapeBytes(count.error().ToString(), 400));
     } else if (count->keys > 0) {
-      lines += fmt::format(
-          "db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, count->keys, count->expiring,
-          count->AverageTtlMs());
+      lines += fmt::format("db{}:keys={},expires={},avg_ttl={:.0f}\r\n", database, count->keys,
+                           count->expiring, count->AverageTtlMs());
     }
   }
   return lines;

@@ -13,8 +13,8 @@ namespace {
 
 using cluster::ShardingRequest;
 
-Result<cluster::ShardNumber> ShardNumberArgument(const Call& call) {
-  const std::int64_t number = protocol::ParseInteger(call.args[2]).value_or(0);
+Result<cluster::ShardNumber> ShardNumberArgument(const Call& call, std::size_t i) {
+  const std::int64_t number = protocol::ParseInteger(call.args[i]).value_or(0);
   const auto shard = static_cast<cluster::ShardNumber>(number);
   if (number == shard && cluster::IsShardNumber(shard)) return shard;
   return InvalidArgument("expected the number of a shard, as BEACH.CLUSTER STATUS lists it");
@@ -69,8 +69,24 @@ Status BeginSharding(Call& call) {
   return CarryOutShardingRequest(call, {.what = ShardingRequest::What::kShard, .layout = layout});
 }
 
+// Parses TRANSFER [member] [SHARD number].
+Result<ShardingRequest> TransferRequestOf(const Call& call) {
+  ShardingRequest request{.what = ShardingRequest::What::kTransfer};
+  std::size_t end = call.args.size();
+  if (end >= 4 && call.Is(end - 2, "shard")) {
+    ASSIGN_OR_RETURN(request.shard, ShardNumberArgument(call, end - 1));
+    end -= 2;
+  }
+  if (end > 3) return SyntaxError();
+  if (end == 3) {
+    ASSIGN_OR_RETURN(request.to, MemberArgument(call, 2));
+  }
+  return request;
+}
+
 Result<ShardingRequest> ShardingRequestOf(const Call& call, std::string_view subcommand) {
   using enum ShardingRequest::What;
+  if (subcommand == "transfer") return TransferRequestOf(call);
   if (subcommand == "balance") {
     if (!call.Is(2, "on") && !call.Is(2, "off")) return SyntaxError();
     return ShardingRequest{.what = kBalance, .on = call.Is(2, "on")};
@@ -81,7 +97,7 @@ Result<ShardingRequest> ShardingRequestOf(const Call& call, std::string_view sub
     ASSIGN_OR_RETURN(const std::string member, MemberArgument(call, 2));
     return ShardingRequest{.what = kRemove, .from = member, .force = force};
   }
-  ASSIGN_OR_RETURN(const cluster::ShardNumber shard, ShardNumberArgument(call));
+  ASSIGN_OR_RETURN(const cluster::ShardNumber shard, ShardNumberArgument(call, 2));
   if (subcommand == "split") return ShardingRequest{.what = kSplit, .shard = shard};
   ASSIGN_OR_RETURN(const std::string from, MemberArgument(call, 3));
   ASSIGN_OR_RETURN(const std::string to, MemberArgument(call, 4));
@@ -92,7 +108,7 @@ Result<ShardingRequest> ShardingRequestOf(const Call& call, std::string_view sub
 
 bool ConcernsShards(const Call& call, std::string_view subcommand) {
   // A removal must not bypass the draining in the moment between the seal and the first status.
-  if (subcommand == "remove")
+  if (subcommand == "remove" || subcommand == "transfer")
     return call.service.is_sharded() || ShardingStatusOf(call.service) != nullptr;
   return subcommand == "shard" || subcommand == "split" || subcommand == "move" ||
          subcommand == "balance";
@@ -104,7 +120,10 @@ Status AdministerShards(Call& call, std::string_view subcommand) {
   if (subcommand == "shard") return BeginSharding(call);
   ASSIGN_OR_RETURN(const ShardingRequest request, ShardingRequestOf(call, subcommand));
   if (ShardingStatusOf(call.service) != nullptr) return CarryOutShardingRequest(call, request);
-  if (call.service.is_sharded()) return starting;
+  return call.service.is_sharded() ? starting : NotShardedError();
+}
+
+Error NotShardedError() {
   return InvalidArgument(
       "the cluster is not sharded; `beach cluster shard --hash DATABASES` turns sharding on");
 }

@@ -10,9 +10,10 @@
 
 namespace beachdb::service {
 
-// Returns whether the subcommand is one of them. REMOVE is one in a sharded cluster.
+// Returns whether the subcommand is one of them. REMOVE and TRANSFER are, in a sharded cluster.
 bool ConcernsShards(const Call& call, std::string_view subcommand);
 Status AdministerShards(Call& call, std::string_view subcommand);
+Error NotShardedError();
 
 // Returns argument i, which names a member.
 Result<std::string> MemberArgument(const Call& call, std::size_t i);

@@ -67,7 +67,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   LogView& log;
   // The shard's Raft group, or null on a standalone server. It is set before any thread uses the
   // shard.
-  const cluster::ClusterControl* group = nullptr;
+  cluster::ClusterControl* group = nullptr;
   // The continuous backup, or null without the option `archive`. It is set like `group`.
   const ArchiveView* archive = nullptr;
   // The queue of the sequencer, or of the observer. It is set like `group`.

@@ -1,10 +1,12 @@
 #include "sharding/shard_admin.h"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/strings.h"
 #include "base/try.h"
@@ -74,6 +76,7 @@ Result<std::string> ShardAdmin::Run() {
   if (request_.what == kShard) return Shard();
   if (hooks_.map() == nullptr)
     return InvalidArgument("this cluster is not sharded; first run: beach cluster shard");
+  if (request_.what == kTransfer) return Transfer();
   return request_.what == kSplit     ? Split()
          : request_.what == kMove    ? Move()
          : request_.what == kBalance ? Balance()
@@ -251,6 +254,72 @@ Result<std::string> ShardAdmin::Balance() {
   return std::string(
       request_.on ? "The balancer is on."
                   : "The balancer is off. It still replaces lost replicas and drains nodes.");
+}
+
+Result<std::vector<cluster::ShardNumber>> ShardAdmin::TransferShards(NodeId to) {
+  const std::shared_ptr<const ShardMap> first = hooks_.map();
+  if (const ShardMap::Node* const node = first->FindNode(to); node != nullptr && !node->live)
+    return InvalidArgument(fmt::format("node {} cannot lead: it is silent", IdText(to)));
+  std::vector<cluster::ShardNumber> shards;
+  std::map<cluster::ShardNumber, NodeId> former_leaders;  // of the shards that are not done
+  for (const auto& [number, shard] : first->shards()) {
+    const cluster::ShardMember* const member = shard.Find(to);
+    if (shard.is_sealed || number == cluster::kRootShard ||
+        (request_.shard != 0 && request_.shard != number) ||
+        (to != 0 && (member == nullptr || !member->voter)))
+      continue;
+    shards.push_back(number);
+    former_leaders[number] = shard.leader;
+  }
+  if (request_.shard != 0 && shards.empty()) {
+    return InvalidArgument(fmt::format(
+        "there is no shard {}{}; see: beach cluster status", request_.shard,
+        to != 0 ? fmt::format(" in which node {} is a voter", IdText(to)) : std::string()));
+  }
+  RETURN_IF_ERROR(Await(kRepeatRequest, [&]() -> Result<Progress> {
+    const std::shared_ptr<const ShardMap> map = hooks_.map();
+    // A shard stays done once it has had its new leader, because the balancer may change that.
+    std::erase_if(former_leaders, [&](const auto& entry) {
+      const auto [number, former] = entry;
+      const ShardMap::Shard* const shard = map->FindShard(number);
+      if (shard == nullptr || shard->is_sealed) return true;
+      if (shard->leader != 0 && (to != 0 ? shard->leader == to : shard->leader != former))
+        return true;
+      SendToLeader(context_.root.links(), *map,
+                   {cluster::ShardStep::What::kTransfer, number, to, shard->revision});
+      return false;
+    });
+    context_.root.links().Flush();
+    if (former_leaders.empty()) return Progress{.is_done = true};
+    return Progress{.obstacle = fmt::format("shard {} has not elected the new leader",
+                                            former_leaders.begin()->first)};
+  }));
+  return shards;
+}
+
+Result<std::string> ShardAdmin::Transfer() {
+  const auto transfer_root = [this] {
+    return context_.root.Administer({.what = cluster::AdminRequest::What::kTransfer,
+                                     .target = request_.to,
+                                     .is_abandoned = request_.is_abandoned});
+  };
+  if (request_.shard == cluster::kRootShard) return transfer_root();
+  ASSIGN_OR_RETURN(const NodeId to, request_.to.empty() ? NodeId{0} : Resolve(request_.to));
+  ASSIGN_OR_RETURN(const std::vector<cluster::ShardNumber> shards, TransferShards(to));
+  std::vector<std::string> groups;
+  if (request_.shard == 0) {
+    RETURN_IF_ERROR(transfer_root());
+    groups.emplace_back("the root");
+  }
+  if (!shards.empty())
+    groups.push_back(
+        fmt::format("shard{} {}", shards.size() == 1 ? "" : "s", fmt::join(shards, ", ")));
+  return fmt::format(
+      "The leadership of {} has passed to {}.{}", fmt::join(groups, " and "),
+      to != 0 ? "node " + IdText(to) : std::string("another voter"),
+      hooks_.map()->settings().balances && !shards.empty()
+          ? " The balancer may transfer it again, unless you run: beach cluster balance off"
+          : "");
 }
 
 // ---- removing a node ----------------------------------------------------------------------------

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "cluster/shard_status.h"
@@ -55,6 +56,9 @@ class ShardAdmin {
   Result<std::string> Split();
   Result<std::string> Move();
   Result<std::string> Balance();
+  Result<std::string> Transfer();
+  // Changes the leaders of the shards that the request concerns, and returns their numbers.
+  Result<std::vector<cluster::ShardNumber>> TransferShards(cluster::NodeId to);
   Result<std::string> Remove();
   Status Drain(cluster::NodeId node);
   Status Ban(cluster::NodeId node);

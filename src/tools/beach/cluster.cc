@@ -208,6 +208,7 @@ Outcome TransferLeadership(const Common& common, const ClusterArguments& argumen
                            Console& console) {
   Client::Words words = {"BEACH.CLUSTER", "TRANSFER"};
   if (!arguments.target.empty()) words.emplace_back(arguments.target);
+  if (!arguments.shard.empty()) words.insert(words.end(), {"SHARD", arguments.shard});
   return ChangeCluster(common, "transfer", words, console);
 }
 
@@ -217,9 +218,10 @@ Outcome StepClusterTime(const Common& common, const ClusterArguments& arguments,
   return ChangeCluster(common, "step-time", words, console);
 }
 
-Outcome CompareReplicas(const Common& common, const ClusterArguments& /*arguments*/,
-                        Console& console) {
-  return RunClusterOperation(common, "compare", {"BEACH.CLUSTER", "COMPARE"}, console);
+Outcome CompareReplicas(const Common& common, const ClusterArguments& arguments, Console& console) {
+  Client::Words words = {"BEACH.CLUSTER", "COMPARE"};
+  if (!arguments.shard.empty()) words.insert(words.end(), {"SHARD", arguments.shard});
+  return RunClusterOperation(common, "compare", words, console);
 }
 
 Outcome ShardCluster(const Common& common, const ClusterArguments& arguments, Console& console) {

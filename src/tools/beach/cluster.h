@@ -17,7 +17,7 @@ struct ClusterArguments {
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
   bool balanced = false;     // let `status` require that the shards are balanced
   std::vector<std::string> hashed_databases;  // for `shard`
-  std::string shard;                          // for `split` and `move`
+  std::string shard;                          // for the commands that name one shard
   std::string source;                         // the member that `move` takes the replica from
   std::string balance;                        // "on" or "off"
   // The data directory for `inspect`, `recover`, `leave` and `rejoin`.

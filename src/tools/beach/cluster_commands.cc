@@ -68,18 +68,24 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
       ReplaceMember);
   replace->add_option("MEMBER", arguments.target, kMember)->required();
 
-  CLI::App* transfer =
-      AddClusterCommand(cluster, line, "transfer", "transfer the leadership to another voter",
-                        "  beach --connect db1:6379 cluster transfer\n"
-                        "  beach --connect db1:6379 cluster transfer MEMBER\n\n"
-                        "Without MEMBER, the leader chooses its successor.",
-                        TransferLeadership);
+  CLI::App* transfer = AddClusterCommand(
+      cluster, line, "transfer", "transfer the leadership to another voter",
+      "  beach --connect db1:6379 cluster transfer\n"
+      "  beach --connect db1:6379 cluster transfer MEMBER\n\n"
+      "Without MEMBER, the leader chooses its successor. In a sharded cluster, the command\n"
+      "concerns the root and every shard in which MEMBER is a voter. The root is shard 1.",
+      TransferLeadership);
   transfer->add_option("MEMBER", arguments.target, kMember);
+  transfer->add_option("--shard", arguments.shard, "transfer only this shard")->type_name("N");
 
-  AddClusterCommand(cluster, line, "compare", "check that all members hold the same data",
-                    "  beach --connect db1:6379 cluster compare\n\n"
-                    "Each member hashes its data at the same log index, and keeps serving clients.",
-                    CompareReplicas);
+  AddClusterCommand(
+      cluster, line, "compare", "check that all members hold the same data",
+      "  beach --connect db1:6379 cluster compare\n\n"
+      "Each member hashes its data at the same log index, and keeps serving clients.\n"
+      "In a sharded cluster, the replicas of each shard are compared.",
+      CompareReplicas)
+      ->add_option("--shard", arguments.shard, "compare only this shard")
+      ->type_name("N");
 
   AddClusterCommand(
       cluster, line, "step-time", "step the cluster's time forward to the system clocks",

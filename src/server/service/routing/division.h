@@ -48,7 +48,12 @@ class Division {
   // the only part is that of `script_check`.
   Division(RoutingContext& context, const PipelineRef& pipeline, const ShardView* view,
            HeldReplies& held, ScriptCheck& script_check, Options options)
-      : context_(context), pipeline_(pipeline), view_(view), held_(held), script_check_(script_check), options_(options) {}
+      : context_(context),
+        pipeline_(pipeline),
+        view_(view),
+        held_(held),
+        script_check_(script_check),
+        options_(options) {}
 
   // Appends the parts for the commands from Pipeline::next on.
   Outcome Divide(std::vector<Part>& parts);

@@ -24,6 +24,7 @@ enum class KeylessRule : std::uint8_t {
   kUnsupported,
   kChannel,  // Argument 1 counts as a key.
   kBatch,    // Argument 1 is a WriteBatch.
+  kClusterAdmin,
   kConfig,
   kExplain,
 };
@@ -33,6 +34,7 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
   static const auto kRules = [] {
     std::map<std::string_view, KeylessRule> rules = {{"spublish", kChannel},
                                                      {"beach.write", kBatch},
+                                                     {"beach.cluster", kClusterAdmin},
                                                      {"config", kConfig},
                                                      {"beach.explain", kExplain}};
     const auto add = [&rules](KeylessRule rule, std::initializer_list<std::string_view> names) {
@@ -44,9 +46,8 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
                 "shutdown", "slowlog", "time", "unwatch", "wait"});
     add(kNode, {"psubscribe", "pubsub", "punsubscribe", "ssubscribe", "subscribe", "sunsubscribe",
                 "unsubscribe"});
-    add(kNode, {"beach.cluster", "beach.compact", "beach.deadline", "beach.durability",
-                "beach.files", "beach.flush", "beach.order", "beach.piece", "beach.release",
-                "beach.stats", "beach.verify"});
+    add(kNode, {"beach.compact", "beach.deadline", "beach.durability", "beach.files", "beach.flush",
+                "beach.order", "beach.piece", "beach.release", "beach.stats", "beach.verify"});
     add(kHomeSlot, {"bgsave", "exec", "publish", "save", "waitaof"});
     add(kDatabase, {"beach.count", "beach.delrange", "beach.open", "beach.range", "dbsize",
                     "flushdb", "keys", "randomkey", "scan"});
@@ -165,6 +166,9 @@ Placement PlacementOf(const cluster::Layout& layout, const CommandSpec& spec, Ar
       return AtKeySlot(layout.SlotOf(database, args[1]));
     case KeylessRule::kBatch:
       return PlacementOfBatch(layout, args[1], database);
+    case KeylessRule::kClusterAdmin:
+      if (!protocol::Is(args[1], "compare") && !protocol::Is(args[1], "step-time")) return {};
+      return {Placement::Kind::kShards};
     case KeylessRule::kConfig:
       if (!ConcernsEventsOption(spec, args)) return {};
       return protocol::Is(args[1], "set") ? Placement{Placement::Kind::kShards}

@@ -87,7 +87,8 @@ bool Run::Divide() {
   }
   // A command that has begun to wait would start anew on another node.
   Division::Options options{.may_redirect = !blocked_ || !blocked_->has_begun};
-  Division::Outcome outcome = Division(context_, pipeline_, view, held_, script_check_, options).Divide(parts_);
+  Division::Outcome outcome =
+      Division(context_, pipeline_, view, held_, script_check_, options).Divide(parts_);
   if (outcome == Division::Outcome::kSpans) {
     scatter_ = Scatter::Begin(context_, *pipeline_, *view, held_);
     if (scatter_ != nullptr) return scatter_->Divide(*view, parts_);

@@ -42,7 +42,8 @@ void ScriptTexts::Remember(std::string_view text, std::size_t bytes_max) {
   if (bytes > bytes_max) return;
   MutexLock lock(mu_);
   if (Use(by_text_, text) != nullptr) return;
-  while (scripts_.size() >= kScriptsMax || charge_.bytes() + bytes > bytes_max) Erase(scripts_.begin());
+  while (scripts_.size() >= kScriptsMax || charge_.bytes() + bytes > bytes_max)
+    Erase(scripts_.begin());
   const auto added = scripts_.insert(
       scripts_.end(), {std::make_shared<const std::string>(text), ScriptDigestOf(text)});
   by_text_.emplace(*added->text, added);
@@ -59,7 +60,7 @@ void ScriptTexts::NoteStored(std::string_view text, cluster::ShardNumber shard) 
 }
 
 std::optional<ScriptTexts::Missing> ScriptTexts::MissingOn(cluster::ShardNumber shard,
-                                                          std::string_view digest) {
+                                                           std::string_view digest) {
   if (digest.size() != std::size_t{2} * SHA_DIGEST_LENGTH) return std::nullopt;
   const std::string lower = protocol::Lower(digest);
   MutexLock lock(mu_);

@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "service/errors.h"
+#include "service/routing/spanning_admin.h"
 #include "service/routing/spanning_once.h"
 #include "service/routing/spanning_ranges.h"
 #include "service/routing/spanning_scan.h"
@@ -44,6 +45,7 @@ constexpr SpanningRule kSpanningRules[] = {
     {"config", NewOnEveryShard},
     {"script", NewScriptManagement},
     {"function", NewScriptManagement},
+    {"beach.cluster", NewSpanningAdministration},
     {"beach.open", NewSpanningOpen},
     {"beach.next", NewSpanningNext},
     {"beach.close", NewSpanningClose},
