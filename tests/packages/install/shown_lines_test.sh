@@ -2,9 +2,9 @@
 # Checks that the code samples in the public headers and the README compile outside the source tree,
 # with common warnings treated as errors. It also compiles tests/packages/install/calls.cc.
 #
-# In a header, a sample is comment text that is indented by three spaces, and is not a list. In the
-# README, it is a cpp block. Each sample becomes the body of a function whose parameters supply the
-# variables that it uses.
+# In a header, a sample is comment text that is indented by three spaces, and is not an item of a
+# list or its continuation. In the README, it is a cpp block. Each sample becomes the body of a
+# function whose parameters supply the variables that it uses.
 # shellcheck source=tests/packages/install/installed_tree.sh
 . "$(dirname "$0")/installed_tree.sh"
 cp -r "$root/include" "$work/include"
@@ -22,7 +22,10 @@ functions() {  # PARAMETERS LAST_STATEMENT FILE...
     }
     FNR == 1 { end(); block = 0 }
     FILENAME ~ /\.md$/ { if (/^```/) { end(); block = /^```cpp/ } else if (block) show($0); next }
-    /^ *\/\/   / && !/^ *\/\/   - / { sub(/^ *\/\/   /, ""); show($0); next }
+    /^ *\/\/   - / { end(); item = 1; next }
+    item && /^ *\/\/     / { next }
+    { item = 0 }
+    /^ *\/\/   / { sub(/^ *\/\/   /, ""); show($0); next }
     { end() }
     END { end() }' "${@:3}"
 }
