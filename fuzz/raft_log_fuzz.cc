@@ -3,6 +3,7 @@
 // rules between records are reached. A log that opens must return every entry in its outline.
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -24,6 +25,11 @@ void TryPayload(std::string_view payload) {
     CHECK(*EncodeEntry(*entry) == payload);
   if (const auto members = DecodeMembers(payload); members.ok())
     CHECK(*EncodeMembers(*members) == payload);
+  const LogEntry logged{1, 1, EntryKind::kData, std::make_shared<const std::string>(payload)};
+  if (const auto entry = DecodeEntry(payload); entry.ok()) {
+    const Result<ShardLife> life = LifeAfter(logged, ShardLife::kOpen);
+    CHECK(life.ok() && (*life == ShardLife::kSealed) == entry->seal.has_value());
+  }
 }
 
 void TryFile(const std::string& bytes) {
