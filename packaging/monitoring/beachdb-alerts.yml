@@ -302,6 +302,16 @@ groups:
             A member is down or has lost replicas, and the balancer has not replaced them.
           remedy: Run `beach cluster status`. Start the missing member, or add a node with enough space.
 
+      - alert: BeachDBBalancerBlocked
+        expr: min without (instance) (beachd_shards_blocked) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The balancer of {{ $labels.job }} cannot split or repair {{ $value }} shards.
+          cause: >-
+            The nodes lack the free space or the memory for a split or for another replica, or a limit on shards is reached.
+          remedy: Run `beach cluster status`, which names the limit. Add a node, enlarge a disk, or raise the option memory.
+
       - alert: BeachDBBalancingTakesLong
         expr: max without (instance) (beachd_shards_balanced) == 0
         for: 6h

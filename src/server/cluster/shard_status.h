@@ -147,9 +147,10 @@ struct ShardingStatus {
 
   NodeId self = 0;
   ShardingSettings settings;
-  std::vector<Node> nodes = {};    // the members of the root
-  std::vector<Shard> shards = {};  // those that are not retired, by first slot and then by number
-  bool is_balanced = false;        // The balancer has nothing to do, and no step is in progress.
+  std::vector<Node> nodes = {};      // the members of the root
+  std::vector<Shard> shards = {};    // those that are not retired, by first slot and then by number
+  bool is_balanced = false;          // The balancer has nothing to do, and no step is in progress.
+  std::uint64_t blocked_shards = 0;  // A limit prevents their splits or their new replicas.
   std::vector<std::string> problems = {};  // sentences for an operator, with their remedies
   std::vector<std::string> advice = {};    // like `problems`, but the cluster is still healthy
 };

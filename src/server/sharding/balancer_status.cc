@@ -1,5 +1,6 @@
 // Describes the shards for operators, and explains their problems.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -116,14 +117,18 @@ void ExplainMember(const Survey& survey, const ShardMap::Shard& shard, const Sha
   }
 }
 
+// Returns whether the shard needs another replica that no node can take.
+bool LacksNodeForReplica(const Survey& survey, const ShardMap::Shard& shard) {
+  const std::size_t wanted = survey.replicas_wanted();
+  return survey.UsableCount(shard) < wanted && shard.members.size() <= wanted &&
+         std::ranges::none_of(survey.staying_nodes(),
+                              [&](NodeId node) { return survey.CanAdd(shard, node); });
+}
+
 void ExplainReplicaCount(const Survey& survey, const ShardMap::Shard& shard,
                          ShardStatements& problems) {
   const std::size_t wanted = survey.replicas_wanted();
-  const bool is_stuck = survey.UsableCount(shard) < wanted && shard.members.size() <= wanted &&
-                        std::ranges::none_of(survey.staying_nodes(), [&](NodeId node) {
-                          return survey.CanAdd(shard, node);
-                        });
-  if (is_stuck) {
+  if (LacksNodeForReplica(survey, shard)) {
     problems.Add(shard.number,
                  "needs another replica, but no other live member has the memory and the free "
                  "space for it. Start a new node with --cluster join, enlarge a disk, or raise the "
@@ -176,6 +181,19 @@ std::vector<std::string> AdviceOnShards(const Survey& survey) {
   return advice.Sentences();
 }
 
+std::uint64_t CountBlockedShards(const Survey& survey) {
+  std::set<ShardNumber> blocked;
+  for (const ShardMap::Shard* shard : survey.leaves()) {
+    if (shard->leader != 0 && LacksNodeForReplica(survey, *shard)) blocked.insert(shard->number);
+  }
+  if (!survey.map().settings().balances) return blocked.size();
+  for (const ShardMap::Shard* shard : survey.ShardsToSplit()) {
+    if (survey.IsPurged(*shard) && !survey.CheckSplitLimits(*shard).ok())
+      blocked.insert(shard->number);
+  }
+  return blocked.size();
+}
+
 bool IsBalanced(const Survey& survey) {
   const ShardMap& map = survey.map();
   for (const auto& [id, node] : map.nodes()) {
@@ -200,6 +218,7 @@ ShardingStatus DescribeShards(const ShardMap& map, const BalancerOptions& option
   ShardingStatus status{.self = map.self(),
                         .settings = map.settings(),
                         .is_balanced = IsBalanced(survey),
+                        .blocked_shards = CountBlockedShards(survey),
                         .problems = ProblemsOfShards(survey),
                         .advice = AdviceOnShards(survey)};
   for (const auto& [id, node] : map.nodes()) {

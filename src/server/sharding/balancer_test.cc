@@ -192,6 +192,7 @@ TEST(BalancerTest, StatusExplainsMissingQuorumAndMissingNodes) {
   model.nodes[1].is_up = false;
   model.Run(70);
   EXPECT_TRUE(Mentions(model.Describe().problems, "shards 4, 5, 6, 7 needs another replica"));
+  EXPECT_EQ(model.Describe().blocked_shards, 4U);
   model.nodes[2].is_up = false;
   EXPECT_EQ(model.Run(70), 0);
   EXPECT_TRUE(Mentions(model.Describe().problems, "no quorum: this node reaches 1 of its 3"));
@@ -201,9 +202,11 @@ TEST(BalancerTest, StatusExplainsMissingQuorumAndMissingNodes) {
 TEST(BalancerTest, SplitWithoutSpaceWaitsForNodesThatTakeOneChild) {
   ClusterModel model = RestedModel(3, 4 * kModelGiB);
   for (auto& [id, node] : model.nodes) node.disk_bytes = 120 * kModelGiB;
+  EXPECT_EQ(model.Describe().blocked_shards, 0U);
   model.shards[4].owned_bytes = 80 * kModelGiB;
   EXPECT_EQ(model.Run(20), 0);
   EXPECT_TRUE(Mentions(model.Describe().advice, "Shard 4 cannot split, because member"));
+  EXPECT_EQ(model.Describe().blocked_shards, 1U);
   EXPECT_FALSE(GuideSplit(model.map(), 4).ok());
 
   for (int i = 0; i < 3; ++i) model.Join({});

@@ -467,6 +467,22 @@ tests:
           - {labels: '{alertname="BeachDBShardsDegraded", severity="warning", job="beachd"}', value: 1}
       - {eval_time: 31m, expr: *firing, exp_samples: []}
 
+  - name: BeachDBBalancerBlocked
+    interval: 1m
+    input_series:
+      - {series: 'up{job="beachd", instance="b"}', values: 1x31}
+      - {series: 'beachd_shards_blocked{job="beachd", instance="a"}', values: 1x30 0}
+      # One node that is cut off sees no place for any replica, but the balancer does.
+      - {series: 'beachd_shards_blocked{job="calm", instance="c"}', values: 0x31}
+      - {series: 'beachd_shards_blocked{job="calm", instance="d"}', values: 4x31}
+    promql_expr_test:
+      - {eval_time: 29m, expr: *firing, exp_samples: []}
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBBalancerBlocked", severity="warning", job="beachd"}', value: 1}
+      - {eval_time: 31m, expr: *firing, exp_samples: []}
+
   - name: BeachDBBalancingTakesLong
     interval: 1m
     input_series:

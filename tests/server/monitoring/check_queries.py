@@ -3,9 +3,9 @@
     check_queries.py DASHBOARD RULES STANDALONE_SCRAPE CLUSTER_SCRAPE
 
 Every metric, label and label value in a query must occur in the cluster's scrape. Outside the
-dashboard's row "Cluster" and the rule group "beachdb-cluster", it must also occur in the standalone
-server's scrape. promtool then evaluates each panel's queries on the scrapes, and they must return
-numbers and the labels of their legends.
+dashboard's rows "Cluster" and "Shards" and the rule group "beachdb-cluster", it must also occur in
+the standalone server's scrape. promtool then evaluates each panel's queries on the scrapes, and they
+must return numbers and the labels of their legends.
 
 Prints one line for each problem, and exits with 1 if there is any.
 """
@@ -21,6 +21,7 @@ from typing import NamedTuple
 # Prometheus adds these labels to every series, and Grafana fills in these variables.
 TARGET = {"job": "beachd", "instance": "db1:8379"}
 VARIABLES = {"$job": "beachd", "$instance": ".+", "$__rate_interval": "2m"}
+CLUSTER_ROWS = ("Cluster", "Shards")
 
 MATCHER = re.compile(r'(\w+)\s*(=~|!~|!=|=)\s*"([^"]*)"')
 LABEL_LIST = re.compile(r"\b(?:by|without|on|ignoring|group_left|group_right)\s*\(([^)]*)\)")
@@ -70,7 +71,7 @@ def dashboard_queries(path):
         for panel in item["panels"] if item["type"] == "row" else [item]:
             for target in panel["targets"]:
                 expression = expand_variables(target["expr"])
-                yield Query(f"panel '{panel['title']}'", expression, row == "Cluster", target["legendFormat"])
+                yield Query(f"panel '{panel['title']}'", expression, row in CLUSTER_ROWS, target["legendFormat"])
 
 
 def alert_queries(path):

@@ -23,6 +23,8 @@ void CollectShardingMetrics(const cluster::ShardingStatus& status,
       "Number of shards that have fewer working voters than they should have.");
   add("shards_changing", count([](const ShardFacts& s) { return s.is_changing; }),
       "Number of shards that are splitting, moving or purging.");
+  add("shards_blocked", status.blocked_shards,
+      "Number of shards that need a split or another replica, which a limit prevents.");
   add("shards_balanced", status.is_balanced,
       "1 if the balancer has nothing to do and no change is in progress, and 0 otherwise.");
   add("shards_held", share.replicas,
