@@ -44,7 +44,7 @@ struct CursorPage {
 
 // Returns the time on the clock that the stream's times come from.
 std::uint64_t StreamNowMs(const Subject& subject) {
-  return subject.service != nullptr ? subject.service->shard().log.EstimatedMs()
+  return subject.shard != nullptr ? subject.shard->log.EstimatedMs()
                                     : subject.clock.WallMicros() / 1000;
 }
 
