@@ -45,7 +45,7 @@ struct CursorPage {
 // Returns the time on the clock that the stream's times come from.
 std::uint64_t StreamNowMs(const Subject& subject) {
   return subject.shard != nullptr ? subject.shard->log.EstimatedMs()
-                                    : subject.clock.WallMicros() / 1000;
+                                  : subject.clock.WallMicros() / 1000;
 }
 
 std::uint64_t MsBetween(std::uint64_t then_ms, std::uint64_t now_ms) {

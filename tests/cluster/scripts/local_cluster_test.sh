@@ -32,9 +32,25 @@ says 0 "redis-cli -p $port " start "$port"
 says 1 "is running with PORT=$port" start $((port + 1))
 BEACHDB_CLUSTER_DIR=$work/other says 1 "another process uses port $port" start "$port"
 
+# The dry run must also see the requests that another member receives.
+beach_at 1 cluster shard --hash 0 > "$work/dry-run" 2>&1 &
+dry_run=$!
+exec 3<> "/dev/tcp/127.0.0.1/$((port + 1))"
+while process_runs "$dry_run"; do
+  printf 'RENAME a b\r\n' >&3
+  read -r -u 3 _
+  sleep 0.1
+done
+exec 3>&-
+if wait "$dry_run" || ! grep -q 'rename in database 0.*sent: rename a b' "$work/dry-run"; then
+  fail "the dry run does not list RENAME: $(cat "$work/dry-run")"
+fi
+
 says 1 "NODES must be a number" start "$port" 2
 says 0 "Sharded: 4 shards" start "$port" 4
 [ "$(beach_at 4 get conch)" = spiral ] || fail "the new node does not serve the key"
+[[ $(beach_at 4 cluster compare --shard 5) == "Shard 5: "*"are equal." ]] || fail "compare has failed"
+[[ $(beach_at 4 cluster transfer --shard 5) == *"of shard 5 has"* ]] || fail "transfer has failed"
 says 1 "the cluster has 4 nodes" start "$port" 3
 
 says 0 "Stopped the nodes 1 2 3 4" stop

@@ -186,6 +186,39 @@ SHARDED_TEST(SpanningTest, ForeignKeysStayHiddenBeforeThePurge) {
   Start(kOutsider);
 }
 
+SHARDED_TEST(SpanningTest, AFlushedScriptStaysFlushedOnEveryNode) {
+  const auto evalsha = [&](ShardNumber shard) {
+    return Ask(0, "EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 1 " + KeyIn(shard, "a"));
+  };
+  FormFixed();
+  EXPECT_EQ(Ask(0, "EVAL \"return 1\" 1 " + KeyIn(4, "a")), "1");
+  EXPECT_EQ(evalsha(5), "1");
+  EXPECT_EQ(Ask(kOutsider, "SCRIPT FLUSH"), "OK");
+  for (const ShardNumber shard : Leaves()) EXPECT_THAT(evalsha(shard), StartsWith("-NOSCRIPT"));
+}
+
+SHARDED_TEST(SpanningTest, InfoCountsTheKeysOfShardsOnOtherNodes) {
+  FormFixed();
+  Move(4, 0, kOutsider);
+  for (const std::string& tag : TagsOfShards(4))
+    EXPECT_EQ(Ask(1, fmt::format("SET {0}a 1\nSET {0}b 1 EX 9000", tag)), "OK, OK");
+  EXPECT_EQ(Ask(1, "SELECT 1\nSET whole 1"), "OK, OK");
+  const auto has_all_keys =
+      testing::AllOf(testing::ContainsRegex("db0:keys=8,expires=4,avg_ttl=(89|90)[0-9]{5}"),
+                     HasSubstr("db1:keys=1,expires=0,avg_ttl=0"));
+  for (int i = 0; i < size(); ++i) {
+    WaitFor(
+        fmt::format("node {} counts all keys", i),
+        [&] {
+          const std::string info = Ask(i, "INFO keyspace");
+          if (testing::Value(info, has_all_keys)) return std::string();
+          Pass(250);
+          return info;
+        },
+        10 * kSecond);
+  }
+}
+
 SHARDED_TEST(SpanningTest, AShardWithoutAQuorumStopsOnlyItsOwnSlots) {
   FormFixed();
   GrowTo(5);
@@ -193,12 +226,18 @@ SHARDED_TEST(SpanningTest, AShardWithoutAQuorumStopsOnlyItsOwnSlots) {
   Move(5, 1, 3);
   Move(5, 2, 4);
   AwaitSettled();
+  RespClient blocked = Connect(1);
+  blocked.Send("BLPOP " + KeyIn(5, "list") + " 0");
+  WaitUntil("the client is blocked", [&] { return ServiceOf(1).blocked_clients == 1; });
   Crash(3);
   Crash(4);
   const std::string lost = KeyIn(5, "a"), kept = KeyIn(4, "a");
   EXPECT_THAT(Ask(1, fmt::format("MSET {} 1 {} 1", lost, kept)), StartsWith("-UNKNOWN"));
   EXPECT_THAT(Ask(1, "GET " + lost), StartsWith("-TRYAGAIN"));
   EXPECT_EQ(Ask(1, "INCR " + kept), "2");
+  // As on a node that is not sharded, a worker must reconnect instead of getting an error.
+  EXPECT_EQ(blocked.Read(), RespClient::kClosed);
+  EXPECT_EQ(Ask(1, "BLPOP " + lost + " 0"), RespClient::kClosed);
   EXPECT_THAT(ShardingOf(1)->problems, testing::Contains(HasSubstr("hard 5")));
   Start(3);
   Start(4);

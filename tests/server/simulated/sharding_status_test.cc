@@ -51,7 +51,8 @@ FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyWellFormedRequestsReachTheCluster) {
   using enum cluster::ShardingRequest::What;
   service().sharding = &sharding;
   sharding.is_sharded = false;
-  EXPECT_THAT(Ask("BEACH.CLUSTER SPLIT 2"), HasSubstr("not sharded"));
+  for (const char* line : {"SPLIT 2", "COMPARE SHARD 2", "TRANSFER a SHARD 2"})
+    EXPECT_THAT(Ask(std::string("BEACH.CLUSTER ") + line), HasSubstr("not sharded")) << line;
   Ask("BEACH.CLUSTER REMOVE 3\nBEACH.CLUSTER SHARD 0 3");
   EXPECT_EQ(fake.requests.size(), 1U);
   ASSERT_EQ(sharding.requests.size(), 1U);
@@ -59,8 +60,9 @@ FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyWellFormedRequestsReachTheCluster) {
 
   sharding.is_sharded = true;
   sharding.requests.clear();
-  for (const char* line : {"SHARD DRY-RUN", "SHARD 16", "SHARD 0 1", "SPLIT 0", "SPLIT 4294967298",
-                           "SPLIT x", "MOVE 4 1", "BALANCE maybe", "REMOVE 3 now"})
+  for (const char* line :
+       {"SHARD DRY-RUN", "SHARD 16", "SHARD 0 1", "SPLIT 0", "SPLIT 4294967298", "SPLIT x",
+        "MOVE 4 1", "BALANCE maybe", "REMOVE 3 now", "TRANSFER a b", "TRANSFER SHARD 0"})
     EXPECT_THAT(Ask(std::string("BEACH.CLUSTER ") + line), HasSubstr("ERR")) << line;
   EXPECT_THAT(Ask("BEACH.CLUSTER SHARD 0"), HasSubstr("already sharded with these"));
   for (const char* line : {"SPLIT 5", "MOVE 4 a b", "BALANCE on", "REMOVE c FORCE"})

@@ -1,0 +1,80 @@
+// Checks that the operator's requests for a Raft group reach every shard.
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "tests/cluster/sharded/sharded_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+SHARDED_TEST(ShardOperatorTest, CompareFindsADifferenceInAnyShard) {
+  FormFixed();
+  const std::string key = KeyIn(6, "a");
+  EXPECT_EQ(Ask(0, "SET " + key + " 1"), "OK");
+  for (const int via : {0, kOutsider}) {
+    const std::string reply = TryToOperate("COMPARE", via);
+    EXPECT_THAT(reply, testing::AllOf(StartsWith("\"Shard"), HasSubstr("3 of 3 replicas")));
+    for (const ShardNumber shard : Leaves())
+      EXPECT_THAT(reply, testing::ContainsRegex(fmt::format(" {}[:,] ", shard)));
+  }
+  for (const char* wrong : {"COMPARE 6", "COMPARE SHARD 3", "COMPARE SHARD x", "STEP-TIME 6"})
+    EXPECT_THAT(TryToOperate(wrong), StartsWith("-ERR")) << wrong;
+
+  VisitReplicas(FollowerOf(6), [&](service::Shard& replica) {
+    if (replica.number != 6) return;
+    EXPECT_TRUE(replica.db.Current()->Put(key, "wrong").ok());
+  });
+  EXPECT_THAT(TryToOperate("COMPARE SHARD 5", kOutsider), StartsWith("\"Shard 5: 3 of 3"));
+  EXPECT_THAT(TryToOperate("COMPARE", kOutsider),
+              HasSubstr("1 of 4 shards did not succeed; shard 6: the replicas differ"));
+  WaitFor("the replica is replaced", [&] {
+    Pass(1000);
+    const std::string reply = TryToOperate("COMPARE SHARD 6", kOutsider);
+    return reply.starts_with("\"Shard 6: 3 of 3") ? std::string() : reply;
+  });
+}
+
+SHARDED_TEST(ShardOperatorTest, TransferChangesTheLeadersThatItNames) {
+  FormFixed();
+  const auto leaders = [&] {
+    std::map<ShardNumber, int> of_shard = {{kRootShard, Leader()}};
+    for (const ShardNumber shard : Leaves()) of_shard[shard] = LeaderOf(shard);
+    return of_shard;
+  };
+  Operate("TRANSFER " + PeerAddress(1), kOutsider);
+  std::map<ShardNumber, int> expected = {{kRootShard, 1}, {4, 1}, {5, 1}, {6, 1}, {7, 1}};
+  EXPECT_EQ(leaders(), expected);
+
+  Operate(fmt::format("TRANSFER {} SHARD 5", PeerAddress(2)));
+  expected[5] = 2;
+  EXPECT_EQ(leaders(), expected);
+  EXPECT_THAT(TryToOperate(fmt::format("TRANSFER {} SHARD 5", PeerAddress(kOutsider))),
+              HasSubstr("there is no shard 5 in which"));
+  EXPECT_THAT(TryToOperate("TRANSFER SHARD 3"), HasSubstr("there is no shard 3"));
+  Operate(fmt::format("TRANSFER {} SHARD 1", PeerAddress(kOutsider)));
+  expected[kRootShard] = kOutsider;
+  EXPECT_EQ(leaders(), expected);
+
+  Operate("TRANSFER");
+  for (const auto& [shard, leader] : leaders()) EXPECT_NE(leader, expected[shard]) << shard;
+}
+
+SHARDED_TEST(ShardOperatorTest, StepTimeStepsTheTimeOfEveryShard) {
+  constexpr std::int64_t kStepMs = 86'400'000;
+  FormFixed();
+  for (const std::string& tag : TagsOfShards(4))
+    EXPECT_EQ(Ask(0, "SET " + tag + " 1 EX 1000"), "OK");
+  for (int i = 0; i < size(); ++i) machine(i).SetClockError(kStepMs);
+  Pass(2000);
+  EXPECT_THAT(TryToOperate("STEP-TIME", kOutsider),
+              testing::AllOf(HasSubstr("4 of 4 shards did not succeed"), HasSubstr("end early")));
+  EXPECT_EQ(Ask(0, "BEACH.COUNT"), "4");
+  Operate("STEP-TIME FORCE", kOutsider);
+  EXPECT_EQ(Ask(kOutsider, "BEACH.COUNT"), "0");
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
