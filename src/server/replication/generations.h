@@ -5,10 +5,9 @@
 //      of its node has been heard. Its messages are dropped.
 //   2. A sender whose generation is above this replica's revision is accepted, because a lagging
 //      replica must answer a leader or a candidate that it does not know yet.
-//   3. A message of a leader or a candidate goes only to the generation in its own members, and
-//   only
-//      that generation's votes and acknowledgements count. A later one may have an empty log, and
-//      would otherwise help an outdated list of members to a majority.
+//   3. A message of a leader or a candidate goes only to the generation in its own members,
+//      and only that generation's votes and acknowledgements count. A later one may have an empty
+//      log, and would otherwise help an outdated list of members to a majority.
 //   4. Any other message goes to the latest generation that is known.
 //
 // The receiver drops a message for another generation than its own (see shared_links.h).
