@@ -42,8 +42,8 @@ TEST(GenerationsTest, AnUnknownGenerationMayLeadButCountsForNoQuorum) {
   for (const NodeId node : {kListed, kUnlisted}) {
     for (const Type type : {Type::kAppend, Type::kHeartbeat, Type::kPreVote, Type::kVote})
       EXPECT_TRUE(generations.Accepts(Members(), node, 6, Raft(type)));
-    for (const Type type : {Type::kAppendResponse, Type::kHeartbeatResponse,
-                            Type::kPreVoteResponse, Type::kVoteResponse})
+    for (const Type type : {Type::kAppendResponse, Type::kHeartbeatResponse, Type::kPreVoteResponse,
+                            Type::kVoteResponse})
       EXPECT_FALSE(generations.Accepts(Members(), node, 6, Raft(type)));
   }
 }

@@ -39,6 +39,7 @@ std::vector<HazardCase> AllHazards() {
       HAZARD(LosePowerWhenARemovalIsApplied, "power-cut-after-removal"),
       HAZARD(LosePowerWhenAReplicaIsDeleted, "power-cut-after-deletion"),
       HAZARD(ReturnWhileOldMessagesAreDelayed, "outdated-generation", "outdated-notice"),
+      HAZARD(DeliverAnOutdatedStep, "outdated-step"),
       HAZARD(PurgeWithLittleSpace, "low-space-during-purge"),
       HAZARD(FillDisksDuringAPurge, "full-disk-during-purge"),
       HAZARD(FillDisksAtTheSeal, "full-disk-after-seal"),

@@ -22,6 +22,7 @@ void PurgeWithLittleSpace(ShardedCluster& sim);
 
 // move_hazards.cc
 void ReturnWhileOldMessagesAreDelayed(ShardedCluster& sim);
+void DeliverAnOutdatedStep(ShardedCluster& sim);
 void LosePowerWhenARemovalIsApplied(ShardedCluster& sim);
 void LosePowerWhenAReplicaIsDeleted(ShardedCluster& sim);
 void LoseTheDigestOfAForward(ShardedCluster& sim);

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "replication/replica.h"
 #include "tests/cluster/sharded/hazard_scenarios.h"
 #include "tests/cluster/sharded/test_load.h"
 
@@ -83,6 +84,24 @@ void ReturnWhileOldMessagesAreDelayed(ShardedCluster& sim) {
   sim.AwaitSettled();
   EXPECT_THAT(sim.MembersOf(4), testing::ElementsAre(0, 1, 2));
   ExpectSampleEverywhere(sim);
+}
+
+// The request to remove a voter arrives when a move has already removed another one.
+void DeliverAnOutdatedStep(ShardedCluster& sim) {
+  sim.FormFixed();
+  const int staying = sim.FollowerOf(4, 1);
+  const cluster::ShardStep step{cluster::ShardStep::What::kRemove, 4, sim.StatusOf(staying).self,
+                                sim.ReportOf(staying, 4).value().revision};
+  sim.Move(4, sim.FollowerOf(4), kNewcomer);
+  sim.AwaitSettled();
+  const std::uint64_t changes = sim.history().member_changes();
+  sim.VisitReplicas(sim.LeaderOf(4), [&](service::Shard& replica) {
+    if (replica.number != 4) return;
+    static_cast<cluster::Replica&>(replica.log).Request(step);
+    ++sim.hazards["outdated-step"];
+  });
+  sim.Pass(1000);
+  EXPECT_EQ(sim.history().member_changes(), changes);
 }
 
 void LosePowerWhenARemovalIsApplied(ShardedCluster& sim) {

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "kv/batch_format.h"
+#include "raft_store/applied_state.h"
 #include "tests/cluster/sharded/shard_contents.h"
 
 namespace beachdb::cluster_test {
@@ -124,7 +125,11 @@ void ShardInvariants::CheckStartOfChild(int i, ShardNumber shard, const cluster:
     if (db->AppliedIndex() != entry.index) return;
     // The read fails if the test has just crashed the node.
     const Result<RecordHashes> records = HashRecordsOf(*db);
-    if (!records.ok()) return;
+    const Result<cluster::AppliedState> state = cluster::ReadAppliedState(*db);
+    if (!records.ok() || !state.ok()) return;
+    // The first entry is empty, so it leaves the time as it is.
+    if (state->time_ms != seals_.at(cluster::ParentOf(shard)).time_ms)
+      Report(3, fmt::format("node {} starts shard {} with another time than the seal", i, shard));
     const std::string difference =
         DifferenceOf(first_records_.emplace(shard, *records).first->second, *records);
     if (!difference.empty())
