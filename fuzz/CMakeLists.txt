@@ -43,7 +43,7 @@ beachdb_fuzz_target(rdb rdb)
 beachdb_fuzz_target(reply_size protocol)
 beachdb_fuzz_target(resp protocol)
 beachdb_fuzz_target(s3_xml objects)
-beachdb_fuzz_target(shards_file sharding)
+beachdb_fuzz_target(shards_file raft_store)
 beachdb_fuzz_target(slot_cursor service)
 
 foreach(part comparison follower operation outside_tables reads runner setup)

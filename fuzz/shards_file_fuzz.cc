@@ -8,14 +8,14 @@
 
 #include "base/check.h"
 #include "format/text_line.h"
-#include "sharding/shards_file.h"
+#include "raft_store/shards_file.h"
 
 namespace {
 
 void CheckDecoding(std::string_view contents) {
-  const auto file = beachdb::sharding::DecodeShardsFile(contents);
+  const auto file = beachdb::cluster::DecodeShardsFile(contents);
   if (!file.ok()) return;
-  CHECK(beachdb::sharding::EncodeShardsFile(*file) == contents);
+  CHECK(beachdb::cluster::EncodeShardsFile(*file) == contents);
   for (const auto& [shard, entry] : file->shards) CHECK(beachdb::cluster::IsShardNumber(shard));
 }
 

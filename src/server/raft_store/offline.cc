@@ -17,6 +17,7 @@
 #include "format/member_files.h"
 #include "io/environment.h"
 #include "raft_store/raft_log.h"
+#include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
 #include "raft_store/vote_file.h"
 
@@ -31,11 +32,32 @@ bool HasStoredItsTerm(const AppliedState& applied) {
   return applied.position.term > 1 || applied.members.members.size() > 1;
 }
 
+// A shard drops its other members, because their replicas may be ahead of this one. They get a
+// removal notice, and the balancer adds new replicas.
+Membership MembersAfterRecovery(Membership members, NodeId self, std::span<const NodeId> lost) {
+  const auto is_lost = [lost](NodeId node) { return std::ranges::count(lost, node) > 0; };
+  std::erase_if(members.members, [&](const Member& member) {
+    return members.sharding ? is_lost(member.id) : member.id != self;
+  });
+  for (Member& member : members.members) member.voter = member.id == self;
+  if (!members.sharding) {
+    members.revision += kRecoveryGap;
+    return members;
+  }
+  std::erase_if(members.sharding->draining, is_lost);
+  std::vector<NodeId>& banned = members.sharding->banned;
+  for (const NodeId node : lost) {
+    if (std::ranges::count(banned, node) == 0) banned.push_back(node);
+  }
+  return members;
+}
+
 // A member's directory whose lock this process holds.
 class StoppedMember {
  public:
-  static Result<StoppedMember> Lock(const std::string& directory, const Options& options) {
-    StoppedMember member(directory, options);
+  static Result<StoppedMember> Lock(const std::string& directory, const Options& options,
+                                    ShardNumber shard = kRootShard) {
+    StoppedMember member(directory, options, shard);
     // The first call keeps the lock file out of other directories. The second one is not outdated.
     RETURN_IF_ERROR(member.ReadNode());
     auto lock = LockMemberDirectory(member.fs_, directory);
@@ -49,6 +71,11 @@ class StoppedMember {
     return member;
   }
 
+  // Does not need the file NODE, which a damaged replica may have lost. Only CopyTo may be called.
+  static StoppedMember Unlocked(const std::string& directory, const Options& options) {
+    return {directory, options, kRootShard};
+  }
+
   MemberReport Report() const {
     MemberReport report;
     report.node = node_;
@@ -60,11 +87,8 @@ class StoppedMember {
   }
 
   Result<NodeIdentity> Recover() {
-    ASSIGN_OR_RETURN(const MemberReport report, SoundReport(Unfinished::kRecover));
-    if (report.applied.cluster == 0) {
-      return Refusal(
-          "this node has not received the cluster's data yet: recover from another survivor");
-    }
+    RETURN_IF_ERROR(CheckIsWhole());
+    RETURN_IF_ERROR(ReportOfSurvivor());
     RETURN_IF_ERROR(Begin(Unfinished::kRecover));
     ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
     ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
@@ -83,7 +107,34 @@ class StoppedMember {
     return identity;
   }
 
+  Result<AppliedState> RecoverInShardedCluster(std::span<const NodeId> lost) {
+    ASSIGN_OR_RETURN(const MemberReport report, ReportOfSurvivor());
+    const NodeId self = node_.identity.node;
+    if (report.members.Find(self) == nullptr)
+      return Refusal("this node has been removed: recover from another survivor");
+    if (shard_ == kRootShard) RETURN_IF_ERROR(CheckLostNodes(report, lost));
+    RETURN_IF_ERROR(Begin(Unfinished::kRecover));
+    ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
+    ASSIGN_OR_RETURN(AppliedState state, ReadAppliedState(db));
+    state.position = {state.position.index + kRecoveryGap, state.position.term + kRecoveryGap};
+    state.members = MembersAfterRecovery(state.members, self, lost);
+    RETURN_IF_ERROR(WriteAppliedState(db, state));
+    RETURN_IF_ERROR(db.Flush());
+    RETURN_IF_ERROR(db.Close());
+    RETURN_IF_ERROR(CreateRaftFiles(environment_, directory_, group(), state.position));
+    // The data is now the reference for all other replicas.
+    node_.identity.diverged = false;
+    RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, node_.identity));
+    return state;
+  }
+
+  Status CopyTo(const std::string& copy) const {
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
+    return LinkAll(directory_, names, copy);
+  }
+
   Status Leave() {
+    RETURN_IF_ERROR(CheckIsWhole());
     ASSIGN_OR_RETURN(const MemberReport report, SoundReport(Unfinished::kLeave));
     if (node_.unfinished == Unfinished::kNone &&
         !(IsOnlyMember(report.members) && IsOnlyMember(report.committed_members))) {
@@ -145,16 +196,18 @@ class StoppedMember {
   }
 
  private:
-  StoppedMember(std::string directory, Options options)
+  StoppedMember(std::string directory, Options options, ShardNumber shard)
       : environment_(*options.environment),
         fs_(environment_.file_system()),
         directory_(std::move(directory)),
-        options_(std::move(options)) {
+        options_(std::move(options)),
+        shard_(shard) {
     options_.log_owner = LogOwner::kCaller;
     options_.create_if_missing = false;
   }
 
   std::string PathOf(std::string_view name) const { return JoinPath(directory_, name); }
+  GroupId group() const { return {node_.identity.cluster, shard_}; }
   std::uint64_t NowMs() const { return environment_.clock().WallMicros() / 1000; }
   Error Refusal(std::string_view why) const {
     return {Code::kInvalidArgument, fmt::format("{}: {}", directory_, why)};
@@ -196,12 +249,17 @@ class StoppedMember {
   Result<std::unique_ptr<RaftLog>> OpenLog() const {
     ASSIGN_OR_RETURN(const bool exists, fs_.Exists(RaftDirectory(directory_)));
     if (!exists) return std::unique_ptr<RaftLog>();
-    return RaftLog::Open(environment_, RaftDirectory(directory_), {node_.identity.cluster});
+    return RaftLog::Open(environment_, RaftDirectory(directory_), group());
   }
 
   Status ReportDatabase(MemberReport& report) const {
     ASSIGN_OR_RETURN(const Db db, Db::OpenReadOnly(directory_, options_));
     ASSIGN_OR_RETURN(report.applied, ReadAppliedState(db));
+    if (report.applied.cluster != 0 && report.applied.shard_number() != shard_) {
+      return Refusal(fmt::format(
+          "this is a replica of shard {0}: name the node's data directory, and add --shard {0}",
+          report.applied.shard_number()));
+    }
     report.last = report.applied.position;
     report.term = report.last.term;
     report.commit_index = report.last.index;
@@ -215,7 +273,7 @@ class StoppedMember {
                       !IsFounding(node_.identity, report.applied.members, report.applied.position);
     if (log == nullptr) return OkStatus();
     ASSIGN_OR_RETURN(const std::unique_ptr<VoteFile> vote,
-                     VoteFile::Open(fs_, RaftDirectory(directory_), {node_.identity.cluster}));
+                     VoteFile::Open(fs_, RaftDirectory(directory_), group()));
     report.term = std::max(report.term, vote->vote().term);
     const LogPosition applied = report.applied.position;
     report.log_lost = report.log_lost && vote->vote().term < applied.term;
@@ -236,11 +294,6 @@ class StoppedMember {
   // Returns the report, or an error unless `operation` can read both the database and the log.
   Result<MemberReport> SoundReport(Unfinished operation) const {
     RETURN_IF_ERROR(CheckNoOtherIsUnfinished(operation));
-    if (node_.identity.sharded) {
-      return Refusal(
-          "this directory holds only a part of a sharded cluster's data, and cannot become a "
-          "cluster or a database of its own: restore a backup, or use beach export");
-    }
     MemberReport report = Report();
     RETURN_IF_ERROR(report.database);
     if (report.log.ok()) return report;
@@ -250,6 +303,20 @@ class StoppedMember {
                              "move {} away",
                              report.log.error().message(), report.applied.position.index,
                              RaftDirectory(directory_)));
+  }
+
+  Result<MemberReport> ReportOfSurvivor() const {
+    ASSIGN_OR_RETURN(MemberReport report, SoundReport(Unfinished::kRecover));
+    if (report.applied.cluster != 0) return report;
+    return Refusal(
+        "this node has not received the cluster's data yet: recover from another survivor");
+  }
+
+  Status CheckIsWhole() const {
+    if (!node_.identity.sharded) return OkStatus();
+    return Refusal(
+        "this directory holds only a part of a sharded cluster's data, and cannot become a "
+        "cluster or a database of its own: restore a backup, or use beach export");
   }
 
   Status ApplyLog(Db& db) const {
@@ -334,20 +401,59 @@ class StoppedMember {
   FileSystem& fs_;
   std::string directory_;
   Options options_;
+  ShardNumber shard_;
   std::unique_ptr<FileLock> lock_;
   NodeFile node_;
 };
 
 }  // namespace
 
-Result<MemberReport> Inspect(const std::string& directory, const Options& options) {
-  ASSIGN_OR_RETURN(const StoppedMember member, StoppedMember::Lock(directory, options));
+Result<MemberReport> Inspect(const std::string& directory, const Options& options,
+                             ShardNumber shard) {
+  ASSIGN_OR_RETURN(const StoppedMember member, StoppedMember::Lock(directory, options, shard));
   return member.Report();
 }
 
 Result<NodeIdentity> Recover(const std::string& directory, const Options& options) {
   ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
   return member.Recover();
+}
+
+Status CheckLostNodes(const MemberReport& root, std::span<const NodeId> lost) {
+  const auto refusal = [](const char* why) { return Error(Code::kInvalidArgument, why); };
+  const auto is_lost = [lost](NodeId node) { return std::ranges::count(lost, node) > 0; };
+  const auto keeps_quorum = [&](const Membership& members) {
+    return std::cmp_greater_equal(
+        std::ranges::count_if(members.members,
+                              [&](const Member& one) { return one.voter && !is_lost(one.id); }),
+        members.majority());
+  };
+  if (!root.members.sharding)
+    return refusal("this node does not know that its cluster is sharded: recover another survivor");
+  if (is_lost(root.node.identity.node))
+    return refusal("the lost nodes include the node to recover: name only the others");
+  if (root.node.unfinished != Unfinished::kNone || !keeps_quorum(root.members) ||
+      !keeps_quorum(root.committed_members))
+    return OkStatus();
+  return refusal(
+      "the other voters have a quorum, so the root needs no recovery: start them, and remove each "
+      "lost node with beach cluster remove MEMBER --force");
+}
+
+Result<AppliedState> RecoverRoot(const std::string& directory, const Options& options,
+                                 std::span<const NodeId> lost) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
+  return member.RecoverInShardedCluster(lost);
+}
+
+Result<AppliedState> RecoverReplica(const std::string& directory, const Options& options,
+                                    ShardNumber shard) {
+  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options, shard));
+  return member.RecoverInShardedCluster({});
+}
+
+Status CopyReplica(const std::string& directory, const Options& options, const std::string& copy) {
+  return StoppedMember::Unlocked(directory, options).CopyTo(copy);
 }
 
 Status Leave(const std::string& directory, const Options& options) {

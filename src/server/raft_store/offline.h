@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "beachdb/options.h"
@@ -43,13 +44,35 @@ inline bool IsMoreRecent(LogPosition a, LogPosition b) {
   return a.term != b.term ? a.term > b.term : a.index > b.index;
 }
 
-// Describes the member. A damaged database or log is reported in the result.
-Result<MemberReport> Inspect(const std::string& directory, const Options& options);
+// Describes the member. A damaged database or log is reported in the result. `directory` holds the
+// replica of `shard`.
+Result<MemberReport> Inspect(const std::string& directory, const Options& options,
+                             ShardNumber shard = kRootShard);
 
 // Applies the whole log, including entries that are not known to be committed, and makes the node
 // the only voter of a cluster with a new ID. If the stored time is ahead of the system clock, it is
 // set back. Returns the new identity.
 Result<NodeIdentity> Recover(const std::string& directory, const Options& options);
+
+// The recovery of a sharded cluster's group adds this to its index, its term and its revision, so
+// that no node confuses the lost entries with new ones.
+inline constexpr std::uint64_t kRecoveryGap = std::uint64_t{1} << 32;
+
+// Works like Recover for the root of a sharded cluster, which keeps its ID and its time. The `lost`
+// members are removed and banned, and the other members become learners. It refuses if those still
+// have a quorum. Returns the new state.
+Result<AppliedState> RecoverRoot(const std::string& directory, const Options& options,
+                                 std::span<const NodeId> lost);
+// Returns the error with which RecoverRoot would refuse these nodes.
+Status CheckLostNodes(const MemberReport& root, std::span<const NodeId> lost);
+
+// Works like RecoverRoot for the replica of `shard` in `directory`, which becomes the shard's only
+// member. offline_shards.h has the checks that must come first.
+Result<AppliedState> RecoverReplica(const std::string& directory, const Options& options,
+                                    ShardNumber shard);
+
+// Links all files of the replica in `directory` into the directory `copy`, durably.
+Status CopyReplica(const std::string& directory, const Options& options, const std::string& copy);
 
 // Turns the directory of a cluster's only member into a standalone database, which keeps all
 // writes.

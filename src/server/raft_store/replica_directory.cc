@@ -28,17 +28,6 @@ AppliedState FirstStateOf(const ReplicaDirectory& child, const SealRecord& recor
           ShardRecord{child.shard, record.seal.layout, start.index, record.seal.bytes}};
 }
 
-// A replica that has data but no vote counts as damaged.
-Status CreateRaftFiles(Environment& environment, const ReplicaDirectory& child, LogPosition start) {
-  const std::string path = RaftDirectory(child.path);
-  const GroupId group{child.cluster, child.shard};
-  ASSIGN_OR_RETURN(const auto log,
-                   RaftLog::Open(environment, path, group, {.file_bytes = 64u << 10}));
-  ASSIGN_OR_RETURN(const auto vote, VoteFile::Open(environment.file_system(), path, group));
-  RETURN_IF_ERROR(vote->Store({start.term, 0}));
-  return log->Reset(start);
-}
-
 // Without the offset, the child's first leader would step its time to the system clocks.
 Status InheritClock(FileSystem& fs, const std::string& parent, const std::string& child) {
   const Result<std::int64_t> ahead_ms = ReadClockFile(fs, parent);
@@ -58,6 +47,16 @@ Status FinishReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
 }
 
 }  // namespace
+
+Status CreateRaftFiles(Environment& environment, const std::string& directory, GroupId group,
+                       LogPosition start) {
+  const std::string path = RaftDirectory(directory);
+  ASSIGN_OR_RETURN(const auto log,
+                   RaftLog::Open(environment, path, group, {.file_bytes = 64u << 10}));
+  ASSIGN_OR_RETURN(const auto vote, VoteFile::Open(environment.file_system(), path, group));
+  RETURN_IF_ERROR(vote->Store({start.term, 0}));
+  return log->Reset(start);
+}
 
 Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string& parent_directory,
                                 const Options& options) {
@@ -79,7 +78,8 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
 
   RETURN_IF_ERROR(ResetAppliedState(db, state));
   RETURN_IF_ERROR(db.Flush());
-  RETURN_IF_ERROR(CreateRaftFiles(environment, child, state.position));
+  RETURN_IF_ERROR(
+      CreateRaftFiles(environment, child.path, {child.cluster, child.shard}, state.position));
   RETURN_IF_ERROR(InheritClock(environment.file_system(), parent_directory, child.path));
   RETURN_IF_ERROR(FinishReplica(environment.file_system(), child, db, state.members.version));
   return true;
@@ -101,7 +101,8 @@ Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layo
   RETURN_IF_ERROR(ResetAppliedState(db, {replica.cluster, start, time_ms, members,
                                          ShardRecord{replica.shard, layout, start.index}}));
   RETURN_IF_ERROR(db.Flush());
-  RETURN_IF_ERROR(CreateRaftFiles(environment, replica, start));
+  RETURN_IF_ERROR(
+      CreateRaftFiles(environment, replica.path, {replica.cluster, replica.shard}, start));
   return FinishReplica(environment.file_system(), replica, db, kShardsVersion);
 }
 

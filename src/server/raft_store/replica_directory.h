@@ -9,6 +9,7 @@
 #include "beachdb/result.h"
 #include "cluster/ids.h"
 #include "cluster/slots.h"
+#include "io/environment.h"
 
 namespace beachdb::cluster {
 
@@ -21,6 +22,11 @@ struct ReplicaDirectory {
   NodeId node = 0;
   ShardNumber shard = 0;
 };
+
+// Creates an empty log that continues after `start`, and a vote for its term. A replica that has
+// data but no vote counts as damaged.
+Status CreateRaftFiles(Environment& environment, const std::string& directory, GroupId group,
+                       LogPosition start);
 
 // Turns `child.path`, which holds a checkpoint of a sealed parent, into the durable directory of
 // that child. It uses only the checkpoint's own SealRecord, so all replicas start alike. The child

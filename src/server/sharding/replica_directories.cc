@@ -37,7 +37,7 @@ Result<bool> IsMissingOrEmpty(FileSystem& fs, const std::string& path) {
 Result<std::optional<ShardsFile>> LoadShardsFile(FileSystem& fs, const std::string& directory,
                                                  cluster::NodeId node) {
   const std::string path = JoinPath(directory, kShardsName);
-  Result<std::optional<ShardsFile>> read = ReadShardsFile(fs, directory);
+  Result<std::optional<ShardsFile>> read = cluster::ReadShardsFile(fs, directory);
   if (!read.ok() && read.error().code() == Code::kCorruption)
     return DamagedShardsFile(directory, read.error().message());
   ASSIGN_OR_RETURN(std::optional<ShardsFile> file, std::move(read));

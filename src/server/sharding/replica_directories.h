@@ -20,9 +20,11 @@
 #include "cluster/ids.h"
 #include "cluster/slots.h"
 #include "io/file_system.h"
-#include "sharding/shards_file.h"
+#include "raft_store/shards_file.h"
 
 namespace beachdb::sharding {
+
+using cluster::ShardsFile;
 
 // Returns the file SHARDS of the node's data directory, or nullopt if the node has never had a
 // replica. Returns kCorruption, with the remedy, if the file is damaged, lost or another node's.

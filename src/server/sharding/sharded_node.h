@@ -14,8 +14,8 @@
 
 #include "base/mutex.h"
 #include "cluster/shard_status.h"
+#include "raft_store/shards_file.h"
 #include "sharding/sharding_context.h"
-#include "sharding/shards_file.h"
 
 namespace beachdb::sharding {
 
@@ -49,7 +49,8 @@ class ShardedNode final : public cluster::ShardingControl {
   Result<std::string> Administer(const cluster::ShardingRequest& request) override EXCLUDES(mu_);
 
  private:
-  Status Begin(const ShardsFile& file, std::optional<std::uint64_t> root_seal_index) REQUIRES(mu_);
+  Status Begin(const cluster::ShardsFile& file, std::optional<std::uint64_t> root_seal_index)
+      REQUIRES(mu_);
   // Returns null until the root's seal.
   Coordinator* coordinator() const EXCLUDES(mu_);
   // Returns empty holdings until the root's seal.

@@ -19,7 +19,7 @@
 #include "cluster/slots.h"
 #include "io/file_system.h"
 
-namespace beachdb::sharding {
+namespace beachdb::cluster {
 
 struct ShardsFile {
   enum class State : std::uint8_t {
@@ -35,19 +35,19 @@ struct ShardsFile {
   };
 
   // Returns the latest generation that the node has had of the shard, or 0.
-  std::uint64_t GenerationOf(cluster::ShardNumber shard) const;
-  bool Holds(cluster::ShardNumber shard) const;
-  bool IsRetired(cluster::ShardNumber shard) const;
+  std::uint64_t GenerationOf(ShardNumber shard) const;
+  bool Holds(ShardNumber shard) const;
+  bool IsRetired(ShardNumber shard) const;
   // Returns the retired shards that have no retired descendant.
-  std::vector<cluster::ShardNumber> LatestRetired() const;
-  // Marks the shard and its ancestors as retired. REQUIRES: cluster::CanSplit(shard).
-  void Retire(cluster::ShardNumber shard);
+  std::vector<ShardNumber> LatestRetired() const;
+  // Marks the shard and its ancestors as retired. REQUIRES: CanSplit(shard).
+  void Retire(ShardNumber shard);
 
   friend bool operator==(const ShardsFile&, const ShardsFile&) = default;
 
-  cluster::NodeId node = 0;
-  cluster::Layout layout = {};
-  std::map<cluster::ShardNumber, Entry> shards = {};
+  NodeId node = 0;
+  Layout layout = {};
+  std::map<ShardNumber, Entry> shards = {};
 };
 
 std::string EncodeShardsFile(const ShardsFile& file);
@@ -59,4 +59,4 @@ Result<std::optional<ShardsFile>> ReadShardsFile(FileSystem& fs, const std::stri
 // Replaces the file atomically and durably.
 Status WriteShardsFile(FileSystem& fs, const std::string& directory, const ShardsFile& file);
 
-}  // namespace beachdb::sharding
+}  // namespace beachdb::cluster

@@ -1,4 +1,4 @@
-#include "sharding/shards_file.h"
+#include "raft_store/shards_file.h"
 
 #include <algorithm>
 #include <array>
@@ -15,7 +15,7 @@
 #include "format/member_files.h"
 #include "format/text_line.h"
 
-namespace beachdb::sharding {
+namespace beachdb::cluster {
 namespace {
 
 constexpr std::uint64_t kShardsFileVersion = 1;
@@ -51,14 +51,13 @@ Error MalformedShardsLine(std::string_view line) {
 
 Status DecodeShardsEntry(std::string_view line, ShardsFile& file) {
   std::string_view words = line;
-  const auto shard = TakeNumber<cluster::ShardNumber>(words);
+  const auto shard = TakeNumber<ShardNumber>(words);
   const auto generation = TakeNumber<std::uint64_t>(words);
   const auto* const name = std::ranges::find(kEntryStateNames, words);
-  if (!cluster::IsShardNumber(shard) || name == kEntryStateNames.end())
-    return MalformedShardsLine(line);
+  if (!IsShardNumber(shard) || name == kEntryStateNames.end()) return MalformedShardsLine(line);
   const auto state = static_cast<ShardsFile::State>(name - kEntryStateNames.begin());
   const bool is_retired = state == ShardsFile::State::kRetired;
-  if (is_retired ? !cluster::CanSplit(shard) : generation == 0 || shard == cluster::kRootShard)
+  if (is_retired ? !CanSplit(shard) : generation == 0 || shard == kRootShard)
     return MalformedShardsLine(line);
   if (is_retired) {
     file.Retire(shard);
@@ -70,42 +69,41 @@ Status DecodeShardsEntry(std::string_view line, ShardsFile& file) {
 
 }  // namespace
 
-std::uint64_t ShardsFile::GenerationOf(cluster::ShardNumber shard) const {
+std::uint64_t ShardsFile::GenerationOf(ShardNumber shard) const {
   const auto found = shards.find(shard);
   return found == shards.end() ? 0 : found->second.generation;
 }
 
-bool ShardsFile::Holds(cluster::ShardNumber shard) const {
+bool ShardsFile::Holds(ShardNumber shard) const {
   const auto found = shards.find(shard);
   return found != shards.end() && found->second.state == State::kHeld;
 }
 
-bool ShardsFile::IsRetired(cluster::ShardNumber shard) const {
+bool ShardsFile::IsRetired(ShardNumber shard) const {
   return std::ranges::any_of(shards, [shard](const auto& listed) {
     return listed.second.state == State::kRetired &&
-           (listed.first == shard || cluster::DescendsFrom(listed.first, shard));
+           (listed.first == shard || DescendsFrom(listed.first, shard));
   });
 }
 
-std::vector<cluster::ShardNumber> ShardsFile::LatestRetired() const {
-  std::vector<cluster::ShardNumber> retired;
+std::vector<ShardNumber> ShardsFile::LatestRetired() const {
+  std::vector<ShardNumber> retired;
   for (const auto& [shard, entry] : shards) {
     if (entry.state == State::kRetired) retired.push_back(shard);
   }
   return retired;
 }
 
-void ShardsFile::Retire(cluster::ShardNumber shard) {
+void ShardsFile::Retire(ShardNumber shard) {
   if (IsRetired(shard)) return;
-  std::erase_if(shards,
-                [shard](const auto& listed) { return cluster::DescendsFrom(shard, listed.first); });
+  std::erase_if(shards, [shard](const auto& listed) { return DescendsFrom(shard, listed.first); });
   shards[shard] = {0, State::kRetired};
 }
 
 std::string EncodeShardsFile(const ShardsFile& file) {
-  std::string contents = EncodeTextLine(fmt::format("{}{} {} {} {}", kShardsLabel,
-                                                    kShardsFileVersion, cluster::IdText(file.node),
-                                                    file.layout.kinds, file.shards.size()));
+  std::string contents =
+      EncodeTextLine(fmt::format("{}{} {} {} {}", kShardsLabel, kShardsFileVersion,
+                                 IdText(file.node), file.layout.kinds, file.shards.size()));
   for (const auto& [shard, entry] : file.shards) {
     contents +=
         EncodeTextLine(fmt::format("{} {} {}", shard, entry.generation,
@@ -124,7 +122,7 @@ Result<ShardsFile> DecodeShardsFile(std::string_view contents) {
                  fmt::format("SHARDS: version {}, this build reads {}: use a newer build", version,
                              kShardsFileVersion));
   }
-  ShardsFile file{.node = TakeNumber<cluster::NodeId>(words, 16)};
+  ShardsFile file{.node = TakeNumber<NodeId>(words, 16)};
   file.layout.kinds = TakeWord(words);
   if (file.node == 0 || !file.layout.is_valid()) return MalformedShardsLine(header);
   while (!rest.empty()) {
@@ -150,4 +148,4 @@ Status WriteShardsFile(FileSystem& fs, const std::string& directory, const Shard
   return ReplaceFileDurably(fs, directory, kShardsName, EncodeShardsFile(file));
 }
 
-}  // namespace beachdb::sharding
+}  // namespace beachdb::cluster

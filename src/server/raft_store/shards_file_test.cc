@@ -1,4 +1,4 @@
-#include "sharding/shards_file.h"
+#include "raft_store/shards_file.h"
 
 #include <string>
 
@@ -6,7 +6,7 @@
 
 #include "format/text_line.h"
 
-namespace beachdb::sharding::shards_file_test {
+namespace beachdb::cluster::shards_file_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -62,4 +62,4 @@ TEST(ShardsFileTest, ARetirementIncludesTheAncestors) {
 }
 
 }  // namespace
-}  // namespace beachdb::sharding::shards_file_test
+}  // namespace beachdb::cluster::shards_file_test
