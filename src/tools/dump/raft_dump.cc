@@ -130,14 +130,29 @@ class RaftDumper {
   Status DumpMembers(std::string_view payload) {
     ASSIGN_OR_RETURN(const cluster::Membership members, cluster::DecodeMembers(payload));
     for (const cluster::Member& member : members.members) {
-      out_(DumpLine::PartOf("member")
-               .Text("id", cluster::IdText(member.id))
-               .Text("role", member.voter ? "voter" : "learner")
-               .Bytes("peer", member.addresses.peer)
-               .Bytes("client", member.addresses.client)
-               .Bytes("sentinel", member.addresses.sentinel));
+      DumpLine line = DumpLine::PartOf("member");
+      line.Text("id", cluster::IdText(member.id))
+          .Text("role", member.voter ? "voter" : "learner")
+          .Bytes("peer", member.addresses.peer)
+          .Bytes("client", member.addresses.client)
+          .Bytes("sentinel", member.addresses.sentinel);
+      if (members.revision != 0)
+        line.Number("generation", member.generation).Number("revision", members.revision);
+      out_(line);
     }
+    if (members.sharding) DumpSettings(*members.sharding);
     return OkStatus();
+  }
+
+  void DumpSettings(const cluster::ShardingSettings& settings) {
+    out_(DumpLine::PartOf("sharding")
+             .Text("layout", settings.layout.kinds)
+             .Number("replicas", settings.replicas)
+             .Number("balances", settings.balances ? 1 : 0));
+    for (const cluster::NodeId node : settings.draining)
+      out_(DumpLine::PartOf("draining").Text("id", cluster::IdText(node)));
+    for (const cluster::NodeId node : settings.banned)
+      out_(DumpLine::PartOf("banned").Text("id", cluster::IdText(node)));
   }
 
   Status DumpData(std::string_view payload) {
@@ -169,6 +184,14 @@ class RaftDumper {
     }
     if (const auto& range = entry.compare)
       out_(DumpLine::PartOf("compare").Bytes("from", range->from).Bytes("to", range->to));
+    if (const auto& seal = entry.seal) {
+      out_(DumpLine::PartOf("seal")
+               .Text("layout", seal->layout.kinds)
+               .Number("lower", seal->lower)
+               .Number("upper", seal->upper)
+               .Number("bytes", seal->bytes));
+    }
+    if (entry.empties_root) out_(DumpLine::PartOf("empties_root"));
     return entry.batch.empty() ? OkStatus() : DumpBatch(entry.batch);
   }
 

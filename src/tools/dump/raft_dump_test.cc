@@ -58,6 +58,27 @@ TEST_F(RaftDumpTest, PrintsTheVoteAndTheDecodedEntries) {
   EXPECT_THAT(text, HasSubstr("last index 2  last term 2  commit 1"));
 }
 
+TEST_F(RaftDumpTest, PrintsTheEntriesOfSharding) {
+  {
+    TestWorld world(disk_);
+    const auto log = cluster::RaftLog::Open(world, "/node/raft", {7, 1}, {.file_bytes = 4096});
+    const cluster::Layout layout{"hwwwwwwwwwwwwwww"};
+    const cluster::Membership root{
+        {{9, true, {}}}, 2, 0, cluster::ShardingSettings{.layout = layout, .banned = {10}}};
+    const cluster::Membership shard{{{9, true, {}, 3}}, 2, 4};
+    (*log)->Append({3, 2, cluster::EntryKind::kMembers, cluster::EncodeMembers(root)}, 1);
+    (*log)->Append({4, 2, cluster::EntryKind::kMembers, cluster::EncodeMembers(shard)}, 1);
+    const cluster::Payload seal = cluster::EncodeEntry({.seal = cluster::Seal{layout, 2, 3}});
+    (*log)->Append({5, 2, cluster::EntryKind::kData, seal}, 1);
+    ASSERT_TRUE((*log)->Sync().ok());
+  }
+  const std::string text = Dump("/node", 0);
+  EXPECT_THAT(text, HasSubstr("layout hwwwwwwwwwwwwwww  replicas 3  balances 1"));
+  EXPECT_THAT(text, ContainsRegex("banned +id 000000000000000a"));
+  EXPECT_THAT(text, HasSubstr("generation 3  revision 4"));
+  EXPECT_THAT(text, HasSubstr("lower 2  upper 3"));
+}
+
 TEST_F(RaftDumpTest, ContinuesAfterDamage) {
   std::string bytes = disk_.Contents("/node/raft/000001.raft");
   bytes[188] ^= 1;
