@@ -191,8 +191,12 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
     return "role:master\r\nconnected_slaves:0\r\nmaster_repl_offset:0\r\n" +
            (service.cluster == nullptr ? "" : ClusterInfoLines(*service.cluster->status()));
   }
-  if (section == "Cluster")
-    return fmt::format("cluster_enabled:{:d}\r\n", call.in_redis_cluster_mode());
+  if (section == "Cluster") {
+    return fmt::format("cluster_enabled:{:d}\r\n", call.in_redis_cluster_mode()) +
+           (service.is_sharded() ? fmt::format("sharded:1\r\non_redis_cluster_port:{:d}\r\n",
+                                               call.pipeline.on_cluster_port)
+                                 : "");
+  }
   if (section == "Engine") return EngineLines(service, stats);
   if (section == "Commandstats") return CommandLines(service.metrics);
   return section == "Keyspace" ? KeyspaceLines(call) : "";

@@ -23,6 +23,8 @@ struct ClusterArguments {
   // The data directory for `inspect`, `recover`, `leave` and `rejoin`.
   std::string directory;
   std::vector<std::string> other_directories;  // the survivors that `recover` compares it with
+  std::vector<std::string> lost;               // the members that `recover` bans
+  std::vector<cluster::ShardNumber> shards;    // the shards that `recover` recovers
   bool yes = false;                            // let `recover` or `shard` change anything
 };
 

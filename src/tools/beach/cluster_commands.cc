@@ -57,7 +57,8 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
       RemoveMember);
   remove->add_option("MEMBER", arguments.target, kMember)->required();
   remove->add_flag("--force", arguments.force,
-                   "remove the member at once, even if that endangers a quorum");
+                   "remove the member at once, even if that endangers a quorum; a sharded "
+                   "cluster does so only with a lost member, and bans it");
 
   CLI::App* replace = AddClusterCommand(
       cluster, line, "replace", "replace a dead member with a new node",
@@ -150,29 +151,53 @@ void AddOfflineCommands(CLI::App& cluster, CommandLine& line) {
         ->required();
     return command;
   };
-  add("inspect", "show the identity, members and log position of a stopped member",
-      "  beach cluster inspect /var/lib/beachdb\n\n"
-      "Exit codes: 0 no problem was found; 1 the report names a problem; 5 beachd is running.",
-      InspectMember);
-  CLI::App* recover =
-      add("recover", "make a survivor a cluster of one, after the loss of a majority",
-          "  beach cluster recover /var/lib/beachdb\n"
-          "  beach cluster recover /var/lib/beachdb /mnt/db2/beachdb --yes\n\n"
-          "The command first says what may be lost. It changes nothing, and exits with 1, without\n"
-          "--yes or if an OTHER_DIR is more recent than DIR.",
-          RecoverCluster);
+  CLI::App* inspect =
+      add("inspect", "show the identity, members and log position of a stopped member",
+          "  beach cluster inspect /var/lib/beachdb\n\n"
+          "Exit codes: 0 no problem was found; 1 the report names a problem; 5 beachd is running.",
+          InspectMember);
+  AddShardOption(*inspect, line);
+  CLI::App* recover = add(
+      "recover", "make a survivor a cluster of one, after the loss of a majority",
+      "  beach cluster recover /var/lib/beachdb\n"
+      "  beach cluster recover /var/lib/beachdb /mnt/db2/beachdb --yes\n"
+      "  beach cluster recover /var/lib/beachdb --lost db2:6379,db3:6379 --yes\n"
+      "  beach --connect db4:6379 cluster recover /var/lib/beachdb --shard 4,7 --yes\n\n"
+      "The command first says what may be lost. It changes nothing, and exits with 1, without\n"
+      "--yes or if an OTHER_DIR is more recent than DIR.\n\n"
+      "A sharded cluster keeps its other survivors. --lost recovers its root, and --shard then\n"
+      "recovers the shards that have lost their quorum. --shard needs a running survivor in\n"
+      "--connect, or the stopped ones as OTHER_DIR, and refuses a shard that has split.",
+      RecoverCluster);
   recover->add_option("OTHER_DIR", line.cluster.other_directories,
                       "the directories of other survivors, which are only compared with DIR");
+  CLI::Option* lost =
+      recover
+          ->add_option("--lost", line.cluster.lost,
+                       "recover the root of a sharded cluster, and ban these members")
+          ->delimiter(',')
+          ->allow_extra_args(false)
+          ->type_name("MEMBERS");
+  recover->add_option("--shard", line.cluster.shards, "recover these shards of a sharded cluster")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->check(CLI::Range(cluster::ShardNumber{2}, kShardNumberMax).description(""))
+      ->type_name("SHARDS")
+      ->excludes(lost);
   recover->add_flag("--yes", line.cluster.yes, "carry out the recovery");
   add("leave", "turn the only member of a cluster into a standalone database",
       "  beach cluster leave /var/lib/beachdb\n\n"
       "Remove all other members first, and then stop beachd. All writes are kept.",
       LeaveCluster);
-  add("rejoin", "discard a member's damaged data, so that it joins again as a new member",
-      "  beach cluster rejoin /var/lib/beachdb\n\n"
-      "The old database and log are moved into a subdirectory of DIR. The other members must\n"
-      "still form a quorum.",
-      RejoinCluster);
+  CLI::App* rejoin =
+      add("rejoin", "discard a member's damaged data, so that it joins again as a new member",
+          "  beach cluster rejoin /var/lib/beachdb\n"
+          "  beach cluster rejoin /var/lib/beachdb --shard 5\n\n"
+          "The old database and log are moved into a subdirectory of DIR. The other members must\n"
+          "still form a quorum. With --shard, the node stays a member, and only that replica is\n"
+          "discarded.",
+          RejoinCluster);
+  AddShardOption(*rejoin, line);
 }
 
 }  // namespace

@@ -11,11 +11,11 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "tools/beach/database.h"
 #include "tools/beach/declarations.h"
 #include "tools/beach/remote.h"
 #include "tools/cli/man_page.h"
 #include "tools/cli/option_value.h"
-#include "tools/inspect/closed_database.h"
 
 namespace beachdb::tools {
 namespace {
@@ -260,11 +260,9 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
   }
   // The commands read the database's files directly. A repl session follows ENGINE anew for each of
   // its commands, because a snapshot may replace the database in the meantime. So does `inspect`.
-  if (line.needs_database && line.common.remote == nullptr && command != "repl" &&
-      command != "inspect") {
-    const Result<std::string> path = DatabasePath(line.common.directory);
-    if (!path.ok()) return Fail("beach", path.error());
-    line.common.directory = *path;
+  if (line.needs_database && command != "repl" && command != "inspect") {
+    const Status chosen = ChooseEngine(line.common);
+    if (!chosen.ok()) return Fail("beach", chosen.error());
   }
   const Outcome outcome = line.run(console);
   const Status printed = console.Flush();
@@ -281,11 +279,20 @@ CLI::App* AddCommand(CLI::App& app, const char* name, const char* what, const ch
   return command;
 }
 
-void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
-              const char* examples, Outcome (*run)(const Common&, Console&)) {
-  AddCommand(app, name, what, examples)->callback([&line, run] {
+CLI::App* AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
+                   const char* examples, Outcome (*run)(const Common&, Console&)) {
+  return AddCommand(app, name, what, examples)->callback([&line, run] {
     line.run = [&line, run](Console& c) { return run(line.common, c); };
   });
+}
+
+void AddShardOption(CLI::App& command, CommandLine& line) {
+  AddNumber(command, "--shard", 1, "use the node's replica of this shard, in a sharded cluster",
+            [&line](std::uint64_t number) {
+              if (number > kShardNumberMax)
+                throw CLI::ValidationError("--shard", "no shard has such a large number");
+              line.common.shard = static_cast<cluster::ShardNumber>(number);
+            });
 }
 
 void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix) {

@@ -13,6 +13,7 @@
 #include "archive/restore/part_directory.h"
 #include "beachdb/client.h"
 #include "beachdb/result.h"
+#include "cluster/slots.h"
 #include "tools/beach/completion.h"
 #include "tools/cli/console.h"
 #include "tools/cli/exit_code.h"
@@ -38,7 +39,8 @@ struct Common {
   std::string server;
   ClientOptions client;
   std::string password_file;
-  Remote* remote = nullptr;  // the connection to `server`, or nullptr
+  Remote* remote = nullptr;        // the connection to `server`, or nullptr
+  cluster::ShardNumber shard = 0;  // the replica that --shard chooses, or 0
 };
 
 struct PutArguments {

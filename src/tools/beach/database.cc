@@ -12,6 +12,8 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "engine/find_database.h"
+#include "raft_store/offline_shards.h"
 #include "text/encodings.h"
 #include "tools/inspect/closed_database.h"
 
@@ -61,10 +63,44 @@ Result<Db> OpenToChange(const Common& common, IfMissing if_missing) {
 
 Result<Db> OpenView(const Common& common) {
   RETURN_IF_ERROR(FindDatabase(common.directory));
-  return Db::OpenReadOnly(common.directory, OptionsOf(IfMissing::kRefuse));
+  Options options = OptionsOf(IfMissing::kRefuse);
+  if (common.shard != 0) options.log_owner = LogOwner::kCaller;
+  return Db::OpenReadOnly(common.directory, options);
+}
+
+// Returns the directory of the replica that --shard chooses.
+Result<std::string> ChosenReplica(const Common& common) {
+  FileSystem& fs = PosixFileSystem();
+  if (RefuseShardedDirectory(fs, common.directory, LogOwner::kDatabase).ok()) {
+    return Error(Code::kInvalidArgument,
+                 common.directory + " does not belong to a sharded cluster: remove --shard");
+  }
+  std::string path = cluster::ReplicaPath(common.directory, common.shard);
+  ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
+  if (exists) return path;
+  return Error(Code::kInvalidArgument,
+               fmt::format("{} has no replica of shard {}: name a node's data directory, and a "
+                           "shard that beach cluster status lists for that node",
+                           common.directory, common.shard));
 }
 
 }  // namespace
+
+Status ChooseEngine(Common& common) {
+  if (common.remote != nullptr) return common.remote->ChooseShard(common.shard);
+  if (common.shard != 0) {
+    ASSIGN_OR_RETURN(common.directory, ChosenReplica(common));
+    common.kept = nullptr;
+  } else if (const Status whole =
+                 RefuseShardedDirectory(PosixFileSystem(), common.directory, LogOwner::kDatabase);
+             !whole.ok()) {
+    return Error(whole.error().code(),
+                 whole.error().message() +
+                     "; the commands stats, tree, events, why and verify accept --shard N");
+  }
+  ASSIGN_OR_RETURN(common.directory, DatabasePath(common.directory));
+  return OkStatus();
+}
 
 void NoteOtherOwner(const std::string& directory) {
   struct stat info {};

@@ -27,6 +27,10 @@ struct KeptDatabase {
   std::chrono::steady_clock::time_point viewed;
 };
 
+// Points `common` at the engine that the command works on, following --shard and the file ENGINE.
+// Without --shard, it refuses a directory that holds only a part of a sharded cluster's data.
+Status ChooseEngine(Common& common);
+
 // Opens the database for writing. Fails with kInvalidArgument if --read-only was given, and with
 // kBusy if another process still has the database open after Common::wait seconds.
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing);

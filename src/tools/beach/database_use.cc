@@ -24,6 +24,15 @@ KeyVersion VersionOf(const nlohmann::json& json) {
   return version;
 }
 
+void AddTableSizes(nlohmann::json& stats, DatabaseUse::TableSizes& sizes) {
+  for (const nlohmann::json& table : stats["tables"])
+    sizes = {sizes.files + 1, sizes.bytes + EventNumber(table, "bytes")};
+  // The report of an older server has no field "values".
+  const nlohmann::json& values = stats["values"];
+  if (values.contains("tables")) sizes.files += values["tables"].size();
+  sizes.bytes += EventNumber(values, "bytes");
+}
+
 }  // namespace
 
 Result<std::optional<std::string>> DatabaseUse::Get(std::string_view key) {
@@ -90,7 +99,10 @@ Status DatabaseUse::Flush() {
 }
 
 Status DatabaseUse::CompactRange(std::string_view from, std::string_view to) {
-  if (remote_ != nullptr) return remote_->client().Call({"BEACH.COMPACT", from, to}).status;
+  if (remote_ != nullptr) {
+    RETURN_IF_ERROR(remote_->AskEngine({"BEACH.COMPACT", from, to}));
+    return OkStatus();
+  }
   RETURN_IF_ERROR(local().SetClock({}));  // Expired values stay until a clock is chosen.
   return local().CompactRange(from, to);
 }
@@ -104,7 +116,7 @@ Result<VerifyReport> DatabaseUse::Verify(const VerifyOptions& options) {
   if (remote_ == nullptr) return local().Verify(options);
   Client::Words words = {"BEACH.VERIFY"};
   if (options.depth == VerifyDepth::kTree) words.emplace_back("DEEP");
-  ASSIGN_OR_RETURN(const Answer map, remote_->Ask(words));
+  ASSIGN_OR_RETURN(const Answer map, remote_->AskEngine(words));
   if (map.items.size() < 10) return Error(Code::kIoError, "the server's report is cut short");
   const auto number = [&](std::size_t i) {
     return static_cast<std::uint64_t>(map.items[2 * i + 1].integer.value_or(0));
@@ -123,14 +135,12 @@ Result<DatabaseUse::TableSizes> DatabaseUse::Tables() {
     const ValueStats values = local().GetValueStats();
     return TableSizes{sizes.files + values.tables.size(), sizes.bytes + values.bytes};
   }
-  ASSIGN_OR_RETURN(const std::string text, remote_->AskText({"BEACH.STATS", "JSON"}));
-  ASSIGN_OR_RETURN(nlohmann::json stats, ParseReport(text));
-  for (const nlohmann::json& table : stats["tables"])
-    sizes = {sizes.files + 1, sizes.bytes + EventNumber(table, "bytes")};
-  // The report of an older server has no field "values".
-  const nlohmann::json& values = stats["values"];
-  if (values.contains("tables")) sizes.files += values["tables"].size();
-  sizes.bytes += EventNumber(values, "bytes");
+  ASSIGN_OR_RETURN(const Answer text, remote_->AskEngine({"BEACH.STATS", "JSON"}));
+  ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(text.bytes.value_or("")));
+  AddTableSizes(report, sizes);
+  for (nlohmann::json& shard : report["shards"]) {
+    if (shard.is_object() && shard["stats"].is_object()) AddTableSizes(shard["stats"], sizes);
+  }
   return sizes;
 }
 

@@ -26,6 +26,10 @@ class DatabaseUse {
 
   Result<std::optional<std::string>> Get(std::string_view key);
   Status Write(const WriteBatch& batch);
+  // Works like Write, but is not atomic across the slots of a sharded cluster.
+  Status WriteAcrossSlots(const WriteBatch& batch) {
+    return remote_ != nullptr ? remote_->WriteAcrossSlots(batch) : local().Write(batch);
+  }
   // Scans the keys of users. It includes the server's own records only if the range starts within
   // their prefix.
   Records Walk(const IteratorOptions& options, ScanOrder order = ScanOrder::kForward);

@@ -54,8 +54,11 @@ struct CommandLine {
 
 CLI::App* AddCommand(CLI::App& app, const char* name, const char* what, const char* examples);
 // Adds a command that takes no arguments of its own.
-void AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
-              const char* examples, Outcome (*run)(const Common&, Console&));
+CLI::App* AddPlain(CLI::App& app, CommandLine& line, const char* name, const char* what,
+                   const char* examples, Outcome (*run)(const Common&, Console&));
+inline constexpr cluster::ShardNumber kShardNumberMax = 2 * cluster::kSlots - 1;
+// Adds the option --shard, which chooses one replica of a node in a sharded cluster.
+void AddShardOption(CLI::App& command, CommandLine& line);
 // Adds the options --from, --to and --prefix.
 void AddBounds(CLI::App& command, std::string& from, std::string& to, std::string& prefix);
 // Adds the options --from, --to, --prefix, --reverse and --limit.

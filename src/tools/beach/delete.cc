@@ -26,7 +26,7 @@ class Deleter {
   }
   Status Commit() {
     if (batch_.empty()) return {};
-    RETURN_IF_ERROR(db_.Write(batch_));
+    RETURN_IF_ERROR(db_.WriteAcrossSlots(batch_));
     deleted_ += batch_.count();
     batch_.Clear();
     return {};

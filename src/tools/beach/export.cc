@@ -25,6 +25,18 @@
 namespace beachdb::tools {
 namespace {
 
+// Returns whether the source is a sharded cluster, and says what that means for the export.
+Result<bool> NoteShardedSource(const Common& common) {
+  if (common.remote == nullptr) return false;
+  ASSIGN_OR_RETURN(const bool is_sharded, common.remote->IsSharded());
+  if (is_sharded) {
+    Say("beach",
+        "note: the shards are read at slightly different times; stop the writers, or use beach "
+        "backup create, for the state of one instant");
+  }
+  return is_sharded;
+}
+
 Result<DatabaseId> IdentityOf(const Common& common) {
   constexpr std::uint64_t kLineMax = 4096;
   ASSIGN_OR_RETURN(const std::string line,
@@ -146,15 +158,13 @@ Status NoteOtherDatabases(const Common& common) {
 }
 
 // Prints a note if the server has stored scripts, which a client cannot read.
-Status NoteScripts(const Common& common) {
+Status NoteScripts(const Common& common, std::string_view remedy) {
   const Answer stored = common.remote->client().Call({"BEACH.STORED", "SCRIPTS"});
   // A server that does not know the command has no scripts.
   if (!stored.status.ok() && stored.status.error().code() != Code::kInvalidArgument)
     return stored.status;
   if (stored.integer == 1) {
-    Say("beach",
-        "note: the server's stored scripts were not exported; an export of its directory or of a "
-        "checkpoint includes them");
+    Say("beach", fmt::format("note: the server's stored scripts were not exported; {}", remedy));
   }
   return OkStatus();
 }
@@ -178,6 +188,7 @@ Outcome ExportAllDatabases(const Common& common, const ExportArguments& argument
                  "--prefix");
   }
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
+  ASSIGN_OR_RETURN(const bool is_sharded, NoteShardedSource(common));
   ExportOutput out(console);
   RETURN_IF_ERROR(out.OpenTemporary(arguments.file));
   const auto write = [&]() -> Result<std::uint64_t> {
@@ -185,7 +196,9 @@ Outcome ExportAllDatabases(const Common& common, const ExportArguments& argument
     const auto sink = [&out](std::string_view bytes) {
       return out.closed() ? Error(Code::kIoError, "the pipe is closed") : out.Write(bytes);
     };
-    ASSIGN_OR_RETURN(const std::uint64_t keys, ExportRdb(common, db, sink, progress));
+    ASSIGN_OR_RETURN(const std::uint64_t keys, is_sharded
+                                                   ? ExportShardsAsRdb(common, sink, progress)
+                                                   : ExportRdb(common, db, sink, progress));
     RETURN_IF_ERROR(out.Finish());
     return keys;
   };
@@ -216,6 +229,8 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   ASSIGN_OR_RETURN(const std::string to, ArgumentBytes(common, arguments.to));
   ASSIGN_OR_RETURN(const std::string prefix, ArgumentBytes(common, arguments.prefix));
   ASSIGN_OR_RETURN(DatabaseUse db, OpenToRead(common));
+  ASSIGN_OR_RETURN(const bool is_sharded, NoteShardedSource(common));
+  if (is_sharded) RETURN_IF_ERROR(common.remote->ChooseShard(cluster::kRootShard));
   ASSIGN_OR_RETURN(const DatabaseId database,
                    arguments.format == ExportFormat::kBatches ? IdentityOf(common) : DatabaseId());
   ExportOutput out(console);
@@ -241,7 +256,9 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   RETURN_IF_ERROR(db.Close());
   if (common.remote != nullptr) {
     RETURN_IF_ERROR(NoteOtherDatabases(common));
-    RETURN_IF_ERROR(NoteScripts(common));
+    RETURN_IF_ERROR(NoteScripts(
+        common, is_sharded ? "a backup includes them"
+                           : "an export of its directory or of a checkpoint includes them"));
   }
   if (exported.ends_lost > 0) {
     Say("beach", fmt::format("note: the TTL of {} was not exported, because {} cannot store it; "

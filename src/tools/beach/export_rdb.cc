@@ -2,9 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -12,8 +16,10 @@
 #include "base/try.h"
 #include "rdb/reader.h"
 #include "rdb_keys/write_keyspace.h"
+#include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
 #include "tools/beach/remote.h"
+#include "tools/migrate/redis_nodes.h"
 #include "tools/migrate/replica_link.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
@@ -96,15 +102,20 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, const rdb::ByteSin
   }
 }
 
+Status CheckStream(std::uint64_t database, std::string_view key,
+                   const types::Collection& collection) {
+  if (collection.metadata.type != types::Type::kStream) return OkStatus();
+  return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
+    return !WarnOfAmbiguousLength(database, key, row);
+  });
+}
+
 // Calls WarnOfAmbiguousLength for the rows of the key if it is a stream.
 Status CheckStoredStream(types::Records& records, const types::Record& stored) {
   if (!stored.is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
-  if (collection.metadata.type != types::Type::kStream) return OkStatus();
   const auto database = static_cast<std::uint64_t>(service::DatabaseOf(stored.key));
-  return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
-    return !WarnOfAmbiguousLength(database, service::ClientKey(stored.key), row);
-  });
+  return CheckStream(database, service::ClientKey(stored.key), collection);
 }
 
 // Prints a note if a program that embeds the library has stored a key with the reserved prefix.
@@ -129,7 +140,79 @@ Status NoteReservedKeys(DatabaseUse& db) {
   return OkStatus();
 }
 
+void NoteFieldTtls() {
+  Say("beach",
+      "note: fields of a hash have TTLs, so the file needs Redis 7.4 or later; Valkey cannot load "
+      "it");
+}
+
+// Visits the keys of one database of the server, on a connection of its own.
+Status VisitServerKeys(Common common, int database,
+                       const std::function<Status(const Records&)>& visit) {
+  common.client.database = database;
+  ASSIGN_OR_RETURN(const std::unique_ptr<Remote> remote, Remote::Connect(common));
+  Records at = DatabaseUse(remote.get()).Walk({});
+  for (; at.Valid(); at.Next()) RETURN_IF_ERROR(visit(at));
+  return at.status();
+}
+
+// The version is at the start of the file, so finding it takes a pass of its own.
+Result<std::uint16_t> RdbVersionOfServer(const Common& common, const std::vector<int>& databases) {
+  std::uint16_t version = rdb::kWrittenVersion;
+  for (const int database : databases) {
+    RETURN_IF_ERROR(VisitServerKeys(common, database, [&](const Records& at) -> Status {
+      if (!at.is_collection()) return OkStatus();
+      ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(at.value()));
+      if (metadata.has(types::kFieldTtls)) version = rdb::kFirstVersionWithFieldTtls;
+      return OkStatus();
+    }));
+  }
+  return version;
+}
+
+Status WriteScannedKey(const Records& at, std::uint64_t database, std::uint16_t version,
+                       rdb::Writer& writer) {
+  std::optional<std::uint64_t> expires_at_ms;
+  if (at.expires_at_ms() != 0) expires_at_ms = at.expires_at_ms();
+  if (!at.is_collection()) {
+    writer.StartKey(at.key(), rdb::ValueType::kString, expires_at_ms);
+    writer.String(at.value());
+    return writer.FlushIfFull();
+  }
+  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  if (collection.metadata.has(types::kFieldTtls) && version < rdb::kFirstVersionWithFieldTtls) {
+    return AboutCollection(
+        at.key(), {Code::kConflict, "a field got a TTL during the export; run the command again"});
+  }
+  writer.StartKey(at.key(), rdb_keys::ValueTypeOf(collection.metadata), expires_at_ms);
+  Status written = rdb_keys::WriteCollection(collection, writer);
+  if (written.ok()) written = CheckStream(database, at.key(), collection);
+  return written.ok() ? writer.FlushIfFull() : AboutCollection(at.key(), written.error());
+}
+
 }  // namespace
+
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSink& file,
+                                        Progress& progress) {
+  ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(*common.remote));
+  ASSIGN_OR_RETURN(const std::uint16_t version, RdbVersionOfServer(common, databases));
+  if (version == rdb::kFirstVersionWithFieldTtls) NoteFieldTtls();
+  rdb::Writer writer(file);
+  writer.StartFile(version);
+  ASSIGN_OR_RETURN(const Answer libraries, common.remote->Ask({"FUNCTION", "LIST", "WITHCODE"}));
+  for (const auto& [name, text] : LibrariesOf(libraries)) writer.Library(text);
+  std::uint64_t keys = 0;
+  for (const int database : databases) {
+    const auto number = static_cast<std::uint64_t>(database);
+    writer.SelectDatabase(number);
+    RETURN_IF_ERROR(VisitServerKeys(common, database, [&](const Records& at) {
+      progress.Show(++keys, 0, 0);
+      return WriteScannedKey(at, number, version, writer);
+    }));
+  }
+  RETURN_IF_ERROR(writer.FinishFile());
+  return keys;
+}
 
 Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
                                 Progress& progress) {
@@ -137,11 +220,8 @@ Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb
   const rdb::ByteSink sink = [&](std::string_view bytes) {
     if (header.size() < rdb::kHeaderSize &&
         rdb::VersionOfHeader(header.append(bytes.substr(0, rdb::kHeaderSize))) ==
-            rdb::kFirstVersionWithFieldTtls) {
-      Say("beach",
-          "note: fields of a hash have TTLs, so the file needs Redis 7.4 or later; Valkey cannot "
-          "load it");
-    }
+            rdb::kFirstVersionWithFieldTtls)
+      NoteFieldTtls();
     return file(bytes);
   };
   if (common.remote != nullptr) return ExportServerAsRdb(common, sink, progress);

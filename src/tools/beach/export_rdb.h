@@ -15,4 +15,9 @@ namespace beachdb::tools {
 Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
                                 Progress& progress);
 
+// Works like ExportRdb for a sharded cluster, which has no common snapshot. It scans the databases
+// one after another.
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSink& file,
+                                        Progress& progress);
+
 }  // namespace beachdb::tools

@@ -19,6 +19,7 @@ void AddCompact(CLI::App& app, CommandLine& line) {
   command->add_option("--from", line.compact.from,
                       "the first key (inclusive); default: no lower bound");
   command->add_option("--to", line.compact.to, "the last key (inclusive); default: no upper bound");
+  AddShardOption(*command, line);
   command->callback([&line] {
     line.run = [&line](Console& c) { return Compact(line.common, line.compact, c); };
   });
@@ -252,6 +253,7 @@ void AddVerify(CLI::App& app, CommandLine& line) {
   command->add_flag("--deep", line.verify.deep,
                     "also compare the tables: no key may occur twice in a level, and no newer "
                     "version may be below an older one");
+  AddShardOption(*command, line);
   command->callback(
       [&line] { line.run = [&line](Console& c) { return Verify(line.common, line.verify, c); }; });
 }

@@ -62,6 +62,7 @@ void AddTree(CLI::App& app, CommandLine& line) {
                  "  beach --db shells tree --watch\n"
                  "  beach --db shells tree --json | jq '.levels[].bytes'");
   command->add_flag("--watch", line.tree.watch, "redraw once per second until interrupted");
+  AddShardOption(*command, line);
   command->callback(
       [&line] { line.run = [&line](Console& c) { return PrintTree(line.common, line.tree, c); }; });
 }
@@ -78,6 +79,7 @@ void AddEvents(CLI::App& app, CommandLine& line) {
   const std::vector<std::string> kinds = EventKinds();
   AddWord(*command, "--kind", kinds, "print only events of this kind",
           [&events, kinds](std::size_t i) { events.kind = kinds[i]; });
+  AddShardOption(*command, line);
   command->callback([&line] {
     line.run = [&line](Console& c) { return PrintEvents(line.common, line.events, c); };
   });
@@ -89,6 +91,7 @@ void AddWhy(CLI::App& app, CommandLine& line) {
       "  beach --db shells why 000007.sst\n"
       "  beach --db shells why 000003.sst      a deleted file, if EVENTS.log still lists it");
   command->add_option("FILE", line.why.file, "the file name, such as 000007.sst")->required();
+  AddShardOption(*command, line);
   command->callback(
       [&line] { line.run = [&line](Console& c) { return Why(line.common, line.why, c); }; });
 }
@@ -135,12 +138,14 @@ void AddDump(CLI::App& app, CommandLine& line) {
 void AddInsideCommands(CLI::App& app, CommandLine& line) {
   AddExplain(app, line);
   AddHistory(app, line);
-  AddPlain(app, line, "stats", "print the statistics of the database",
-           "  beach --db shells stats\n  beach --db shells stats --json | jq .levels\n\n"
-           "If another process has the database open, its counters are not available. The command\n"
-           "then shows the statistics that follow from the files and from EVENTS.log, including\n"
-           "background_error.",
-           PrintStats);
+  CLI::App* stats = AddPlain(
+      app, line, "stats", "print the statistics of the database",
+      "  beach --db shells stats\n  beach --db shells stats --json | jq .levels\n\n"
+      "If another process has the database open, its counters are not available. The command\n"
+      "then shows the statistics that follow from the files and from EVENTS.log, including\n"
+      "background_error.",
+      PrintStats);
+  AddShardOption(*stats, line);
   AddTree(app, line);
   AddEvents(app, line);
   AddWhy(app, line);

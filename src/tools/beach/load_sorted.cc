@@ -70,7 +70,9 @@ class LoadInOneBatch {
     if (written.ok() || Client::IsUnknown(written)) return written;
     return Error(written.error().code(),
                  "nothing was loaded; " + written.error().message() +
-                     "; if it is too much for one request, leave out --sorted");
+                     (written.error().message().starts_with("CROSSSLOT")
+                          ? "; leave out --sorted, which needs one atomic request"
+                          : "; if it is too much for one request, leave out --sorted"));
   }
   std::uint64_t entries() const { return batch_.count(); }
 

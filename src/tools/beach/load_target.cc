@@ -38,17 +38,6 @@ bool PutsLibrary(const BatchOp& op) {
   return op.kind == Kind::kPut && rdb_keys::IsLibraryTextKey(op.key);
 }
 
-Status CopyOperation(const BatchOp& op, WriteBatch& batch) {
-  if (op.kind == Kind::kPut) return batch.Put(op.key, op.value);
-  if (op.kind == Kind::kPutExpiring)
-    return batch.PutExpiring(op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value));
-  if (op.kind == Kind::kPutExpiringMs)
-    return batch.PutExpiringMs(op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value));
-  if (op.kind == Kind::kDelete) return batch.Delete(op.key);
-  if (op.kind == Kind::kDeleteRange) return batch.DeleteRange(op.key, op.value);
-  return Error(Code::kInvalidArgument, "a batch with collections cannot have preconditions");
-}
-
 Status StoreChunk(BatchRecords& records, const BatchOp& op) {
   ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(ValueBehindExpiry(op.value)));
   // As after any put, the server's sweeper reclaims the body of a collection that is replaced.
@@ -85,7 +74,7 @@ class ServerWriter {
   }
 
   Status Flush() {
-    if (!strings_.empty()) RETURN_IF_ERROR(server_.client().Write(strings_));
+    if (!strings_.empty()) RETURN_IF_ERROR(server_.WriteAcrossSlots(strings_));
     strings_.Clear();
     if (commands_.empty()) return OkStatus();
     const std::vector<Answer> answers = server_.client().Pipeline(commands_);
@@ -167,6 +156,17 @@ bool PutsIntoOtherDatabase(const BatchOp& op) {
 
 }  // namespace
 
+Status CopyOperation(const BatchOp& op, WriteBatch& batch) {
+  if (op.kind == Kind::kPut) return batch.Put(op.key, op.value);
+  if (op.kind == Kind::kPutExpiring)
+    return batch.PutExpiring(op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value));
+  if (op.kind == Kind::kPutExpiringMs)
+    return batch.PutExpiringMs(op.key, ValueBehindExpiry(op.value), ExpiresAt(op.value));
+  if (op.kind == Kind::kDelete) return batch.Delete(op.key);
+  if (op.kind == Kind::kDeleteRange) return batch.DeleteRange(op.key, op.value);
+  return Error(Code::kInvalidArgument, "a batch with collections cannot have preconditions");
+}
+
 Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
   std::map<int, std::vector<BatchOp>> puts;
   BatchReader reader(batch.bytes());
@@ -216,7 +216,7 @@ Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
   };
   const auto is_guard = [](const BatchOp& op) { return op.kind == Kind::kGuard; };
   if (!HasOperation(batch, needs_command) || HasOperation(batch, is_guard))
-    return server.client().Write(batch);
+    return server.WriteAcrossSlots(batch);
   ServerWriter writer(server);
   std::map<int, std::vector<BatchOp>> elsewhere;
   BatchReader reader(batch.bytes());

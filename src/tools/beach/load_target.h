@@ -7,17 +7,20 @@
 
 #include "beachdb/db.h"
 #include "beachdb/write_batch.h"
+#include "kv/batch_format.h"
 #include "tools/beach/remote.h"
 
 namespace beachdb::tools {
 
+// Appends a put or a delete to `batch`. Returns kInvalidArgument for any other operation.
+Status CopyOperation(const BatchOp& op, WriteBatch& batch);
 // Makes the next server index the functions again, as it must if a library's text is stored.
 Status DeleteFunctionIndex(Db& db);
 // Writes the batch atomically.
 Status WriteToDirectory(Db& db, const WriteBatch& batch);
 // Writes the batch in order, on a connection that uses the database `selected`. If that is 0, a key
 // with the prefix of another database goes to that database. It takes several requests if the batch
-// has such keys, collections, scripts or the empty key.
+// has such keys, collections, scripts or the empty key, or spans the slots of a sharded cluster.
 Status WriteToServer(Remote& server, int selected, const WriteBatch& batch);
 // Writes a batch of puts whose keys have the prefixes of their databases (see service/keyspace.h).
 // REQUIRES: the connection uses database 0.

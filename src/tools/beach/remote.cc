@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <deque>
+#include <span>
 #include <vector>
 
 #include <nlohmann/json.hpp>
@@ -10,11 +12,18 @@
 #include "io/read_only_file.h"
 #include "service/auth/password_file.h"
 #include "service/keyspace.h"
+#include "tools/beach/load_target.h"
 
 namespace beachdb::tools {
 namespace {
 
 std::string LastPartOf(const std::string& path) { return path.substr(path.rfind('/') + 1); }
+
+// Returns whether a request has failed for lack of a server, and not because it was refused.
+bool IsUnanswered(const Status& status) {
+  return !status.ok() &&
+         (status.error().code() == Code::kIoError || status.error().code() == Code::kBusy);
+}
 
 class RemoteFile final : public ReadOnlyFile {
  public:
@@ -23,17 +32,16 @@ class RemoteFile final : public ReadOnlyFile {
   Result<std::size_t> ReadAt(std::uint64_t offset, std::span<char> out) override {
     std::size_t got = 0;
     while (got < out.size()) {
-      ASSIGN_OR_RETURN(
-          const std::string piece,
-          remote_.AskText({"BEACH.FILES", LastPartOf(path()), std::to_string(offset + got),
-                           std::to_string(out.size() - got)}));
-      if (piece.empty()) break;
-      got += piece.copy(out.data() + got, out.size() - got);
+      ASSIGN_OR_RETURN(const Answer piece, remote_.AskEngine({"BEACH.FILES", LastPartOf(path()),
+                                                              std::to_string(offset + got),
+                                                              std::to_string(out.size() - got)}));
+      if (!piece.bytes || piece.bytes->empty()) break;
+      got += piece.bytes->copy(out.data() + got, out.size() - got);
     }
     return got;
   }
   Result<std::uint64_t> Size() override {
-    ASSIGN_OR_RETURN(const Answer size, remote_.Ask({"BEACH.FILES", LastPartOf(path())}));
+    ASSIGN_OR_RETURN(const Answer size, remote_.AskEngine({"BEACH.FILES", LastPartOf(path())}));
     return static_cast<std::uint64_t>(size.integer.value_or(0));
   }
   void Prefetch(std::uint64_t /*offset*/, std::uint64_t /*size*/) override {}
@@ -52,7 +60,7 @@ class RemoteFileSystem final : public FileSystem {
     return std::unique_ptr<File>(new RemoteFile(remote_, path));
   }
   Result<std::vector<std::string>> List(const std::string& /*directory*/) override {
-    ASSIGN_OR_RETURN(const Answer listed, remote_.Ask({"BEACH.FILES"}));
+    ASSIGN_OR_RETURN(const Answer listed, remote_.AskEngine({"BEACH.FILES"}));
     std::vector<std::string> names;
     names.reserve(listed.items.size());
     for (const Answer& name : listed.items) names.push_back(name.bytes.value_or(""));
@@ -127,6 +135,63 @@ Result<Answer> Remote::Ask(const Client::Words& words) {
 Result<std::string> Remote::AskText(const Client::Words& words) {
   ASSIGN_OR_RETURN(Answer answer, Ask(words));
   return std::move(answer.bytes).value_or("");
+}
+
+Result<bool> Remote::IsSharded() {
+  const Answer info = client_.Call({"INFO", "cluster"});
+  // A user who may not send INFO gets the server's own refusals instead.
+  if (IsUnanswered(info.status)) return info.status.error();
+  const std::string text = info.bytes.value_or("");
+  if (text.find("\non_redis_cluster_port:1") == std::string::npos)
+    return text.find("\nsharded:1") != std::string::npos;
+  return Error(Code::kInvalidArgument,
+               "this is the redis-cluster-port of a node, which shows only some of the shards: "
+               "connect to its main port");
+}
+
+Status Remote::ChooseShard(cluster::ShardNumber shard) {
+  shard_ = shard == 0 ? "" : std::to_string(shard);
+  if (shard == 0) return OkStatus();
+  ASSIGN_OR_RETURN(const bool is_sharded, IsSharded());
+  if (is_sharded) return OkStatus();
+  return Error(Code::kInvalidArgument, "the server is not sharded: remove --shard");
+}
+
+Result<Answer> Remote::AskEngine(Client::Words words) {
+  if (!shard_.empty()) words.insert(words.end(), {"SHARD", shard_});
+  Result<Answer> answer = Ask(words);
+  if (answer.ok() || answer.error().message().find("add SHARD") == std::string::npos) return answer;
+  return Error(Code::kInvalidArgument,
+               "each shard has files of its own: add --shard N, with a shard that beach cluster "
+               "status lists for this node");
+}
+
+Status Remote::AllowSlotOrder() {
+  const Status allowed = client_.Call({"BEACH.ORDER", "SLOT"}).status;
+  // An older server lacks the command, and has no slots.
+  return IsUnanswered(allowed) ? allowed : OkStatus();
+}
+
+Status Remote::WriteAcrossSlots(const WriteBatch& batch) {
+  Status written = client_.Write(batch);
+  if (written.ok() || !written.error().message().starts_with("CROSSSLOT")) return written;
+  std::deque<WriteBatch> parts;
+  std::vector<Client::Words> requests;
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind == Kind::kGuard) return written;
+    RETURN_IF_ERROR(CopyOperation(op, parts.emplace_back()));
+    requests.push_back({"BEACH.WRITE", parts.back().bytes()});
+  }
+  RETURN_IF_ERROR(AllowSlotOrder());
+  // This limits the replies that the server has to keep while the client is still sending.
+  constexpr std::size_t kRequestsMax = 1000;
+  for (std::span<const Client::Words> rest = requests; !rest.empty();) {
+    const std::size_t count = std::min(rest.size(), kRequestsMax);
+    for (const Answer& answer : client_.Pipeline(rest.first(count))) RETURN_IF_ERROR(answer.status);
+    rest = rest.subspan(count);
+  }
+  return OkStatus();
 }
 
 Result<std::string> ServerPassword(const Common& common) {

@@ -26,6 +26,20 @@ class Remote {
   Client& client() { return client_; }
   Result<Answer> Ask(const Client::Words& words);
   Result<std::string> AskText(const Client::Words& words);
+
+  // Returns whether the server belongs to a sharded cluster. Returns an error if the connection
+  // leads to its redis-cluster-port, where scans and counts cover only some shards.
+  Result<bool> IsSharded();
+  // Makes the engine commands and files() use the node's replica of this shard. 0 undoes that.
+  Status ChooseShard(cluster::ShardNumber shard);
+  // Works like Ask, for a command that accepts the arguments SHARD and a number.
+  Result<Answer> AskEngine(Client::Words words);
+  // Lets a sharded cluster keep the order of this connection's pipelines only within each slot.
+  Status AllowSlotOrder();
+  // Writes the batch atomically. If a sharded cluster refuses it because it spans slots, and it has
+  // no preconditions, each of its operations becomes a write of its own.
+  Status WriteAcrossSlots(const WriteBatch& batch);
+
   // Returns a read-only file system that gives access to the files in the server's database
   // directory. The file system looks files up by name, and ignores the directory part of a path.
   FileSystem& files() { return *files_; }
@@ -35,6 +49,7 @@ class Remote {
 
   Client client_;
   std::unique_ptr<FileSystem> files_;
+  std::string shard_;  // the number of the chosen shard, or empty
 };
 
 // Returns the password for the server, or an empty string. It comes from the first of

@@ -126,9 +126,10 @@ std::string TextBeside(const RunningWriter& writer, const Stats& stats, const Va
 
 Outcome PrintStats(const Common& common, Console& console) {
   if (common.remote != nullptr) {
-    ASSIGN_OR_RETURN(const std::string told, common.json
-                                                 ? common.remote->AskText({"BEACH.STATS", "JSON"})
-                                                 : common.remote->AskText({"BEACH.STATS"}));
+    Client::Words words = {"BEACH.STATS"};
+    if (common.json) words.emplace_back("JSON");
+    ASSIGN_OR_RETURN(const Answer answer, common.remote->AskEngine(words));
+    const std::string told = answer.bytes.value_or("");
     console.WriteBytes(told.ends_with('\n') ? told : told + "\n");
     return kExitDone;
   }

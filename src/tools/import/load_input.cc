@@ -12,7 +12,6 @@
 #include "io/clock.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
-#include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "service/settings.h"
 #include "text/encodings.h"
@@ -196,16 +195,8 @@ Result<bool> LoadInput::NextRdbPiece() {
   if (has_read_rdb_) return false;
   ASSIGN_OR_RETURN(const bool more, rdb_->Next());
   if (!more) return TakeRdbLibraries();
-  const RdbPiece& piece = rdb_->piece();
-  const std::string key = service::StoredKey(piece.database, piece.key);
   rdb_piece_.Clear();
-  if (piece.is_chunk) {
-    RETURN_IF_ERROR(rdb_piece_.PutMarked(key, piece.bytes, piece.expires_at_ms));
-  } else if (piece.expires_at_ms != 0) {
-    RETURN_IF_ERROR(rdb_piece_.PutExpiringMs(key, piece.bytes, piece.expires_at_ms));
-  } else {
-    RETURN_IF_ERROR(rdb_piece_.Put(key, piece.bytes));
-  }
+  RETURN_IF_ERROR(rdb_->PutPiece(rdb_piece_));
   size_ = rdb_piece_.bytes().size();
   return true;
 }
@@ -213,8 +204,7 @@ Result<bool> LoadInput::NextRdbPiece() {
 Result<bool> LoadInput::TakeRdbLibraries() {
   has_read_rdb_ = true;
   rdb_piece_.Clear();
-  for (const auto& [library, text] : rdb_->libraries())
-    RETURN_IF_ERROR(rdb_piece_.Put(std::string(rdb_keys::kLibraryTextPrefix) + library, text));
+  RETURN_IF_ERROR(rdb_->PutLibraries(rdb_piece_));
   size_ = rdb_piece_.bytes().size();
   return !rdb_piece_.empty();
 }

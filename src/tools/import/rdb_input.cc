@@ -45,6 +45,19 @@ RdbInput::RdbInput(std::string name, Read read, IfUnsupported if_unsupported, st
   Restart();
 }
 
+Status RdbInput::PutPiece(WriteBatch& batch) const {
+  const std::string key = service::StoredKey(piece_.database, piece_.key);
+  if (piece_.is_chunk) return batch.PutMarked(key, piece_.bytes, piece_.expires_at_ms);
+  return piece_.expires_at_ms != 0 ? batch.PutExpiringMs(key, piece_.bytes, piece_.expires_at_ms)
+                                   : batch.Put(key, piece_.bytes);
+}
+
+Status RdbInput::PutLibraries(WriteBatch& batch) const {
+  for (const auto& [library, text] : libraries_)
+    RETURN_IF_ERROR(batch.Put(std::string(rdb_keys::kLibraryTextPrefix) + library, text));
+  return OkStatus();
+}
+
 void RdbInput::Restart() {
   piece_.more = false;
   skipped_ = scripts_ = 0;

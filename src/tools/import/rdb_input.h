@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "beachdb/write_batch.h"
 #include "rdb/reader.h"
 
 namespace beachdb::tools {
@@ -46,6 +47,10 @@ class RdbInput {
   // Moves to the next piece. Returns false at the end, after it has verified the checksum.
   Result<bool> Next();
   const RdbPiece& piece() const { return piece_; }
+  // These functions append the current piece or the libraries under their stored keys, in the form
+  // that beach/load_target.h describes.
+  Status PutPiece(WriteBatch& batch) const;
+  Status PutLibraries(WriteBatch& batch) const;
   // Starts again, after the caller has rewound the source. Skipped items are not printed twice.
   void Restart();
 

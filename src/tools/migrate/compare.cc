@@ -284,6 +284,7 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
   RETURN_IF_ERROR(CheckWholeServer(common, "compare"));
   // A connection of its own leaves the selected database of a repl session unchanged.
   ASSIGN_OR_RETURN(const std::unique_ptr<Remote> beachd, Remote::Connect(common));
+  RETURN_IF_ERROR(beachd->IsSharded());  // This refuses a port that shows only some shards.
   ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(source));
   ASSIGN_OR_RETURN(const std::set<std::int64_t> listed, DatabasesOfAllNodes(nodes));
   ASSIGN_OR_RETURN(const std::vector<int> ours, DatabasesWithKeys(*beachd));

@@ -1,5 +1,6 @@
 // Implements `beach copy`. It writes to beachd like the snapshot of `beach follow`, so the server
-// refuses other writers and reports an unfinished migration until the copy is complete.
+// refuses other writers and reports an unfinished migration until the copy is complete. A sharded
+// cluster does neither (see sharded_copy.h).
 #include <span>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@
 #include "tools/migrate/migrate.h"
 #include "tools/migrate/redis_nodes.h"
 #include "tools/migrate/scan_snapshot.h"
+#include "tools/migrate/sharded_copy.h"
 #include "tools/migrate/snapshot_copy.h"
 
 namespace beachdb::tools {
@@ -37,13 +39,36 @@ Result<std::vector<MarkedSource>> MarkPrimaries(RedisNodes& nodes) {
   return sources;
 }
 
+Ending EndingOfCopy(const CopyArguments& arguments, std::span<const MarkedSource> sources,
+                    const ScanSnapshot& snapshot) {
+  return {
+      .sources = sources,
+      .if_unsupported = arguments.skip_unsupported ? IfUnsupported::kSkip : IfUnsupported::kRefuse,
+      .success = "BeachDB has all keys of Redis, and Redis has received no write during the copy",
+      .retry = "run this command again with --replace",
+      .gap = snapshot.gap()};
+}
+
+Outcome CopyToShardedCluster(const CopyArguments& arguments, FollowTarget& target,
+                             ScanSnapshot& snapshot, const Ending& ending, FollowReport& report) {
+  if (arguments.replace) {
+    RETURN_IF_ERROR(target.remote().Ask({"FLUSHALL"}));
+    RETURN_IF_ERROR(target.remote().Ask({"FUNCTION", "FLUSH"}));
+  }
+  const auto read = [&](std::span<char> out) { return snapshot.Read(out); };
+  ASSIGN_OR_RETURN(const std::uint64_t skipped,
+                   CopyIntoShards(target.remote(), read, ending.if_unsupported, report));
+  return FinishShardedCopy(target, skipped, ending, report);
+}
+
 }  // namespace
 
 Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console& console) {
   using Phase = FollowPosition::Phase;
   RETURN_IF_ERROR(CheckWritableServer(common, "copy"));
   ASSIGN_OR_RETURN(FollowTarget target, FollowTarget::Connect(common));
-  ASSIGN_OR_RETURN(FollowPosition position, target.ReadPosition());
+  ASSIGN_OR_RETURN(FollowPosition position,
+                   target.is_sharded() ? FollowPosition() : target.ReadPosition());
   RETURN_IF_ERROR(CheckCopyMayDelete(arguments, position, target));
   ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(arguments.source));
   ASSIGN_OR_RETURN(const std::vector<MarkedSource> sources, MarkPrimaries(nodes));
@@ -53,8 +78,8 @@ Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console&
   FollowReport report(console,
                       common.json ? FollowReport::Format::kJson : FollowReport::Format::kText);
   RETURN_IF_ERROR(report.Event("copying", "copying the keys of Redis with SCAN and DUMP"));
-  const IfUnsupported if_unsupported =
-      arguments.skip_unsupported ? IfUnsupported::kSkip : IfUnsupported::kRefuse;
+  const Ending ending = EndingOfCopy(arguments, sources, snapshot);
+  if (target.is_sharded()) return CopyToShardedCluster(arguments, target, snapshot, ending, report);
   ASSIGN_OR_RETURN(position, target.Claim());
   // Other clients could write until the claim.
   Status copied = CheckCopyMayDelete(arguments, position, target);
@@ -62,7 +87,7 @@ Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console&
     // There is no replication stream to follow. The time distinguishes the files of two copies.
     const FollowPosition complete{Phase::kCopying, "scan", SystemClock().WallMicros(), 0,
                                   arguments.source.address};
-    copied = SnapshotCopy(target, position, if_unsupported, report)
+    copied = SnapshotCopy(target, position, ending.if_unsupported, report)
                  .Copy({[&](std::span<char> out) { return snapshot.Read(out); }}, complete);
   }
   if (!copied.ok()) {
@@ -76,14 +101,7 @@ Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console&
     }
     return copied.error();
   }
-  return FinishMigration(target, position,
-                         {.sources = sources,
-                          .if_unsupported = if_unsupported,
-                          .success = "BeachDB has all keys of Redis, and Redis has received no "
-                                     "write during the copy",
-                          .retry = "run this command again with --replace",
-                          .gap = snapshot.gap()},
-                         report);
+  return FinishMigration(target, position, ending, report);
 }
 
 }  // namespace beachdb::tools

@@ -40,6 +40,25 @@ std::string SkippedText(const FollowPosition& position) {
                      Counted(position.skipped, "item"));
 }
 
+Outcome ReportFinished(const FollowPosition& position, const WriteFinding& writes,
+                       const Ending& ending, FollowReport& report) {
+  std::vector<std::string> doubts;
+  if (position.skipped > 0) doubts.push_back(SkippedText(position));
+  if (!ending.gap.empty()) doubts.emplace_back(ending.gap);
+  if (writes.kind == WriteFinding::Kind::kUnknown)
+    doubts.push_back(writes.why + ", so it may have been written in the meantime");
+  if (doubts.empty()) {
+    RETURN_IF_ERROR(report.Event("finished", fmt::format("safe to switch: {}", ending.success)));
+    return kExitDone;
+  }
+  RETURN_IF_ERROR(
+      report.Event("finished_with_doubts",
+                   fmt::format("finished, but {}; `beach compare` lists the keys that differ",
+                               fmt::join(doubts, ", and "))));
+  const bool is_unexpected = position.skipped > 0 && ending.if_unsupported != IfUnsupported::kSkip;
+  return is_unexpected ? kExitNotFound : kExitDone;
+}
+
 }  // namespace
 
 Outcome FinishMigration(FollowTarget& target, FollowPosition position, const Ending& ending,
@@ -63,21 +82,21 @@ Outcome FinishMigration(FollowTarget& target, FollowPosition position, const End
     return kExitNotFound;
   }
   RETURN_IF_ERROR(target.End());
-  std::vector<std::string> doubts;
-  if (position.skipped > 0) doubts.push_back(SkippedText(position));
-  if (!ending.gap.empty()) doubts.emplace_back(ending.gap);
-  if (writes->kind == WriteFinding::Kind::kUnknown)
-    doubts.push_back(writes->why + ", so it may have been written in the meantime");
-  if (doubts.empty()) {
-    RETURN_IF_ERROR(report.Event("finished", fmt::format("safe to switch: {}", ending.success)));
-    return kExitDone;
-  }
-  RETURN_IF_ERROR(
-      report.Event("finished_with_doubts",
-                   fmt::format("finished, but {}; `beach compare` lists the keys that differ",
-                               fmt::join(doubts, ", and "))));
-  const bool is_unexpected = position.skipped > 0 && ending.if_unsupported != IfUnsupported::kSkip;
-  return is_unexpected ? kExitNotFound : kExitDone;
+  return ReportFinished(position, *writes, ending, report);
+}
+
+Outcome FinishShardedCopy(FollowTarget& target, std::uint64_t skipped, const Ending& ending,
+                          FollowReport& report) {
+  ASSIGN_OR_RETURN(
+      const WriteFinding writes,
+      FindWritesSinceMarks(target, ending)
+          .WithContext("cannot check whether Redis has been written in the meantime: "));
+  if (writes.kind != WriteFinding::Kind::kWritten)
+    return ReportFinished({.skipped = skipped}, writes, ending, report);
+  RETURN_IF_ERROR(report.Event(
+      "outdated", fmt::format("do not switch: {} in the meantime; stop its writers and {}",
+                              writes.why, ending.retry)));
+  return kExitNotFound;
 }
 
 Status DetachMigration(FollowTarget& target, const FollowPosition& position, FollowReport& report) {

@@ -2,6 +2,7 @@
 // that "safe to switch" has one meaning.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string_view>
 
@@ -35,6 +36,10 @@ struct Ending {
 // skipped, unless this run allows that. REQUIRES: the target is claimed, and stores `position`.
 Outcome FinishMigration(FollowTarget& target, FollowPosition position, const Ending& ending,
                         FollowReport& report);
+
+// Gives the same verdict for a sharded cluster, which stores no position and holds no TTLs back.
+Outcome FinishShardedCopy(FollowTarget& target, std::uint64_t skipped, const Ending& ending,
+                          FollowReport& report);
 
 // Starts the TTLs and ends the migration, whatever the copy lacks. It has the same requirements.
 Status DetachMigration(FollowTarget& target, const FollowPosition& position, FollowReport& report);

@@ -351,6 +351,12 @@ class Follower {
 Outcome Follow(const Common& common, const FollowArguments& arguments, Console& console) {
   RETURN_IF_ERROR(CheckWritableServer(common, "follow"));
   ASSIGN_OR_RETURN(FollowTarget target, FollowTarget::Connect(common));
+  if (target.is_sharded()) {
+    return Error(Code::kInvalidArgument,
+                 "a sharded cluster cannot follow Redis, because no write covers all shards: stop "
+                 "the writers and use `beach copy`, or follow with a cluster that is not sharded "
+                 "yet, and shard it after the switch");
+  }
   const InterruptWarning warning;
   FollowReport report(console,
                       common.json ? FollowReport::Format::kJson : FollowReport::Format::kText);

@@ -73,6 +73,8 @@ Result<FollowTarget> FollowTarget::Connect(const Common& common) {
   ASSIGN_OR_RETURN(const bool can_follow, target.HasCommand("beach.follow"));
   if (!can_follow)
     return Error(Code::kNotSupported, "this beachd is too old to follow Redis: upgrade it");
+  ASSIGN_OR_RETURN(target.is_sharded_, target.remote_->IsSharded());
+  if (target.is_sharded_) return target;
   RETURN_IF_ERROR(target.ReadPosition());  // This fails unless the user is an admin.
   ASSIGN_OR_RETURN(const Answer limit, target.Ask({"CONFIG", "GET", "max-request-size"}));
   const std::string bytes = limit.items.size() == 2 ? limit.items[1].bytes.value_or("") : "";
@@ -149,7 +151,7 @@ Status FollowTarget::End() {
 Result<bool> FollowTarget::HasKeys() {
   Result<std::vector<int>> databases = DatabasesWithKeys(*remote_);
   const auto may_pass = [](Code code) { return code == Code::kBusy || code == Code::kIoError; };
-  if (!databases.ok() && may_pass(databases.error().code())) {
+  if (!databases.ok() && !is_sharded_ && may_pass(databases.error().code())) {
     RETURN_IF_ERROR(ReadPosition());  // This waits until the server answers again.
     databases = DatabasesWithKeys(*remote_);
   }

@@ -43,6 +43,10 @@ class FollowTarget {
  public:
   static Result<FollowTarget> Connect(const Common& common);
 
+  // A sharded cluster refuses BEACH.FOLLOW, so only the functions from HasKeys on work with it.
+  bool is_sharded() const { return is_sharded_; }
+  Remote& remote() { return *remote_; }
+
   Result<FollowPosition> ReadPosition();
   // Returns true also if a follower has stopped between its Claim and its first Apply.
   Result<bool> HasRecord();
@@ -74,6 +78,7 @@ class FollowTarget {
   std::string NewToken();
 
   std::unique_ptr<Remote> remote_;
+  bool is_sharded_ = false;
   std::uint64_t bytes_max_ = 0;
   std::uint64_t name_ = 0;  // a random number that distinguishes the tokens of this process
   std::uint64_t tokens_made_ = 0;

@@ -140,6 +140,11 @@ Result<SalvageReport> Salvage(const SalvageOptions& options) {
   }
   SalvageReport report;
   ASSIGN_OR_RETURN(const std::string path, DatabasePath(options.source));
+  if (!RefuseShardedDirectory(fs, path, LogOwner::kDatabase).ok()) {
+    report.notes.emplace_back(
+        "the source is one replica of a sharded cluster: the copy lacks the keys of all other "
+        "shards, and may have outdated versions of some of them");
+  }
   if (!RefuseMemberDirectory(fs, path).ok()) {
     report.notes.emplace_back(
         "the source belongs to a cluster member: writes that are only in its Raft log are not "

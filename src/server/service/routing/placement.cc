@@ -218,7 +218,7 @@ Error UnsupportedWhenSharded(const CommandSpec& spec) {
   const std::string_view why =
       spec.name == "beach.sweep" ? "each shard's leader runs it by itself"
       : spec.name == "beach.follow"
-          ? "no write covers all shards: finish the migration before sharding, or use beach load"
+          ? "no write covers all shards: finish the migration before sharding, or use beach copy"
           : "no node has all of the data: use beach export to copy the keys";
   return {
       Code::kNotSupported,
