@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "net/network.h"
+#include "protocol/hash_slot.h"
 
 namespace beachdb::bench {
 namespace {
@@ -24,19 +25,38 @@ constexpr std::uint64_t kTimeout = 60 * kSecond;
 
 std::uint64_t Now() { return SystemClock().MonotonicNanos(); }
 
-// Appends the key of request `n` to `out`. Keys have kLoadKeyBytes and the same format as in
-// redis-benchmark.
-void AppendKey(const LoadPlan& plan, Random& random, std::uint64_t n, std::string& out) {
-  if (plan.order == KeyOrder::kUniform) n = random.Uniform(plan.keys);
-  if (plan.order ==
-      KeyOrder::kZipf) {  // exponent 0.99; inverts the continuous CDF, then scatters the ranks
+// Returns which of `keys` keys request `n` uses.
+std::uint64_t ChooseKey(KeyOrder order, std::uint64_t keys, Random& random, std::uint64_t n) {
+  if (order == KeyOrder::kUniform) n = random.Uniform(keys);
+  // The exponent is 0.99. This inverts the continuous CDF, and then scatters the ranks.
+  if (order == KeyOrder::kZipf) {
     const double u = static_cast<double>(random.Next()) * 0x1p-64;
-    const double rank =
-        std::pow((std::pow(static_cast<double>(plan.keys + 1), 0.01) - 1) * u + 1, 100);
+    const double rank = std::pow((std::pow(static_cast<double>(keys + 1), 0.01) - 1) * u + 1, 100);
     n = static_cast<std::uint64_t>(rank) * 2'654'435'761;
   }
-  const fmt::format_int digits(plan.first_key + n % plan.keys);
+  return n % keys;
+}
+
+// Appends a key of the plan to `out`. Keys have kLoadKeyBytes and the same format as in
+// redis-benchmark.
+void AppendKey(const LoadPlan& plan, std::uint64_t index, std::string& out) {
+  const fmt::format_int digits(plan.first_key + index);
   out.append("key:").append(12 - digits.size(), '0').append(digits.data(), digits.size());
+}
+
+// Returns the indexes of the plan's keys that are in its slots, or nothing if it names no slots.
+std::vector<std::uint64_t> KeysInSlots(const LoadPlan& plan) {
+  std::vector<std::uint64_t> indexes;
+  std::string key;
+  for (std::uint64_t index = 0; !plan.slots.empty() && index < plan.keys; ++index, key.clear()) {
+    AppendKey(plan, index, key);
+    const int slot = protocol::HashSlotOf(key);
+    const auto has_slot = [slot](auto range) {
+      return range.first <= slot && slot <= range.second;
+    };
+    if (std::ranges::any_of(plan.slots, has_slot)) indexes.push_back(index);
+  }
+  return indexes;
 }
 
 class Generator {
@@ -47,13 +67,15 @@ class Generator {
   }
 
   Result<LoadResult> Run() {
+    if (key_count_ == 0)
+      return Error(Code::kInvalidArgument, "no key is in these slots: raise --keys");
     RETURN_IF_ERROR(Connect());
     result_ = {};
     const std::uint64_t begin = Now();
     const auto due = [&] { return plan_.rate == 0 ? Now() : begin + sent_ * kSecond / plan_.rate; };
     const auto has_more = [&] {
       if (stop_) return false;
-      return plan_.order == KeyOrder::kEachOnce ? sent_ < plan_.keys
+      return plan_.order == KeyOrder::kEachOnce ? sent_ < key_count_
                                                 : due() - begin < plan_.ms * 1'000'000;
     };
     for (;;) {
@@ -104,7 +126,10 @@ class Generator {
   void AppendRequest(Link& link, LoadCommand command) {
     key_.clear();
     std::string_view value;
-    if (command <= LoadCommand::kSet) AppendKey(plan_, random_, sent_, key_);
+    if (command <= LoadCommand::kSet) {
+      const std::uint64_t chosen = ChooseKey(plan_.order, key_count_, random_, sent_);
+      AppendKey(plan_, plan_.slots.empty() ? chosen : keys_in_slots_[chosen], key_);
+    }
     if (command == LoadCommand::kSet)
       value = std::string_view(noise_).substr(random_.Uniform(1u << 20), plan_.value_bytes);
     link.asked.push_back(command);
@@ -166,6 +191,8 @@ class Generator {
   const LoadPlan& plan_;
   const std::atomic<bool>& stop_;
   const std::uint64_t weights_ = std::reduce(plan_.weights.begin(), plan_.weights.end());
+  const std::vector<std::uint64_t> keys_in_slots_ = KeysInSlots(plan_);
+  const std::uint64_t key_count_ = plan_.slots.empty() ? plan_.keys : keys_in_slots_.size();
   Random random_;
   std::string noise_;  // random bytes from which values are cut
   std::string key_;
@@ -182,7 +209,7 @@ Result<LoadResult> GetUntil(const Db& db, const LoadPlan& plan, Random random, s
   LoadResult result;
   std::string key, value;
   for (std::uint64_t n = 0, now = Now(); now < end; ++n, key.clear()) {
-    AppendKey(plan, random, n, key);
+    AppendKey(plan, ChooseKey(plan.order, plan.keys, random, n), key);
     ASSIGN_OR_RETURN(const bool found, db.Get(key, &value));
     if (!found) ++result.absent;
     const std::uint64_t before = std::exchange(now, Now());

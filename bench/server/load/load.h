@@ -11,6 +11,8 @@
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/histogram.h"
 #include "base/random.h"
@@ -34,6 +36,9 @@ struct LoadPlan {
   std::array<std::uint64_t, kLoadCommands.size()> weights{};
   std::uint64_t keys = 100'000;
   std::uint64_t first_key = 0;
+  // If this is not empty, a server gets only the keys whose hash slots are in one of these ranges.
+  // Each range includes both of its ends.
+  std::vector<std::pair<int, int>> slots;
   KeyOrder order = KeyOrder::kUniform;
   std::uint64_t value_bytes = 100;
   std::uint64_t seed = 1;

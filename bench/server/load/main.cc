@@ -11,6 +11,7 @@
 
 #include "base/json_object.h"
 #include "bench/server/load/load.h"
+#include "protocol/hash_slot.h"
 
 namespace beachdb::bench {
 namespace {
@@ -78,6 +79,12 @@ int Main(int argc, char** argv) {
   number("ms", plan.ms, 1, "how long");
   number("keys", plan.keys, 1, "of GET and SET; INCR has one");
   number("first-key", plan.first_key, 0, "the number of the lowest key");
+  app.add_option("--slots", plan.slots,
+                 "sends only the keys in these ranges of hash slots, as a client of Redis Cluster "
+                 "does to one node")
+      ->delimiter(',')
+      ->type_name("FIRST,LAST")
+      ->check(CLI::Range(0, protocol::kHashSlots - 1).description(""));
   number("value-bytes", plan.value_bytes, 0, "which no compression makes fewer");
   number("seed", plan.seed, 0, "of keys and values");
   app.add_option("--order", order, "of keys; once: each, however long that takes")
