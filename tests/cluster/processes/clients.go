@@ -20,6 +20,7 @@ type client struct {
 	history    *history
 	connection *connection
 	writes     int
+	observe    func(result outcome, text string) // if it is not nil, it sees the outcome of every request
 }
 
 // Each node gets one client of each of these kinds. The short deadlines expire during a failover,
@@ -39,29 +40,41 @@ var clientKinds = []struct {
 
 // startClients starts the clients of all nodes, and returns a function that stops them.
 func startClients(nodes cluster, h *history, random *rand.Rand) (stop func()) {
-	var stopping atomic.Bool
-	var running sync.WaitGroup
+	var group clientGroup
 	for id := 0; id < len(nodes)*len(clientKinds); id++ {
 		kind := clientKinds[id%len(clientKinds)]
 		deadline := []string{"BEACH.DEADLINE", strconv.FormatInt(kind.deadline.Milliseconds(), 10)}
-		c := &client{id: id, address: nodes[id/len(clientKinds)].address(), deadline: kind.deadline,
-			setup: [][]string{deadline}, random: rand.New(rand.NewSource(random.Int63())), history: h}
-		running.Add(1)
-		go func() {
-			defer running.Done()
-			defer c.disconnect()
-			for !stopping.Load() {
-				time.Sleep(time.Duration(c.random.Intn(20_000)) * time.Microsecond)
-				if c.connect() {
-					kind.step(c)
-				}
+		group.start(&client{id: id, address: nodes[id/len(clientKinds)].address(), deadline: kind.deadline,
+			setup: [][]string{deadline}, random: rand.New(rand.NewSource(random.Int63())), history: h}, kind.step)
+	}
+	return group.stop
+}
+
+// A clientGroup runs clients that stop together.
+type clientGroup struct {
+	stopping atomic.Bool
+	running  sync.WaitGroup
+}
+
+// start lets the client repeat its step, with short random pauses.
+func (g *clientGroup) start(c *client, step func(*client)) {
+	g.running.Add(1)
+	go func() {
+		defer g.running.Done()
+		defer c.disconnect()
+		for !g.stopping.Load() {
+			time.Sleep(time.Duration(c.random.Intn(20_000)) * time.Microsecond)
+			if c.connect() {
+				step(c)
 			}
-		}()
-	}
-	return func() {
-		stopping.Store(true)
-		running.Wait()
-	}
+		}
+	}()
+}
+
+// stop waits until each client has finished its step.
+func (g *clientGroup) stop() {
+	g.stopping.Store(true)
+	g.running.Wait()
 }
 
 // connect returns whether the client has a connection, after opening one if necessary.
@@ -71,6 +84,7 @@ func (c *client) connect() bool {
 	}
 	var err error
 	if c.connection, err = dial(c.address, c.deadline+2*time.Second); err != nil {
+		c.classify(reply{}, err)
 		return false
 	}
 	for _, command := range c.setup {
@@ -90,10 +104,25 @@ func (c *client) disconnect() {
 
 // prepare sends a command that changes only the connection's state, and disconnects if it fails.
 func (c *client) prepare(command ...string) bool {
-	if classify(c.connection.call(command...)) != acknowledged {
+	if c.classify(c.connection.call(command...)) != acknowledged {
 		c.disconnect()
 	}
 	return c.connection != nil
+}
+
+// classify returns the outcome of one of the client's requests.
+func (c *client) classify(r reply, err error) outcome {
+	result := classify(r, err)
+	if c.observe != nil {
+		text := r.text
+		if err != nil {
+			text = err.Error()
+		} else if len(r.elements) == 1 {
+			text = r.elements[0].text
+		}
+		c.observe(result, text)
+	}
+	return result
 }
 
 // classify returns the outcome that docs/reference/errors.md promises for a reply.
@@ -153,7 +182,7 @@ func (c *client) sendPipeline(commands ...string) {
 		if err == nil {
 			r, err = c.connection.receive()
 		}
-		c.history.record(c.id, k, inputs[i], calledAt, classify(r, err), r.text)
+		c.history.record(c.id, k, inputs[i], calledAt, c.classify(r, err), r.text)
 	}
 	if err != nil {
 		c.disconnect()
@@ -164,7 +193,7 @@ func (c *client) sendPipeline(commands ...string) {
 func (c *client) read(k *key) (string, bool) {
 	calledAt := now()
 	r, err := c.connection.call("GET", k.name)
-	result := classify(r, err)
+	result := c.classify(r, err)
 	c.history.record(c.id, k, input{command: "GET"}, calledAt, result, r.text)
 	if result != acknowledged {
 		c.disconnect()
@@ -182,7 +211,7 @@ func (c *client) compareAndSet() {
 	}
 	calledAt, result := now(), refused
 	if ok && c.prepare("MULTI") && c.prepare("SET", k.name, in.value) {
-		result = classify(c.connection.call("EXEC"))
+		result = c.classify(c.connection.call("EXEC"))
 	}
 	c.history.record(c.id, k, in, calledAt, result, "")
 	if result == refused || result == unknown {
@@ -195,7 +224,7 @@ func (c *client) compareAndSet() {
 func (c *client) writeLargeValue() {
 	value := make([]byte, 8<<10)
 	c.random.Read(value)
-	if classify(c.connection.call("SET", fmt.Sprint("large:", c.random.Intn(100)), string(value))) == unknown {
+	if c.classify(c.connection.call("SET", fmt.Sprint("large:", c.random.Intn(100)), string(value))) == unknown {
 		c.disconnect()
 	}
 }
@@ -204,17 +233,21 @@ func (c *client) writeLargeValue() {
 // even if no client read the key again.
 func readAllKeys(nodes cluster, h *history, setup ...[]string) {
 	for i, n := range nodes {
-		c := &client{id: i * len(clientKinds), address: n.address(), deadline: timeLimit, setup: setup, history: h}
-		for _, k := range h.keys {
-			await(n.name+" answers the final reads", func() error {
-				if c.connect() {
-					if _, ok := c.read(k); ok {
-						return nil
-					}
+		reader := client{id: i * len(clientKinds), address: n.address(), deadline: timeLimit, setup: setup, history: h}
+		reader.readAllKeys()
+	}
+}
+
+func (c *client) readAllKeys() {
+	defer c.disconnect()
+	for _, k := range c.history.keys {
+		await(c.address+" answers the final reads", func() error {
+			if c.connect() {
+				if _, ok := c.read(k); ok {
+					return nil
 				}
-				return fmt.Errorf("it did not return %s", k.name)
-			})
-		}
-		c.disconnect()
+			}
+			return fmt.Errorf("it did not return %s", k.name)
+		})
 	}
 }

@@ -57,7 +57,7 @@ func (c *client) askForLeases(locks ...lock) {
 	err := c.connection.send(requests...)
 	for i := 0; i < len(locks) && err == nil; i++ {
 		var r reply
-		if r, err = c.connection.receive(); classify(r, err) == acknowledged && !r.null {
+		if r, err = c.connection.receive(); c.classify(r, err) == acknowledged && !r.null {
 			c.history.recordLease(lease{locks[i], c.id, asked, now()})
 		}
 	}

@@ -2,8 +2,8 @@
 // history of their clients is linearizable. It also checks their leases, and the availability while
 // one node is sick. README.md describes it.
 //
-// The program runs as process 1 of new PID, mount and network namespaces. When it exits for any
-// reason, the kernel ends the nodes and removes their networks and disks.
+// Without -driven, the program runs as process 1 of new PID, mount and network namespaces.
+// When it exits for any reason, the kernel ends the nodes and removes their networks and disks.
 package main
 
 import (
@@ -45,6 +45,12 @@ func must(err error) {
 	if err != nil {
 		fail("%v", err)
 	}
+}
+
+func openEventLog() {
+	var err error
+	events, err = os.Create(filepath.Join(workDir, "events.log"))
+	must(err)
 }
 
 // logEvent appends a line to events.log, with the time of day to relate it to the nodes' logs.
@@ -153,8 +159,13 @@ func main() {
 	lasting := flag.Duration("lasting", 0, "run only the lasting faults, each for this long before and after a restart")
 	only := flag.String("only", "", "a regular expression that selects the scenarios with lasting faults")
 	strict := flag.Bool("strict", false, "judge the availability with the promised five seconds")
+	driven := flag.Bool("driven", false, "start no nodes, and run clients as the standard input asks (see driven.go)")
 	flag.StringVar(&workDir, "dir", "", "an empty directory for the logs and the mount points")
 	flag.Parse()
+	if *driven {
+		runDriven(*seed)
+		return
+	}
 	duration, bound := *lasting, generousBound
 	if *lasting == 0 {
 		duration = suiteDuration
@@ -173,8 +184,7 @@ func main() {
 		fmt.Printf("skipped: this system does not allow the test's network or mounts: %v\n", err)
 		return
 	}
-	events, err = os.Create(filepath.Join(workDir, "events.log"))
-	must(err)
+	openEventLog()
 	fmt.Printf("seed %d\n", *seed)
 	random := rand.New(rand.NewSource(*seed))
 	counts := map[string]int{}
