@@ -17,13 +17,13 @@ else:
     client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(*address) for address in addresses])
 
 keys, errors, after_kill, longest_gap, last = [], 0, 0, 0, time.monotonic()
-while after_kill < 20:
+while after_kill < 50:
     killed = os.path.exists("killed")
     key = f"redis-py:{len(keys) + errors}"
     try:
         client.set(key, key)
     except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
-        errors += 1
+        errors, after_kill = errors + 1, 0
         print(repr(error), flush=True)
     else:
         keys.append(key)
