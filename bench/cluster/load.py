@@ -6,10 +6,16 @@ import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from typing import Protocol
 
-from processes import END_WITH_PARENT, BenchError, Node
+from processes import END_WITH_PARENT, BenchError
 
 TIMEOUT_SECONDS = 600
+
+
+class Server(Protocol):
+    @property
+    def address(self) -> str: ...
 
 
 @dataclass(frozen=True)
@@ -51,7 +57,7 @@ class LoadGenerator:
         self._program = program
 
     @contextmanager
-    def start(self, node: Node, **options: int | str) -> Iterator[Load]:
+    def start(self, node: Server, **options: int | str) -> Iterator[Load]:
         """Runs a load in the background, at most until the end of the `with` block."""
         command = [*END_WITH_PARENT, self._program, "--connect", node.address]
         for name, value in options.items():
@@ -62,6 +68,6 @@ class LoadGenerator:
             finally:
                 process.kill()
 
-    def run(self, node: Node, **options: int | str) -> LoadResult:
+    def run(self, node: Server, **options: int | str) -> LoadResult:
         with self.start(node, **options) as load:
             return load.wait()

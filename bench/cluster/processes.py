@@ -6,6 +6,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
@@ -14,6 +15,7 @@ T = TypeVar("T")
 HOST = "127.0.0.1"
 # With this prefix, the kernel ends a child even if the benchmark itself is killed with SIGKILL.
 END_WITH_PARENT = ["setpriv", "--pdeathsig", "KILL"]
+STOP_SECONDS = 120
 
 
 class BenchError(Exception):
@@ -66,6 +68,22 @@ class Node:
             self._process.wait()
             self._process = None
 
+    def stop(self) -> None:
+        """Sends SIGTERM, and raises an error unless the exit code is 0, which a sanitizer's finding prevents."""
+        if self._process is not None:
+            self._process.terminate()
+            try:
+                code = self._process.wait(STOP_SECONDS)
+            except subprocess.TimeoutExpired as error:
+                raise BenchError(f"{self.directory.name} still runs {STOP_SECONDS} s after SIGTERM") from error
+            self._process = None
+            if code != 0:
+                raise BenchError(f"{self.directory.name} exited with code {code} after SIGTERM")
+
+    @property
+    def is_started(self) -> bool:
+        return self._process is not None
+
     def check(self) -> None:
         """Raises an error if the process has ended by itself."""
         if self._process is not None and self._process.poll() is not None:
@@ -86,6 +104,20 @@ class Node:
             return 0
         fields = Path(f"/proc/{self._process.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def written_bytes(self) -> int:
+        """Returns the number of bytes that the running process has sent to the storage layer."""
+        return int(Path(f"/proc/{self.pid}/io").read_text().partition("\nwrite_bytes:")[2].split()[0])
+
+    def stored_bytes(self) -> int:
+        """Returns the disk space of the node's directory. A file with several hard links counts once."""
+        blocks = {}
+        for folder, _, names in os.walk(self.directory):
+            for name in names:
+                with suppress(FileNotFoundError):  # The running node may delete files.
+                    status = os.stat(os.path.join(folder, name))
+                    blocks[status.st_ino] = status.st_blocks
+        return 512 * sum(blocks.values())
 
     def memory_bytes(self, field: str) -> int:
         """Returns a size from the status file of the running process, such as VmRSS or VmHWM."""

@@ -21,8 +21,16 @@ def expect(what: str, actual: object, expected: object) -> None:
         raise BenchError(f"{what} is {actual!r:.200}, but should be {expected!r:.200}")
 
 
+class ReplyError(NotReadyError):
+    """The server has replied with an error."""
+
+    def __init__(self, text: str) -> None:
+        super().__init__(f"the server replied {text!r}")
+        self.text = text
+
+
 class Client:
-    """One connection. An error reply raises NotReadyError, after which the connection must not be used."""
+    """One connection. An error reply raises ReplyError, which leaves any further replies of a pipeline unread."""
 
     def __init__(self, port: int) -> None:
         self._socket = socket.create_connection((HOST, port), timeout=120)
@@ -33,6 +41,9 @@ class Client:
         return self
 
     def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
         self._replies.close()
         self._socket.close()
 
@@ -67,4 +78,6 @@ class Client:
             return None if text == b"-1" else [self._read() for _ in range(int(text))]
         if kind == b"+":
             return text
+        if kind == b"-":
+            raise ReplyError(text.decode(errors="replace"))
         raise NotReadyError(f"the server replied {line!r}" if line else "the server closed the connection")
