@@ -223,6 +223,14 @@ bench-archive: object-store-tools ## the archive's cost, requests, restore rate 
 	@scripts/build release beach beachd bench_load
 	@scripts/bench/bench-archive $(ARGS)
 
+.PHONY: bench-sharding
+bench-sharding: ## sharded clusters of three to six nodes, beside Valkey's cluster: 10 minutes; ARGS=sections and options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
+	@scripts/build release beach beachd bench_load
+	@scripts/bench/bench-sharding $(ARGS)
+
 .PHONY: bench-python
 bench-python: ## the Python package beside rocksdict, plyvel, lmdb and sqlite3; ARGS=options
 	@scripts/setup/install-packages test
@@ -255,7 +263,7 @@ crash-check: ## kill processes at every failpoint and at random moments: three m
 	@bin/crash run --dir build/crash-check
 
 .PHONY: check-upgrade
-check-upgrade: ## upgrade a cluster of release 0.3.0 node by node, while clients write
+check-upgrade: ## upgrade a cluster of release 0.3.0 node by node while clients write, and shard it
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
 	@scripts/build release beach beachd
@@ -270,9 +278,9 @@ client-libraries: ## install the Redis client libraries that cluster-clients tes
 	@scripts/setup/build-go-program tests/cluster/clients/go_redis
 
 .PHONY: cluster-clients
-cluster-clients: client-libraries ## five client libraries through a failover, in Sentinel and cluster mode
+cluster-clients: client-libraries ## five client libraries through failovers, and a shard's split and move
 	@scripts/setup/install-rust
-	@scripts/build release beachd
+	@scripts/build release beach beachd
 	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster/clients/cluster_clients_test.sh --all
 
 .PHONY: job-queue-libraries
@@ -315,6 +323,15 @@ archive-drill: object-store-tools ## three nodes with an archive through failure
 	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
 	@scripts/build release beach beachd
 	@scripts/check/archive-drill $(ARGS)
+
+.PHONY: sharding-drill
+sharding-drill: ## shard three nodes under load, grow to six, kill, shrink and restore: a few minutes; ARGS=options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
+	@scripts/setup/build-go-program tests/cluster/processes
+	@scripts/build release beach beachd
+	@scripts/check/sharding-drill $(ARGS)
 
 .PHONY: python-package
 python-package: ## install and test the Python package in three ways; leaves a wheel in build/wheels

@@ -1,7 +1,7 @@
 # Defines the suites of the cluster. cmake/Tests.cmake explains the arguments.
 beachdb_suite(archive LINKS daemon client SOURCES simulated/sim_cluster.cc)
 beachdb_suite(clients NEEDS beachd beach TIERS release asan tsan)
-beachdb_suite(processes NEEDS beachd TIERS release asan tsan)
+beachdb_suite(processes NEEDS beachd beach TIERS release asan tsan)
 beachdb_suite(scripts NEEDS ${programs})
 beachdb_suite(simulated LINKS daemon client SOURCES ../engine/concurrency/linearizability.cc)
 # The sharded suite uses the fixture, the clients, the faults and the oracles of the simulated one.

@@ -17,7 +17,7 @@ def acknowledgements(directory: Path) -> dict[int, int]:
     return {int(number): int(time_ms) for number, time_ms in map(str.split, lines)}
 
 
-def stored_jobs(port: int, end: int) -> dict[int, int]:
+def stored_jobs(port: int, end: int, database: int = 0) -> dict[int, int]:
     """Returns the time at which the producer created each stored job, by the job's number, which is below `end`.
 
     BullMQ changes a job's hash and its place in the queue with one script. Raises an error if they disagree,
@@ -25,6 +25,7 @@ def stored_jobs(port: int, end: int) -> dict[int, int]:
     """
     created: dict[int, int] = {}
     with Client(port) as client:
+        client.call("SELECT", database)
         for first in range(0, end, JOBS_PER_PIPELINE):
             numbers = range(first, min(first + JOBS_PER_PIPELINE, end))
             times = client.pipeline([encode("HGET", f"{QUEUE}:job-{number}", "timestamp") for number in numbers])

@@ -19,7 +19,10 @@ def scaled(name: str, number: int) -> int:
 
 
 class JobQueue:
-    def __init__(self, name: str, program: Sequence[str], directory: Path, sentinels: Sequence[int], rate: int) -> None:
+    def __init__(
+        self, name: str, program: Sequence[str], directory: Path, servers: Sequence[int | str], rate: int
+    ) -> None:
+        """`servers` lists Sentinel ports. For the Node programs, it may instead hold one PORT/DATABASE."""
         self.name = name
         self.clients: list[Node] = []
         self.acknowledged: set[int] = set()
@@ -28,7 +31,7 @@ class JobQueue:
         self.last_progress = time.monotonic()  # the time at which a job was last processed for the first time
         self._directory = directory
         self._program = [*program, name]
-        self._sentinels = ",".join(map(str, sentinels))
+        self._servers = ",".join(map(str, servers))
         self._rate = scaled(name, rate)
         self._limit_file = directory / f"{name}.limit"
         self._offsets: dict[Path, int] = {}
@@ -83,6 +86,6 @@ class JobQueue:
         records = directory.with_suffix(f".{role}")
         records.touch()
         self._offsets[records] = 0
-        arguments = [role, self._sentinels, str(records), str(self._limit_file), str(self._rate)]
+        arguments = [role, self._servers, str(records), str(self._limit_file), str(self._rate)]
         self.clients.append(Node(directory, 0, [*self._program, *arguments]))
         self.clients[-1].start()

@@ -1,6 +1,8 @@
 // Runs a producer or a worker of BullMQ or of a stream consumer group. README.md describes the arguments.
 //
-//   node node_jobs.cjs bullmq|stream produce|work SENTINEL_PORTS RECORD_FILE LIMIT_FILE RATE
+//   node node_jobs.cjs bullmq|stream produce|work SERVERS RECORD_FILE LIMIT_FILE RATE
+//
+// SERVERS is a list of Sentinel ports, or PORT/DATABASE for a plain connection to one node.
 'use strict';
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
@@ -11,9 +13,11 @@ const CONCURRENCY = 10;
 const TIMEOUT_MS = 2000; // After this time, another worker may take over an unfinished job.
 const READ_OPTIONS = ['COUNT', CONCURRENCY, 'BLOCK', 500, 'STREAMS', 'stream', '>'];
 
-const [kind, role, ports, recordFile, limitFile, rate] = process.argv.slice(2);
-const sentinels = ports.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) }));
-const connection = { sentinels, name: 'mymaster' };
+const [kind, role, servers, recordFile, limitFile, rate] = process.argv.slice(2);
+const [ports, db] = servers.split('/');
+const addresses = ports.split(',').map((port) => ({ host: '127.0.0.1', port: Number(port) }));
+const isPlain = db !== undefined;
+const connection = isPlain ? { ...addresses[0], db: Number(db) } : { sentinels: addresses, name: 'mymaster' };
 const records = fs.openSync(recordFile, 'a');
 const record = (number) => void fs.writeSync(records, `${number}\n`);
 const log = (error) => console.error(error.message);
@@ -75,9 +79,10 @@ if (kind === 'bullmq' && role === 'produce') {
   const queue = new Queue('jobs', { connection }).on('error', log);
   produce((number) => queue.add('job', { number }, { jobId: `job-${number}` }));
 } else if (kind === 'bullmq') {
-  // By default, BullMQ gives up on a job that has stalled twice.
+  // By default, BullMQ gives up on a job that has stalled twice. A plain connection is not meant to break, so it
+  // keeps the defaults.
   const stalls = { lockDuration: TIMEOUT_MS, stalledInterval: TIMEOUT_MS, maxStalledCount: 100 };
-  const options = { connection, concurrency: CONCURRENCY, ...stalls };
+  const options = { connection, concurrency: CONCURRENCY, ...(isPlain ? {} : stalls) };
   new Worker('jobs', async (job) => record(job.data.number), options).on('error', log);
 } else if (role === 'produce') {
   const redis = new Redis(connection).on('error', log);

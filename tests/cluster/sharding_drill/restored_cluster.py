@@ -1,0 +1,28 @@
+"""Restores the backup of a sharded cluster in parts, and starts a node on each part."""
+
+from collections.abc import Sequence
+from pathlib import Path
+
+from processes import FREE_PORTS, HOST
+from sharded_cluster import ShardedBeachDb, run_beach
+
+
+class RestoredCluster(ShardedBeachDb):
+    def __init__(self, program: str, directory: Path, options: Sequence[str], repository: Path, parts: int) -> None:
+        super().__init__(program, directory, options)
+        self._repository = repository
+        self._parts = parts
+
+    def _start_nodes(self) -> None:
+        self._directory.mkdir()
+        identity: list[str] = []
+        for part in range(1, self._parts + 1):
+            target = self._directory / f"{self.name}-{part}"
+            words = [str(self._repository), str(target), "--part", f"{part}/{self._parts}", *identity]
+            identity = ["--cluster-id", run_beach(self.beach, "backup", "restore", *words)["cluster_id"]]
+        peer_ports = [next(FREE_PORTS) for _ in range(self._parts)]
+        peers = ",".join(f"{HOST}:{port}" for port in peer_ports)
+        for peer_port in peer_ports:
+            port = next(FREE_PORTS)
+            own = ["--bind", HOST, "--port", str(port), "--peer-port", str(peer_port), "--http-port", "off"]
+            self._start_node(port, "--dir", [*own, "--cluster", "join", "--cluster-peers", peers, *self._options])
