@@ -27,7 +27,47 @@ Result<BaseFile> TakeBaseFile(TextObjectReader& lines) {
   return BaseFile{std::string(name), *size, *head_hash, *hash, *folder};
 }
 
+Result<ShardBase> TakeShardBase(TextObjectReader& lines) {
+  constexpr std::uint64_t kAmountMax = std::uint64_t{1} << 48;  // keeps the sums from overflowing
+  ASSIGN_OR_RETURN(std::string_view rest, lines.Take("shard"));
+  const std::optional<std::uint64_t> shard = ParsePlainNumber(TakeField(rest, ' '));
+  const std::optional<std::uint64_t> number = ParsePlainNumber(TakeField(rest, ' '));
+  const std::optional<std::uint64_t> files = ParsePlainNumber(TakeField(rest, ' '));
+  const std::optional<std::uint64_t> bytes = ParsePlainNumber(TakeField(rest, ' '));
+  const std::optional<std::uint64_t> new_bytes = ParsePlainNumber(rest);
+  if (!shard || *shard > UINT32_MAX || !number || *number == 0 || !files || !bytes || !new_bytes ||
+      std::max({*files, *bytes, *new_bytes}) > kAmountMax)
+    return lines.Malformed(R"("shard <shard> <base> <files> <bytes> <new bytes>")");
+  return ShardBase{static_cast<cluster::ShardNumber>(*shard), *number, *files, *bytes, *new_bytes};
+}
+
+Result<ShardList> TakeShardList(TextObjectReader& lines) {
+  ASSIGN_OR_RETURN(const std::string_view kinds, lines.Take("layout"));
+  ShardList list{.layout = {std::string(kinds)}};
+  if (!list.layout.is_valid()) return lines.Malformed("the letter w or h for each database");
+  ASSIGN_OR_RETURN(const std::uint64_t replicas, lines.TakeNumber("replicas"));
+  if (replicas == 0 || replicas > cluster::kShardedNodesMax)
+    return lines.Malformed("a possible number of replicas");
+  list.replicas = static_cast<std::uint32_t>(replicas);
+  while (!lines.at_end()) {
+    ASSIGN_OR_RETURN(list.shards.emplace_back(), TakeShardBase(lines));
+  }
+  if (!list.is_complete()) return lines.Malformed("shards that cover each slot once");
+  return list;
+}
+
 }  // namespace
+
+bool ShardList::is_complete() const {
+  std::size_t next_slot = 0;
+  for (const ShardBase& base : shards) {
+    if (!cluster::IsShardNumber(base.shard) || base.shard == cluster::kRootShard ||
+        cluster::SlotsOf(base.shard).first != next_slot)
+      return false;
+    next_slot += cluster::SlotsOf(base.shard).size();
+  }
+  return next_slot == cluster::kSlots;
+}
 
 std::uint64_t BaseRecord::bytes() const {
   std::uint64_t sum = 0;
@@ -49,6 +89,13 @@ std::string EncodeBaseRecord(const BaseRecord& record) {
     text += fmt::format("file {} {} {:016x} {:016x} {}\n", file.name, file.size, file.head_hash,
                         file.hash, PieceFolderText(file.folder));
   }
+  if (const std::optional<ShardList>& list = record.sharded) {
+    text += fmt::format("layout {}\nreplicas {}\n", list->layout.kinds, list->replicas);
+    for (const ShardBase& base : list->shards) {
+      text += fmt::format("shard {} {} {} {} {}\n", base.shard, base.number, base.files, base.bytes,
+                          base.new_bytes);
+    }
+  }
   return EndTextObject(std::move(text));
 }
 
@@ -62,6 +109,9 @@ Result<BaseRecord> DecodeBaseRecord(std::string_view text) {
   ASSIGN_OR_RETURN(record.time_ms, lines.TakeNumber("time"));
   ASSIGN_OR_RETURN(record.segment, lines.TakeNumber("segment"));
   if (record.segment > record.position) return lines.Malformed("at most the base's position");
+  if (record.log.log == 0 && lines.is_at("layout")) {
+    ASSIGN_OR_RETURN(record.sharded, TakeShardList(lines));
+  }
   while (!lines.at_end()) {
     ASSIGN_OR_RETURN(BaseFile file, TakeBaseFile(lines));
     if (!record.files.empty() && file.name <= record.files.back().name)

@@ -9,17 +9,25 @@
 //   segment 1040
 //   file <name> <size> <XXH3 of the first 4 KiB> <XXH3 of the file> <folder of its pieces>
 //   end <CRC-32C of the lines above>
+//
+// The record of a sharded cluster's backup has no files. It names a base in the log of each shard:
+//
+//   layout hwwwwwwwwwwwwwww
+//   replicas 3
+//   shard <shard> <number of its base> <files> <bytes> <new bytes>
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "archive/names.h"
 #include "beachdb/result.h"
+#include "cluster/slots.h"
 
 namespace beachdb::archive {
 
@@ -45,6 +53,28 @@ struct BaseFile {
   friend bool operator==(const BaseFile&, const BaseFile&) = default;
 };
 
+// The base that holds one shard of a backup. It has the time of that backup.
+struct ShardBase {
+  cluster::ShardNumber shard = 0;
+  std::uint64_t number = 0;  // in the shard's log; at least 1
+  std::uint64_t files = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t new_bytes = 0;
+
+  friend bool operator==(const ShardBase&, const ShardBase&) = default;
+};
+
+struct ShardList {
+  // Returns whether the shards cover each slot once, in the order of their slots, without the root.
+  bool is_complete() const;
+
+  cluster::Layout layout = {};
+  std::uint32_t replicas = 3;  // see ShardingSettings
+  std::vector<ShardBase> shards = {};
+
+  friend bool operator==(const ShardList&, const ShardList&) = default;
+};
+
 struct BaseRecord {
   LogId log;
   std::uint64_t number = 0;  // at least 1
@@ -53,6 +83,8 @@ struct BaseRecord {
   std::uint64_t segment = 0;  // at most `position`
   // The files are sorted by name, and no folder has a higher number than the record.
   std::vector<BaseFile> files;
+  // Only a record in the log 0 without files may have this list, which must be complete.
+  std::optional<ShardList> sharded = {};
 
   // Returns the total size of the files.
   std::uint64_t bytes() const;

@@ -7,6 +7,8 @@
 #include <tuple>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "archive/shard_logs.h"
 #include "base/try.h"
 #include "raft_store/entry.h"
@@ -35,7 +37,14 @@ BaseSummary SummaryOfBase(const BaseRecord& record) {
                       .segment = record.segment,
                       .files = record.files.size(),
                       .bytes = record.bytes(),
-                      .is_inherited = IsInherited(record)};
+                      .is_inherited = IsInherited(record),
+                      .sharded = record.sharded};
+  const ShardList list = record.sharded.value_or(ShardList());
+  for (const ShardBase& shard : list.shards) {
+    summary.files += shard.files;
+    summary.bytes += shard.bytes;
+    summary.new_bytes += shard.new_bytes;
+  }
   for (const BaseFile& file : record.files) {
     if (file.folder.number == record.number) summary.new_bytes += file.size;
   }
@@ -187,7 +196,40 @@ Result<bool> IsEventConfirmed(const LogCatalog& catalog, const LogEvent& event) 
   return event.time_ms >= header->previous_time_ms && event.time_ms <= header->last_time_ms;
 }
 
+void NoteLostShards(std::span<const LogSurvey> logs, LogSurvey& survey) {
+  const std::uint64_t timeline = survey.description.id.timeline;
+  for (const BaseSummary& backup : survey.bases) {
+    if (!backup.sharded) continue;
+    for (const ShardBase& shard : backup.sharded->shards) {
+      const Result<FoundShardBase> found = FindShardBase(logs, timeline, backup, shard);
+      if (found.ok()) continue;
+      survey.problems.push_back(
+          {BaseName(LogOfShard(timeline, shard.shard), shard.number), found.error().message()});
+    }
+  }
+}
+
 }  // namespace
+
+bool LogSurvey::is_shard_of_backups() const {
+  return description.source == SourceKind::kBackups && IsLogOfChild(description.id);
+}
+
+Result<FoundShardBase> FindShardBase(std::span<const LogSurvey> logs, std::uint64_t timeline,
+                                     const BaseSummary& backup, const ShardBase& shard) {
+  const LogId id = LogOfShard(timeline, shard.shard);
+  for (const LogSurvey& log : logs) {
+    if (log.description.id != id) continue;
+    // The numbers of a log start again after it was removed, so the time must match too.
+    for (const BaseSummary& base : log.bases) {
+      if (base.number == shard.number && base.time_ms == backup.time_ms)
+        return FoundShardBase{&log, &base};
+    }
+  }
+  return Error(Code::kCorruption,
+               fmt::format("{}: it is missing or damaged, so backup {} lacks shard {}",
+                           BaseName(id, shard.number), backup.number, shard.shard));
+}
 
 std::uint64_t LogSurvey::end_ms() const {
   if (!head && bases.empty()) return description.created_ms;
@@ -223,6 +265,7 @@ Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
     ASSIGN_OR_RETURN(LogSurvey survey, SurveyLog(LogCatalog(store, log)));
     surveys.push_back(std::move(survey));
   }
+  for (LogSurvey& survey : surveys) NoteLostShards(surveys, survey);
   std::sort(surveys.begin(), surveys.end(), [](const LogSurvey& a, const LogSurvey& b) {
     return std::tie(a.description.created_ms, a.description.id) <
            std::tie(b.description.created_ms, b.description.id);

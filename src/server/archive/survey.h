@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,8 @@ struct BaseSummary {
   std::uint64_t bytes = 0;
   std::uint64_t new_bytes = 0;  // the part of `bytes` that was uploaded for this base
   bool is_inherited = false;    // see shard_logs.h; its time is that of the parent's seal
+  // The backup of a sharded cluster has this list, and its sizes are the sums of the shards.
+  std::optional<ShardList> sharded = {};
 };
 
 // A span of time, including both ends, in which every moment can be restored.
@@ -67,6 +70,8 @@ struct LogSurvey {
   std::uint64_t latest_from_ms() const;
   // Returns the time of the last write or base, or that of the log's creation if it has neither.
   std::uint64_t end_ms() const;
+  // Returns whether the log holds one shard of the backups that the log 0 of its timeline lists.
+  bool is_shard_of_backups() const;
 };
 
 // Surveys a log, and reads each of its base records for that. Damaged and missing objects are
@@ -76,9 +81,18 @@ struct LogSurvey {
 Result<LogSurvey> SurveyLog(const LogCatalog& catalog);
 
 // Surveys all logs, or those of one timeline, in the order of their creation. This includes a log
-// that has lost its description.
+// that has lost its description. A backup that has lost a shard is a problem of the log 0.
 Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
                                              std::optional<std::uint64_t> timeline = {});
+
+struct FoundShardBase {
+  const LogSurvey* log = nullptr;
+  const BaseSummary* base = nullptr;
+};
+
+// Finds a shard of a backup in `logs`. Returns kCorruption if its record is lost or damaged.
+Result<FoundShardBase> FindShardBase(std::span<const LogSurvey> logs, std::uint64_t timeline,
+                                     const BaseSummary& backup, const ShardBase& shard);
 
 struct EventList {
   std::vector<LogEvent> events;  // in the order of the log

@@ -42,6 +42,8 @@ class TextObjectReader {
 
   LogId log() const { return log_; }
   bool at_end() const { return text_.empty(); }
+  // Returns whether the next line starts with `name`.
+  bool is_at(std::string_view name) const { return text_.starts_with(name); }
   // Reads a line that starts with `name` and a space, and returns the rest of it.
   Result<std::string_view> Take(std::string_view name);
   Result<std::uint64_t> TakeNumber(std::string_view name);

@@ -158,6 +158,7 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
                           .Add("end_ms", plan.end_ms)
                           .Add("commits", total.batches)
                           .Add("bytes", total.bytes)
+                          .Raw("id", plan.backup ? std::to_string(*plan.backup) : "null")
                           .Add("cluster_id", cluster_id)
                           .Add("part", part.number)
                           .Add("parts", part.count)
@@ -166,16 +167,20 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
                           .Text());
     return kExitDone;
   }
+  const std::string source =
+      plan.backup ? fmt::format("backup {}", *plan.backup) : "timeline " + timeline;
+  const std::string choice = plan.backup    ? fmt::format(" --id {}", *plan.backup)
+                             : arguments.at ? " --at " + time
+                                            : "";
   console.WriteLine(fmt::format(
-      "restored part {}/{} of timeline {} as of {} to {}: {} ({}), {}", part.number, part.count,
-      timeline, time, Readable(arguments.directory), Counted(report.node.shards.size(), "shard"),
+      "restored part {}/{} of {} as of {} to {}: {} ({}), {}", part.number, part.count, source,
+      time, Readable(arguments.directory), Counted(report.node.shards.size(), "shard"),
       fmt::join(report.node.shards, ", "), FormatBytes(total.bytes)));
   if (part.number == 1 && part.count > 1) {
     console.WriteLine(
         fmt::format("restore each other part K on its own node with:\n"
                     "  beach backup restore {} DIR --timeline {}{} --part K/{} --cluster-id {}",
-                    Readable(arguments.repository), timeline, arguments.at ? " --at " + time : "",
-                    part.count, cluster_id));
+                    Readable(arguments.repository), timeline, choice, part.count, cluster_id));
   }
   console.WriteLine("start this node of the new cluster " + cluster_id + " with --cluster join");
   return kExitDone;
@@ -284,7 +289,7 @@ void PrintArchiveCheck(const archive::ArchiveCheckReport& report, Console& conso
 Result<archive::LogId> LogToPrune(const SurveyedArchive& opened) {
   std::vector<archive::LogId> found;
   for (const archive::LogSurvey& log : opened.logs) {
-    if (log.description.source == archive::SourceKind::kBackups &&
+    if (log.description.source == archive::SourceKind::kBackups && !log.is_shard_of_backups() &&
         !log.description.database.empty())
       found.push_back(log.description.id);
   }

@@ -69,6 +69,10 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
     json.Add("bytes", base.bytes)
         .Add("new_bytes", base.new_bytes)
         .Add("inherited", base.is_inherited);
+    if (!base.sharded) return;
+    std::vector<std::uint64_t> shards;
+    for (const archive::ShardBase& shard : base.sharded->shards) shards.push_back(shard.shard);
+    json.Add("shards", shards);
   };
   const auto fill_event = [&log](const archive::LogEvent& event, JsonObject& json) {
     AddTimeFields(json.Add("kind", archive::EventKindText(event)), "time", event.time_ms);
@@ -119,9 +123,10 @@ void PrintArchiveBases(const archive::LogSurvey& log, Console& console) {
                                     cluster::ParentOf(log.description.id.log)));
       continue;
     }
-    console.WriteLine(fmt::format("  {:>6}  {:<24}  {:>7}  {:>10}  {:>10}", base.number,
-                                  archive::TimeText(base.time_ms), base.files,
-                                  FormatBytes(base.bytes), FormatBytes(base.new_bytes)));
+    console.WriteLine(fmt::format(
+        "  {:>6}  {:<24}  {:>7}  {:>10}  {:>10}{}", base.number, archive::TimeText(base.time_ms),
+        base.files, FormatBytes(base.bytes), FormatBytes(base.new_bytes),
+        base.sharded ? fmt::format("  in {} shards", base.sharded->shards.size()) : ""));
   }
 }
 
@@ -186,8 +191,10 @@ void PrintShardedTimeline(const archive::LogSurvey& summary, Console& console) {
 }  // namespace
 
 Outcome ListArchive(const Common& common, const BackupArguments& arguments, Console& console) {
-  ASSIGN_OR_RETURN(const SurveyedArchive opened,
-                   OpenArchive(arguments.repository, arguments.timeline));
+  ASSIGN_OR_RETURN(SurveyedArchive opened, OpenArchive(arguments.repository, arguments.timeline));
+  // The base of one shard is no backup. The log 0 lists the backups, and the shards that they lack.
+  std::erase_if(opened.logs,
+                [](const archive::LogSurvey& log) { return log.is_shard_of_backups(); });
   ExitCode code = kExitDone;
   std::vector<std::string> logs;
   for (const archive::LogSurvey& log : opened.logs) {

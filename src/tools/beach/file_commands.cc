@@ -122,7 +122,9 @@ void AddBackupCreate(CLI::App& parent, CommandLine& line) {
       "beachd has it open, use --connect. Any other program that has it open must make the backup\n"
       "itself, with CreateBackup or beachdb_create_backup.\n\n"
       "With --connect, a path is on the server's machine unless you add --download. For a bucket,\n"
-      "beach uses its own credentials, and the server needs none.");
+      "beach uses its own credentials, and the server needs none.\n\n"
+      "The nodes of a sharded cluster store its backup themselves. Name a directory that they\n"
+      "all share, or a bucket for which they have credentials.");
   command
       .add_option("REPOSITORY", line.backup.repository,
                   "the directory that holds the backups, on any file system, or s3://bucket/prefix")

@@ -1,23 +1,20 @@
 #include "tools/beach/upload_backup.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 
-#include "archive/admission.h"
+#include "archive/backup_log.h"
 #include "archive/base_upload.h"
 #include "archive/names.h"
 #include "base/try.h"
-#include "format/file_names.h"
 #include "io/environment.h"
 #include "net/network.h"
-#include "objects/object_names.h"
 #include "objects/open_store.h"
 #include "tools/beach/pinned_checkpoint.h"
+#include "tools/beach/remote.h"
 #include "tools/beach/server_checkpoint.h"
 #include "tools/cli/progress.h"
 #include "tools/inspect/closed_database.h"
@@ -25,51 +22,26 @@
 namespace beachdb::tools {
 namespace {
 
-// Returns whether the directory has the description of a log. Many other directories also have a
-// subdirectory with that name.
-Result<bool> HoldsLogDescription(const std::string& directory) {
-  FileSystem& fs = PosixFileSystem();
-  const std::string folder = JoinPath(directory, archive::kLogsFolder);
-  // If the directory cannot be read, the backup that follows reports why.
-  if (const Result<bool> exists = fs.Exists(folder); !exists.ok() || !*exists) return false;
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
-  return std::any_of(names.begin(), names.end(), [](const std::string& name) {
-    return archive::ParseLogText(name).has_value();
-  });
-}
-
 // Refuses to start an archive among other files, such as those of a repository or a database.
 Status CheckMayBecomeArchive(const std::string& directory) {
-  FileSystem& fs = PosixFileSystem();
   if (!CheckMayBeDirectory(directory).ok())
     return Error(Code::kInvalidArgument, directory + " is not a directory: name one");
-  ASSIGN_OR_RETURN(const bool exists, fs.Exists(directory));
-  if (!exists) return OkStatus();
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
-  for (const std::string& name : names) {
-    // An interrupted first backup may have left the first two names.
-    if (name == objects::kTemporaryFolder || name + "/" == archive::kLogsFolder ||
-        name == "lost+found")
-      continue;
-    return Error(Code::kInvalidArgument,
-                 fmt::format("{} is neither empty ({}) nor a directory of downloaded backups: name "
-                             "a directory that does not exist yet",
-                             directory, name));
-  }
-  return OkStatus();
+  ASSIGN_OR_RETURN(const std::string name, archive::FindForeignName(PosixFileSystem(), directory));
+  if (name.empty()) return OkStatus();
+  return Error(Code::kInvalidArgument,
+               fmt::format("{} is neither empty ({}) nor a directory of downloaded backups: name "
+                           "a directory that does not exist yet",
+                           directory, name));
 }
 
 // `time_ms` is a time at or after the last write of the checkpoint.
 Result<BackupInfo> UploadCheckpoint(archive::CheckpointFiles& files, std::uint64_t time_ms,
                                     objects::ObjectStore& store, const Console& console) {
   ASSIGN_OR_RETURN(const archive::CheckpointSummary summary, archive::ReadCheckpointSummary(files));
-  const archive::LogDescription log{.id = {archive::TimelineOfBackups(summary.database), 0},
-                                    .source = archive::SourceKind::kBackups,
-                                    .database = summary.database,
-                                    .created_ms = time_ms};
-  RETURN_IF_ERROR(archive::RegisterLog(store, log));
+  ASSIGN_OR_RETURN(const archive::LogId log,
+                   archive::RegisterBackups(store, summary.database, cluster::kRootShard, time_ms));
 
-  archive::BaseUpload upload(store, log.id, SystemEnvironment(), net::PosixNetwork());
+  archive::BaseUpload upload(store, log, SystemEnvironment(), net::PosixNetwork());
   Progress progress(console, "copying", Progress::kBytes);
   const auto show = [&progress](const archive::UploadProgress& done) {
     progress.Show(done.uploaded_bytes, done.uploaded_bytes + done.reused_bytes, done.total_bytes);
@@ -116,14 +88,23 @@ Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& argum
   }
   const std::string& address = arguments.repository;
   // OpenStore explains a mistyped URL, such as "s3:/bucket".
-  if (objects::IsUrl(address) || address.starts_with("s3:")) return true;
+  const bool is_url = objects::IsUrl(address) || address.starts_with("s3:");
+  ASSIGN_OR_RETURN(const bool is_sharded,
+                   common.remote != nullptr ? common.remote->IsSharded() : Result<bool>(false));
+  if (is_sharded) {
+    if (!arguments.download && (is_url || address.starts_with('/'))) return false;
+    return Error(Code::kInvalidArgument,
+                 "the nodes of a sharded cluster store its backup themselves: omit --download, and "
+                 "name a bucket, or the absolute path of a directory that all nodes share");
+  }
+  if (is_url) return true;
   if (common.remote != nullptr && !arguments.download) {
     if (address.starts_with('/')) return false;
     return Error(Code::kInvalidArgument,
                  "expected an absolute path on the server's machine: add --download to write the "
                  "backup on this machine");
   }
-  ASSIGN_OR_RETURN(const bool is_archive, HoldsLogDescription(address));
+  ASSIGN_OR_RETURN(const bool is_archive, archive::HoldsLogDescription(PosixFileSystem(), address));
   if (!is_archive && arguments.download) RETURN_IF_ERROR(CheckMayBecomeArchive(address));
   return is_archive || arguments.download;
 }

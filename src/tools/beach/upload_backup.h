@@ -12,7 +12,8 @@ namespace beachdb::tools {
 
 // Returns true if the backup goes into a bucket, into a directory of this machine with --download,
 // or from a local database into a directory that already holds an archive. Returns false if it goes
-// into a repository, and kInvalidArgument if --download cannot work.
+// into a repository or is that of a sharded cluster, and kInvalidArgument if --download cannot
+// work.
 Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& arguments);
 
 // Adds a backup of the local database or of the server to the archive at `address`. It sends only

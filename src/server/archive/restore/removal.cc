@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +14,7 @@
 #include "archive/restore/request_window.h"
 #include "archive/restore/shard_tree.h"
 #include "archive/restore/time_text.h"
+#include "archive/shard_logs.h"
 #include "base/check.h"
 #include "base/try.h"
 
@@ -102,6 +104,66 @@ Status CheckHasEnded(const LogSurvey& log, std::span<const LogSurvey> logs, std:
                            TimelineText(own.id.timeline), TimeText(log.end_ms())));
 }
 
+// Describes the bases of a log that stay, and what they need.
+struct KeptBases {
+  LogId log;
+  std::uint64_t first = 0;
+  std::uint64_t newest = 0;
+  std::uint64_t earliest_ms = UINT64_MAX;
+  std::set<std::pair<PieceFolder, std::string>> files = {};
+  std::map<cluster::ShardNumber, std::uint64_t> first_of_shards = {};  // the bases that they list
+};
+
+Result<KeptBases> ReadKeptBases(const LogCatalog& catalog, std::uint64_t first,
+                                std::uint64_t newest) {
+  KeptBases kept{catalog.log(), first, newest};
+  for (std::uint64_t age = 0; age <= newest - first; ++age) {
+    ASSIGN_OR_RETURN(const std::optional<BaseRecord> record,
+                     catalog.ReadBase(newest - age).WithContext("nothing is removed: "));
+    if (!record && IsLogOfChild(catalog.log())) {
+      return Error(Code::kCorruption,
+                   fmt::format("nothing is removed: {} is missing: run beach backup verify",
+                               BaseName(catalog.log(), newest - age)));
+    }
+    if (!record)
+      return Error(Code::kBusy, "another process is pruning these backups: try again later");
+    kept.earliest_ms = std::min(kept.earliest_ms, record->time_ms);
+    for (const BaseFile& file : record->files) kept.files.emplace(file.folder, file.name);
+    if (!record->sharded) continue;
+    for (const ShardBase& shard : record->sharded->shards) {
+      std::uint64_t& lowest = kept.first_of_shards.emplace(shard.shard, shard.number).first->second;
+      lowest = std::min(lowest, shard.number);
+    }
+  }
+  return kept;
+}
+
+Status RemoveOtherBases(const KeptBases& kept, ObjectRemover& remover) {
+  RETURN_IF_ERROR(remover.RemoveRecords(kept.log, kept.first));
+  // A backup that is being created uses the newest one's pieces, and a folder with a higher number.
+  return remover.RemoveFrom(PiecesFolder(kept.log), [&](const std::string& name) {
+    const std::optional<PieceId> piece = ParsePieceName(kept.log, name);
+    return piece && piece->folder.number <= kept.newest &&
+           !kept.files.contains(std::pair(piece->folder, piece->file));
+  });
+}
+
+// Returns the logs of the shards that no kept backup lists, and that are older than all of those.
+// A newer log belongs to a backup that is being created.
+Result<std::vector<LogId>> FindOutdatedShards(objects::ObjectStore& store,
+                                              const KeptBases& backups) {
+  ASSIGN_OR_RETURN(const std::vector<LogId> logs, ListLogs(store));
+  std::vector<LogId> outdated;
+  for (const LogId id : logs) {
+    if (id.timeline != backups.log.timeline || !IsLogOfChild(id) ||
+        backups.first_of_shards.contains(ShardOfLog(id)))
+      continue;
+    ASSIGN_OR_RETURN(const LogSurvey survey, SurveyLog(LogCatalog(store, id)));
+    if (survey.end_ms() < backups.earliest_ms) outdated.push_back(id);
+  }
+  return outdated;
+}
+
 }  // namespace
 
 Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogSurvey> logs,
@@ -144,26 +206,29 @@ Result<Removal> RemoveOldBackups(objects::ObjectStore& store, LogId log, std::ui
   const LogCatalog catalog(store, log);
   ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog.ListBases());
   if (numbers.usable.empty()) return Removal();
-  const std::uint64_t newest = numbers.usable.back();
   const std::uint64_t kept = std::min<std::uint64_t>(keep, numbers.usable.size());
-  std::set<std::pair<PieceFolder, std::string>> needed;
-  for (std::uint64_t age = 0; age < kept; ++age) {
-    ASSIGN_OR_RETURN(const std::optional<BaseRecord> record,
-                     catalog.ReadBase(newest - age).WithContext("nothing is removed: "));
-    if (!record)
-      return Error(Code::kBusy, "another process is pruning these backups: try again later");
-    for (const BaseFile& file : record->files) needed.emplace(file.folder, file.name);
+  ASSIGN_OR_RETURN(const KeptBases backups,
+                   ReadKeptBases(catalog, numbers.usable.back() - kept + 1, numbers.usable.back()));
+  std::vector<KeptBases> shards;
+  for (const auto& [shard, first] : backups.first_of_shards) {
+    const LogCatalog of_shard(store, LogOfShard(log.timeline, shard));
+    ASSIGN_OR_RETURN(const BaseNumbers own, of_shard.ListBases());
+    const std::uint64_t newest = std::max(first, own.usable.empty() ? 0 : own.usable.back());
+    ASSIGN_OR_RETURN(shards.emplace_back(), ReadKeptBases(of_shard, first, newest));
   }
+  ASSIGN_OR_RETURN(const std::vector<LogId> outdated, FindOutdatedShards(store, backups));
+
   ObjectRemover remover(store, options);
-  RETURN_IF_ERROR(remover.RemoveRecords(log, newest - kept + 1));
-  // A backup that is being created uses the newest one's pieces, and a folder with a higher number.
-  const auto is_unused = [&](const std::string& name) {
-    const std::optional<PieceId> piece = ParsePieceName(log, name);
-    return piece && piece->folder.number <= newest &&
-           !needed.contains(std::pair(piece->folder, piece->file));
-  };
-  RETURN_IF_ERROR(remover.RemoveFrom(PiecesFolder(log), is_unused));
-  return remover.removal();
+  RETURN_IF_ERROR(RemoveOtherBases(backups, remover));
+  std::vector<std::uint64_t> removed = remover.removal().bases;
+  for (const KeptBases& shard : shards) RETURN_IF_ERROR(RemoveOtherBases(shard, remover));
+  for (const LogId id : outdated) {
+    RETURN_IF_ERROR(remover.RemoveRecords(id, UINT64_MAX));
+    RETURN_IF_ERROR(remover.RemoveObjects(id));
+  }
+  Removal removal = remover.removal();
+  removal.bases = std::move(removed);
+  return removal;
 }
 
 }  // namespace beachdb::archive

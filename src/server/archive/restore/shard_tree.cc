@@ -39,6 +39,7 @@ ShardTree::ShardTree(std::span<const LogSurvey> logs, std::uint64_t timeline)
     : timeline_(timeline) {
   for (const LogSurvey& log : logs) {
     const LogId id = log.description.id;
+    if (log.is_shard_of_backups()) continue;
     if (id.timeline == timeline && (id.log == 0 || IsLogOfChild(id))) logs_[ShardOfLog(id)] = &log;
   }
 }
@@ -109,7 +110,7 @@ std::vector<LogSurvey> SummarizeTimelines(std::span<const LogSurvey> logs) {
   std::set<std::uint64_t> summarized;
   for (const LogSurvey& log : logs) {
     const std::uint64_t timeline = log.description.id.timeline;
-    if (summarized.contains(timeline)) continue;
+    if (summarized.contains(timeline) || log.is_shard_of_backups()) continue;
     const ShardTree tree(logs, timeline);
     if (tree.is_sharded()) summarized.insert(timeline);
     summaries.push_back(tree.is_sharded() ? tree.Summary() : log);

@@ -52,7 +52,8 @@ class ShardTree {
   std::map<cluster::ShardNumber, const LogSurvey*> logs_;
 };
 
-// Returns the surveys in their order, but only the summary for each timeline that is sharded.
+// Returns the surveys in their order, but only the summary for each timeline that is sharded. It
+// omits the logs that hold the shards of backups.
 std::vector<LogSurvey> SummarizeTimelines(std::span<const LogSurvey> logs);
 
 }  // namespace beachdb::archive

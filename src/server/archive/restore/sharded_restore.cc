@@ -11,10 +11,11 @@ namespace beachdb::archive {
 Result<PartReport> RestorePartFromArchive(objects::ObjectStore& store, const TimelinePlan& plan,
                                           const PartChoice& choice, const std::string& directory,
                                           const RestoreOptions& options) {
-  ShardedState state{.layout = *plan.layout, .fingerprint = plan.Fingerprint()};
-  // The sizes of the bases can change between two parts, so the slots serve as the weights.
+  ShardedState state{
+      .layout = *plan.layout, .replicas = plan.replicas, .fingerprint = plan.Fingerprint()};
+  // A running cluster can add bases between two parts, so only a backup's sizes serve as weights.
   for (const auto& [shard, one] : plan.shards)
-    state.weights[shard] = cluster::SlotsOf(shard).size();
+    state.weights[shard] = plan.backup ? one.base.bytes : cluster::SlotsOf(shard).size();
   PartReport report;
   const auto fill = [&](cluster::ShardNumber shard, const std::string& folder) -> Status {
     ASSIGN_OR_RETURN(const RestoreReport done,

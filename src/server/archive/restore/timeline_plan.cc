@@ -67,13 +67,30 @@ Status AddLatestShards(const ShardTree& tree, ShardNumber shard, ShardNumber sou
   return OkStatus();
 }
 
+Status AddShardsOfBackup(std::span<const LogSurvey> logs, const BaseSummary& backup,
+                         TimelinePlan& plan) {
+  plan.layout = backup.sharded->layout;
+  plan.replicas = backup.sharded->replicas;
+  plan.backup = backup.number;
+  for (const ShardBase& shard : backup.sharded->shards) {
+    const Result<FoundShardBase> found = FindShardBase(logs, plan.timeline, backup, shard);
+    if (!found.ok())
+      return Error(Code::kCorruption, found.error().message() + "; choose another one with --id");
+    RestorePlan& one = plan.shards[shard.shard];
+    one.survey = *found->log;
+    one.base = *found->base;
+    one.range = RangeOfBase(one.survey, one.base);
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 std::uint64_t TimelinePlan::Fingerprint() const {
   std::string text = TimelineText(timeline);
   for (const auto& [shard, plan] : shards) {
     const std::uint64_t head = plan.survey.head ? plan.survey.head->last.position : 0;
-    text += fmt::format(" {}:{}", shard, plan.until_ms.value_or(head));
+    text += fmt::format(" {}:{}", shard, plan.until_ms.value_or(backup ? plan.base.time_ms : head));
   }
   return Hash64(text);
 }
@@ -85,6 +102,10 @@ Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const Restore
   plan.timeline = chosen.survey.description.id.timeline;
   plan.end_ms = chosen.survey.end_ms();
   plan.warnings = chosen.warnings;
+  if (chosen.base.sharded) {
+    RETURN_IF_ERROR(AddShardsOfBackup(logs, chosen.base, plan));
+    return plan;
+  }
   const ShardTree tree(logs, plan.timeline);
   if (!tree.is_sharded()) {
     plan.shards[cluster::kRootShard] = std::move(chosen);

@@ -86,7 +86,8 @@ class ArchiveVerifier {
     std::set<std::uint64_t> timelines;
     for (const LogSurvey& log : logs) {
       RETURN_IF_ERROR(CheckLog(log));
-      if (!log.bases.empty()) timelines.insert(log.description.id.timeline);
+      if (!log.bases.empty() && !log.is_shard_of_backups())
+        timelines.insert(log.description.id.timeline);
     }
     if (timelines.empty())
       Note({"", "nothing can be restored, because there is no readable base"}, std::nullopt);
