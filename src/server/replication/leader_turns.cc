@@ -83,13 +83,23 @@ LeaderTurns::Ttls LeaderTurns::ReadTtls() {
   return ttls_.emplace(Ttls::kUnknown);
 }
 
+bool LeaderTurns::AdvanceHold() {
+  WriteHold& hold = context_.shared.hold;
+  if (hold.state() == WriteHold::State::kOff) [[likely]]
+    return false;
+  const bool is_open = leads() && !has_proposed_seal_ && !applier_.state().seal;
+  return hold.Advance(context_.Now(), is_open ? term_ : 0,
+                      finished_number() < last_commands_number_);
+}
+
 bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const SharedState& shared = context_.shared;
+  const bool is_held = AdvanceHold();
   if (!leads() || turns_.size() >= kPendingTurnsMax || (!empty() && turns_.back().steps))
     return false;
   const std::uint64_t now = context_.TtlNow();
   std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
-  if (seal_ || applier_.state().seal) return ProposeEnd(now_ms);
+  if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
   // The Raft loop's clock follows a step when it appends the entry.
   const std::uint64_t system_ms = shared.SystemMs(now);
   const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
@@ -102,7 +112,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   const bool needs_entry = std::exchange(wanted_time_ms_, 0) > logged_ms() || steps ||
                            wants_comparison_ ||
                            (turns_.empty() && now_ms >= logged_ms() + kIdleEntryMs);
-  if (!needs_entry && runnable.empty() && !shard_.waiters.has_ready()) return false;
+  if (!needs_entry && (is_held || (runnable.empty() && !shard_.waiters.has_ready()))) return false;
 
   service::WriteSet* const below = turns_.empty() ? nullptr : &turns_.back().proposal.writes;
   Turn& turn = turns_.emplace_back(shard_);
@@ -112,7 +122,9 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   // Commands wait for the step, because they would convert absolute times as before it.
   turn.steps = steps;
   service::FairQueue nothing;
-  const bool saw_new_expiry = RunCommands(turn.proposal, steps ? nothing : runnable, now_ms);
+  if (!is_held) last_commands_number_ = turn.number;
+  const bool saw_new_expiry =
+      !is_held && RunCommands(turn.proposal, steps ? nothing : runnable, now_ms);
   const std::vector<Change>& changes = turn.proposal.writes.changes();
   if (needs_entry || saw_new_expiry || !turn.proposal.batch.empty() ||
       std::any_of(changes.begin(), changes.end(), Publishes)) {

@@ -11,6 +11,7 @@
 //   5. The commands of a failed turn run again, under whichever leader follows.
 //   6. No turn follows a seal. The leader that has proposed it begins none, and a later leader has
 //      applied it by invariant 1, unless it was replaced.
+//   7. During a hold (see write_hold.h), no turn runs commands, and no seal is proposed.
 //
 // Only the sequencer's thread uses this class.
 #pragma once
@@ -80,6 +81,8 @@ class LeaderTurns {
   enum class Ttls : std::uint8_t { kNever, kUnknown, kUsed };
 
   bool leads() const;
+  // Tells a hold the state of the turns, and returns whether commands must wait for it.
+  bool AdvanceHold();
   Ttls ReadTtls();
   // Returns whether all members understand Entry::watched and WatchesBegun.
   bool knows_watched_keys() const { return applier_.state().members.version >= 2; }
@@ -104,7 +107,8 @@ class LeaderTurns {
   std::uint64_t term_ = 0;
   std::list<Turn> turns_;  // the pending turns, oldest first
   std::uint64_t last_number_ = 0;
-  std::uint64_t proposed_time_ms_ = 0;  // of the latest entry that this leader has proposed
+  std::uint64_t last_commands_number_ = 0;  // of the latest turn that may have run commands
+  std::uint64_t proposed_time_ms_ = 0;      // of the latest entry that this leader has proposed
   std::uint64_t wanted_time_ms_ = 0;
   bool wants_comparison_ = false;
   bool wants_step_ = false;

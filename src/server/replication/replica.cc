@@ -197,6 +197,17 @@ void Replica::Campaign() {
   shared().loop_inbox.Post([](LoopInput& input) { input.campaign = true; });
 }
 
+void Replica::BeginHold(std::uint64_t deadline, std::function<void()> on_change) {
+  shared().hold.Begin(deadline, std::move(on_change));
+  shared().sequencer_inbox.Notify();
+}
+
+std::uint64_t Replica::EndHold() {
+  const std::uint64_t term = shared().hold.End();
+  shared().sequencer_inbox.Notify();
+  return term;
+}
+
 // Cursors belong to the node, so the root shares them.
 void Replica::ShareCursor(std::uint64_t cursor, const std::string& key) {
   context().service.cluster->ShareCursor(cursor, key);

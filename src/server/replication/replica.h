@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -73,6 +74,13 @@ class Replica final : public GroupNode {
   void Request(const ShardStep& step);
   // Starts an election at once if the replica knows no leader.
   void Campaign();
+
+  // These functions work like those of WriteHold.
+  void BeginHold(std::uint64_t deadline, std::function<void()> on_change);
+  WriteHold::State hold_state() const { return shared().hold.state(); }
+  std::uint64_t EndHold();
+  // Returns the term of the latest applied entry.
+  std::uint64_t applied_term() const { return shared().applied_term; }
 
   void ShareCursor(std::uint64_t cursor, const std::string& key) override;
 

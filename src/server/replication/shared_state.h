@@ -21,6 +21,7 @@
 #include "replication/barriers.h"
 #include "replication/inbox.h"
 #include "replication/link_event.h"
+#include "replication/write_hold.h"
 #include "service/service.h"
 #include "service/time_units.h"
 
@@ -188,6 +189,7 @@ struct SharedState {
   Inbox<LoopInput> loop_inbox;
   Inbox<SequencerInput> sequencer_inbox;
   Barriers barriers;
+  WriteHold hold;
   std::atomic<std::uint64_t> wanted_time_ms{0};  // Reads wait for an entry with at least this time.
   std::atomic<std::uint64_t> archived_index{0};  // The archive has the entries up to this index.
   Published<GroupShares> shares;
