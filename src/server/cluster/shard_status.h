@@ -162,6 +162,7 @@ struct ShardingRequest {
     kMove,     // Moves the replica of `shard` from the node `from` to the node `to`.
     kBalance,  // Switches the balancer on or off.
     kRemove,   // Drains the node `from` and removes it. With `force`, bans it without draining.
+    kBackup,   // Adds a backup to the store at `address`. The result is its description in JSON.
     // Makes the node `to`, or any other voter if that is empty, the leader of `shard`. If `shard`
     // is 0, the request concerns the root and every shard in which the node is a voter.
     kTransfer,
@@ -172,6 +173,7 @@ struct ShardingRequest {
   ShardNumber shard = 0;
   std::string from = {};  // Nodes are named as in AdminRequest::target.
   std::string to = {};
+  std::string address = {};
   bool on = false;
   bool force = false;
   std::function<bool()> is_abandoned = {};  // see AdminRequest

@@ -16,6 +16,7 @@
 #include "beachdb/backup.h"
 #include "cluster/stats_report.h"
 #include "commands/engine_choice.h"
+#include "commands/shard_admin.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -164,12 +165,32 @@ Status Checkpoint(Call& call) {
   return call.db()->Checkpoint(directory);
 }
 
-Status Backup(Call& call) {
+// This function and the next return the description of the new backup, in JSON.
+Result<std::string> BackUpDatabase(Call& call) {
   ASSIGN_OR_RETURN(const std::string repository, AbsolutePathArgument(call));
   ASSIGN_OR_RETURN(const BackupInfo made, CreateBackup(*call.db(), repository,
                                                        {.environment = &call.service.environment}));
+  // The root has no keys soon after its seal.
+  if (call.shard().sealed)
+    return TryAgain("the cluster was sharded during the backup; make another one");
+  return made.ToJson();
+}
+
+Result<std::string> BackUpShards(Call& call) {
+  if (!call.args[1].starts_with("s3:") && !AbsolutePathArgument(call).ok()) {
+    return InvalidArgument(
+        "expected s3://bucket/prefix, or the absolute path of a directory that all nodes share");
+  }
+  return call.service.sharding->Administer({.what = cluster::ShardingRequest::What::kBackup,
+                                            .address = std::string(call.args[1]),
+                                            .is_abandoned = AbandonmentOf(call)});
+}
+
+Status Backup(Call& call) {
+  ASSIGN_OR_RETURN(const std::string made,
+                   call.service.is_sharded() ? BackUpShards(call) : BackUpDatabase(call));
   call.service.metrics.last_backup = call.service.clock.WallMicros() / 1'000'000;
-  return Call::Replied(call.reply.Text(made.ToJson()));
+  return Call::Replied(call.reply.Text(made));
 }
 
 Result<VerifyReport> VerifyShard(Shard& shard, VerifyDepth depth) {

@@ -311,7 +311,10 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   }
   // The upload follows the handover, so that a slow store does not keep this node the leader.
   StopThreads([this] {
-    if (archive_ != nullptr) archive_->UploadRest();
+    if (archive_ == nullptr) return;
+    archive_->BeginUploadRest();
+    if (sharding_ != nullptr) sharding_->UploadRest();
+    archive_->UploadRest();
   });
   before_closing();
   const Status replicas_closed = sharding_ != nullptr ? sharding_->CloseDatabases() : OkStatus();

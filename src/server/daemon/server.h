@@ -64,7 +64,7 @@ struct ServerContext {
   // Lets tests run a node that presents itself to its peers as an older release.
   std::uint32_t peer_version = cluster::kProtocolVersion;
   Clock* ttl_clock = nullptr;   // Lets tests control the cluster's time apart from all timeouts.
-  StoreOpener open_store = {};  // Lets tests supply the store of the option `archive`.
+  StoreOpener open_store = {};  // Lets tests supply the store of the archive and of backups.
   std::function<void(std::string_view)> on_hazard = {};  // see Service::NoteHazard
 };
 

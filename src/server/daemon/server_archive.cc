@@ -8,6 +8,7 @@
 
 #include "archive/admission.h"
 #include "archive/archiver.h"
+#include "archive/archiver_threads.h"
 #include "archive/feed_source.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
@@ -23,18 +24,57 @@ std::string ArchiveCheckpointPath(const service::Shard& shard) {
   return JoinPath(shard.directory, "archive-base.tmp");
 }
 
+void AddArchiveCounts(const ArchiveStatus& one, ArchiveStatus& sum) {
+  sum.segments += one.segments;
+  sum.bases += one.bases;
+  sum.gaps += one.gaps;
+  sum.uploaded_bytes += one.uploaded_bytes;
+  sum.requests += one.requests;
+  sum.failures += one.failures;
+}
+
+// Adds the status of a replica to that of its node, which shows the worst lag and the oldest base.
+// The range of an idle shard ends at its last write, although later times can be restored.
+void AddArchiveOfShard(cluster::ShardNumber shard, const ArchiveStatus& one, ArchiveStatus& node) {
+  AddArchiveCounts(one, node);
+  if (node.problem.empty() && !one.problem.empty())
+    node.problem = fmt::format("shard {}: {}", shard, one.problem);
+  if (node.oldest_unarchived_ms == 0 ||
+      (one.oldest_unarchived_ms != 0 && one.oldest_unarchived_ms < node.oldest_unarchived_ms))
+    node.oldest_unarchived_ms = one.oldest_unarchived_ms;
+  node.timeline = std::max(node.timeline, one.timeline);
+  node.position = std::max(node.position, one.position);
+  node.restorable_from_ms = std::max(node.restorable_from_ms, one.restorable_from_ms);
+  node.restorable_to_ms = std::max(node.restorable_to_ms, one.restorable_to_ms);
+  node.last_base_ms = std::min(node.last_base_ms, one.last_base_ms);
+  node.uploads_base = node.uploads_base || one.uploads_base;
+}
+
 }  // namespace
 
 ServerArchive::ServerArchive(service::Shard& shard, net::Network& network, StoreOpener open_store)
     : service_(shard.service),
       shard_(shard),
       network_(network),
-      open_store_(std::move(open_store)) {
+      open_store_(std::move(open_store)),
+      threads_(std::make_shared<archive::ArchiverThreads>(network)) {
   idle_status_.url = service_.settings.archive;
   if (open_store_) return;
   open_store_ = [this] {
     return objects::OpenStore(service_.settings.archive, service_.environment);
   };
+}
+
+ServerArchive::ServerArchive(service::Shard& shard, ServerArchive& root)
+    : service_(shard.service),
+      shard_(shard),
+      network_(root.network_),
+      open_store_(root.open_store_),
+      threads_(root.threads_),
+      root_(&root) {
+  idle_status_.url = service_.settings.archive;
+  MutexLock lock(root.mu_);
+  root.replicas_.push_back(this);
 }
 
 ServerArchive::~ServerArchive() { Stop(); }
@@ -130,6 +170,9 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
                                     settings.archive_keep};
   };
   options.checkpoint_folder = ArchiveCheckpointPath(shard_);
+  options.threads = threads_.get();
+  // Each replica keeps its own segments in memory.
+  if (root_ != nullptr) options.segment_bytes /= 4;
   ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));
   auto archiver = std::make_unique<archive::Archiver>(
       source, *store_, service_.environment, network_, service_.logger, std::move(options));
@@ -139,7 +182,17 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
   return OkStatus();
 }
 
+bool ServerArchive::is_archiving() const {
+  MutexLock lock(mu_);
+  return archiver_ != nullptr && !archiver_->is_finished();
+}
+
 // ---- stopping -----------------------------------------------------------------------------------
+
+void ServerArchive::BeginUploadRest() {
+  MutexLock lock(mu_);
+  if (archiver_ != nullptr) archiver_->BeginStop();
+}
 
 void ServerArchive::UploadRest() {
   archive::Archiver* archiver = nullptr;
@@ -150,7 +203,16 @@ void ServerArchive::UploadRest() {
   if (archiver != nullptr) archiver->Stop();
 }
 
+void ServerArchive::LeaveRoot() {
+  ServerArchive* const root = std::exchange(root_, nullptr);
+  if (root == nullptr) return;
+  MutexLock lock(root->mu_);
+  std::erase(root->replicas_, this);
+  AddArchiveCounts(status(), root->stopped_counts_);
+}
+
 void ServerArchive::Stop() {
+  LeaveRoot();
   std::unique_ptr<archive::Archiver> archiver;
   {
     MutexLock lock(mu_);
@@ -170,6 +232,16 @@ ArchiveStatus ServerArchive::status() const {
   MutexLock lock(mu_);
   ArchiveStatus current = archiver_ != nullptr ? archiver_->status() : idle_status_;
   if (current.problem.empty()) current.problem = feed_problem_;
+  AddArchiveCounts(stopped_counts_, current);
+  // The root's log has ended at its seal, so the times of the replicas take the place of its own.
+  if (!replicas_.empty()) {
+    current.restorable_from_ms = current.restorable_to_ms = 0;
+    current.last_base_ms = UINT64_MAX;
+  }
+  for (const ServerArchive* replica : replicas_)
+    AddArchiveOfShard(replica->shard_.number, replica->status(), current);
+  if (!replicas_.empty() && current.last_base_ms == 0)
+    current.restorable_from_ms = current.restorable_to_ms = 0;
   return current;
 }
 

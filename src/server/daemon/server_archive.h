@@ -1,6 +1,9 @@
 // The continuous backup of one shard. It opens the store, gives the archiver its source and its
 // options, and keeps the unarchived WAL files of a standalone server within their limit.
 //
+// In a sharded cluster, each replica has such an object. It shares the threads of the root's, whose
+// status then describes the whole node.
+//
 // One thread calls the functions in the order of their declarations. Any thread may call status and
 // CheckEmptyStart at any time.
 #pragma once
@@ -9,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "archive/log_source.h"
 #include "base/mutex.h"
@@ -19,6 +23,7 @@
 
 namespace beachdb::archive {
 class Archiver;
+struct ArchiverThreads;
 class FeedSource;
 }  // namespace beachdb::archive
 
@@ -31,6 +36,8 @@ class ServerArchive final : public ArchiveView {
  public:
   // If `open_store` is empty, the store is the one that the option `archive` names.
   ServerArchive(service::Shard& shard, net::Network& network, StoreOpener open_store);
+  // Creates the archive of a replica. `root` must outlive the first call of Stop.
+  ServerArchive(service::Shard& shard, ServerArchive& root);
   ~ServerArchive() override;
 
   // Returns kInvalidArgument, with the restore command, if the archive holds data. Returns the
@@ -44,6 +51,11 @@ class ServerArchive final : public ArchiveView {
   Status StartStandalone();
   Status StartWith(archive::LogSource& source) EXCLUDES(mu_);
 
+  // Returns whether the archiver runs, and has not archived the shard's seal.
+  bool is_archiving() const EXCLUDES(mu_);
+
+  // Starts the time of UploadRest without waiting, so that many archives can stop together.
+  void BeginUploadRest() EXCLUDES(mu_);
   // Tries for a few seconds to archive the remaining writes, and ends the archiver's threads.
   void UploadRest() EXCLUDES(mu_);
   // Ends all threads without another upload, and releases the database. It may be called again.
@@ -55,12 +67,15 @@ class ServerArchive final : public ArchiveView {
   // Works like archive::MayStartEmpty, but with a timeout.
   Status AskAboutEmptyStart() const;
   void MaintainFeed() EXCLUDES(mu_);
+  void LeaveRoot();
 
   service::Service& service_;
   service::Shard& shard_;
   net::Network& network_;
   StoreOpener open_store_;
   std::unique_ptr<objects::ObjectStore> store_;
+  const std::shared_ptr<archive::ArchiverThreads> threads_;
+  ServerArchive* root_ = nullptr;  // Only a replica's archive has one, until it stops.
 
   // Only a standalone server has these parts. They have their own thread, because the disk fills
   // up just while the archiver waits for the store.
@@ -73,6 +88,9 @@ class ServerArchive final : public ArchiveView {
   std::unique_ptr<archive::Archiver> archiver_ GUARDED_BY(mu_);
   ArchiveStatus idle_status_ GUARDED_BY(mu_);  // is the status while there is no archiver
   std::string feed_problem_ GUARDED_BY(mu_);
+  // The root's mutex is locked before that of a replica.
+  std::vector<const ServerArchive*> replicas_ GUARDED_BY(mu_);
+  ArchiveStatus stopped_counts_ GUARDED_BY(mu_);  // has the counters of the stopped replicas
 };
 
 // Frees the disk space that an earlier process has used for an archive and that this one does not

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <vector>
 
 #include <fmt/format.h>
 
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "format/file_names.h"
 #include "io/environment.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/clock_file.h"
@@ -36,14 +38,27 @@ Status InheritClock(FileSystem& fs, const std::string& parent, const std::string
   return WriteClockFile(fs, child, ahead_ms.ok() ? *ahead_ms : INT64_MAX);
 }
 
+Status SyncReplicaFolder(FileSystem& fs, const std::string& path) {
+  // FAILPOINT: replica_parent_sync
+  return SyncStep("replica_parent_sync", [&] { return fs.SyncDirectory(path); });
+}
+
+Status LinkTree(FileSystem& fs, const std::string& from, const std::string& to) {
+  ASSIGN_OR_RETURN(const NameKind kind, fs.KindOf(from));
+  if (kind != NameKind::kDirectory) return fs.Link(from, to);
+  RETURN_IF_ERROR(fs.CreateDirectory(to));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(from));
+  for (const std::string& name : names)
+    RETURN_IF_ERROR(LinkTree(fs, JoinPath(from, name), JoinPath(to, name)));
+  return SyncReplicaFolder(fs, to);
+}
+
 Status FinishReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
                      std::uint32_t version) {
   RETURN_IF_ERROR(BecomeMember(
       fs, replica.path, db,
       {.node = replica.node, .cluster = replica.cluster, .version = version, .sharded = true}));
-  const std::string above = DirectoryAbove(replica.path);
-  // FAILPOINT: replica_parent_sync
-  return SyncStep("replica_parent_sync", [&] { return fs.SyncDirectory(above); });
+  return SyncReplicaFolder(fs, DirectoryAbove(replica.path));
 }
 
 }  // namespace
@@ -104,6 +119,11 @@ Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layo
   RETURN_IF_ERROR(
       CreateRaftFiles(environment, replica.path, {replica.cluster, replica.shard}, start));
   return FinishReplica(environment.file_system(), replica, db, kShardsVersion);
+}
+
+Status LinkReplicaDirectory(FileSystem& fs, const std::string& from, const std::string& to) {
+  RETURN_IF_ERROR(LinkTree(fs, from, to));
+  return SyncReplicaFolder(fs, DirectoryAbove(to));
 }
 
 Status MakeEmptyReplicaDirectory(const ReplicaDirectory& replica, const Options& options) {

@@ -10,6 +10,7 @@
 #include "cluster/ids.h"
 #include "cluster/slots.h"
 #include "io/environment.h"
+#include "io/file_system.h"
 
 namespace beachdb::cluster {
 
@@ -40,6 +41,9 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
 // directory of the shard's only voter. The shard purges any other keys after it has started.
 Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layout,
                              const Options& options);
+
+// Creates the durable directory `to` with hard links to all files of the closed replica `from`.
+Status LinkReplicaDirectory(FileSystem& fs, const std::string& from, const std::string& to);
 
 // Creates the durable directory of a replica that has no data, and waits for a snapshot.
 Status MakeEmptyReplicaDirectory(const ReplicaDirectory& replica, const Options& options);

@@ -71,6 +71,7 @@ void Coordinator::Stop() {
   links_.Detach(cluster::ShardFrame::To::kNode);
   links_.Detach(cluster::ShardFrame::To::kObserver);
   thread_.Stop();
+  backups_.Stop();
   observers_.reset();
   holdings_.reset();
   keeper_.Stop();
@@ -111,6 +112,7 @@ std::uint64_t Coordinator::Iterate(Input input) {
   if (is_periodic) {
     root_duties_.Advance();
     AllowPurges();
+    backups_.Sweep();
   }
 
   std::vector<service::PipelineRef> answered;
@@ -159,6 +161,10 @@ void Coordinator::OnMessage(NodeId from, NodeMessage message) {
     steps_.push_back(*step);
   } else if (const auto* prepare = std::get_if<PrepareSplit>(&message)) {
     if (holdings_->Find(prepare->shard) != nullptr) keeper_.Prepare(prepare->shard);
+  } else if (const auto* request = std::get_if<BackupRequest>(&message)) {
+    backups_.OnRequest(*holdings_, from, *request);
+  } else if (auto* reply = std::get_if<BackupReply>(&message)) {
+    backups_.OnReply(std::move(*reply));
   } else if (const auto* notice = std::get_if<RemovalNotice>(&message)) {
     const std::uint64_t generation = holdings_->file.GenerationOf(notice->shard);
     if (notice->generation < generation) context_.service.NoteHazard("outdated-notice");

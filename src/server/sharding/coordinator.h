@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "replication/link_event.h"
+#include "sharding/backup_desk.h"
 #include "sharding/leader_duties.h"
 #include "sharding/loop_thread.h"
 #include "sharding/node_messages.h"
@@ -37,11 +38,14 @@ class Coordinator {
   // Ends the threads of the coordinator, the keeper and the replicas. The clients' requests fail
   // from then on. It may be called again.
   void Stop();
+  // Works like ReplicaKeeper::UploadRest. The thread that calls Stop calls it first.
+  void UploadRest() { keeper_.UploadRest(); }
 
   void OnRootChange();
   // Returns a copy of the map that is at most about 100 ms old. REQUIRES: Start has been called.
   std::shared_ptr<const ShardMap> map() const { return published_map_.Get(); }
   std::shared_ptr<const Holdings> holdings() const { return keeper_.holdings(); }
+  BackupDesk& backups() { return backups_; }
 
  private:
   struct Input {
@@ -72,6 +76,7 @@ class Coordinator {
   const cluster::Layout layout_;
   LoopThread<Input> thread_;
   ReplicaKeeper keeper_;
+  BackupDesk backups_{context_};
   cluster::Published<std::shared_ptr<const ShardMap>> published_map_;
 
   // Only the coordinator's thread uses the following fields, while it runs.

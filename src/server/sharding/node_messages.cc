@@ -18,6 +18,16 @@ std::optional<NodeMessage> DecodeNodeFields(std::size_t kind, std::string_view f
   return std::nullopt;
 }
 
+bool HasKnownValues(const NodeMessage& message) {
+  if (const auto* step = std::get_if<cluster::ShardStep>(&message))
+    return step->what <= cluster::ShardStep::What::kSplit;
+  if (const auto* request = std::get_if<BackupRequest>(&message))
+    return request->step <= BackupStep::kEnd;
+  if (const auto* reply = std::get_if<BackupReply>(&message))
+    return reply->next <= BackupStep::kEnd && reply->state <= BackupReply::State::kFailed;
+  return true;
+}
+
 }  // namespace
 
 std::string EncodeNodeMessage(const NodeMessage& message) {
@@ -31,8 +41,7 @@ std::optional<NodeMessage> DecodeNodeMessage(std::string_view bytes) {
   decoder(kind);
   if (!decoder.ok()) return std::nullopt;
   std::optional<NodeMessage> message = DecodeNodeFields(kind, decoder.rest());
-  const auto* const step = message ? std::get_if<cluster::ShardStep>(&*message) : nullptr;
-  if (step != nullptr && step->what > cluster::ShardStep::What::kSplit) message.reset();
+  if (message && !HasKnownValues(*message)) message.reset();
   return message;
 }
 

@@ -32,9 +32,57 @@ struct RemovalNotice {
   static void Fields(auto& self, auto& visit) { visit(self.shard, self.generation); }
 };
 
+// The steps of a shard in a backup, in their order (see backup_job.h).
+enum class BackupStep : std::uint8_t { kFlush, kHold, kConfirm, kUpload, kEnd };
+
+// The node that runs a backup asks a shard's leader for a step. It repeats the request until it
+// asks for the next step.
+struct BackupRequest {
+  std::uint64_t attempt = 0;
+  cluster::ShardNumber shard = 0;
+  BackupStep step = BackupStep::kFlush;
+  std::string address = {};   // of the store
+  std::uint64_t hold_ms = 0;  // The hold ends by itself after this time.
+  std::uint64_t time_ms = 0;  // of the backup; it is set from kConfirm on
+
+  friend bool operator==(const BackupRequest&, const BackupRequest&) = default;
+  static void Fields(auto& self, auto& visit) {
+    visit(self.attempt, self.shard, self.step, self.address, self.hold_ms, self.time_ms);
+  }
+};
+
+// The leader answers each request with its progress, and also reports each change of that.
+struct BackupReply {
+  enum class State : std::uint8_t {
+    kWorking,
+    kInterrupted,  // Another attempt may succeed.
+    kRefused,      // The address or the credentials are wrong.
+    kFailed,
+  };
+
+  std::uint64_t attempt = 0;
+  cluster::ShardNumber shard = 0;
+  BackupStep next = BackupStep::kFlush;  // All earlier steps are done.
+  State state = State::kWorking;
+  std::string problem = {};   // is set unless the state is kWorking
+  std::string database = {};  // the UUID; it is set after kFlush
+  // The remaining fields are set after kUpload.
+  std::uint64_t base = 0;
+  std::uint64_t files = 0;
+  std::uint64_t bytes = 0;
+  std::uint64_t new_files = 0;
+  std::uint64_t new_bytes = 0;
+
+  friend bool operator==(const BackupReply&, const BackupReply&) = default;
+  static void Fields(auto& self, auto& visit) {
+    visit(self.attempt, self.shard, self.next, self.state, self.problem, self.database, self.base,
+          self.files, self.bytes, self.new_files, self.new_bytes);
+  }
+};
+
 // New kinds go at the end.
-using NodeMessage =
-    std::variant<cluster::ShardsReport, cluster::ShardStep, PrepareSplit, RemovalNotice>;
+using NodeMessage = std::variant<cluster::ShardsReport, cluster::ShardStep, PrepareSplit,
+                                 RemovalNotice, BackupRequest, BackupReply>;
 
 std::string EncodeNodeMessage(const NodeMessage& message);
 // Returns nullopt if the message is malformed or of an unknown kind. ShardMap::NoteReport checks

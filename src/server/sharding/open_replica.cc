@@ -2,7 +2,9 @@
 
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "cluster/data_directory.h"
 #include "service/time_units.h"
+#include "sharding/backup_job.h"
 
 namespace beachdb::sharding {
 
@@ -16,6 +18,7 @@ std::uint64_t SizeOfDatabase(const Db& db) {
 OpenReplica::~OpenReplica() { Stop(); }
 
 Status OpenReplica::Start(const ShardingContext& context, std::function<void()> on_change) {
+  RETURN_IF_ERROR(RemoveTree(shard().db.fs(), BackupCheckpointPath(shard())));
   threads_ = context.make_threads(*replica_);
   cluster::NodeCallbacks callbacks{.wake_sequencer = [queue = shard().queue] { queue->Wake(); },
                                    .wake_readers = context.wake_readers,

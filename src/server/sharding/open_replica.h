@@ -37,6 +37,7 @@ class OpenReplica {
   cluster::Replica& replica() const { return *replica_; }
   service::Shard& shard() const { return *replica_->shard(); }
   std::uint64_t Tick(std::uint64_t now) const { return threads_->Tick(now); }
+  ReplicaThreads& threads() const { return *threads_; }
   // Returns the complete report.
   cluster::ReplicaReport Report() const;
 

@@ -53,6 +53,12 @@ Status ReplicaKeeper::Start() {
   return thread_.Start("beachd-replicas", std::bind_front(&ReplicaKeeper::RunRound, this));
 }
 
+void ReplicaKeeper::UploadRest() {
+  thread_.Stop();
+  for (const auto& [shard, open] : state_.open) open->threads().BeginLastUpload();
+  for (const auto& [shard, open] : state_.open) open->threads().FinishLastUpload();
+}
+
 void ReplicaKeeper::Stop() {
   thread_.Stop();
   for (const auto& [shard, open] : state_.open) open->Stop();
@@ -87,6 +93,7 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
   has_recovered_ =
       has_recovered_ || Attempt("prepare its directory for shards", [this] { return Recover(); });
   if (has_recovered_) {
+    StartRestored();
     // Clients wait for the children of a split, so those come before all other work.
     OpenHeld();
     SplitSealed();
@@ -129,6 +136,7 @@ void ReplicaKeeper::Publish() {
   auto next = std::make_shared<Holdings>(state_);
   next->file = directories_.file();
   for (const auto& [action, failure] : failures_) next->problems.push_back(failure.problem);
+  if (claim_ == PartClaim::kLost) next->problems.push_back(LostPartProblem(context_));
   for (const auto& [shard, damage] : state_.damaged) {
     next->problems.push_back(fmt::format(
         "This node's replica of shard {} is damaged: {}. The balancer replaces it while the shard "
@@ -159,6 +167,15 @@ Status ReplicaKeeper::Recover() {
                     shard, directories_.PathOf(shard)));
   }
   return OkStatus();
+}
+
+void ReplicaKeeper::StartRestored() {
+  if (claim_ != PartClaim::kAwaited) return;
+  Attempt("start its restored shards", [this]() -> Status {
+    ASSIGN_OR_RETURN(claim_, ClaimRestoredPart(context_, directories_));
+    return OkStatus();
+  });
+  if (claim_ == PartClaim::kLost) context_.service.logger.Warning(LostPartProblem(context_));
 }
 
 void ReplicaKeeper::OpenHeld() {
@@ -295,7 +312,7 @@ void ReplicaKeeper::ExpirePreparations() {
 
 void ReplicaKeeper::ServeRequests(const Requests& requests) {
   for (const ShardNumber shard : retired_) {
-    if (directories_.file().IsRetired(shard)) continue;
+    if (directories_.file().IsRetired(shard) || AwaitsArchive(shard)) continue;
     Attempt(fmt::format("record that shard {} is retired", shard),
             [&] { return RetireNow(shard); });
   }
@@ -339,6 +356,20 @@ Status ReplicaKeeper::DeleteNow(ShardNumber shard) {
       fmt::format("shard {}: deleting this replica, because the shard has removed it", shard));
   Dismiss(shard);
   return OkStatus();
+}
+
+// The children's logs continue the parent's only if that one reaches the seal. Otherwise the
+// archive has a gap until they have bases of their own.
+bool ReplicaKeeper::AwaitsArchive(ShardNumber shard) {
+  constexpr std::uint64_t kArchiveWaitNanos = 30 * service::kSecond;
+  const bool is_archiving = std::ranges::any_of(state_.open, [shard](const auto& entry) {
+    const OpenReplica& open = *entry.second;
+    return (entry.first == shard || cluster::DescendsFrom(shard, entry.first)) &&
+           open.replica().seal() && open.threads().is_archiving();
+  });
+  if (!is_archiving) return false;
+  const std::uint64_t now = context_.Now();
+  return now < archive_deadlines_.try_emplace(shard, now + kArchiveWaitNanos).first->second;
 }
 
 Status ReplicaKeeper::RetireNow(ShardNumber shard) {

@@ -4,6 +4,7 @@
 //
 //   from      to        when                                         function
 //   (none)    held      the parent's seal names this node            CreateChildren
+//   (none)    held      the root gives this node its restored part    StartRestored
 //   any       held      a Raft message names a newer generation      CreateEmpty
 //   held      deleted   the shard's leader has removed the member    Delete
 //   held      deleted   the directory is missing at the start        Recover
@@ -27,6 +28,7 @@
 
 #include "sharding/loop_thread.h"
 #include "sharding/open_replica.h"
+#include "sharding/part_claim.h"
 #include "sharding/replica_directories.h"
 #include "sharding/sharding_context.h"
 #include "sharding/shares.h"
@@ -55,6 +57,8 @@ class ReplicaKeeper {
   ~ReplicaKeeper() { Stop(); }
 
   Status Start();
+  // Ends the keeper's thread, and tries for a few seconds to archive the remaining writes.
+  void UploadRest();
   // Ends the keeper's thread and those of all replicas. The databases stay open.
   void Stop();
 
@@ -91,6 +95,7 @@ class ReplicaKeeper {
   bool Attempt(const std::string& action, const std::function<Status()>& step);
 
   Status Recover();
+  void StartRestored();
   void OpenHeld();
   Status Open(cluster::ShardNumber shard);
   Shares SharesForAnother() const;
@@ -102,6 +107,8 @@ class ReplicaKeeper {
   void ServeRequests(const Requests& requests);
   Status CreateEmptyNow(cluster::ShardNumber shard, std::uint64_t generation);
   Status DeleteNow(cluster::ShardNumber shard);
+  // Returns whether the retirement should wait, because the archive still needs the replica.
+  bool AwaitsArchive(cluster::ShardNumber shard);
   Status RetireNow(cluster::ShardNumber shard);
   Status PrepareNow(OpenReplica& open);
   void ExpirePreparations();
@@ -125,6 +132,8 @@ class ReplicaKeeper {
   // The replicas whose files are still to be removed. The pointer is null once one is closed.
   std::map<cluster::ShardNumber, std::shared_ptr<OpenReplica>> closing_;
   std::map<cluster::ShardNumber, std::uint64_t> prepared_until_;
+  std::map<cluster::ShardNumber, std::uint64_t> archive_deadlines_;  // see AwaitsArchive
+  PartClaim claim_ = PartClaim::kAwaited;
   std::map<std::string, Failure> failures_;  // by action
   std::uint64_t measure_at_ = 0;
   bool has_released_root_ = false;

@@ -148,10 +148,6 @@ Result<NodeId> ShardAdmin::Resolve(const std::string& name) const {
 
 Status ShardAdmin::CheckBeforeSharding() const {
   const service::Settings& settings = context_.service.settings;
-  if (!settings.archive.empty()) {
-    return InvalidArgument(
-        "a sharded cluster cannot keep an archive; restart all nodes without the option archive");
-  }
   if (ReplicasMax(settings) < 2) {
     return InvalidArgument(fmt::format(
         "each replica of a shard needs {} of the option memory; restart all nodes with at least {}",

@@ -108,7 +108,17 @@ ShardMap::ShardMap(NodeId self, std::uint64_t now) : self_(self), now_(now) {
 
 void ShardMap::SetRoot(const cluster::Membership& root, std::uint64_t now) {
   root_ = root;
+  const bool has_new_parts = root.sharding && root.sharding->parts != settings_.parts;
   if (root.sharding) settings_ = *root.sharding;
+  if (has_new_parts) {
+    // The ancestors of restored shards have never had replicas in this cluster.
+    for (const cluster::RestoredPart& part : settings_.parts) {
+      for (const ShardNumber shard : part.shards) {
+        if (cluster::IsShardNumber(shard) && shard != cluster::kRootShard)
+          Retire(cluster::ParentOf(shard));
+      }
+    }
+  }
   for (const cluster::Member& member : root.members) {
     Node& node =
         nodes_.try_emplace(member.id, Node{.id = member.id, .heard_at = now}).first->second;

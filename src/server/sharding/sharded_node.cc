@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "service/errors.h"
+#include "sharding/backup_run.h"
 #include "sharding/balancer.h"
 #include "sharding/coordinator.h"
 #include "sharding/replica_directories.h"
@@ -32,11 +33,6 @@ Status ShardedNode::Start(ShardingContext context) {
 }
 
 Status ShardedNode::Begin(const ShardsFile& file, std::optional<std::uint64_t> root_seal_index) {
-  if (!context_->service.settings.archive.empty()) {
-    return service::InvalidArgument(
-        "this cluster is sharded, and cannot keep an archive; start the node without the option "
-        "archive");
-  }
   coordinator_ = std::make_unique<Coordinator>(*context_, file);
   return coordinator_->Start(root_seal_index);
 }
@@ -79,6 +75,10 @@ void ShardedNode::CancelAdministration() {
   }
   const std::shared_ptr<const Holdings> held = holdings();
   for (const auto& [shard, open] : held->open) open->replica().CancelAdministration();
+}
+
+void ShardedNode::UploadRest() {
+  if (Coordinator* const running = coordinator()) running->UploadRest();
 }
 
 void ShardedNode::StopThreads() {
@@ -128,19 +128,22 @@ Result<std::string> ShardedNode::Administer(const cluster::ShardingRequest& requ
   MutexLock lock(mu_);
   if (context_ == nullptr || is_cancelled_)
     return service::TryAgain("the server is starting or stopping; ask another node");
-  ShardAdmin admin(*context_, request,
-                   {.map =
-                        [this] {
-                          const Coordinator* const running = coordinator();
-                          return running != nullptr ? running->map() : nullptr;
-                        },
-                    .is_cancelled =
-                        [this] {
-                          MutexLock inner(mu_);
-                          return is_cancelled_;
-                        }});
+  const ShardAdmin::Hooks hooks{.map =
+                                    [this] {
+                                      const Coordinator* const running = coordinator();
+                                      return running != nullptr ? running->map() : nullptr;
+                                    },
+                                .is_cancelled =
+                                    [this] {
+                                      MutexLock inner(mu_);
+                                      return is_cancelled_;
+                                    }};
+  const ShardingContext& context = *context_;
+  Coordinator* const sharded = coordinator_.get();
   const MutexUnlock unlock(mu_);
-  return admin.Run();
+  if (request.what == cluster::ShardingRequest::What::kBackup && sharded != nullptr)
+    return RunBackup(context, request, hooks, sharded->backups());
+  return ShardAdmin(context, request, hooks).Run();
 }
 
 }  // namespace beachdb::sharding

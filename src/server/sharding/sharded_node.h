@@ -37,6 +37,9 @@ class ShardedNode final : public cluster::ShardingControl {
   void HandOver() EXCLUDES(mu_);
   // Makes all current and later calls of Administer fail, also those of the replicas.
   void CancelAdministration() EXCLUDES(mu_);
+  // Tries for a few seconds to archive the replicas' remaining writes. A graceful stop calls it
+  // just before StopThreads.
+  void UploadRest() EXCLUDES(mu_);
   // It may be called again, and without Start.
   void StopThreads() EXCLUDES(mu_);
   // Flushes and closes the replicas' databases. REQUIRES: nothing uses them any more.

@@ -11,14 +11,15 @@
 #include "base/logger.h"
 #include "cluster/slots.h"
 #include "net/network.h"
+#include "objects/object_store.h"
 #include "replication/cluster_node.h"
 #include "replication/replica.h"
 #include "service/service.h"
 
 namespace beachdb::sharding {
 
-// The threads that run one replica's sequencer and sweeper. The object is also the owner of
-// service::Shard::queue, which drops its pipelines after Stop.
+// The threads that run one replica's sequencer, sweeper and archiver. The object is also the owner
+// of service::Shard::queue, which drops its pipelines after Stop.
 class ReplicaThreads {
  public:
   virtual ~ReplicaThreads() = default;
@@ -27,6 +28,11 @@ class ReplicaThreads {
   // Begins the sweeper's work if it is due, and returns the time of the next call. It does not
   // block, and another thread may call Start or Stop meanwhile.
   virtual std::uint64_t Tick(std::uint64_t now) = 0;
+  // Returns whether the archive may still lack entries up to the replica's seal.
+  virtual bool is_archiving() const = 0;
+  // These two functions start and await the last uploads before a graceful stop.
+  virtual void BeginLastUpload() = 0;
+  virtual void FinishLastUpload() = 0;
   virtual void Stop() = 0;
 };
 
@@ -50,6 +56,8 @@ struct ShardingContext {
 
   // Sets the queue of the replica's shard, and returns its threads without starting them.
   std::function<std::unique_ptr<ReplicaThreads>(cluster::Replica&)> make_threads = {};
+  // Returns a new client of the store for backups at an address.
+  std::function<Result<std::unique_ptr<objects::ObjectStore>>(const std::string&)> open_store = {};
   // Returns pipelines to their reactors, and leaves the vector empty.
   std::function<void(std::vector<service::PipelineRef>&)> complete = {};
   std::function<void()> wake_readers = {};

@@ -46,15 +46,16 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
                 "shutdown", "slowlog", "time", "unwatch", "wait"});
     add(kNode, {"psubscribe", "pubsub", "punsubscribe", "ssubscribe", "subscribe", "sunsubscribe",
                 "unsubscribe"});
-    add(kNode, {"beach.compact", "beach.deadline", "beach.durability", "beach.files", "beach.flush",
-                "beach.order", "beach.piece", "beach.release", "beach.stats", "beach.verify"});
+    add(kNode, {"beach.backup", "beach.compact", "beach.deadline", "beach.durability",
+                "beach.files", "beach.flush", "beach.order", "beach.piece", "beach.release",
+                "beach.stats", "beach.verify"});
     add(kHomeSlot, {"bgsave", "exec", "publish", "save", "waitaof"});
     add(kDatabase, {"beach.count", "beach.delrange", "beach.open", "beach.range", "dbsize",
                     "flushdb", "keys", "randomkey", "scan"});
     add(kAllShards, {"beach.close", "beach.next", "beach.page", "beach.stored", "flushall",
                      "function", "script"});
-    add(kUnsupported, {"beach.backup", "beach.checkpoint", "beach.download", "beach.follow",
-                       "beach.sweep", "sync"});
+    add(kUnsupported,
+        {"beach.checkpoint", "beach.download", "beach.follow", "beach.sweep", "sync"});
     return rules;
   }();
   const auto found = kRules.find(spec.name);
