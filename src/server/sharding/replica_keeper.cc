@@ -197,7 +197,7 @@ Status ReplicaKeeper::Open(ShardNumber shard) {
         fmt::format("shard {}: this replica is damaged: {}", shard, opened.error().message()));
     return OkStatus();
   }
-  RETURN_IF_ERROR(opened);
+  if (!opened.ok()) return opened.error();
   auto open = std::make_shared<OpenReplica>(*std::move(opened));
   open->Measure(context_.Now());
   RETURN_IF_ERROR(open->Start(context_, [this] {
