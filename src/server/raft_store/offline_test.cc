@@ -1,6 +1,7 @@
 #include "raft_store/offline.h"
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -11,7 +12,9 @@
 #include "cluster/served_db.h"
 #include "format/member_files.h"
 #include "format/text_line.h"
+#include "raft_store/offline_shards.h"
 #include "raft_store/raft_log.h"
+#include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
@@ -427,6 +430,100 @@ TEST(OfflineTest, RejoinWorksWithUnreadableFilesAndCanBeRepeated) {
   const Rejoined first = *Rejoin("/d", m.options());
   EXPECT_EQ(*m.disk.List(first.old_data + "/raft"), logs);
   EXPECT_EQ(Rejoin("/d", m.options())->identity.replaces, old.node);
+}
+
+// Makes /d a node of a sharded cluster with the voters 98 and 99, and a replica of shard 4 that has
+// the same voters. The log of that replica has the key "new", which may not be committed.
+NodeIdentity MakeShardedNode(Machine& m) {
+  EXPECT_TRUE(m.disk.CreateDirectory("/d").ok());
+  NodeIdentity identity = *InitCluster("/d", m.options(), {"d:1", "d:2"});
+  Membership root = m.State().members;
+  root.members.insert(root.members.end(), {{98, true, {}}, {99, true, {}}});
+  root.sharding = ShardingSettings{.layout = {}, .draining = {99}};
+  Membership shard{root.members, kShardsVersion, 2};
+  for (Member& member : shard.members) member.generation = kFirstGeneration;
+  identity.sharded = true;
+  EXPECT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
+  EXPECT_TRUE(m.disk.CreateDirectory("/d/shards").ok());
+  EXPECT_TRUE(Db::Open("/d/shards/4", m.options())->Put("old", "1").ok());
+  EXPECT_TRUE(MakeRestoredDirectory({"/d/shards/4", identity.cluster, identity.node, 4}, {},
+                                    m.options())
+                  .ok());
+  EXPECT_TRUE(CreateRaftFiles(m.world, "/d", {identity.cluster}, {1, 1}).ok());
+  const ShardsFile file{identity.node, {}, {{4, {kFirstGeneration}}}};
+  EXPECT_TRUE(WriteShardsFile(m.disk, "/d", file).ok());
+  WriteBatch batch;
+  EXPECT_TRUE(batch.Put("new", "2").ok());
+  for (const ShardNumber number : {kRootShard, ShardNumber{4}}) {
+    const auto log = *RaftLog::Open(m.world, RaftDirectory(ReplicaPath("/d", number)),
+                                    {identity.cluster, number}, {.file_bytes = 64u << 10});
+    log->Append({2, 1, EntryKind::kMembers, EncodeMembers(number == 4 ? shard : root)}, 1);
+    log->Append({3, 1, EntryKind::kData, EncodeEntry({.batch = batch.bytes()})}, 2);
+    EXPECT_TRUE(log->Sync().ok());
+  }
+  return identity;
+}
+
+// Returns the report on a replica if a server would start it with a recovered log.
+std::optional<MemberReport> RecoveredReportOn(Machine& m, ShardNumber shard) {
+  const Result<MemberReport> report = Inspect(ReplicaPath("/d", shard), m.options(), shard);
+  if (!report.ok() || report->node.unfinished != Unfinished::kNone ||
+      report->last.index < kRecoveryGap)
+    return std::nullopt;
+  EXPECT_TRUE(report->log.ok() && !report->log_lost && !report->log_ignored);
+  EXPECT_GT(report->term, kRecoveryGap);
+  return *report;
+}
+
+TEST(OfflineShardsTest, RecoveryOfTheRootBansTheLostNodesDespitePowerCuts) {
+  Machine m;
+  const NodeIdentity identity = MakeShardedNode(m);
+  const std::vector<NodeId> lost = {98, 99};
+  EXPECT_TRUE(IsRefused(Recover("/d", m.options()), "only a part"));
+  EXPECT_TRUE(IsRefused(Leave("/d", m.options()), "only a part"));
+  EXPECT_TRUE(IsRefused(RecoverRoot("/d", m.options(), std::vector<NodeId>{99}), "have a quorum"));
+  EXPECT_TRUE(IsRefused(RecoverRoot("/d", m.options(), std::vector<NodeId>{identity.node, 99}),
+                        "include the node to recover"));
+  CutPowerDuring(
+      m, [&](Machine& on) { return RecoverRoot("/d", on.options(), lost).ok(); },
+      [](Machine& on) { return RecoveredReportOn(on, kRootShard).has_value(); },
+      [&](Machine& on) {
+        const MemberReport report = RecoveredReportOn(on, kRootShard).value();
+        EXPECT_EQ(report.node.identity.cluster, identity.cluster);
+        EXPECT_EQ(report.members.members.size(), 1u);
+        EXPECT_EQ(report.members.sharding, (ShardingSettings{.layout = {}, .banned = lost}));
+      });
+}
+
+TEST(OfflineShardsTest, RecoveryOfAShardAppliesItsWholeLogDespitePowerCuts) {
+  Machine m;
+  const NodeIdentity identity = MakeShardedNode(m);
+  EXPECT_TRUE(IsRefused(StoppedShardedNode::Lock("/d", m.options())->Recover(5), "only of 4"));
+  EXPECT_TRUE(IsRefused(StoppedShardedNode::Lock("/d", m.options())->Recover(2), "has split"));
+  CutPowerDuring(
+      m, [](Machine& on) { return StoppedShardedNode::Lock("/d", on.options())->Recover(4).ok(); },
+      [](Machine& on) { return RecoveredReportOn(on, 4).has_value(); },
+      [&](Machine& on) {
+        const Membership members = RecoveredReportOn(on, 4).value().members;
+        EXPECT_EQ(members.members.size(), 1u);
+        EXPECT_EQ(members.Find(identity.node)->generation, kFirstGeneration);
+        EXPECT_GT(members.revision, kRecoveryGap);
+        EXPECT_EQ(*Db::OpenReadOnly("/d/shards/4", on.options(LogOwner::kCaller))->Get("new"), "2");
+        EXPECT_TRUE(
+            IsRefused(StoppedShardedNode::Lock("/d", on.options())->Discard(4), "only voter"));
+      });
+}
+
+TEST(OfflineShardsTest, ADiscardedReplicaKeepsItsFilesDespitePowerCuts) {
+  Machine m;
+  MakeShardedNode(m);
+  CutPowerDuring(
+      m, [](Machine& on) { return StoppedShardedNode::Lock("/d", on.options())->Discard(4).ok(); },
+      [](Machine& on) { return !StoppedShardedNode::Lock("/d", on.options())->Holds(4); },
+      [](Machine& on) {
+        EXPECT_EQ(Inspect("/d/old-shard-4-1", on.options(), 4)->last.index, 3u);
+        EXPECT_EQ((*ReadShardsFile(on.disk, "/d"))->GenerationOf(4), kFirstGeneration);
+      });
 }
 
 }  // namespace

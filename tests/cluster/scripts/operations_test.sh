@@ -4,23 +4,12 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/../../.." && pwd)
 # shellcheck source=scripts/lib/cluster.sh
 . "$root/scripts/lib/cluster.sh"
+# shellcheck source=tests/cluster/scripts/steps.sh
+. "$root/tests/cluster/scripts/steps.sh"
 work=$(mktemp -d)
 trap 'kill_cluster; rm -rf "$work"' EXIT
 beach=$BEACHDB_BIN_DIR/beach
 
-step() { echo "${SECONDS}s: $*"; }
-fail() {
-  echo "FAILED: $*"
-  tail -n 20 "$cluster_dir"/node*.log
-  exit 1
-}
-check() { [ "$2" = "$3" ] || fail "$1: expected '$2', found '$3'"; }  # WHAT EXPECTED FOUND
-exits() {  # CODE PATTERN COMMAND...: checks the command's exit code and output.
-  local status=0 said
-  said=$("${@:3}" 2>&1) || status=$?
-  [[ $status == "$1" && $said =~ $2 ]] ||
-    fail "${*:3}: expected code $1 and /$2/, found code $status and: $said"
-}
 # Writes a new key through the given nodes. check_data expects every such key.
 written=0
 write_through() {

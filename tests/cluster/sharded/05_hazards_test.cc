@@ -46,6 +46,7 @@ std::vector<HazardCase> AllHazards() {
       HAZARD(InstallASealedParent, "snapshot-of-sealed-parent"),
       HAZARD(InstallTheEmptiedRoot, "snapshot-of-emptied-root"),
       HAZARD(ReturnAfterTwoSplits, "vote-of-empty-replica", "return-after-two-splits"),
+      HAZARD(RecoverBehindAnObserver, "observer-ahead-of-survivor"),
   };
 }
 

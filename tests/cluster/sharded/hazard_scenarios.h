@@ -29,4 +29,7 @@ void LoseTheDigestOfAForward(ShardedCluster& sim);
 void LoseTheLeaderOfAForward(ShardedCluster& sim);
 void ChangeTheSourceOfAForward(ShardedCluster& sim);
 
+// recovery_hazards.cc
+void RecoverBehindAnObserver(ShardedCluster& sim);
+
 }  // namespace beachdb::cluster_test

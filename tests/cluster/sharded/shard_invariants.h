@@ -34,6 +34,10 @@ class ShardInvariants {
   // Checks the records of a child if the entry is its first. REQUIRES: node `i` has just applied
   // the entry, and this is its applier's thread.
   void CheckStartOfChild(int i, ShardNumber shard, const cluster::LogEntry& entry);
+  // Records the members that an offline recovery has given to the shard.
+  void NoteRecovery(ShardNumber shard, const cluster::Membership& members) {
+    members_.insert_or_assign(shard, AppliedMembers{members, sim_.NowMs()});
+  }
   // Checks the node's latest report of its own replicas.
   void CheckReport(int i);
 

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "raft_store/offline_shards.h"
 #include "tests/cluster/sharded/shard_contents.h"
 
 namespace beachdb::cluster_test {
@@ -118,6 +119,30 @@ RespClient ShardedCluster::BeginSplit(ShardNumber shard, int via) {
   RespClient client = Connect(via, 120 * kSecond);
   client.Send("BEACH.CLUSTER " + request);
   return client;
+}
+
+Options ShardedCluster::OfflineOptionsOf(int i) {
+  return {.memory_budget = 8u << 20,
+          .write_buffer = 256u << 10,
+          .log = [](LogLevel, std::string_view) {},
+          .environment = &machine(i)};
+}
+
+void ShardedCluster::RecoverRootOn(int i, const std::vector<cluster::NodeId>& lost) {
+  Note(fmt::format("operator: recovering the root on node {}", i));
+  const Result<cluster::AppliedState> state = cluster::RecoverRoot("/db", OfflineOptionsOf(i), lost);
+  ASSERT_TRUE(state.ok()) << state.error().ToString();
+}
+
+void ShardedCluster::RecoverShardsOn(int i, const std::vector<ShardNumber>& shards) {
+  Note(fmt::format("operator: recovering the shards {} on node {}", shards, i));
+  auto stopped = cluster::StoppedShardedNode::Lock("/db", OfflineOptionsOf(i));
+  ASSERT_TRUE(stopped.ok()) << stopped.error().ToString();
+  for (const ShardNumber shard : shards) {
+    const Result<cluster::AppliedState> state = stopped->Recover(shard);
+    ASSERT_TRUE(state.ok()) << state.error().ToString();
+    invariants_.NoteRecovery(shard, state->members);
+  }
 }
 
 void ShardedCluster::SetEverywhere(service::RelaxedAtomic service::Settings::*option,

@@ -61,6 +61,10 @@ class ShardedCluster : public SimCluster {
   void Move(ShardNumber shard, int from, int to) { Operate(MoveRequest(shard, from, to)); }
   // Sends the request that seals the shard, which may be the root, and does not wait for the reply.
   [[nodiscard]] RespClient BeginSplit(ShardNumber shard, int via);
+  // These functions work like `beach cluster recover` on a node that is stopped.
+  void RecoverRootOn(int i, const std::vector<cluster::NodeId>& lost);
+  void RecoverShardsOn(int i, const std::vector<ShardNumber>& shards);
+  Options OfflineOptionsOf(int i);
   // Changes an option on all nodes, also while they run.
   void SetEverywhere(service::RelaxedAtomic service::Settings::*option, std::uint64_t value);
 
