@@ -220,6 +220,16 @@ Status CheckInSession(const Common& session, const CommandLine& line) {
   return OkStatus();
 }
 
+// A sharded cluster refuses with the code kNotSupported, whose exit code would blame a newer format.
+Error WithCodeForExit(const Error& error) {
+  const auto mentions = [&](const char* text) {
+    return error.message().find(text) != std::string::npos;
+  };
+  const bool is_refusal = error.code() == Code::kNotSupported &&
+                          (mentions("CROSSSLOT") || mentions("in a sharded cluster"));
+  return is_refusal ? Error(Code::kInvalidArgument, error.message()) : error;
+}
+
 // Parses `words`, runs the command, prints its error if it fails, and returns the exit code.
 // `session` holds the options of the enclosing repl session, or is nullptr outside a session.
 ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string>& words,
@@ -266,7 +276,7 @@ ExitCode Execute(CLI::App& app, CommandLine& line, const std::vector<std::string
   }
   const Outcome outcome = line.run(console);
   const Status printed = console.Flush();
-  if (!outcome.ok()) return Fail("beach", outcome.error());
+  if (!outcome.ok()) return Fail("beach", WithCodeForExit(outcome.error()));
   if (!printed.ok()) return Fail("beach", printed.error());
   return *outcome;
 }
