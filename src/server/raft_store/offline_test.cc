@@ -446,9 +446,9 @@ NodeIdentity MakeShardedNode(Machine& m) {
   EXPECT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
   EXPECT_TRUE(m.disk.CreateDirectory("/d/shards").ok());
   EXPECT_TRUE(Db::Open("/d/shards/4", m.options())->Put("old", "1").ok());
-  EXPECT_TRUE(MakeRestoredDirectory({"/d/shards/4", identity.cluster, identity.node, 4}, {},
-                                    m.options())
-                  .ok());
+  EXPECT_TRUE(
+      MakeRestoredDirectory({"/d/shards/4", identity.cluster, identity.node, 4}, {}, m.options())
+          .ok());
   EXPECT_TRUE(CreateRaftFiles(m.world, "/d", {identity.cluster}, {1, 1}).ok());
   const ShardsFile file{identity.node, {}, {{4, {kFirstGeneration}}}};
   EXPECT_TRUE(WriteShardsFile(m.disk, "/d", file).ok());

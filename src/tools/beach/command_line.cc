@@ -220,7 +220,8 @@ Status CheckInSession(const Common& session, const CommandLine& line) {
   return OkStatus();
 }
 
-// A sharded cluster refuses with the code kNotSupported, whose exit code would blame a newer format.
+// A sharded cluster refuses with the code kNotSupported, whose exit code would blame a newer
+// format.
 Error WithCodeForExit(const Error& error) {
   const auto mentions = [&](const char* text) {
     return error.message().find(text) != std::string::npos;

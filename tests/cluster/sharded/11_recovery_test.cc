@@ -49,7 +49,8 @@ SHARDED_TEST(RecoveryTest, TheRootAndAllShardsAreRecoveredAndABannedNodeReturns)
   Stop(0);
   RecoverShardsOn(0, {4});
   Start(0);
-  WaitUntil("shard 4 is served", [&] { return Ask(kOutsider, "SET " + KeyIn(4, "a") + " 1") == "OK"; });
+  WaitUntil("shard 4 is served",
+            [&] { return Ask(kOutsider, "SET " + KeyIn(4, "a") + " 1") == "OK"; });
   EXPECT_THAT(Ask(kOutsider, "GET " + KeyIn(5, "a")), StartsWith("-TRYAGAIN"));
   EXPECT_EQ(Ask(kOutsider, "DEL " + KeyIn(4, "a")), "1");
   Stop(0);

@@ -130,7 +130,8 @@ Options ShardedCluster::OfflineOptionsOf(int i) {
 
 void ShardedCluster::RecoverRootOn(int i, const std::vector<cluster::NodeId>& lost) {
   Note(fmt::format("operator: recovering the root on node {}", i));
-  const Result<cluster::AppliedState> state = cluster::RecoverRoot("/db", OfflineOptionsOf(i), lost);
+  const Result<cluster::AppliedState> state =
+      cluster::RecoverRoot("/db", OfflineOptionsOf(i), lost);
   ASSERT_TRUE(state.ok()) << state.error().ToString();
 }
 
