@@ -17,6 +17,7 @@ from sharding_report import ShardingReport
 from valkey_cluster import ValkeyCluster
 
 System = ShardedBeachDb | ValkeyCluster
+CLI_SLOTS = 192  # valkey-cli would take minutes for a quarter of the slots.
 
 
 def _compare_rates(
@@ -77,14 +78,14 @@ def _fail_over(options: ShardingOptions, system: System, kill: Callable[[int], N
 def compare_with_valkey(options: ShardingOptions, directory: Path, report: ShardingReport) -> None:
     with ShardedBeachDb(options.beachd, directory, options.beachd_options) as beachdb:
         beachdb.shard()
-        with ValkeyCluster(options.valkey, directory / "keys") as valkey:
+        with ValkeyCluster(options.valkey, directory) as valkey:
             fill(options, beachdb.cluster_ports()[0])
             fill(options, valkey.cluster_ports()[0])
             _compare_rates(options, beachdb, valkey, report)
             _fail_over(options, valkey, valkey.fail_over, report)
-            _reshard(valkey, "Valkey, with valkey-cli", partial(valkey.move_keys_to, valkey.add_primary()), report)
+            new = valkey.add_primary()
+            _reshard(valkey, "Valkey, with MIGRATESLOTS", partial(valkey.move_slots_to, new), report)
+            name = f"Valkey, only {CLI_SLOTS} further slots with valkey-cli"
+            _reshard(valkey, name, partial(valkey.move_keys_to, new, CLI_SLOTS), report)
         _fail_over(options, beachdb, partial(_kill_leader, beachdb), report)
         _reshard(beachdb, "BeachDB", partial(beachdb.grow_to, 4), report)
-    with ValkeyCluster(options.valkey, directory / "slots") as valkey:
-        fill(options, valkey.cluster_ports()[0])
-        _reshard(valkey, "Valkey, with MIGRATESLOTS", partial(valkey.move_slots_to, valkey.add_primary()), report)

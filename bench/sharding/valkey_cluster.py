@@ -5,7 +5,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from cluster_clients import SLOTS, slot_owners
+from cluster_clients import slot_owners
 from processes import END_WITH_PARENT, FREE_PORTS, HOST, BenchError, Node, NotReadyError, await_result
 from resp import Client
 from systems import NODES, Cluster, call
@@ -30,20 +30,17 @@ class ValkeyCluster(Cluster):
 
     def add_primary(self) -> Node:
         """Adds a primary without slots, and its replica."""
-        primary = self._add_node()
-        self._run_cli("add-node", primary.address, self.nodes[0].address)
-        self.leader()
-        replica, identity = self._add_node(), self._id_of(primary)
-        self._run_cli(
-            "add-node", replica.address, primary.address, "--cluster-replica", "--cluster-primaries-id", identity
-        )
+        for _ in range(2):
+            self._run_cli("add-node", self._add_node().address, self.nodes[0].address)
+            self.leader()
+        primary, replica = self.nodes[-2:]
+        call(replica, "CLUSTER", "REPLICATE", self._id_of(primary))
         self.leader()
         return primary
 
-    def move_keys_to(self, target: Node) -> None:
-        """Moves the new primary's share of the slots key by key, with valkey-cli."""
-        share = str(SLOTS // (len(self.primaries()) + 1))
-        options = ["--cluster-from", "all", "--cluster-to", self._id_of(target), "--cluster-slots", share]
+    def move_keys_to(self, target: Node, slots: int) -> None:
+        """Moves some slots key by key, with valkey-cli."""
+        options = ["--cluster-from", "all", "--cluster-to", self._id_of(target), "--cluster-slots", str(slots)]
         self._run_cli("reshard", self.nodes[0].address, *options, "--cluster-yes")
 
     def move_slots_to(self, target: Node) -> None:
@@ -55,6 +52,7 @@ class ValkeyCluster(Cluster):
             with Client(owner.port) as client:
                 client.call("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", first, last, "NODE", self._id_of(target))
                 await_result(partial(self._check_migrated, client), self.nodes, CHANGE_SECONDS)
+        self.leader()
 
     def fail_over(self, number: int) -> None:
         """Kills one of the primaries, restarts it once it has been replaced, and waits until it has caught up."""
