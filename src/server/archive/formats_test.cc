@@ -125,6 +125,27 @@ TEST(ArchiveTextTest, DamageAndImpossibleValuesAreCorruption) {
   EXPECT_EQ(CodeOf(DecodeLogDescription(base)), "corruption");
 }
 
+TEST(ArchiveTextTest, ABackupOfShardsMustCoverEachSlotOnce) {
+  const ShardList list{.layout = {"hwwwwwwwwwwwwwww"},
+                       .shards = {{4, 7, 5, 1000, 200}, {5, 2, 4, 900, 900}, {3, 7, 6, 2000, 0}}};
+  const BaseRecord record{.log = {1, 0}, .number = 7, .files = {}, .sharded = list};
+  const std::string text = EncodeBaseRecord(record);
+  EXPECT_EQ(DecodeBaseRecord(text).value(), record);
+  const std::pair<const char*, const char*> edits[] = {{"shard 5 2 4 900 900\n", ""},
+                                                       {"shard 3 7 6 2000 0\n", ""},
+                                                       {"shard 5 ", "shard 4 "},
+                                                       {"shard 4 ", "shard 2 "},
+                                                       {"shard 4 7", "shard 4 0"},
+                                                       {"shard 3 ", "shard 4294967299 "},
+                                                       {"replicas 3", "replicas 0"},
+                                                       {"layout h", "layout x"},
+                                                       {"log 0", "log 2"}};
+  for (const auto& [from, to] : edits) {
+    const Result<BaseRecord> decoded = DecodeBaseRecord(Edited(text, from, to));
+    EXPECT_TRUE(!decoded.ok() && decoded.error().code() == Code::kCorruption) << from << to;
+  }
+}
+
 TEST(ArchiveTextTest, TheHashesOfAFileDoNotDependOnItsParts) {
   Random random(1);
   std::string file;

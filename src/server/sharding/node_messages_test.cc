@@ -13,8 +13,12 @@ TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
                             .sealed = {2},
                             .retired = {1},
                             .zone = "a"},
-      cluster::ShardStep{cluster::ShardStep::What::kSplit, 5, 0, 9}, PrepareSplit{5},
-      RemovalNotice{5, 3}};
+      cluster::ShardStep{cluster::ShardStep::What::kSplit, 5, 0, 9},
+      PrepareSplit{5},
+      RemovalNotice{5, 3},
+      BackupRequest{99, 5, BackupStep::kUpload, "/backups", 700, 1234},
+      BackupReply{99, 5, BackupStep::kEnd, BackupReply::State::kFailed, "full", "id", 1, 2, 3, 4,
+                  5}};
   for (const NodeMessage& message : messages) {
     const std::string bytes = EncodeNodeMessage(message);
     EXPECT_TRUE(DecodeNodeMessage(bytes) == message);
@@ -26,7 +30,9 @@ TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
 
 TEST(NodeMessagesTest, TheBytesAreAsDocumentedAndUnknownKindsAreRefused) {
   EXPECT_EQ(EncodeNodeMessage(RemovalNotice{5, 3}), "\x03\x05\x03");
-  EXPECT_FALSE(DecodeNodeMessage("\x04\x05"));
+  EXPECT_FALSE(DecodeNodeMessage("\x7f\x05"));
+  EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(BackupRequest{.step = BackupStep{5}})));
+  EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(BackupReply{.state = BackupReply::State{4}})));
   EXPECT_TRUE(DecodeNodeMessage("\x01\x03\x05\x01\x09"));
   EXPECT_FALSE(DecodeNodeMessage("\x01\x04\x05\x01\x09"));
 }

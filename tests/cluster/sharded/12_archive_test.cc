@@ -1,0 +1,160 @@
+// Keeps the continuous archive of a cluster while it is sharded, and restores it to several times.
+#include <cstdint>
+#include <iterator>
+#include <map>
+#include <vector>
+
+#include "archive/restore/shard_tree.h"
+#include "tests/cluster/sharded/backup_cluster.h"
+#include "tests/cluster/sharded/test_load.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+struct ArchivedCluster : BackupCluster {
+  explicit ArchivedCluster(SimBucket& objects) : BackupCluster(objects) {
+    settings.archive = "sim://bucket";
+  }
+
+  ArchiveStatus ArchiveOf(int i) { return ShardOf(i).archive->status(); }
+  void FormArchived() {
+    Form(3);
+    WaitUntil("there is a base", [this] { return ArchiveOf(0).restorable_from_ms != 0; });
+  }
+  // Notes a time that is far enough from all writes, because the shards' clocks differ a little.
+  void Mark() {
+    Pass(300);
+    writes_by_time[machine(0).clock().WallMicros() / 1000] = writes;
+    Pass(300);
+  }
+  // Waits until the archive has all writes.
+  void AwaitArchived(int via) {
+    const std::uint64_t segments = ArchiveOf(via).segments;
+    Write(via, 8);
+    Mark();
+    WaitUntil("the archive has no lag", [&] {
+      Pass(1000);
+      const ArchiveStatus status = ArchiveOf(via);
+      return status.segments > segments && status.oldest_unarchived_ms == 0;
+    });
+  }
+  void ExpectMarks() {
+    for (const auto& [time_ms, count] : writes_by_time)
+      EXPECT_EQ(RestoredWrites({.time_ms = time_ms}), count) << "at " << time_ms;
+  }
+
+  std::map<std::uint64_t, std::uint64_t> writes_by_time;
+};
+
+TEST(ShardedArchiveTest, EveryTimeIsRestoredThroughSplitsAMoveAndAFailover) {
+  SimBucket bucket;
+  ArchivedCluster old(bucket);
+  old.RunChecked([&old] {
+    using Writer = BackupCluster::Writer;
+    old.FormArchived();
+    WriteSample(old, 0);
+    old.Write(0, 5);
+    old.Mark();
+    {
+      const Writer writer(old, 0);
+      old.Shard();
+      old.AwaitBalanced();
+    }
+    old.Operate("BALANCE OFF");
+    old.GrowTo(4);
+    old.Mark();
+    {
+      const Writer writer(old, 0);
+      old.Split(6);
+      old.Move(4, old.LeaderOf(4), ShardedCluster::kOutsider);
+    }
+    old.Mark();
+    old.Operate("TRANSFER " + SimCluster::PeerAddress(1) + " SHARD 5");
+    old.Write(0, 8);
+    old.Crash(1);
+    old.Write(0, 11);
+    old.Mark();
+    old.Start(1);
+    old.Operate("TRANSFER " + SimCluster::PeerAddress(0) + " SHARD 7");
+    old.AwaitArchived(0);
+    EXPECT_EQ(old.ArchiveOf(0).problem, "");
+
+    const std::vector<archive::LogSurvey> logs = old.Survey();
+    EXPECT_EQ(archive::SummarizeTimelines(logs).front().ranges.size(), 1u);
+    for (const archive::LogSurvey& log : logs) {
+      // A split uploads no copy of the data.
+      ASSERT_EQ(log.bases.size(), 1u) << "log " << log.description.id.log;
+      EXPECT_EQ(log.bases.front().is_inherited, log.description.id.log != 0);
+    }
+    old.ExpectMarks();
+    EXPECT_THAT(old.Verify(), testing::IsEmpty());
+  });
+  ASSERT_EQ(old.writes_by_time.size(), 5u);
+
+  // The restored cluster continues in the same archive, with a timeline of its own.
+  const auto mark = *std::next(old.writes_by_time.begin(), 2);
+  RestoredCluster sim(bucket);
+  sim.settings.archive = "sim://bucket";
+  sim.Run([&] {
+    for (const std::uint32_t part : {1u, 2u}) sim.AddPart(part, 2, {.time_ms = mark.first});
+    for (int i = 0; i < 2; ++i) sim.Start(i);
+    sim.AwaitReplicas(1, 2);
+    EXPECT_EQ(sim.WritesOn(1), mark.second);
+    ExpectSampleEverywhere(sim);
+    sim.WaitUntil(
+        "each shard has a base in the new timeline",
+        [&] {
+          const ArchiveStatus status = sim.ShardOf(0).archive->status();
+          return status.problem.empty() && status.timeline == sim.cluster_id &&
+                 status.last_base_ms != 0;
+        },
+        120 * kSecond);
+  });
+}
+
+TEST(ShardedArchiveTest, AGracefulStopArchivesTheLastWritesOfAllShards) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.RunChecked([&sim] {
+    sim.FormArchived();
+    sim.Shard();
+    sim.AwaitBalanced();
+    sim.Write(0, 19);
+    for (int i = 0; i < 3; ++i) sim.Stop(i);
+    EXPECT_EQ(sim.RestoredWrites({}), 19u);
+    for (int i = 0; i < 3; ++i) sim.Start(i);
+  });
+}
+
+TEST(ShardedArchiveTest, AParentStaysUntilTheStoreHasItsSeal) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.RunChecked([&] {
+    sim.FormArchived();
+    sim.Shard();
+    sim.AwaitBalanced();
+    bucket.SetOutage(StoreOutage::kRefuses);
+    sim.Write(0, 11);
+    sim.Mark();
+    sim.Split(5);
+    sim.Write(0, 11);
+    sim.Mark();
+    sim.WaitUntil("the status names the problem",
+                  [&] { return !sim.ArchiveOf(sim.LeaderOf(4)).problem.empty(); });
+    EXPECT_THAT(sim.DirectoriesOf(0), testing::Contains(5));
+    bucket.SetOutage(StoreOutage::kNone);
+    sim.AwaitSettled();
+    sim.AwaitArchived(sim.LeaderOf(4));
+    sim.WaitUntil(
+        "no shard has a problem",
+        [&] {
+          const auto is_idle = [&](int i) { return sim.ArchiveOf(i).problem.empty(); };
+          return is_idle(0) && is_idle(1) && is_idle(2);
+        },
+        60 * kSecond);
+    sim.ExpectMarks();
+  });
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
