@@ -141,9 +141,10 @@ Result<std::string> ShardedNode::Administer(const cluster::ShardingRequest& requ
   const ShardingContext& context = *context_;
   Coordinator* const sharded = coordinator_.get();
   const MutexUnlock unlock(mu_);
-  if (request.what == cluster::ShardingRequest::What::kBackup && sharded != nullptr)
-    return RunBackup(context, request, hooks, sharded->backups());
-  return ShardAdmin(context, request, hooks).Run();
+  if (request.what != cluster::ShardingRequest::What::kBackup)
+    return ShardAdmin(context, request, hooks).Run();
+  if (sharded == nullptr) return service::TryAgain("this node is still starting its shards");
+  return RunBackup(context, request, hooks, sharded->backups());
 }
 
 }  // namespace beachdb::sharding
