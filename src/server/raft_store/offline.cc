@@ -182,7 +182,7 @@ class StoppedMember {
     ASSIGN_OR_RETURN(std::vector<std::string> names, fs_.List(directory_));
     std::erase_if(names, [this](const std::string& name) {
       return !IsEngineFile(name) && !IsEngineFolderName(name) && name != kEngineName &&
-             name != kShardsName && name != kShardsFolder &&
+             name != kShardsName && name != kShardsFolder && name != kRestoredFolder &&
              directory_ + "/" + name != RaftDirectory(directory_);
     });
     RETURN_IF_ERROR(LinkAll(directory_, names, aside));
