@@ -39,8 +39,9 @@ void ShardedCluster::RunChecked(const std::function<void()>& body) {
     const int failures = result.total_part_count();
     bool is_done = false;
     const auto monitor = Spawn([&] {
-      for (; !is_done; Pass(50)) {
+      while (!is_done) {
         for (int i = 0; i < size(); ++i) invariants_.CheckReport(i);
+        Pass(50);
       }
     });
     Spawn([&] {
