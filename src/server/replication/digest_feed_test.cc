@@ -259,7 +259,7 @@ TEST_F(DigestFeedTest, EntriesThatHaveLeftTheLogCountAsAGap) {
   for (int i = 0; i < 8; ++i) Publish(std::string(32u << 10, 'm'));
   ASSERT_TRUE(log_->DropThrough(8).ok());
   ASSERT_GT(log_->base().index, 1);
-  subscription_.OnLinkUp(kSource);
+  subscription_.OnLinkChange(kSource);
   Exchange();
   EXPECT_EQ(position(), 9);
   EXPECT_EQ(service_.message_gaps, 1);
@@ -294,7 +294,7 @@ TEST_F(DigestFeedTest, EveryMessageArrivesOnceAndInOrderWhateverIsLost) {
     if (!in_transit_.empty() && random.OneIn(2)) ReceiveDigest();
     if (!in_transit_.empty() && random.OneIn(20)) in_transit_.pop_front();
     if (random.OneIn(100)) feed_->OnLinkChange(kObserver);
-    if (random.OneIn(100)) subscription_.OnLinkUp(kSource);
+    if (random.OneIn(100)) subscription_.OnLinkChange(kSource);
     world_.SleepNanos(random.Uniform(20 * kMillisecond));
   }
   for (int second = 0; second < 3; ++second) {

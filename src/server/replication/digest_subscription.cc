@@ -31,7 +31,7 @@ void DigestSubscription::SetSource(NodeId source) {
   Restart();
 }
 
-void DigestSubscription::OnLinkUp(NodeId node) {
+void DigestSubscription::OnLinkChange(NodeId node) {
   if (node == source_) RestartAfterLoss();
 }
 

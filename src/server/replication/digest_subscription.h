@@ -37,7 +37,7 @@ class DigestSubscription {
 
   // `source` may be 0, which pauses the subscription.
   void SetSource(NodeId source);
-  void OnLinkUp(NodeId node);
+  void OnLinkChange(NodeId node);  // The digests that were under way are lost.
   // Passes the entries of a digest of `bytes` bytes to the client side, and advances the position,
   // the time and the barriers. Returns false if it has ignored the digest.
   bool OnDigest(NodeId from, const Digest& digest, std::size_t bytes);

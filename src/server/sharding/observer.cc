@@ -57,9 +57,8 @@ void Observer::OnLinkChange(cluster::NodeId node) {
   if (node == leadership_.leader) client_.watches().NoteLeaderHasForgotten();
   reader_.RepeatIf(
       [node](const service::Pipeline& /*read*/, cluster::NodeId to) { return to == node; });
-  if (!linked_.contains(node)) return;
-  client_.forwarder().SendFences(node);
-  subscription_.OnLinkUp(node);
+  if (linked_.contains(node)) client_.forwarder().SendFences(node);
+  subscription_.OnLinkChange(node);
 }
 
 void Observer::OnMessage(cluster::NodeId from, std::string_view bytes) {
