@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "cluster/slots.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {
@@ -29,8 +30,14 @@ void NodeStatus::SetCondition(Condition condition, bool keeps_up) {
   if (shared.unavailable.exchange(refuses) == refuses) return;
   // The clients of a sharded node do not depend on any one of its groups.
   const LogLevel level = context_.service.is_sharded() ? LogLevel::kInfo : LogLevel::kWarning;
-  refuses ? context_.logger.Log(level, "refusing reads and writes: " + why)
-          : context_.logger.Info("this node serves clients again");
+  // Each move adds one replica and removes another, while their nodes stay in the cluster.
+  const bool is_moving = context_.shard.number != kRootShard &&
+                         (condition == Condition::kJoining || condition == Condition::kRemoved);
+  if (!refuses) {
+    context_.logger.Info("this node serves clients again");
+  } else if (!is_moving) {
+    context_.logger.Log(level, "refusing reads and writes: " + why);
+  }
   if (context_.callbacks.wake_readers) context_.callbacks.wake_readers();
 }
 
