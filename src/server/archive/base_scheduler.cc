@@ -9,6 +9,7 @@
 
 #include "archive/base_attempt.h"
 #include "archive/retired_logs.h"
+#include "archive/shard_logs.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "cluster/data_directory.h"
@@ -68,6 +69,8 @@ Status BaseScheduler::KeepBases() {
   survey_backoff_.Reset();
   survey_nanos_ = context_.Nanos();
   surveyed_changes_ = facts.outside_changes;
+  // The inherited base comes with the segment after the origin, so this survey may have missed it.
+  if (IsOrigin(*facts.head)) return OkStatus();
 
   facts = context_.state.facts().log;
   if (is_full || facts.id != log() || !facts.makes_bases() || !IsBaseDue(facts)) return OkStatus();

@@ -73,11 +73,15 @@ Status SurveyParent(const LogCatalog& catalog, LogSurvey& survey) {
   ASSIGN_OR_RETURN(const LogSurvey parent,
                    SurveyLog(LogCatalog(catalog.store(), ParentLogOf(catalog.log()))));
   const bool is_open = parent.head && !parent.ranges.empty() && !parent.ranges.back().gap;
-  if (is_open && cluster::StartOfChild(parent.head->last.position).index >= base.position) {
+  const bool has_seal =
+      parent.head && cluster::StartOfChild(parent.head->last.position).index >= base.position;
+  if (is_open && has_seal) {
     base.time_ms = parent.ranges.back().to_ms;
     survey.inherited_from_ms = parent.latest_from_ms();
   } else {
-    survey.awaits_parent = is_open || parent.awaits_parent;
+    // The parent of a restored shard has no log in this timeline.
+    const bool has_log = parent.head || !parent.description.database.empty();
+    survey.awaits_parent = (has_log && !has_seal) || parent.awaits_parent;
     survey.bases.erase(survey.bases.begin());
   }
   return OkStatus();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
@@ -56,6 +57,7 @@ ServerArchive::ServerArchive(service::Shard& shard, net::Network& network, Store
     : service_(shard.service),
       shard_(shard),
       network_(network),
+      logger_(service_.logger),
       open_store_(std::move(open_store)),
       threads_(std::make_shared<archive::ArchiverThreads>(network)) {
   idle_status_.url = service_.settings.archive;
@@ -69,6 +71,9 @@ ServerArchive::ServerArchive(service::Shard& shard, ServerArchive& root)
     : service_(shard.service),
       shard_(shard),
       network_(root.network_),
+      logger_([&shard](LogLevel level, std::string_view line) {
+        shard.service.logger.Log(level, fmt::format("shard {}: {}", shard.number, line));
+      }),
       open_store_(root.open_store_),
       threads_(root.threads_),
       root_(&root) {
@@ -174,8 +179,8 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
   // Each replica keeps its own segments in memory.
   if (root_ != nullptr) options.segment_bytes /= 4;
   ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));
-  auto archiver = std::make_unique<archive::Archiver>(
-      source, *store_, service_.environment, network_, service_.logger, std::move(options));
+  auto archiver = std::make_unique<archive::Archiver>(source, *store_, service_.environment,
+                                                      network_, logger_, std::move(options));
   RETURN_IF_ERROR(archiver->Start());
   MutexLock lock(mu_);
   archiver_ = std::move(archiver);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "archive/log_source.h"
+#include "base/logger.h"
 #include "base/mutex.h"
 #include "cluster/archive_view.h"
 #include "net/network.h"
@@ -72,6 +73,7 @@ class ServerArchive final : public ArchiveView {
   service::Service& service_;
   service::Shard& shard_;
   net::Network& network_;
+  const Logger logger_;  // In a replica, it names the shard in each line.
   StoreOpener open_store_;
   std::unique_ptr<objects::ObjectStore> store_;
   const std::shared_ptr<archive::ArchiverThreads> threads_;

@@ -101,14 +101,12 @@ TEST(ShardedArchiveTest, EveryTimeIsRestoredThroughSplitsAMoveAndAFailover) {
     sim.AwaitReplicas(1, 2);
     EXPECT_EQ(sim.WritesOn(1), mark.second);
     ExpectSampleEverywhere(sim);
-    sim.WaitUntil(
-        "each shard has a base in the new timeline",
-        [&] {
-          const ArchiveStatus status = sim.ShardOf(0).archive->status();
-          return status.problem.empty() && status.timeline == sim.cluster_id &&
-                 status.last_base_ms != 0;
-        },
-        120 * kSecond);
+    // A restored shard has no parent to inherit from, so its second base is the first usable one.
+    for (const cluster::ShardingStatus::Shard& shard : std::vector(sim.ShardingOf(0)->shards)) {
+      const std::string name = archive::BaseName({*sim.cluster_id, shard.number}, 2);
+      sim.WaitUntil(
+          name + " exists", [&] { return bucket.Get(name).has_value(); }, 10 * kSecond);
+    }
   });
 }
 
