@@ -32,7 +32,8 @@ kill_cluster
 # Only a sharded cluster has the metrics of shards.
 use_cluster sharded "$first_port"
 start_node 1 init --http-port "$(node_port 4)"
-await_voters 1
+for node in 2 3; do start_node "$node" join; done
+await_voters 1 2 3
 beach_at 1 cluster shard --hash 0 --yes > /dev/null
 beach_at 1 cluster status --wait 60 --balanced > /dev/null
 scrape "$(node_port 1)" "$(node_port 4)" | grep ^beachd_shard >> cluster.txt
