@@ -160,10 +160,11 @@ void SealWatchesAndBlockedCommands(ShardedCluster& sim) {
 }
 
 // The follower learns of the seal late, so the barriers of its reads pass only after the seal.
+// Other reads have passed their barriers, and wait for an entry that shows that a key has expired.
 void SealReadsAfterTheirBarriers(ShardedCluster& sim) {
   sim.FormFixed();
   const int leader = sim.LeaderOf(4), follower = sim.FollowerOf(4);
-  const std::string key = KeyIn(9, "counter");
+  const std::string key = KeyIn(9, "counter"), lease = KeyIn(9, "lease");
   sim.machine(follower).SetSyncTime(30 * kMillisecond);
   sim.DelayLink(leader, follower, 20);
   std::uint64_t acknowledged = std::stoull(sim.Ask(leader, "INCR " + key));
@@ -174,6 +175,7 @@ void SealReadsAfterTheirBarriers(ShardedCluster& sim) {
   for (; readers.size() < 6; sim.Pass(4)) {
     readers.push_back(sim.Spawn([&] {
       for (RespClient client = sim.Connect(follower); !is_over(); sim.Pass(1)) {
+        ASSERT_THAT(client.Ask("GET " + lease), testing::AnyOf("nil", "\"1\""));
         const std::uint64_t before = acknowledged;
         const std::string reply = client.Ask("GET " + key);
         ASSERT_THAT(reply, StartsWith("\""));
@@ -184,7 +186,8 @@ void SealReadsAfterTheirBarriers(ShardedCluster& sim) {
   const RespClient admin = sim.BeginSplit(4, leader);
   for (RespClient writer = sim.Connect(leader); !is_over(); ++acknowledged) {
     sim.Pass(10);
-    ASSERT_EQ(writer.Ask("INCR " + key), std::to_string(acknowledged + 1));
+    ASSERT_EQ(writer.Ask("INCR " + key + "\nSET " + lease + " 1 PX 1"),
+              std::to_string(acknowledged + 1) + ", OK");
   }
   sim.machine(follower).SetSyncTime(kMillisecond);
   sim.DelayLink(leader, follower, 0);
