@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "archive/shard_logs.h"
+#include "replication/replica.h"
 #include "tests/cluster/sharded/backup_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 
@@ -46,8 +47,12 @@ BACKUP_TEST(ShardedBackupTest, ALeaderThatWasReplacedDoesNotConfirmItsHold) {
   DelayLink(1, 0, 800);
   DelayLink(2, 0, 800);
   const auto backup = Spawn([this] { BackUp(kOutsider); });
-  RespClient transfer = Connect(0);
-  transfer.Send(fmt::format("BEACH.CLUSTER TRANSFER {} SHARD 4", PeerAddress(1)));
+  // An operator's request would wait for the slow links.
+  const cluster::ShardStep step{cluster::ShardStep::What::kTransfer, 4, StatusOf(1).self,
+                                ReportOf(0, 4)->revision};
+  VisitReplicas(0, [&step](service::Shard& replica) {
+    if (replica.number == 4) dynamic_cast<cluster::Replica&>(replica.log).Request(step);
+  });
   WaitUntil("node 1 leads shard 4", [this] { return StatusOf(1, 4).role == Role::kLeader; });
   Write(1, 16);
   ASSERT_EQ(StatusOf(0, 4).role, Role::kLeader);
