@@ -33,7 +33,6 @@ void RecoverBehindAnObserver(ShardedCluster& sim) {
   for (const int i : {leader, other}) sim.machine(i).CutPower({});
   for (const int i : {leader, other}) sim.CutPower(i);
   sim.Stop(survivor);
-  sim.Heal();
   sim.RecoverRootOn(survivor, lost);
   sim.RecoverShardsOn(survivor, sim.Leaves());
   sim.Start(survivor);

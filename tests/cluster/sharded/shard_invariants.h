@@ -34,8 +34,9 @@ class ShardInvariants {
   // Checks the records of a child if the entry is its first. REQUIRES: node `i` has just applied
   // the entry, and this is its applier's thread.
   void CheckStartOfChild(int i, ShardNumber shard, const cluster::LogEntry& entry);
-  // Records the members that an offline recovery has given to the shard.
+  // Records an offline recovery, which changes the shard's members and moves its log on.
   void NoteRecovery(ShardNumber shard, const cluster::Membership& members) {
+    begun_.insert(shard);
     members_.insert_or_assign(shard, AppliedMembers{members, sim_.NowMs()});
   }
   // Checks the node's latest report of its own replicas.
