@@ -146,6 +146,10 @@ void ShardInvariants::CheckReport(int i) {
   if (report == nullptr || !sim_.IsRunning(i)) return;
   for (const cluster::ReplicaReport& now : report->replicas) {
     cluster::ReplicaReport& before = reported_[{status->self, now.shard}];
+    // A starting node lists its replicas before it has opened them, and does not know their states.
+    if (now.generation == before.generation && before.state == State::kHeld &&
+        now.state == State::kEmpty && now.term == 0)
+      continue;
     const bool has_restarted = (before.state == State::kDeleted && now.state != State::kDeleted) ||
                                (before.state == State::kHeld && now.state == State::kEmpty);
     if (now.generation < before.generation ||
