@@ -116,7 +116,7 @@ class Node final : private RouterClient {
  private:
   Shard& AddShard(ShardNumber number) {
     const auto make = [&] {
-      auto shard = std::make_shared<Shard>(service, number, "shard" + std::to_string(number), log_,
+      auto shard = std::make_shared<Shard>(service, number, "/shard" + std::to_string(number), log_,
                                            Logger::Sink());
       shard->layout = layout_;
       return shard;
@@ -160,7 +160,7 @@ class Node final : private RouterClient {
 
   SimDisk files_;
   SimWorld world_{files_, 1, SimWorld::Threads::kInline};
-  Settings settings_;
+  Settings settings_{.dir = "/db"};
   LocalCommitLog log_{world_.clock()};
   QuietHost host_;
 
