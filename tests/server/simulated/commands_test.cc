@@ -147,10 +147,11 @@ SIM_TEST(CommandsTest, AColdReadGoesToThePoolAndTheSlowLogExplainsIt) {
 
 SIM_TEST(CommandsTest, ReadsThatWaitForTheDeviceTogetherGetEachItsOwn) {
   KeepStringsWhole();
-  std::vector<RespClient> clients;
-  for (int i = 0; i < 24; ++i)
-    clients.emplace_back(Connect()).Ask(fmt::format("SETRANGE k{} {} x", i, 4999 + i));
+  for (int i = 0; i < 24; ++i) Ask(fmt::format("SETRANGE k{} {} x", i, 4999 + i));
   Ask("BEACH.FLUSH");
+  CutPower();  // A flush leaves its blocks in the cache.
+  std::vector<RespClient> clients;
+  for (int i = 0; i < 24; ++i) clients.emplace_back(Connect()).Ask("PING");
   for (int i = 0; i < 24; ++i) clients[i].Send(fmt::format("STRLEN k{0}\nEXISTS no k{0}", i));
   for (int i = 0; i < 24; ++i) EXPECT_EQ(clients[i].Read(2), fmt::format("{}, 1", 5000 + i));
   EXPECT_GT(service().metrics.reads_from_device, 1u);
