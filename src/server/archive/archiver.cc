@@ -122,8 +122,10 @@ ArchiveStatus Archiver::status() const {
   // The writes in a gap, and all later ones, cannot be restored until there is a new base.
   if (log.is_writer && log.needs_base())
     oldest_ms = oldest_ms == 0 ? log.gap_time_ms : std::min(oldest_ms, log.gap_time_ms);
+  // The steps of a finished archiver no longer run, so they cannot withdraw a lag or a problem.
+  if (facts.is_finished) oldest_ms = 0;
   return {.url = parts_->url,
-          .problem = parts_->state.problem(),
+          .problem = facts.is_finished ? "" : parts_->state.problem(),
           .timeline = log.id ? log.id->timeline : 0,
           .position = log.head ? log.head->last.position : 0,
           .oldest_unarchived_ms = oldest_ms,

@@ -71,6 +71,7 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
         .Add("inherited", base.is_inherited);
     if (!base.sharded) return;
     std::vector<std::uint64_t> shards;
+    shards.reserve(base.sharded->shards.size());
     for (const archive::ShardBase& shard : base.sharded->shards) shards.push_back(shard.shard);
     json.Add("shards", shards);
   };

@@ -38,6 +38,13 @@ struct ArchivedCluster : BackupCluster {
       return status.segments > segments && status.oldest_unarchived_ms == 0;
     });
   }
+  bool IsArchiveIdle() {
+    for (int i = 0; i < size(); ++i) {
+      const ArchiveStatus status = ArchiveOf(i);
+      if (!status.problem.empty() || status.oldest_unarchived_ms != 0) return false;
+    }
+    return true;
+  }
   void ExpectMarks() {
     for (const auto& [time_ms, count] : writes_by_time)
       EXPECT_EQ(RestoredWrites({.time_ms = time_ms}), count) << "at " << time_ms;
@@ -110,14 +117,18 @@ TEST(ShardedArchiveTest, EveryTimeIsRestoredThroughSplitsAMoveAndAFailover) {
   });
 }
 
-TEST(ShardedArchiveTest, AGracefulStopArchivesTheLastWritesOfAllShards) {
+TEST(ShardedArchiveTest, AnOutageAtTheFirstSplitAndAGracefulStopLoseNothing) {
   SimBucket bucket;
   ArchivedCluster sim(bucket);
-  sim.RunChecked([&sim] {
+  sim.RunChecked([&] {
     sim.FormArchived();
+    bucket.SetOutage(StoreOutage::kRefuses);
+    sim.Write(0, 3);
     sim.Shard();
+    bucket.SetOutage(StoreOutage::kNone);
     sim.AwaitBalanced();
-    sim.Write(0, 19);
+    sim.WaitUntil("no node has a lag or a problem", [&] { return sim.IsArchiveIdle(); });
+    sim.Write(0, 16);
     for (int i = 0; i < 3; ++i) sim.Stop(i);
     EXPECT_EQ(sim.RestoredWrites({}), 19u);
     for (int i = 0; i < 3; ++i) sim.Start(i);
@@ -143,13 +154,7 @@ TEST(ShardedArchiveTest, AParentStaysUntilTheStoreHasItsSeal) {
     bucket.SetOutage(StoreOutage::kNone);
     sim.AwaitSettled();
     sim.AwaitArchived(sim.LeaderOf(4));
-    sim.WaitUntil(
-        "no shard has a problem",
-        [&] {
-          const auto is_idle = [&](int i) { return sim.ArchiveOf(i).problem.empty(); };
-          return is_idle(0) && is_idle(1) && is_idle(2);
-        },
-        60 * kSecond);
+    sim.WaitUntil("no node has a lag or a problem", [&] { return sim.IsArchiveIdle(); });
     sim.ExpectMarks();
   });
 }
