@@ -173,8 +173,16 @@ TEST(ShardedRestoreTest, ThreeNodesAreRestoredAsOneOrFour) {
     one.AwaitReplicas(0, 1);
     EXPECT_EQ(one.WritesOn(0), 11u);
     ExpectSample(one, 0);
-    one.Restart(0);
-    ExpectSample(one, 0);
+    // The Helm chart restores one node, and starts all nodes in the mode auto.
+    one.Stop(0);
+    for (int i = 1; i < 3; ++i) one.AddNode();
+    for (int i = 0; i < 3; ++i) {
+      one.node(i).settings.cluster = service::kClusterAuto;
+      one.node(i).settings.cluster_peers += SimCluster::PeerAddress(i);
+      one.Start(i);
+    }
+    one.AwaitReplicas(2, 3);
+    ExpectSampleEverywhere(one);
   });
   RestoredCluster four(bucket);
   four.Run([&four] {
