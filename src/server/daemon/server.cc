@@ -306,6 +306,7 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   service_.stopping = true;
   service_.clock.SleepNanos(service_.settings.drain_time);
   if (node_ != nullptr) {
+    node_->BeginHandOver();
     sharding_->HandOver();
     node_->HandOver();
   }

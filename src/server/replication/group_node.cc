@@ -65,11 +65,16 @@ bool GroupNode::Step(service::FairQueue& waiting, std::vector<service::PipelineR
   return sequencer_->Step(waiting, answered);
 }
 
+void GroupNode::BeginHandOver() {
+  if (shared_.handing_over.exchange(true)) return;
+  const std::shared_ptr<const ClusterStatus> before = status();
+  if (before->role == Role::kLeader) handed_term_ = before->term;
+  hand_over_deadline_ = context_->Now() + 8 * context_->service.settings.election_timeout;
+}
+
 void GroupNode::HandOver() {
   BeginHandOver();
-  Clock& clock = context_->service.clock;
-  const std::shared_ptr<const ClusterStatus> before = status();
-  if (before->role != Role::kLeader) return;
+  if (handed_term_ == 0) return;
   const auto has_successor = [&] {
     const std::shared_ptr<const ClusterStatus> now = status();
     return std::any_of(now->members.begin(), now->members.end(), [&](const MemberStatus& other) {
@@ -77,11 +82,9 @@ void GroupNode::HandOver() {
     });
   };
   // Once this node has applied the successor's first entry, all of its own turns are decided.
-  const std::uint64_t deadline =
-      clock.MonotonicNanos() + 8 * context_->service.settings.election_timeout;
-  while (shared_.applied_term <= before->term && !shared_.failed && has_successor() &&
-         clock.MonotonicNanos() < deadline)
-    clock.SleepNanos(5 * kMillisecond);
+  while (shared_.applied_term <= handed_term_ && !shared_.failed && has_successor() &&
+         context_->Now() < hand_over_deadline_)
+    context_->service.clock.SleepNanos(5 * kMillisecond);
 }
 
 void GroupNode::CancelAdministration() {

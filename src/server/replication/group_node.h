@@ -36,9 +36,10 @@ class GroupNode : public LogView, public ClusterControl {
   archive::LogSource& archive_source();
 
   // Stops this node from campaigning, and makes it pass on its leadership. It does not block.
-  void BeginHandOver() { shared_.handing_over = true; }
-  // Works like BeginHandOver. If the node leads, it then waits briefly for another one to take
-  // over.
+  // Only one thread calls this function and the next.
+  void BeginHandOver();
+  // Works like BeginHandOver. If the node led when the handover began, it then waits briefly for
+  // another one to take over. The time counts from that beginning, so many groups can share it.
   void HandOver();
   // Makes all current and later calls of Administer fail.
   void CancelAdministration() EXCLUDES(mu_);
@@ -89,6 +90,8 @@ class GroupNode : public LogView, public ClusterControl {
   std::unique_ptr<RaftLogSource> archive_source_;
   std::unique_ptr<ReplicatedSequencer> sequencer_;
   std::unique_ptr<net::Thread> thread_;
+  std::uint64_t handed_term_ = 0;  // is 0 unless the node led when the handover began
+  std::uint64_t hand_over_deadline_ = 0;
 
   Mutex mu_;
   CondVar call_finished_;

@@ -1,6 +1,8 @@
 // Turns sharding on, and restarts the nodes. These are the simplest tests of a sharded cluster.
+#include <cstdint>
 #include <string>
 
+#include "replication/group_node.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 
@@ -121,6 +123,23 @@ SHARDED_TEST(ShardedRestartTest, ARollingRestartOnlyDelaysTheOtherClients) {
   }
   load.Finish();
   ExpectSampleEverywhere(*this);
+}
+
+// When all nodes are stopped together, each sees live voters that refuse to take over.
+SHARDED_TEST(ShardedRestartTest, AllShardsShareOneWaitForSuccessors) {
+  Form(2);
+  Shard();
+  AwaitSettled();
+  VisitReplicas(1, [](service::Shard& replica) {
+    static_cast<cluster::GroupNode*>(replica.group)->BeginHandOver();
+  });
+  Pass(300);
+  for (const ShardNumber shard : Leaves()) ASSERT_EQ(LeaderOf(shard), 0);
+  const std::uint64_t began_ms = NowMs();
+  Stop(0);
+  EXPECT_LT(NowMs() - began_ms, 10 * settings.election_timeout / kMillisecond);
+  Restart(1);
+  Start(0);
 }
 
 SHARDED_TEST(ShardedRestartTest, AllNodesLosePower) {
