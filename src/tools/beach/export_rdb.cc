@@ -170,6 +170,18 @@ Result<std::uint16_t> RdbVersionOfServer(const Common& common, const std::vector
   return version;
 }
 
+// Returns whether the current key is a collection that has expired since the scan reached it. The
+// file cannot drop a key once it has begun, so this reads the first row in advance.
+Result<bool> HasExpiredSinceScan(const Records& at) {
+  if (!at.is_collection() || at.expires_at_ms() == 0) return false;
+  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  const Status read =
+      types::VisitContents(collection, [](types::Row /*row*/) -> Result<bool> { return false; });
+  if (read.ok()) return false;
+  if (read.error().code() == Code::kConflict) return true;
+  return AboutCollection(at.key(), read.error());
+}
+
 Status WriteScannedKey(const Records& at, std::uint64_t database, std::uint16_t version,
                        rdb::Writer& writer) {
   std::optional<std::uint64_t> expires_at_ms;
@@ -205,7 +217,9 @@ Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSin
   for (const int database : databases) {
     const auto number = static_cast<std::uint64_t>(database);
     writer.SelectDatabase(number);
-    RETURN_IF_ERROR(VisitServerKeys(common, database, [&](const Records& at) {
+    RETURN_IF_ERROR(VisitServerKeys(common, database, [&](const Records& at) -> Status {
+      ASSIGN_OR_RETURN(const bool has_expired, HasExpiredSinceScan(at));
+      if (has_expired) return OkStatus();
       progress.Show(++keys, 0, 0);
       return WriteScannedKey(at, number, version, writer);
     }));

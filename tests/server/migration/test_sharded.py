@@ -4,7 +4,7 @@ import contextlib
 
 import redis
 from proxy import Proxy
-from servers import MigrationTest, Server
+from servers import MigrationTest, Server, wait_until
 from workload import DATABASES, contents, fill
 
 LIBRARY = "#!lua name=shells\nredis.register_function('conch', function() return 7 end)"
@@ -70,3 +70,14 @@ class ShardedTest(MigrationTest):
         proxy = self.enterContext(Proxy(source.socket))
         proxy.before(b"DUMP", lambda: source("INCR", "late"))
         self.assertIn("do not switch", self.beach(*connect, "copy", proxy.socket, "--replace", code=1))
+
+    def test_a_collection_that_expires_during_an_rdb_export_is_omitted(self) -> None:
+        target = self.sharded_cluster()
+        target("SET", "kept", 1)
+        target("RPUSH", "list", *range(1000))
+        target("PEXPIRE", "list", 3000)
+        proxy = self.enterContext(Proxy(target.socket))
+        # Each of the two passes reads the metadata, and the third request reads the elements.
+        proxy.before(b"BEACH.STORED", lambda: wait_until("it expires", lambda: not target("EXISTS", "list")), skip=2)
+        self.beach("--connect", proxy.socket, "export", "back.rdb")
+        self.assertEqual(self.redis("back")("GET", "kept"), b"1")
