@@ -159,5 +159,36 @@ TEST(ShardedArchiveTest, AParentStaysUntilTheStoreHasItsSeal) {
   });
 }
 
+TEST(ShardedArchiveTest, ARecoveredShardContinuesWithANewBase) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.RunChecked([&] {
+    sim.FormArchived();
+    sim.Shard();
+    sim.AwaitBalanced();
+    sim.Write(0, 8);
+    sim.Mark();
+    sim.WaitUntil("no node has a lag or a problem", [&] { return sim.IsArchiveIdle(); });
+    const std::vector<cluster::NodeId> lost = {sim.StatusOf(1).self, sim.StatusOf(2).self};
+    const cluster::ClusterId id = sim.StatusOf(0).cluster;
+    sim.Crash(1);
+    sim.Crash(2);
+    sim.Stop(0);
+    sim.RecoverRootOn(0, lost);
+    sim.RecoverShardsOn(0, sim.Leaves());
+    sim.Start(0);
+    sim.AwaitSettled();
+    sim.Write(0, 8);
+    for (const ShardNumber shard : sim.Leaves()) {
+      const std::string name = archive::BaseName({id, shard}, 2);
+      sim.WaitUntil(
+          name + " exists", [&] { return bucket.Get(name).has_value(); }, 120 * kSecond);
+    }
+    sim.AwaitArchived(0);
+    sim.ExpectMarks();
+    EXPECT_EQ(sim.RestoredWrites({}), sim.writes);
+  });
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
