@@ -44,9 +44,12 @@ SHARDED_TEST(BalancingTest, AReplicaMovesAwayAndBackAsANewGeneration) {
 SHARDED_TEST(BalancingTest, ImpossibleRequestsAreRefused) {
   FormFixed();
   for (const std::string& request :
-       {std::string("SPLIT 2"), std::string("SPLIT 8"), MoveRequest(4, 0, 1), MoveRequest(4, 0, 7),
-        MoveRequest(9, 0, kOutsider)})
+       {std::string("SPLIT 8"), MoveRequest(2, 0, kOutsider), MoveRequest(4, 0, 1),
+        MoveRequest(4, 0, 7), MoveRequest(9, 0, kOutsider)})
     EXPECT_THAT(TryToOperate(request), StartsWith("-")) << request;
+  // An operator repeats a split whose outcome was unknown, so this is not an error.
+  EXPECT_EQ(TryToOperate("SPLIT 2"), "\"Shard 2 has already split.\"");
+  EXPECT_THAT(Leaves(), testing::ElementsAre(4, 5, 6, 7));
   ExpectAllShardsOn(*this, {0, 1, 2});
 }
 
