@@ -41,6 +41,11 @@ BACKUP_TEST(ShardedBackupTest, ALeaderThatWasReplacedDoesNotConfirmItsHold) {
   Operate("TRANSFER " + PeerAddress(1));
   Operate(fmt::format("TRANSFER {} SHARD 4", PeerAddress(0)));
   AwaitSettled();
+  WaitUntil("node 0 knows that its followers could lead", [this] {
+    return std::ranges::all_of(StatusOf(0, 4).members, [](const cluster::MemberStatus& one) {
+      return one.report && one.report->condition() == cluster::Condition::kFit;
+    });
+  });
   Write(1, 9);
   Pass(20);
   DelayLink(kOutsider, 0, 200);
