@@ -17,13 +17,12 @@ void ExpectBannedNodeStaysOut(ShardedCluster& sim, int banned, int via) {
   const std::size_t members = sim.StatusOf(via).members.size(), terms = sim.terms_with_leader();
   EXPECT_EQ(sim.Ask(via, "SET " + key + " current"), "OK");
   sim.Start(banned);
-  SteadyLoad load(sim, {via});
   sim.WaitUntil("the node's status names its ban", [&] {
     return sim.Ask(banned, "BEACH.CLUSTER STATUS").find("is banned") != std::string::npos;
   });
   EXPECT_THAT(sim.Ask(banned, "SET " + key + " outdated"), StartsWith("-"));
   EXPECT_THAT(sim.Ask(banned, "GET " + key), StartsWith("-"));
-  load.Finish();
+  SteadyLoad(sim, {via}).Finish();
   EXPECT_EQ(sim.Ask(via, "GET " + key), "\"current\"");
   EXPECT_EQ(sim.StatusOf(via).members.size(), members);
   EXPECT_EQ(sim.terms_with_leader(), terms);

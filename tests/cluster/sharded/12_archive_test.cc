@@ -168,6 +168,8 @@ TEST(ShardedArchiveTest, ARecoveredShardContinuesWithANewBase) {
     sim.AwaitBalanced();
     sim.Write(0, 8);
     sim.Mark();
+    sim.Write(0, 8);  // The gap begins at the last archived write.
+    sim.WaitUntil("the writes wait for their upload", [&] { return !sim.IsArchiveIdle(); });
     sim.WaitUntil("no node has a lag or a problem", [&] { return sim.IsArchiveIdle(); });
     const std::vector<cluster::NodeId> lost = {sim.StatusOf(1).self, sim.StatusOf(2).self};
     const cluster::ClusterId id = sim.StatusOf(0).cluster;

@@ -23,13 +23,11 @@ void RecoverBehindAnObserver(ShardedCluster& sim) {
 
   sim.Block(leader, survivor);
   EXPECT_EQ(waiting.Ask("SET " + seen + " lost"), "OK");
-  EXPECT_EQ(caching.Ask("GET " + seen), "\"lost\"");
-  const std::uint64_t observed = sim.StatusOf(leader, 4).applied_index;
+  const std::string observed = caching.Ask("GET " + seen);
+  EXPECT_EQ(observed, "\"lost\"");
   sim.Block(leader, kObserver);
   waiting.Send("INCR " + open);
   sim.Pass(20);
-  if (sim.StatusOf(survivor, 4).log_last_index < observed)
-    ++sim.hazards["observer-ahead-of-survivor"];
   for (const int i : {leader, other}) sim.machine(i).CutPower({});
   for (const int i : {leader, other}) sim.CutPower(i);
   sim.Stop(survivor);
@@ -41,7 +39,9 @@ void RecoverBehindAnObserver(ShardedCluster& sim) {
   EXPECT_THAT(caching.Read(), HasSubstr("invalidate"));
   sim.AwaitVoters(2);
   sim.AwaitBalanced();
-  EXPECT_EQ(sim.Ask(kObserver, "GET " + seen), "\"kept\"");
+  const std::string recovered = sim.Ask(kObserver, "GET " + seen);
+  EXPECT_EQ(recovered, "\"kept\"");
+  if (recovered != observed) ++sim.hazards["observer-ahead-of-survivor"];
   EXPECT_EQ(sim.Ask(kObserver, "INCR " + open), "1");
   ExpectSampleEverywhere(sim);
 }
