@@ -61,7 +61,7 @@ await_widest_shard() {
   await "the widest shard has a leader" find_widest_shard
 }
 
-# The killed node leads a quarter of the slots or more, so 50 writes in a row cannot all avoid it.
+# Each shard has an eighth of the slots or more, so 200 writes in a row cannot avoid the killed node.
 split_move_and_kill() {
   await_widest_shard
   operate split "$shard" > /dev/null
@@ -90,8 +90,8 @@ test_mode() {  # NAME MODE EVENTS PORT...
     await "$library finishes" has_exited "${clients[$library]}"
     status=0
     wait "${clients[$library]}" || status=$?
-    # A client has at least 20 keys from before the failover, and 50 from after it.
-    if [ "$status" -eq 0 ] && awk '$1 == "verified" && $2 >= 70' "$library.log" | grep . > result; then
+    # A client has at least 20 keys from before the failover, and 200 from after it.
+    if [ "$status" -eq 0 ] && awk '$1 == "verified" && $2 >= 220' "$library.log" | grep . > result; then
       echo "ok: $library in $name mode $(cat result)"
     else
       echo "FAILED: $library in $name mode exited with $status:"

@@ -23,7 +23,7 @@ async function main(library, mode, addresses) {
   const client = await connect(library, mode, nodes.map(([host, port]) => ({host, port: Number(port)})));
   const keys = [];
   let errors = 0, afterKill = 0, longestGap = 0, last = Date.now();
-  while (afterKill < 50) {
+  while (afterKill < 200) {
     const killed = existsSync('killed');
     const key = `${library}:${keys.length + errors}`;
     try {

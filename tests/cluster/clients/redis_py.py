@@ -17,7 +17,7 @@ else:
     client = redis.RedisCluster(startup_nodes=[redis.cluster.ClusterNode(*address) for address in addresses])
 
 keys, errors, after_kill, longest_gap, last = [], 0, 0, 0, time.monotonic()
-while after_kill < 50:
+while after_kill < 200:
     killed = os.path.exists("killed")
     key = f"redis-py:{len(keys) + errors}"
     try:

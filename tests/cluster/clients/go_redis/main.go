@@ -25,7 +25,7 @@ func main() {
 	var keys []string
 	var longestGap time.Duration
 	errors, last := 0, time.Now()
-	for afterKill := 0; afterKill < 50; time.Sleep(10 * time.Millisecond) {
+	for afterKill := 0; afterKill < 200; time.Sleep(10 * time.Millisecond) {
 		_, notKilled := os.Stat("killed")
 		key := fmt.Sprint("go-redis:", len(keys)+errors)
 		if err := client.Set(ctx, key, key, 0).Err(); err != nil {

@@ -26,7 +26,7 @@ public class Failover {
       int errors = 0;
       long longestGap = 0;
       long last = System.nanoTime();
-      for (int afterKill = 0; afterKill < 50; Thread.sleep(10)) {
+      for (int afterKill = 0; afterKill < 200; Thread.sleep(10)) {
         boolean killed = Files.exists(Path.of("killed"));
         String key = "jedis:" + (keys.size() + errors);
         try {
