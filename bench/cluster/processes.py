@@ -109,10 +109,11 @@ class Node:
         """Returns the number of bytes that the running process has sent to the storage layer."""
         return int(Path(f"/proc/{self.pid}/io").read_text().partition("\nwrite_bytes:")[2].split()[0])
 
-    def stored_bytes(self) -> int:
-        """Returns the disk space of the node's directory. A file with several hard links counts once."""
+    def stored_bytes(self, without: str = "") -> int:
+        """Returns the disk space of the directory, except for folders of that name. Hard links count once."""
         blocks = {}
-        for folder, _, names in os.walk(self.directory):
+        for folder, subfolders, names in os.walk(self.directory):
+            subfolders[:] = [name for name in subfolders if name != without]
             for name in names:
                 with suppress(FileNotFoundError):  # The running node may delete files.
                     status = os.stat(os.path.join(folder, name))

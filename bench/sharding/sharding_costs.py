@@ -52,7 +52,11 @@ def _busiest_bytes(options: ShardingOptions, cluster: ShardedBeachDb) -> dict[st
         call(node, "BEACH.FLUSH")
     await_idle(cluster.nodes, seconds=30)
     written = max(node.written_bytes() - first for node, first in zip(cluster.nodes, before, strict=True))
-    return {"written": written, "stored": max(node.stored_bytes() for node in cluster.nodes)}
+    return {
+        "bytes written": written,
+        "bytes stored, without the Raft logs,": max(node.stored_bytes(without="raft") for node in cluster.nodes),
+        "bytes stored, with the Raft logs,": max(node.stored_bytes() for node in cluster.nodes),
+    }
 
 
 def _busiest_cpu_us(options: ShardingOptions, cluster: ShardedBeachDb, seed: int) -> float:
@@ -77,9 +81,9 @@ def measure_scaling(options: ShardingOptions, directory: Path, report: ShardingR
         six.shard()
         six.grow_to(6)
         of_six, of_three = _busiest_bytes(options, six), _busiest_bytes(options, three)
-        for kind in ("stored", "written"):
+        for kind in of_six:
             details = f"{of_six[kind] / 1e6:.0f} / {of_three[kind] / 1e6:.0f} MB"
-            name = f"bytes {kind} by the busiest of six nodes, times three nodes"
+            name = f"{kind} by the busiest of six nodes, times three nodes"
             report.add(name, of_six[kind] / of_three[kind], BYTES_TARGET, details)
         rounds = [[_busiest_cpu_us(options, c, seed) for c in (six, three)] for seed in range(options.rounds)]
     six_us, three_us = (median(column) for column in zip(*rounds, strict=True))
