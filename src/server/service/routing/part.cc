@@ -63,6 +63,10 @@ Part::Part(RoutingContext& context, PipelineRef pipeline, const ShardRoute& rout
   pipeline_->SetShard(is_local ? route.replica : route.observer);
   if (is_local && pipeline_->reads_latest)
     barriers_.emplace_back(route.replica, context.loop.BarrierOf(route.replica));
+  // The observer must pass on the earlier writes before the read's keys are tracked. Otherwise
+  // those writes would invalidate the values that already include them.
+  if (pipeline_->tracker != nullptr && pipeline_->reads_latest && pipeline_->route != Route::kWrite)
+    barriers_.emplace_back(route.observer, context.loop.BarrierOf(route.observer));
 }
 
 void Part::Advance() {
