@@ -17,7 +17,7 @@ from sharding_report import ShardingReport
 from valkey_cluster import ValkeyCluster
 
 System = ShardedBeachDb | ValkeyCluster
-CLI_SLOTS = 192  # valkey-cli would take minutes for a quarter of the slots.
+CLI_SLOTS = 48  # valkey-cli would take minutes for a quarter of the slots.
 
 
 def _compare_rates(
