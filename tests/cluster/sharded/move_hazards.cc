@@ -68,8 +68,8 @@ void ReturnWhileOldMessagesAreDelayed(ShardedCluster& sim) {
   const int leader = sim.LeaderOf(4), returning = sim.FollowerOf(4), other = sim.FollowerOf(4, 1);
   RespClient writer = sim.Connect(leader);
   int written = 0;
-  // The handshake for a snapshot takes this delay three times, and must finish within two seconds.
-  sim.DelayLink(returning, leader, 500);
+  // The handshake for a snapshot takes this delay four times, and must finish within two seconds.
+  sim.DelayLink(returning, leader, 350);
   for (const std::string& move : {ShardedCluster::MoveRequest(4, returning, kNewcomer),
                                   ShardedCluster::MoveRequest(4, kNewcomer, returning)}) {
     RespClient admin = sim.Connect(other);
