@@ -41,18 +41,14 @@ BACKUP_TEST(ShardedBackupTest, ALeaderThatWasReplacedDoesNotConfirmItsHold) {
   Operate("TRANSFER " + PeerAddress(1));
   Operate(fmt::format("TRANSFER {} SHARD 4", PeerAddress(0)));
   AwaitSettled();
-  WaitUntil("node 0 knows that its followers could lead", [this] {
-    return std::ranges::all_of(StatusOf(0, 4).members, [](const cluster::MemberStatus& one) {
-      return one.report && one.report->condition() == cluster::Condition::kFit;
-    });
-  });
+  Pass(2000);  // A replica begins at most one transfer in two election timeouts.
   Write(1, 9);
   Pass(20);
   DelayLink(kOutsider, 0, 200);
   DelayLink(1, 0, 800);
   DelayLink(2, 0, 800);
   const auto backup = Spawn([this] { BackUp(kOutsider); });
-  // An operator's request would wait for the slow links.
+  // An operator's request would depend on the reports that these links delay.
   const cluster::ShardStep step{cluster::ShardStep::What::kTransfer, 4, StatusOf(1).self,
                                 ReportOf(0, 4)->revision};
   VisitReplicas(0, [&step](service::Shard& replica) {
