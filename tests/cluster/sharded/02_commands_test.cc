@@ -219,6 +219,22 @@ SHARDED_TEST(SpanningTest, InfoCountsTheKeysOfShardsOnOtherNodes) {
   }
 }
 
+// The keys are long, so that a few hundred are too many for a quick count.
+SHARDED_TEST(SpanningTest, TheReportedEstimateOfALargeShardGrowsWithIt) {
+  FormFixed();
+  const std::string prefix = KeyIn(4, std::string(1000, 'k'));
+  std::uint64_t written = 0;
+  for (const std::uint64_t count : {400U, 1600U}) {
+    std::vector<std::string> mset = {"MSET"};
+    while (written < count) mset.insert(mset.end(), {prefix + std::to_string(written++), "1"});
+    EXPECT_EQ(Connect(0).AskWords(mset), "OK");
+    WaitUntil(fmt::format("shard 4 reports about {} keys", count), [&] {
+      const std::optional<cluster::ReplicaReport> report = ReportOf(0, 4);
+      return report && report->keys > count * 3 / 4;
+    });
+  }
+}
+
 SHARDED_TEST(SpanningTest, AShardWithoutAQuorumStopsOnlyItsOwnSlots) {
   FormFixed();
   GrowTo(5);
