@@ -143,7 +143,11 @@ void DiskHistory::EndSync(const DiskEvent& begin, std::size_t begun_at) {
     for (const std::size_t index : pending_names_) {
       const DiskEvent& event = At(index);
       const std::string& named = event.op == DiskOp::kLink ? event.target : event.path;
-      if (index < begun_at && ParentDirectory(named) == begin.path) {
+      // Names are kept by their paths. The removal of an earlier directory at this path must take
+      // effect first, or it would later remove the names that this sync has made durable.
+      const bool removes_predecessor =
+          event.op == DiskOp::kRemove && (begin.path + "/").starts_with(event.path + "/");
+      if (index < begun_at && (ParentDirectory(named) == begin.path || removes_predecessor)) {
         ApplyName(names_, event);
       } else {
         later.push_back(index);

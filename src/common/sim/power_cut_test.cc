@@ -264,6 +264,17 @@ TEST_F(PowerCutRulesTest, AFileInADirectoryThatIsLostIsOutOfReach) {
   EXPECT_EQ(Bytes(CutNow(kEverything), "/d/e/a"), "");
 }
 
+TEST_F(PowerCutRulesTest, TheRemovalOfADirectoryDoesNotEmptyItsSuccessor) {
+  EXPECT_TRUE(disk_.CreateDirectory("/d").ok());
+  EXPECT_TRUE(disk_.SyncDirectory("/").ok());
+  EXPECT_TRUE(disk_.RemoveDirectory("/d").ok());
+  EXPECT_TRUE(disk_.CreateDirectory("/d").ok());
+  const auto file = Create("/d/a");
+  EXPECT_TRUE(disk_.SyncDirectory("/d").ok());
+  EXPECT_TRUE(disk_.SyncDirectory("/").ok());
+  EXPECT_EQ(Bytes(CutNow(kNothing), "/d/a"), "");
+}
+
 TEST_F(PowerCutRulesTest, BothNamesOfALinkedFileSeeTheSameBytes) {
   const auto file = CreateDurably("/a", "x");
   EXPECT_TRUE(disk_.Link("/a", "/b").ok());
