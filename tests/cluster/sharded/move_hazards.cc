@@ -68,20 +68,21 @@ void ReturnWhileOldMessagesAreDelayed(ShardedCluster& sim) {
   const int leader = sim.LeaderOf(4), returning = sim.FollowerOf(4), other = sim.FollowerOf(4, 1);
   RespClient writer = sim.Connect(leader);
   int written = 0;
-  // The handshake for a snapshot takes this delay four times, and must finish within two seconds.
-  sim.DelayLink(returning, leader, 350);
+  sim.DelayLink(returning, leader, 800);
   for (const std::string& move : {ShardedCluster::MoveRequest(4, returning, kNewcomer),
                                   ShardedCluster::MoveRequest(4, kNewcomer, returning)}) {
     RespClient admin = sim.Connect(other);
     admin.Send("BEACH.CLUSTER " + move);
     sim.WaitUntil("the move is done", [&] {
       EXPECT_EQ(writer.Ask("INCR " + KeyIn(4, "n")), std::to_string(++written));
+      // A learner that stayed this far behind would never be promoted. The old messages stay late.
+      if (sim.ReportOf(returning, 4).value_or(cluster::ReplicaReport()).generation > 1)
+        sim.DelayLink(returning, leader, 0);
       sim.Pass(20);
       return admin.HasReply();
     });
     EXPECT_THAT(admin.Read(), testing::Not(StartsWith("-")));
   }
-  sim.DelayLink(returning, leader, 0);
   sim.AwaitSettled();
   EXPECT_THAT(sim.MembersOf(4), testing::ElementsAre(0, 1, 2));
   ExpectSampleEverywhere(sim);
