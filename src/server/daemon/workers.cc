@@ -1,6 +1,7 @@
 #include "daemon/workers.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "base/try.h"
@@ -40,6 +41,9 @@ Status Workers::StartPool(const char* name, std::size_t threads) {
 }
 
 void Workers::Add(std::span<service::PipelineRef> pipelines) {
+  // The scans of a closed connection end without the lock, because that may submit pipelines to
+  // this pool (see spanning_snapshots.h).
+  std::vector<std::shared_ptr<service::OpenScans>> scans;
   {
     MutexLock lock(mu_);
     if (stopping_) return;
@@ -47,7 +51,11 @@ void Workers::Add(std::span<service::PipelineRef> pipelines) {
     // Remove the pipelines whose deadlines have passed. If the disk hangs, no worker empties the
     // queue, and they would accumulate.
     if (waiting_.size() >= purge_at_ || service_.memory.left() == 0) {
-      waiting_.RemoveAbandoned();
+      waiting_.RemoveIf([&scans](const service::Pipeline& pipeline) {
+        const bool is_abandoned = pipeline.abandoned();
+        if (is_abandoned && pipeline.scans != nullptr) scans.push_back(pipeline.scans);
+        return is_abandoned;
+      });
       purge_at_ = 2 * waiting_.size() + 64;
     }
     waiting_count_ = waiting_.size();

@@ -1,0 +1,38 @@
+// Tests the queue of a worker pool without its threads.
+#include "daemon/workers.h"
+
+#include <memory>
+
+#include <gtest/gtest.h>
+
+#include "cluster/local_commit_log.h"
+#include "daemon/server.h"
+#include "service/session/cursors.h"
+
+namespace beachdb::server::workers_test {
+namespace {
+
+// In a sharded cluster, a scan that ends submits the release of its snapshots to the pool.
+TEST(WorkersTest, TheScansOfAnAbandonedPipelineMayUseThePoolWhenTheyEnd) {
+  service::Settings settings;
+  LocalCommitLog log(SystemClock());
+  net::Network& network = net::PosixNetwork();
+  Server server(
+      settings,
+      {SystemEnvironment(), network, log, {}, [] {}, [] { return service::ProcessUsage(); }});
+  Workers pool(server.service(), network, {});
+
+  service::OpenScans scans;
+  bool have_ended = false;
+  auto pipeline = std::make_shared<service::Pipeline>(1, server.service().memory);
+  pipeline->scans.reset(&scans, [&](service::OpenScans* /*ended*/) {
+    pool.Add({});
+    have_ended = true;
+  });
+  pipeline->Abandon();
+  pool.Add({&pipeline, 1});
+  EXPECT_TRUE(have_ended);
+}
+
+}  // namespace
+}  // namespace beachdb::server::workers_test
