@@ -294,7 +294,8 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   for (auto& workers : workers_) {
     if (workers) workers->Stop();
   }
-  for (auto& workers : workers_) workers.reset();
+  // The stopped pools remain, because the HTTP server may still submit reads (see run_routed.h).
+  workers_[static_cast<std::size_t>(service::Route::kWrite)].reset();
   service_.downloads->RemoveAll();
   if (node_ != nullptr) node_->Close();
   unbounded_workers_.reset();

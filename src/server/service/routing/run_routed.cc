@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "protocol/reply.h"
+#include "service/errors.h"
 #include "service/routing/router.h"
 #include "service/service.h"
 
@@ -45,11 +47,17 @@ std::string RunRouted(Service& service, Session& session, PipelineRef pipeline) 
   pipeline->on_complete = [weak = std::weak_ptr(completed)](PipelineRef part) {
     if (const auto receiver = weak.lock()) receiver->Add(std::move(part));
   };
+  const protocol::Dialect dialect = pipeline->dialect;
   WaitingCaller caller;
   RoutingLoop loop;
   loop.is_reactor = false;
   Router router(service, session, loop, caller);
   while (router.runs() > 0 || (pipeline != nullptr && !pipeline->done())) {
+    // A server withdraws its view once its pools have stopped, and they complete no further part.
+    if (service.stopping && loop.View(service) == nullptr) {
+      protocol::Reply(caller.replies, dialect).Failure(TryAgain("the server is stopping"));
+      break;
+    }
     loop.now = service.clock.MonotonicNanos();
     for (const PipelineRef& part : completed->Take()) router.OnComplete(*part);
     if (pipeline != nullptr) router.Begin(std::move(pipeline));
