@@ -36,7 +36,12 @@ void ObserverPort::Add(std::span<service::PipelineRef> pipelines) {
 void ObserverPort::Wake() {
   const std::shared_ptr<ObserverInbox> inbox = inbox_.lock();
   std::shared_ptr<service::Shard> shard = shard_.lock();
-  if (inbox == nullptr || shard == nullptr) return;
+  if (shard == nullptr) return;
+  if (inbox == nullptr) {
+    // No observer is left to take an interrupted pipeline, which would keep its Shard alive.
+    shard->waiters.TakeInterrupted();
+    return;
+  }
   inbox->Post([&](ObserverInput& input) { input.woken.push_back(std::move(shard)); });
 }
 
