@@ -165,16 +165,29 @@ class BalancerRound {
     }
   }
 
+  // Returns whether the voter does not work, and is not expected to recover by itself. A voter that
+  // fetches a snapshot, or has missed an election, is cheaper to wait for than to replace.
+  bool IsFailing(const Shard& shard, const ShardMember& member) const {
+    if (survey_.IsWorking(shard, member)) return false;
+    const ReplicaReport* replica = map_.ReportOf(shard, member);
+    return !survey_.IsLive(member.node) ||
+           (replica != nullptr &&
+            cluster::VerdictOf(replica->condition) == cluster::Verdict::kStuck) ||
+           map_.now() - shard.members_since >= survey_.options().replace_after_nanos;
+  }
+
   // Returns the voter to remove, or nullopt if the shard should wait.
   std::optional<NodeId> SurplusVoterOf(const Shard& shard) {
     const auto dispensability = [&](const ShardMember& member) {
-      return std::tuple(!survey_.IsWorking(shard, member), !survey_.IsUsable(shard, member),
+      return std::tuple(IsFailing(shard, member), !survey_.IsUsable(shard, member),
                         survey_.ZonesAfter(shard, member.node, 0), member.node == SourceOf(shard),
                         member != shard.members.back(), survey_.IsCramped(shard, member.node),
                         loads_[member.node]);
     };
     const ShardMember& member = *std::ranges::max_element(shard.members, {}, dispensability);
     if (!survey_.KeepsQuorumWithout(shard, member.node)) return std::nullopt;
+    if (survey_.IsWorking(shard, member) && survey_.WorkingCount(shard) < shard.members.size())
+      return std::nullopt;
     if (!survey_.IsUsable(shard, member)) return member.node;
     if (!survey_.IsLive(member.node) && survey_.SilentNanos(member.node) < kRemovalDelayNanos)
       return std::nullopt;

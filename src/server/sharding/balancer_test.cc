@@ -233,6 +233,21 @@ TEST(BalancerTest, ShardWithOneLargeSlotSplitsOnlyWhenItHasDoubled) {
   EXPECT_FALSE(model.shards.contains(4));
 }
 
+TEST(BalancerTest, DrainingWaitsForANewReplicaThatFallsBehind) {
+  ClusterModel model = RestedModel(3, kModelGiB);
+  model.settings.balances = false;
+  const NodeId successor = model.Join({.condition = cluster::Condition::kNeedsSnapshot});
+  model.settings.draining = {1};
+  model.steps.clear();
+  model.Run(40);
+  EXPECT_EQ(model.steps[StepKind::kRemove], 0);
+
+  model.nodes[successor].condition = cluster::Condition::kFit;
+  model.Run(40);
+  EXPECT_FALSE(model.nodes.contains(1));
+  EXPECT_EQ(model.steps[StepKind::kAdd], std::ssize(model.shards));
+}
+
 TEST(BalancerTest, MemoryLimitsSplitsMovesAndDraining) {
   ClusterModel model(1, ModelNodes(3, {.replicas_max = 3}), kModelGiB);
   ASSERT_GT(model.RunUntilRest(), 0);

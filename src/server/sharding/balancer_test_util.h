@@ -32,6 +32,7 @@ class ClusterModel {
     std::uint64_t disk_bytes = 100'000 * kGiB;
     std::uint64_t replicas_max = 1000;
     bool is_up = true;
+    cluster::Condition condition = cluster::Condition::kFit;  // of its replicas that have a leader
   };
   struct Shard {
     std::vector<cluster::ShardMember> members = {};
@@ -254,11 +255,13 @@ class ClusterModel {
     if (shard.lost.contains(member.node))
       return {.shard = number, .generation = member.generation, .state = State::kDeleted};
     const std::uint64_t bytes = shard.is_purged ? shard.owned_bytes : shard.parent_bytes;
+    const auto node = nodes.find(member.node);
+    const bool has_leader = shard.leader != 0 && node != nodes.end();
     return {
         .shard = number,
         .generation = member.generation,
         .state = member.voter ? State::kHeld : State::kEmpty,
-        .condition = shard.leader == 0 ? cluster::Condition::kNoLeader : cluster::Condition::kFit,
+        .condition = has_leader ? node->second.condition : cluster::Condition::kNoLeader,
         .term = shard.term,
         .leader = shard.leader,
         .revision = shard.revision,
