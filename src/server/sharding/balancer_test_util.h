@@ -257,22 +257,21 @@ class ClusterModel {
     const std::uint64_t bytes = shard.is_purged ? shard.owned_bytes : shard.parent_bytes;
     const auto node = nodes.find(member.node);
     const bool has_leader = shard.leader != 0 && node != nodes.end();
-    return {
-        .shard = number,
-        .generation = member.generation,
-        .state = member.voter ? State::kHeld : State::kEmpty,
-        .condition = has_leader ? node->second.condition : cluster::Condition::kNoLeader,
-        .term = shard.term,
-        .leader = shard.leader,
-        .revision = shard.revision,
-        .members = shard.members,
-        .members_are_settled = member.node == shard.leader,
-        .has_committed = shard.leader != 0,
-        .snapshot_bytes_done = member.voter ? 0 : shard.fetched,
-        .bytes = bytes + bytes / 100 * random_.Uniform(noise_percent + 1),
-        .parent_bytes = shard.parent_bytes,
-        .is_purged = shard.is_purged,
-        .is_sealed = shard.is_sealed};
+    return {.shard = number,
+            .generation = member.generation,
+            .state = member.voter ? State::kHeld : State::kEmpty,
+            .condition = has_leader ? node->second.condition : cluster::Condition::kNoLeader,
+            .term = shard.term,
+            .leader = shard.leader,
+            .revision = shard.revision,
+            .members = shard.members,
+            .members_are_settled = member.node == shard.leader,
+            .has_committed = shard.leader != 0,
+            .snapshot_bytes_done = member.voter ? 0 : shard.fetched,
+            .bytes = bytes + bytes / 100 * random_.Uniform(noise_percent + 1),
+            .parent_bytes = shard.parent_bytes,
+            .is_purged = shard.is_purged,
+            .is_sealed = shard.is_sealed};
   }
 
   void Report() {

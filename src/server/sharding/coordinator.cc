@@ -254,7 +254,7 @@ bool Coordinator::ReachesLeaders() const {
     if (shard.is_sealed) continue;
     if (shard.has_unheard_leader || (shard.leader != 0 && !observers_->IsReady(number)))
       return false;
-    reaches_one = reaches_one || shard.leader != 0;
+    reaches_one = reaches_one || shard.leader != 0 || (is_ready_ && map_.IsBeingCreated(number));
   }
   return reaches_one;
 }

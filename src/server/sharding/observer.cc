@@ -104,6 +104,7 @@ void Observer::Update(const ShardMap& map, const LocalReplica* local) {
     client_.OnGap({UINT64_MAX, UINT64_MAX});
     return Seal({cluster::LowerChildOf(number), cluster::UpperChildOf(number)});
   }
+  if (map.IsBeingCreated(number)) served_at_ = context_.Now();  // A split only delays requests.
   local_ = local != nullptr ? *local : LocalReplica();
   if (route_.replica != nullptr && route_.replica != local_.shard) {
     route_.replica = nullptr;

@@ -323,6 +323,13 @@ const ReplicaReport* ShardMap::LeaderReportOf(const Shard& shard) const {
   return leader == nullptr ? nullptr : ReportOf(shard, *leader);
 }
 
+bool ShardMap::IsBeingCreated(ShardNumber shard) const {
+  const Shard* child = FindShard(shard);
+  if (child == nullptr || shard == cluster::kRootShard || child->has_committed) return false;
+  const Shard* parent = FindShard(cluster::ParentOf(shard));
+  return parent != nullptr && parent->leader != 0 && now_ - parent->sealed_since < kCreationNanos;
+}
+
 bool ShardMap::HasSeenSeal(NodeId node, ShardNumber shard) const {
   const Node* sender = FindNode(node);
   if (sender == nullptr) return false;

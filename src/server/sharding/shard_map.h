@@ -30,6 +30,8 @@ class ShardMap {
   static constexpr std::uint64_t kLiveNanos = 1'000'000'000;
   // A parent waits for this long for the nodes that have not seen its seal.
   static constexpr std::uint64_t kRetirementNanos = 60'000'000'000;
+  // Requests wait for this long after a seal for the members to create the children.
+  static constexpr std::uint64_t kCreationNanos = 15'000'000'000;
 
   struct Node {
     // Returns the node's report on its replica of the shard, of any generation, or null.
@@ -98,6 +100,9 @@ class ShardMap {
   // Returns the report of the shard's leader, or null if it has none.
   const cluster::ReplicaReport* LeaderReportOf(const Shard& shard) const;
 
+  // Returns whether the shard has not started yet, and its sealed parent is recent and has a
+  // leader.
+  bool IsBeingCreated(cluster::ShardNumber shard) const;
   // Returns whether the node has reported the shard's seal or its retirement.
   bool HasSeenSeal(cluster::NodeId node, cluster::ShardNumber shard) const;
   // Returns the sealed shards whose children have both committed an entry, and whose seals all

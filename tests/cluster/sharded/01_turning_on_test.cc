@@ -71,6 +71,19 @@ SHARDED_TEST(TurningOnTest, ClientsKeepWorking) {
   load.Finish();
 }
 
+SHARDED_TEST(TurningOnTest, ASlowCreationOfTheChildrenOnlyDelaysClients) {
+  Form(1);
+  SteadyLoad load(*this, {0});
+  AtSeal(kRootShard, [this](int i) { machine(i).SetSyncTime(250 * kMillisecond); });
+  const RespClient admin = BeginSplit(kRootShard, 0);
+  AwaitSeal(kRootShard);
+  Pass(4500);
+  EXPECT_FALSE(FindLeader(2).has_value());
+  machine(0).SetSyncTime(kMillisecond);
+  AwaitSettled();
+  load.Finish(/*pause_ms_max=*/6000);
+}
+
 SHARDED_TEST(TurningOnTest, TheHashedDatabasesArePermanent) {
   Form(3);
   EXPECT_THAT(TryToOperate("SHARD 16"), StartsWith("-"));
