@@ -87,7 +87,7 @@ void ClientSide::OnSeal() {
   watches_.OnSeal();
 }
 
-void ClientSide::ReturnWaiting() {
+void ClientSide::ReturnWaiting() const {
   while (!output_.waiting->empty()) {
     service::PipelineRef pipeline = output_.waiting->Pop();
     if (pipeline->is_forwarded() || !pipeline->Take()) continue;

@@ -39,7 +39,7 @@ class ClientSide {
   // replies are still under way remain. Call this after Announce for all entries up to the seal.
   void OnSeal();
   // Returns the waiting pipelines of a sealed shard to their connections, which route them again.
-  void ReturnWaiting();
+  void ReturnWaiting() const;
 
   // Forgets the pipelines and the watches that have ended, and tells `leader` unless that is 0.
   void Sweep(NodeId leader);

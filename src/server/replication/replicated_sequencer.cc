@@ -181,7 +181,7 @@ void ReplicatedSequencer::RouteWaiting() {
   }
 }
 
-void ReplicatedSequencer::RefuseWaiting() {
+void ReplicatedSequencer::RefuseWaiting() const {
   while (!output_.waiting->empty()) {
     service::PipelineRef pipeline = output_.waiting->Pop();
     if (pipeline->is_forwarded() || !pipeline->Take()) continue;

@@ -41,7 +41,7 @@ class ReplicatedSequencer {
   void NoteSpace();
 
   void RouteWaiting();
-  void RefuseWaiting();
+  void RefuseWaiting() const;
   void RouteInterrupted();
   void PostToLoop();
 

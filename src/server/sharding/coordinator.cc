@@ -87,7 +87,7 @@ void Coordinator::NoteLocalChange() {
 }
 
 // Most iterations only pass writes and digests through the observers, and skip the map.
-std::uint64_t Coordinator::Iterate(Input input) {
+std::uint64_t Coordinator::Iterate(const Input& input) {
   now_ = context_.Now();
   const bool is_periodic = now_ >= periodic_at_;
   if (is_periodic) periodic_at_ = now_ + kReportInterval;

@@ -55,7 +55,7 @@ class Coordinator {
   };
 
   void NoteLocalChange();
-  std::uint64_t Iterate(Input input);
+  std::uint64_t Iterate(const Input& input);
   void OnNodeEvent(const cluster::LinkEvent& event);
   void OnMessage(cluster::NodeId from, NodeMessage message);
   void OnFrameWithoutReplica(const cluster::LinkEvent& frame);

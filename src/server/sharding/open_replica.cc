@@ -38,7 +38,7 @@ void OpenReplica::Stop() {
   replica_->Close();
 }
 
-Status OpenReplica::CloseDatabase() {
+Status OpenReplica::CloseDatabase() const {
   shard().held_snapshots.ReleaseUnused(service::kForever, nullptr);
   return shard().db.Current()->Close();
 }

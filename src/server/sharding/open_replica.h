@@ -32,7 +32,7 @@ class OpenReplica {
   // shard or its database. REQUIRES: Stop has been called.
   bool Release();
   // Flushes and closes the database. REQUIRES: no other thread uses it any more.
-  Status CloseDatabase();
+  Status CloseDatabase() const;
 
   cluster::Replica& replica() const { return *replica_; }
   service::Shard& shard() const { return *replica_->shard(); }
