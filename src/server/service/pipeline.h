@@ -63,6 +63,9 @@ struct Command {
 };
 
 class Pipeline {
+  // This member comes first, so that the shard outlives the watches and the suspended read.
+  std::shared_ptr<Shard> shard_owner_;
+
  public:
   // A pipeline accepts no more commands once it reaches kCommandsMax or kBytesMax, so that a single
   // connection cannot fill a whole batch of the sequencer.
@@ -241,7 +244,6 @@ class Pipeline {
   // buffers.
   Status ReserveTightly(std::size_t commands, std::size_t args, std::size_t bytes);
 
-  std::shared_ptr<Shard> shard_owner_;  // It outlives the watches of the commands.
   std::vector<Command> commands_;
   std::vector<char> bytes_;
   std::vector<std::string_view> args_;
