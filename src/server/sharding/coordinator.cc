@@ -24,6 +24,15 @@ using cluster::ShardNumber;
 
 constexpr std::uint64_t kReportInterval = 100 * service::kMillisecond;
 
+// Returns whether the node says that it does not hear this one. A link that works in only one
+// direction still delivers reports and digests for several seconds.
+bool IsUnheardBy(const cluster::ClusterStatus& root, NodeId node) {
+  return std::ranges::any_of(root.members, [&](const cluster::MemberStatus& other) {
+    return other.member.id == node && other.live && other.report && other.report->health &&
+           std::ranges::count(other.report->health->silent_voters, root.self) > 0;
+  });
+}
+
 }  // namespace
 
 Coordinator::Coordinator(const ShardingContext& context, const ShardsFile& file)
@@ -249,10 +258,12 @@ void Coordinator::UpdateObservers() {
 }
 
 bool Coordinator::ReachesLeaders() const {
+  const std::shared_ptr<const cluster::ClusterStatus> root = context_.root.status();
   bool reaches_one = false;
   for (const auto& [number, shard] : map_.shards()) {
     if (shard.is_sealed) continue;
-    if (shard.has_unheard_leader || (shard.leader != 0 && !observers_->IsReady(number)))
+    if (shard.has_unheard_leader ||
+        (shard.leader != 0 && (!observers_->IsReady(number) || IsUnheardBy(*root, shard.leader))))
       return false;
     reaches_one = reaches_one || shard.leader != 0 || (is_ready_ && map_.IsBeingCreated(number));
   }

@@ -126,6 +126,15 @@ SHARDED_TEST(ShardedRestartTest, ANodeWithoutReplicasServesAllShards) {
   ExpectSample(*this, kOutsider);
 }
 
+SHARDED_TEST(ShardedReadinessTest, ANodeThatCannotSendIsNotReady) {
+  FormFixed();
+  for (int i = 0; i < 3; ++i) Block(kOutsider, i);
+  WaitUntil(
+      "the node is not ready", [this] { return !ServiceOf(kOutsider).ready(); }, 5 * kSecond);
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(ServiceOf(i).ready()) << "node " << i;
+  Heal();
+}
+
 SHARDED_TEST(ShardedRestartTest, ARollingRestartOnlyDelaysTheOtherClients) {
   FormFixed();
   WriteSample(*this, 0);
