@@ -25,7 +25,7 @@ inline constexpr Naming kNamings[] = {Naming::kListOfNames, Naming::kOneName, Na
 class AutoCluster : public SimCluster {
  public:
   explicit AutoCluster(std::uint64_t seed = 1);
-  ~AutoCluster();
+  ~AutoCluster() override;
 
   // Adds machines without starting them. Their cluster-size is that of `settings`.
   void AddMachines(int count, Naming naming = Naming::kListOfNames);
