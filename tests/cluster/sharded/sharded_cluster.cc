@@ -187,6 +187,7 @@ int ShardedCluster::LeaderOf(ShardNumber shard) {
 std::vector<int> ShardedCluster::MembersOf(ShardNumber shard) {
   std::vector<int> members;
   const ClusterStatus status = StatusOf(LeaderOf(shard), shard);
+  members.reserve(status.members.size());
   for (const cluster::MemberStatus& one : status.members)
     members.push_back(NodeWithId(one.member.id).value_or(-1));
   std::ranges::sort(members);

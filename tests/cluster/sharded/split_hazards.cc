@@ -186,7 +186,7 @@ void SealReadsAfterTheirBarriers(ShardedCluster& sim) {
   const RespClient admin = sim.BeginSplit(4, leader);
   for (RespClient writer = sim.Connect(leader); !is_over(); ++acknowledged) {
     sim.Pass(10);
-    ASSERT_EQ(writer.Ask("INCR " + key + "\nSET " + lease + " 1 PX 1"),
+    ASSERT_EQ(writer.Ask(fmt::format("INCR {}\nSET {} 1 PX 1", key, lease)),
               std::to_string(acknowledged + 1) + ", OK");
   }
   sim.machine(follower).SetSyncTime(kMillisecond);
