@@ -1,6 +1,6 @@
-// Grows a cluster to the limits of sharding, and prints the simulated time to balance and the
-// traffic of each node. It needs thousands of threads, so it runs only with BEACHDB_SHARD_SCALE=n,
-// where n is the number of nodes. Each node gets eight shards, so 32 nodes have 256.
+// Grows a cluster, and prints the simulated time to balance and the traffic of each node. By
+// default, it has four nodes and eight shards. BEACHDB_SHARD_SCALE=n selects n nodes with eight
+// shards each, so 32 reaches the limits of sharding. That needs thousands of threads.
 #include <algorithm>
 #include <bit>
 #include <cstdint>
@@ -68,10 +68,11 @@ void SplitAllShards(ShardedCluster& sim) {
   }
 }
 
-TEST(ShardScaleTest, TheLargestClusterBalances) {
+TEST(ShardScaleTest, AClusterBalancesWhenItGrowsSplitsAndDrains) {
   const char* const variable = std::getenv("BEACHDB_SHARD_SCALE");
-  if (variable == nullptr) GTEST_SKIP() << "set BEACHDB_SHARD_SCALE=32 to run this test";
-  const int nodes = std::stoi(variable);
+  const int nodes = variable == nullptr ? 4 : std::stoi(variable);
+  const std::size_t shards =
+      (variable == nullptr ? 2 : 8) * std::bit_ceil(static_cast<std::size_t>(nodes));
   ShardedCluster sim(SeedFromEnvironment(1));
   sim.settings.memory = std::uint64_t{2} << 30;
   sim.RunChecked([&] {
@@ -83,8 +84,7 @@ TEST(ShardScaleTest, TheLargestClusterBalances) {
       sim.AwaitBalanced(kScaleTimeout);
     });
     MeasurePhase(sim, "splitting", [&] {
-      while (sim.Leaves().size() < 8 * std::bit_ceil(static_cast<std::size_t>(nodes)) &&
-             !testing::Test::HasFailure()) {
+      while (sim.Leaves().size() < shards && !testing::Test::HasFailure()) {
         SplitAllShards(sim);
         sim.AwaitBalanced(kScaleTimeout);
       }
