@@ -11,6 +11,10 @@ include(GoogleTest)
 find_package(GTest REQUIRED)
 
 set(BEACHDB_TEST_TIMEOUT_S 600)
+if(BEACHDB_SANITIZE)
+  # A simulation of many shards takes about seven times as long with a sanitizer.
+  set(BEACHDB_TEST_TIMEOUT_S 1800)
+endif()
 
 # Makes the targets of `labels` build the targets in the further arguments.
 function(beachdb_build_for_labels labels)
