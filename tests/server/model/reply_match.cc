@@ -75,7 +75,7 @@ Parts PartsToCompare(const Response& reply, const MatchOptions& options) {
   return Sorted(parts, options.match == Match::kAnyPairOrder ? 2 : 1);
 }
 
-// Redis may choose another last digit for a score that needs all 17 digits (see
+// Redis may write a score with 17 digits where BeachDB has another last digit, or fewer (see
 // docs/reference/formats/collections-sorted-set.md).
 bool IsSameLongScore(const Response& ours, const Response& expected) {
   const std::string &a = ours.bytes, &b = expected.bytes;
@@ -83,7 +83,7 @@ bool IsSameLongScore(const Response& ours, const Response& expected) {
     return text.find('.') != std::string::npos &&
            text.find_first_not_of("-.0123456789") == std::string::npos;
   };
-  return ours.text[0] == expected.text[0] && a.size() > 17 && a.size() == b.size() &&
+  return ours.text[0] == expected.text[0] && b.size() > 17 && a.size() <= b.size() &&
          is_fraction(a) && is_fraction(b) &&
          std::strtod(a.c_str(), nullptr) == std::strtod(b.c_str(), nullptr);
 }
