@@ -79,6 +79,7 @@ SIM_TEST(TurnTest, AFailedAppendIsUnknownAndGotOver) {
 
 SIM_TEST(TurnTest, ADamagedBlockFailsItsCommandAlone) {
   Ask("MSET a " + std::string(5000, 'a') + " m " + std::string(5000, 'm') + " z 1\nBEACH.FLUSH");
+  CutPower();  // A flush may leave its blocks in the cache.
   const std::string table = fmt::format("/db/{:06}.sst", db().GetStats().tables.at(0).number);
   std::string bytes = disk.Contents(table);
   bytes[bytes.find("mmmm") + 100] = '!';
