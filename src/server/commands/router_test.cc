@@ -77,6 +77,7 @@ class Node final : private RouterClient {
       CHECK(pipeline->Take());
     } else {
       pipeline->shard = shards_.at(observer->number).replica.get();
+      for (const Command& command : pipeline->commands()) watches_.push_back(command.watch);
       Sequencer sequencer(*pipeline->shard, log_);
       FairQueue waiting;
       waiting.Push(pipeline);
@@ -173,6 +174,9 @@ class Node final : private RouterClient {
  private:
   cluster::Layout layout_;
   std::map<ShardNumber, ShardRoute> shards_;
+  // A real leader begins a watch of its own. Here, its table refers to the client's, which must
+  // therefore stay alive.
+  std::vector<std::shared_ptr<Watch>> watches_;
   std::deque<Words> requests_;
   RoutingLoop loop_;
 
