@@ -13,6 +13,7 @@
 
 #include "sharding/balancer_test_util.h"
 #include "tests/support/campaign_seeds.h"
+#include "tests/support/sample_size.h"
 
 namespace beachdb::sharding {
 namespace {
@@ -69,7 +70,7 @@ testing::AssertionResult Mentions(const std::vector<std::string>& sentences,
 }
 
 TEST(BalancerTest, SixNodesHoldHalfOfTheDataEach) {
-  for (CampaignSeeds seeds(20); const auto seed = seeds.Next();) {
+  for (CampaignSeeds seeds(SampleSize(20, 2)); const auto seed = seeds.Next();) {
     for (const std::uint64_t skew : {0U, 3U}) {
       SCOPED_TRACE(fmt::format("BEACHDB_SEED={}, skew {}", *seed, skew));
       ClusterModel model(*seed, ModelNodes(3), (*seed % 2 == 0 ? 100 : 1) * kModelGiB);
@@ -121,7 +122,7 @@ void DisturbModel(ClusterModel& model, std::uint64_t zones) {
 }
 
 TEST(BalancerTest, ComesToRestAfterRandomFaults) {
-  for (CampaignSeeds seeds(30); const auto seed = seeds.Next();) {
+  for (CampaignSeeds seeds(SampleSize(30, 3)); const auto seed = seeds.Next();) {
     SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
     const std::uint64_t zones = 1 + *seed % 4;
     ModelNodes nodes(*seed % 3 == 0 ? 5 : 3);
@@ -143,6 +144,7 @@ TEST(BalancerTest, ComesToRestAfterRandomFaults) {
 }
 
 TEST(BalancerTest, BalancesThirtyTwoNodesWith256Shards) {
+  if (SampleSize(1, 0) == 0) GTEST_SKIP() << "a sanitizer adds nothing to this test";
   ModelNodes nodes;
   for (const char* zone : {"a", "b", "c"}) nodes.push_back({.zone = zone});
   ClusterModel model(1, nodes, kModelGiB * 256 * 60);
