@@ -99,7 +99,7 @@ class MemoryFileSystem final : public FileSystem {
     Status WriteAt(std::uint64_t offset, std::string_view data) override {
       std::string& bytes = inode_->shown;
       if (bytes.size() < offset + data.size()) bytes.resize(offset + data.size());
-      std::memcpy(bytes.data() + offset, data.data(), data.size());
+      std::ranges::copy(data, bytes.data() + offset);
       return OkStatus();
     }
     Status Sync() override {
