@@ -31,7 +31,7 @@ inline constexpr std::string_view kNoTtlKey =
     "\xff\xff"
     "cno-ttl";
 
-// What a shard records when it applies its seal. The children are made from this record alone.
+// A shard stores this record when it applies its seal. The children are made from it alone.
 struct SealRecord {
   Seal seal;
   std::uint64_t index = 0;

@@ -1,4 +1,4 @@
-// What the users of the shared links (see shared_links.h) receive.
+// Describes an event that the shared links (see shared_links.h) pass to their users.
 #pragma once
 
 #include <cstdint>

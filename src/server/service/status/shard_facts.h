@@ -49,7 +49,7 @@ std::vector<ShardFacts> FactsOfShards(const cluster::ShardingStatus& status);
 const cluster::ShardingStatus::Node* FindShardedNode(const cluster::ShardingStatus& status,
                                                      cluster::NodeId id);
 
-// What one node holds of the shards that are not sealed.
+// Describes the share that one node holds of the shards that are not sealed.
 struct NodeShare {
   std::uint64_t replicas = 0;
   std::uint64_t leaderships = 0;
