@@ -16,7 +16,7 @@ using beachdb::Db;
 using beachdb::Error;
 using beachdb::Status;
 
-// Returns a short description of a file. See docs/reference/formats/README.md for details.
+// Returns a short description of a file. See docs/internals/formats/README.md for details.
 const char* Meaning(const std::string& name) {
   if (name == "CURRENT") return "the name of the MANIFEST that counts";
   if (name == "IDENTITY") return "who this database is: files of another one are refused";

@@ -10,7 +10,7 @@
 //
 // When CreateBackup returns successfully, the backup is complete and durable. An interrupted backup
 // never damages earlier ones. A repository is self-contained, so a restore does not need the
-// original database. Its layout is described in docs/reference/formats/backup.md.
+// original database. Its layout is described in docs/internals/formats/backup.md.
 //
 // Thread safety: all functions are thread-safe. Only one CreateBackup or PruneBackups call at a
 // time, across all processes, may run on a repository. A second call returns kBusy and names the

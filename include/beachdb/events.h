@@ -3,7 +3,7 @@
 //
 // Every event is passed to the listener set by Db::SetEventListener, and is kept for
 // Db::RecentEvents. It is also appended as one line of JSON to EVENTS.log in the database directory
-// (see docs/reference/formats/events.md), which `beach events` and `beach why` read. That file is
+// (see docs/internals/formats/events.md), which `beach events` and `beach why` read. That file is
 // only for diagnostics. It is never synced, the database does not depend on it, and a failure to
 // write to it is ignored.
 //

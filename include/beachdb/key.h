@@ -15,7 +15,7 @@
 // before "abc". Equal parts produce equal keys, and EncodeKey(a) + EncodeKey(b) equals EncodeKey(a,
 // b). All keys that start with the parts of `key` are in the range [key, key + '\xff').
 //
-// The encoding is stable across releases. It is specified in docs/reference/formats/key.md.
+// The encoding is stable across releases. It is specified in docs/internals/formats/key.md.
 //
 // The encoded key must be between kMinKeySize and kMaxKeySize bytes long to be stored. An integer
 // takes 1 to 9 bytes. A string takes its own length plus 3 bytes, plus one for each zero byte in

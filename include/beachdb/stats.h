@@ -62,7 +62,7 @@ struct MemTableStats {
 struct JobStats {
   EventKind kind = EventKind::kFlush;  // kFlush, kCompaction or kCollection
   std::uint64_t job = 0;               // the number that the job's event will have in Event::job
-  std::string reason = {};             // one of the reasons in docs/reference/formats/events.md
+  std::string reason = {};             // one of the reasons in docs/internals/formats/events.md
   int input_level = -1;                // -1 for a flush
   int output_level = 0;
   std::vector<std::uint64_t> inputs = {};  // the numbers of the input tables; empty for a flush

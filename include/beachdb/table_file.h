@@ -10,7 +10,7 @@
 //   return db.Ingest({"/data/shells.sst"});
 //
 // You can build any number of files in parallel, even in other processes or on other machines,
-// because each file gets its own unique identity (see docs/reference/formats/sstable.md).
+// because each file gets its own unique identity (see docs/internals/formats/sstable.md).
 //
 // A builder uses about 2.5 MiB of memory, plus 8 bytes per key.
 //

@@ -18,7 +18,7 @@
 // and also protects the ranges that it has scanned.
 //
 // A batch has the same encoding in memory, in the write-ahead log and on the network. See
-// docs/reference/formats/batch.md.
+// docs/internals/formats/batch.md.
 //
 // Thread safety: WriteBatch and BatchBuilder are not thread-safe.
 //

@@ -1,4 +1,4 @@
-// The structure of an RDB file. See docs/reference/formats/rdb.md.
+// The structure of an RDB file. See docs/internals/formats/rdb.md.
 //
 //   file   = ("REDIS" 4 digits | "VALKEY" 3 digits), item*, 0xff, checksum
 //   item   = opcode, operands | encoding, string (the key), value

@@ -10,7 +10,7 @@ namespace {
 
 // Ends the element that starts at `start` with its size, so that Redis can iterate backwards.
 // Older servers expect one more byte if all bits of the size are set, as in 16383. No form suits
-// both, so this is the form of current servers (see docs/reference/formats/rdb.md).
+// both, so this is the form of current servers (see docs/internals/formats/rdb.md).
 void AppendTrailer(std::string& out, std::size_t start) {
   const std::size_t size = out.size() - start;
   const std::size_t bytes = ListpackTrailerSize(size);

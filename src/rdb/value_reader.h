@@ -1,5 +1,5 @@
 // Reads one value as a sequence of rows. A row is a list of strings, and the rows of a collection
-// are exactly those of the export format (docs/reference/formats/export.md):
+// are exactly those of the export format (docs/internals/formats/export.md):
 //
 //   string       value                        (exactly one row)
 //   hash         field value [expires-at-ms]

@@ -1,7 +1,7 @@
-// Parses the layout tables and hex examples of a page in docs/reference/formats/, so that a test
+// Parses the layout tables and hex examples of a page in docs/internals/formats/, so that a test
 // can compare them with the code.
 //
-//   const DocPage page("docs/reference/formats/file_header.md");
+//   const DocPage page("docs/internals/formats/file_header.md");
 //   EXPECT_EQ(page.Example(0), EncodeFileHeader(...));       // the first ```hex block
 //   EXPECT_EQ(page.Row("checksum").offset, kChecksumAt);     // the row of that field
 //

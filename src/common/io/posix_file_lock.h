@@ -4,7 +4,7 @@
 // process. Forked children do not inherit the lock (see io/private_descriptors.h).
 //
 // The file contains a description of the process that holds the lock. The description is only for
-// people and for error messages, and has no effect on locking. docs/reference/formats/lock.md
+// people and for error messages, and has no effect on locking. docs/internals/formats/lock.md
 // specifies the format.
 #pragma once
 

@@ -9,7 +9,7 @@
 // range of the file, derived from the directory's inode number. The range is far beyond the end of
 // the file, and the file is not modified. The kernel does not report which process holds this type
 // of lock, so the process ID is encoded in the length of the range. See
-// docs/reference/formats/lock.md.
+// docs/internals/formats/lock.md.
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
 // Adds backups to the logs whose source is kBackups. A backup of one database is a base in the log
 // 0. A sharded cluster stores a base in the log of each shard, and then lists them in the log 0.
-// "Backups of a sharded cluster" in docs/reference/formats/archive.md states the rules.
+// "Backups of a sharded cluster" in docs/internals/formats/archive.md states the rules.
 #pragma once
 
 #include <cstdint>

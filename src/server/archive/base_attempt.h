@@ -1,5 +1,5 @@
 // One attempt of a server to make a base: it creates a checkpoint, waits until the segments cover
-// it, uploads it and records it. "Bases" in docs/reference/formats/archive.md states the steps.
+// it, uploads it and records it. "Bases" in docs/internals/formats/archive.md states the steps.
 //
 // A checkpoint keeps the tables that compactions replace. The attempt therefore ends when free
 // space runs low, or when it has made no progress for two minutes. Until then, it retries the

@@ -1,4 +1,4 @@
-// The text object that lists the files of a base. docs/reference/formats/archive.md specifies it.
+// The text object that lists the files of a base. docs/internals/formats/archive.md specifies it.
 //
 //   beachdb-archive-base 1
 //   timeline 9f86d081884c7d65

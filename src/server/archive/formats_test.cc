@@ -24,7 +24,7 @@ namespace beachdb::archive::formats_test {
 namespace {
 
 constexpr LogId kLog{0x9f86d081884c7d65, 0};
-constexpr const char* kPage = "docs/reference/formats/archive.md";
+constexpr const char* kPage = "docs/internals/formats/archive.md";
 
 // Returns the example on the page that starts with `label`.
 std::string TextOnPage(const std::string& label) {

@@ -1,4 +1,4 @@
-// The text object that describes a log. docs/reference/formats/archive.md specifies it.
+// The text object that describes a log. docs/internals/formats/archive.md specifies it.
 //
 //   beachdb-archive-log 1
 //   timeline 9f86d081884c7d65

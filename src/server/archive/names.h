@@ -1,4 +1,4 @@
-// Builds and parses the names of an archive's objects. docs/reference/formats/archive.md specifies
+// Builds and parses the names of an archive's objects. docs/internals/formats/archive.md specifies
 // them.
 //
 //   logs/LOG                                      LOG is <timeline>-<log>

@@ -1,5 +1,5 @@
 // Deletes the old bases of a log, and the objects that no base needs. "Pruning" in
-// docs/reference/formats/archive.md states the rules, and why they need no lock.
+// docs/internals/formats/archive.md states the rules, and why they need no lock.
 //
 // Thread safety: not thread-safe, but any number of processes may prune one log at once.
 //

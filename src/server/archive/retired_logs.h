@@ -1,5 +1,5 @@
 // Removes the logs of shards that have split. Such a log has no writer, so the writers of its
-// descendants remove it. "Sharded clusters" in docs/reference/formats/archive.md states the rule.
+// descendants remove it. "Sharded clusters" in docs/internals/formats/archive.md states the rule.
 #pragma once
 
 #include <cstdint>

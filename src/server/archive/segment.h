@@ -1,5 +1,5 @@
 // A segment holds the batches between two positions of a log, or says that they are missing.
-// docs/reference/formats/archive.md specifies it. Integers are little-endian.
+// docs/internals/formats/archive.md specifies it. Integers are little-endian.
 //
 //   offset  size  field
 //        0     8  magic          "BEACHSEG"

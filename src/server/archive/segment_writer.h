@@ -1,5 +1,5 @@
 // Appends the segments to one log, and decides when a node takes over, records a gap or leaves its
-// timeline. "Concurrent writers" in docs/reference/formats/archive.md states the rules.
+// timeline. "Concurrent writers" in docs/internals/formats/archive.md states the rules.
 //
 // Invariants:
 //   1. A segment is created only if the head was last read less than a minute ago.

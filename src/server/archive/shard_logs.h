@@ -1,5 +1,5 @@
 // Relates the logs of a timeline to the shards of a cluster. "Sharded clusters" in
-// docs/reference/formats/archive.md states the rules.
+// docs/internals/formats/archive.md states the rules.
 #pragma once
 
 #include <cstdint>

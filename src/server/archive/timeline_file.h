@@ -1,5 +1,5 @@
 // The file TIMELINE in the data directory of a standalone server, which names the timeline that the
-// server continues. docs/reference/formats/timeline.md specifies it.
+// server continues. docs/internals/formats/timeline.md specifies it.
 //
 //   beachdb-timeline 1 <timeline> <UUID> <inode of the directory> <inode of IDENTITY> <CRC-32C>\n
 #pragma once

@@ -1,5 +1,5 @@
 // The operations on a data directory that the server and the offline tools share.
-// docs/reference/formats/member-directory.md specifies the files.
+// docs/internals/formats/member-directory.md specifies the files.
 #pragma once
 
 #include <cstdint>

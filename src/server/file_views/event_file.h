@@ -1,4 +1,4 @@
-// Reads and formats the event log, EVENTS.log (docs/reference/formats/events.md). Incomplete lines
+// Reads and formats the event log, EVENTS.log (docs/internals/formats/events.md). Incomplete lines
 // and lines that do not parse are ignored.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The bytes on a peer connection, as specified in docs/reference/formats/peer-protocol.md. Each
+// The bytes on a peer connection, as specified in docs/internals/formats/peer-protocol.md. Each
 // side sends the magic and then frames:
 //
 //   offset  size  field

@@ -9,7 +9,7 @@ namespace {
 const Hello kExampleHello = {.version_max = 1, .sender = {{0xc1}, 0x0a, 0x77, "a:7379"}};
 
 TEST(PeerWireTest, TheDocumentedExamplesMatchTheCode) {
-  const DocPage page("docs/reference/formats/peer-protocol.md");
+  const DocPage page("docs/internals/formats/peer-protocol.md");
   EXPECT_EQ(page.Example(0), FrameOf(FrameType::kUrgentEnd, "tide"));
   const std::string hello = EncodeHello(kExampleHello);
   EXPECT_EQ(page.Example(1), std::string(kMagic) + FrameOf(FrameType::kHello, hello));

@@ -1,5 +1,5 @@
 // The entries of the Raft log. An entry is plain data: the leader has evaluated all conditions, so
-// a replica never runs a command. docs/reference/formats/raft-log.md specifies the encoding.
+// a replica never runs a command. docs/internals/formats/raft-log.md specifies the encoding.
 #pragma once
 
 #include <cstdint>

@@ -20,7 +20,7 @@ Payload FullEntry() {
 
 Membership OneMember() { return {{{9, true, {"p:1", "c:2"}}}}; }
 
-// docs/reference/formats/raft-log.md explains these bytes.
+// docs/internals/formats/raft-log.md explains these bytes.
 TEST(RaftEntryTest, TheEncodingIsStable) {
   EXPECT_EQ(HexEncode(*FullEntry()),
             "01ac02020103040501032b4f4b0106070801016b010163016d01010161000142");

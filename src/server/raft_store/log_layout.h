@@ -1,4 +1,4 @@
-// The bytes of a Raft log file. docs/reference/formats/raft-log.md specifies the format.
+// The bytes of a Raft log file. docs/internals/formats/raft-log.md specifies the format.
 //
 // A file starts with the common header of format/file_header.h, which holds the group and the file
 // number, and continues with these fields:

@@ -4,7 +4,7 @@
 //
 // The version is NodeIdentity::version. From version 2 on, the words "awaits-peers", "damaged",
 // "newcomer" and "sharded" may come before the checksum.
-// docs/reference/formats/member-directory.md specifies the fields.
+// docs/internals/formats/member-directory.md specifies the fields.
 #pragma once
 
 #include <cstdint>

@@ -4,7 +4,7 @@
 // Errors: after any error other than from Reserve or PrepareSpace, the owner must stop using the
 // log, because a failed sync must never be retried.
 //
-// Invariants (docs/reference/formats/raft-log.md describes the files):
+// Invariants (docs/internals/formats/raft-log.md describes the files):
 //   1. Records are only appended. A record replaces all entries from its index on.
 //   2. A file's records are durable before the next file is started (Rotate).
 //   3. A file's header is durable before its name, and its name before its records (StartFile).

@@ -4,7 +4,7 @@
 //   beachdb-shards 1 <node> <layout> <number of further lines> <checksum>
 //   <shard> <generation> <state> <checksum>
 //
-// docs/reference/formats/shards.md specifies the fields.
+// docs/internals/formats/shards.md specifies the fields.
 #pragma once
 
 #include <cstdint>

@@ -3,7 +3,7 @@
 // The file has two slots, which are written in turn. A slot holds two copies of its vote, in
 // separate sectors. A torn write spoils at most one sector, so a slot without a valid copy is
 // damaged. Damage to one sector therefore loses nothing, and more damage is reported instead of
-// bringing back an older vote. docs/reference/formats/raft-log.md specifies the format.
+// bringing back an older vote. docs/internals/formats/raft-log.md specifies the format.
 //
 //   offset  size  field of a copy
 //        0     8  sequence   counts the stored votes; the slot is sequence % 2

@@ -1,4 +1,4 @@
-// The records of the libraries of functions. See docs/reference/formats/collections.md.
+// The records of the libraries of functions. See docs/internals/formats/collections.md.
 //
 //   Key, after \xff\xff l   Value
 //   c <library>             the library's text

@@ -1,5 +1,5 @@
 // The messages that nodes exchange over their links. A message is its position in PeerMessage as a
-// varint, followed by its fields (see cluster/codec.h). docs/reference/formats/peer-protocol.md
+// varint, followed by its fields (see cluster/codec.h). docs/internals/formats/peer-protocol.md
 // specifies them. The views of a decoded message point into its bytes.
 #pragma once
 

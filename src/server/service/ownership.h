@@ -11,7 +11,7 @@ struct Change;
 struct Shard;
 
 // The record that holds the engine key at which the purge continues. It is absent before the purge,
-// and holds kPurgeEnd afterwards. See docs/reference/formats/shard-keys.md.
+// and holds kPurgeEnd afterwards. See docs/internals/formats/shard-keys.md.
 inline constexpr std::string_view kPurgeKey =
     "\xff\xff"
     "cpurge";

@@ -1,7 +1,7 @@
 // The messages that the coordinators of a sharded cluster exchange, in frames for
 // ShardFrame::To::kNode. A message is the varint of its position in NodeMessage, followed by its
 // fields (see cluster/codec.h). Any message may be lost or repeated.
-// docs/reference/formats/shards.md specifies them.
+// docs/internals/formats/shards.md specifies them.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The messages of a snapshot transfer. The fetcher sends requests, and the sender answers them in
-// order. docs/reference/formats/member-directory.md specifies them.
+// order. docs/internals/formats/member-directory.md specifies them.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // The engine keys of the records that belong to large collections. They are in the server's
-// reserved key space. See docs/reference/formats/collections.md.
+// reserved key space. See docs/internals/formats/collections.md.
 #pragma once
 
 #include <cstddef>

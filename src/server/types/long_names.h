@@ -1,6 +1,6 @@
 // The fields and members that are too long to be part of an engine key. Such a name is the value of
 // a record of its own, and all keys hold its digest in its place. See
-// docs/reference/formats/collections.md.
+// docs/internals/formats/collections.md.
 //
 // The digest is fast but not cryptographic, so it never decides that two names are equal. A lookup
 // also compares the stored name, and a name is refused if another name already has its digest.

@@ -4,7 +4,7 @@
 //
 // The keys of a set also contain a generation. A set with many tombstones moves its members, a few
 // at a time, to the next generation, so that seeks no longer pass those tombstones. The payload of
-// its metadata tracks the progress. See docs/reference/formats/collections-set.md.
+// its metadata tracks the progress. See docs/internals/formats/collections-set.md.
 //
 // The key of a member with a long name holds the digest of that name (see long_names.h).
 //

@@ -1,5 +1,5 @@
 // The metadata of a collection: the marked record under the collection's own name. See
-// docs/reference/formats/collections.md.
+// docs/internals/formats/collections.md.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // A backup record is a text file that identifies the database and its state, and lists the files of
-// one backup. The format is specified in docs/reference/formats/backup.md. For example:
+// one backup. The format is specified in docs/internals/formats/backup.md. For example:
 //
 //   beachdb-backup 1
 //   id 3

@@ -42,7 +42,7 @@ TEST(BackupRecordTest, WhatIsWrittenIsRead) {
 }
 
 TEST(BackupRecordTest, TheExampleOfThePageIsARecord) {
-  std::ifstream in(SourceDir() + "/docs/reference/formats/backup.md");
+  std::ifstream in(SourceDir() + "/docs/internals/formats/backup.md");
   const std::string page{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   const std::string begin = "```text\n";
   const std::size_t at = page.find(begin);

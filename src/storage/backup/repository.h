@@ -1,5 +1,5 @@
 // A Repository is a directory of backups. Its layout is specified in
-// docs/reference/formats/backup.md.
+// docs/internals/formats/backup.md.
 //
 //   REPOSITORY              a marker file with the format version
 //   LOCK                    locked while a backup is created or backups are pruned

@@ -79,7 +79,7 @@ struct CompactionPlan {
   bool frees_values = false;  // true if the purpose of a garbage collection is to free disk space
   double score = 0;
   bool EmptiesLevel0() const { return input_level == 0 && output_level > 0; }
-  // Why the plan was chosen. docs/reference/formats/events.md lists the reasons.
+  // Why the plan was chosen. docs/internals/formats/events.md lists the reasons.
   const char* reason = "";
 };
 

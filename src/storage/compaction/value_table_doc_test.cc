@@ -1,4 +1,4 @@
-// Checks that docs/reference/formats/value_tables.md matches the code.
+// Checks that docs/internals/formats/value_tables.md matches the code.
 #include <memory>
 #include <string>
 
@@ -12,7 +12,7 @@
 namespace beachdb::value_table_doc_test {
 namespace {
 
-constexpr char kPage[] = "docs/reference/formats/value_tables.md";
+constexpr char kPage[] = "docs/internals/formats/value_tables.md";
 
 TEST(ValueTableDocTest, TheExampleOfAReferenceIsWhatTheEncoderWrites) {
   const DocPage page(kPage);

@@ -60,8 +60,8 @@ class EventLogTest : public testing::Test {
 };
 
 TEST_F(EventLogTest, TheFormatIsThatOfItsPage) {
-  // This event is the example in docs/reference/formats/events.md.
-  const std::string page = Contents(SourceDir() + "/docs/reference/formats/events.md");
+  // This event is the example in docs/internals/formats/events.md.
+  const std::string page = Contents(SourceDir() + "/docs/internals/formats/events.md");
   const std::size_t begin = page.find("```json\n") + 8;
   ASSERT_NE(page.find("```json\n"), std::string::npos);
   Event event{.kind = EventKind::kFlush,

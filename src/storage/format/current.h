@@ -1,5 +1,5 @@
 // Encodes and decodes the CURRENT file, which holds the name of the live MANIFEST.
-// docs/reference/formats/current.md specifies the format.
+// docs/internals/formats/current.md specifies the format.
 //
 //   MANIFEST-000009 <8 hex digits: CRC-32C of the name>\n
 //

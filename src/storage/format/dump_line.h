@@ -42,7 +42,7 @@ class DumpLine {
   // of a WAL record. The text format indents the returned line.
   static DumpLine PartOf(std::string_view label);
   // Returns a hex dump line that shows `bytes`, their file offset and their meaning. It looks like
-  // the examples in docs/reference/formats:
+  // the examples in docs/internals/formats:
   //   text   00001000: 70 6e 2e e2                                      | checksum e22e6e70
   //   JSON   {"line":"hex","offset":4096,"hex":"706e2ee2","meaning":"checksum e22e6e70"}
   static DumpLine Hex(std::uint64_t offset, std::string_view bytes, std::string_view meaning);

@@ -1,5 +1,5 @@
 // Defines the 64-byte header of WAL, MANIFEST and table files. The header identifies the file type,
-// the database and the file number. docs/reference/formats/file_header.md specifies the format.
+// the database and the file number. docs/internals/formats/file_header.md specifies the format.
 //
 //   offset  size  field
 //        0     8  magic                 BEACHWAL, BEACHMAN or BEACHSST

@@ -32,7 +32,7 @@ std::string WithField(std::string bytes, std::size_t offset, std::uint32_t value
 }
 
 TEST(FileHeaderTest, ThePageOfTheFormatIsTrue) {
-  const DocPage page("docs/reference/formats/file_header.md");
+  const DocPage page("docs/internals/formats/file_header.md");
   const std::string bytes = EncodeFileHeader(ExampleHeader());
   EXPECT_EQ(page.Example(0), bytes);
   const auto header = DecodeFileHeader(page.Example(0), kTableMagic);

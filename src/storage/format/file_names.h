@@ -1,5 +1,5 @@
 // Builds and parses the names of the files in a database directory. File numbers are never reused.
-// docs/reference/formats/README.md lists, for each file, when it is created and deleted and which
+// docs/internals/formats/README.md lists, for each file, when it is created and deleted and which
 // sync makes it durable.
 #pragma once
 

@@ -1,5 +1,5 @@
 // Encodes and decodes the IDENTITY file, which holds the database's UUID. The UUID also appears in
-// every file header. docs/reference/formats/identity.md specifies the format.
+// every file header. docs/internals/formats/identity.md specifies the format.
 //
 //   beachdb-identity 1 <UUID, 8-4-4-4-12> <8 hex digits: CRC-32C of the preceding text>\n
 //

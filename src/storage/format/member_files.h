@@ -1,5 +1,5 @@
 // The files that a server adds to a data directory when it is a member of a cluster. They are
-// specified in docs/reference/formats/member-directory.md. NODE and ENGINE are text lines (see
+// specified in docs/internals/formats/member-directory.md. NODE and ENGINE are text lines (see
 // text_line.h) that start with a label, which tells them from unrelated files with these names.
 #pragma once
 

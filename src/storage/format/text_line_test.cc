@@ -51,7 +51,7 @@ TEST(TextLineTest, TheRefusalNamesTheFileAndShowsWhatItHolds) {
 }
 
 TEST(CurrentTest, ThePageOfTheFormatIsTrue) {
-  const DocPage page("docs/reference/formats/current.md");
+  const DocPage page("docs/internals/formats/current.md");
   EXPECT_EQ(page.Example(0), EncodeCurrent(9));
   EXPECT_EQ(*DecodeCurrent(page.Example(0)), 9u);
 }
@@ -73,7 +73,7 @@ TEST(CurrentTest, ALineThatNamesNoManifestIsRefused) {
 }
 
 TEST(IdentityTest, ThePageOfTheFormatIsTrue) {
-  const DocPage page("docs/reference/formats/identity.md");
+  const DocPage page("docs/internals/formats/identity.md");
   EXPECT_EQ(page.Example(0), EncodeIdentity(kId));
   EXPECT_EQ(*DecodeIdentity(page.Example(0)), kId);
 }

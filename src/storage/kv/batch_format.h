@@ -1,5 +1,5 @@
 // Defines the encoding of a write batch. The same bytes are used in a WriteBatch, in the WAL and on
-// the network. docs/reference/formats/batch.md specifies the format, and batch_format_test.cc
+// the network. docs/internals/formats/batch.md specifies the format, and batch_format_test.cc
 // checks the table on that page.
 //
 //   offset  size  field

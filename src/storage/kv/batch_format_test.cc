@@ -241,7 +241,7 @@ TEST(BatchFormatTest, WhatValidatesWalksToItsEndAndEncodesToTheSameBytes) {
 }
 
 TEST(BatchDocTest, TheExampleIsWhatWriteBatchMakes) {
-  const DocPage page("docs/reference/formats/batch.md");
+  const DocPage page("docs/internals/formats/batch.md");
   WriteBatch batch;
   ASSERT_TRUE(batch.Put("conch", "spiral").ok());
   ASSERT_TRUE(batch.Delete("kelp").ok());

@@ -1,4 +1,4 @@
-// An internal key identifies one version of a user key. docs/reference/formats/internal_key.md
+// An internal key identifies one version of a user key. docs/internals/formats/internal_key.md
 // specifies the format.
 //
 //   offset    size  field

@@ -53,7 +53,7 @@ TEST(InternalKeyTest, ATrailerGivesBackSeqnoAndKind) {
 }
 
 TEST(InternalKeyDocTest, TheExampleIsAnInternalKey) {
-  const DocPage page("docs/reference/formats/internal_key.md");
+  const DocPage page("docs/internals/formats/internal_key.md");
   std::string key = "conch";
   PutFixed64(key, PackTrailer(1000, Kind::kPut));
   EXPECT_EQ(page.Example(0), key);

@@ -126,7 +126,7 @@ TEST(KeyTest, WhatIsNoSuchKeyIsNamedWithItsPlace) {
 }
 
 TEST(KeyDocTest, TheExamplesAreKeys) {
-  const DocPage page("docs/reference/formats/key.md");
+  const DocPage page("docs/internals/formats/key.md");
   EXPECT_EQ(page.Example(0), EncodeKey("user", 17, "inbox"));
   EXPECT_EQ(page.Example(1), EncodeKey(-2, 0, 1000, "a\0b"s));
 }

@@ -129,7 +129,7 @@ class RangeTombstones {
   std::vector<Node> nodes_;
 };
 
-// Returns the encoding of `tombstones` for a table file (docs/reference/formats/sstable.md). The
+// Returns the encoding of `tombstones` for a table file (docs/internals/formats/sstable.md). The
 // tombstones must be in the order of StoredBefore.
 //
 //   offset  size  field

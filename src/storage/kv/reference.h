@@ -1,5 +1,5 @@
 // A reference stands in the tree for a large value that is stored in a value table.
-// docs/reference/formats/value_tables.md specifies the format.
+// docs/internals/formats/value_tables.md specifies the format.
 //
 //   size    field
 //   0 or 8  expiry time   only for the expiring kinds, exactly as in the put (expiry.h)

@@ -1,5 +1,5 @@
 // Defines the field tags of manifest records, which edits and snapshot records share. The contents
-// of each field are specified in docs/reference/formats/manifest.md, and field_reader.h describes
+// of each field are specified in docs/internals/formats/manifest.md, and field_reader.h describes
 // how fields are framed.
 //
 // Even tags mark required fields, so a reader must reject a file that has an even tag it does not

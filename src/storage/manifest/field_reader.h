@@ -1,5 +1,5 @@
 // Writes and reads the fields of a manifest record's payload. A payload is a sequence of fields
-// with this layout, as specified in docs/reference/formats/manifest.md:
+// with this layout, as specified in docs/internals/formats/manifest.md:
 //
 //   varint32  tag       identifies the field
 //   varint32  length    size of the contents in bytes

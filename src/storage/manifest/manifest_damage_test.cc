@@ -264,7 +264,7 @@ TEST(ManifestDocTest, TheExampleOfThePageIsWhatTheCodeWritesAndReads) {
   file.Snapshot(std::move(builder).Finish(), 10)
       .Edit({.next_file_number = 11, .added = {{1, Apples()}}, .removed = {{0, 7}}});
 
-  const DocPage page("docs/reference/formats/manifest.md");
+  const DocPage page("docs/internals/formats/manifest.md");
   EXPECT_EQ(page.Example(0), file.bytes);
   EXPECT_EQ(page.Row("file header").size, kFileHeaderSize);
   EXPECT_EQ(page.Row("records").offset, kFileHeaderSize);
@@ -279,7 +279,7 @@ TEST(ManifestDocTest, TheExampleOfThePageIsWhatTheCodeWritesAndReads) {
 }
 
 TEST(ManifestDocTest, ThePageNamesEveryTag) {
-  std::ifstream in(SourceDir() + "/docs/reference/formats/manifest.md");
+  std::ifstream in(SourceDir() + "/docs/internals/formats/manifest.md");
   const std::string page{std::istreambuf_iterator<char>(in), {}};
   const struct {
     std::uint32_t tag;

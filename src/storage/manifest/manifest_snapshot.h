@@ -1,5 +1,5 @@
 // Encodes and decodes the snapshot of the whole state with which every MANIFEST begins. The format
-// is specified in docs/reference/formats/manifest.md.
+// is specified in docs/internals/formats/manifest.md.
 //
 // The first record has the type kManifestSnapshot. It stores the key order, the number of levels,
 // and the number of records in the snapshot. The rest of it is encoded like an edit that adds all

@@ -1,6 +1,6 @@
 // A VersionEdit is one atomic change to the set of live tables, made by a flush, a compaction or a
 // recovery. It is stored as one record of the MANIFEST, as specified in
-// docs/reference/formats/manifest.md.
+// docs/internals/formats/manifest.md.
 //
 // It is plain data, which any thread may copy and read.
 #pragma once
@@ -64,7 +64,7 @@ void SortAdded(VersionEdit& edit);
 std::string EncodeVersionEdit(const VersionEdit& edit);
 // Decodes and returns an edit. Returns kCorruption with the field and offset if the edit is
 // malformed, or kNotSupported if it has a required field that this build does not know. The decoder
-// checks every limit in docs/reference/formats/manifest.md, so any decoded edit can be encoded
+// checks every limit in docs/internals/formats/manifest.md, so any decoded edit can be encoded
 // again. Memory use is at most a small multiple of the input size.
 Result<VersionEdit> DecodeVersionEdit(std::string_view bytes);
 

@@ -1,4 +1,4 @@
-// Checks that docs/reference/formats/record.md matches the code.
+// Checks that docs/internals/formats/record.md matches the code.
 #include <gtest/gtest.h>
 
 #include "record/record_reader.h"
@@ -10,7 +10,7 @@ namespace beachdb::record_doc_test {
 namespace {
 
 TEST(RecordDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
-  const DocPage page("docs/reference/formats/record.md");
+  const DocPage page("docs/internals/formats/record.md");
   FileIdentity file;
   for (std::size_t i = 0; i < file.database.size(); ++i) {
     file.database[i] = static_cast<unsigned char>(i);
@@ -31,7 +31,7 @@ TEST(RecordDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
 }
 
 TEST(RecordDocTest, TheTableNamesTheFieldsOfTheHeader) {
-  const DocPage page("docs/reference/formats/record.md");
+  const DocPage page("docs/internals/formats/record.md");
   // Set the byte at the documented offset of each field, and check that the decoder reads it as
   // that field.
   const auto set = [&](const char* field) {

@@ -1,5 +1,5 @@
 // Defines the record, which frames each entry of a WAL or MANIFEST file.
-// docs/reference/formats/record.md specifies the format, and record_doc_test.cc checks the table on
+// docs/internals/formats/record.md specifies the format, and record_doc_test.cc checks the table on
 // that page.
 //
 //   offset  size  field

@@ -1,5 +1,5 @@
 // Reads a data block. The block is searched in place, without decoding it first. The format is
-// specified in docs/reference/formats/sstable.md.
+// specified in docs/internals/formats/sstable.md.
 //
 //   offset    size    field
 //        0    4       entry count    n, at least 1

@@ -1,5 +1,5 @@
 // A table's Bloom filter. It rules out most absent keys by reading a single cache line. The format
-// is specified in docs/reference/formats/filter.md.
+// is specified in docs/internals/formats/filter.md.
 //
 //   offset  size  field
 //        0     4  filter kind         1: blocked Bloom

@@ -1,5 +1,5 @@
 // Writes and reads the index block, which holds the stored size and the separator key of every data
-// block. The format is specified in docs/reference/formats/sstable.md.
+// block. The format is specified in docs/internals/formats/sstable.md.
 //
 //   offset  size  field
 //        0     4  block count  n, at least 1

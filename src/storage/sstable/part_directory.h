@@ -1,6 +1,6 @@
 // The part directory divides a table's index block and filter block into parts that can be read and
 // verified separately. It is stored as a table property, which older releases skip. The format is
-// specified in docs/reference/formats/part_directory.md.
+// specified in docs/internals/formats/part_directory.md.
 //
 //   offset  size  field
 //        0     4  part size         P, a multiple of 64 from 64 to 16384

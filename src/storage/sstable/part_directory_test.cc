@@ -1,4 +1,4 @@
-// Tests the format of the part directory, and checks docs/reference/formats/part_directory.md.
+// Tests the format of the part directory, and checks docs/internals/formats/part_directory.md.
 #include "sstable/part_directory.h"
 
 #include <memory>
@@ -51,7 +51,7 @@ std::shared_ptr<std::string> ExampleTable() {
 
 TEST(PartDirectoryTest, TheExampleIsWhatTheBuilderWrites) {
   const auto file = ExampleTable();
-  const DocPage page("docs/reference/formats/part_directory.md");
+  const DocPage page("docs/internals/formats/part_directory.md");
   const std::string example = page.Example(0);
   ASSERT_EQ(example, DirectoryOf(*file));
   const auto directory = PartDirectory::Decode(example, FooterOf(*file));

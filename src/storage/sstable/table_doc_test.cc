@@ -1,4 +1,4 @@
-// Checks that docs/reference/formats/sstable.md and filter.md match the code.
+// Checks that docs/internals/formats/sstable.md and filter.md match the code.
 #include <memory>
 #include <string>
 
@@ -38,7 +38,7 @@ TEST(TableDocTest, TheExampleIsWhatTheBuilderMakesAndTheTableReads) {
   ASSERT_TRUE(builder.Add("shell/conch", PackTrailer(1, Kind::kPut), "spiral").ok());
   ASSERT_TRUE(builder.Finish().ok());
 
-  const DocPage page("docs/reference/formats/sstable.md");
+  const DocPage page("docs/internals/formats/sstable.md");
   EXPECT_EQ(page.Example(0), *bytes);
 
   *bytes = page.Example(0);
@@ -53,7 +53,7 @@ TEST(TableDocTest, TheExampleIsWhatTheBuilderMakesAndTheTableReads) {
 }
 
 TEST(TableDocTest, TheFooterTableNamesTheFieldsOfTheFooter) {
-  const DocPage page("docs/reference/formats/sstable.md");
+  const DocPage page("docs/internals/formats/sstable.md");
   Footer footer;
   footer.filter = {100, 20};
   footer.index = {120, 30};
@@ -84,7 +84,7 @@ TEST(TableDocTest, TheFooterTableNamesTheFieldsOfTheFooter) {
 }
 
 TEST(TableDocTest, TheOtherTablesAreTheConstantsOfTheCode) {
-  const DocPage page("docs/reference/formats/sstable.md");
+  const DocPage page("docs/internals/formats/sstable.md");
   EXPECT_EQ(page.Row("block type").size + page.Row("compression").size + page.Row("zero").size +
                 page.Row("raw size").size + page.Row("block checksum").size,
             kBlockTrailerSize);
@@ -98,7 +98,7 @@ TEST(TableDocTest, TheOtherTablesAreTheConstantsOfTheCode) {
 }
 
 TEST(TableDocTest, TheFilterExampleIsWhatTheBuilderMakesAndTheFilterReads) {
-  const DocPage page("docs/reference/formats/filter.md");
+  const DocPage page("docs/internals/formats/filter.md");
   ASSERT_EQ(Hash64("shell/abalone"), 0xc4cdb5de62b3634cu);
   ASSERT_EQ(Hash64("shell/conch"), 0xfd351dc23ae275b8u);
   FilterBuilder builder(10);

@@ -1,5 +1,5 @@
 // Defines the overall layout of a table file: the order of its parts, the trailer of every block,
-// and the footer. The format is specified in docs/reference/formats/sstable.md, and
+// and the footer. The format is specified in docs/internals/formats/sstable.md, and
 // table_doc_test.cc checks that page against the code.
 //
 // A file consists of the header (format/file_header.h, magic BEACHSST), the data blocks, the filter

@@ -1,5 +1,5 @@
 // Prints the bytes of a table's parts with an explanation of each field, for `sst_dump --hex`. It
-// follows docs/reference/formats/sstable.md and filter.md.
+// follows docs/internals/formats/sstable.md and filter.md.
 //
 // The input may be corrupt. Every byte is printed, and bytes that do not match the format are
 // labelled as unreadable.

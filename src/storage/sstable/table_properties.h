@@ -1,5 +1,5 @@
 // The properties of a table: its statistics, its key range and the job that wrote it. They are
-// stored in the properties block, which is specified in docs/reference/formats/sstable.md. Each
+// stored in the properties block, which is specified in docs/internals/formats/sstable.md. Each
 // property has these fields:
 //
 //   varint  tag    Tags ascend and do not repeat. Readers skip unknown tags.

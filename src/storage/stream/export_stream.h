@@ -1,6 +1,6 @@
 // An export stream is a sequence of write batches. `beach export --format batches` writes it and
 // `beach load` reads it, from a file or a pipe. The format is specified in
-// docs/reference/formats/export.md, and export_stream_test.cc checks that page.
+// docs/internals/formats/export.md, and export_stream_test.cc checks that page.
 //
 //   offset  size  field
 //        0    64  file header   format/file_header.h, magic BEACHEXP, number 0, creation time 0

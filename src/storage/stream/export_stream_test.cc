@@ -122,7 +122,7 @@ TEST(ExportStreamTest, WhatFollowsTheEndOrIsMissingInTheMiddleIsRefused) {
 }
 
 TEST(ExportStreamTest, TheExampleOfThePageIsWhatTheWriterMakes) {
-  const DocPage page("docs/reference/formats/export.md");
+  const DocPage page("docs/internals/formats/export.md");
   const std::string bytes = Stream({{"conch", "spiral"}, {"kelp", ""}});
   EXPECT_EQ(HexEncode(page.Example(0)), HexEncode(bytes));
   EXPECT_EQ(page.Row("file header").size, kFileHeaderSize);

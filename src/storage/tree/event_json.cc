@@ -1,4 +1,4 @@
-// Formats events as the JSON lines of EVENTS.log, which docs/reference/formats/events.md specifies.
+// Formats events as the JSON lines of EVENTS.log, which docs/internals/formats/events.md specifies.
 #include <array>
 #include <ctime>
 

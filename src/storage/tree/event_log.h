@@ -1,5 +1,5 @@
 // Records the events of a database. Each event is kept in memory for Db::RecentEvents, appended to
-// EVENTS.log (docs/reference/formats/events.md), and delivered to the listener. When the file gets
+// EVENTS.log (docs/internals/formats/events.md), and delivered to the listener. When the file gets
 // long, only its newest part is kept.
 //
 // The database keeps working if EVENTS.log cannot be written. The affected events are missing from

@@ -1,5 +1,5 @@
 // Maintains the INGESTED file, which lists the tables that were built elsewhere and ingested into
-// this database. docs/reference/formats/ingested.md specifies the format. Each line has this form:
+// this database. docs/internals/formats/ingested.md specifies the format. Each line has this form:
 //
 //   table 000125 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6 1 <CRC-32C of the line, 8 hex digits>\n
 //

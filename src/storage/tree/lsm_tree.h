@@ -65,7 +65,7 @@ struct MemTableRun {
   std::uint64_t applied_index = 0;
   // The time in seconds at which the memtable became active (ExpiryClock::AtMemTable).
   std::uint64_t began_at = 0;
-  // Why the memtable became immutable. docs/reference/formats/events.md lists the reasons.
+  // Why the memtable became immutable. docs/internals/formats/events.md lists the reasons.
   const char* reason = "recovery";
 };
 

@@ -1,5 +1,5 @@
 // Encodes and decodes the file CHANGE_FEED, which holds the durable state of the change feed. The
-// file exists only while the feed is on. docs/reference/formats/change_feed.md specifies it.
+// file exists only while the feed is on. docs/internals/formats/change_feed.md specifies it.
 //
 // Each line is a text line with its own checksum (format/text_line.h). All numbers are decimal.
 //

@@ -1,4 +1,4 @@
-// Checks that docs/reference/formats/wal.md matches the code.
+// Checks that docs/internals/formats/wal.md matches the code.
 #include <gtest/gtest.h>
 
 #include "tests/support/doc_example.h"
@@ -24,7 +24,7 @@ TEST(LogDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
   const LogEntry entry{1001, 42, batch.bytes()};
   ASSERT_TRUE(log->Append(std::span(&entry, 1), 998, LogPath::kWritten).ok());
 
-  const DocPage page("docs/reference/formats/wal.md");
+  const DocPage page("docs/internals/formats/wal.md");
   EXPECT_EQ(page.Example(0), fs.Bytes(path).substr(0, kFileHeaderSize));
   EXPECT_EQ(page.Example(1), fs.Bytes(path).substr(kLogDataStart, page.Example(1).size()));
   EXPECT_EQ(page.Example(1).size(), log->bytes_appended());
@@ -43,7 +43,7 @@ TEST(LogDocTest, TheExampleIsWhatTheWriterMakesAndTheReaderReads) {
 }
 
 TEST(LogDocTest, TheTablesAreTheConstantsOfTheCode) {
-  const DocPage page("docs/reference/formats/wal.md");
+  const DocPage page("docs/internals/formats/wal.md");
   EXPECT_EQ(page.Row("file header").size, kFileHeaderSize);
   EXPECT_EQ(page.Row("zero").offset + page.Row("zero").size, kLogStageStart);
   EXPECT_EQ(page.Row("stage").offset, kLogStageStart);

@@ -25,7 +25,7 @@ namespace beachdb {
 namespace {
 
 // The offsets of the database identity and the file number in a file header
-// (docs/reference/formats/file_header.md). GuessIdentity reads these two fields directly when the
+// (docs/internals/formats/file_header.md). GuessIdentity reads these two fields directly when the
 // header is too corrupt to decode.
 constexpr std::size_t kDatabaseAt = 24;
 constexpr std::size_t kNumberAt = 40;

@@ -1,6 +1,6 @@
 // Defines the format of a WAL file (such as 000008.wal), which is a header followed by records that
 // each hold one batch. The specification, including the rule that distinguishes a torn tail from
-// corruption, is in docs/reference/formats/wal.md.
+// corruption, is in docs/internals/formats/wal.md.
 //
 //   offset  size  field
 //        0    64  file header    format/file_header.h, magic BEACHWAL

@@ -1,5 +1,5 @@
 // Prints the bytes of a log record with an explanation of each field, for `wal_dump --hex`. It
-// follows docs/reference/formats/record.md, wal.md and batch.md.
+// follows docs/internals/formats/record.md, wal.md and batch.md.
 //
 // The input may be corrupt. Every byte is printed, and bytes that do not match the format are
 // labelled as unreadable.

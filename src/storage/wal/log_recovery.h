@@ -15,7 +15,7 @@
 //   - Otherwise, nothing after the hole was acknowledged as durable. The hole is a torn tail or a
 //     lost suffix of unsynced writes. Recovery drops everything after it and reports that.
 //
-// docs/reference/formats/wal.md explains why this rule is correct, and describes the one kind of
+// docs/internals/formats/wal.md explains why this rule is correct, and describes the one kind of
 // corruption that it cannot detect.
 //
 // Thread safety: not thread-safe. Call RecoverLogs once, before anything is written.

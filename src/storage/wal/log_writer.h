@@ -144,7 +144,7 @@ class LogWriter {
 
   // Appends the entries in order, one record for each. The caller guarantees that all seqnos up to
   // `durable_seqno` are already on stable storage. Each record stores that number, and recovery
-  // uses it to tell corruption from an interrupted write (docs/reference/formats/wal.md).
+  // uses it to tell corruption from an interrupted write (docs/internals/formats/wal.md).
   // REQUIRES: Reserve was called, unless the whole capacity was allocated at the start. The
   // entries' seqnos are consecutive and greater than `durable_seqno`.
   Status Append(std::span<const LogEntry> group, Seqno durable_seqno, LogPath how);

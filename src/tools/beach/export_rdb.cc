@@ -28,7 +28,7 @@ namespace beachdb::tools {
 namespace {
 
 // Prints a warning and returns true if this row of a stream has a string whose encoding older
-// servers misread. No encoding suits all servers (see docs/reference/formats/rdb.md).
+// servers misread. No encoding suits all servers (see docs/internals/formats/rdb.md).
 bool WarnOfAmbiguousLength(std::uint64_t database, std::string_view key, types::Row row) {
   if (row[0] != "entry") return false;
   const auto found = std::ranges::find_if(row, [](std::string_view text) {

@@ -1,5 +1,5 @@
 // Implements the forms of `beach backup create` in which this program stores the backup itself, as
-// a base in an archive's log of backups. docs/reference/formats/archive.md specifies that log.
+// a base in an archive's log of backups. docs/internals/formats/archive.md specifies that log.
 #pragma once
 
 #include <string>

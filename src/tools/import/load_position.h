@@ -1,5 +1,5 @@
 // Saves the progress of `load --resume` in the file `LOAD.position` in the database directory. The
-// format is specified in docs/reference/formats/load_position.md:
+// format is specified in docs/internals/formats/load_position.md:
 //
 //   beachdb-load 1 <offset> <lines> <records> <CRC-32C of the input before offset> <CRC-32C>\n
 //

@@ -17,7 +17,7 @@ namespace fs = std::filesystem;
 const LoadPosition kSample{.offset = 34815, .lines = 2000, .records = 2000, .checksum = 0x1f2e3d4c};
 
 TEST(LoadPositionTest, TheExampleOfThePageIsWhatIsWritten) {
-  std::ifstream in(SourceDir() + "/docs/reference/formats/load_position.md");
+  std::ifstream in(SourceDir() + "/docs/internals/formats/load_position.md");
   std::ostringstream page;
   page << in.rdbuf();
   EXPECT_NE(page.str().find("\n" + EncodeLoadPosition(kSample)), std::string::npos)

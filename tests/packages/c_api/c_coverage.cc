@@ -79,7 +79,7 @@ bool IsToldOtherwise(const Member& member) {
       "EventKindName",    // appears in the JSON of an event
       "VersionKindName",  // appears in the JSON of a key version
       // These are templates over C++ types. Other languages build keys themselves, as described in
-      // docs/reference/formats/key.md.
+      // docs/internals/formats/key.md.
       "KeyNumber",
       "EncodeKey",
       "DecodeKey",

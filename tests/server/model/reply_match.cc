@@ -76,7 +76,7 @@ Parts PartsToCompare(const Response& reply, const MatchOptions& options) {
 }
 
 // Redis may write a score with 17 digits where BeachDB has another last digit, or fewer (see
-// docs/reference/formats/collections-sorted-set.md).
+// docs/internals/formats/collections-sorted-set.md).
 bool IsSameLongScore(const Response& ours, const Response& expected) {
   const std::string &a = ours.bytes, &b = expected.bytes;
   const auto is_fraction = [](const std::string& text) {

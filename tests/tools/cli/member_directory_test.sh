@@ -4,7 +4,7 @@
 # shellcheck source=tests/support/checks.sh
 . "$(dirname "$0")/../../support/checks.sh"
 
-page=$root/docs/reference/formats/member-directory.md
+page=$root/docs/internals/formats/member-directory.md
 engine=node/engine-0000000000000007
 beach --db "$engine" put conch spiral
 grep '^beachdb-node ' "$page" > node/NODE

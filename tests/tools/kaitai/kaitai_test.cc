@@ -1,4 +1,4 @@
-// Tests the Kaitai Struct descriptions in docs/reference/formats/*.ksy. Parsers generated from them
+// Tests the Kaitai Struct descriptions in docs/internals/formats/*.ksy. Parsers generated from them
 // share no code with BeachDB, and must find the same contents in the sample files as the dump
 // programs do. See README.md.
 //
@@ -28,7 +28,7 @@ using testing::UnorderedElementsAreArray;
 
 const fs::path kSource = SourceDir();
 const fs::path kModules = kSource / "build" / "npm";
-const fs::path kFormats = kSource / "docs" / "reference" / "formats";
+const fs::path kFormats = kSource / "docs" / "internals" / "formats";
 
 // Returns the reason why the parsers cannot be generated on this machine, or an empty string if
 // they can.

@@ -1,4 +1,4 @@
-// Parsers out of docs/reference/formats/*.ksy, generated and loaded in memory.
+// Parsers out of docs/internals/formats/*.ksy, generated and loaded in memory.
 'use strict';
 const fs = require('fs');
 const path = require('path');

@@ -1,5 +1,5 @@
 // Chooses the timeline and the base for a restore, by the rules in the section "Restoring" of
-// docs/reference/formats/archive.md. It works on surveys, and sends no request.
+// docs/internals/formats/archive.md. It works on surveys, and sends no request.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Plans the restore of a timeline that may be sharded. "Sharded clusters" in
-// docs/reference/formats/archive.md states the rules. It works on surveys, and sends no request.
+// docs/internals/formats/archive.md states the rules. It works on surveys, and sends no request.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The position that a cursor of SCAN stands for on redis-cluster-port. Nodes share it like the key
-// of any other cursor. Specified in docs/reference/formats/shard-keys.md.
+// of any other cursor. Specified in docs/internals/formats/shard-keys.md.
 #pragma once
 
 #include <optional>

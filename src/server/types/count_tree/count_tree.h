@@ -1,7 +1,7 @@
 // A count tree is a sequence of leaves, each with a label and a positive count of elements, under a
 // B-tree that knows the number of elements below each child. It finds the leaf that holds a rank,
 // and the rank of a leaf, in logarithmic time. The leaves are the runs of a list, or the buckets of
-// a sorted set. See docs/reference/formats/collections-count-tree.md.
+// a sorted set. See docs/internals/formats/collections-count-tree.md.
 //
 // The root is encoded in the payload of the metadata, in at most about 600 bytes. A tree with up to
 // 32 leaves and short labels has no other node. All other nodes are records in Part::kTreeNodes.

@@ -1,5 +1,5 @@
 // The TTLs of the fields of a hash that has a body. The caller maintains the fields themselves. See
-// docs/reference/formats/collections-hash.md.
+// docs/internals/formats/collections-hash.md.
 //
 //   payload = summary (hash_expiry.h), root of the count tree
 //

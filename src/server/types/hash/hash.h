@@ -1,5 +1,5 @@
 // A hash maps fields to values, and each field can have a TTL. The fields are in a MemberTable, and
-// their TTLs are in FieldTtls. See docs/reference/formats/collections-hash.md.
+// their TTLs are in FieldTtls. See docs/internals/formats/collections-hash.md.
 //
 // A field that has expired stays stored until it is overwritten or reclaimed, but no function of
 // this class shows it. Call Save after the last change. A visitor must not change the hash.

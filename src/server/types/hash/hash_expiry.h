@@ -1,6 +1,6 @@
 // The summary of the TTLs of a hash's fields. It starts the payload of a hash with the extension
 // kFieldTtls, so a lookup or a scan of keys can tell from the metadata alone that all fields have
-// expired. See docs/reference/formats/collections-hash.md.
+// expired. See docs/internals/formats/collections-hash.md.
 //
 //   summary = held byte, varint count, varint earliest time, varint latest time,
 //             varint last number, varint reclaimed number

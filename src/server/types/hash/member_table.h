@@ -1,5 +1,5 @@
 // The storage that hashes and sets share: distinct names, each with a value. The values of a set
-// are empty. See docs/reference/formats/collections-hash.md and collections-set.md.
+// are empty. See docs/internals/formats/collections-hash.md and collections-set.md.
 //
 // A small table is packed into the payload of its metadata. A large one has one record per member
 // (see member_records.h).

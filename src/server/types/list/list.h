@@ -1,6 +1,6 @@
 // A list: a sequence of strings with cheap changes at both ends, and cheap access by index. A small
 // list is packed into its metadata (packed_list.h). A large list has one record for each element
-// (list_body.h). See docs/reference/formats/collections-list.md.
+// (list_body.h). See docs/internals/formats/collections-list.md.
 //
 // Call Save after the changes of a command. After an error, the list must not be used any more.
 #pragma once

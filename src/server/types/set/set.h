@@ -1,4 +1,4 @@
-// A set holds distinct strings. See docs/reference/formats/collections-set.md.
+// A set holds distinct strings. See docs/internals/formats/collections-set.md.
 #pragma once
 
 #include <functional>

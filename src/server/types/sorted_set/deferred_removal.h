@@ -2,7 +2,7 @@
 //
 // A large removal deletes its sort keys as one range. Their member records are ordered by hash, so
 // they stay until a cleanup has passed over all member records. Such a record is called stale. See
-// docs/reference/formats/collections-sorted-set.md.
+// docs/internals/formats/collections-sorted-set.md.
 //
 // Invariants:
 //   1. A member record is stale if and only if its sort key is absent from the score index.

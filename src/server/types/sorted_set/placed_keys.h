@@ -1,5 +1,5 @@
 // Keeps the score index in exact order although long names do not fit into its keys. See
-// docs/reference/formats/collections-sorted-set.md.
+// docs/internals/formats/collections-sorted-set.md.
 //
 // The stem of a sort key is its first kStemSize bytes, and the longer keys with one stem form a
 // zone. A member with a long name gets a placed key: its stem, followed by a short label that puts

@@ -1,5 +1,5 @@
 // A sorted set in either layout: packed into its metadata (packed_scores.h), or in a body of member
-// records and a score index (score_index.h). See docs/reference/formats/collections-sorted-set.md.
+// records and a score index (score_index.h). See docs/internals/formats/collections-sorted-set.md.
 //
 // Lifetime: the collection must outlive this object, and must not move. After changes, call Save
 // here, not on the collection. A visitor must not use the sorted set that it visits.

@@ -1,5 +1,5 @@
 // A stream: entries in the order of their IDs, and the counters that describe their history.
-// stream_group.h adds the consumer groups. See docs/reference/formats/collections-stream.md.
+// stream_group.h adds the consumer groups. See docs/internals/formats/collections-stream.md.
 //
 // Invariants:
 //   1. A stored stream always has a body, and it continues to exist without entries.

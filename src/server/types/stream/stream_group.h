@@ -1,6 +1,6 @@
 // A consumer group of a stream, with its consumers and its pending entries. An entry is pending
 // from its delivery until its acknowledgement, even if it is removed from the stream in between.
-// See docs/reference/formats/collections-stream.md.
+// See docs/internals/formats/collections-stream.md.
 //
 // Invariants:
 //   1. A pending entry has two records: one under its ID, and one under its consumer and its ID.

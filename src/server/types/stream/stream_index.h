@@ -1,5 +1,5 @@
 // Counts the entries of a large stream in segments, which are consecutive ranges of IDs. A trim
-// then finds its end by reading one segment. See docs/reference/formats/collections-stream.md.
+// then finds its end by reading one segment. See docs/internals/formats/collections-stream.md.
 //
 // The oldest segment is the head, and the newest is the tail. Only the segments between them have
 // records. The count of the tail is in the metadata, and the head has all remaining entries. Most

@@ -1,6 +1,6 @@
 // Reads a string in either of its layouts. A plain string is an unmarked record with the string's
 // bytes. A string in chunks is a collection of Type::kString, whose count is its size in bytes. See
-// docs/reference/formats/collections-string.md.
+// docs/internals/formats/collections-string.md.
 //
 // Invariants of a string in chunks:
 //   1. Chunk i holds the bytes from i * kStringChunkBytes on, without its trailing zeros.

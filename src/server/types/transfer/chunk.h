@@ -1,5 +1,5 @@
 // The contents of a collection in a form that does not depend on its layout, its body ID or its
-// database. Exports hold collections in this form. See docs/reference/formats/export.md.
+// database. Exports hold collections in this form. See docs/internals/formats/export.md.
 //
 // The contents are a sequence of rows, and each row is a list of strings:
 //

@@ -1,5 +1,5 @@
 // Defines what a server stores while `beach follow` copies a Redis server to it. The format is
-// specified in docs/reference/formats/follow.md.
+// specified in docs/internals/formats/follow.md.
 //
 // A replica must not expire a key by its own clock, because a command that extends the TTL may
 // still be on its way. Redis sends a DEL when the key expires. The follower therefore stores each
