@@ -38,7 +38,7 @@ constexpr const char* kExamples = R"(Examples:
   bench --key-shape hashed --value-bytes 1000
   bench --engines beachdb,beachdb:block_size=16384,beachdb:filter_bits_per_key=0
                                                  what an option of BeachDB does
-  bench --report build/today/results.jsonl   the report and the charts again
+  bench --report build/today/results.jsonl   the report again
   bench sustain --keys 3000000 --minutes 10      overwrite at full speed: is it flat?
   bench sustain --queue --minutes 10             does reading the head of a queue grow?
   bench growth small/results.jsonl large/results.jsonl
@@ -67,7 +67,7 @@ filters spared. Takes --keys, --value-bytes, --key-shape, --write-buffer, --seco
 
 constexpr const char* kAboutGrowth =
     R"(Runs nothing: makes one table of several runs with different numbers of keys, of what an operation
-costs at each of them. With --out growth.md and growth.svg go there.)";
+costs at each of them. With --out growth.md goes there.)";
 
 struct Flags {
   std::vector<std::string> engines;
@@ -182,11 +182,10 @@ void DeclareOutput(CLI::App& app, Flags& flags, Plan& plan) {
   app.add_option(
       "--keep", plan.keep_directory,
       "keep the databases of the group huge in this folder, and reuse those that it holds");
-  app.add_option("--out", flags.out, "write results.jsonl, report.md and charts into this folder");
+  app.add_option("--out", flags.out, "write results.jsonl and report.md into this folder");
   app.add_option("--json", flags.json_file, "write the JSON lines there alone");
   app.add_option("--report", flags.report,
-                 "run nothing: make report and charts of this file of JSON lines, beside it or in "
-                 "--out");
+                 "run nothing: make the report of this file of JSON lines, beside it or in --out");
   app.add_option("--targets", flags.targets,
                  fmt::format("what is to be reached (default: {}, if it is there)", kTargets));
   app.add_option("--source", flags.source, "what was built, for the report: a commit");

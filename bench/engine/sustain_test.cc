@@ -226,7 +226,7 @@ TEST(SustainVerdictTest, TheReportNamesTheEventsDuringTheSlowestWrite) {
                         "flush (-2.0 to 1.0 ms), stall (0.5 to 3.0 ms)\n"));
 }
 
-TEST(SustainVerdictTest, TheReportSaysWhatWasFoundAndTheChartsShowIt) {
+TEST(SustainVerdictTest, TheReportSaysWhatWasFound) {
   SustainOutcome outcome = Flawless(Pressure::kQueue);
   outcome.writes[7].count = 400;
   const auto back = SustainOutcomeFromJson(ToJson(outcome));
@@ -237,7 +237,6 @@ TEST(SustainVerdictTest, TheReportSaysWhatWasFoundAndTheChartsShowIt) {
   const std::string report = SustainReport(run, {*back});
   EXPECT_THAT(report, HasSubstr("the lowest 0.40 of it (second 8), the median 1000 writes"));
   EXPECT_THAT(report, HasSubstr("Verdict on mine: **missed a goal**."));
-  EXPECT_EQ(SustainCharts({*back}).size(), 4u);
 }
 
 }  // namespace

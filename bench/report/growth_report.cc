@@ -8,8 +8,6 @@
 
 #include <fmt/format.h>
 
-#include "base/try.h"
-#include "bench/report/charts.h"
 #include "bench/report/figures.h"
 
 namespace beachdb::bench {
@@ -148,28 +146,10 @@ std::string GrowthReport(const std::vector<Results>& runs) {
   return text;
 }
 
-std::string GrowthChart(const std::vector<Results>& runs) {
-  const auto lines = LinesOf(runs);
-  const std::string& engine = runs.back().run.engines.front().name;
-  std::vector<Curve> curves;
-  for (const Line& line : lines.back()) {
-    Curve curve{line.Name(), {}};
-    const BySize micros = MicrosOf(lines, line.Name(), engine);
-    for (std::size_t i = 0; i < runs.size(); ++i) {
-      if (micros[i]) curve.points.push_back({static_cast<double>(KeysOf(runs[i])), *micros[i]});
-    }
-    if (!curve.points.empty()) curves.push_back(std::move(curve));
-  }
-  return CurveChart(fmt::format("{}: microseconds an operation against keys", engine), "keys",
-                    curves);
-}
-
 Status WriteGrowth(const std::string& directory, const std::vector<Results>& runs) {
   std::error_code error;
   std::filesystem::create_directories(directory, error);
-  RETURN_IF_ERROR(WriteText(directory + "/growth.svg", GrowthChart(runs)));
-  return WriteText(directory + "/growth.md",
-                   GrowthReport(runs) + "\n## Chart\n\n![growth.svg](growth.svg)\n");
+  return WriteText(directory + "/growth.md", GrowthReport(runs));
 }
 
 }  // namespace beachdb::bench

@@ -15,14 +15,11 @@ namespace beachdb::bench {
 Status SortBySize(std::vector<Results>& runs);
 
 // Returns a Markdown report of the time per operation at each size, for every row and engine,
-// followed by memory and disk use. This function and those below require that SortBySize(runs) has
+// followed by memory and disk use. This function and WriteGrowth require that SortBySize(runs) has
 // succeeded.
 std::string GrowthReport(const std::vector<Results>& runs);
 
-// Returns a log-log SVG chart with one curve for each row of the first engine.
-std::string GrowthChart(const std::vector<Results>& runs);
-
-// Writes growth.md and growth.svg into `directory`, which is created if necessary.
+// Writes growth.md into `directory`, which is created if necessary.
 Status WriteGrowth(const std::string& directory, const std::vector<Results>& runs);
 
 }  // namespace beachdb::bench

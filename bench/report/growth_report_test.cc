@@ -11,7 +11,6 @@
 namespace beachdb::bench::growth_report_test {
 namespace {
 
-using ::testing::AllOf;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
@@ -59,7 +58,6 @@ TEST(GrowthTest, EveryRowHasItsTimesAndHowTheyGrew) {
   EXPECT_THAT(report, HasSubstr("| put: disk over live bytes | mine | 1.5 | 1.5 | 1.00 |"));
   EXPECT_THAT(report, HasSubstr("| put: sent to the device over written | mine | 3 | 3 | 1.00 |"));
   EXPECT_THAT(report, Not(HasSubstr("get: sent")));
-  EXPECT_THAT(GrowthChart(runs), AllOf(HasSubstr(">get<"), HasSubstr(">put<")));
 }
 
 TEST(GrowthTest, OneSizeIsNoGrowth) {
@@ -73,17 +71,15 @@ TEST(GrowthTest, OneSizeIsNoGrowth) {
 TEST(GrowthTest, RunsThatHaveNothingInCommonMakeAnEmptyTable) {
   std::vector<Results> runs = {Sized(100, {}), Sized(200, {})};
   EXPECT_THAT(GrowthReport(runs), HasSubstr("| workload | engine | 100 | 200 | growth |"));
-  EXPECT_EQ(GrowthChart(runs), "");
 }
 
-TEST(GrowthTest, TheFolderHoldsTheTableAndItsChart) {
+TEST(GrowthTest, TheFolderHoldsTheTable) {
   const std::string folder = ::testing::TempDir() + "bench_growth";
   std::filesystem::remove_all(folder);
   std::vector<Results> runs = TwoSizes();
   ASSERT_TRUE(SortBySize(runs).ok());
   ASSERT_TRUE(WriteGrowth(folder, runs).ok());
   EXPECT_TRUE(std::filesystem::exists(folder + "/growth.md"));
-  EXPECT_TRUE(std::filesystem::exists(folder + "/growth.svg"));
   std::filesystem::remove_all(folder);
 }
 

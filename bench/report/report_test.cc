@@ -12,7 +12,6 @@
 
 #include "bench/engine/workloads/groups.h"
 #include "bench/engine/workloads/workloads.h"
-#include "bench/report/charts.h"
 #include "bench/report/figures.h"
 #include "bench/report/results.h"
 #include "bench/report/targets.h"
@@ -179,30 +178,6 @@ TEST(TargetsTest, EveryTargetOfTheRepositoryIsOfAWorkloadThatExists) {
   }
 }
 
-TEST(ChartTest, TheRatioChartHasABarOfItsColourForEveryRow) {
-  const auto outcomes = ThreeRounds();
-  const RunInfo run = MakeRun({"mine", "rocksdb", "other"});
-  const std::string green = RatioChart(run, outcomes, Targets("scan | rate | best | 1.9 | 9"));
-  EXPECT_THAT(green, HasSubstr("2.00 x rocksdb"));
-  EXPECT_THAT(green, HasSubstr("fill=\"#2f9e44\""));
-  const std::string red = RatioChart(run, outcomes, Targets("scan | rate | best | 2.1"));
-  EXPECT_THAT(red, HasSubstr("fill=\"#e03131\""));
-  EXPECT_EQ(RatioChart(MakeRun({"mine"}), {outcomes[0]}, {}), "") << "nothing to compare";
-}
-
-TEST(ChartTest, NoFigureBreaksAChart) {
-  const Series zeros{"<a> & \"b\"\n", {0, 0, 0}};
-  for (const Axis axis : {Axis::kFromZero, Axis::kLog}) {
-    for (const auto& series : std::vector<std::vector<Series>>{
-             {}, {{"none", {}}}, {zeros}, {{"one", {1}}, zeros}, {{"wide", {1e-9, 1e12}}}}) {
-      const std::string svg = TimeChart("t", axis, series);
-      EXPECT_THAT(svg, Not(HasSubstr("nan")));
-      EXPECT_THAT(svg, Not(HasSubstr("inf")));
-      EXPECT_THAT(svg, Not(HasSubstr("<a>")));
-    }
-  }
-}
-
 TEST(ResultsTest, AReportCanBeMadeAgainFromItsRawData) {
   const std::string folder = ::testing::TempDir() + "bench_results_again";
   std::filesystem::remove_all(folder);
@@ -225,9 +200,7 @@ TEST(ResultsTest, AReportCanBeMadeAgainFromItsRawData) {
   ASSERT_TRUE(read.ok()) << read.error().ToString();
   EXPECT_EQ(ReportText(*read, {}), ReportText(results, {}));
   ASSERT_TRUE(WriteReport(folder, *read, {}).ok());
-  for (const char* name : {"report.md", "ratios.svg", "latency.svg"}) {
-    EXPECT_TRUE(std::filesystem::exists(folder + "/" + name)) << name;
-  }
+  EXPECT_TRUE(std::filesystem::exists(folder + "/report.md"));
   std::filesystem::remove_all(folder);
 }
 

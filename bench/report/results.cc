@@ -8,7 +8,6 @@
 #include <nlohmann/json.hpp>
 
 #include "base/try.h"
-#include "bench/report/charts.h"
 #include "bench/report/report.h"
 #include "bench/report/sustain_report.h"
 
@@ -69,17 +68,7 @@ Status WriteReport(const std::string& directory, const Results& results,
                    const std::vector<Target>& targets) {
   std::error_code error;
   std::filesystem::create_directories(directory, error);
-  auto charts = SustainCharts(results.sustained);
-  charts.emplace_back("ratios.svg", RatioChart(results.run, results.outcomes, targets));
-  charts.emplace_back("latency.svg", LatencyChart(results.run, results.outcomes));
-  std::string links;
-  for (const auto& [name, svg] : charts) {
-    if (svg.empty()) continue;
-    RETURN_IF_ERROR(WriteText(fmt::format("{}/{}", directory, name), svg));
-    links += fmt::format("\n![{0}]({0})\n", name);
-  }
-  if (!links.empty()) links = "\n## Charts\n" + links;
-  return WriteText(directory + "/report.md", ReportText(results, targets) + links);
+  return WriteText(directory + "/report.md", ReportText(results, targets));
 }
 
 }  // namespace beachdb::bench

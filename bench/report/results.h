@@ -2,9 +2,8 @@
 //
 //   results.jsonl   one line for the run (run_info.h), then one per outcome (runner.h, sustain.h)
 //   report.md       the output of MarkdownReport and SustainReport
-//   *.svg           the charts
 //
-// The report and the charts can be regenerated from results.jsonl.
+// The report can be regenerated from results.jsonl.
 #pragma once
 
 #include <string>
@@ -33,7 +32,7 @@ Status WriteText(const std::string& path, const std::string& text);
 // Returns the complete report as Markdown.
 std::string ReportText(const Results& results, const std::vector<Target>& targets);
 
-// Writes report.md and the charts into `directory`, which is created if necessary.
+// Writes report.md into `directory`, which is created if necessary.
 Status WriteReport(const std::string& directory, const Results& results,
                    const std::vector<Target>& targets);
 

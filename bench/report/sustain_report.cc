@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include "bench/report/charts.h"
 #include "bench/report/figures.h"
 
 namespace beachdb::bench {
@@ -225,41 +224,6 @@ std::string SustainReport(const RunInfo& run, const std::vector<SustainOutcome>&
   out += fmt::format("\nVerdict on {}: {}.\n", outcomes.front().engine,
                      AllPassed(outcomes) ? "passed" : otherwise);
   return out;
-}
-
-std::vector<std::pair<std::string, std::string>> SustainCharts(
-    const std::vector<SustainOutcome>& outcomes) {
-  std::vector<Series> writes;
-  std::vector<Series> stalls;
-  std::vector<Series> memory;
-  std::vector<Series> reads;
-  for (const SustainOutcome& o : outcomes) {
-    const auto count = [](const Second& s) { return static_cast<double>(s.count); };
-    writes.push_back({o.engine, Column(o.writes, count)});
-    stalls.push_back({o.engine, Column(o.writes, [](const Second& s) { return s.max; })});
-    memory.push_back({o.engine, MemoryOf(o)});
-    if (o.pressure == Pressure::kMixed) {
-      reads.push_back({o.engine, Column(o.reads, [](const Second& s) { return s.p99; })});
-    }
-    if (o.pressure == Pressure::kQueue) {
-      reads.push_back({o.engine, Column(o.reads, [](const Second& s) { return s.p50; })});
-    }
-  }
-  if (outcomes.empty()) return {};
-  const std::string name(PressureName(outcomes.front().pressure));
-  std::vector<std::pair<std::string, std::string>> charts = {
-      {name + "-writes.svg", TimeChart(name + ": writes per second", Axis::kFromZero, writes)},
-      {name + "-slowest.svg",
-       TimeChart(name + ": slowest write of each second, microseconds", Axis::kLog, stalls)},
-      {name + "-memory.svg", TimeChart(name + ": resident memory, MiB", Axis::kFromZero, memory)}};
-  if (!reads.empty()) {
-    charts.emplace_back(name + "-reads.svg",
-                        TimeChart(outcomes.front().pressure == Pressure::kQueue
-                                      ? name + ": median scan of 100 from the head, microseconds"
-                                      : name + ": p99 of a get, microseconds",
-                                  Axis::kLog, reads));
-  }
-  return charts;
 }
 
 }  // namespace beachdb::bench

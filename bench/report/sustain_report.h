@@ -1,9 +1,8 @@
-// Evaluates a sustained-load run, and produces pass/fail checks, a table and charts.
+// Evaluates a sustained-load run, and produces pass/fail checks and a table.
 #pragma once
 
 #include <cstdint>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "bench/engine/run_info.h"
@@ -38,10 +37,5 @@ bool AllFinished(const std::vector<SustainOutcome>& outcomes);
 bool AllPassed(const std::vector<SustainOutcome>& outcomes);
 
 std::string SustainReport(const RunInfo& run, const std::vector<SustainOutcome>& outcomes);
-
-// Returns pairs of file name and SVG text. The charts show write throughput, worst latency and
-// memory per second, and read latency if the run had reads.
-std::vector<std::pair<std::string, std::string>> SustainCharts(
-    const std::vector<SustainOutcome>& outcomes);
 
 }  // namespace beachdb::bench
