@@ -289,17 +289,12 @@ TEST(RouterTest, ABlockedCommandKeepsItsTimeoutAndMemoAcrossASplit) {
   EXPECT_EQ(std::uint64_t{node.session.activity().waits}, 0U);
 }
 
-TEST(RouterTest, AWatchIsBoundToItsSlotAndEndsWithASplit) {
+TEST(RouterTest, AWatchIsBoundToItsSlot) {
   Node node;
   EXPECT_THAT(node.Ask({{"WATCH", "b"}, {"MULTI"}, {"SET", "f", "1"}, {"EXEC"}}).back(),
               StartsWith("-CROSSSLOT"));
   EXPECT_THAT(node.Ask({{"WATCH", "b"}, {"WATCH", "f"}, {"MULTI"}, {"EXEC"}}),
               ElementsAre("+OK", StartsWith("-CROSSSLOT"), "+OK", StartsWith("-CROSSSLOT")));
-  EXPECT_THAT(node.Ask({{"WATCH", "b"}}), ElementsAre("+OK"));
-  node.Split(2);
-  node.Publish();
-  EXPECT_THAT(node.Ask({{"MULTI"}, {"SET", "b", "1"}, {"EXEC"}, {"GET", "b"}}),
-              ElementsAre("+OK", "+QUEUED", StartsWith("-TRYAGAIN"), "$-1"));
 }
 
 TEST(RouterTest, ASelectInATransactionDecidesWhereLaterCommandsGo) {

@@ -80,11 +80,11 @@ void ClientSide::OnGap(LogPosition position) {
   forwarder_.OnSnapshot(position);
 }
 
-void ClientSide::OnSeal() {
+std::vector<OpenWatch> ClientSide::OnSeal() {
   if (!forwarder_.empty()) context_.service.NoteHazard("forward-meets-seal");
   forwarder_.OnSeal();
   watches_.Advance();  // No connection must get the reply to a renewal.
-  watches_.OnSeal();
+  return watches_.OnSeal();
 }
 
 void ClientSide::ReturnWaiting() const {

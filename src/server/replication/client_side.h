@@ -5,6 +5,8 @@
 // Thread safety: none. Only the thread of that sequencer or observer uses it.
 #pragma once
 
+#include <vector>
+
 #include "replication/forwarder.h"
 #include "replication/messages.h"
 #include "replication/shared_state.h"
@@ -37,7 +39,8 @@ class ClientSide {
   void OnGap(LogPosition position);
   // Moves every pipeline that has not run to StepOutput::waiting. Only the forwards whose large
   // replies are still under way remain. Call this after Announce for all entries up to the seal.
-  void OnSeal();
+  // Returns the watches that the children continue.
+  std::vector<OpenWatch> OnSeal();
   // Returns the waiting pipelines of a sealed shard to their connections, which route them again.
   void ReturnWaiting() const;
 

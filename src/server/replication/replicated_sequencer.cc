@@ -36,8 +36,11 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   output_.answered = &answered;
   Handle(shared.sequencer_inbox.Take());
 
-  const bool applied = applier_.ApplySome(
-      [this](const LogEntry& entry, const Entry& content) { OnApplied(entry, content); });
+  const bool applied = applier_.ApplySome([this](const LogEntry& entry, const Entry& content) {
+    OnApplied(entry, content);
+    // The observers of the children may start as soon as the applier has published the seal.
+    if (content.seal && !is_sealed_) OnSeal();
+  });
   if (std::exchange(reloads_state_, false)) {
     if (const Status loaded = service::LoadKeyEventState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
@@ -108,7 +111,7 @@ void ReplicatedSequencer::OnSeal() {
   is_sealed_ = true;
   receiver_.Reset(0);
   TakeBackRunnable();
-  client_.OnSeal();
+  context_.shared.open_watches.Set(client_.OnSeal());
 }
 
 void ReplicatedSequencer::TakeBackRunnable() {

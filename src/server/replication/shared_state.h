@@ -21,6 +21,7 @@
 #include "replication/barriers.h"
 #include "replication/inbox.h"
 #include "replication/link_event.h"
+#include "replication/open_watch.h"
 #include "replication/write_hold.h"
 #include "service/service.h"
 #include "service/time_units.h"
@@ -43,6 +44,10 @@ class Published {
   T Get() const EXCLUDES(mu_) {
     MutexLock lock(mu_);
     return value_;
+  }
+  T Take() EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return std::exchange(value_, {});
   }
 
  private:
@@ -205,7 +210,8 @@ struct SharedState {
   Published<Status> apply_error;  // why committed entries cannot be applied at the moment
   std::atomic<std::uint64_t> comparing_index{0};
   Published<Checksum> checksum;
-  Published<std::optional<SealRecord>> seal;  // Notify the loop after changing it.
+  Published<std::optional<SealRecord>> seal;       // Notify the loop after changing it.
+  Published<std::vector<OpenWatch>> open_watches;  // The root sets it before `seal`.
 
   // The Raft loop writes these fields.
   std::atomic<std::uint64_t> time_offset_micros{0};

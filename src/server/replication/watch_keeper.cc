@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "protocol/batch_steps.h"
+#include "service/keyspace.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -21,16 +22,21 @@ void VisitWatchedKeys(const service::Pipeline& pipeline, const service::Watch& w
 
 // ---- commands -----------------------------------------------------------------------------------
 
-WatchKeeper::Kept& WatchKeeper::KeptFor(const std::shared_ptr<service::Watch>& watch) {
-  const bool has_begun = watch->number != 0;
-  if (has_begun && watch->process == context_.process) return kept_.at(watch->number);
+WatchKeeper::Kept& WatchKeeper::Keep(const std::shared_ptr<service::Watch>& watch) {
   watch->process = context_.process;
   watch->number = ++last_number_;
   Kept& kept = kept_.try_emplace(last_number_, context_.service.memory).first->second;
   kept.watch = watch;
   kept.epoch = epoch_;
-  if (has_begun) {
-    kept.verdict = KeyVerdict::kUnknown;
+  return kept;
+}
+
+WatchKeeper::Kept& WatchKeeper::KeptFor(const std::shared_ptr<service::Watch>& watch) {
+  const bool has_begun = watch->number != 0;
+  if (has_begun && watch->process == context_.process) return kept_.at(watch->number);
+  Kept& kept = Keep(watch);
+  if (has_begun) {  // The watch has begun in an ancestor, which has not passed it on.
+    kept.verdict = watch->broken ? KeyVerdict::kChanged : KeyVerdict::kUnknown;
     Rebind(kept, *watch);
     ApplyVerdict(kept, *watch);
   }
@@ -123,14 +129,49 @@ void WatchKeeper::OnSnapshot() {
   for (auto& [number, kept] : kept_) Settle(kept, KeyVerdict::kUnknown);
 }
 
-void WatchKeeper::OnSeal() {
-  for (auto& [number, kept] : kept_) {
-    if (kept.renewal != nullptr) kept.renewal->Abandon();
-    for (service::PipelineRef& pipeline : kept.held) output_.waiting->Push(std::move(pipeline));
+KeyVerdict WatchKeeper::VerdictOfKeys(const Kept& kept) {
+  KeyVerdict verdict = kept.verdict;
+  for (const auto& [key, history] : kept.keys) {
+    if (history.watched) verdict = std::max(verdict, history.Verdict());
   }
+  return verdict;
+}
+
+// ---- splits -------------------------------------------------------------------------------------
+
+std::vector<OpenWatch> WatchKeeper::OnSeal() {
+  std::vector<OpenWatch> open;
   renewing_.clear();
   watchers_.clear();
-  kept_.clear();
+  for (auto& [number, kept] : std::exchange(kept_, {})) {
+    if (kept.renewal != nullptr) kept.renewal->Abandon();
+    for (service::PipelineRef& pipeline : kept.held) output_.waiting->Push(std::move(pipeline));
+    const std::shared_ptr<service::Watch> watch = kept.watch.lock();
+    if (watch == nullptr) continue;
+    const KeyVerdict verdict = VerdictOfKeys(kept);
+    if (verdict == KeyVerdict::kChanged) watch->broken = true;
+    if (verdict == KeyVerdict::kUnchanged && !kept.keys.empty())
+      open.push_back({watch, std::move(kept.keys), kept.first_expiry_ms});
+  }
+  return open;
+}
+
+void WatchKeeper::Inherit(std::span<const OpenWatch> watches) {
+  constexpr TurnPosition kBeforeFirstTurn{.term = 0, .number = 1};
+  const auto is_owned = [this](const auto& key) { return context_.shard.Owns(key.first); };
+  for (const OpenWatch& open : watches) {
+    const std::shared_ptr<service::Watch> watch = open.watch.lock();
+    if (watch == nullptr || !std::ranges::all_of(open.keys, is_owned)) continue;
+    Kept& kept = Keep(watch);
+    kept.first_expiry_ms = open.first_expiry_ms;
+    for (const auto& [key, earlier] : open.keys) AddKey(kept, key);
+    for (auto& [key, history] : kept.keys) {
+      const KeyHistory& earlier = open.keys.at(key);
+      if (earlier.watched) history.watched = kBeforeFirstTurn;
+      history.was_present = earlier.was_present;
+    }
+  }
+  NoteLeaderHasForgotten();
 }
 
 // ---- renewing -----------------------------------------------------------------------------------
@@ -164,7 +205,10 @@ void WatchKeeper::Renew(Kept& kept, const std::shared_ptr<service::Watch>& watch
   renewal.shard = &context_.shard;
   renewal.route = service::Route::kWrite;
   renewal.login = next.login;
-  renewal.AddStored({.spec = service.commands.Find(args[0]), .watch = watch}, args);
+  // In a sharded cluster, the database decides the slot of the keys.
+  const auto database = static_cast<std::uint8_t>(service::DatabaseOf(args[1]));
+  renewal.AddStored({.spec = service.commands.Find(args[0]), .database = database, .watch = watch},
+                    args);
   renewal.Account();
   renewal.Send();
   renewing_.insert(watch->number);
@@ -191,11 +235,8 @@ void WatchKeeper::Advance() {
 void WatchKeeper::FinishRenewal(Kept& kept) {
   const service::PipelineRef renewal = std::exchange(kept.renewal, nullptr);
   kept.barrier = 0;
-  KeyVerdict verdict =
-      renewal->replies.starts_with('+') ? KeyVerdict::kUnchanged : KeyVerdict::kUnknown;
-  for (const auto& [key, history] : kept.keys) {
-    if (history.watched) verdict = std::max(verdict, history.Verdict());
-  }
+  KeyVerdict verdict = VerdictOfKeys(kept);
+  if (!renewal->replies.starts_with('+')) verdict = std::max(verdict, KeyVerdict::kUnknown);
   // The renewal has logged its time if it has found a key expired.
   if (kept.first_expiry_ms <= context_.shared.applied_time_ms) verdict = KeyVerdict::kChanged;
   if (verdict != KeyVerdict::kUnchanged) Settle(kept, verdict);

@@ -9,7 +9,8 @@
 //   3. If one of those has changed a watched key, EXEC will reply null. If this node cannot tell,
 //      for example because a snapshot has replaced entries, EXEC will fail with TRYAGAIN.
 //
-// A watch that has begun in another shard, which has split since, is lost.
+// A split works like a change of leader. The keeper of the child that owns the keys takes the watch
+// over before it sees the child's first entry.
 //
 // Thread safety: none (see client_side.h).
 #pragma once
@@ -27,6 +28,7 @@
 
 #include "replication/forwarder.h"
 #include "replication/key_history.h"
+#include "replication/open_watch.h"
 #include "replication/shared_state.h"
 #include "service/write/watches.h"
 
@@ -48,8 +50,11 @@ class WatchKeeper {
   void OnWatched(TurnPosition turn, std::span<const WatchedKey> keys);
   void OnApplied(std::uint64_t term, const Entry& content);
   void OnSnapshot();
-  // Forgets all watches, and returns the pipelines that await a renewal to StepOutput::waiting.
-  void OnSeal();
+  // Forgets all watches, and returns those that the children can continue. The pipelines that await
+  // a renewal go back to StepOutput::waiting.
+  std::vector<OpenWatch> OnSeal();
+  // Continues each of the parent's watches whose keys this shard owns.
+  void Inherit(std::span<const OpenWatch> watches);
 
   // Takes the replies to renewals out of StepOutput::answered, and finishes the renewals.
   void Advance();
@@ -78,6 +83,9 @@ class WatchKeeper {
     std::vector<service::PipelineRef> held;
   };
 
+  static KeyVerdict VerdictOfKeys(const Kept& kept);
+  // Gives the watch a new number, and starts to keep it.
+  Kept& Keep(const std::shared_ptr<service::Watch>& watch);
   Kept& KeptFor(const std::shared_ptr<service::Watch>& watch);
   void AddKey(Kept& kept, std::string_view key);
   void Settle(Kept& kept, KeyVerdict verdict);

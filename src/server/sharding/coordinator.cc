@@ -57,7 +57,7 @@ Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {
       .sink = context_.sink,
       .wake = [this] { thread_.Notify(); },
       .wake_readers = context_.wake_readers});
-  observers_->Begin(layout_, root_seal_index);
+  observers_->Begin(layout_, root_seal_index, context_.root.TakeOpenWatches());
   // A node that has served the root stays ready while the root's children elect their leaders.
   is_ready_ = root_seal_index && context_.root.ready();
   ready_until_ = is_ready_ ? now_ + context_.StallNanos() : 0;

@@ -15,7 +15,7 @@ namespace beachdb::sharding {
 
 Observer::Observer(const ObserverContext& context, const std::shared_ptr<ObserverInbox>& inbox,
                    const std::set<cluster::NodeId>& linked, const cluster::Layout& layout,
-                   cluster::ShardNumber number, std::optional<std::uint64_t> parent_seal_index)
+                   cluster::ShardNumber number, const Succession& parent)
     : links_(context.links),
       linked_(linked),
       port_(std::make_shared<ObserverPort>(context.ttl_clock, inbox)),
@@ -34,8 +34,10 @@ Observer::Observer(const ObserverContext& context, const std::shared_ptr<Observe
                              .on_fatal = {},
                              .on_applied = {}}},
       subscription_(context_, client_,
-                    parent_seal_index ? std::optional(cluster::StartOfChild(*parent_seal_index))
-                                      : std::nullopt) {}
+                    parent.seal_index ? std::optional(cluster::StartOfChild(*parent.seal_index))
+                                      : std::nullopt) {
+  client_.watches().Inherit(parent.watches);
+}
 
 // An interrupted pipeline and its Shard would keep each other alive.
 Observer::~Observer() {
@@ -88,8 +90,8 @@ void Observer::OnMessage(cluster::NodeId from, std::string_view bytes) {
 void Observer::Seal(Succession succession) {
   context_.shard.sealed = true;
   context_.shard.serves_reads = false;
-  succession_ = succession;
-  client_.OnSeal();
+  succession.watches = client_.OnSeal();
+  succession_ = std::move(succession);
   reader_.RepeatIf([](const service::Pipeline& /*read*/, cluster::NodeId /*to*/) { return true; });
   subscription_.SetSource(0);
   local_ = {};

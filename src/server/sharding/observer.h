@@ -34,19 +34,11 @@ namespace beachdb::sharding {
 
 class Observer {
  public:
-  // Says how the observers of the children begin.
-  struct Succession {
-    cluster::ShardNumber lower = 0;
-    cluster::ShardNumber upper = 0;
-    // It is empty if this observer has skipped the seal. The children then start at the present.
-    std::optional<std::uint64_t> seal_index = {};
-  };
-
   // `linked` has the nodes that this node reaches, including itself, and must outlive the observer.
-  // Without `parent_seal_index`, the observer starts at the position of its first source.
+  // `number` is one of the two children in `parent`.
   Observer(const ObserverContext& context, const std::shared_ptr<ObserverInbox>& inbox,
            const std::set<cluster::NodeId>& linked, const cluster::Layout& layout,
-           cluster::ShardNumber number, std::optional<std::uint64_t> parent_seal_index);
+           cluster::ShardNumber number, const Succession& parent);
   ~Observer();
 
   const service::ShardRoute& route() const { return route_; }

@@ -22,26 +22,28 @@ Observers::~Observers() {
   for (const auto& shard : inbox_->Take().woken) shard->waiters.TakeInterrupted();
 }
 
-void Observers::Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index) {
+void Observers::Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index,
+                      std::vector<cluster::OpenWatch> watches) {
   layout_ = layout;
-  Add(cluster::LowerChildOf(cluster::kRootShard), root_seal_index);
-  Add(cluster::UpperChildOf(cluster::kRootShard), root_seal_index);
+  AddChildren({cluster::LowerChildOf(cluster::kRootShard),
+               cluster::UpperChildOf(cluster::kRootShard), root_seal_index, std::move(watches)});
 }
 
-void Observers::Add(cluster::ShardNumber shard, std::optional<std::uint64_t> parent_seal_index) {
-  observers_[shard] =
-      std::make_unique<Observer>(context_, inbox_, linked_, layout_, shard, parent_seal_index);
-  active_.insert(shard);
+void Observers::AddChildren(const Succession& parent) {
+  for (const cluster::ShardNumber shard : {parent.lower, parent.upper}) {
+    observers_[shard] =
+        std::make_unique<Observer>(context_, inbox_, linked_, layout_, shard, parent);
+    active_.insert(shard);
+  }
   has_changed_ = true;
 }
 
 // The parent's messages have reached the reactors, so those of its children cannot overtake them.
 void Observers::FollowSeal(Observer& parent) {
-  const std::optional<Observer::Succession> succession = parent.TakeSuccession();
+  const std::optional<Succession> succession = parent.TakeSuccession();
   if (!succession) return;
   seals_.insert(parent.route().number);
-  Add(succession->lower, succession->seal_index);
-  Add(succession->upper, succession->seal_index);
+  AddChildren(*succession);
 }
 
 void Observers::OnEvent(const cluster::LinkEvent& event) {

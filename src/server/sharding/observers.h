@@ -17,6 +17,7 @@
 #include "base/logger.h"
 #include "cluster/slots.h"
 #include "net/network.h"
+#include "replication/open_watch.h"
 #include "service/routing/shard_view.h"
 #include "service/service.h"
 #include "sharding/shard_map.h"
@@ -50,6 +51,15 @@ struct LocalReplica {
 };
 using LocalReplicas = std::map<cluster::ShardNumber, LocalReplica>;
 
+// Says how the observers of a shard's children begin.
+struct Succession {
+  cluster::ShardNumber lower = 0;
+  cluster::ShardNumber upper = 0;
+  // It is empty if this node has skipped the seal. The children then start at the present.
+  std::optional<std::uint64_t> seal_index = {};
+  std::vector<cluster::OpenWatch> watches = {};
+};
+
 class Observers {
  public:
   explicit Observers(ObserverContext context);
@@ -59,7 +69,8 @@ class Observers {
   // `root_seal_index` is its index, and the observers then miss no message of the children. The
   // root's sequencer must have delivered its own messages. Call this once, before the functions
   // below.
-  void Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index);
+  void Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index,
+             std::vector<cluster::OpenWatch> watches);
 
   // Handles an event of the receiver for ShardFrame::To::kObserver.
   void OnEvent(const cluster::LinkEvent& event);
@@ -83,7 +94,7 @@ class Observers {
   const std::set<cluster::ShardNumber>& seals() const { return seals_; }
 
  private:
-  void Add(cluster::ShardNumber shard, std::optional<std::uint64_t> parent_seal_index);
+  void AddChildren(const Succession& parent);
   // Adds the observers of the children, if `parent` has just seen its seal.
   void FollowSeal(Observer& parent);
 

@@ -40,7 +40,6 @@ class SessionRun : public ShardedCluster {
   // Sends commands through another node, which survives the change.
   std::string Write(const std::string& lines) { return Ask(writer_, lines); }
   int via() const { return via_; }
-  bool splits() const { return change_ == ShardChange::kSplit; }
 
  private:
   const ShardChange change_;
@@ -74,32 +73,17 @@ TEST_P(ShardedSessionTest, RequestsAreOnlyDelayed) {
   });
 }
 
-TEST_P(ShardedSessionTest, TransactionsScriptsAndWatchesContinue) {
+TEST_P(ShardedSessionTest, TransactionsAndScriptsContinue) {
   Simulate([&](SessionRun& run) {
     RespClient queued = run.Client(), scripts = run.Client();
-    RespClient intact = run.Client(), broken = run.Client(), broken_later = run.Client();
     EXPECT_EQ(queued.Ask("MULTI\nINCR " + upper), "OK, QUEUED");
     const std::string quoted = scripts.Ask("SCRIPT LOAD \"return redis.call('INCR', KEYS[1])\"");
     const std::string sha = quoted.substr(1, quoted.size() - 2);
-    EXPECT_EQ(intact.Ask("WATCH " + lower + "1"), "OK");
-    EXPECT_EQ(broken.Ask("WATCH " + lower + "2"), "OK");
-    EXPECT_EQ(broken_later.Ask("WATCH " + lower + "3"), "OK");
-    EXPECT_EQ(run.Write("SET " + lower + "2 1"), "OK");
     run.Change();
-    EXPECT_EQ(run.Write("SET " + lower + "3 1"), "OK");
 
     EXPECT_EQ(queued.Ask("INCR " + upper + "\nEXEC"), "QUEUED, [1 2]");
     for (const std::string& tag : TagsOfShards(8))
       EXPECT_EQ(scripts.Ask(fmt::format("EVALSHA {} 1 {}script", sha, tag)), "1");
-    const auto expect_exec = [&](RespClient& client, const std::string& expected) {
-      EXPECT_EQ(client.Ask("MULTI\nINCR " + lower), "OK, QUEUED");
-      const std::string reply = client.Ask("EXEC");
-      if (run.splits() && reply.starts_with("-TRYAGAIN")) return;
-      EXPECT_EQ(reply, expected);
-    };
-    expect_exec(broken, "nil");
-    expect_exec(broken_later, "nil");
-    expect_exec(intact, "[1]");
   });
 }
 
@@ -174,6 +158,8 @@ TEST_P(ShardedSessionTest, CachedKeysAreInvalidated) {
       EXPECT_EQ(client.Read(), fmt::format(R"(>["invalidate" ["{}"]])", key));
       EXPECT_EQ(client.Ask("GET " + key), "\"2\"");
     }
+    EXPECT_EQ(run.Write("FLUSHDB"), "OK");
+    EXPECT_THAT(client.Read(), StartsWith(R"(>["invalidate")"));
   });
 }
 

@@ -153,7 +153,7 @@ void SealWatchesAndBlockedCommands(ShardedCluster& sim) {
   const RespClient admin = sim.BeginSplit(4, leader);
   sim.AwaitSeal(4);
   EXPECT_EQ(writer.Ask("SET " + watched + " 5\nRPUSH " + list + " a b c"), "OK, 3");
-  EXPECT_THAT(watcher.Ask("EXEC"), testing::AnyOf("nil", StartsWith("-TRYAGAIN")));
+  EXPECT_EQ(watcher.Ask("EXEC"), "nil");
   EXPECT_THAT((std::set{near.Read(), far.Read()}),
               testing::ElementsAre(HasSubstr("\"a\"]"), HasSubstr("\"b\"]")));
   EXPECT_EQ(writer.Ask("LRANGE " + list + " 0 -1\nGET " + watched), R"(["c"], "5")");

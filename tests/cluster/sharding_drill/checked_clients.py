@@ -18,7 +18,6 @@ class Totals:
     acknowledged: int
     unknown: int
     leases: int
-    ended_watches: int  # transactions that a split has refused
     error_count: int  # all other errors, except for those of killed nodes
     errors: list[str]  # the first of them
 

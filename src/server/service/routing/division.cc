@@ -32,12 +32,6 @@ bool FollowsAllEarlier(const Pipeline& pipeline, std::size_t index) {
   return false;
 }
 
-Error SplitWatchError() {
-  return TryAgain(
-      "the transaction was not run, because the shard of its watched keys has split; repeat it "
-      "from WATCH");
-}
-
 }  // namespace
 
 std::optional<std::uint64_t> WaitMsAt(const Pipeline& pipeline, std::size_t index) {
@@ -117,11 +111,6 @@ bool Division::Assign(std::size_t index) {
   if (Status here = CheckLeader(command, *placement, route); !here.ok()) {
     held_.Refuse(pipeline, index, here.error());
     return true;
-  }
-  if (Watch* const watch = command.watch.get()) {
-    if (watch->shard == 0) watch->shard = route.number;
-    if (watch->shard != route.number && command.spec->is(Special::kExec))
-      return refuse(SplitWatchError());
   }
 
   const bool is_write =

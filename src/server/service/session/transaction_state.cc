@@ -39,9 +39,7 @@ void TransactionState::NoteUser(const UserRef& user) {
 }
 
 const std::shared_ptr<Watch>& TransactionState::CurrentWatch(Shard& shard) {
-  if (watch_ != nullptr) return watch_;
-  watch_ = shard.watches.Begin(service_.memory, memory_);
-  if (!service_.is_sharded()) watch_->shard = shard.number;
+  if (watch_ == nullptr) watch_ = shard.watches.Begin(service_.memory, memory_);
   return watch_;
 }
 

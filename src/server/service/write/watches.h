@@ -44,10 +44,9 @@ struct Watch : std::enable_shared_from_this<Watch> {
   bool is_known_to_leader = false;
   // Set if it is unknown whether a watched key has changed. EXEC then fails with TRYAGAIN.
   bool lost = false;
-  // The next three fields are for a sharded cluster, and only the router uses them. The first WATCH
-  // binds the watch to its slot and shard.
+  // The next two fields are for a sharded cluster, and only the router uses them. The first WATCH
+  // binds the watch to its slot.
   std::optional<cluster::Slot> slot;
-  cluster::ShardNumber shard = 0;
   bool spans_slots = false;
   Charge charge;
   // The fields `keys` and `ended` are guarded by Watches::mu_.
