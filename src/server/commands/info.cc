@@ -11,6 +11,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/notify/tracking.h"
+#include "service/routing/key_count_poll.h"
 #include "service/status/archive_report.h"
 #include "service/status/cluster_report.h"
 #include "service/status/metric_export.h"
@@ -21,23 +22,30 @@
 namespace beachdb::service {
 namespace {
 
-KeyCount ReportedKeyCount(const std::vector<ShardFacts>& shards, cluster::ShardNumber number,
-                          int database) {
-  const auto facts =
-      std::ranges::find(shards, number, [](const ShardFacts& each) { return each.shard->number; });
-  if (facts == shards.end()) return {};
-  const auto found =
-      std::ranges::find(facts->databases, database, &cluster::DatabaseReport::database);
-  if (found == facts->databases.end()) return {};
+// Returns the counts that the shards have just sent, and the reported estimates of all others.
+PolledKeyCounts KeyCountsOfShards(const Call& call) {
+  PolledKeyCounts counts;
+  if (call.pipeline.key_counts != nullptr) counts = *call.pipeline.key_counts;
+  if (const auto sharding = ShardingStatusOf(call.service)) {
+    for (const ShardFacts& facts : FactsOfShards(*sharding))
+      counts.try_emplace(facts.shard->number, facts.databases.begin(), facts.databases.end());
+  }
+  return counts;
+}
+
+KeyCount RemoteKeyCount(const PolledKeyCounts& shards, cluster::ShardNumber number, int database) {
+  const auto shard = shards.find(number);
+  if (shard == shards.end()) return {};
+  const auto found = std::ranges::find(shard->second, database, &cluster::DatabaseReport::database);
+  if (found == shard->second.end()) return {};
   return {found->keys, found->expiring,
           static_cast<double>(found->average_ttl_ms) * static_cast<double>(found->expiring)};
 }
 
-// Counts the keys of a database. INFO must not wait for other nodes, so a sharded node counts the
-// keys of its replicas, and adds the reported estimates of the other shards. On the cluster port,
-// it counts only the shards that it leads, because the clients add up the replies of all nodes.
-Result<KeyCount> CountKeysForInfo(const Call& call, const std::vector<ShardFacts>& shards,
-                                  int database) {
+// Counts the keys of a database. A sharded node counts the keys of its replicas, and takes those of
+// the other shards from `shards`. On the cluster port, it counts only the shards that it leads,
+// because the clients add up the replies of all nodes.
+Result<KeyCount> CountKeysForInfo(const Call& call, const PolledKeyCounts& shards, int database) {
   const auto count = [&](Shard& shard, const Db& db, std::uint64_t now_ms) {
     return shard.key_counts.Of(
         db, database, call.in_turn() ? KeyCounts::Effort::kQuick : KeyCounts::Effort::kThorough,
@@ -53,7 +61,7 @@ Result<KeyCount> CountKeysForInfo(const Call& call, const std::vector<ShardFacts
     ASSIGN_OR_RETURN(const KeyCount part,
                      replica != nullptr
                          ? count(*replica, *replica->db.Current(), replica->log.EstimatedMs())
-                         : ReportedKeyCount(shards, route.number, database));
+                         : RemoteKeyCount(shards, route.number, database));
     sum.keys += part.keys;
     sum.expiring += part.expiring;
     sum.ttl_ms_sum += part.ttl_ms_sum;
@@ -65,8 +73,7 @@ Result<KeyCount> CountKeysForInfo(const Call& call, const std::vector<ShardFacts
 // be cheap, and only a limited number of keys is counted. A read error appears as a line in the
 // section instead of failing the command, because INFO must still work on a damaged disk.
 std::string KeyspaceLines(const Call& call) {
-  const auto sharding = ShardingStatusOf(call.service);
-  const auto shards = sharding != nullptr ? FactsOfShards(*sharding) : std::vector<ShardFacts>();
+  const PolledKeyCounts shards = KeyCountsOfShards(call);
   std::string lines;
   for (int database = 0; database < kDatabases && call.user().May(Right::kRead, ""); ++database) {
     const Result<KeyCount> count = CountKeysForInfo(call, shards, database);
@@ -203,10 +210,6 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
 }
 
 Status Info(Call& call) {
-  const auto asks = [&](std::string_view word) {
-    return std::any_of(call.args.begin() + 1, call.args.end(),
-                       [&](std::string_view arg) { return protocol::Is(arg, word); });
-  };
   const NodeStats node = StatsOfNode(call.service);
   const Stats& stats = node.engine;
   const std::vector<ExportedMetric> metrics = CollectMetrics(call.service, stats, node.values);
@@ -214,9 +217,7 @@ Status Info(Call& call) {
   for (const std::string_view section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",
         "Commandstats", "Cluster", "Keyspace"}) {
-    const bool by_default = section != "Commandstats" && (call.args.size() == 1 || asks("default"));
-    if (!by_default && !asks(protocol::Lower(section)) && !asks("all") && !asks("everything"))
-      continue;
+    if (!InfoShowsSection(call.args, protocol::Lower(section))) continue;
     text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section,
                         LinesOf(section, call, stats));
     for (const ExportedMetric& metric : metrics) {

@@ -245,4 +245,17 @@ Result<KeyCount> KeyCounts::Of(const Db& db, int database, Effort effort, Clock&
   return count;
 }
 
+Result<std::vector<cluster::DatabaseReport>> KeyCounts::OfAll(const Db& db, Effort effort,
+                                                              Clock& clock, std::uint64_t now_ms,
+                                                              std::uint64_t& work) {
+  std::vector<cluster::DatabaseReport> databases;
+  for (int database = 0; database < kDatabases; ++database) {
+    ASSIGN_OR_RETURN(const KeyCount count, Of(db, database, effort, clock, now_ms, work));
+    if (count.keys == 0) continue;
+    databases.push_back({static_cast<std::uint8_t>(database), count.keys, count.expiring,
+                         static_cast<std::uint64_t>(count.AverageTtlMs())});
+  }
+  return databases;
+}
+
 }  // namespace beachdb::service

@@ -11,8 +11,10 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "base/mutex.h"
+#include "cluster/shard_status.h"
 #include "io/clock.h"
 #include "service/keyspace.h"
 
@@ -46,6 +48,10 @@ class KeyCounts {
   // Returns the key statistics of a database, and adds the cost of computing them to `work`.
   Result<KeyCount> Of(const Db& db, int database, Effort effort, Clock& clock, std::uint64_t now_ms,
                       std::uint64_t& work) EXCLUDES(mu_);
+  // Works like Of, for all databases that have keys.
+  Result<std::vector<cluster::DatabaseReport>> OfAll(const Db& db, Effort effort, Clock& clock,
+                                                     std::uint64_t now_ms, std::uint64_t& work)
+      EXCLUDES(mu_);
   // Returns an estimate of the number of keys in a database that is known to have more than
   // `counted` keys.
   Result<std::uint64_t> Estimate(const Db& db, int database, std::uint64_t counted) EXCLUDES(mu_);

@@ -186,6 +186,7 @@ void Pipeline::Clear() {
   work_class = WorkClass::kShort;
   suspension.reset();
   verified = nullptr;
+  key_counts = nullptr;
   Account();
 }
 

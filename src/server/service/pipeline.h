@@ -36,6 +36,7 @@
 namespace beachdb::service {
 
 class OpenScans;
+struct PolledKeyCounts;
 struct Shard;
 struct Suspension;
 class Tracker;
@@ -213,6 +214,7 @@ class Pipeline {
   std::uint64_t first_expiry_ms = 0;
   // For Route::kPassword, the user whose password was verified, or null if verification failed.
   UserRef verified;
+  std::shared_ptr<const PolledKeyCounts> key_counts;  // for INFO (see key_count_poll.h), or null
   // The data for the latency metrics and the slow log: the pipeline's timestamps, in monotonic
   // nanoseconds, and its slowest command.
   struct Timing {

@@ -80,16 +80,10 @@ Status OpenReplica::CountKeys(std::uint64_t now) {
   counted_seqno_ = measured_seqno_;
   service::Shard& counted = shard();
   const std::shared_ptr<Db> db = counted.db.Current();
-  std::vector<cluster::DatabaseReport> databases;
   std::uint64_t work = 0;
-  for (int database = 0; database < cluster::Layout::kDatabases; ++database) {
-    ASSIGN_OR_RETURN(const service::KeyCount count,
-                     counted.key_counts.Of(*db, database, service::KeyCounts::Effort::kEstimate,
-                                           counted.service.clock, counted.log.NowMs(), work));
-    if (count.keys == 0) continue;
-    databases.push_back({static_cast<std::uint8_t>(database), count.keys, count.expiring,
-                         static_cast<std::uint64_t>(count.AverageTtlMs())});
-  }
+  ASSIGN_OR_RETURN(std::vector<cluster::DatabaseReport> databases,
+                   counted.key_counts.OfAll(*db, service::KeyCounts::Effort::kEstimate,
+                                            counted.service.clock, counted.log.NowMs(), work));
   databases_.Set(std::move(databases));
   return OkStatus();
 }

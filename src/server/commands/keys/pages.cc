@@ -1,13 +1,26 @@
 #include "commands/keys/pages.h"
 
 #include <algorithm>
+#include <vector>
 
 #include "base/try.h"
+#include "cluster/codec.h"
 #include "commands/transfer.h"
 #include "service/errors.h"
 #include "service/scan_arguments.h"
 
 namespace beachdb::service {
+namespace {
+
+Status ReplyKeyCounts(Call& call) {
+  RETURN_IF_ERROR(call.user().Check(Right::kRead, ""));
+  ASSIGN_OR_RETURN(const std::vector<cluster::DatabaseReport> databases,
+                   call.shard().key_counts.OfAll(*call.db(), KeyCounts::Effort::kThorough,
+                                                 call.service.clock, call.now_ms(), call.work()));
+  return Call::Replied(call.reply.Bytes(cluster::Encode(databases)));
+}
+
+}  // namespace
 
 Result<PageFrame> PageFrame::Begin(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t keys, ParsePageSize(call.args[2]));
@@ -38,6 +51,7 @@ Status ReadPageOfShard(Call& call) {
   if (!call.shard().layout) return PagesAreInternal();
   HeldSnapshots& snapshots = call.shard().held_snapshots;
   if (call.IsSubcommand("keys", 4, 5)) return ReadPageOfKeys(call);
+  if (call.IsSubcommand("counts", 0, 0)) return ReplyKeyCounts(call);
   if (call.IsSubcommand("cursor", 1, 1)) return RecallCursor(call);
   if (call.IsSubcommand("records", 6, 7)) return ReadPageOfRecords(call);
   if (call.IsSubcommand("stored", 3, 3) || call.IsSubcommand("stored", 6, 6)) {

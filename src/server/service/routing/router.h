@@ -7,6 +7,7 @@
 //   part.h         takes one part through a shard: a read through the local replica if there is
 //                  one, and everything else through the shard's observer.
 //   script_check.h confirms a script before EVALSHA takes its text to another shard.
+//   key_count_poll.h asks the shards of other nodes for the counts that INFO shows.
 //   run.h          waits for the parts, and divides again what a shard has returned.
 //   scatter.h      does the same for commands that span shards, which spanning.h describes.
 //   spanning_*.h   implement those commands, on the base class in spanning_command.h.

@@ -81,6 +81,7 @@ bool Run::MustCloseAfter(Part& part) const {
 bool Run::Divide() {
   const ShardView* const view = context_.loop.View(context_.service);
   if (scatter_ != nullptr) return view != nullptr && scatter_->Divide(*view, parts_);
+  if (view != nullptr && poll_.Begin(context_, *pipeline_, *view, parts_)) return true;
   if (const auto wait_ms = blocked_ ? std::nullopt : WaitMsAt(*pipeline_, next_)) {
     blocked_.emplace();
     BeginWait(EndOfWait(context_.loop.now, *wait_ms));
@@ -147,8 +148,8 @@ bool Run::Expire() {
   bool has_ended_part = false;
   for (Part& part : parts_) {
     if (part.has_ended()) continue;
-    if (now >= deadline_) {
-      is_late_ = true;
+    if (now >= std::min(deadline_, poll_.deadline())) {
+      is_late_ = now >= deadline_;
       part.Refuse(PassedDeadlineError(),
                   UnknownOutcome("its deadline has passed while it was in progress"));
     }
@@ -160,6 +161,10 @@ bool Run::Expire() {
 // ---- replies ------------------------------------------------------------------------------------
 
 void Run::Collect() {
+  if (poll_.is_open()) {
+    poll_.End(parts_, *pipeline_);
+    return parts_.clear();
+  }
   if (script_check_.is_open()) {
     script_check_.End(context_.service, parts_.front());
     return parts_.clear();

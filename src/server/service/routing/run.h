@@ -6,6 +6,7 @@
 // Thread safety: none.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "service/routing/held_replies.h"
+#include "service/routing/key_count_poll.h"
 #include "service/routing/part.h"
 #include "service/routing/routing_context.h"
 #include "service/routing/scatter.h"
@@ -42,7 +44,7 @@ class Run {
   // Enforces the timeouts, and notices unavailable shards. Returns true if Advance must be called.
   bool Expire();
 
-  std::uint64_t due() const { return waits_until_.value_or(deadline_); }
+  std::uint64_t due() const { return std::min(waits_until_.value_or(deadline_), poll_.deadline()); }
   // Returns whether the run waits for a barrier, a time or a view.
   bool polls() const;
   bool is_unordered() const { return is_unordered_; }
@@ -92,6 +94,7 @@ class Run {
   std::optional<std::uint64_t> waits_until_;  // It is set while the command may block.
   std::unique_ptr<Scatter> scatter_;
   ScriptCheck script_check_;
+  KeyCountPoll poll_;
   std::vector<Part> parts_;
 };
 
