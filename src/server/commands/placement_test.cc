@@ -66,7 +66,7 @@ TEST(PlacementTest, OnlyAHashedDatabaseRestrictsCommands) {
       {"COPY a b DB 2", kCrossSlot, kSlot},
       {"SCAN 0", kShards, kShards},
       {"BEACH.EXPLAIN RANGE a b", kCrossSlot, kSlot},
-      {"SYNC", kUnsupported, kUnsupported},
+      {"BEACH.DOWNLOAD", kUnsupported, kUnsupported},
   };
   for (const auto& each : kCases) {
     EXPECT_EQ(Place(each.command, 0).kind, each.hashed) << each.command;

@@ -13,6 +13,7 @@
 #include "service/session/cursors.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"
+#include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::service {
@@ -53,6 +54,20 @@ Status ReplyWhetherScriptsAreStored(Call& call) {
   return call.ReplyInteger(0);
 }
 
+// The libraries are a part of every RDB file, so they need the same right as SYNC.
+Status ReplyLibraryTexts(Call& call) {
+  RETURN_IF_ERROR(call.user().Check(Right::kRead, ""));
+  types::SnapshotRecords records(*call.db());
+  const std::size_t mark = call.reply.mark();
+  std::size_t count = 0;
+  RETURN_IF_ERROR(rdb_keys::VisitLibraries(records, [&](std::string_view text) {
+    ++count;
+    return Call::Replied(call.reply.Bytes(text));
+  }));
+  call.reply.EncloseSince(mark, count);
+  return OkStatus();
+}
+
 }  // namespace
 
 Status ReplyStoredRecords(Call& call, const StoredSource& source, std::size_t i) {
@@ -73,6 +88,7 @@ Status ReplyStoredRecords(Call& call, const StoredSource& source, std::size_t i)
 
 Status ReadStored(Call& call) {
   if (call.args.size() == 2 && call.Is(1, "scripts")) return ReplyWhetherScriptsAreStored(call);
+  if (call.args.size() == 2 && call.Is(1, "libraries")) return ReplyLibraryTexts(call);
   if (call.args.size() != 3 && call.args.size() != 6) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);

@@ -9,7 +9,7 @@ namespace beachdb::service {
 
 // Implements BEACH.STORED, which reads the metadata or the body of a collection at the snapshot of
 // an open scan. It does not move the scan. BEACH.STORED SCRIPTS replies whether any script is
-// stored.
+// stored, and BEACH.STORED LIBRARIES with the texts of the libraries of functions.
 Status ReadStored(Call& call);
 // The state of a logical database that BEACH.STORED reads.
 struct StoredSource {

@@ -9,7 +9,7 @@
 namespace beachdb::server {
 
 void Connection::StartRdb() {
-  Result<std::shared_ptr<RdbTransfer>> transfer = loop_.rdb_sender->Start(id());
+  Result<std::shared_ptr<RdbTransfer>> transfer = loop_.rdb_sender->Start(id(), session_.login());
   if (!transfer.ok()) {
     protocol::Reply(out_.tail(), session_.dialect).Failure(transfer.error());
     return;

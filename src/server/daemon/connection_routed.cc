@@ -24,6 +24,7 @@ void Connection::DispatchRouted() {
 void Connection::AdvanceRouter() {
   if (session_.subscriptions().empty()) message_gaps_ = service_.message_gaps;
   if (service::PipelineRef finished = router_->Advance()) pipeline_ = std::move(finished);
+  if (std::exchange(session_.sync.is_requested, false)) StartRdb();
 }
 
 }  // namespace beachdb::server

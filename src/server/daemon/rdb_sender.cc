@@ -6,7 +6,9 @@
 
 #include "base/random.h"
 #include "base/try.h"
+#include "daemon/routed_scan_connection.h"
 #include "rdb_keys/write_keyspace.h"
+#include "rdb_keys/write_scanned_keyspace.h"
 #include "service/errors.h"
 #include "types/snapshot_records.h"
 
@@ -24,21 +26,31 @@ void RdbTransfer::Cancel() {
   taken_.NotifyAll();
 }
 
-Status RdbTransfer::WriteFile() {
+Result<std::uint64_t> RdbTransfer::WriteKeys(const rdb::ByteSink& sink) {
   const ServedDb& served = service_.shard().db;
   const std::shared_ptr<Db> db = served.Current();
-  types::SnapshotRecords records(*db);
-  // A snapshot after the root's seal lacks later writes, and soon all keys.
-  if (service_.is_sharded())
-    return Error(Code::kNotSupported, "the cluster has been sharded: use beach export instead");
+  // The snapshot is taken before the check, because one after the root's seal lacks later writes.
+  if (types::SnapshotRecords records(*db); !service_.is_sharded()) {
+    return rdb_keys::WriteKeyspace(records, [&](std::string_view bytes) -> Status {
+      if (served.Current() == db) return sink(bytes);
+      return Error(Code::kBusy, "this node has replaced its database with a snapshot of a peer");
+    });
+  }
+  const auto connect = [this](int database) -> std::unique_ptr<rdb_keys::ScanConnection> {
+    return std::make_unique<RoutedScanConnection>(service_, login_, database);
+  };
+  return rdb_keys::WriteScannedKeyspace(connect, sink);
+}
+
+Status RdbTransfer::WriteFile() {
   Random random(service_.environment.Seed());
   std::string mark;
   while (mark.size() < 40) mark += "0123456789abcdef"[random.Uniform(16)];
-  RETURN_IF_ERROR(Offer("$EOF:" + mark + "\r\n"));
+  std::string preamble = "$EOF:" + mark + "\r\n";
   service::Charge charge(service_.memory);
-  RETURN_IF_ERROR(rdb_keys::WriteKeyspace(records, [&](std::string_view bytes) -> Status {
-    if (served.Current() != db)
-      return Error(Code::kBusy, "this node has replaced its database with a snapshot of a peer");
+  RETURN_IF_ERROR(WriteKeys([&](std::string_view bytes) -> Status {
+    // The preamble tells the client that the snapshot has been taken.
+    if (!preamble.empty()) RETURN_IF_ERROR(Offer(std::exchange(preamble, {})));
     // A large value is held twice: by the engine's iterator, and by the writer.
     if (2 * bytes.size() > charge.bytes()) charge.Set(2 * bytes.size());
     return Offer(bytes);
@@ -70,11 +82,12 @@ void RdbTransfer::Finish(Status result) {
   service_.host.WakeConnection(connection_);
 }
 
-Result<std::shared_ptr<RdbTransfer>> RdbSender::Start(std::uint64_t connection) {
+Result<std::shared_ptr<RdbTransfer>> RdbSender::Start(std::uint64_t connection,
+                                                      const service::Login& login) {
   for (Slot& slot : slots_) {
     if (int unused = 0; !slot.users.compare_exchange_strong(unused, 2)) continue;
     slot.thread.reset();  // The slot's previous thread has done all its work.
-    auto transfer = std::make_shared<RdbTransfer>(service_, network_, connection);
+    auto transfer = std::make_shared<RdbTransfer>(service_, network_, connection, login);
     auto thread = network_.Start("beachd-rdb", [transfer, &slot] {
       transfer->Finish(transfer->WriteFile());
       --slot.users;

@@ -2,8 +2,9 @@
 //
 //   "$EOF:" mark "\r\n" file mark          (the mark is 40 random characters)
 //
-// Each transfer has a thread that reads one snapshot. The thread hands one piece at a time to the
-// connection and waits until that piece is taken, so a slow client delays only its own transfer.
+// Each transfer has a thread that reads one snapshot, or scans the shards of a sharded cluster. The
+// thread hands one piece at a time to the connection and waits until that piece is taken, so a slow
+// client delays only its own transfer.
 #pragma once
 
 #include <array>
@@ -14,10 +15,13 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/mutex.h"
 #include "beachdb/result.h"
 #include "net/network.h"
+#include "rdb/writer.h"
+#include "service/auth/login.h"
 #include "service/service.h"
 
 namespace beachdb::server {
@@ -31,8 +35,9 @@ class RdbTransfer {
     std::optional<Status> result = std::nullopt;  // set if no further piece follows
   };
 
-  RdbTransfer(service::Service& service, net::Network& network, std::uint64_t connection)
-      : service_(service), network_(network), connection_(connection) {}
+  RdbTransfer(service::Service& service, net::Network& network, std::uint64_t connection,
+              service::Login login)
+      : service_(service), network_(network), connection_(connection), login_(std::move(login)) {}
 
   // Returns the next piece without blocking. The thread wakes the connection when it has another.
   Piece Take() EXCLUDES(mu_);
@@ -43,12 +48,14 @@ class RdbTransfer {
   friend class RdbSender;
 
   Status WriteFile() EXCLUDES(mu_);
+  Result<std::uint64_t> WriteKeys(const rdb::ByteSink& sink);
   Status Offer(std::string_view bytes) EXCLUDES(mu_);
   void Finish(Status result) EXCLUDES(mu_);
 
   service::Service& service_;
   net::Network& network_;
   const std::uint64_t connection_;
+  const service::Login login_;
   Mutex mu_;
   CondVar taken_;
   Piece piece_ GUARDED_BY(mu_);
@@ -65,7 +72,7 @@ class RdbSender {
       : service_(service), network_(network) {}
 
   // Starts a transfer for the connection. Returns TRYAGAIN if kTransfersMax are running.
-  Result<std::shared_ptr<RdbTransfer>> Start(std::uint64_t connection);
+  Result<std::shared_ptr<RdbTransfer>> Start(std::uint64_t connection, const service::Login& login);
 
  private:
   struct Slot {

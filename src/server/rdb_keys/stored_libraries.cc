@@ -63,15 +63,22 @@ bool IsLibraryTextKey(std::string_view key) {
          protocol::IsIdentifier(key.substr(kLibraryTextPrefix.size()));
 }
 
-Status WriteLibraries(types::Records& records, rdb::Writer& writer) {
-  const auto write = [&writer](const types::Record& record) -> Result<bool> {
+Status VisitLibraries(types::Records& records,
+                      const std::function<Status(std::string_view)>& visit) {
+  const auto on_record = [&visit](const types::Record& record) -> Result<bool> {
     // A program that embeds the library may have other keys with this prefix.
-    if (!IsLibraryTextKey(record.key) || !record.value.starts_with("#!")) return true;
-    writer.Library(record.value);
-    RETURN_IF_ERROR(writer.FlushIfFull());
+    if (IsLibraryTextKey(record.key) && record.value.starts_with("#!"))
+      RETURN_IF_ERROR(visit(record.value));
     return true;
   };
-  return records.Scan(kLibraryTextPrefix, kLibraryTextsEnd, ScanOrder::kForward, write);
+  return records.Scan(kLibraryTextPrefix, kLibraryTextsEnd, ScanOrder::kForward, on_record);
+}
+
+Status WriteLibraries(types::Records& records, rdb::Writer& writer) {
+  return VisitLibraries(records, [&writer](std::string_view text) {
+    writer.Library(text);
+    return writer.FlushIfFull();
+  });
 }
 
 }  // namespace beachdb::rdb_keys

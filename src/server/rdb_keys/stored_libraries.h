@@ -8,6 +8,7 @@
 // index, and the server builds it again.
 #pragma once
 
+#include <functional>
 #include <string_view>
 
 #include "beachdb/result.h"
@@ -31,6 +32,9 @@ Result<LibraryText> ParseLibraryText(std::string_view text);
 // Returns whether the key has the form of the key of a library's text.
 bool IsLibraryTextKey(std::string_view key);
 
+// Calls `visit` with the text of each stored library.
+Status VisitLibraries(types::Records& records,
+                      const std::function<Status(std::string_view)>& visit);
 // Writes all stored libraries, for a file or for the payload of FUNCTION DUMP.
 Status WriteLibraries(types::Records& records, rdb::Writer& writer);
 

@@ -56,9 +56,9 @@ Records DatabaseUse::Walk(const IteratorOptions& options, ScanOrder order) {
 
 Records DatabaseUse::Walk(const IteratorOptions& options, ScanOrder order, ServerRecords included) {
   if (remote_ == nullptr) return {local(), options, order, included};
-  return Records(std::make_unique<RemoteScan>(
-      remote_->client(), ClientScanOptions{options.lower, options.upper, options.prefix,
-                                           order == ScanOrder::kReverse}));
+  return Records(std::make_unique<rdb_keys::RemoteScan>(
+      *remote_, ClientScanOptions{options.lower, options.upper, options.prefix,
+                                  order == ScanOrder::kReverse}));
 }
 
 Records DatabaseUse::WalkKey(std::string_view key) {

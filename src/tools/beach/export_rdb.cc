@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,10 +14,9 @@
 #include "base/try.h"
 #include "rdb/reader.h"
 #include "rdb_keys/write_keyspace.h"
-#include "rdb_keys/write_value.h"
+#include "rdb_keys/write_scanned_keyspace.h"
 #include "service/keyspace.h"
 #include "tools/beach/remote.h"
-#include "tools/migrate/redis_nodes.h"
 #include "tools/migrate/replica_link.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
@@ -140,104 +137,47 @@ Status NoteReservedKeys(DatabaseUse& db) {
   return OkStatus();
 }
 
-void NoteFieldTtls() {
-  Say("beach",
-      "note: fields of a hash have TTLs, so the file needs Redis 7.4 or later; Valkey cannot load "
-      "it");
-}
-
-// Visits the keys of one database of the server, on a connection of its own.
-Status VisitServerKeys(Common common, int database,
-                       const std::function<Status(const Records&)>& visit) {
-  common.client.database = database;
-  ASSIGN_OR_RETURN(const std::unique_ptr<Remote> remote, Remote::Connect(common));
-  Records at = DatabaseUse(remote.get()).Walk({});
-  for (; at.Valid(); at.Next()) RETURN_IF_ERROR(visit(at));
-  return at.status();
-}
-
-// The version is at the start of the file, so finding it takes a pass of its own.
-Result<std::uint16_t> RdbVersionOfServer(const Common& common, const std::vector<int>& databases) {
-  std::uint16_t version = rdb::kWrittenVersion;
-  for (const int database : databases) {
-    RETURN_IF_ERROR(VisitServerKeys(common, database, [&](const Records& at) -> Status {
-      if (!at.is_collection()) return OkStatus();
-      ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(at.value()));
-      if (metadata.has(types::kFieldTtls)) version = rdb::kFirstVersionWithFieldTtls;
-      return OkStatus();
-    }));
-  }
-  return version;
-}
-
-// Returns whether the current key is a collection that has expired since the scan reached it. The
-// file cannot drop a key once it has begun, so this reads the first row in advance.
-Result<bool> HasExpiredSinceScan(const Records& at) {
-  if (!at.is_collection() || at.expires_at_ms() == 0) return false;
-  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-  const Status read =
-      types::VisitContents(collection, [](types::Row /*row*/) -> Result<bool> { return false; });
-  if (read.ok()) return false;
-  if (read.error().code() == Code::kConflict) return true;
-  return AboutCollection(at.key(), read.error());
-}
-
-Status WriteScannedKey(const Records& at, std::uint64_t database, std::uint16_t version,
-                       rdb::Writer& writer) {
-  std::optional<std::uint64_t> expires_at_ms;
-  if (at.expires_at_ms() != 0) expires_at_ms = at.expires_at_ms();
-  if (!at.is_collection()) {
-    writer.StartKey(at.key(), rdb::ValueType::kString, expires_at_ms);
-    writer.String(at.value());
-    return writer.FlushIfFull();
-  }
-  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-  if (collection.metadata.has(types::kFieldTtls) && version < rdb::kFirstVersionWithFieldTtls) {
-    return AboutCollection(
-        at.key(), {Code::kConflict, "a field got a TTL during the export; run the command again"});
-  }
-  writer.StartKey(at.key(), rdb_keys::ValueTypeOf(collection.metadata), expires_at_ms);
-  Status written = rdb_keys::WriteCollection(collection, writer);
-  if (written.ok()) written = CheckStream(database, at.key(), collection);
-  return written.ok() ? writer.FlushIfFull() : AboutCollection(at.key(), written.error());
+// Returns a sink that passes all bytes to `file`, and prints a note if the header needs Redis 7.4.
+rdb::ByteSink NotingFieldTtls(const rdb::ByteSink& file) {
+  return [&file, header = std::string()](std::string_view bytes) mutable {
+    if (header.size() < rdb::kHeaderSize &&
+        rdb::VersionOfHeader(header.append(bytes.substr(0, rdb::kHeaderSize))) ==
+            rdb::kFirstVersionWithFieldTtls) {
+      Say("beach",
+          "note: fields of a hash have TTLs, so the file needs Redis 7.4 or later; Valkey cannot "
+          "load it");
+    }
+    return file(bytes);
+  };
 }
 
 }  // namespace
 
+// SYNC gives the same file, but cannot tell its client why a scan has failed.
 Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSink& file,
                                         Progress& progress) {
+  using Connection = std::unique_ptr<rdb_keys::ScanConnection>;
   ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(*common.remote));
-  ASSIGN_OR_RETURN(const std::uint16_t version, RdbVersionOfServer(common, databases));
-  if (version == rdb::kFirstVersionWithFieldTtls) NoteFieldTtls();
-  rdb::Writer writer(file);
-  writer.StartFile(version);
-  ASSIGN_OR_RETURN(const Answer libraries, common.remote->Ask({"FUNCTION", "LIST", "WITHCODE"}));
-  for (const auto& [name, text] : LibrariesOf(libraries)) writer.Library(text);
+  const auto connect = [&](int database) -> Result<Connection> {
+    if (database != 0 && std::ranges::count(databases, database) == 0) return Connection();
+    Common selected = common;
+    selected.client.database = database;
+    ASSIGN_OR_RETURN(Connection connection, Remote::Connect(selected));
+    return connection;
+  };
   std::uint64_t keys = 0;
-  for (const int database : databases) {
-    const auto number = static_cast<std::uint64_t>(database);
-    writer.SelectDatabase(number);
-    RETURN_IF_ERROR(VisitServerKeys(common, database, [&](const Records& at) -> Status {
-      ASSIGN_OR_RETURN(const bool has_expired, HasExpiredSinceScan(at));
-      if (has_expired) return OkStatus();
-      progress.Show(++keys, 0, 0);
-      return WriteScannedKey(at, number, version, writer);
-    }));
-  }
-  RETURN_IF_ERROR(writer.FinishFile());
-  return keys;
+  return rdb_keys::WriteScannedKeyspace(
+      connect, NotingFieldTtls(file), [&](int database, rdb_keys::RemoteScan& at) -> Status {
+        progress.Show(++keys, 0, 0);
+        if (!at.item().is_metadata) return OkStatus();
+        ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+        return CheckStream(static_cast<std::uint64_t>(database), at.item().key, collection);
+      });
 }
 
 Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
                                 Progress& progress) {
-  std::string header;
-  const rdb::ByteSink sink = [&](std::string_view bytes) {
-    if (header.size() < rdb::kHeaderSize &&
-        rdb::VersionOfHeader(header.append(bytes.substr(0, rdb::kHeaderSize))) ==
-            rdb::kFirstVersionWithFieldTtls)
-      NoteFieldTtls();
-    return file(bytes);
-  };
+  const rdb::ByteSink sink = NotingFieldTtls(file);
   if (common.remote != nullptr) return ExportServerAsRdb(common, sink, progress);
   RETURN_IF_ERROR(NoteReservedKeys(db));
   types::SnapshotRecords records(db.local());

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "beachdb/db.h"
-#include "tools/beach/remote_scan.h"
+#include "rdb_keys/remote_scan.h"
 #include "tools/beach/server_records.h"
 #include "types/collection.h"
 #include "types/snapshot_records.h"
@@ -24,7 +24,7 @@ enum class ServerRecords : std::uint8_t { kNone, kScripts, kAll };
 class Records {
  public:
   Records(const Db& db, IteratorOptions options, ScanOrder order, ServerRecords included);
-  explicit Records(std::unique_ptr<RemoteScan> scan) : remote_(std::move(scan)) {}
+  explicit Records(std::unique_ptr<rdb_keys::RemoteScan> scan) : remote_(std::move(scan)) {}
 
   bool Valid() const { return local_ ? status_.ok() && local_->Valid() : remote_->Valid(); }
   void Next();
@@ -55,7 +55,7 @@ class Records {
 
   std::unique_ptr<types::SnapshotRecords> snapshot_;
   std::optional<Iterator> local_;
-  std::unique_ptr<RemoteScan> remote_;
+  std::unique_ptr<rdb_keys::RemoteScan> remote_;
   ScanOrder order_ = ScanOrder::kForward;
   ServerRecords included_ = ServerRecords::kAll;
   std::optional<std::vector<ServerRange>> hidden_;  // found at the first reserved key

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,11 +13,12 @@
 
 #include "beachdb/client.h"
 #include "io/file_system.h"
+#include "rdb_keys/remote_scan.h"
 #include "tools/beach/commands.h"
 
 namespace beachdb::tools {
 
-class Remote {
+class Remote final : public rdb_keys::ScanConnection {
  public:
   // Connects to the server and logs in with ServerPassword. `deadline_ms` is the timeout of each
   // request, as in ClientOptions.
@@ -24,6 +26,10 @@ class Remote {
                                                  std::uint32_t deadline_ms = 0);
 
   Client& client() { return client_; }
+  Answer Call(const Client::Words& words) override { return client_.Call(words); }
+  std::vector<Answer> Pipeline(std::span<const Client::Words> requests) override {
+    return client_.Pipeline(requests);
+  }
   Result<Answer> Ask(const Client::Words& words);
   Result<std::string> AskText(const Client::Words& words);
 

@@ -52,6 +52,8 @@ check_data 4
 exits 0 'exported 1,?500' beach_at 4 export "$work/all.batches"
 exits 0 'loaded 1,?500' "$beach" --db "$work/standalone" load "$work/all.batches"
 exits 0 'exported 1,?500' beach_at 4 export "$work/all.rdb"
+exits 0 'Transfer finished' redis-cli -p "$(node_port 4)" --rdb "$work/synced.rdb"
+cmp "$work/all.rdb" "$work/synced.rdb" || fail "redis-cli --rdb writes another file than beach export"
 
 step "split and move, while the children may still have each other's keys"
 exits 0 'shards 14 and 15' beach_at 4 cluster split 7

@@ -250,7 +250,8 @@ std::span<const CommandSpec> RangeCommands() {
       {"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext},
       {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
       {"beach.page", -2, kScan, kNoKey, ReadPageOfShard, "form [argument ...]", kNotInScripts},
-      {"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS"},
+      {"beach.stored", -2, kScan, kNoKey, ReadStored,
+       "scan key [from to count] | SCRIPTS | LIBRARIES"},
       {"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"},
   };
   return kCommands;

@@ -43,7 +43,7 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
     add(kNode, {"acl", "asking", "auth", "client", "cluster", "command", "discard", "echo", "hello",
                 "info", "lastsave", "latency", "module", "monitor", "multi", "ping"});
     add(kNode, {"psync", "quit", "readonly", "readwrite", "replconf", "reset", "role", "select",
-                "shutdown", "slowlog", "time", "unwatch", "wait"});
+                "shutdown", "slowlog", "sync", "time", "unwatch", "wait"});
     add(kNode, {"psubscribe", "pubsub", "punsubscribe", "ssubscribe", "subscribe", "sunsubscribe",
                 "unsubscribe"});
     add(kNode, {"beach.backup", "beach.compact", "beach.deadline", "beach.durability",
@@ -54,8 +54,7 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
                     "flushdb", "keys", "randomkey", "scan"});
     add(kAllShards, {"beach.close", "beach.next", "beach.page", "beach.stored", "flushall",
                      "function", "script"});
-    add(kUnsupported,
-        {"beach.checkpoint", "beach.download", "beach.follow", "beach.sweep", "sync"});
+    add(kUnsupported, {"beach.checkpoint", "beach.download", "beach.follow", "beach.sweep"});
     return rules;
   }();
   const auto found = kRules.find(spec.name);

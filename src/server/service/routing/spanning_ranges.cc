@@ -278,6 +278,9 @@ NewSpanning NewSpanningClose(const SpanningContext& context) {
 NewSpanning NewSpanningStored(const SpanningContext& context) {
   const Arguments args = ArgumentsOf(context);
   if (args.size() == 2 && protocol::Is(args[1], "scripts")) return NewAnyShardHas(context);
+  // Every shard has all libraries, so the first one answers.
+  if (args.size() == 2 && protocol::Is(args[1], "libraries"))
+    return std::unique_ptr<SpanningCommand>();
   if (args.size() != 3 && args.size() != 6) return SyntaxError();
   ASSIGN_OR_RETURN(const std::unique_ptr<TakenScan> taken, TakenScan::Of(context));
   NewSpanning stored = MakeSpanning<StoredOnShard>(context, taken->scan());

@@ -62,6 +62,7 @@ class Session {
   bool logged_in() { return CurrentUser() != nullptr; }
   // Returns the current user, or nullptr if the client is not authenticated.
   const User* user() { return CurrentUser().get(); }
+  const Login& login() const { return authenticator_.login(); }
   // Restores the state of a new connection, as the RESET command requires.
   void Reset();
 

@@ -1,25 +1,36 @@
 // Scans a range of keys on a server, and reads the collections in it from the same snapshot. It
 // takes the place of ClientScan, which knows only strings.
-//
-// Lifetime: the client must outlive the scan.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "beachdb/client.h"
+#include "types/collection.h"
 #include "types/records.h"
 
-namespace beachdb::tools {
+namespace beachdb::rdb_keys {
+
+// A connection to one logical database of a server. Its functions work like those of Client.
+class ScanConnection {
+ public:
+  virtual ~ScanConnection() = default;
+  // Sends a read, and may repeat it on a new connection.
+  virtual Answer Call(const Client::Words& words) = 0;
+  // Sends the requests once, and returns one answer for each.
+  virtual std::vector<Answer> Pipeline(std::span<const Client::Words> requests) = 0;
+};
 
 // As types::Records, the scan reads the body of its current record, and only forwards. These reads
 // return kConflict if the collection has expired since the scan reached it.
 class RemoteScan final : public types::Records {
  public:
-  RemoteScan(Client& client, const ClientScanOptions& options);
+  // The connection must outlive the scan.
+  RemoteScan(ScanConnection& connection, const ClientScanOptions& options);
   ~RemoteScan() override;
   RemoteScan(const RemoteScan&) = delete;
   RemoteScan& operator=(const RemoteScan&) = delete;
@@ -36,6 +47,11 @@ class RemoteScan final : public types::Records {
   void Next();
   const Item& item() const { return page_[at_]; }
   Status status() const { return status_; }
+  // Returns the current collection, which is valid until Next. REQUIRES: item().is_metadata.
+  Result<types::Collection> OpenCollection() {
+    return types::Collection::Open(
+        *this, {item().key, item().value, item().expires_at_ms, /*is_metadata=*/true});
+  }
 
   Result<bool> Get(std::string_view key, std::string& value) override;
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
@@ -62,7 +78,7 @@ class RemoteScan final : public types::Records {
   // Returns the first records of the current body in [from, to). An empty `to` is no bound.
   Result<std::vector<Item>> ReadBody(std::string_view from, std::string_view to, std::size_t count);
 
-  Client& client_;
+  ScanConnection& connection_;
   std::string id_;  // empty once the server has closed the scan
   std::size_t page_size_ = 64;
   std::vector<Item> page_;
@@ -74,4 +90,4 @@ class RemoteScan final : public types::Records {
   Random random_{0};
 };
 
-}  // namespace beachdb::tools
+}  // namespace beachdb::rdb_keys

@@ -1,11 +1,11 @@
-#include "tools/beach/remote_scan.h"
+#include "rdb_keys/remote_scan.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/try.h"
 
-namespace beachdb::tools {
+namespace beachdb::rdb_keys {
 namespace {
 
 Error MalformedPage() {
@@ -14,10 +14,11 @@ Error MalformedPage() {
 
 }  // namespace
 
-RemoteScan::RemoteScan(Client& client, const ClientScanOptions& options) : client_(client) {
+RemoteScan::RemoteScan(ScanConnection& connection, const ClientScanOptions& options)
+    : connection_(connection) {
   Client::Words words = {"BEACH.OPEN", options.lower, options.upper, "PREFIX", options.prefix};
   if (options.reverse) words.emplace_back("REV");
-  const Answer opened = client.Call(words);
+  const Answer opened = connection.Call(words);
   status_ = opened.status;
   if (!opened.integer) return;
   id_ = std::to_string(*opened.integer);
@@ -28,11 +29,11 @@ RemoteScan::~RemoteScan() {
   if (id_.empty() || Client::IsUnknown(status_)) return;
   // The result is ignored. If the connection fails, the server closes the scan anyway.
   const Client::Words close = {"BEACH.CLOSE", id_};
-  client_.Pipeline({&close, 1});
+  connection_.Pipeline({&close, 1});
 }
 
 Result<Answer> RemoteScan::AskOnce(const Client::Words& words) {
-  Answer answer = std::move(client_.Pipeline({&words, 1}).front());
+  Answer answer = std::move(connection_.Pipeline({&words, 1}).front());
   RETURN_IF_ERROR(answer.status);
   return answer;
 }
@@ -82,7 +83,7 @@ Status RemoteScan::ReadMetadata(std::vector<Item>& page) {
     if (item.is_metadata) requests.push_back({"BEACH.STORED", id_, item.key});
   }
   if (requests.empty()) return OkStatus();
-  std::vector<Answer> answers = client_.Pipeline(requests);
+  std::vector<Answer> answers = connection_.Pipeline(requests);
   auto answer = answers.begin();
   for (Item& item : page) {
     if (!item.is_metadata) continue;
@@ -138,4 +139,4 @@ Status RemoteScan::Scan(std::string_view from, std::string_view to, ScanOrder or
   }
 }
 
-}  // namespace beachdb::tools
+}  // namespace beachdb::rdb_keys

@@ -1,0 +1,25 @@
+// Writes the keys of a sharded cluster as an RDB file. No node has a snapshot of all keys, so the
+// file comes from scans of the logical databases, one after another. Each scan reads one snapshot
+// of each shard.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+
+#include "beachdb/result.h"
+#include "rdb/writer.h"
+#include "rdb_keys/remote_scan.h"
+
+namespace beachdb::rdb_keys {
+
+// Returns a connection to the logical database, or null if the database has no keys. It must return
+// one for database 0.
+using ConnectToDatabase = std::function<Result<std::unique_ptr<ScanConnection>>(int database)>;
+using ScannedKeyVisitor = std::function<Status(int database, RemoteScan& at)>;
+
+// Works like WriteKeyspace. It returns kConflict if a collection expires while it is being written.
+Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb::ByteSink sink,
+                                           const ScannedKeyVisitor& on_key = nullptr);
+
+}  // namespace beachdb::rdb_keys
