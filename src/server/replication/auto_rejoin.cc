@@ -25,6 +25,32 @@ bool VouchesFor(const NodeReport* report, const RejoinRequest& request) {
          TraitsOf(report->condition()).may_take_over;
 }
 
+bool HasWorkingReplica(const ShardingStatus& status, ShardNumber shard, const ShardMember& member) {
+  const auto node = std::ranges::find(status.nodes, member.node, &ShardingStatus::Node::id);
+  if (node == status.nodes.end() || !node->live) return false;
+  return std::ranges::any_of(node->report.replicas, [&](const ReplicaReport& replica) {
+    return replica.shard == shard && replica.generation == member.generation &&
+           replica.state == ReplicaReport::State::kHeld;
+  });
+}
+
+// Returns a shard that may need the node's replica for its quorum, or 0. The members of a shard
+// are unknown if that node has its only replica.
+ShardNumber FindShardThatNeeds(NodeId node, const ShardingStatus* status) {
+  if (status == nullptr) return kRootShard;
+  for (const ShardingStatus::Shard& shard : status->shards) {
+    if (!shard.members.empty() && std::ranges::count(shard.members, node, &ShardMember::node) == 0)
+      continue;
+    const auto others = std::ranges::count_if(shard.members, [&](const ShardMember& member) {
+      return member.voter && member.node != node &&
+             HasWorkingReplica(*status, shard.number, member);
+    });
+    if (2 * others <= std::ranges::count_if(shard.members, &ShardMember::voter))
+      return shard.number;
+  }
+  return 0;
+}
+
 // The snapshot is about as large as the old copy, and its compactions need space too.
 Status RemoveOldCopiesIfTight(service::Shard& shard) {
   constexpr std::uint64_t kSpareBytes = 128u << 20;
@@ -75,7 +101,7 @@ std::string RejoinPermit::Describe() const {
 }
 
 RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
-                         const RejoinRequest& request) {
+                         const ShardingStatus* shards, const RejoinRequest& request) {
   const CoreState& state = group.state();
   const Membership& members = group.members();
   // An idle leader also appends an entry every second, and a sealed one when it gives this answer.
@@ -97,6 +123,9 @@ RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
   } else if (intact < needed) {
     reply.obstacle = fmt::format("only {} other voters are known to be intact, and {} are needed",
                                  intact, needed);
+  } else if (const ShardNumber shard =
+                 members.sharding ? FindShardThatNeeds(request.node, shards) : 0) {
+    reply.obstacle = fmt::format("shard {} has no quorum without this node's replica", shard);
   } else {
     reply.granted = true;
   }

@@ -7,6 +7,7 @@
 // Invariant: the leader grants a request only if a majority of the voters, not counting the damaged
 // node, have reported that they are intact after the request arrived. A node that has asked never
 // reports that again, so the last node to ask always leaves an intact majority with all writes.
+// In a sharded cluster, each shard of the node must also have a quorum without it.
 #pragma once
 
 #include <cstdint>
@@ -42,9 +43,9 @@ class RejoinPermit {
 };
 
 // Returns the leader's answer. The leader keeps no state, because the next request repeats the
-// index of the reply. REQUIRES: group.leads().
+// index of the reply. `shards` is null unless the cluster is sharded. REQUIRES: group.leads().
 RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
-                         const RejoinRequest& request);
+                         const ShardingStatus* shards, const RejoinRequest& request);
 
 // Makes the next start treat the directory as damaged. Returns the error with which the process
 // ends, which tells a supervisor to restart it, unless the note could not be written.

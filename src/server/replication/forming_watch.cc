@@ -31,9 +31,10 @@ std::string FormingWatch::Describe() const {
 
 bool FormingWatch::IsDataGone() const {
   const service::Settings& settings = context_.service.settings;
-  // A node that replaces its former self has seen that the cluster had data.
+  // A node that replaces its former self has seen that the cluster had data, and a restored part
+  // has some itself.
   if (settings.cluster != service::kClusterAuto || !group_.members().members.empty() ||
-      identity_.get().replaces != 0)
+      identity_.get().replaces != 0 || identity_.get().sharded)
     return false;
   const auto is_empty = [this](NodeId node) {
     const PeerIdentity* const peer = transport_.IdentityOf(node);

@@ -163,7 +163,8 @@ void RootLoop::OnReport(NodeId from, const NodeReport& report) {
 void RootLoop::OnRejoinRequest(NodeId from, const RejoinRequest& request) {
   RaftGroup& group = parts_->group;
   if (!group.leads()) return;
-  const RejoinReply reply = AnswerRejoin(group, *peers_, request);
+  const std::shared_ptr<const ShardingStatus> shards = context_.service.sharding->status();
+  const RejoinReply reply = AnswerRejoin(group, *peers_, shards.get(), request);
   if (group.life() != ShardLife::kOpen && reply.index > group.state().last_index)
     group.ProposeEmpty();
   peers_->Send(from, reply);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "cluster/data_directory.h"
+#include "raft_store/set_aside.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 #include "tests/cluster/simulated/scenario_steps.h"
@@ -159,6 +160,40 @@ SHARDED_TEST(BalancingTest, ANodeReturnsAfterAWeek) {
   Operate("BALANCE ON");
   AwaitBalanced();
   EXPECT_THAT(DirectoriesOf(0), testing::Not(testing::IsEmpty()));
+}
+
+SHARDED_TEST(BalancingTest, ADamagedRootRejoinsOnlyIfNoShardNeedsItsNode) {
+  FormFixed();
+  WriteSample(*this, 0);
+  const auto start_with_damage = [this](int i) {
+    ASSERT_TRUE(cluster::WriteDamageNote(machine(i).file_system(), "/db", "a bad block").ok());
+    node(i).settings.auto_rejoin = 1;
+    Start(i);
+  };
+  const auto has_logged = [this](const char* text) {
+    return node(0).logged.find(text) != std::string::npos;
+  };
+  for (const int i : {0, 1}) Crash(i);
+  ASSERT_TRUE(RemoveTree(machine(1).file_system(), DirectoryOfShard(4)).ok());
+  Start(1);
+  start_with_damage(0);
+  WaitUntil("the node says why it waits", [&] {
+    return std::ranges::any_of(StatusOf(0).problems, [](const std::string& problem) {
+      return problem.find("shard 4 has no quorum without") != std::string::npos;
+    });
+  });
+  Pass(3000);
+  EXPECT_FALSE(has_logged("has moved its data"));
+
+  node(0).settings.auto_rejoin = 0;
+  Restart(0);
+  AwaitBalanced();
+  Stop(0);
+  start_with_damage(0);
+  WaitUntil("the node has rejoined", [&] { return has_logged("has moved its data"); });
+  AwaitVoters(4);
+  AwaitBalanced();
+  ExpectSampleEverywhere(*this);
 }
 
 }  // namespace

@@ -226,5 +226,36 @@ TEST(ShardedRestoreTest, APartHasOneOwnerAndOneState) {
   });
 }
 
+TEST(ShardedRestoreTest, PartsThatStartWithClusterAutoWaitForTheFirstPart) {
+  SimBucket bucket;
+  BackupCluster old(bucket);
+  old.RunChecked([&old] {
+    old.FormFixed();
+    old.Write(0, 8);
+    old.BackUp(0);
+  });
+  RestoredCluster sim(bucket);
+  sim.Run([&] {
+    for (std::uint32_t part = 1; part <= 4; ++part) sim.AddPart(part, 4);
+    // Three nodes without the root see only each other, as those of a cluster that has no data do.
+    for (int i = 1; i < 4; ++i) {
+      service::Settings& settings = sim.node(i).settings;
+      settings.cluster = service::kClusterAuto;
+      settings.cluster_size = 3;
+      settings.cluster_peers = SimCluster::PeerAddress(1) + " " + SimCluster::PeerAddress(2) + " " +
+                               SimCluster::PeerAddress(3);
+      sim.Start(i);
+    }
+    sim.Pass(8000);
+    sim.Start(0);
+    for (int i = 1; i < 4; ++i) {
+      sim.node(i).settings.cluster_peers += " " + SimCluster::PeerAddress(0);
+      sim.Restart(i);
+    }
+    sim.AwaitReplicas(0, 3);
+    EXPECT_EQ(sim.WritesOn(0), 8u);
+  });
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
