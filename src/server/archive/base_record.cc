@@ -42,13 +42,7 @@ Result<ShardBase> TakeShardBase(TextObjectReader& lines) {
 }
 
 Result<ShardList> TakeShardList(TextObjectReader& lines) {
-  ASSIGN_OR_RETURN(const std::string_view kinds, lines.Take("layout"));
-  ShardList list{.layout = {std::string(kinds)}};
-  if (!list.layout.is_valid()) return lines.Malformed("the letter w or h for each database");
-  ASSIGN_OR_RETURN(const std::uint64_t replicas, lines.TakeNumber("replicas"));
-  if (replicas == 0 || replicas > cluster::kShardedNodesMax)
-    return lines.Malformed("a possible number of replicas");
-  list.replicas = static_cast<std::uint32_t>(replicas);
+  ASSIGN_OR_RETURN(ShardList list, TakeShardSettings(lines));
   while (!lines.at_end()) {
     ASSIGN_OR_RETURN(list.shards.emplace_back(), TakeShardBase(lines));
   }
@@ -57,6 +51,17 @@ Result<ShardList> TakeShardList(TextObjectReader& lines) {
 }
 
 }  // namespace
+
+Result<ShardList> TakeShardSettings(TextObjectReader& lines) {
+  ASSIGN_OR_RETURN(const std::string_view kinds, lines.Take("layout"));
+  ShardList list{.layout = {std::string(kinds)}};
+  if (!list.layout.is_valid()) return lines.Malformed("the letter w or h for each database");
+  ASSIGN_OR_RETURN(const std::uint64_t replicas, lines.TakeNumber("replicas"));
+  if (replicas == 0 || replicas > cluster::kShardedNodesMax)
+    return lines.Malformed("a possible number of replicas");
+  list.replicas = static_cast<std::uint32_t>(replicas);
+  return list;
+}
 
 bool ShardList::is_complete() const {
   std::size_t next_slot = 0;

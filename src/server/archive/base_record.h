@@ -117,4 +117,8 @@ class FileHasher {
   std::unique_ptr<State> state_;
 };
 
+class TextObjectReader;
+// Reads the lines `layout` and `replicas`, and returns a list without shards.
+Result<ShardList> TakeShardSettings(TextObjectReader& lines);
+
 }  // namespace beachdb::archive

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "archive/base_record.h"
 #include "archive/shard_logs.h"
 #include "archive/text_object.h"
 #include "base/hash.h"
@@ -42,7 +43,9 @@ std::string EncodeLogDescription(const LogDescription& description) {
   std::string text = BeginTextObject(kDescriptionLabel, description.id);
   text += fmt::format("source {}\ndatabase {}\ncreated {}\n", SourceKindName(description.source),
                       description.database, description.created_ms);
-  if (description.layout) text += fmt::format("layout {}\n", description.layout->kinds);
+  if (description.layout)
+    text +=
+        fmt::format("layout {}\nreplicas {}\n", description.layout->kinds, description.replicas);
   return EndTextObject(std::move(text));
 }
 
@@ -55,14 +58,14 @@ Result<LogDescription> DecodeLogDescription(std::string_view text) {
   const Result<DatabaseId> uuid = ParseDatabaseId(database);
   if (!uuid.ok() || FormatDatabaseId(*uuid) != database) return lines.Malformed("a UUID");
   ASSIGN_OR_RETURN(const std::uint64_t created_ms, lines.TakeNumber("created"));
-  std::optional<cluster::Layout> layout;
+  LogDescription description{lines.log(), *source, std::string(database), created_ms};
   if (IsLogOfChild(lines.log()) && !lines.at_end()) {
-    ASSIGN_OR_RETURN(const std::string_view kinds, lines.Take("layout"));
-    layout = cluster::Layout{std::string(kinds)};
-    if (!layout->is_valid()) return lines.Malformed("the letter w or h for each database");
+    ASSIGN_OR_RETURN(ShardList settings, TakeShardSettings(lines));
+    description.layout = std::move(settings.layout);
+    description.replicas = settings.replicas;
   }
   if (!lines.at_end()) return lines.Malformed("no further line after this one");
-  return LogDescription{lines.log(), *source, std::string(database), created_ms, std::move(layout)};
+  return description;
 }
 
 std::uint64_t TimelineOfBackups(std::string_view database) { return Hash64(database); }

@@ -7,6 +7,7 @@
 //   database 5c3e6f0a-1b2c-4d5e-8f90-a1b2c3d4e5f6
 //   created 1767225600000
 //   layout hwwwwwwwwwwwwwww          only in the log of a shard other than the root
+//   replicas 3                        follows the layout
 //   end <CRC-32C of the lines above>
 #pragma once
 
@@ -32,6 +33,7 @@ struct LogDescription {
   std::string database;  // the UUID, in lower case
   std::uint64_t created_ms = 0;
   std::optional<cluster::Layout> layout = {};
+  std::uint32_t replicas = 3;  // see ShardingSettings; it is stored only with a layout
 
   friend bool operator==(const LogDescription&, const LogDescription&) = default;
 };

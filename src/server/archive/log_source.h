@@ -56,7 +56,8 @@ struct TimedBatch {
 struct ChildShard {
   cluster::ShardNumber number = 0;
   cluster::Layout layout = {};
-  Point origin = {};  // The shard's first entry follows this point.
+  Point origin = {};           // The shard's first entry follows this point.
+  std::uint32_t replicas = 3;  // see ShardingSettings
 };
 
 struct SourceIdentity {
@@ -80,6 +81,7 @@ struct SourceRead {
   std::vector<TimedBatch> batches = {};  // only batches that hold writes
   Point last = {};                       // where the read has ended
   std::uint64_t log_bytes = 0;           // the size of what was read, with or without writes
+  bool changes_members = false;  // An entry that was read changes the members of the Raft group.
 };
 
 class LogSource {

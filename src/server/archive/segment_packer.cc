@@ -39,6 +39,7 @@ void SegmentPacker::StartDraft() {
   log_bytes_ = 0;
   first_write_.reset();
   events_.clear();
+  changes_members_ = false;
   meets_wrong_time_ = false;
   meets_lost_batches_ = false;
 }
@@ -53,10 +54,12 @@ bool SegmentPacker::is_full() const {
 
 bool SegmentPacker::is_due() const {
   // A new leader may have received the entries after the head as a snapshot. If the other nodes
-  // did not archive them after the election, it would have to record a gap.
+  // did not archive them after the election, it would have to record a gap. After a change of
+  // the members, the nodes that have those entries may be removed.
   const bool has_election =
       is_cluster_ && TermOfHistory(last_.history) != TermOfHistory(after_.history);
-  return first_write_ || has_election || log_bytes_ >= kIdleSpanBytes || is_full();
+  return first_write_ || has_election || changes_members_ || log_bytes_ >= kIdleSpanBytes ||
+         is_full();
 }
 
 Result<SourceRead::Outcome> SegmentPacker::Read(Extent extent) {
@@ -121,6 +124,7 @@ Status SegmentPacker::Add(const SourceRead& read) {
   }
   last_ = read.last;
   log_bytes_ += read.log_bytes;
+  changes_members_ = changes_members_ || read.changes_members;
   return OkStatus();
 }
 

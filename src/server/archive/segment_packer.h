@@ -85,6 +85,7 @@ class SegmentPacker {
   std::uint64_t log_bytes_ = 0;
   std::optional<WriteMark> first_write_;
   std::vector<LogEvent> events_;
+  bool changes_members_ = false;
   bool meets_wrong_time_ = false;
   bool meets_lost_batches_ = false;
 };

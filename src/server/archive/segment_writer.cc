@@ -96,13 +96,16 @@ void SegmentWriter::Finish() {
 // ---- the head -----------------------------------------------------------------------------------
 
 Status SegmentWriter::Register() {
-  RETURN_IF_ERROR(RegisterLog(
-      context_.store,
-      {.id = catalog_.log(),
-       .source = identity_.is_cluster ? SourceKind::kCluster : SourceKind::kServer,
-       .database = identity_.database,
-       .created_ms = context_.WallMs(),
-       .layout = identity_.child ? std::optional(identity_.child->layout) : std::nullopt}));
+  LogDescription description{
+      .id = catalog_.log(),
+      .source = identity_.is_cluster ? SourceKind::kCluster : SourceKind::kServer,
+      .database = identity_.database,
+      .created_ms = context_.WallMs()};
+  if (identity_.child) {
+    description.layout = identity_.child->layout;
+    description.replicas = identity_.child->replicas;
+  }
+  RETURN_IF_ERROR(RegisterLog(context_.store, description));
   is_registered_ = true;
   context_.state.Update([](WriterFacts& facts) { ++facts.log.outside_changes; });
   return OkStatus();

@@ -34,6 +34,7 @@ Status AddSliceTo(const LogSlice& slice, std::size_t bytes_max, archive::SourceR
     if (entry.index <= read.last.position) continue;
     last = &entry;
     read.log_bytes += std::max<std::uint64_t>(entry.payload->size(), LogRetention::kEntryBytesMin);
+    read.changes_members = read.changes_members || entry.kind == EntryKind::kMembers;
     if (entry.kind != EntryKind::kData) continue;
     const Result<Entry> content = DecodeEntry(*entry.payload);
     if (!content.ok()) return content.error().WithContext(fmt::format("entry {}: ", entry.index));
@@ -90,8 +91,12 @@ Result<archive::SourceIdentity> RaftLogSource::ReadIdentity() const {
   ASSIGN_OR_RETURN(std::string database, archive::ReadDatabaseUuid(context_.shard.db));
   archive::SourceIdentity identity{true, state.cluster, std::move(database)};
   if (state.shard) {
+    const std::shared_ptr<const ShardingStatus> sharding = context_.service.sharding->status();
+    if (sharding == nullptr || sharding->nodes.empty())
+      return service::TryAgain("this node does not know the settings of its cluster yet");
     const archive::Point origin{state.shard->first_index, archive::ClusterHistory(1, std::nullopt)};
-    identity.child = archive::ChildShard{state.shard->number, state.shard->layout, origin};
+    identity.child = archive::ChildShard{state.shard->number, state.shard->layout, origin,
+                                         sharding->settings.replicas};
   }
   return identity;
 }

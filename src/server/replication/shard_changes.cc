@@ -71,12 +71,25 @@ Status ShardChanges::Begin(const ShardStep& step) {
   // A node that is added again deletes its earlier replica, whose vote a restart may still need.
   if (!group_.members_are_settled()) return OkStatus();
   if (step.what == What::kAdd) return Add(step.node);
-  if (step.what == What::kRemove) return changes_.Remove(step.node, false);
+  if (step.what == What::kRemove)
+    return AwaitsArchive(step.node) ? OkStatus() : changes_.Remove(step.node, false);
   if (step.what != What::kSplit) return service::InvalidArgument("the step is of an unknown kind");
   if (!CanSplit(step.shard)) return service::InvalidArgument("it has only one slot");
   if (!AreAllLiveVoters()) return service::InvalidArgument("not all members are live voters");
   RequestSeal(group_.shard_record()->layout);
   return OkStatus();
+}
+
+// A new voter starts from a snapshot, so it can continue the archive only from its promotion on.
+bool ShardChanges::AwaitsArchive(NodeId node) {
+  constexpr std::uint64_t kWaitNanosMax = 30 * kSecond;  // A failing store must not stop the moves.
+  const std::uint64_t index = group_.members_index();
+  if (context_.shard.archive == nullptr || context_.shared.archived_index >= index ||
+      !group_.members().IsVoter(node) || !peers_.IsLive(node))
+    return false;
+  if (std::exchange(awaited_index_, index) != index)
+    awaited_until_ = context_.Now() + kWaitNanosMax;
+  return context_.Now() < awaited_until_;
 }
 
 Status ShardChanges::Add(NodeId node) {

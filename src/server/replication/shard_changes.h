@@ -32,6 +32,8 @@ class ShardChanges {
   // Returns an error with the reason if the step is refused.
   Status Begin(const ShardStep& step);
   Status Add(NodeId node);
+  // Returns whether the archive may still need entries that only the voter `node` has.
+  bool AwaitsArchive(NodeId node);
   bool AreAllLiveVoters() const;
   // Freezes the members, and asks the sequencer for the seal.
   // REQUIRES: this node leads, and no change of the members is pending.
@@ -42,8 +44,10 @@ class ShardChanges {
   const PeerTable& peers_;
   MembershipChanges& changes_;
   Seal seal_;
-  std::uint64_t seal_term_ = 0;  // the term in which `seal_` was requested
-  std::string refusal_;          // the reason that was logged last
+  std::uint64_t seal_term_ = 0;      // the term in which `seal_` was requested
+  std::string refusal_;              // the reason that was logged last
+  std::uint64_t awaited_index_ = 0;  // A removal waits until the archive has this entry.
+  std::uint64_t awaited_until_ = 0;
 };
 
 }  // namespace beachdb::cluster

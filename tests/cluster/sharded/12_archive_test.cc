@@ -17,8 +17,8 @@ struct ArchivedCluster : BackupCluster {
   }
 
   ArchiveStatus ArchiveOf(int i) { return ShardOf(i).archive->status(); }
-  void FormArchived() {
-    Form(3);
+  void FormArchived(int nodes = 3) {
+    Form(nodes);
     WaitUntil("there is a base", [this] { return ArchiveOf(0).restorable_from_ms != 0; });
   }
   // Notes a time that is far enough from all writes, because the shards' clocks differ a little.
@@ -189,6 +189,43 @@ TEST(ShardedArchiveTest, ARecoveredShardContinuesWithANewBase) {
     sim.AwaitArchived(0);
     sim.ExpectMarks();
     EXPECT_EQ(sim.RestoredWrites({}), sim.writes);
+  });
+}
+
+TEST(ShardedArchiveTest, AnIdleShardThatReplacesAllReplicasLeavesNoGap) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.RunChecked([&] {
+    sim.FormArchived();
+    sim.Shard();
+    sim.AwaitBalanced();
+    sim.Operate("BALANCE OFF");
+    sim.GrowTo(6);
+    sim.AwaitArchived(sim.LeaderOf(4));
+    int newcomer = 3;
+    for (const int from : {sim.FollowerOf(4), sim.FollowerOf(4, 1), sim.LeaderOf(4)})
+      sim.Move(4, from, newcomer++);
+    sim.Mark();
+    sim.AwaitArchived(sim.LeaderOf(4));
+    sim.ExpectMarks();
+  });
+}
+
+TEST(ShardedArchiveTest, ARestoredClusterKeepsItsNumberOfReplicas) {
+  SimBucket bucket;
+  ArchivedCluster old(bucket);
+  old.RunChecked([&] {
+    old.FormArchived(5);
+    old.Shard();
+    old.Operate("BALANCE OFF");
+    old.AwaitSettled();
+    old.AwaitArchived(old.LeaderOf(old.Leaves().front()));
+  });
+  RestoredCluster sim(bucket);
+  sim.Run([&] {
+    sim.Start(sim.AddPart(1, 1));
+    sim.AwaitReplicas(0, 1);
+    EXPECT_EQ(sim.ShardingOf(0)->settings.replicas, 5u);
   });
 }
 

@@ -54,11 +54,11 @@ const LogSurvey* ShardTree::Find(ShardNumber shard) const {
   return found == logs_.end() ? nullptr : found->second;
 }
 
-std::optional<cluster::Layout> ShardTree::layout() const {
+const LogDescription* ShardTree::FindSettings() const {
   for (const auto& [shard, log] : logs_) {
-    if (log->description.layout) return log->description.layout;
+    if (log->description.layout) return &log->description;
   }
-  return std::nullopt;
+  return nullptr;
 }
 
 std::vector<TimeSpan> ShardTree::SpansOf(ShardNumber shard) const {
@@ -84,7 +84,8 @@ bool ShardTree::Covers(ShardNumber shard, std::uint64_t time_ms) const {
 LogSurvey ShardTree::Summary() const {
   LogSurvey summary;
   LogDescription& description = summary.description;
-  description = {{timeline_, 0}, SourceKind::kCluster, "", UINT64_MAX, layout()};
+  description = {{timeline_, 0}, SourceKind::kCluster, "", UINT64_MAX};
+  if (const LogDescription* const settings = FindSettings()) description.layout = settings->layout;
   std::uint64_t end_ms = 0;
   for (const auto& [shard, log] : logs_) {
     if (description.database.empty()) description.database = log->description.database;

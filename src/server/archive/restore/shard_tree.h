@@ -34,8 +34,8 @@ class ShardTree {
   bool HasSplit(cluster::ShardNumber shard) const;
   // Returns the shard's log, or null.
   const LogSurvey* Find(cluster::ShardNumber shard) const;
-  // Returns the layout, or nullopt if no description of a shard can be read.
-  std::optional<cluster::Layout> layout() const;
+  // Returns a description that has the settings of sharding, or null if none can be read.
+  const LogDescription* FindSettings() const;
 
   // Returns whether all slots of the shard can be restored at that time, from its own log or from
   // those of its descendants.

@@ -125,8 +125,11 @@ Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const Restore
       plan.warnings.push_back(fmt::format("shard {}: {}", shard, warning));
   }
   if (plan.shards.contains(cluster::kRootShard)) return plan;
-  plan.layout = tree.layout();
-  if (plan.layout) return plan;
+  if (const LogDescription* const settings = tree.FindSettings()) {
+    plan.layout = settings->layout;
+    plan.replicas = settings->replicas;
+    return plan;
+  }
   return Error(
       Code::kCorruption,
       fmt::format("the hashed databases of timeline {} are unknown, because all descriptions of "

@@ -22,7 +22,7 @@ struct TimelinePlan {
   std::uint64_t timeline = 0;
   std::uint64_t end_ms = 0;               // of the timeline
   std::optional<cluster::Layout> layout;  // is set if the planned state is sharded
-  std::uint32_t replicas = 3;             // see ShardingSettings; only a backup records it
+  std::uint32_t replicas = 3;             // see ShardingSettings
   std::optional<std::uint64_t> backup;    // the number, if the state is a backup of shards
   // The shards cover each slot once, so a state that is not sharded has only the root. The plan of
   // a shard that cannot be restored from its own log is that of an ancestor.
