@@ -183,7 +183,7 @@ bench-program: ## build bin/bench with the newest RocksDB and LMDB, or those in 
 	$(call build_with_engines,bench)
 
 .PHONY: bench
-bench: bench-program ## every workload beside the peers, 15 minutes; report and charts in build/bench
+bench: bench-program ## every workload beside the peers, 15 minutes; the report is in build/bench
 	@scripts/bench/bench $(if $(OUT),--out $(OUT))
 
 .PHONY: bench-full
