@@ -1,6 +1,7 @@
 #include "sim/sim_scheduler.h"
 
 #include <linux/futex.h>
+#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -92,6 +93,7 @@ void SimScheduler::Run(const std::function<void()>& body) {
   for (const auto& thread : threads_) {
     if (thread->thread.joinable()) thread->thread.join();
   }
+  ready_.clear();
   threads_.clear();
   first_alive_ = nullptr;
   current = nullptr;
@@ -148,13 +150,22 @@ void SimScheduler::SleepUntilVariable(const std::uint64_t& nanos) {
   Block("its time", {.time = &nanos});
 }
 
+void SimScheduler::RunInRounds(std::uint64_t tick_nanos) {
+  tick_nanos_ = tick_nanos;
+  // Newer kernels size a process's table of futexes by the number of processors, so each switch
+  // would search through hundreds of waiters. Older ones refuse the call, and do not need it.
+  constexpr int kFutexHash = 78;  // PR_FUTEX_HASH
+  constexpr std::uint64_t kSetSlots = 1, kSlots = 16384, kUnused = 0;
+  ::prctl(kFutexHash, kSetSlots, kSlots, kUnused, kUnused);
+}
+
 void SimScheduler::Yield() {
-  if (current == nullptr || current->StoodStill()) return;
+  if (current == nullptr || current->StoodStill() || current->tick_nanos_ != 0) return;
   if (current->random_.OneIn(current->switch_one_in_)) current->PassBaton();
 }
 
 void SimScheduler::Point() {
-  if (!StoodStill() && random_.OneIn(point_switch_one_in_)) PassBaton();
+  if (!StoodStill() && tick_nanos_ == 0 && random_.OneIn(point_switch_one_in_)) PassBaton();
 }
 
 // Lets other threads run while the caller is in a spin loop. First resumes any thread that a test
@@ -226,23 +237,27 @@ void SimScheduler::Block(const char* what, Wakeup wakeup) {
   self.wakeup = {};
 }
 
+inline bool SimScheduler::IsRunnable(const Thread& thread) const {
+  const auto& [flag, time, condition] = thread.wakeup;
+  if (thread.still) return false;
+  return (flag == nullptr && time == nullptr && condition == nullptr) ||
+         (flag != nullptr && *flag) || (time != nullptr && now_ >= *time) ||
+         (condition != nullptr && (*condition)());
+}
+
 std::uint64_t SimScheduler::FindRunnable() {
   ready_.clear();
   std::uint64_t turns = 0;
   for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
-    const auto& [flag, time, condition] = thread->wakeup;
-    if (thread->still) continue;
-    if ((flag == nullptr && time == nullptr && condition == nullptr) ||
-        (flag != nullptr && *flag) || (time != nullptr && now_ >= *time) ||
-        (condition != nullptr && (*condition)())) {
-      ready_.push_back(thread);
-      turns += thread->turns;
-    }
+    if (!IsRunnable(*thread)) continue;
+    ready_.push_back(thread);
+    turns += thread->turns;
   }
   return turns;
 }
 
 std::size_t SimScheduler::PickNext() {
+  if (tick_nanos_ != 0) return PickNextInRound();
   if (some_are_slow_ && random_.OneIn(kNewTurnsOneIn)) {
     for (const auto& thread : threads_) thread->turns = DrawTurns();
   }
@@ -254,15 +269,30 @@ std::size_t SimScheduler::PickNext() {
         turn -= thread->turns;
       }
     }
-    if (EndStandstills()) continue;
-    std::uint64_t earliest = UINT64_MAX;
-    for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
-      const std::uint64_t* const time = thread->wakeup.time;
-      if (time != nullptr && *time < earliest) earliest = *time;
-    }
-    if (earliest == UINT64_MAX) AbortWithThreads();
-    now_ = earliest;
+    MakeThreadsRunnable();
   }
+}
+
+std::size_t SimScheduler::PickNextInRound() {
+  for (;;) {
+    while (ready_.empty() && FindRunnable() == 0) MakeThreadsRunnable();
+    std::swap(ready_[random_.Uniform(ready_.size())], ready_.back());
+    const Thread& thread = *ready_.back();
+    ready_.pop_back();
+    // An earlier thread of the round may have made its condition false again.
+    if (!thread.done && IsRunnable(thread)) return thread.id;
+  }
+}
+
+void SimScheduler::MakeThreadsRunnable() {
+  if (EndStandstills()) return;
+  std::uint64_t earliest = UINT64_MAX;
+  for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
+    const std::uint64_t* const time = thread->wakeup.time;
+    if (time != nullptr && *time < earliest) earliest = *time;
+  }
+  if (earliest == UINT64_MAX) AbortWithThreads();
+  now_ = tick_nanos_ == 0 ? earliest : (earliest + tick_nanos_ - 1) / tick_nanos_ * tick_nanos_;
 }
 
 void SimScheduler::PassBaton() {

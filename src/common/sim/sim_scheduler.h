@@ -88,6 +88,12 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // Returns how many times StandStillAt has paused a thread.
   std::uint64_t standstills() const { return standstills_; }
 
+  // Makes a simulation with thousands of threads affordable, at the price of fewer interleavings.
+  // From now on, each runnable thread runs until it blocks before the scheduler looks for others,
+  // and the time jumps only to multiples of `tick_nanos`, so that many sleeping threads wake
+  // together.
+  void RunInRounds(std::uint64_t tick_nanos);
+
   // Lets the scheduler switch to another simulated thread at this point, at random. Does nothing if
   // the calling thread is not a simulated thread.
   static void Yield();
@@ -149,6 +155,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   std::uint64_t DrawTurns();
   Thread& AddThread(std::string name);
   void Retire(Thread& thread);
+  bool IsRunnable(const Thread& thread) const;
   // Fills `ready_` and returns the sum of the weights of its threads.
   std::uint64_t FindRunnable();
   // Pauses the running thread if a test has called StandStillAt to request a pause at the current
@@ -160,6 +167,9 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // again.
   void PassBaton();
   std::size_t PickNext();
+  std::size_t PickNextInRound();
+  // Ends the standstills if there are any, and otherwise advances the time to the next wake-up.
+  void MakeThreadsRunnable();
   void Block(const char* what, Wakeup wakeup);
   void BlockOn(const char* what, Waiters& waiters, const void* object);
   static void Wake(Waiters& waiters, const void* object);
@@ -174,6 +184,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   const std::uint64_t point_switch_one_in_;
   const bool some_are_slow_;
   std::uint64_t now_ = 0;
+  std::uint64_t tick_nanos_ = 0;  // is 0 unless the threads run in rounds
   std::uint64_t switches_ = 0;
   std::string stops_;  // name of the thread that StandStillAt will pause
   // A countdown to the pause that StandStillAt has requested for the thread named `stops_`. The
@@ -189,8 +200,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   Waiters mutex_waiters_;  // separate because it is usually empty, and every unlock searches it
   Waiters other_waiters_;
   std::size_t running_ = 0;
-  // The runnable threads. This vector is scratch space for PickNext, and is a member
-  // only to avoid allocating on every call.
+  // The threads that FindRunnable has found. In a round, each one is removed when it runs.
   std::vector<const Thread*> ready_;
 };
 

@@ -76,6 +76,7 @@ TEST(ShardScaleTest, AClusterBalancesWhenItGrowsSplitsAndDrains) {
   ShardedCluster sim(SeedFromEnvironment(1));
   sim.settings.memory = std::uint64_t{2} << 30;
   sim.RunChecked([&] {
+    sim.world.scheduler().RunInRounds(5 * kMillisecond);
     while (sim.size() < nodes) sim.AddNode();
     sim.FormSharded();
     WriteSample(sim, 0);
