@@ -107,7 +107,8 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
     holdings_ = keeper_.holdings();
     for (const LinkEvent& event : input.for_node) OnNodeEvent(event);
     if (reports) Report();
-    const bool has_changed = RefreshMap();
+    // A refresh visits every shard, and a large cluster sends hundreds of reports per second.
+    const bool has_changed = (reports || map_.has_news()) && RefreshMap();
     for (const cluster::ShardStep& step : std::exchange(steps_, {}))
       leader_duties_.OnStep(*holdings_, step);
     for (const NodeId node : std::exchange(reporters_, {}))

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <string>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -85,6 +86,15 @@ std::vector<ShardNumber> SplitsShownBy(const ShardsReport& report) {
   return splits;
 }
 
+bool HasNews(const ShardsReport& before, const ShardsReport& now) {
+  const auto milestones = [](const ReplicaReport& replica) {
+    return std::tie(replica.shard, replica.generation, replica.state, replica.term, replica.leader,
+                    replica.revision, replica.members, replica.has_committed, replica.is_sealed);
+  };
+  return before.sealed != now.sealed || before.retired != now.retired ||
+         !std::ranges::equal(before.replicas, now.replicas, {}, milestones, milestones);
+}
+
 bool IsListed(const std::vector<NodeId>& nodes, NodeId node) {
   return std::ranges::find(nodes, node) != nodes.end();
 }
@@ -148,6 +158,7 @@ Status ShardMap::NoteReport(NodeId node, ShardsReport report, std::uint64_t now)
   for (const ShardNumber shard : splits) NoteSeal(shard);
   for (const ShardNumber shard : report.retired) Retire(shard);
   Node& sender = nodes_[node];
+  has_news_ = has_news_ || !sender.live || HasNews(sender.report, report);
   sender.id = node;
   sender.has_reported = true;
   sender.heard_at = now;
@@ -158,6 +169,7 @@ Status ShardMap::NoteReport(NodeId node, ShardsReport report, std::uint64_t now)
 
 void ShardMap::NoteLinkDown(NodeId node) {
   if (nodes_.contains(node)) unlinked_.insert(node);
+  has_news_ = true;
 }
 
 void ShardMap::NoteSeal(ShardNumber shard) {
@@ -177,6 +189,7 @@ void ShardMap::Retire(ShardNumber shard) {
 
 bool ShardMap::Refresh(std::uint64_t now) {
   now_ = now;
+  has_news_ = false;
   bool has_changed = RefreshNodes();
   has_changed |= RefreshTree();
   has_changed |= RefreshMembers();

@@ -82,6 +82,9 @@ class ShardMap {
   // Derives the answers below from the inputs. Returns whether a shard has appeared or gone, or has
   // changed its seal, leader, term or members, or whether a node has become live or silent.
   bool Refresh(std::uint64_t now);
+  // Returns whether a report or a link may have caused such a change since the last Refresh. Most
+  // reports differ from the previous one only in their counters.
+  bool has_news() const { return has_news_; }
 
   cluster::NodeId self() const { return self_; }
   std::uint64_t now() const { return now_; }  // of the latest Refresh
@@ -129,6 +132,7 @@ class ShardMap {
 
   cluster::NodeId self_;
   std::uint64_t now_;
+  bool has_news_ = false;
   cluster::Membership root_;
   cluster::ShardingSettings settings_;
   std::map<cluster::NodeId, Node> nodes_;

@@ -51,6 +51,31 @@ class ShardMapTest : public testing::Test {
   ShardMap map_{1, 0};
 };
 
+TEST_F(ShardMapTest, OnlyAReportWithNewsCanChangeTheMap) {
+  std::vector<ShardsReport> reports(10, ShardsReport{{}, {Held(2)}});
+  reports[1].replicas[0].shard = 3;
+  reports[2].replicas[0].generation = 2;
+  reports[3].replicas[0].state = ReplicaReport::State::kDeleted;
+  reports[4].replicas[0].term = 2;
+  reports[5].replicas[0].leader = 2;
+  reports[6].replicas[0].revision = 2;
+  reports[7].replicas[0].is_sealed = true;
+  reports[8].sealed = {2};
+  reports[9].retired = {1};
+  for (const ShardsReport& first : reports) {
+    for (ShardsReport second : reports) {
+      ShardMap map = map_;
+      ASSERT_TRUE(map.NoteReport(2, first, 0).ok());
+      map.Refresh(0);
+      const bool differs = first != second;
+      second.replicas[0].applied_index = second.replicas[0].bytes = second.free_bytes = 7;
+      ASSERT_TRUE(map.NoteReport(2, second, 0).ok());
+      EXPECT_EQ(map.has_news(), differs);
+      EXPECT_TRUE(differs || !map.Refresh(0));
+    }
+  }
+}
+
 TEST_F(ShardMapTest, ReportOfAGrandchildRevealsTheWholeTreeForGood) {
   EXPECT_EQ(Listed(), (Numbers{1, 2, 3}));
   Hear(2, {Held(10)});
