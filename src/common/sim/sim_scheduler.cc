@@ -122,6 +122,8 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
 
 void SimScheduler::Join(ThreadId thread) {
   WaitForFlag("the end of a thread", threads_[thread]->done);
+  // In a large simulation, the stacks of finished threads would use up the process's mappings.
+  if (tick_nanos_ != 0 && threads_[thread]->thread.joinable()) threads_[thread]->thread.join();
 }
 
 void SimScheduler::WaitUntil(const char* what, const Condition& reached) {
@@ -237,19 +239,20 @@ void SimScheduler::Block(const char* what, Wakeup wakeup) {
   self.wakeup = {};
 }
 
-inline bool SimScheduler::IsRunnable(const Thread& thread) const {
+inline bool SimScheduler::IsRunnable(const Thread& thread, std::uint64_t now) {
   const auto& [flag, time, condition] = thread.wakeup;
   if (thread.still) return false;
   return (flag == nullptr && time == nullptr && condition == nullptr) ||
-         (flag != nullptr && *flag) || (time != nullptr && now_ >= *time) ||
+         (flag != nullptr && *flag) || (time != nullptr && now >= *time) ||
          (condition != nullptr && (*condition)());
 }
 
 std::uint64_t SimScheduler::FindRunnable() {
   ready_.clear();
+  const std::uint64_t now = tick_nanos_ == 0 ? now_ : now_ - now_ % tick_nanos_;
   std::uint64_t turns = 0;
   for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
-    if (!IsRunnable(*thread)) continue;
+    if (!IsRunnable(*thread, now)) continue;
     ready_.push_back(thread);
     turns += thread->turns;
   }
@@ -280,7 +283,7 @@ std::size_t SimScheduler::PickNextInRound() {
     const Thread& thread = *ready_.back();
     ready_.pop_back();
     // An earlier thread of the round may have made its condition false again.
-    if (!thread.done && IsRunnable(thread)) return thread.id;
+    if (!thread.done && IsRunnable(thread, now_)) return thread.id;
   }
 }
 

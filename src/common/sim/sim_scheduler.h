@@ -90,7 +90,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
 
   // Makes a simulation with thousands of threads affordable, at the price of fewer interleavings.
   // From now on, each runnable thread runs until it blocks before the scheduler looks for others,
-  // and the time jumps only to multiples of `tick_nanos`, so that many sleeping threads wake
+  // and the sleeps end only at multiples of `tick_nanos`, so that many sleeping threads wake
   // together.
   void RunInRounds(std::uint64_t tick_nanos);
 
@@ -155,7 +155,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   std::uint64_t DrawTurns();
   Thread& AddThread(std::string name);
   void Retire(Thread& thread);
-  bool IsRunnable(const Thread& thread) const;
+  static bool IsRunnable(const Thread& thread, std::uint64_t now);
   // Fills `ready_` and returns the sum of the weights of its threads.
   std::uint64_t FindRunnable();
   // Pauses the running thread if a test has called StandStillAt to request a pause at the current
@@ -184,7 +184,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   const std::uint64_t point_switch_one_in_;
   const bool some_are_slow_;
   std::uint64_t now_ = 0;
-  std::uint64_t tick_nanos_ = 0;  // is 0 unless the threads run in rounds
+  std::uint64_t tick_nanos_ = 0;  // It is 0 unless the threads run in rounds
   std::uint64_t switches_ = 0;
   std::string stops_;  // name of the thread that StandStillAt will pause
   // A countdown to the pause that StandStillAt has requested for the thread named `stops_`. The
