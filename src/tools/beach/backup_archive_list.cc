@@ -1,15 +1,19 @@
 // Implements `beach backup list` for an archive.
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "archive/catalog.h"
+#include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
 #include "archive/restore/time_text.h"
+#include "archive/shard_logs.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -53,6 +57,18 @@ std::string JsonArrayOfObjects(const std::vector<Item>& items, const Fill& fill)
   return JsonArray(texts);
 }
 
+JsonObject& AddEventFields(JsonObject& object, const archive::LogSurvey& log,
+                           const archive::EventList& list) {
+  const auto fill_event = [&log](const archive::LogEvent& event, JsonObject& json) {
+    AddTimeFields(json.Add("kind", archive::EventKindText(event)), "time", event.time_ms);
+    const std::optional<std::uint64_t> before = TimeBeforeEvent(log, event);
+    json.Add("position", event.position);
+    json.Raw("before", before ? JsonText(archive::TimeText(*before)) : "null");
+  };
+  return object.Raw("events", JsonArrayOfObjects(list.events, fill_event))
+      .Add("has_older_events", list.has_older);
+}
+
 std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventList& list) {
   const auto fill_range = [](const archive::RestorableRange& range, JsonObject& json) {
     AddTimeFields(json, "from", range.from_ms);
@@ -75,12 +91,6 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
     for (const archive::ShardBase& shard : base.sharded->shards) shards.push_back(shard.shard);
     json.Add("shards", shards);
   };
-  const auto fill_event = [&log](const archive::LogEvent& event, JsonObject& json) {
-    AddTimeFields(json.Add("kind", archive::EventKindText(event)), "time", event.time_ms);
-    const std::optional<std::uint64_t> before = TimeBeforeEvent(log, event);
-    json.Add("position", event.position);
-    json.Raw("before", before ? JsonText(archive::TimeText(*before)) : "null");
-  };
   const auto fill_problem = [](const archive::ObjectProblem& problem, JsonObject& json) {
     json.Add("object", problem.object).Add("message", problem.message);
   };
@@ -90,12 +100,11 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
       .Add("source", archive::SourceKindName(log.description.source))
       .Add("database", log.description.database);
   AddTimeFields(object, "created", log.description.created_ms);
-  return AddTimeFields(object, "end", log.end_ms())
+  AddTimeFields(object, "end", log.end_ms())
       .Raw("ranges", IsLogOfBackups(log) ? "[]" : JsonArrayOfObjects(log.ranges, fill_range))
       .Raw("gaps", JsonArrayOfObjects(log.gaps, fill_gap))
-      .Raw("bases", JsonArrayOfObjects(log.bases, fill_base))
-      .Raw("events", JsonArrayOfObjects(list.events, fill_event))
-      .Add("has_older_events", list.has_older)
+      .Raw("bases", JsonArrayOfObjects(log.bases, fill_base));
+  return AddEventFields(object, log, list)
       .Raw("problems", JsonArrayOfObjects(log.problems, fill_problem))
       .Text();
 }
@@ -163,30 +172,44 @@ void PrintArchiveLog(const archive::LogSurvey& log, const archive::EventList& li
     console.WriteLine(ForTerminal("damaged: " + problem.message));
 }
 
-// Returns the summaries of the sharded timelines.
-std::vector<archive::LogSurvey> ShardedTimelines(const SurveyedArchive& opened) {
-  std::vector<archive::LogSurvey> summaries = archive::SummarizeTimelines(opened.logs);
-  std::erase_if(summaries, [&](const archive::LogSurvey& summary) {
-    return !archive::ShardTree(opened.logs, summary.description.id.timeline).is_sharded();
-  });
-  return summaries;
+struct ShardedTimeline {
+  archive::LogSurvey summary;
+  archive::EventList events;
+};
+using EventsOfShardedTimelines =
+    std::map<std::uint64_t, std::map<cluster::ShardNumber, archive::EventList>>;
+
+std::vector<ShardedTimeline> ShardedTimelines(const SurveyedArchive& opened,
+                                              const EventsOfShardedTimelines& events,
+                                              std::size_t events_max) {
+  std::vector<ShardedTimeline> timelines;
+  for (archive::LogSurvey& summary : archive::SummarizeTimelines(opened.logs)) {
+    if (const auto found = events.find(summary.description.id.timeline); found != events.end())
+      timelines.push_back(
+          {std::move(summary), archive::JoinEventsOfShards(found->second, events_max)});
+  }
+  return timelines;
 }
 
-void FillShardedTimeline(const archive::LogSurvey& summary, JsonObject& object) {
+void FillShardedTimeline(const ShardedTimeline& timeline, JsonObject& object) {
+  const archive::LogSurvey& summary = timeline.summary;
   const auto fill_range = [](const archive::RestorableRange& range, JsonObject& json) {
     AddTimeFields(json, "from", range.from_ms);
     AddTimeFields(json, "to", range.to_ms);
   };
   object.Add("timeline", archive::TimelineText(summary.description.id.timeline))
       .Raw("ranges", JsonArrayOfObjects(summary.ranges, fill_range));
+  AddEventFields(object, summary, timeline.events);
 }
 
-void PrintShardedTimeline(const archive::LogSurvey& summary, Console& console) {
+void PrintShardedTimeline(const ShardedTimeline& timeline, Console& console) {
+  const archive::LogSurvey& summary = timeline.summary;
   console.WriteLine(fmt::format("\ntimeline {}, all shards together:",
                                 archive::TimelineText(summary.description.id.timeline)));
   if (summary.ranges.empty())
     console.WriteLine("  a shard has no base, so nothing can be restored");
   PrintArchiveRanges(summary, console);
+  if (!timeline.events.events.empty()) PrintArchiveEvents(summary, timeline.events, console);
 }
 
 }  // namespace
@@ -197,12 +220,18 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
   std::erase_if(opened.logs,
                 [](const archive::LogSurvey& log) { return log.is_shard_of_backups(); });
   ExitCode code = kExitDone;
+  const std::size_t events_max = arguments.events.value_or(kListedEvents);
+  EventsOfShardedTimelines shard_events;
   std::vector<std::string> logs;
   for (const archive::LogSurvey& log : opened.logs) {
     if (!log.problems.empty()) code = kExitNotFound;
     const archive::LogCatalog catalog(*opened.store, log.description.id);
-    ASSIGN_OR_RETURN(const archive::EventList list,
-                     archive::NewestEvents(catalog, arguments.events.value_or(kListedEvents)));
+    ASSIGN_OR_RETURN(archive::EventList list, archive::NewestEvents(catalog, events_max));
+    // The moment before one shard's event may follow the same event on another shard.
+    if (const archive::LogId id = log.description.id;
+        (id.log == 0 || archive::IsLogOfChild(id)) &&
+        archive::ShardTree(opened.logs, id.timeline).is_sharded())
+      shard_events[id.timeline][archive::ShardOfLog(id)] = std::exchange(list, {});
     if (common.json) {
       logs.push_back(ArchiveLogJson(log, list));
       continue;
@@ -210,7 +239,7 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
     if (&log != &opened.logs.front()) console.WriteLine("");
     PrintArchiveLog(log, list, console);
   }
-  const std::vector<archive::LogSurvey> sharded = ShardedTimelines(opened);
+  const std::vector<ShardedTimeline> sharded = ShardedTimelines(opened, shard_events, events_max);
   if (common.json) {
     console.WriteLine(
         JsonObject()
@@ -218,7 +247,7 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
             .Raw("sharded_timelines", JsonArrayOfObjects(sharded, FillShardedTimeline))
             .Text());
   } else {
-    for (const archive::LogSurvey& summary : sharded) PrintShardedTimeline(summary, console);
+    for (const ShardedTimeline& timeline : sharded) PrintShardedTimeline(timeline, console);
   }
   return code;
 }

@@ -64,3 +64,12 @@ step "restore a backup, and the latest state of the archive"
 exits 2 'at most 4 parts' "$beach" backup restore "$work/backups" "$work/never" --part 1/5
 restore_two from-backup "$work/backups" 300 --id 3
 restore_two from-archive "$work/archive" 900
+
+step "the list has one moment before a FLUSHALL, which restores all shards"
+use_cluster "$work/old" "$first_port"
+for node in 1 2 3; do start_node "$node" join --archive "$work/archive"; done
+await_balance 3
+exits 0 OK redis-cli -p "$first_port" FLUSHALL
+for node in 1 2 3; do stop_node "$node"; done
+before=$("$beach" backup list "$work/archive" | awk '$1 == "flushall" { print $NF }')
+restore_two before-flush "$work/archive" 900 --at "$before"
