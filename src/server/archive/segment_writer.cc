@@ -10,6 +10,7 @@
 #include "archive/admission.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
+#include "raft_store/offline.h"
 
 namespace beachdb::archive {
 namespace {
@@ -29,6 +30,7 @@ constexpr std::uint64_t kRefusalPauseNanos = 10 * kOneSecondNanos;
 constexpr std::string_view kGapOfLostBatches =
     "the server no longer has the next writes: check the store, or raise archive-buffer";
 constexpr std::string_view kGapOfFullDisk = "the server's disk was nearly full";
+constexpr std::string_view kGapOfRecovery = "the shard was recovered after the loss of its quorum";
 constexpr std::string_view kGapOfWrongClock =
     "the time of the writes has stepped back by more than a minute: check the clocks";
 
@@ -334,6 +336,10 @@ Status SegmentWriter::AwaitBatchesOfOthers() {
   // A node that has joined an idle cluster lacks only entries without writes. The others see no
   // reason to archive those, so it must not conclude that they are gone.
   if (!oldest && !leads_) return OkStatus();
+  // A recovery skips many positions, so no node has them. The head may be ahead of the survivor.
+  ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
+  if (leads_ && latest.position > head_->last.position + cluster::kRecoveryGap / 2)
+    return PrepareGap(kGapOfRecovery);
   ASSIGN_OR_RETURN(const bool is_stuck, HeadStandsStill(kPollsBeforeGap));
   if (!is_stuck) return OkStatus();
   has_taken_over_ = !leads_;

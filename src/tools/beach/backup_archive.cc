@@ -176,6 +176,8 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
       "restored part {}/{} of {} as of {} to {}: {} ({}), {}", part.number, part.count, source,
       time, Readable(arguments.directory), Counted(report.node.shards.size(), "shard"),
       fmt::join(report.node.shards, ", "), FormatBytes(total.bytes)));
+  if (!plan.backup && total.time_ms > plan.end_ms)
+    console.WriteLine("this timeline ends at " + archive::TimeText(plan.end_ms));
   if (part.number == 1 && part.count > 1) {
     console.WriteLine(
         fmt::format("restore each other part K on its own node with:\n"

@@ -184,7 +184,7 @@ TEST(ShardedArchiveTest, ARecoveredShardContinuesWithANewBase) {
     for (const ShardNumber shard : sim.Leaves()) {
       const std::string name = archive::BaseName({id, shard}, 2);
       sim.WaitUntil(
-          name + " exists", [&] { return bucket.Get(name).has_value(); }, 120 * kSecond);
+          name + " exists", [&] { return bucket.Get(name).has_value(); }, 15 * kSecond);
     }
     sim.AwaitArchived(0);
     sim.ExpectMarks();
