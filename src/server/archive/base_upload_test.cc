@@ -5,8 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -28,17 +30,20 @@ class BaseUploadTest : public testing::Test {
 
   void Simulate(const std::function<void()>& body) {
     world_.Run([&] {
-      Options options;
-      options.compression = options.bottom_compression = Compression::kNone;
-      options.log_owner = LogOwner::kCaller;
-      options.log = [](LogLevel, std::string_view) {};
-      options.environment = &world_;
-      db_.emplace(*Db::Open("/db", options));
+      Open("/db");
       store_.SetFaults({.latency_nanos = 20'000'000});
       body();
       files_.reset();
       db_.reset();
     });
+  }
+  void Open(const std::string& directory) {
+    Options options;
+    options.compression = options.bottom_compression = Compression::kNone;
+    options.log_owner = LogOwner::kCaller;
+    options.log = [](LogLevel, std::string_view) {};
+    options.environment = &world_;
+    db_.emplace(*Db::Open(directory, options));
   }
   // Adds a table, and replaces `files_` with a new checkpoint.
   void Grow(std::size_t value_bytes = 10) {
@@ -115,6 +120,22 @@ TEST_F(BaseUploadTest, TableWithAMissingPieceOrADamagedRecordIsUploadedAgain) {
     EXPECT_EQ(MakeBase(upload).files.front().folder.number, 2u);
     bucket_.Put(BaseName(kUploaded, 2), "damaged");
     EXPECT_EQ(MakeBase(upload).files.front().folder.number, 3u);
+  });
+}
+
+// Two replicas that start from one snapshot number their tables alike.
+TEST_F(BaseUploadTest, AnotherReplicasTableOfTheSameNameAndSizeIsNotReused) {
+  Simulate([&] {
+    for (const char* const replica : {"/one", "/other"}) ASSERT_TRUE(db_->Checkpoint(replica).ok());
+    std::set<std::pair<std::string, std::uint64_t>> tables;
+    for (const char* const replica : {"/one", "/other"}) {
+      Open(replica);
+      Grow();
+      BaseUpload upload = NewUpload();
+      const BaseFile table = MakeBase(upload).files.front();
+      tables.emplace(table.name, table.size);
+    }
+    EXPECT_EQ(tables.size(), 1u);
   });
 }
 

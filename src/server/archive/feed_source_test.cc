@@ -67,7 +67,9 @@ TEST_F(FeedSourceTest, BatchesComeBackWithTheirTimesAndWithoutTheirStamps) {
   ASSERT_GT(start.position, 0u);
   std::vector<TimedBatch> want;
   want.push_back(Commit(BatchBuilder().Put("a", "").Delete("b").DeleteRange("c", "d"), 1000));
-  want.push_back(Commit(BatchBuilder().PutExpiringMs("e", "1", 7001).PutMarked("f", "2", 0), 2000));
+  want.push_back(Commit(
+      BatchBuilder().PutExpiringMs("e", "1", 7001).PutMarked("f", "2", 0).PutMarked("g", "3", 7002),
+      2000));
   Commit(BatchBuilder(), 2500);
   const BatchBuilder unstamped = BatchBuilder().Delete("offline");
   ASSERT_TRUE(unstamped.WriteTo(db()).ok());

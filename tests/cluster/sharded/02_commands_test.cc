@@ -251,6 +251,10 @@ SHARDED_TEST(SpanningTest, AShardWithoutAQuorumStopsOnlyItsOwnSlots) {
   EXPECT_THAT(Ask(1, fmt::format("MSET {} 1 {} 1", lost, kept)), StartsWith("-UNKNOWN"));
   EXPECT_THAT(Ask(1, "GET " + lost), StartsWith("-TRYAGAIN"));
   EXPECT_EQ(Ask(1, "INCR " + kept), "2");
+  // The shard now refuses at once. TRYAGAIN would claim that the other shards have changed nothing.
+  for (const char* const write : {"MSET {} 1 {} 1", "DEL {} {}", "UNLINK {} {}", "FLUSHDB"})
+    EXPECT_THAT(Ask(1, fmt::format(fmt::runtime(write), lost, kept)), StartsWith("-UNKNOWN"))
+        << write;
   // As on a node that is not sharded, a worker must reconnect instead of getting an error.
   EXPECT_EQ(blocked.Read(), RespClient::kClosed);
   EXPECT_EQ(Ask(1, "BLPOP " + lost + " 0"), RespClient::kClosed);

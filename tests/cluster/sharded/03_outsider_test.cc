@@ -102,5 +102,27 @@ SHARDED_TEST(OutsiderTest, AReadNeverMissesAWriteOfANewerLeader) {
   }
 }
 
+SHARDED_TEST(OutsiderTest, AWriteIsNotResentIfItsShardHasRetiredUnseen) {
+  FormFixed();
+  // With these options, the node keeps a write open for longer than a parent waits for it.
+  ServiceOf(kOutsider).settings.election_timeout = 10 * kSecond;
+  ServiceOf(kOutsider).settings.deadline = 120 * kSecond;
+  const int leader = LeaderOf(4);
+  const std::string key = KeyIn(8, "n");
+  RespClient client = Connect(kOutsider, 120 * kSecond);
+  Block(leader, kOutsider);
+  client.Send("INCR " + key);
+  WaitUntil("the write has run", [&] { return Ask(leader, "GET " + key) != "nil"; });
+  Isolate(kOutsider);
+  const RespClient admin = BeginSplit(4, leader);
+  AwaitRetirement(4);
+  Pass(1000);
+  ASSERT_FALSE(client.HasReply());
+  for (int i = 0; i < kOutsider; ++i) ResetLinks(i, kOutsider);
+  Heal();
+  EXPECT_THAT(client.Read(), StartsWith("-UNKNOWN"));
+  EXPECT_EQ(Ask(leader, "GET " + key), "\"1\"");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
