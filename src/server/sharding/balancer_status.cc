@@ -72,13 +72,15 @@ void ExplainMissingLeader(const Survey& survey, const ShardMap::Shard& shard,
                  "has a leader that this node does not hear, so its slots are unavailable here. If "
                  "this lasts, check the network, and send clients to another node.");
   } else if (reachable <= voters / 2) {
-    problems.Add(shard.number,
-                 "has no quorum: this node reaches {} of its {} voters and needs {}, so its slots "
-                 "are unavailable. Start the missing members or repair the network. Only if they "
-                 "are lost for good, run `beach cluster remove ID --force` for each, and `beach "
-                 "cluster recover DIR --shard N` on the most recent survivor, which can lose "
-                 "acknowledged writes.",
-                 reachable, voters, voters / 2 + 1);
+    problems.Add(
+        shard.number,
+        "has no quorum: this node reaches {} of its {} voters and needs {}, so its slots "
+        "are unavailable. Start the missing members or repair the network. Only if they "
+        "are lost for good, run `beach cluster remove ID --force` for each, or `beach "
+        "cluster recover DIR --lost IDS` if the root has no quorum either. Then run `beach "
+        "cluster recover DIR --shard N` on the most recent survivor, which can lose "
+        "acknowledged writes.",
+        reachable, voters, voters / 2 + 1);
   } else {
     problems.Add(shard.number,
                  "has no leader, although this node reaches {} of its {} voters. An election "
