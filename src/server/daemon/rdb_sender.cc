@@ -49,7 +49,7 @@ Status RdbTransfer::WriteFile() {
   std::string preamble = "$EOF:" + mark + "\r\n";
   service::Charge charge(service_.memory);
   RETURN_IF_ERROR(WriteKeys([&](std::string_view bytes) -> Status {
-    // The preamble tells the client that the snapshot has been taken.
+    // Without sharding, a client that has the preamble knows that the snapshot has been taken.
     if (!preamble.empty()) RETURN_IF_ERROR(Offer(std::exchange(preamble, {})));
     // A large value is held twice: by the engine's iterator, and by the writer.
     if (2 * bytes.size() > charge.bytes()) charge.Set(2 * bytes.size());

@@ -15,7 +15,7 @@ RoutedScanConnection::RoutedScanConnection(service::Service& service, service::L
       database_(static_cast<std::uint8_t>(database)),
       session_(service, service.last_connection.Add(), "sync:0") {}
 
-// The session does not admit the request, because redis-cluster-mode would forbid the database.
+// The request bypasses Session::Admit, because redis-cluster-mode would forbid the database.
 Answer RoutedScanConnection::Call(const Client::Words& words) {
   if (service_.stopping) return {service::TryAgain("the server is stopping")};
   auto pipeline =

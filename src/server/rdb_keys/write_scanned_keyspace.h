@@ -18,7 +18,7 @@ namespace beachdb::rdb_keys {
 using ConnectToDatabase = std::function<Result<std::unique_ptr<ScanConnection>>(int database)>;
 using ScannedKeyVisitor = std::function<Status(int database, RemoteScan& at)>;
 
-// Works like WriteKeyspace. It returns kConflict if a collection expires while it is being written.
+// Returns the number of keys in the file, or kConflict if a collection expires while it is read.
 Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb::ByteSink sink,
                                            const ScannedKeyVisitor& on_key = nullptr);
 

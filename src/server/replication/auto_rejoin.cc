@@ -34,8 +34,8 @@ bool HasWorkingReplica(const ShardingStatus& status, ShardNumber shard, const Sh
   });
 }
 
-// Returns a shard that may need the node's replica for its quorum, or 0. The members of a shard
-// are unknown if that node has its only replica.
+// Returns 0, or a shard that may need the node for its quorum: the root if there is no status yet.
+// A shard without known members counts too, because `node` may hold that shard's only replica.
 ShardNumber FindShardThatNeeds(NodeId node, const ShardingStatus* status) {
   if (status == nullptr) return kRootShard;
   for (const ShardingStatus::Shard& shard : status->shards) {

@@ -211,7 +211,7 @@ struct SharedState {
   std::atomic<std::uint64_t> comparing_index{0};
   Published<Checksum> checksum;
   Published<std::optional<SealRecord>> seal;       // Notify the loop after changing it.
-  Published<std::vector<OpenWatch>> open_watches;  // The root sets it before `seal`.
+  Published<std::vector<OpenWatch>> open_watches;  // The root adds them before `seal`.
 
   // The Raft loop writes these fields.
   std::atomic<std::uint64_t> time_offset_micros{0};

@@ -48,7 +48,7 @@ class KeyCounts {
   // Returns the key statistics of a database, and adds the cost of computing them to `work`.
   Result<KeyCount> Of(const Db& db, int database, Effort effort, Clock& clock, std::uint64_t now_ms,
                       std::uint64_t& work) EXCLUDES(mu_);
-  // Works like Of, for all databases that have keys.
+  // Returns the result of Of for each database that has keys.
   Result<std::vector<cluster::DatabaseReport>> OfAll(const Db& db, Effort effort, Clock& clock,
                                                      std::uint64_t now_ms, std::uint64_t& work)
       EXCLUDES(mu_);

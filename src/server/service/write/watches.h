@@ -37,7 +37,7 @@ struct Watch : std::enable_shared_from_this<Watch> {
   std::uint64_t first_expiry_ms = kForever;
   // Set, by any thread, if a WATCH command failed. EXEC then aborts.
   std::atomic<bool> broken{false};
-  // The next four fields are for a cluster, and only the sequencer uses them (see
+  // The next four fields are for a cluster, and only the keeper's thread uses them (see
   // replication/watch_keeper.h). The first two identify the watch among those of all nodes.
   std::uint64_t process = 0;
   std::uint64_t number = 0;
