@@ -353,7 +353,7 @@ node-package: ## install the Node package from source in three ways, and test it
 	@tests/packages/node/install_from_source.sh
 
 .PHONY: soak-programs
-soak-programs: test-tools client-libraries job-queue-libraries ## build what make soak runs
+soak-programs: test-tools client-libraries job-queue-libraries object-store-tools ## build what make soak runs
 	@scripts/setup/install-packages check
 	@scripts/build asan-ubsan label_asan
 	@scripts/build tsan tests_engine_concurrency
