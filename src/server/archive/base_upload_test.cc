@@ -126,7 +126,10 @@ TEST_F(BaseUploadTest, TableWithAMissingPieceOrADamagedRecordIsUploadedAgain) {
 // Two replicas that start from one snapshot number their tables alike.
 TEST_F(BaseUploadTest, AnotherReplicasTableOfTheSameNameAndSizeIsNotReused) {
   Simulate([&] {
-    for (const char* const replica : {"/one", "/other"}) ASSERT_TRUE(db_->Checkpoint(replica).ok());
+    ASSERT_TRUE(db_->Checkpoint("/one").ok() && disk_.CreateDirectory("/other").ok());
+    const auto names = disk_.List("/one");
+    for (const std::string& name : *names)
+      ASSERT_TRUE(disk_.WriteFileSynced("/other/" + name, disk_.Contents("/one/" + name)).ok());
     std::set<std::pair<std::string, std::uint64_t>> tables;
     for (const char* const replica : {"/one", "/other"}) {
       Open(replica);
@@ -135,7 +138,7 @@ TEST_F(BaseUploadTest, AnotherReplicasTableOfTheSameNameAndSizeIsNotReused) {
       const BaseFile table = MakeBase(upload).files.front();
       tables.emplace(table.name, table.size);
     }
-    EXPECT_EQ(tables.size(), 1u);
+    EXPECT_THAT(tables, testing::SizeIs(1));
   });
 }
 
