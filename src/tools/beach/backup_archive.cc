@@ -1,5 +1,6 @@
 #include "tools/beach/backup_archive.h"
 
+#include <malloc.h>
 #include <stdlib.h>
 
 #include <algorithm>
@@ -345,6 +346,9 @@ Result<bool> NamesArchive(const BackupArguments& arguments) {
 
 Result<SurveyedArchive> OpenArchive(const std::string& address,
                                     std::optional<std::uint64_t> timeline) {
+  // Many threads allocate the replies of the store. If each had an arena of its own, each would
+  // keep the memory of its largest replies, which together is several times the read-ahead.
+  ::mallopt(M_ARENA_MAX, 1);
   SurveyedArchive opened;
   ASSIGN_OR_RETURN(opened.store, objects::OpenStore(address, SystemEnvironment()));
   ASSIGN_OR_RETURN(opened.logs, archive::SurveyArchive(*opened.store, timeline));
