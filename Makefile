@@ -94,6 +94,14 @@ packages: ## build wheels and an npm tarball that install without a compiler, in
 check-packages: ## after make packages: install and test them in a minimal Debian 12 root
 	@scripts/check/check-packages
 
+.PHONY: release
+release: ## build all artefacts of a release with their checksums, in build/dist; PYTHONS=versions
+	@scripts/release/build-release $(PYTHONS)
+
+.PHONY: check-release
+check-release: ## after make release: install each artefact in a new Debian 12 root, and use it
+	@scripts/check/check-release
+
 .PHONY: test-tools
 test-tools: ## install what the tests need
 	@scripts/setup/install-packages test
