@@ -15,9 +15,15 @@ Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
   return needs_leader ? shard.log.Available() : shard.log.AvailableForStaleReads();
 }
 
+// A replica on a full disk may get no further entries, although it still follows its leader.
+bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica) {
+  return pipeline.reads_latest && !replica.health.writes_work();
+}
+
 bool CanReadLocally(const Pipeline& pipeline, const ShardRoute& route, RoutingContext& context) {
   return pipeline.route != Route::kWrite && route.replica != nullptr &&
          route.replica->serves_reads && AvailableFor(pipeline, *route.replica).ok() &&
+         !MayMissBarrier(pipeline, *route.replica) &&
          (pipeline.served_by == 0 || pipeline.served_by == context.loop.Self(context.service));
 }
 
@@ -102,7 +108,8 @@ bool Part::EndIfUnavailable() {
   const bool is_on_replica = shard_ != 0 && !pipeline_->shard->is_observer;
   if (is_on_replica && state_ == State::kSubmitted) return false;
   const Status available = Available();
-  if (available.ok()) return false;
+  if (available.ok() && !(is_on_replica && MayMissBarrier(*pipeline_, *pipeline_->shard)))
+    return false;
   if (is_on_replica) {
     End();  // The next attempt asks the observer.
     return true;
