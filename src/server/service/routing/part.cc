@@ -15,9 +15,9 @@ Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
   return needs_leader ? shard.log.Available() : shard.log.AvailableForStaleReads();
 }
 
-// A replica on a full disk may get no further entries, although it still follows its leader.
+// A replica can follow its leader without keeping up, for example on a full or slow disk.
 bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica) {
-  return pipeline.reads_latest && !replica.health.writes_work();
+  return pipeline.reads_latest && !replica.log.ready();
 }
 
 bool CanReadLocally(const Pipeline& pipeline, const ShardRoute& route, RoutingContext& context) {
