@@ -33,9 +33,16 @@ bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   decoder(entry);
   if (version < 2) return true;
   decoder(entry.watched);
+  const auto is_known = [](const WatchedKey& key) {
+    return key.state <= WatchedKey::State::kWritten;
+  };
+  if (!std::ranges::all_of(entry.watched, is_known)) return false;
   if (decoder.rest().empty()) return true;
   decoder(entry.seal, entry.empties_root);
-  return entry.seal ? entry.seal->is_valid() && !entry.empties_root : entry.empties_root;
+  if (entry.seal) return entry.seal->is_valid() && !entry.empties_root;
+  if (entry.empties_root) return true;
+  decoder(entry.cleaned);
+  return !entry.cleaned.empty() && std::ranges::is_sorted(entry.cleaned);
 }
 
 bool DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& members) {
@@ -56,10 +63,11 @@ Payload EncodeEntry(const Entry& entry) {
   std::string bytes;
   bytes.reserve(entry.batch.size() + 64);
   Encoder encoder(bytes);
-  const bool ends_shard = entry.seal || entry.empties_root;
-  entry.watched.empty() && !ends_shard ? encoder(kFirstVersion, entry)
-                                       : encoder(2u, entry, entry.watched);
-  if (ends_shard) encoder(entry.seal, entry.empties_root);
+  const bool has_more = entry.seal || entry.empties_root || !entry.cleaned.empty();
+  entry.watched.empty() && !has_more ? encoder(kFirstVersion, entry)
+                                     : encoder(2u, entry, entry.watched);
+  if (has_more) encoder(entry.seal, entry.empties_root);
+  if (!entry.cleaned.empty()) encoder(entry.cleaned);
   return std::make_shared<const std::string>(std::move(bytes));
 }
 

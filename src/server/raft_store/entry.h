@@ -63,14 +63,17 @@ struct ForwardResult {
 
 // A key that a turn has added to the watch of a client (WATCH).
 struct WatchedKey {
+  // kWritten means that a later command of the same turn has written the key.
+  enum class State : std::uint8_t { kAbsent, kPresent, kWritten };
+
   std::uint64_t process = 0;  // of the client's node
   std::uint64_t watch = 0;
   std::string_view key;
-  bool is_present = false;
+  State state = State::kAbsent;
   std::uint64_t first_expiry_ms = 0;  // of all keys of the watch, or 0 if none has a TTL
 
   static void Fields(auto& self, auto& visit) {
-    visit(self.process, self.watch, self.key, self.is_present, self.first_expiry_ms);
+    visit(self.process, self.watch, self.key, self.state, self.first_expiry_ms);
   }
 };
 
@@ -127,9 +130,12 @@ struct Entry {
   std::string_view batch = {};         // an encoded WriteBatch, or empty
   // An entry that has such keys is of version 2, and they follow its other fields.
   std::vector<WatchedKey> watched = {};
-  // The next two fields also need version 2, and follow `watched` if either of them is set.
+  // The next fields also need version 2, and follow `watched` if one of them is set.
   std::optional<Seal> seal = {};
   bool empties_root = false;  // The sealed root deletes all of its keys, and is then retired.
+  // The sorted client keys whose writes in `batch` no client can see, such as the deletion of a key
+  // that has expired. Watches ignore those writes.
+  std::vector<std::string_view> cleaned = {};
 
   static void Fields(auto& self, auto& visit) {
     visit(self.time_ms, self.number, self.forwards, self.messages, self.compare, self.batch);

@@ -47,11 +47,21 @@ TEST(RaftEntryTest, AMalformedPayloadIsCorruptionAndANewerOneIsNotSupported) {
 
 TEST(RaftEntryTest, AnEntryHasVersion2OnlyIfItHasWatchedKeys) {
   EXPECT_EQ(EncodeEntry({.time_ms = 5})->front(), 1);
-  const Payload payload = EncodeEntry({.time_ms = 5, .watched = {{3, 4, "k", true, 6}}});
+  const Payload payload =
+      EncodeEntry({.time_ms = 5, .watched = {{3, 4, "k", WatchedKey::State::kPresent, 6}}});
   EXPECT_EQ(*payload, std::string("\2\5\0\0\0\0\0\1\3\4\1k\1\6", 14));
   const Result<Entry> entry = DecodeEntry(*payload);
   ASSERT_TRUE(entry.ok());
   EXPECT_EQ(*EncodeEntry(*entry), *payload);
+}
+
+TEST(RaftEntryTest, CleanedKeysComeLastAndMustBeSorted) {
+  const Payload payload = EncodeEntry({.time_ms = 5, .cleaned = {"k", "l"}});
+  EXPECT_EQ(*payload, std::string("\2\5\0\0\0\0\0\0\0\0\2\1k\1l", 15));
+  const Result<Entry> entry = DecodeEntry(*payload);
+  ASSERT_TRUE(entry.ok());
+  EXPECT_EQ(*EncodeEntry(*entry), *payload);
+  EXPECT_FALSE(DecodeEntry(*EncodeEntry({.cleaned = {"l", "k"}})).ok());
 }
 
 TEST(RaftEntryTest, OnlyADataEntryWithAPayloadHasATime) {

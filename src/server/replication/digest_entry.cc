@@ -43,6 +43,7 @@ Result<Payload> ReduceEntry(Entry entry, DigestFilter filter, const service::Sha
   RETURN_IF_ERROR(added);
   if (entry.forwards.empty() && entry.messages.empty() && keys.empty()) return Payload();
   entry.batch = keys.empty() ? std::string_view() : keys.bytes();
+  if (keys.empty()) entry.cleaned.clear();
   entry.compare.reset();
   return EncodeEntry(entry);
 }

@@ -2,7 +2,6 @@
 // log. It uses no clock and no I/O. Thread safety: none.
 #pragma once
 
-#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <optional>
@@ -17,27 +16,16 @@ struct TurnPosition {
   friend auto operator<=>(TurnPosition, TurnPosition) = default;
 };
 
-// The values are ordered, so that the verdict on a watch is the highest one of its keys.
-enum class KeyVerdict : std::uint8_t { kUnchanged, kUnknown, kChanged };
-
 struct KeyHistory {
-  // REQUIRES: `watched` is set.
-  KeyVerdict Verdict() const {
-    if (put > *watched || (was_present && std::max(deleted, range_deleted) > *watched))
-      return KeyVerdict::kChanged;
-    // The log does not show the order within one turn. The deletion of an absent key may stand for
-    // a put and a deletion, or only remove a value that had expired.
-    const bool is_unclear =
-        put == *watched || deleted >= *watched || (was_present && range_deleted == *watched);
-    return is_unclear ? KeyVerdict::kUnknown : KeyVerdict::kUnchanged;
+  // The leader reports the writes in the turn of the WATCH itself (see WatchedKey::State).
+  bool HasChanged() const {
+    return watched && (written > *watched || (was_present && range_deleted > *watched));
   }
 
   std::optional<TurnPosition> watched;  // the turn that has run the WATCH, once that is known
   bool was_present = false;
-  // The latest turn with each kind of write.
-  TurnPosition put;
-  TurnPosition deleted;
-  TurnPosition range_deleted;
+  TurnPosition written;        // the latest turn that has put or deleted the key
+  TurnPosition range_deleted;  // the latest turn that has deleted a range around it
 };
 
 }  // namespace beachdb::cluster

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/check.h"
+#include "replication/watch_records.h"
 #include "service/evaluator.h"
 
 namespace beachdb::cluster {
@@ -24,18 +25,6 @@ constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
 
 bool SetsTtl(const Change& change) { return change.expires_at_ms != 0; }
 bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
-
-std::vector<WatchedKey> WatchedKeysOf(const service::WriteSet& writes) {
-  std::vector<WatchedKey> keys;
-  for (const service::Watches::Step& step : writes.watch_log()) {
-    const service::Watch& watch = *step.watch;
-    if (!step.added) continue;
-    keys.push_back({watch.process, watch.number, step.key,
-                    step.state == service::Watches::KeyState::kPresent,
-                    watch.first_expiry_ms != service::kForever ? watch.first_expiry_ms : 0});
-  }
-  return keys;
-}
 
 void RefuseTurn(service::Proposal& proposal, const Error& why) {
   proposal.writes.Rewind({});
@@ -176,6 +165,7 @@ void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
   // A node may learn the results of its forwards from the entry alone.
   if (!entry.forwards.empty() && knows_watched_keys())
     entry.watched = WatchedKeysOf(proposal.writes);
+  if (knows_watched_keys()) entry.cleaned = CleanedKeysOf(proposal.writes, shard_);
   output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
   proposed_time_ms_ = now_ms;
   turn.proposed_at = context_.Now();

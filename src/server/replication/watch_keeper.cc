@@ -93,10 +93,12 @@ void WatchKeeper::OnWatched(TurnPosition turn, std::span<const WatchedKey> keys)
     const auto key = kept->second.keys.find(watched.key);
     if (key == kept->second.keys.end() || key->second.watched) continue;
     key->second.watched = turn;
-    key->second.was_present = watched.is_present;
+    key->second.was_present = watched.state == WatchedKey::State::kPresent;
     if (watched.first_expiry_ms != 0)
       kept->second.first_expiry_ms =
           std::min(kept->second.first_expiry_ms, watched.first_expiry_ms);
+    if (watched.state == WatchedKey::State::kWritten || key->second.HasChanged())
+      Settle(kept->second, KeyVerdict::kChanged);
   }
 }
 
@@ -108,17 +110,15 @@ void WatchKeeper::OnApplied(std::uint64_t term, const Entry& content) {
   if (content.batch.empty()) return;
   protocol::VisitWrites(content.batch, [&](const protocol::BatchStep& step) {
     const bool is_range = step.what == What::kDeleteRange;
+    if (!is_range && std::ranges::binary_search(content.cleaned, step.key)) return;
     std::vector<Kept*> changed;
     for (auto watcher = watchers_.lower_bound({step.key, nullptr});
          watcher != watchers_.end() &&
          (is_range ? watcher->first < step.value : watcher->first == step.key);
          ++watcher) {
       KeyHistory& history = watcher->second->keys.find(watcher->first)->second;
-      (is_range                  ? history.range_deleted
-       : step.what == What::kPut ? history.put
-                                 : history.deleted) = turn;
-      if (history.watched && history.Verdict() == KeyVerdict::kChanged)
-        changed.push_back(watcher->second);
+      (is_range ? history.range_deleted : history.written) = turn;
+      if (history.HasChanged()) changed.push_back(watcher->second);
     }
     // Later writes of a key spend no time on the watches that it has already decided.
     for (Kept* kept : changed) Settle(*kept, KeyVerdict::kChanged);
@@ -127,14 +127,6 @@ void WatchKeeper::OnApplied(std::uint64_t term, const Entry& content) {
 
 void WatchKeeper::OnSnapshot() {
   for (auto& [number, kept] : kept_) Settle(kept, KeyVerdict::kUnknown);
-}
-
-KeyVerdict WatchKeeper::VerdictOfKeys(const Kept& kept) {
-  KeyVerdict verdict = kept.verdict;
-  for (const auto& [key, history] : kept.keys) {
-    if (history.watched) verdict = std::max(verdict, history.Verdict());
-  }
-  return verdict;
 }
 
 // ---- splits -------------------------------------------------------------------------------------
@@ -148,9 +140,8 @@ std::vector<OpenWatch> WatchKeeper::OnSeal() {
     for (service::PipelineRef& pipeline : kept.held) output_.waiting->Push(std::move(pipeline));
     const std::shared_ptr<service::Watch> watch = kept.watch.lock();
     if (watch == nullptr) continue;
-    const KeyVerdict verdict = VerdictOfKeys(kept);
-    if (verdict == KeyVerdict::kChanged) watch->broken = true;
-    if (verdict == KeyVerdict::kUnchanged && !kept.keys.empty())
+    if (kept.verdict == KeyVerdict::kChanged) watch->broken = true;
+    if (kept.verdict == KeyVerdict::kUnchanged && !kept.keys.empty())
       open.push_back({watch, std::move(kept.keys), kept.first_expiry_ms});
   }
   return open;
@@ -235,7 +226,7 @@ void WatchKeeper::Advance() {
 void WatchKeeper::FinishRenewal(Kept& kept) {
   const service::PipelineRef renewal = std::exchange(kept.renewal, nullptr);
   kept.barrier = 0;
-  KeyVerdict verdict = VerdictOfKeys(kept);
+  KeyVerdict verdict = kept.verdict;
   if (!renewal->replies.starts_with('+')) verdict = std::max(verdict, KeyVerdict::kUnknown);
   // The renewal has logged its time if it has found a key expired.
   if (kept.first_expiry_ms <= context_.shared.applied_time_ms) verdict = KeyVerdict::kChanged;

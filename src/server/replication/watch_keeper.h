@@ -64,6 +64,9 @@ class WatchKeeper {
   void Sweep(NodeId leader);
 
  private:
+  // The values are ordered, so that the verdict on a watch is the highest one of its keys.
+  enum class KeyVerdict : std::uint8_t { kUnchanged, kUnknown, kChanged };
+
   struct Kept {
     explicit Kept(service::Budget& budget)
         : charge(budget, std::make_shared<service::ConnectionMemory>(),
@@ -83,7 +86,6 @@ class WatchKeeper {
     std::vector<service::PipelineRef> held;
   };
 
-  static KeyVerdict VerdictOfKeys(const Kept& kept);
   // Gives the watch a new number, and starts to keep it.
   Kept& Keep(const std::shared_ptr<service::Watch>& watch);
   Kept& KeptFor(const std::shared_ptr<service::Watch>& watch);

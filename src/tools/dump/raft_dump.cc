@@ -179,9 +179,12 @@ class RaftDumper {
       out_(DumpLine::PartOf("watch")
                .Number("number", watched.watch)
                .Bytes("key", watched.key)
-               .Number("present", watched.is_present ? 1 : 0)
+               .Number("present", watched.state == cluster::WatchedKey::State::kPresent ? 1 : 0)
+               .Number("written", watched.state == cluster::WatchedKey::State::kWritten ? 1 : 0)
                .Number("first_expiry_ms", watched.first_expiry_ms));
     }
+    for (const std::string_view key : entry.cleaned)
+      out_(DumpLine::PartOf("cleaned").Bytes("key", key));
     if (const auto& range = entry.compare)
       out_(DumpLine::PartOf("compare").Bytes("from", range->from).Bytes("to", range->to));
     if (const auto& seal = entry.seal) {

@@ -25,8 +25,6 @@ const (
 	plainDeadline    = 30 * time.Second // the server's default
 	progressRequests = 50
 	errorsListedMax  = 20
-	// After a split or a change of leader, a node may be unable to judge a watch on a busy key.
-	undecidedWatch = "cannot tell whether a watched key has changed"
 )
 
 var plainSteps = []func(*client){
@@ -49,10 +47,9 @@ type driver struct {
 	nodes   map[string]*drivenNode // by address
 	clients int
 
-	mutex        sync.Mutex // guards the fields below
-	errors       []string
-	errorCount   int
-	endedWatches int
+	mutex      sync.Mutex // guards the fields below
+	errors     []string
+	errorCount int
 }
 
 func (d *driver) newClient(address string) *client {
@@ -81,10 +78,6 @@ func (d *driver) noteError(address, text string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	logEvent("a client of %s got: %s", address, text)
-	if strings.Contains(text, undecidedWatch) {
-		d.endedWatches++
-		return
-	}
 	d.errorCount++
 	if len(d.errors) < errorsListedMax {
 		d.errors = append(d.errors, address+": "+text)
@@ -144,12 +137,11 @@ func (d *driver) answer() {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	must(json.NewEncoder(os.Stdout).Encode(map[string]interface{}{
-		"acknowledged":  d.history.count(string(acknowledged)),
-		"unknown":       d.history.count(string(unknown)),
-		"leases":        d.history.count("leases"),
-		"ended_watches": d.endedWatches,
-		"error_count":   d.errorCount,
-		"errors":        d.errors,
+		"acknowledged": d.history.count(string(acknowledged)),
+		"unknown":      d.history.count(string(unknown)),
+		"leases":       d.history.count("leases"),
+		"error_count":  d.errorCount,
+		"errors":       d.errors,
 	}))
 }
 

@@ -1,6 +1,7 @@
 // Checks that EXEC runs exactly if its watched key is unchanged, whatever happens to the shard.
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,7 @@ struct FateOfWatchedKey {
   const char* before_change;
   const char* after_change;
   const char* reply;
+  const char* watch = "WATCH {0}";  // The commands of this pipeline share one log entry.
 };
 
 constexpr FateOfWatchedKey kFatesOfWatchedKeys[] = {
@@ -26,6 +28,10 @@ constexpr FateOfWatchedKey kFatesOfWatchedKeys[] = {
     {"PING", "PING", "SET {0} 1", "nil"},
     {"SET {0} 1", "PING", "DEL {0}", "nil"},
     {"SET {0} 1 PX 2000", "PING", "PING", "nil"},
+    {"PING", "SET {0} 1\nDEL {0}\nDEL {0}", "PING", "nil"},
+    {"PING", "PING", "SET {0} 1\nDEL {0}\nDEL {0}", "nil"},
+    {"PING", "PING", "PING", "[2]", "SET {0} 1\nWATCH {0}"},
+    {"PING", "PING", "PING", "nil", "WATCH {0}\nSET {0} 1"},
 };
 
 // Opens a watch for each fate on each of the nodes, and checks them after `change`. Their keys are
@@ -52,9 +58,9 @@ void ExpectExactWatches(ShardedCluster& sim, const std::vector<int>& nodes,
                             KeyIn(tag, std::to_string(watchers.size())), fate});
         Watcher& watcher = watchers.back();
         write(watcher, fate.before_watch);
-        EXPECT_EQ(
-            watcher.client.Ask(fmt::format("SELECT {}\nWATCH {}", watcher.database, watcher.key)),
-            "OK, OK");
+        EXPECT_EQ(watcher.client.Ask(fmt::format("SELECT {}", watcher.database)), "OK");
+        EXPECT_THAT(watcher.client.Ask(fmt::format(fmt::runtime(fate.watch), watcher.key)),
+                    testing::AnyOf("OK", "OK, OK"));
         write(watcher, fate.before_change);
       }
     }
@@ -93,6 +99,48 @@ SHARDED_TEST(ShardedWatchTest, WatchesSurviveAMove) {
 SHARDED_TEST(ShardedWatchTest, WatchesSurviveAFailover) {
   FormFixed();
   ExpectExactWatches(*this, {FollowerOf(6), kOutsider}, [this] { Crash(LeaderOf(6)); });
+}
+
+// Increments the key with WATCH until `stops` is set, and counts the transactions that have run.
+void IncrementWithWatch(RespClient client, const std::string& key, const bool& stops, int& count) {
+  while (!stops) {
+    ASSERT_EQ(client.Ask("WATCH " + key), "OK");
+    const std::string value = client.Ask("GET " + key);
+    ASSERT_THAT(value, StartsWith("\""));
+    const std::string reply =
+        client.Ask(fmt::format("MULTI\nSET {} {}\nEXEC", key, std::stoi(value.substr(1)) + 1));
+    ASSERT_THAT(reply, testing::AnyOf("OK, QUEUED, [OK]", "OK, QUEUED, nil"));
+    if (!reply.ends_with("nil")) ++count;
+  }
+}
+
+SHARDED_TEST(ShardedWatchTest, CompetingTransactionsGetNoErrorDuringTheFirstSplits) {
+  Form(3);
+  const std::string key = KeyIn(6, "counter");
+  ASSERT_EQ(Ask(0, "SET " + key + " 0"), "OK");
+  bool stops = false;
+  int count = 0;
+  std::vector<std::unique_ptr<net::Thread>> threads;
+  for (const int i : {0, 1, 2})
+    threads.push_back(Spawn([&, i] { IncrementWithWatch(Connect(i), key, stops, count); }));
+  Shard();
+  AwaitRetirement(3);
+  stops = true;
+  threads.clear();
+  EXPECT_GT(count, 10);
+  EXPECT_EQ(Ask(0, "GET " + key), fmt::format("\"{}\"", count));
+}
+
+SHARDED_TEST(ShardedWatchTest, TheRemovalOfAKeyThatHadExpiredIsNoChange) {
+  FormFixed();
+  const std::string key = KeyIn(6, "hash");
+  EXPECT_EQ(Ask(0, fmt::format("HSET {0} f 1\nHPEXPIRE {0} 50 FIELDS 1 f", key)), "1, [1]");
+  Pass(55);  // The field expires.
+  RespClient client = Connect(kOutsider);
+  EXPECT_EQ(client.Ask("WATCH " + key), "OK");
+  EXPECT_EQ(Ask(0, "HDEL " + key + " f"), "0");
+  Split(6);
+  EXPECT_EQ(client.Ask("MULTI\nINCR " + key + "\nEXEC"), "OK, QUEUED, [1]");
 }
 
 }  // namespace

@@ -18,7 +18,6 @@ class Totals:
     acknowledged: int
     unknown: int
     leases: int
-    ended_watches: int  # transactions whose node could not tell whether a watched key had changed
     error_count: int  # all other errors, except for those of killed nodes
     errors: list[str]  # the first of them
 

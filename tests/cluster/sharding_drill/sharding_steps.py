@@ -118,7 +118,7 @@ class ShardingDrill:
         self._cluster.stop()
         return (
             f"Porcupine accepts {totals.acknowledged:,} operations, and {totals.unknown:,} with an unknown outcome on "
-            f"killed nodes. {totals.ended_watches} watches got TRYAGAIN, and live nodes returned no other error. "
+            "killed nodes. Live nodes returned no error. "
             f"All {self._plan.keys:,} keys, {self._counters.acknowledged:,} increments and {jobs:,} jobs exist once."
         )
 

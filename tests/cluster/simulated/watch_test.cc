@@ -121,15 +121,14 @@ CLUSTER_TEST(ClusterWatchTest, ARenewedWatchKeepsWorkingAndCanBeRenewedAgain) {
   }
 }
 
-CLUSTER_TEST(ClusterWatchTest, WritesWhoseOrderTheLogHidesNeverLetExecRun) {
+CLUSTER_TEST(ClusterWatchTest, AWriteInTheSameEntryAsItsWatchIsAChange) {
   Form(3);
   for (const char* pipeline :
        {"WATCH k\nSET k 1\nDEL k", "WATCH k\nSET k 1", "WATCH k\nFLUSHALL"}) {
     RespClient client = Connect(2);
     client.Ask(pipeline);
     TransferTo(*this, 1 - Leader());
-    EXPECT_THAT(client.Ask(kTransaction), testing::AnyOf(kConflict, StartsWith(kRefused)))
-        << pipeline;
+    EXPECT_EQ(client.Ask(kTransaction), kConflict) << pipeline;
   }
 }
 
