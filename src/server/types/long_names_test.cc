@@ -106,6 +106,35 @@ TEST(LongNamesTest, HashesAndSetsBehaveLikeAMap) {
   }
 }
 
+// The sweep crosses each change of the length prefix, and the limit of the inline layout.
+TEST(LongNamesTest, NamesOfEveryInlineLengthAreFound) {
+  for (const Type type : kTypesWithNames) {
+    for (std::size_t size = 0; size <= InlineLimits{}.bytes + 1; ++size) {
+      SCOPED_TRACE(testing::Message() << "type " << static_cast<int>(type) << ", length " << size);
+      MemoryRecords records(1);
+      const std::string names[] = {"a", std::string(size, 'n'), "z"};
+      for (const std::string& name : names) ASSERT_TRUE(AddOneName(records, type, name).ok());
+      ASSERT_EQ(VerdictOn(records, type), "ok");
+      for (const std::string& name : names) ASSERT_TRUE(HasOneName(records, type, name));
+      ASSERT_FALSE(HasOneName(records, type, names[1] + 'n'));
+    }
+  }
+}
+
+TEST(LongNamesTest, HashValuesOfEveryInlineLengthAreReadAndReplaced) {
+  MemoryRecords records(1);
+  NamedValues want;
+  for (std::size_t size = 0; size <= InlineLimits{}.bytes + 1 && !HasFailure(); ++size) {
+    SCOPED_TRACE("length " + std::to_string(size));
+    for (const std::string name : {"a", "n", "z"}) {
+      MemberTable table(records.Open("c", Type::kHash).value());
+      ChangeTableWithLongNames(table, want, name, std::string(name == "n" ? size : 1, 'v'),
+                               /*grows=*/true);
+    }
+    ASSERT_EQ(VerdictOn(records, Type::kHash), "ok");
+  }
+}
+
 // A sorted set with few scores and similar names, beside an ordered set of its members.
 class PlacedKeysModel {
  public:

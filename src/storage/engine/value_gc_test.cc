@@ -250,6 +250,41 @@ TEST_F(ValueGcTest, AValueThatDiesDuringItsCollectionIsCountedAsDead) {
   ExpectIntact();
 }
 
+void ExpectCopyToMatch(const ValueDb& source, const std::string& directory) {
+  SCOPED_TRACE(directory);
+  auto copy = Db::Open(directory, source.options);
+  ASSERT_TRUE(copy.ok()) << copy.error().ToString();
+  EXPECT_EQ(CompareAll(*copy, source.model).substr(0, 200), "");
+  EXPECT_EQ(FirstProblem(*copy), "");
+  ValueDb::Succeed(copy->CompactRange());
+  EXPECT_EQ(copy->GetValueStats().live_bytes, source.model.size() * ValueDb::kLarge);
+}
+
+// A table without live values is normally removed at once. A running collection keeps its input in
+// the MANIFEST, so the values are deleted during one.
+TEST(ValueGcCopyTest, ACopyIsCompleteWithAnyNumberOfDeadValues) {
+  int dead_tables = 0;
+  for (int dead = 1; dead <= 12; ++dead) {
+    SCOPED_TRACE("dead values: " + std::to_string(dead));
+    ValueDb source;
+    source.Fill(0, 8);
+    source.Fill(8, 12);
+    source.Delete(0);
+    source.WhenRead(source.values().tables[0].number, [&] {
+      source.DeleteRange(0, dead);
+      source.Wait(3);
+      ValueDb::Succeed(source.db->Checkpoint("/during"));
+      if (source.values().tables.at(0).live_values == 0) ++dead_tables;
+    });
+    ValueDb::Succeed(source.db->CompactRange());
+    ValueDb::Succeed(source.db->Checkpoint("/after"));
+    source.ExpectIntact();
+    source.db.reset();
+    for (const char* directory : {"/during", "/after"}) ExpectCopyToMatch(source, directory);
+  }
+  EXPECT_GT(dead_tables, 0) << "no copy had a table without live values";
+}
+
 // The compaction has taken a file number for a value table when it reads its second input. Tiny
 // tables with lower and higher numbers must not be joined before it has installed that table.
 TEST_F(ValueGcTest, TablesAreNotJoinedAcrossTheOriginOfARunningJob) {

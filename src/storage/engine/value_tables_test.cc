@@ -216,5 +216,64 @@ TEST_F(ValueTablesTest, TablesThatBelongToValueTablesCannotBeIngested) {
   }
 }
 
+// Fails each call that matches `fault` in turn, in a new database each time. The directory is
+// checked before the database is reopened, because recovery removes leaked tables.
+void FailEachCall(Fault fault, void (*prepare)(ValueDb&)) {
+  for (fault.times = 1; !testing::Test::HasFailure(); ++fault.skip) {
+    SCOPED_TRACE(testing::Message() << FileOpName(fault.ops[0]) << " number " << fault.skip);
+    ValueDb subject;
+    // The first value table starts a new MANIFEST. If that sync fails, the database becomes
+    // read-only and keeps the new tables on purpose, so it must happen before the fault.
+    subject.Fill(100, 102);
+    prepare(subject);
+    ValueDb::Succeed(subject.db->SyncWal());
+    const ValueStats before = subject.values();
+    subject.fs.Inject(fault);
+    const Status compacted = subject.db->CompactRange();
+    subject.fs.Heal();
+    subject.ExpectIntact();
+    if (subject.fs.FaultCount() == 0) {
+      ValueDb::Succeed(compacted);
+      EXPECT_GT(fault.skip, 0u) << "no call matches the fault";
+      const ValueStats after = subject.values();
+      EXPECT_GT(after.bytes_separated + after.bytes_copied,
+                before.bytes_separated + before.bytes_copied)
+          << "the job must write a value table";
+      return;
+    }
+    subject.Open();
+    subject.ExpectIntact();
+  }
+}
+
+void ExpectNoFailureToLeakATable(void (*prepare)(ValueDb&)) {
+  for (const Code code : {Code::kIoError, Code::kNoSpace}) {
+    for (const FileOp op : {FileOp::kOpen, FileOp::kWrite, FileOp::kSync})
+      FailEachCall({.ops = {op}, .name = ".sst", .code = code}, prepare);
+    FailEachCall({.ops = {FileOp::kSyncDirectory}, .code = code}, prepare);
+  }
+}
+
+TEST(ValueTableFaultsTest, AFailedFlushLeaksNoTable) {
+  ExpectNoFailureToLeakATable([](ValueDb& subject) {
+    for (int i = 0; i < 30; ++i) subject.Put(i);
+  });
+}
+
+TEST(ValueTableFaultsTest, AFailedCompactionLeaksNoTable) {
+  ExpectNoFailureToLeakATable([](ValueDb& subject) {
+    subject.Load(0, 30);
+    for (const int i : {1, 28}) subject.Put(i, 10);
+    ValueDb::Succeed(subject.db->Flush());
+  });
+}
+
+TEST(ValueTableFaultsTest, AFailedCollectionLeaksNoTable) {
+  ExpectNoFailureToLeakATable([](ValueDb& subject) {
+    subject.Fill(0, 30);
+    for (const int i : {1, 28}) subject.Delete(i);
+  });
+}
+
 }  // namespace
 }  // namespace beachdb::value_tables_test

@@ -152,6 +152,24 @@ TEST(ListTest, BehavesLikeAVectorInBothLayouts) {
   }
 }
 
+// The sweep crosses each change of the length prefix, and the limit of the inline layout.
+TEST(ListTest, ElementsOfEveryLengthSurviveEachChange) {
+  for (std::size_t size = 0; size <= InlineLimits{}.bytes + 1 && !HasFailure(); ++size) {
+    SCOPED_TRACE("length " + std::to_string(size));
+    const std::string element(size, 'e');
+    ListModel model(1, {});
+    model.Push(size % 3 == 0 ? kLeft : kRight, {"a", element, "z"});
+    model.CompareAll();
+    if (HasFailure()) break;
+    model.Insert(2, element);
+    model.CompareAll();
+    model.Remove(element, 1, kRight);
+    model.CompareAll();
+    model.Pop(kLeft, 2);
+    model.CompareAll();
+  }
+}
+
 TEST(ListTest, PushesAndPopsTouchOneElementAndKeepTheHeadSmall) {
   ListModel model(1, {0, 0});
   model.Push(kRight, NumberedElements(50));

@@ -113,10 +113,17 @@ void TrimAndCompare(Stream& stream, const StreamTrim& trim, std::set<StreamId>& 
   model.erase(model.begin(), std::next(model.begin(), static_cast<std::ptrdiff_t>(trimmed)));
 }
 
+void ExpectStreamCounters(const Stream& stream, const StreamCounters& want) {
+  EXPECT_EQ(stream.counters().last_id, want.last_id);
+  EXPECT_EQ(stream.counters().max_deleted_id, want.max_deleted_id);
+  EXPECT_EQ(stream.counters().entries_added, want.entries_added);
+}
+
 void RunStreamEntriesModel(std::uint64_t seed) {
   StreamRecords records;
   Random random(seed);
   std::set<StreamId> model;
+  StreamCounters model_counters;
   for (int step = 0; step < 120; ++step) {
     Stream stream = records.Open();
     const std::uint64_t low = stream.first_id().ms;
@@ -127,12 +134,17 @@ void RunStreamEntriesModel(std::uint64_t seed) {
     if (choice < 3) {
       for (std::uint64_t n = random.Uniform(random.OneIn(4) ? 150 : 4); n > 0; --n) {
         const StreamId last = stream.last_id();
-        AppendEntry(stream, random.OneIn(2) ? last.Next() : StreamId{last.ms + 1, 0});
-        model.insert(stream.last_id());
+        model_counters.last_id = random.OneIn(2) ? last.Next() : StreamId{last.ms + 1, 0};
+        ++model_counters.entries_added;
+        AppendEntry(stream, model_counters.last_id);
+        model.insert(model_counters.last_id);
       }
     } else if (choice < 5) {
-      for (const StreamId id : {any_id(), random.OneIn(2) ? stream.first_id() : stream.last_id()})
+      for (const StreamId id : {any_id(), random.OneIn(2) ? stream.first_id() : stream.last_id()}) {
+        if (model.contains(id) && id > model_counters.max_deleted_id)
+          model_counters.max_deleted_id = id;
         EXPECT_EQ(stream.Erase(id).value(), model.erase(id) == 1);
+      }
     } else if (choice < 7) {
       StreamTrim trim{.max_length = random.Uniform(200), .is_approximate = !random.OneIn(3)};
       if (random.OneIn(2)) trim.min_id = any_id();
@@ -141,13 +153,16 @@ void RunStreamEntriesModel(std::uint64_t seed) {
     } else {
       StreamCounters counters = stream.counters();
       counters.last_id = any_id();
-      EXPECT_EQ(stream.SetCounters(counters).ok(),
-                model.empty() || counters.last_id >= *model.rbegin());
+      const bool is_allowed = model.empty() || counters.last_id >= *model.rbegin();
+      EXPECT_EQ(stream.SetCounters(counters).ok(), is_allowed);
+      if (is_allowed) model_counters.last_id = counters.last_id;
     }
     ASSERT_TRUE(stream.Save().ok());
     const Status checked = CheckStream(records.OpenCollection());
     ASSERT_TRUE(checked.ok()) << "step " << step << ": " << checked.error().ToString();
     ASSERT_EQ(stream.size(), model.size());
+    ExpectStreamCounters(records.Open(), model_counters);
+    ASSERT_FALSE(testing::Test::HasFailure()) << "step " << step;
     if (model.empty()) continue;
     EXPECT_EQ(stream.NewestId().value(), *model.rbegin());
     const StreamRange range{any_id(), any_id()};
