@@ -1,6 +1,7 @@
 // Cuts the power while a joining node fetches and installs a snapshot.
 #include "sim/power_cut.h"
 
+#include <cstdint>
 #include <string>
 
 #include <gtest/gtest.h>
@@ -109,6 +110,30 @@ TEST(SnapshotPowerCutTest, AFileWhoseSyncFailedIsFetchedAgain) {
     EXPECT_FALSE(rig.Fetch(3).ok());
   });
   EXPECT_EQ(FirstProblem(run, run.replaced), "");
+}
+
+// A killed process leaves unsynced pieces in the page cache, and the next process reuses them.
+TEST(SnapshotPowerCutTest, AFetchThatResumesAfterAKillAtAnyPointIsDurable) {
+  std::uint64_t changes = 0;
+  for (bool killed = true; killed && !HasFailure(); ++changes) {
+    SCOPED_TRACE("killed after " + std::to_string(changes) + " changes to the disk");
+    const Installation run = RecordInstallation([&](TransferRig& rig, SimDisk& disk) {
+      rig.target.files().FreezeAfter(changes);
+      killed = !rig.Fetch(3).ok();
+      rig.RestartFetcher();
+      rig.target.files().Heal();
+      // DiskHistory tracks names by path, so it would apply a pending rename of the first folder to
+      // the files of the second one. This sync makes no file's contents durable.
+      EXPECT_TRUE(disk.SyncDirectory("/b").ok());
+    });
+    DiskHistory history(run.journal);
+    for (const std::size_t position : {run.fetched + 1, run.replaced + 1}) {
+      history.AdvanceTo(position);
+      const DiskImage image = history.Cut({DataFate::kLost, NameFate::kLost}, position);
+      EXPECT_EQ(ProblemAfterCut(run, position, image), "") << "after a cut at " << position;
+    }
+  }
+  EXPECT_GT(changes, 12u) << "at least four files are created, written and synced";
 }
 
 TEST(SnapshotPowerCutTest, AFetchResumesFromWhateverACutHasLeft) {
