@@ -2,6 +2,9 @@
 
 #include <cstdint>
 
+#include <fmt/format.h>
+
+#include "base/strings.h"
 #include "base/try.h"
 #include "cluster/shard_status.h"
 #include "service/errors.h"
@@ -25,8 +28,13 @@ Result<cluster::Layout> LayoutArguments(const Call& call, std::size_t end) {
   if (end == 2) return InvalidArgument("name at least one database whose keys are to be hashed");
   cluster::Layout layout;
   for (std::size_t i = 2; i < end; ++i) {
-    ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(i));
-    layout.kinds[database] = cluster::Layout::kHashed;
+    const Result<std::uint8_t> database = call.Database(i);
+    if (!database.ok()) {
+      return InvalidArgument(
+          fmt::format("cannot hash database '{}': expected a number from 0 to {}",
+                      EscapeBytes(call.args[i]), cluster::Layout::kDatabases - 1));
+    }
+    layout.kinds[*database] = cluster::Layout::kHashed;
   }
   return layout;
 }

@@ -86,7 +86,10 @@ SHARDED_TEST(TurningOnTest, ASlowCreationOfTheChildrenOnlyDelaysClients) {
 
 SHARDED_TEST(TurningOnTest, TheHashedDatabasesArePermanent) {
   Form(3);
-  EXPECT_THAT(TryToOperate("SHARD 16"), StartsWith("-"));
+  for (const char* wrong : {"SHARD 16", "SHARD 0 16 DRY-RUN", "SHARD -1", "SHARD x"}) {
+    EXPECT_THAT(TryToOperate(wrong), testing::AllOf(StartsWith("-ERR"), HasSubstr("from 0 to 15")))
+        << wrong;
+  }
   Shard("0 3");
   EXPECT_THAT(TryToOperate("SHARD 1"), StartsWith("-"));
   const std::string rename = "RENAME " + KeyIn(2, "a") + " " + KeyIn(3, "a");

@@ -76,5 +76,19 @@ SHARDED_TEST(ShardOperatorTest, StepTimeStepsTheTimeOfEveryShard) {
   EXPECT_EQ(Ask(kOutsider, "BEACH.COUNT"), "0");
 }
 
+SHARDED_TEST(ShardOperatorTest, StatusAdvisesToRemoveALostNode) {
+  FormFixed();
+  const std::string id = IdOf(2);
+  Crash(2);
+  std::string status;
+  WaitUntil("the status reports the silent node", [&] {
+    status = Ask(0, "BEACH.CLUSTER STATUS");
+    return status.find("has been silent") != std::string::npos;
+  });
+  EXPECT_THAT(status, HasSubstr("join and run `beach cluster remove " + id + "`"));
+  EXPECT_THAT(status, testing::Not(HasSubstr("`beach cluster replace")));
+  Start(2);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

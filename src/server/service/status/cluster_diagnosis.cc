@@ -133,23 +133,26 @@ class ClusterDiagnoser {
   }
 
   void ExplainSilence(const MemberStatus& member) {
-    const std::string id = IdText(member.member.id);
+    // Only `remove` moves the member's replicas of the shards before it changes the root group.
+    const std::string remedy =
+        fmt::format("`beach cluster {} {}`", sharding_ != nullptr ? "remove" : "replace",
+                    IdText(member.member.id));
     for (const MemberStatus& other : status_.members) {
       if (!other.live || AddressesOf(other).peer != AddressesOf(member).peer) continue;
       return Add(
           "{} is silent, and member {} now uses its address, so its data directory was probably "
-          "wiped. {} `beach cluster replace {}`.",
+          "wiped. {} {}.",
           Subject(member), IdText(other.member.id),
           status_.version > cluster::kFirstVersion
               ? "The new member removes the old one by itself once it is a voter. Only if that "
                 "does not happen, run"
               : "To remove the old member, run",
-          id);
+          remedy);
     }
     Add("{} has been silent for {} s{}. Start it or repair the network. If it is lost for good, "
-        "start a new node with --cluster join and run `beach cluster replace {}`.",
+        "start a new node with --cluster join and run {}.",
         Subject(member), member.silent_ms / 1000,
-        member.link_error.empty() ? "" : " (" + EscapePeerText(member.link_error) + ")", id);
+        member.link_error.empty() ? "" : " (" + EscapePeerText(member.link_error) + ")", remedy);
   }
 
   void CheckLiveMember(const MemberStatus& member) {
