@@ -1,5 +1,6 @@
 #include "replication/messages.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <type_traits>
 
@@ -31,6 +32,15 @@ void DecodeFields(std::size_t kind, Decoder& decoder, PeerMessage& message) {
   }
 }
 
+// A key in an unknown state would count as absent and unchanged, which could let an EXEC run.
+bool HasUnknownKeyState(const PeerMessage& message) {
+  const auto* const begun = std::get_if<WatchesBegun>(&message);
+  const auto is_unknown = [](const WatchedKey& key) {
+    return key.state > WatchedKey::State::kWritten;
+  };
+  return begun != nullptr && std::ranges::any_of(begun->keys, is_unknown);
+}
+
 }  // namespace
 
 std::string EncodeMessage(const PeerMessage& message) {
@@ -46,7 +56,9 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
   std::size_t kind = 0;
   decoder(kind);
   DecodeFields(kind, decoder, *message);
-  if (kind >= kMessageKinds || !decoder.ok() || !decoder.rest().empty()) message.reset();
+  if (kind >= kMessageKinds || !decoder.ok() || !decoder.rest().empty() ||
+      HasUnknownKeyState(*message))
+    message.reset();
   return message;
 }
 

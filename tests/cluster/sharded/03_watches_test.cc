@@ -131,16 +131,24 @@ SHARDED_TEST(ShardedWatchTest, CompetingTransactionsGetNoErrorDuringTheFirstSpli
   EXPECT_EQ(Ask(0, "GET " + key), fmt::format("\"{}\"", count));
 }
 
-SHARDED_TEST(ShardedWatchTest, TheRemovalOfAKeyThatHadExpiredIsNoChange) {
+// Both commands first delete the hash whose field has expired, and only HSET then writes to it.
+SHARDED_TEST(ShardedWatchTest, TheRemovalOfAnExpiredKeyIsNoChangeAndHidesNone) {
   FormFixed();
-  const std::string key = KeyIn(6, "hash");
-  EXPECT_EQ(Ask(0, fmt::format("HSET {0} f 1\nHPEXPIRE {0} 50 FIELDS 1 f", key)), "1, [1]");
-  Pass(55);  // The field expires.
-  RespClient client = Connect(kOutsider);
-  EXPECT_EQ(client.Ask("WATCH " + key), "OK");
-  EXPECT_EQ(Ask(0, "HDEL " + key + " f"), "0");
+  const auto watch_expired = [this](const std::string& key) {
+    EXPECT_EQ(Ask(0, fmt::format("HSET {0} f 1\nHPEXPIRE {0} 50 FIELDS 1 f", key)), "1, [1]");
+    Pass(55);  // The field expires.
+    RespClient client = Connect(kOutsider);
+    EXPECT_EQ(client.Ask("WATCH " + key), "OK");
+    return client;
+  };
+  const std::string removed = KeyIn(6, "removed"), written = KeyIn(6, "written");
+  RespClient unchanged = watch_expired(removed);
+  EXPECT_EQ(Ask(0, "HDEL " + removed + " f"), "0");
+  RespClient changed = watch_expired(written);
+  EXPECT_EQ(Ask(0, "HSET " + written + " f 2"), "1");
   Split(6);
-  EXPECT_EQ(client.Ask("MULTI\nINCR " + key + "\nEXEC"), "OK, QUEUED, [1]");
+  EXPECT_EQ(unchanged.Ask("MULTI\nDEL " + removed + "\nEXEC"), "OK, QUEUED, [0]");
+  EXPECT_EQ(changed.Ask("MULTI\nDEL " + written + "\nEXEC"), "OK, QUEUED, nil");
 }
 
 }  // namespace

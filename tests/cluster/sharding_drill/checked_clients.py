@@ -18,7 +18,7 @@ class Totals:
     acknowledged: int
     unknown: int
     leases: int
-    error_count: int  # all other errors, except for those of killed nodes
+    error_count: int  # all errors, except for those of killed nodes
     errors: list[str]  # the first of them
 
 
