@@ -1,7 +1,7 @@
 // Compares the two memtable structures. Keys are 16 random bytes and values have 100 bytes, unless
 // a benchmark's name says otherwise. Results are per entry.
 //
-// docs/internals/decisions/0003-memtable-structure.md records the ratios. Compare results only
+// docs/internals/decisions/0003-memtable-structure.md explains the design. Compare results only
 // within one run, because absolute times vary with the machine.
 #include <array>
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Measures one step of the merging iterator for various source counts, run lengths and key shapes,
-// and complete compactions of real files. docs/internals/decisions/0009-compaction.md records the
-// results. Compare results only within one run.
+// and complete compactions of real files. docs/internals/decisions/0009-compaction.md explains the
+// design. Compare results only within one run.
 #include <algorithm>
 #include <array>
 #include <atomic>

@@ -2,7 +2,7 @@
 // blocks 4 KiB. There is no compression unless a benchmark's name says so. Results are per entry or
 // per lookup.
 //
-// docs/internals/decisions/0004-block-layout.md records the results. Compare results only within
+// docs/internals/decisions/0004-block-layout.md explains the design. Compare results only within
 // one run.
 #include <cstdint>
 #include <cstring>

@@ -1,5 +1,5 @@
-// Measures WAL appends, syncs and recovery. docs/internals/decisions/0005-wal.md records the
-// ratios. Compare results only within one run, because absolute times vary with the machine.
+// Measures WAL appends, syncs and recovery. docs/internals/decisions/0005-wal.md explains the
+// design. Compare results only within one run, because absolute times vary with the machine.
 //
 // The files are created in the working directory, so run this on the disk that you want to measure.
 #include <cstdint>

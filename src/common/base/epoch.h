@@ -8,7 +8,7 @@
 // A global epoch number increases over time. A guard records the current epoch in its thread's
 // slot, and a retired object is tagged with the epoch of its retirement. The object is freed once
 // the global epoch has advanced and no slot holds an epoch at or below the tag.
-// docs/internals/decisions/0006-epochs.md has the measurements.
+// docs/internals/decisions/0006-epochs.md explains the choice.
 //
 // All functions are thread-safe. A guard belongs to the thread that created it, and guards may be
 // nested. Do not use guards in the destructors of thread-local objects.

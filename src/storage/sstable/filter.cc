@@ -24,7 +24,7 @@ constexpr std::size_t kMaxLines = (kMaxBlockSize - kFilterHeaderSize) / kFilterL
 // The number of bits to set per key is 0.6 * bits_per_key. For a classic Bloom filter, the best
 // factor is ln 2 (0.69). This filter keeps all bits of a key in one 64-byte cache line, and some
 // cache lines get more keys than average. A slightly lower factor therefore gives fewer false
-// positives. The measurements are in docs/internals/decisions/0004-block-layout.md.
+// positives.
 int FilterProbes(int bits_per_key) {
   return std::clamp(bits_per_key * 6 / 10, 1, kMaxFilterProbes);
 }
