@@ -57,7 +57,7 @@ Result<KeyCount> CountKeysForInfo(const Call& call, const PolledKeyCounts& shard
   KeyCount sum;
   for (const ShardRoute& route : view->shards) {
     if (call.pipeline.on_cluster_port && route.leader != self) continue;
-    Shard* const replica = route.replica.get();
+    Shard* const replica = route.readable.get();
     ASSIGN_OR_RETURN(const KeyCount part,
                      replica != nullptr
                          ? count(*replica, *replica->db.Current(), replica->log.EstimatedMs())

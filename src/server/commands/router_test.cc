@@ -122,8 +122,9 @@ class Node final : private RouterClient {
       shard->layout = layout_;
       return shard;
     };
-    const ShardRoute& route = shards_[number] = {number, cluster::SlotsOf(number), make(), make()};
+    ShardRoute& route = shards_[number] = {number, cluster::SlotsOf(number), make(), make()};
     route.observer->is_observer = true;
+    route.readable = route.replica;
     CHECK(route.replica->db.Open().ok());
     return *route.replica;
   }

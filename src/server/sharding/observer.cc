@@ -95,7 +95,7 @@ void Observer::Seal(Succession succession) {
   reader_.RepeatIf([](const service::Pipeline& /*read*/, cluster::NodeId /*to*/) { return true; });
   subscription_.SetSource(0);
   local_ = {};
-  route_.replica = nullptr;
+  route_.replica = route_.readable = nullptr;
 }
 
 void Observer::Update(const ShardMap& map, const LocalReplica* local) {
@@ -108,10 +108,10 @@ void Observer::Update(const ShardMap& map, const LocalReplica* local) {
   }
   if (map.IsBeingCreated(number)) served_at_ = context_.Now();  // A split only delays requests.
   local_ = local != nullptr ? *local : LocalReplica();
-  if (route_.replica != nullptr && route_.replica != local_.shard) {
-    route_.replica = nullptr;
+  if (route_.replica != local_.shard) {
+    route_.replica = local_.shard;
     has_changed_ = true;
-    subscription_.SetSource(0);
+    if (std::exchange(route_.readable, nullptr) != nullptr) subscription_.SetSource(0);
   }
   NoteMembers(map.FindShard(number));
 }
@@ -157,7 +157,7 @@ cluster::NodeId Observer::AnyVoter() const {
 // A replica that is far behind the position would send no digests for a long time.
 bool Observer::IsLocalReplicaInStep() {
   const std::optional<cluster::LogPosition>& position = subscription_.position();
-  if (local_.shard == nullptr || !position || !local_.shard->log.Available().ok()) return false;
+  if (local_.shard == nullptr || !position || !local_.shard->log.ready()) return false;
   if (subscription_.source() == context_.id && subscription_.IsCurrent()) return true;
   const std::uint64_t now = context_.Now();
   if (!catch_up_ || now >= catch_up_->deadline)
@@ -223,8 +223,8 @@ void Observer::Sweep() {
 void Observer::PublishState() {
   cluster::SharedState& shared = context_.shared;
   const bool reads_locally = subscription_.source() == context_.id && subscription_.has_answer();
-  if ((reads_locally ? local_.shard.get() : nullptr) != route_.replica.get()) {
-    route_.replica = reads_locally ? local_.shard : nullptr;
+  if ((reads_locally ? local_.shard.get() : nullptr) != route_.readable.get()) {
+    route_.readable = reads_locally ? local_.shard : nullptr;
     has_changed_ = true;
   }
 

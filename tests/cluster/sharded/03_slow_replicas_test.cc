@@ -1,4 +1,5 @@
-// Checks that a node stops reading from a replica of its own that does not keep up with its leader.
+// Checks that a node stops relying on a replica of its own that does not keep up with its leader.
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
@@ -9,35 +10,54 @@
 namespace beachdb::cluster_test {
 namespace {
 
-// Keeps writing to shard 6, and reads each value back through the node `slow`.
-void ExpectPromptReads(ShardedCluster& sim, int slow) {
-  constexpr std::uint64_t kDetectionMs = 6000, kCheckedMs = 3000, kPromptMs = 100;
-  const std::string key = KeyIn(6, "key");
-  RespClient writer = sim.Connect(sim.LeaderOf(6));
-  const std::uint64_t detected_at = sim.NowMs() + kDetectionMs;
-  for (int value = 0; sim.NowMs() < detected_at + kCheckedMs; ++value) {
-    sim.Pass(50);
-    ASSERT_EQ(writer.Ask(fmt::format("SET {} {}", key, value)), "OK");
-    const std::uint64_t written_at = sim.NowMs();
-    if (written_at < detected_at) continue;
-    ASSERT_EQ(sim.Ask(slow, "GET " + key), fmt::format("\"{}\"", value));
-    ASSERT_LT(sim.NowMs() - written_at, kPromptMs);
-  }
+constexpr std::uint64_t kPromptMs = 100;
+
+// The operator must be able to inspect a replica that serves no reads.
+void ExpectVisibleReplica(ShardedCluster& sim, int node) {
+  EXPECT_THAT(sim.Ask(node, "BEACH.STATS SHARD 6"), testing::Not(StartsWith("-")));
 }
 
+// The replica itself refuses clients only three seconds after its log has run out of space.
 SHARDED_TEST(SlowReplicaTest, AFullDiskDelaysNoRead) {
+  settings.raft_log_size = 8u << 20;
   FormFixed();
   const int slow = FollowerOf(6);
+  const std::string key = KeyIn(6, "key");
   machine(slow).faults().LimitSpace(0);
-  ExpectPromptReads(*this, slow);
+  for (std::size_t size = 1'000'000; size < 1'000'012; ++size) {
+    Pass(500);
+    ASSERT_EQ(Connect(LeaderOf(6)).AskWords({"SET", key, std::string(size, 'x')}), "OK");
+    const std::uint64_t written_at = NowMs();
+    EXPECT_EQ(Ask(slow, "STRLEN " + key), std::to_string(size));
+    EXPECT_LT(NowMs() - written_at, kPromptMs);
+  }
+  ExpectVisibleReplica(*this, slow);
   machine(slow).faults().LimitSpace(1ULL << 40);
 }
 
-SHARDED_TEST(SlowReplicaTest, AVerySlowDiskDelaysNoRead) {
+// The replica makes progress, so it never refuses clients.
+SHARDED_TEST(SlowReplicaTest, AGrowingBacklogDelaysNoReadAndNoMessage) {
+  settings.raft_log_size = 256u << 20;  // The leader keeps the entries that the subscriber needs.
   FormFixed();
   const int slow = FollowerOf(6);
-  machine(slow).SetSyncTime(2500 * kMillisecond);
-  ExpectPromptReads(*this, slow);
+  const std::string key = KeyIn(6, "key"), large(200u << 10, 'x');
+  RespClient writer = Connect(LeaderOf(6)), subscriber = Connect(slow);
+  ASSERT_THAT(subscriber.Ask("SSUBSCRIBE " + key), HasSubstr("ssubscribe"));
+  machine(slow).SetSyncTime(600 * kMillisecond);
+  const std::uint64_t detected_at = NowMs() + 8000;
+  for (int value = 0; NowMs() < detected_at + 1500; ++value) {
+    Pass(100);
+    ASSERT_EQ(writer.AskWords({"SET", key + "large", large}), "OK");
+    if (NowMs() < detected_at) continue;
+    ASSERT_THAT(writer.Ask(fmt::format("SET {0} {1}\nSPUBLISH {0} {1}", key, value)),
+                StartsWith("OK"));
+    const std::uint64_t written_at = NowMs();
+    const std::string quoted = fmt::format("\"{}\"", value);
+    ASSERT_EQ(Ask(slow, "GET " + key), quoted);
+    ASSERT_THAT(subscriber.Read(), HasSubstr(quoted));
+    ASSERT_LT(NowMs() - written_at, kPromptMs);
+  }
+  ExpectVisibleReplica(*this, slow);
   machine(slow).SetSyncTime(kMillisecond);
 }
 

@@ -36,7 +36,7 @@ bool KeyCountPoll::Begin(RoutingContext& context, const Pipeline& pipeline, cons
   constexpr std::uint64_t kTimeout = 250 * kMillisecond;
   if (std::exchange(has_begun_, true) || !CountsRemoteKeys(pipeline)) return false;
   for (const ShardRoute& route : view.shards) {
-    if (route.replica != nullptr || route.leader == 0 || !route.observer->log.ready()) continue;
+    if (route.readable != nullptr || route.leader == 0 || !route.observer->log.ready()) continue;
     PipelineRef request = NewPartOf(pipeline, context);
     request->route = Route::kScan;
     request->dialect = protocol::Dialect::kUnframed;

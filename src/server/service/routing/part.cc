@@ -17,20 +17,20 @@ Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
 
 // A replica can follow its leader without keeping up, for example on a full or slow disk.
 bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica) {
-  return pipeline.reads_latest && !replica.log.ready();
+  return pipeline.reads_latest && !(replica.log.ready() && replica.health.writes_work());
 }
 
 bool CanReadLocally(const Pipeline& pipeline, const ShardRoute& route, RoutingContext& context) {
-  return pipeline.route != Route::kWrite && route.replica != nullptr &&
-         route.replica->serves_reads && AvailableFor(pipeline, *route.replica).ok() &&
-         !MayMissBarrier(pipeline, *route.replica) &&
+  return pipeline.route != Route::kWrite && route.readable != nullptr &&
+         route.readable->serves_reads && AvailableFor(pipeline, *route.readable).ok() &&
+         !MayMissBarrier(pipeline, *route.readable) &&
          (pipeline.served_by == 0 || pipeline.served_by == context.loop.Self(context.service));
 }
 
 }  // namespace
 
 bool HasSplit(const ShardRoute& route) {
-  return route.observer->sealed || (route.replica != nullptr && route.replica->sealed);
+  return route.observer->sealed || (route.readable != nullptr && route.readable->sealed);
 }
 
 PipelineRef NewPartOf(const Pipeline& parent, const RoutingContext& context) {
@@ -66,9 +66,9 @@ Part::Part(RoutingContext& context, PipelineRef pipeline, const ShardRoute& rout
       shard_(route.number),
       from_(pipeline_->next) {
   const bool is_local = CanReadLocally(*pipeline_, route, context);
-  pipeline_->SetShard(is_local ? route.replica : route.observer);
+  pipeline_->SetShard(is_local ? route.readable : route.observer);
   if (is_local && pipeline_->reads_latest)
-    barriers_.emplace_back(route.replica, context.loop.BarrierOf(route.replica));
+    barriers_.emplace_back(route.readable, context.loop.BarrierOf(route.readable));
   // The observer must pass on the earlier writes before the read's keys are tracked. Otherwise
   // those writes would invalidate the values that already include them.
   if (pipeline_->tracker != nullptr && pipeline_->reads_latest && pipeline_->route != Route::kWrite)

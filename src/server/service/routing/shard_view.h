@@ -21,6 +21,8 @@ struct ShardRoute {
   std::shared_ptr<Shard> observer;
   // The local replica, or null if this node has none that is a voter with valid data.
   std::shared_ptr<Shard> replica = {};
+  // The same replica while it keeps up with the observer, so that clients may read it, or null.
+  std::shared_ptr<Shard> readable = {};
   cluster::NodeId leader = 0;      // 0 if this node knows none
   std::uint64_t leader_since = 0;  // in monotonic nanoseconds
 };

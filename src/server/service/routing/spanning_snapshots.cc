@@ -18,9 +18,9 @@ ShardSnapshots::~ShardSnapshots() {
   for (const Part& part : parts) {
     const ShardRoute& route = view->RouteOf(part.slots.first);
     if (route.slots != part.slots) continue;  // The snapshot ends with the parent's replica.
-    const bool is_local = route.replica != nullptr && (part.node == 0 || part.node == self);
+    const bool is_local = route.readable != nullptr && (part.node == 0 || part.node == self);
     const auto pipeline = std::make_shared<Pipeline>(0, service_.memory);
-    pipeline->SetShard(is_local ? route.replica : route.observer);
+    pipeline->SetShard(is_local ? route.readable : route.observer);
     pipeline->route = Route::kScan;
     pipeline->dialect = protocol::Dialect::kUnframed;
     pipeline->login = login_;
