@@ -171,12 +171,10 @@ ReplicaReport Replica::report() const {
   return report;
 }
 
-bool Replica::is_usable() const {
+bool Replica::is_running_voter() const {
   const ReplicaReport now = report();
   const ShardMember self{options_.node, options_.generation, true};
   return now.state == ReplicaReport::State::kHeld && !shared().failed && !shared().stopping &&
-         TraitsOf(now.condition).serves != ConditionTraits::Serves::kNo &&
-         now.condition != Condition::kDiskFull && now.condition != Condition::kNeedsSnapshot &&
          std::ranges::count(now.members, self) > 0;
 }
 

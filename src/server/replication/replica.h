@@ -61,9 +61,7 @@ class Replica final : public GroupNode {
   // Returns the fields that Raft knows. The others are `bytes`, `keys`, `commands_per_second`,
   // `is_purged`, `is_prepared` and `databases`.
   ReplicaReport report() const;
-  // Returns whether the replica is a voter with valid data that can apply entries, so that it may
-  // serve its own node.
-  bool is_usable() const;
+  bool is_running_voter() const;
   // Returns whether this replica leads, and knows that the shard has removed that member and will
   // never need its vote again. The member's node may then delete its replica.
   bool HasRemoved(NodeId node, std::uint64_t generation) const;

@@ -253,7 +253,9 @@ void Coordinator::UpdateObservers() {
   LocalReplicas sources;
   for (const auto& [shard, open] : holdings_->open) {
     const cluster::Replica& replica = open->replica();
-    if (replica.is_usable()) sources[shard] = {replica.shard(), replica.report().applied_index};
+    if (!replica.is_running_voter()) continue;
+    const cluster::ReplicaReport report = replica.report();
+    sources[shard] = {replica.shard(), report.applied_index, report.condition};
   }
   observers_->Update(map_, sources);
 }

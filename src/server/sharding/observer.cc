@@ -107,11 +107,13 @@ void Observer::Update(const ShardMap& map, const LocalReplica* local) {
     return Seal({cluster::LowerChildOf(number), cluster::UpperChildOf(number)});
   }
   if (map.IsBeingCreated(number)) served_at_ = context_.Now();  // A split only delays requests.
-  local_ = local != nullptr ? *local : LocalReplica();
-  if (route_.replica != local_.shard) {
-    route_.replica = local_.shard;
+  const std::shared_ptr<service::Shard> replica = local != nullptr ? local->shard : nullptr;
+  has_changed_ = std::exchange(route_.replica, replica) != replica || has_changed_;
+  local_ = local != nullptr && local->is_usable() ? *local : LocalReplica();
+  if (route_.readable != nullptr && route_.readable != local_.shard) {
+    route_.readable = nullptr;
     has_changed_ = true;
-    if (std::exchange(route_.readable, nullptr) != nullptr) subscription_.SetSource(0);
+    subscription_.SetSource(0);
   }
   NoteMembers(map.FindShard(number));
 }

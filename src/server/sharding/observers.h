@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "cluster/condition.h"
 #include "cluster/slots.h"
 #include "net/network.h"
 #include "replication/open_watch.h"
@@ -44,10 +45,18 @@ struct ObserverContext {
   std::function<void()> wake_readers;  // see NodeCallbacks
 };
 
-// A replica on this node that is a voter with valid data. It may be sealed.
+// A replica on this node that is a voter. It may be sealed.
 struct LocalReplica {
+  // Returns whether it has valid data and can apply entries, so that it may serve its own node.
+  bool is_usable() const {
+    return cluster::TraitsOf(condition).serves != cluster::ConditionTraits::Serves::kNo &&
+           condition != cluster::Condition::kDiskFull &&
+           condition != cluster::Condition::kNeedsSnapshot;
+  }
+
   std::shared_ptr<service::Shard> shard;
   std::uint64_t applied_index = 0;  // may be slightly outdated
+  cluster::Condition condition = cluster::Condition::kFit;
 };
 using LocalReplicas = std::map<cluster::ShardNumber, LocalReplica>;
 

@@ -19,9 +19,9 @@ struct ShardRoute {
   cluster::SlotRange slots;
   // Takes all writes, and the reads that no local replica can serve. It has no database.
   std::shared_ptr<Shard> observer;
-  // The local replica, or null if this node has none that is a voter with valid data.
+  // The local replica, or null if this node has none that is a voter.
   std::shared_ptr<Shard> replica = {};
-  // The same replica while it keeps up with the observer, so that clients may read it, or null.
+  // The same replica while it has valid data and keeps up, so that clients may read it, or null.
   std::shared_ptr<Shard> readable = {};
   cluster::NodeId leader = 0;      // 0 if this node knows none
   std::uint64_t leader_since = 0;  // in monotonic nanoseconds
