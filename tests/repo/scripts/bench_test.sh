@@ -43,12 +43,12 @@ echo "ok: a page shows the figures that it names"
 cp -r "$root/README.md" "$root/docs" "$work/tree"
 cp "$root/bench/results.md" "$work/tree/bench"
 "$work/tree/scripts/bench/bench-figures"
-cp "$root/scripts/bench/draw-headline-chart" "$work/tree/scripts/bench"
-rm "$work/tree/docs/headline.svg"
-"$work/tree/scripts/bench/draw-headline-chart"
+cp "$root/scripts/bench/draw-charts" "$work/tree/scripts/bench"
+rm "$work/tree/docs/"{headline,job-queues}.svg
+"$work/tree/scripts/bench/draw-charts"
 diff "$root/README.md" "$work/tree/README.md"
 diff -r "$root/docs" "$work/tree/docs"
-echo "ok: the docs show what bench/results.md says, and the chart shows the README's table"
+echo "ok: the docs show what bench/results.md says, and the charts show their tables"
 
 rm -r "$work/out"
 bench threads-64
