@@ -21,7 +21,7 @@ struct ShardRoute {
   std::shared_ptr<Shard> observer;
   // The local replica, or null if this node has none that is a voter.
   std::shared_ptr<Shard> replica = {};
-  // The same replica while it has valid data and keeps up, so that clients may read it, or null.
+  // The local replica if clients may read it, or null if it lacks valid data or lags its leader.
   std::shared_ptr<Shard> readable = {};
   cluster::NodeId leader = 0;      // 0 if this node knows none
   std::uint64_t leader_since = 0;  // in monotonic nanoseconds
