@@ -25,8 +25,8 @@ RetryQueue::Call::~Call() {
 std::size_t RetryQueue::Call::CountAhead() const {
   if (!queued_) return queue_.size_.load(std::memory_order_relaxed);
   MutexLock lock(queue_.mu_);
-  const auto& calls = queue_.calls_;
-  return static_cast<std::size_t>(std::find(calls.begin(), calls.end(), this) - calls.begin());
+  const auto position = std::find(queue_.calls_.begin(), queue_.calls_.end(), this);
+  return static_cast<std::size_t>(position - queue_.calls_.begin());
 }
 
 void RetryQueue::Call::AwaitAttempt(std::uint32_t conflicts) {
