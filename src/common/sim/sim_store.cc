@@ -263,9 +263,10 @@ Result<std::vector<objects::ObjectInfo>> SimStore::List(const std::string& folde
   std::vector<objects::ObjectInfo> listed;
   {
     MutexLock lock(bucket_.mu_);
-    const auto& all = bucket_.objects_;
-    for (auto at = after < folder ? all.lower_bound(folder) : all.upper_bound(after);
-         at != all.end() && at->first.starts_with(folder) && listed.size() < count_max; ++at) {
+    auto at =
+        after < folder ? bucket_.objects_.lower_bound(folder) : bucket_.objects_.upper_bound(after);
+    const auto end = bucket_.objects_.end();
+    for (; at != end && at->first.starts_with(folder) && listed.size() < count_max; ++at) {
       if (!objects::CheckObjectName(at->first).ok()) continue;
       listed.push_back({.name = at->first, .size = at->second.size()});
     }
