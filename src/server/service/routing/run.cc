@@ -83,7 +83,7 @@ bool Run::Divide() {
   if (scatter_ != nullptr) return view != nullptr && scatter_->Divide(*view, parts_);
   if (view != nullptr && poll_.Begin(context_, *pipeline_, *view, parts_)) return true;
   if (const auto wait_ms = blocked_ ? std::nullopt : WaitMsAt(*pipeline_, next_)) {
-    blocked_.emplace();
+    blocked_ = Blocked{};
     BeginWait(EndOfWait(context_.loop.now, *wait_ms));
   }
   // A command that has begun to wait would start anew on another node.
