@@ -44,6 +44,7 @@ class SimLan::LanStream final : public net::Stream {
     return socket_->Write(bytes);
   }
   void EndWriting() override { socket_->EndWriting(); }
+  void LimitUnsent(std::size_t bytes) override { socket_->LimitUnsent(bytes); }
   int descriptor() const override { return socket_->descriptor(); }
   std::string peer() const override { return "sim:" + std::to_string(descriptor()); }
   std::string local() const override { return "sim:0"; }
@@ -108,9 +109,9 @@ class SimLan::LanPoller final : public net::Poller {
     std::shared_ptr<Socket::Watch> watch;
   };
 
-  // Fills `ready_`, and returns the time at which the next packet arrives.
+  // Fills `ready_`, and returns the next time at which a packet arrives or a write can continue.
   std::uint64_t FindReady() {
-    std::uint64_t next_arrival = Socket::kNever;
+    std::uint64_t next_event = Socket::kNever;
     bool any_released = false;
     ready_.clear();
     for (const Watched& one : watched_) {
@@ -120,14 +121,15 @@ class SimLan::LanPoller final : public net::Poller {
         continue;
       }
       const Socket::Watch& watch = *one.watch;
-      next_arrival = std::min(next_arrival, socket.Deliver());
+      next_event = std::min(next_event, socket.Deliver());
+      if (watch.interest.write) next_event = std::min(next_event, socket.EndOfUnsentLimit());
       const bool readable = watch.interest.read && socket.readable();
       if (readable || (watch.interest.write && socket.writable()))
         ready_.push_back({watch.tag, readable});
     }
     if (any_released)
       std::erase_if(watched_, [this](const Watched& one) { return IsReleased(*one.socket); });
-    return next_arrival;
+    return next_event;
   }
   bool IsReleased(const Socket& socket) const {
     return socket.closed() && !lan_.sockets_.contains(socket.descriptor());

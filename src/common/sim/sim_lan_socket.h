@@ -75,6 +75,19 @@ class SimLan::Socket {
     NoticeClosedPeer();
     return taken;
   }
+  void LimitUnsent(std::size_t bytes) { unsent_limit_ = bytes; }
+  // Returns the time at which the unsent bytes fall below their limit, or kNever if they are below.
+  std::uint64_t EndOfUnsentLimit() const {
+    if (peer_ == nullptr || link_->shape.bytes_per_second == 0) return kNever;
+    const std::uint64_t now = lan_.scheduler_.Now();
+    const std::deque<Packet>& sent = peer_->in_flight_;
+    std::size_t unsent = 0;
+    for (auto packet = sent.rbegin(); packet != sent.rend() && packet->leaves_at > now; ++packet) {
+      unsent += packet->bytes;
+      if (unsent >= unsent_limit_) return packet->leaves_at;
+    }
+    return kNever;
+  }
   void EndWriting() {
     if (!closed_ && peer_ != nullptr) Send(Packet::Kind::kEnd);
   }
@@ -141,9 +154,11 @@ class SimLan::Socket {
     Kind kind;
     std::size_t bytes;
     std::uint64_t arrives_at;  // A packet also waits for the packets before it.
+    std::uint64_t leaves_at = 0;
   };
 
   std::size_t FreeBytes() const {
+    if (EndOfUnsentLimit() != kNever) return 0;
     const std::size_t capacity = link_->shape.buffer_bytes;
     return capacity - std::min(capacity, peer_->inbound_.size());
   }
@@ -163,7 +178,7 @@ class SimLan::Socket {
   }
   void Send(Packet::Kind kind, std::size_t bytes = 0) {
     const std::uint64_t leaves_at = std::max(lan_.scheduler_.Now(), busy_until_);
-    peer_->Receive({kind, bytes, leaves_at + lan_.DrawDelay(host_, peer_->host_)});
+    peer_->Receive({kind, bytes, leaves_at + lan_.DrawDelay(host_, peer_->host_), leaves_at});
   }
   void Receive(const Packet& packet) {
     in_flight_.push_back(packet);
@@ -176,6 +191,7 @@ class SimLan::Socket {
   std::shared_ptr<Socket> peer_;  // null for a listening socket, and after Release
   Link* link_ = nullptr;          // the link to the peer
   std::uint64_t busy_until_ = 0;  // the time at which this socket's last byte has been sent
+  std::size_t unsent_limit_ = SIZE_MAX;
   std::vector<std::shared_ptr<Socket>> backlog_;
   std::vector<std::shared_ptr<Watch>> watches_;
   std::deque<Packet> in_flight_;

@@ -54,6 +54,20 @@ CLUSTER_TEST(CongestionTest, AFollowerThatCannotApplyEntriesStopsAppendingThem) 
   ExpectEqualReplicas(*this, 3);
 }
 
+CLUSTER_TEST(CongestionTest, HeartbeatsDoNotWaitBehindALargeEntryInTheSocketBuffer) {
+  settings.inline_size = UINT32_MAX;
+  Form(3);
+  const int leader = Leader();
+  const std::uint64_t term = StatusOf(leader).term;
+  // A full buffer would delay a heartbeat by several election timeouts.
+  for (int i = 0; i < 3; ++i) {
+    lan.Shape(machine(leader).network(), machine(i).network(),
+              {.bytes_per_second = 500'000, .buffer_bytes = 4u << 20});
+  }
+  EXPECT_EQ(Connect(leader, 15 * kSecond).Ask("SETRANGE large 2000000 x"), "2000001");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(StatusOf(i).term, term);
+}
+
 CLUSTER_TEST(CongestionTest, ACursorReachesANodeWhoseLinkIsFullOfEntries) {
   settings.inline_size = UINT32_MAX;
   settings.raft_log_size = 16u << 20;
