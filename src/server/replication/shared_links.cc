@@ -44,8 +44,8 @@ const SharedLinks::Receiver* SharedLinks::ReceiverOf(const LinkEvent& frame) con
   if (to == ShardFrame::To::kReplica) {
     const auto replica = replicas_.find(frame.shard);
     const std::uint64_t attached = replica != replicas_.end() ? replica->second.generation : 0;
-    if (frame.generation == 0 || frame.generation == attached)
-      return attached != 0 ? &replica->second.receiver : nullptr;
+    if (attached != 0 && (frame.generation == 0 || frame.generation == attached))
+      return &replica->second.receiver;
     if (frame.generation < attached) {
       on_hazard_("outdated-generation");
       return nullptr;

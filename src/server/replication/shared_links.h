@@ -47,7 +47,7 @@ class SharedLinks {
 
   // Sets the receiver of all frames for `to`, which is kNode or kObserver. Like every new receiver,
   // it first gets kLinkUp for the own node and for each link. The receiver for kNode also gets each
-  // frame from one replica to another whose generation this node has not attached yet.
+  // frame for a replica that is not attached, unless a later generation of it is.
   void Attach(ShardFrame::To to, Receiver receiver) EXCLUDES(mu_);
   void AttachReplica(ShardNumber shard, std::uint64_t generation, Receiver receiver) EXCLUDES(mu_);
   // Once these functions return, the receiver is no longer called.

@@ -116,7 +116,7 @@ TEST_F(SharedLinksTest, AReplicaGetsOnlyTheFramesOfItsGeneration) {
   links.DetachReplica(2);
   links.OnFrame(kPeer, {To::kReplica, 2, 0, 0, "too late"});
   EXPECT_THAT(for_replica, ElementsAre("current", "own observer"));
-  EXPECT_THAT(for_node, ElementsAre("later", "without a replica"));
+  EXPECT_THAT(for_node, ElementsAre("later", "without a replica", "too late"));
 }
 
 }  // namespace

@@ -33,6 +33,18 @@ bool IsUnheardBy(const cluster::ClusterStatus& root, NodeId node) {
   });
 }
 
+// Answers an observer's read for a replica that this node has not opened. The observer would
+// otherwise wait until the read's deadline. It repeats its other requests by itself.
+void ReturnRead(cluster::SharedLinks& links, const LinkEvent& frame) {
+  const std::optional<cluster::PeerMessage> message = cluster::DecodeMessage(frame.bytes);
+  const auto* const read = message ? std::get_if<cluster::RemoteRead>(&*message) : nullptr;
+  if (read == nullptr) return;
+  const std::string result =
+      cluster::EncodeMessage(cluster::RemoteReadResult{.result = {.id = read->forward.id}});
+  links.Send(frame.node, cluster::SharedLinks::Priority::kBulk,
+             {.to = cluster::ShardFrame::To::kObserver, .shard = frame.shard, .bytes = result});
+}
+
 }  // namespace
 
 Coordinator::Coordinator(const ShardingContext& context, const ShardsFile& file)
@@ -154,7 +166,7 @@ void Coordinator::OnNodeEvent(const LinkEvent& event) {
     linked_.erase(event.node);
     map_.NoteLinkDown(event.node);
   } else if (event.to == cluster::ShardFrame::To::kReplica) {
-    OnFrameWithoutReplica(event);
+    event.generation == 0 ? ReturnRead(links_, event) : OnFrameWithoutReplica(event);
   } else if (std::optional<NodeMessage> message = DecodeNodeMessage(event.bytes)) {
     OnMessage(event.node, *std::move(message));
   } else {

@@ -188,7 +188,8 @@ bool Observer::MayForward() const {
 
 // ---- each step ----------------------------------------------------------------------------------
 
-// A message is lost only with its link, and OnLinkChange repairs that.
+// OnLinkChange repairs the loss of a link. A node that lacks the replica returns a read, and cannot
+// be the leader of a forward's term any more.
 void Observer::Send(cluster::NodeId to, Priority priority, std::string_view bytes) {
   links_.Send(to, priority,
               {.to = cluster::ShardFrame::To::kReplica, .shard = route_.number, .bytes = bytes});

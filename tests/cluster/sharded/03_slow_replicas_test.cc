@@ -1,6 +1,7 @@
 // Checks that a node stops relying on a replica of its own that does not keep up with its leader.
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <string>
 
 #include <fmt/format.h>
@@ -33,6 +34,27 @@ SHARDED_TEST(SlowReplicaTest, AFullDiskDelaysNoRead) {
   }
   ExpectVisibleReplica(*this, slow);
   machine(slow).faults().LimitSpace(1ULL << 40);
+}
+
+// Without a leader, a stale read goes to any member, which may not have created its replica yet.
+SHARDED_TEST(SlowReplicaTest, AReadIsAnsweredIfItArrivesBeforeTheReplicaExists) {
+  FormFixed();
+  for (const ShardNumber shard : Leaves()) {
+    const int fast = FollowerOf(shard);
+    for (int i = 0; i < kOutsider; ++i) machine(i).SetSyncTime((i == fast ? 1 : 8) * kMillisecond);
+    const RespClient splitter = BeginSplit(shard, fast);
+    AwaitSeal(shard);
+    std::deque<RespClient> readers;
+    for (ShardNumber n = 0; n < 40; ++n, Pass(10)) {
+      readers.emplace_back(Connect(kOutsider, 5 * kSecond))
+          .Send("READONLY\nGET " + KeyIn(2 * shard + n % 2, "key"));
+    }
+    for (RespClient& reader : readers) {
+      ASSERT_EQ(reader.Read(), "OK");
+      ASSERT_EQ(reader.Read(), "nil");
+    }
+    AwaitSettled();
+  }
 }
 
 // The replica makes progress, so it never refuses clients.
