@@ -33,6 +33,7 @@ class ShardedLastingRun final : public ShardedCampaignRun {
   }
 
   void Body() override {
+    settings.deadline = 10 * kSecond;   // A lost request then ends before the run does.
     settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
     DrawCluster();
     for (int i = 0; i < size(); ++i) node(i).may_fail = true;  // The supervisor checks the cause.

@@ -75,6 +75,18 @@ bool ServiceOracle::IsReady(int i) {
   return is_ready;
 }
 
+// The other oracles' clients reconnect after a silence, so they would not notice one lost request.
+void ServiceOracle::CheckDeadlines(int i) {
+  bool& was_impaired = probes_.at(i).was_impaired;
+  was_impaired = was_impaired || truth.unfit_node == i || truth.broken_link.contains(i);
+  if (was_impaired || !cluster.IsRunning(i)) return;
+  ++cluster.node(i).status_readers;
+  const std::uint64_t late = cluster.ServiceOf(i).metrics.deadlines_passed;
+  --cluster.node(i).status_readers;
+  if (late > 0)
+    truth.Report("lost_request", fmt::format("a request has reached its deadline on node {}", i));
+}
+
 bool ServiceOracle::HoldsForFitMajority(const std::function<bool(int)>& serves) const {
   if (!tags_.empty()) {
     int faults = truth.broken_link.empty() ? 0 : 1;
@@ -105,6 +117,7 @@ void ServiceOracle::Judge() {
     truth.Report("availability", "a fit and connected majority does not serve" + DescribeProbes());
   for (int i = 0; i < cluster.size(); ++i) {
     Probe& probe = probes_.at(i);
+    CheckDeadlines(i);
     if (!IsReady(i)) probe.not_ready_ms = NowMs();
     if (truth.IsOverdue(std::max(probe.not_ready_ms, probe.served_ms), kProbeErrorMs))
       truth.Report("ready",

@@ -3,6 +3,7 @@
 //   availability   While a connected majority is fit, its nodes serve within five seconds.
 //   ready          A node that has been ready for five seconds has served in that time.
 //   healthy        If a status says "Healthy" and any node stops, the others serve.
+//   lost_request   No request of any client reaches its deadline on a node that was always fit.
 //
 // In a sharded cluster, each probe uses all shards, and only one node may be unfit.
 #pragma once
@@ -39,11 +40,13 @@ class ServiceOracle final : public Oracle {
     std::uint64_t served_ms = 0;
     std::uint64_t not_ready_ms = 0;  // the latest time at which the node was not ready
     std::string failure;             // the reply to the latest probe, if it has failed
+    bool was_impaired = false;       // The node has been unfit, or has lacked a link.
   };
 
   std::vector<std::string> CommandsOfProbe(int i) const;
   void SendProbe(int i);
   void Judge();
+  void CheckDeadlines(int i);
   bool IsReady(int i);
   // Returns whether `serves` holds for the nodes that must serve. If a link is broken, either
   // connected pair of nodes may be the one that serves.
