@@ -38,7 +38,7 @@ std::string NodeLine(const NodeFile& file) {
 
 Result<NodeFile> DecodeNodeFile(std::string_view contents) {
   ASSIGN_OR_RETURN(const std::string line, DecodeTextLine(contents, kNodeName));
-  std::string_view rest = std::string_view(line).substr(kNodeLabel.size());
+  std::string_view rest = std::string_view(line).substr(std::min(kNodeLabel.size(), line.size()));
   const auto take_number = [&rest] {
     const std::string_view word = rest.substr(0, rest.find(' '));
     rest.remove_prefix(word.size() < rest.size() ? word.size() + 1 : word.size());
