@@ -37,7 +37,7 @@ bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
     return key.state <= WatchedKey::State::kWritten;
   };
   if (!std::ranges::all_of(entry.watched, is_known)) return false;
-  if (decoder.rest().empty()) return true;
+  if (decoder.rest().empty()) return !entry.watched.empty();
   decoder(entry.seal, entry.empties_root);
   if (entry.seal) return entry.seal->is_valid() && !entry.empties_root;
   if (entry.empties_root) return true;
