@@ -137,7 +137,8 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
     SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(*seed));
     StandaloneRun(*seed, peer, succeeded).Run(250);
   }
-  if (HasFailure() || seeds.given() == 1) return;
+  // Other seeds than the usual ones may miss a command that needs an earlier one to succeed.
+  if (HasFailure() || seeds.first() != 1 || seeds.given() < kCollectionTypes) return;
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   succeeded.insert({"sync", "psync", "beach.page"});
