@@ -69,8 +69,16 @@ MemTableRun LsmTree::OldestWaiting() const {
   return waiting_.empty() ? MemTableRun{} : waiting_.front();
 }
 
-std::uint64_t LsmTree::OldestBeganAt(Seqno visible, std::uint64_t now) const {
+void LsmTree::NoteReplayableCheck(std::uint64_t after, std::uint64_t second) {
   MutexLock lock(mu_);
+  if (checks_.empty() || (after > checks_.back().after && second > checks_.back().second))
+    checks_.push_back({after, second});
+  checks_.back().after = std::max(checks_.back().after, after);
+}
+
+std::uint64_t LsmTree::OldestReplayTime(Seqno visible, std::uint64_t now) const {
+  MutexLock lock(mu_);
+  if (!checks_.empty()) now = std::min(now, checks_.front().second);
   if (durable_.last_seqno >= visible) return now;
   return std::min(now, waiting_.empty() ? active_.began_at : waiting_.front().began_at);
 }
@@ -110,6 +118,9 @@ Status LsmTree::InstallFlush(std::vector<FileMetadata> tables, std::vector<Value
     durable_ = manifest_->state();
     flushed = std::move(waiting_.front());
     waiting_.pop_front();
+    std::erase_if(checks_, [index = durable_.durable_index](const ReplayableCheck& check) {
+      return check.after < index;
+    });
     before_flush = PublishLocked();
     flushed_.fetch_add(1, std::memory_order_release);
     durable_index_.store(durable_.durable_index, std::memory_order_release);

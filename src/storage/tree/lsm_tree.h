@@ -109,9 +109,13 @@ class LsmTree {
   // immutable memtable is stored in tables once flushed() reaches n.
   std::uint64_t sealed() const { return sealed_.load(std::memory_order_acquire); }
   std::uint64_t flushed() const { return flushed_.load(std::memory_order_acquire); }
-  // Returns the time, in seconds, at which the oldest unflushed memtable became active. Returns
-  // `now` if all writes up to the seqno `visible` are flushed.
-  std::uint64_t OldestBeganAt(Seqno visible, std::uint64_t now) const;
+  // Records that a batch of the application's log, which follows the applied index `after`, has
+  // read the data at the time `second`. Such a batch may write nothing, but the application replays
+  // it until a later index is durable.
+  void NoteReplayableCheck(std::uint64_t after, std::uint64_t second);
+  // Returns the earliest time, in seconds, of a batch that may be replayed. Returns `now` if all
+  // such checks, and all writes up to the seqno `visible`, are flushed.
+  std::uint64_t OldestReplayTime(Seqno visible, std::uint64_t now) const;
   // Returns the memory usage of all memtables, in bytes.
   std::uint64_t MemTableBytes() const;
   // Returns the numbers of the WAL files of all memtables, oldest first.
@@ -164,6 +168,11 @@ class LsmTree {
   Status InstallEditLocked(VersionEdit edit) REQUIRES(manifest_mu_);
   void MarkObsolete(const Version& before, const Version& after);
 
+  struct ReplayableCheck {
+    std::uint64_t after;
+    std::uint64_t second;
+  };
+
   TableCache& tables_;
   Mutex manifest_mu_;  // serializes changes to the version
   const std::unique_ptr<Manifest> manifest_;
@@ -175,6 +184,7 @@ class LsmTree {
   std::deque<MemTableRun> waiting_ GUARDED_BY(mu_);  // oldest first
   ManifestState durable_ GUARDED_BY(mu_);            // a copy of the manifest's state
   Seqno followed_seqno_ GUARDED_BY(mu_) = 0;         // the last argument of Follow
+  std::vector<ReplayableCheck> checks_ GUARDED_BY(mu_);  // Both fields ascend.
   SharedAtomic<std::size_t> waiting_count_{0};
   SharedAtomic<std::uint64_t> sealed_{0};
   SharedAtomic<std::uint64_t> flushed_{0};

@@ -112,7 +112,7 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
   if (logs_ != nullptr) logs_->SetFeatures(features);
   if (logs_ == nullptr) {
     context_.expiry.HoldBack([&context, &tree](std::uint64_t now) {
-      return tree.OldestBeganAt(context.snapshots.visible(), now);
+      return tree.OldestReplayTime(context.snapshots.visible(), now);
     });
   }
   tree_.Start(std::move(recovered.unflushed), NewMemTable(context_, memtable_bytes_),
@@ -333,6 +333,8 @@ Status WritePath::Admit(Writer& writer, const Group& group, std::optional<GuardC
                                              std::to_string(group.applied_index));
   }
   if (DependsOnData(writer)) {
+    if (logs_ == nullptr && writer.applied_index != 0)
+      tree_.NoteReplayableCheck(group.applied_index, context_.expiry.InUseNow());
     if (!guards.has_value()) {
       guards.emplace(context_, tree_, last_seqno_);
       for (const Writer* earlier = group.writers; earlier != &writer; earlier = earlier->next) {

@@ -268,5 +268,28 @@ TEST(ReplicaTest, ATableThatHasEndedIsThereForTheEntriesThatComeAgain) {
   EXPECT_EQ(replica.db().History("lock")->size(), 0u);
 }
 
+// A rejected entry changes neither a memtable nor the applied index, so no flush covers it.
+TEST(ReplicaTest, ARejectedEntryIsRejectedAgainAfterItsKeyHasExpired) {
+  std::vector<Entry> log(1);
+  Replica replica(log, 1);
+  const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
+    log.push_back({std::string(batch.batch().bytes()), second});
+    log.back().written = replica.Apply(log.size() - 1);
+    return log.back().written;
+  };
+  ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
+  ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 105));
+  ASSERT_FALSE(apply(BatchBuilder().RequireEqual("other", "1").Delete("other"), 200));
+  Must(replica.db().CompactRange());
+  replica.Crash(log.size() - 1);
+  EXPECT_EQ(*replica.db().Get("lock"), std::nullopt);
+
+  // A later entry releases the value, even if another rejected entry follows it.
+  ASSERT_TRUE(apply(BatchBuilder().Put("other", "2"), 201));
+  ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("other").Delete("other"), 202));
+  Must(replica.db().CompactRange());
+  EXPECT_EQ(replica.db().History("lock")->size(), 0u);
+}
+
 }  // namespace
 }  // namespace beachdb::replica_test
