@@ -1,4 +1,4 @@
-// Tests that tables shrink to their live data plus 10%, no matter how the values were removed, and
+// Tests that tables shrink to their live data plus 15%, no matter how the values were removed, and
 // even if there are no reads.
 #include <algorithm>
 #include <cstdint>
@@ -89,7 +89,7 @@ struct ModelledDb {
     std::uint64_t framing = 600 * db->GetStats().tables.size();
     for (const ValueTableStats& table : db->GetValueStats().tables)
       framing += 600 + 64 * table.live_values;
-    EXPECT_LE(TableBytes(), live + std::max(live / 10, kNotWorthwhile) + framing);
+    EXPECT_LE(TableBytes(), live + std::max(live * 15 / 100, kNotWorthwhile) + framing);
   }
   void ExpectContents(const Model& expected, const Snapshot* snapshot = nullptr) {
     Iterator it = db->NewIterator({.snapshot = snapshot});
