@@ -125,7 +125,8 @@ bool SharedLinks::Send(NodeId to, Priority priority, const ShardFrame& frame,
     const std::size_t size = bytes.size();
     link.waiting_bytes += size;
     link.shard_bytes[frame.shard] += size;
-    link.bulk[frame.shard].push_back({frame.shard, size, std::move(bytes), std::move(held)});
+    const QueueId queue{frame.shard, frame.generation != 0};
+    link.bulk[queue].push_back({frame.shard, size, std::move(bytes), std::move(held)});
   }
   has_frames_ = true;
   needs_flush_ = true;

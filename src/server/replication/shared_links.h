@@ -1,9 +1,12 @@
 // Lets the replicas, the observers and the coordinator of a sharded node use the root's links.
 //
-// The frames of one shard and one priority arrive in order and at most once. A frame is lost only
-// if it has no receiver, or with its link, and both nodes then get kLinkUp before any later frame.
-// The own node counts as always linked. Each shard has its own queue for bulk frames, and the
-// queues take turns, so that a busy shard delays another one by little more than one frame.
+// Each shard has two queues for bulk frames: one between its replicas, and one for its observers.
+// The queues take turns, so that a backlog of entries delays a client's reply, or another shard, by
+// little more than one frame.
+//
+// Urgent frames, and the frames of one queue, arrive in order and at most once. A frame is lost
+// only if it has no receiver, or with its link, and both nodes then get kLinkUp before any later
+// frame. The own node counts as always linked.
 //
 // Thread safety: thread-safe, and no call blocks.
 #pragma once
@@ -81,11 +84,12 @@ class SharedLinks {
     std::string bytes = {};  // is empty once the link has the frame
     std::shared_ptr<void> held = {};
   };
+  using QueueId = std::pair<ShardNumber, bool>;  // The flag is set for frames between replicas.
   struct Link {
     PeerIdentity peer;
     std::vector<std::string> urgent = {};
-    std::map<ShardNumber, std::deque<QueuedFrame>> bulk = {};  // has no empty queue
-    ShardNumber served = 0;                                    // the queue that had the last turn
+    std::map<QueueId, std::deque<QueuedFrame>> bulk = {};  // has no empty queue
+    QueueId served = {};                                   // the queue that had the last turn
     std::deque<QueuedFrame> leaving = {};  // the bulk frames that the link itself has queued
     std::size_t waiting_bytes = 0;         // in `bulk`
     std::size_t leaving_bytes = 0;

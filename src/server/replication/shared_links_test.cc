@@ -76,6 +76,18 @@ TEST_F(SharedLinksTest, ABusyShardDelaysAnotherByOneFrame) {
   EXPECT_THAT(link.shards, ElementsAre(2, 4, 3, 2, 2));
 }
 
+TEST_F(SharedLinksTest, ABacklogOfEntriesDelaysAReplyOfItsShardByOneFrame) {
+  for (int frame = 0; frame < 5; ++frame) ASSERT_TRUE(SendLarge(2));
+  links.MoveTo(link);
+  const auto held = std::make_shared<int>();
+  ASSERT_TRUE(links.Send(kPeer, Priority::kBulk, {To::kObserver, 2, 0, 0, "reply"}, held));
+  for (int frame = 0; frame < 2; ++frame) {
+    link.queued = 0;
+    links.MoveTo(link);
+  }
+  EXPECT_EQ(held.use_count(), 1) << "the reply has not left";
+}
+
 TEST_F(SharedLinksTest, AFrameCountsForItsShardUntilTheSocketHasTakenIt) {
   const auto held = std::make_shared<int>();
   ASSERT_TRUE(SendLarge(2, held));
