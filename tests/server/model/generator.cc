@@ -51,7 +51,8 @@ std::string AnyInteger(Random& random) {
 }
 
 std::string AnyValue(Random& random) {
-  static const Words kTexts = {"", "conch", "1.5", " 1", {"\0\xff\r\n\x81", 5}};
+  // No value has a leading space, because the versions of Redis differ on whether SORT accepts it.
+  static const Words kTexts = {"", "conch", "1.5", "1 ", {"\0\xff\r\n\x81", 5}};
   if (random.OneIn(40)) return std::string(random.Uniform(20'000), 'v');
   return random.OneIn(2) ? AnyInteger(random) : OneOf(random, kTexts);
 }

@@ -63,7 +63,8 @@ void ModelRun::Expect(const std::string& ours, const std::string& expected) {
       ours.begin();
   const std::size_t from = common > 300 ? common - 100 : 0;
   ADD_FAILURE() << trace << "BeachDB:  " << EscapeBytes(ours.substr(from), 900)
-                << "\nexpected: " << EscapeBytes(expected.substr(from), 900);
+                << "\nexpected: " << EscapeBytes(expected.substr(from), 900)
+                << "\nreplay: BEACHDB_SEED=" << seed_;
 }
 
 Response ModelRun::Ask(Wire& wire, const Words& words) {
