@@ -77,8 +77,10 @@ bool ServiceOracle::IsReady(int i) {
 
 // The other oracles' clients reconnect after a silence, so they would not notice one lost request.
 void ServiceOracle::CheckDeadlines(int i) {
+  const bool has_majority = !HoldsForFitMajority([](int /*node*/) { return false; });
   bool& was_impaired = probes_.at(i).was_impaired;
-  was_impaired = was_impaired || truth.unfit_node == i || truth.broken_link.contains(i);
+  was_impaired =
+      was_impaired || !has_majority || truth.unfit_node == i || truth.broken_link.contains(i);
   if (was_impaired || !cluster.IsRunning(i)) return;
   ++cluster.node(i).status_readers;
   const std::uint64_t late = cluster.ServiceOf(i).metrics.deadlines_passed;

@@ -40,7 +40,7 @@ class ServiceOracle final : public Oracle {
     std::uint64_t served_ms = 0;
     std::uint64_t not_ready_ms = 0;  // the latest time at which the node was not ready
     std::string failure;             // the reply to the latest probe, if it has failed
-    bool was_impaired = false;       // The node has been unfit, or has lacked a link.
+    bool was_impaired = false;       // The node has been unfit, or has lacked a link or a majority.
   };
 
   std::vector<std::string> CommandsOfProbe(int i) const;
