@@ -332,9 +332,10 @@ Status WritePath::Admit(Writer& writer, const Group& group, std::optional<GuardC
                                              " is not above the last one, " +
                                              std::to_string(group.applied_index));
   }
+  // An empty batch may be the result of a transaction, or of the application's own reads.
+  if (logs_ == nullptr && writer.applied_index != 0 && (DependsOnData(writer) || writer.count == 0))
+    tree_.NoteReplayableCheck(group.applied_index, context_.expiry.InUseNow());
   if (DependsOnData(writer)) {
-    if (logs_ == nullptr && writer.applied_index != 0)
-      tree_.NoteReplayableCheck(group.applied_index, context_.expiry.InUseNow());
     if (!guards.has_value()) {
       guards.emplace(context_, tree_, last_seqno_);
       for (const Writer* earlier = group.writers; earlier != &writer; earlier = earlier->next) {

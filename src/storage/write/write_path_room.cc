@@ -486,7 +486,9 @@ void WritePath::FlushWhenIdle() {
   const bool mostly = table.tombstones() >= std::max(kTombstonesMin, table.entries() / 2 + 1);
   // This fails only if the database is read-only, which the next write will report.
   static_cast<void>(health_.Survive([&] {
-    if (table.empty()) return OkStatus();
+    // A durable index alone can release expired values (see LsmTree::NoteReplayableCheck).
+    if (table.empty() && (last_index_ == sealed_index_ || !background_.WantsFlush()))
+      return OkStatus();
     if (!context_.reserve.held() && HoldsDeletions(table) && tree_.waiting() == 0) {
       return SwitchMemTable("low disk space");
     }

@@ -73,6 +73,11 @@ class Replica {
   }
   // Runs all pending background work.
   void Rest() { world_.RunTasks(); }
+  // Lets a second pass without a write.
+  void Idle() {
+    world_.Pause();
+    world_.clock().SleepNanos(1'000'000'000);
+  }
   // Simulates a power cut, reopens the database, and replays the entries up to `applied`.
   void Crash(std::uint64_t applied) {
     faults_.Inject({.ops = {FileOp::kWrite}, .name = "MANIFEST"});  // keeps Close from flushing
@@ -289,6 +294,31 @@ TEST(ReplicaTest, ARejectedEntryIsRejectedAgainAfterItsKeyHasExpired) {
   ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("other").Delete("other"), 202));
   Must(replica.db().CompactRange());
   EXPECT_EQ(replica.db().History("lock")->size(), 0u);
+}
+
+// The application may have read the value, and therefore have written an empty batch.
+TEST(ReplicaTest, ExpiredValuesAreRemovedOnlyAfterTheEmptyEntriesBeforeThemAreDurable) {
+  std::vector<Entry> log(1);
+  Replica replica(log, 1);
+  const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
+    log.push_back({std::string(batch.batch().bytes()), second, true});
+    EXPECT_TRUE(replica.Apply(log.size() - 1));
+  };
+  Random random(1);
+  for (int key = 0; key < 1000; ++key) {
+    std::string value(1000, 0);
+    for (char& byte : value) byte = static_cast<char>(random.Next());
+    apply(BatchBuilder().PutExpiring(std::to_string(key), value, 110), 100);
+  }
+  Must(replica.db().CompactRange());
+  apply(BatchBuilder(), 105);
+  const std::uint64_t reader = log.size() - 1;
+  for (std::uint64_t second = 200; !replica.db().History("0")->empty(); ++second) {
+    ASSERT_LT(second, 260u) << "the expired values stay";
+    apply(BatchBuilder(), second);
+    replica.Idle();
+  }
+  EXPECT_GE(replica.db().DurableIndex(), reader);
 }
 
 }  // namespace
