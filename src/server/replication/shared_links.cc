@@ -1,5 +1,7 @@
 #include "replication/shared_links.h"
 
+#include <iterator>
+
 #include "peers/transport.h"
 #include "replication/messages.h"
 
@@ -123,15 +125,26 @@ bool SharedLinks::Send(NodeId to, Priority priority, const ShardFrame& frame,
     link.urgent.push_back(std::move(bytes));
   } else {
     const std::size_t size = bytes.size();
-    link.waiting_bytes += size;
-    link.shard_bytes[frame.shard] += size;
-    const QueueId queue{frame.shard, frame.generation != 0};
-    link.bulk[queue].push_back({frame.shard, size, std::move(bytes), std::move(held)});
+    Enqueue(link, {frame.shard, size, std::move(bytes), std::move(held)}, frame.generation != 0);
   }
   has_frames_ = true;
   needs_flush_ = true;
   on_hazard_("shard-frame-sent");
   return true;
+}
+
+void SharedLinks::Enqueue(Link& link, QueuedFrame frame, bool is_between_replicas) {
+  link.waiting_bytes += frame.size;
+  link.shard_bytes[frame.shard] += frame.size;
+  std::deque<QueuedFrame>& queue = link.bulk[frame.shard];
+  auto position = queue.end();
+  if (is_between_replicas) {
+    frame.overtaking_bytes_left = kOvertakingBytesMax;
+  } else {
+    while (position != queue.begin() && std::prev(position)->overtaking_bytes_left >= frame.size)
+      (--position)->overtaking_bytes_left -= frame.size;
+  }
+  queue.insert(position, std::move(frame));
 }
 
 void SharedLinks::Flush() {
@@ -147,7 +160,11 @@ std::size_t SharedLinks::Queued(NodeId node, ShardNumber shard) const {
 }
 
 std::string SharedLinks::TakeTurn(Link& link) {
-  auto next = link.bulk.upper_bound(link.served);
+  auto next = link.bulk.find(link.served);
+  if (next == link.bulk.end() || link.turn_bytes >= kTurnBytes) {
+    next = link.bulk.upper_bound(link.served);
+    link.turn_bytes = 0;
+  }
   if (next == link.bulk.end()) next = link.bulk.begin();
   link.served = next->first;
   QueuedFrame& frame = link.leaving.emplace_back(std::move(next->second.front()));
@@ -155,6 +172,7 @@ std::string SharedLinks::TakeTurn(Link& link) {
   if (next->second.empty()) link.bulk.erase(next);
   link.waiting_bytes -= frame.size;
   link.leaving_bytes += frame.size;
+  link.turn_bytes += frame.size;
   return std::exchange(frame.bytes, {});
 }
 

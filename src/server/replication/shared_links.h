@@ -1,12 +1,12 @@
 // Lets the replicas, the observers and the coordinator of a sharded node use the root's links.
 //
-// Each shard has two queues for bulk frames: one between its replicas, and one for its observers.
-// The queues take turns, so that a backlog of entries delays a client's reply, or another shard, by
-// little more than one frame.
+// The frames of one shard and one priority arrive in order and at most once. The exception is that
+// a frame from or to an observer may overtake frames between replicas, so that a client does not
+// wait for a replica's backlog. A frame is lost only if it has no receiver, or with its link, and
+// both nodes then get kLinkUp before any later frame.
 //
-// Urgent frames, and the frames of one queue, arrive in order and at most once. A frame is lost
-// only if it has no receiver, or with its link, and both nodes then get kLinkUp before any later
-// frame. The own node counts as always linked.
+// The own node counts as always linked. Each shard has its own queue for bulk frames, and the
+// queues take turns, so that a busy shard delays another one by little more than one large frame.
 //
 // Thread safety: thread-safe, and no call blocks.
 #pragma once
@@ -41,6 +41,10 @@ class SharedLinks {
 
   // Bulk frames stay in their shards' queues while the link itself has this many bytes queued.
   static constexpr std::size_t kLinkBytesMax = 512u << 10;
+  // A shard's turn ends after this many bytes, so that many small frames share one turn.
+  static constexpr std::size_t kTurnBytes = 64u << 10;
+  // At most this many bytes overtake a frame, so that clients cannot stop the replication.
+  static constexpr std::size_t kOvertakingBytesMax = 512u << 10;
 
   // `wake` makes the root's Raft loop call MoveTo. `on_hazard` works like Service::NoteHazard.
   explicit SharedLinks(
@@ -83,13 +87,14 @@ class SharedLinks {
     std::size_t size = 0;
     std::string bytes = {};  // is empty once the link has the frame
     std::shared_ptr<void> held = {};
+    std::size_t overtaking_bytes_left = 0;
   };
-  using QueueId = std::pair<ShardNumber, bool>;  // The flag is set for frames between replicas.
   struct Link {
     PeerIdentity peer;
     std::vector<std::string> urgent = {};
-    std::map<QueueId, std::deque<QueuedFrame>> bulk = {};  // has no empty queue
-    QueueId served = {};                                   // the queue that had the last turn
+    std::map<ShardNumber, std::deque<QueuedFrame>> bulk = {};  // has no empty queue
+    ShardNumber served = 0;                                    // the queue that had the last turn
+    std::size_t turn_bytes = 0;                                // sent in that turn
     std::deque<QueuedFrame> leaving = {};  // the bulk frames that the link itself has queued
     std::size_t waiting_bytes = 0;         // in `bulk`
     std::size_t leaving_bytes = 0;
@@ -109,6 +114,7 @@ class SharedLinks {
   void TellAll(LinkEvent::What what, const PeerIdentity& peer) const REQUIRES(mu_);
   // Returns the receiver of the frame, or nullptr if the frame must be dropped.
   const Receiver* ReceiverOf(const LinkEvent& frame) const REQUIRES(mu_);
+  static void Enqueue(Link& link, QueuedFrame frame, bool is_between_replicas);
   // Takes the next bulk frame of the link. REQUIRES: it has one.
   static std::string TakeTurn(Link& link);
   std::vector<Moved> TakeFrames(const GroupLinks& links) EXCLUDES(mu_);

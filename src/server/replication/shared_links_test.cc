@@ -31,12 +31,14 @@ class StalledLink final : public GroupLinks {
   bool Send(NodeId /*to*/, Priority priority, std::string message) override {
     if (priority == Priority::kBulk) queued += message.size();
     shards.push_back(std::get<ShardFrame>(DecodeMessage(message).value()).shard);
+    last_bytes += message.back();
     return true;
   }
   void Flush() override {}
 
   std::size_t queued = 0;
   std::vector<ShardNumber> shards;  // of the frames that the link has got, in their order
+  std::string last_bytes;           // of the same frames
 };
 
 class SharedLinksTest : public testing::Test {
@@ -76,16 +78,36 @@ TEST_F(SharedLinksTest, ABusyShardDelaysAnotherByOneFrame) {
   EXPECT_THAT(link.shards, ElementsAre(2, 4, 3, 2, 2));
 }
 
-TEST_F(SharedLinksTest, ABacklogOfEntriesDelaysAReplyOfItsShardByOneFrame) {
-  for (int frame = 0; frame < 5; ++frame) ASSERT_TRUE(SendLarge(2));
-  links.MoveTo(link);
-  const auto held = std::make_shared<int>();
-  ASSERT_TRUE(links.Send(kPeer, Priority::kBulk, {To::kObserver, 2, 0, 0, "reply"}, held));
-  for (int frame = 0; frame < 2; ++frame) {
+TEST_F(SharedLinksTest, ABacklogOfEntriesDelaysManyRequestsAndRepliesByOneFrame) {
+  for (const ShardNumber shard : {2, 3}) {
+    LinkUp();
+    for (int frame = 0; frame < 5; ++frame) ASSERT_TRUE(SendLarge(2));
+    const auto held = std::make_shared<int>();
+    for (int frame = 0; frame < 50; ++frame) {
+      const To to = frame % 2 == 0 ? To::kObserver : To::kReplica;
+      ASSERT_TRUE(links.Send(kPeer, Priority::kBulk, {to, shard, 0, 0, "small"}, held));
+    }
+    for (int turn = 0; turn < 3; ++turn) {
+      link.queued = 0;
+      links.MoveTo(link);
+    }
+    EXPECT_EQ(held.use_count(), 1) << "frames of shard " << shard << " still wait";
+  }
+}
+
+TEST_F(SharedLinksTest, OnlyFramesOfObserversOvertakeAndOnlyWithinTheLimit) {
+  // Capital letters are frames between replicas. Two of the others fit within the limit.
+  for (const char name : std::string("aBcdeFg")) {
+    const std::uint64_t generation = name < 'a' ? 1 : 0;
+    const std::string bytes(SharedLinks::kOvertakingBytesMax * 2 / 5, name);
+    ASSERT_TRUE(
+        links.Send(kPeer, Priority::kBulk, {To::kReplica, 2, generation, generation, bytes}));
+  }
+  while (links.Queued(kPeer, 2) > 0) {
     link.queued = 0;
     links.MoveTo(link);
   }
-  EXPECT_EQ(held.use_count(), 1) << "the reply has not left";
+  EXPECT_EQ(link.last_bytes, "acdBegF");
 }
 
 TEST_F(SharedLinksTest, AFrameCountsForItsShardUntilTheSocketHasTakenIt) {
