@@ -94,6 +94,7 @@ Status Replica::Start(NodeCallbacks callbacks) {
       return;
     }
     is_corrupt_ = true;
+    links_.DetachReplica(options_.shard);  // The node then returns the reads of observers.
     context().logger.Log(
         LogLevel::kError,
         "this replica is damaged, and the shard will replace it: " + cause.message());

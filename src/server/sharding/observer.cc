@@ -136,9 +136,10 @@ void Observer::NoteMembers(const ShardMap::Shard* shard) {
   if (!is_new_leader && revision_ == shard->revision) return;
   revision_ = shard->revision;
   // A former leader may be cut off from the others, and a removed replica may be deleted already.
+  // The new leader itself may have got a read before it knew that the cluster is sharded.
   reader_.RepeatIf([&](const service::Pipeline& read, cluster::NodeId to) {
-    if (to == leadership_.leader) return false;
-    return !IsLinkedVoter(to) || (is_new_leader && read.served_by != to);
+    if (is_new_leader && read.served_by != to) return true;
+    return to != leadership_.leader && !IsLinkedVoter(to);
   });
 }
 
