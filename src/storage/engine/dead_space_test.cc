@@ -84,7 +84,8 @@ struct ModelledDb {
   void ExpectCompact() const {
     std::uint64_t live = 0;
     for (const auto& [key, value] : model) live += IsLive(value) ? value.bytes.size() + 30 : 0;
-    constexpr std::uint64_t kNotWorthwhile = 64u << 10;
+    // Compactions and the garbage collection each leave up to half of `table_size`.
+    constexpr std::uint64_t kNotWorthwhile = 128u << 10;
     // Each file has a header and a footer, and each separated value has a reference and a block.
     std::uint64_t framing = 600 * db->GetStats().tables.size();
     for (const ValueTableStats& table : db->GetValueStats().tables)
