@@ -181,9 +181,9 @@ class LsmTree {
   // The memtable that receives new writes. Only the thread that holds the commit lock changes this
   // field, and it does so under mu_. That thread may therefore read the field without mu_.
   MemTableRun active_;
-  std::deque<MemTableRun> waiting_ GUARDED_BY(mu_);  // oldest first
-  ManifestState durable_ GUARDED_BY(mu_);            // a copy of the manifest's state
-  Seqno followed_seqno_ GUARDED_BY(mu_) = 0;         // the last argument of Follow
+  std::deque<MemTableRun> waiting_ GUARDED_BY(mu_);      // oldest first
+  ManifestState durable_ GUARDED_BY(mu_);                // a copy of the manifest's state
+  Seqno followed_seqno_ GUARDED_BY(mu_) = 0;             // the last argument of Follow
   std::vector<ReplayableCheck> checks_ GUARDED_BY(mu_);  // Both fields ascend.
   SharedAtomic<std::size_t> waiting_count_{0};
   SharedAtomic<std::uint64_t> sealed_{0};

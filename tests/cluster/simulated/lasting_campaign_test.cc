@@ -50,7 +50,7 @@ class LastingRun : public SimCluster {
     constexpr std::uint64_t kLogSizes[] = {64u << 10, 1u << 20, 64u << 20};
     settings.raft_log_size = kLogSizes[random_.Uniform(std::size(kLogSizes))];
     settings.deadline = 10 * kSecond;   // A lost request then ends before the run does.
-    settings.inline_size = UINT32_MAX;                        // SETRANGE then writes whole values.
+    settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
     while (size() < kNodes) node(AddNode()).may_fail = true;  // The supervisor checks the cause.
     fault_.PrepareMachines();
     Form(kNodes);
