@@ -25,20 +25,18 @@ inline constinit std::atomic<CloseUnusedFiles> close_unused_files{nullptr};
 
 // Calls `open` to create a file descriptor, and returns its result. `open` must return the new
 // descriptor, or a negative number with errno set. If the process has too many open files, this
-// function closes unused ones and calls `open` again.
+// function closes unused ones and calls `open` again. It makes a last call even if it has found no
+// unused file, because files that were already being closed may have released their descriptors.
 template <typename Open>
 int WithDescriptor(Open open) {
-  for (;;) {
+  for (bool last = false;;) {
     const int result = [&] {
       const StreamGuard guard;
       return AboveStreams(open());
     }();
-    const int error = errno;
-    if (result >= 0 || (error != EMFILE && error != ENFILE)) return result;
+    if (result >= 0 || last || (errno != EMFILE && errno != ENFILE)) return result;
     const CloseUnusedFiles close = close_unused_files.load(std::memory_order_acquire);
-    const bool again = close != nullptr && close();
-    errno = error;
-    if (!again) return result;
+    last = close == nullptr || !close();
   }
 }
 

@@ -14,7 +14,7 @@ class DescriptorsTest : public testing::Test {
   ~DescriptorsTest() override { close_unused_files.store(before_); }
 
   static bool CloseOne() {
-    errno = EBADF;  // WithDescriptor must restore the errno of the failed open
+    errno = EBADF;  // WithDescriptor must return the errno of the failed open
     return files_unused > 0 && files_unused-- > 0;
   }
 
@@ -46,7 +46,7 @@ TEST_F(DescriptorsTest, WithNoneToCloseTheErrorIsThatOfTheCall) {
   };
   EXPECT_EQ(fail(EMFILE), -1);
   EXPECT_EQ(errno, EMFILE);
-  EXPECT_EQ(calls, 1);
+  EXPECT_EQ(calls, 2);
   files_unused = 1;
   EXPECT_EQ(fail(ENOENT), -1);
   EXPECT_EQ(errno, ENOENT);

@@ -63,9 +63,12 @@ bool OpenTables::CloseUnusedFiles() {
   constexpr std::size_t kAtOnce = 16;
   // Do nothing if this thread holds an EpochGuard. The EpochGuard would keep the closed tables from
   // being destroyed, so closing them would not release any file descriptors.
-  if (UnderEpochGuard() || OfProcess().CloseUnused(kAtOnce) == 0) return false;
+  if (UnderEpochGuard()) return false;
+  const bool closed = OfProcess().CloseUnused(kAtOnce) > 0;
+  // Wait even if no table was idle. Tables that were closed earlier keep their descriptors for as
+  // long as a slow reader holds an EpochGuard.
   DrainRetiredWithin(std::chrono::milliseconds(100));
-  return true;
+  return closed;
 }
 
 }  // namespace beachdb

@@ -5,11 +5,15 @@
 #include <unistd.h>
 
 #include <filesystem>
+#include <future>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <gtest/gtest.h>
 
+#include "base/epoch.h"
+#include "base/shared_atomic.h"
 #include "tests/support/child_process.h"
 #include "tests/support/small_database.h"
 
@@ -24,6 +28,36 @@ void LimitFiles(rlim_t files) {
   limit.rlim_cur = files;
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
+
+// Acts as a reader that the kernel has preempted, which keeps every closed table from releasing its
+// descriptor. The reader finishes once the thread that created it waits for it.
+class PreemptedReader final : public MeetingHook {
+ public:
+  PreemptedReader() {
+    begun_.get_future().wait();
+    meeting_hook = this;
+  }
+  ~PreemptedReader() { GiveWay(); }
+
+  void GiveWay() override {
+    if (!thread_.joinable()) return;
+    meeting_hook = nullptr;
+    awaited_.set_value();
+    thread_.join();
+  }
+  void Point() override {}
+  void Sleep(const std::atomic<std::uint32_t>&, std::uint32_t) override {}
+  void Woken(const std::atomic<std::uint32_t>&) override {}
+
+ private:
+  std::promise<void> begun_;
+  std::promise<void> awaited_;
+  std::thread thread_{[this] {
+    const EpochGuard guard;
+    begun_.set_value();
+    awaited_.get_future().wait();
+  }};
+};
 
 class OpenFilesTest : public testing::Test {
  protected:
@@ -86,6 +120,24 @@ TEST_F(OpenFilesTest, WhatTheProgramTakesForItselfTheDatabaseGivesBack) {
     return flushed.ok() ? "" : flushed.ToString();
   });
   EXPECT_EQ(outcome, "");
+}
+
+TEST_F(OpenFilesTest, AReadWaitsForTheDescriptorsOfTablesThatAreBeingClosed) {
+  ASSERT_TRUE(FillTables(root_, kRecords).ok());
+  // The program leaves ever fewer descriptors, so that they run out at each stage of the closing.
+  for (int left = 48; left >= 8; --left) {
+    const std::string outcome = InChild([&]() -> std::string {
+      LimitFiles(64);
+      auto db = Db::Open(root_, SmallTables());
+      if (!db.ok()) return db.error().ToString();
+      std::vector<int> taken;
+      for (int fd = 0; (fd = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;) taken.push_back(fd);
+      for (int i = 0; i < left && !taken.empty(); ++i, taken.pop_back()) ::close(taken.back());
+      PreemptedReader reader;
+      return WhatIsMissing(*db, kRecords, 16);
+    });
+    EXPECT_EQ(outcome, "") << left << " descriptors were left";
+  }
 }
 
 TEST_F(OpenFilesTest, IteratorsMayStandInMoreTablesThanThereAreDescriptors) {
