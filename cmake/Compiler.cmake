@@ -88,11 +88,13 @@ if(NOT CMAKE_BUILD_TYPE STREQUAL "Release")
       # GCC 12 gives false warnings inside std::string's operator+ and assign (GCC bug 105651).
       -Wno-restrict
       # GCC treats a .cc file in a unity build as a header, and would warn about its local types.
-      $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
+      $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>
+      # With optimisation, GCC reports the unused value of an empty std::optional (GCC bug 80635).
+      -Wno-maybe-uninitialized)
     if(BEACHDB_SANITIZE)
       # Sanitizer instrumentation hides the data flow that these warnings need, which causes false
       # positives.
-      add_compile_options(-Wno-maybe-uninitialized -Wno-stringop-overflow -Wno-array-bounds)
+      add_compile_options(-Wno-stringop-overflow -Wno-array-bounds)
     endif()
   elseif(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:-Wthread-safety>" -Wimplicit-fallthrough)
