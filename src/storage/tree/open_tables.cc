@@ -66,8 +66,9 @@ bool OpenTables::CloseUnusedFiles() {
   if (UnderEpochGuard()) return false;
   const bool closed = OfProcess().CloseUnused(kAtOnce) > 0;
   // Wait even if no table was idle. Tables that were closed earlier keep their descriptors for as
-  // long as a slow reader holds an EpochGuard.
-  DrainRetiredWithin(std::chrono::milliseconds(100));
+  // long as a slow reader holds an EpochGuard. On a busy machine, a background thread can be
+  // preempted for several tenths of a second.
+  DrainRetiredWithin(std::chrono::seconds(1));
   return closed;
 }
 

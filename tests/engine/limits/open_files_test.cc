@@ -29,6 +29,12 @@ void LimitFiles(rlim_t files) {
   ::setrlimit(RLIMIT_NOFILE, &limit);
 }
 
+std::vector<int> TakeAllDescriptors() {
+  std::vector<int> taken;
+  for (int fd = 0; (fd = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;) taken.push_back(fd);
+  return taken;
+}
+
 // Acts as a reader that the kernel has preempted, which keeps every closed table from releasing its
 // descriptor. The reader finishes once the thread that created it waits for it.
 class PreemptedReader final : public MeetingHook {
@@ -110,9 +116,7 @@ TEST_F(OpenFilesTest, WhatTheProgramTakesForItselfTheDatabaseGivesBack) {
     if (!db.ok()) return db.error().ToString();
     std::string wrong = WhatIsMissing(*db, kRecords, 16);
     if (!wrong.empty()) return wrong;
-    int taken = 0;
-    while (::open("/dev/null", O_RDONLY | O_CLOEXEC) >= 0) ++taken;
-    if (taken < 16) return "the database has taken nearly all";
+    if (TakeAllDescriptors().size() < 16) return "the database has taken nearly all";
     wrong = WhatIsMissing(*db, kRecords, 7);  // this has to reopen tables that were closed
     if (!wrong.empty()) return wrong;
     if (const Status put = db->Put("new", "value"); !put.ok()) return put.ToString();
@@ -130,14 +134,30 @@ TEST_F(OpenFilesTest, AReadWaitsForTheDescriptorsOfTablesThatAreBeingClosed) {
       LimitFiles(64);
       auto db = Db::Open(root_, SmallTables());
       if (!db.ok()) return db.error().ToString();
-      std::vector<int> taken;
-      for (int fd = 0; (fd = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;) taken.push_back(fd);
+      std::vector<int> taken = TakeAllDescriptors();
       for (int i = 0; i < left && !taken.empty(); ++i, taken.pop_back()) ::close(taken.back());
       PreemptedReader reader;
       return WhatIsMissing(*db, kRecords, 16);
     });
     EXPECT_EQ(outcome, "") << left << " descriptors were left";
   }
+}
+
+TEST_F(OpenFilesTest, AReadFindsTheIdleTablesAmongManyThatIteratorsKeepOpen) {
+  ASSERT_TRUE(FillTables(root_, kRecords).ok());
+  const std::string outcome = InChild([&]() -> std::string {
+    LimitFiles(128);
+    auto db = Db::Open(root_, SmallTables());
+    if (!db.ok()) return db.error().ToString();
+    std::vector<Iterator> iterators;
+    for (int i = 0; i < 40 * 16; i += 16)
+      iterators.emplace_back(db->NewIterator()).Seek(SmallKey(i));
+    std::string wrong = WhatIsMissing(*db, 50 * 16, 16);
+    if (!wrong.empty()) return wrong;
+    TakeAllDescriptors();
+    return WhatIsMissing(*db, kRecords, 16);
+  });
+  EXPECT_EQ(outcome, "");
 }
 
 TEST_F(OpenFilesTest, IteratorsMayStandInMoreTablesThanThereAreDescriptors) {
