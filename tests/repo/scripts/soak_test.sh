@@ -23,6 +23,7 @@ soak() {
   echo "$status: $(sort calls | xargs)"
 }
 
+check "a misspelt name beside a valid one is refused" "2: " soak 2 fixed randm
 check "a failure does not stop the other campaigns" "1: fixed random:1 weak:1" soak 1
 check "no campaign starts after the time is up" "0: " soak 2 --hours 0.00001
 check "the next run repeats only the failed one" "0: weak:1" soak 2
