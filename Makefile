@@ -70,7 +70,7 @@ install: ## install the libraries, headers and programs into PREFIX=/usr/local
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@scripts/build release $(INSTALLED)
-	@cmake --install build/release --prefix $(or $(PREFIX),/usr/local)
+	@scripts/install $(or $(PREFIX),/usr/local)
 
 .PHONY: import
 import: ## build bin/beach_import; copy RocksDB, LevelDB or LMDB with FROM=dir TO=dir ARGS=options

@@ -9,13 +9,7 @@ cat > "$work/bin/make" << 'END'
 [ "${1-}" = install ] || { echo "expected 'make install', found 'make $*'" >&2; exit 1; }
 touch "$PLAYED"
 END
-cat > "$work/bin/sudo" << 'END'
-#!/bin/bash
-exec "$@"
-END
-# a stub, so that the system's linker cache is untouched
-printf '#!/bin/bash\n' > "$work/bin/ldconfig"
-chmod +x "$work/bin/make" "$work/bin/sudo" "$work/bin/ldconfig"
+chmod +x "$work/bin/make"
 export PLAYED=$work/played
 install_into_prefix
 

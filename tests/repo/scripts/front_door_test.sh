@@ -33,8 +33,8 @@ check "make test installs, builds, tests" \
   "scripts/setup/install-packages scripts/setup/install-rust scripts/setup/install-npm-packages scripts/setup/install-web-packages scripts/setup/install-conda-packages scripts/setup/install-python-tools scripts/setup/install-promtool scripts/setup/build-go-program scripts/build scripts/run-tests" \
   "$(plan test)"
 check "make install installs packages, builds, installs" \
-  "scripts/setup/install-packages scripts/setup/install-rust scripts/build" "$(plan install)"
-check "make install says where" "cmake --install build/release --prefix /opt/beach" \
+  "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/install" "$(plan install)"
+check "make install says where" "scripts/install /opt/beach" \
   "$(make --no-print-directory -C "$root" -n install PREFIX=/opt/beach | tail -n 1)"
 check "make deb installs packages, builds, packs" \
   "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/release/build-deb" "$(plan deb)"
