@@ -57,3 +57,10 @@ printf '<!-- figures: threads-64 -->\n<!-- end -->\n' > "$work/tree/docs/new.md"
 grep -qF '[Commit 1234567]' "$work/tree/docs/new.md" || { cat "$work/tree/docs/new.md"; exit 1; }
 diff -r -x new.md "$root/docs" "$work/tree/docs"
 echo "ok: one pass is taken alone, with its own commit"
+
+results=$work/tree/bench/results.md
+rm -r "$work/tree/docs"
+printf '# Title\n\n- source: older\n\n## threads-64\n\nolder\n\n## Notes\n\nby hand\n' > "$results"
+"$work/tree/scripts/bench/bench-figures" "$work/out/summary.md"
+[ "$(grep -E 'Title|source|older|by hand' "$results" | xargs)" = "# Title - source: 1234567 by hand" ] || { cat "$results"; exit 1; }
+echo "ok: a run of all passes replaces the conditions, and keeps the handwritten sections"
