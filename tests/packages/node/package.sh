@@ -35,8 +35,11 @@ install_package() {
 }
 
 # Checks that `npm ci` accepts the lock file of the project $1. A real run would compile again.
+# The check uses a copy, because npm 9 empties node_modules even in a dry run.
 test_lock_file() {
-  (cd "$1" && npm ci "${npm_options[@]}" --dry-run --ignore-scripts > /dev/null)
+  mkdir "$1-lock"
+  find "$1" -maxdepth 1 -type f -exec cp -t "$1-lock" {} +
+  (cd "$1-lock" && npm ci "${npm_options[@]}" --dry-run --ignore-scripts > /dev/null)
   echo "ok: npm ci accepts the lock file"
 }
 
