@@ -139,10 +139,18 @@ Drawn ModelRun::AnyCommand(bool in_transaction) {
 }
 
 void ModelRun::TryRemainingCommands() {
+  const auto send = [&](Pair& client, const Row& row) {
+    if (const Row* usable = Usable(row, false)) Exchange(client, {generator_.Draw(*usable)});
+  };
+  const Row* previous = nullptr;
   for (const Row& row : AllRows()) {
-    for (int tries = 0; tries < 10 && !succeeded_.contains(row.command()); ++tries) {
-      if (const Row* usable = Usable(row, false)) Exchange(AnyClient(), {generator_.Draw(*usable)});
+    for (int tries = 0; tries < 20 && !succeeded_.contains(row.command()); ++tries) {
+      Pair& client = AnyClient();
+      // A command such as BEACH.PIECE needs the row before it on the same connection.
+      if (tries >= 10 && previous != nullptr) send(client, *previous);
+      send(client, row);
     }
+    previous = &row;
   }
 }
 
