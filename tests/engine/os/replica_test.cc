@@ -321,5 +321,26 @@ TEST(ReplicaTest, ExpiredValuesAreRemovedOnlyAfterTheEmptyEntriesBeforeThemAreDu
   EXPECT_GE(replica.db().DurableIndex(), reader);
 }
 
+// The checks of one second share a record, which must stay until the last of them is durable.
+TEST(ReplicaTest, ARejectedEntryIsRejectedAgainAfterEarlierChecksAreFlushed) {
+  for (const std::uint64_t earlier : {104u, 105u}) {
+    SCOPED_TRACE(earlier);
+    std::vector<Entry> log(1);
+    Replica replica(log, 1);
+    const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
+      log.push_back({std::string(batch.batch().bytes()), second});
+      log.back().written = replica.Apply(log.size() - 1);
+      return log.back().written;
+    };
+    ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
+    ASSERT_TRUE(apply(BatchBuilder().RequireAbsent("other").Put("other", "1"), earlier));
+    ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 105));
+    ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("other").Delete("other"), 200));
+    Must(replica.db().CompactRange());
+    replica.Crash(log.size() - 1);
+    EXPECT_EQ(*replica.db().Get("lock"), std::nullopt);
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::replica_test
