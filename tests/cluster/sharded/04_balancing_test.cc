@@ -196,5 +196,25 @@ SHARDED_TEST(BalancingTest, ADamagedRootRejoinsOnlyIfNoShardNeedsItsNode) {
   ExpectSampleEverywhere(*this);
 }
 
+// The shard has no quorum, so no new leader makes the observer repeat a read that was dropped.
+SHARDED_TEST(BalancingTest, AMemberWithoutItsReplicaReturnsStaleReads) {
+  FormFixed();
+  const std::string key = KeyIn(4, "key");
+  ASSERT_EQ(Ask(kOutsider, "SET " + key + " 1"), "OK");
+  AwaitSettled();
+  Pass(500);  // The followers learn of the commit from the next heartbeat.
+  const int leader = LeaderOf(4), emptied = FollowerOf(4);
+  for (const int i : {leader, emptied}) Crash(i);
+  ASSERT_TRUE(RemoveTree(machine(emptied).file_system(), DirectoryOfShard(4)).ok());
+  Start(emptied);
+  Pass(2000);
+  // The observer chooses another member after each sweep.
+  for (int read = 0; read < 20; ++read, Pass(70)) {
+    ASSERT_EQ(Connect(kOutsider, 2 * kSecond).Ask("READONLY\nGET " + key), "OK, \"1\"");
+  }
+  Start(leader);
+  AwaitBalanced();
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
