@@ -31,13 +31,13 @@ help: ## list the targets
 
 .PHONY: run
 run: ## build, then load real data and demonstrate crash recovery and failover (installs what is missing)
-	@[ -x bin/beachd ] || echo "The first run takes about eleven minutes on two slow processors, plus" \
+	@[ -x bin/beachd ] || echo "The first run takes about 14 minutes on two slow processors, plus" \
 	  "downloads. The first result appears after about three."
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@scripts/build release recovery_example
 	@scripts/demo/first-result
-	@[ -x bin/beachd ] || printf '\n%s\n' "The tools and the server take about eight more minutes to build."
+	@[ -x bin/beachd ] || printf '\n%s\n' "The tools and the server take about eleven more minutes to build."
 	@scripts/build release beach beachd
 	@scripts/demo/main-job
 
