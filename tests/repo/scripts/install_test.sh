@@ -19,6 +19,7 @@ check "a staged installation needs neither sudo nor ldconfig" "cmake --install b
   env "DESTDIR=$work/stage" scripts/install /usr/local
 check "sudo gets the whole destination" "*sudo env DESTDIR=$work/file */cmake --install build/release --prefix /usr/local" \
   env "DESTDIR=$work/file" scripts/install /usr/local
+check "the list of installed files belongs to the user" "$EUID" stat --format %u build/release/install_manifest.txt
 ln -s "$(type -P mkdir)" "$(type -P dirname)" "$(type -P realpath)" stubs
 rm stubs/sudo
 check "without sudo, the error names the remedy" "*cannot write to $work/file/x*choose another PREFIX" \
