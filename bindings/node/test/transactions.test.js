@@ -172,7 +172,18 @@ test("calls keep their order and copy their buffers, even if they are not awaite
 test("concurrent commits share one sync, and a transaction without writes needs none", async (t) => {
   const db = await openDatabase(t, { sync: true });
   const before = (await db.stats()).wal_syncs;
-  await Promise.all(["a", "b", "c"].map((key) => db.transaction((tx) => tx.put(key, "1"))));
+  // A put may yield to the event loop, so the callbacks wait for each other before they commit.
+  /** @type {((value?: unknown) => void)[]} */
+  const waiting = [];
+  const commits = ["a", "b", "c"].map((key) =>
+    db.transaction(async (tx) => {
+      await tx.put(key, "1");
+      await new Promise((resolve) => {
+        if (waiting.push(resolve) === 3) for (const resume of waiting) resume();
+      });
+    }),
+  );
+  await Promise.all(commits);
   await db.transaction((tx) => tx.get("a"));
   await db.transaction((tx) => tx.del("a"), { sync: false });
   assert.equal((await db.stats()).wal_syncs - before, 1);
