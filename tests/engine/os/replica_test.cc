@@ -33,7 +33,7 @@ void Must(const Status& status) { ASSERT_TRUE(status.ok()) << status.ToString();
 class Replica {
  public:
   // All replicas share `log`. Its element 0 is unused, because indexes start at 1.
-  Replica(const std::vector<Entry>& log, std::uint64_t seed)
+  Replica(std::vector<Entry>& log, std::uint64_t seed)
       : log_(log), random_(seed), world_(faults_, seed, SimWorld::Threads::kInline) {
     Open();
   }
@@ -54,6 +54,13 @@ class Replica {
       EXPECT_EQ(status.error().code(), Code::kConflict) << status.ToString();
     }
     return status.ok();
+  }
+
+  // Adds an entry to the log and applies it, with the same result as Apply.
+  bool Append(const BatchBuilder& batch, std::uint64_t second) {
+    log_.push_back({std::string(batch.batch().bytes()), second});
+    log_.back().written = Apply(log_.size() - 1);
+    return log_.back().written;
   }
 
   // Randomly flushes, compacts, reopens or crashes the replica.
@@ -120,7 +127,7 @@ class Replica {
     }
   }
 
-  const std::vector<Entry>& log_;
+  std::vector<Entry>& log_;
   Random random_;
   std::atomic<std::uint64_t> second_{0};
   SimDisk disk_;
@@ -233,18 +240,13 @@ TEST(ReplicaTest, EveryEntryEndsAlikeWhateverCompactionsAndCrashesLieBetween) {
 TEST(ReplicaTest, WhatHadNotEndedForAnEntryIsThereWhenThatComesAgain) {
   std::vector<Entry> log(1);
   Replica replica(log, 1);
-  const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
-    log.push_back({std::string(batch.batch().bytes()), second});
-    log.back().written = replica.Apply(log.size() - 1);
-    return log.back().written;
-  };
-  ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
+  ASSERT_TRUE(replica.Append(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
   for (int run = 0; run < 20; ++run) {  // enough runs to trigger a compaction
-    ASSERT_TRUE(apply(BatchBuilder().Put("lock/filler", std::to_string(run)), 100));
+    ASSERT_TRUE(replica.Append(BatchBuilder().Put("lock/filler", std::to_string(run)), 100));
     Must(replica.db().Flush());
   }
-  ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 100));
-  ASSERT_TRUE(apply(BatchBuilder().Put("other", "1"), 200));
+  ASSERT_FALSE(replica.Append(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 100));
+  ASSERT_TRUE(replica.Append(BatchBuilder().Put("other", "1"), 200));
   replica.Rest();
   replica.Crash(log.size() - 1);
   EXPECT_EQ(*replica.db().Get("lock"), std::nullopt);
@@ -255,15 +257,10 @@ TEST(ReplicaTest, WhatHadNotEndedForAnEntryIsThereWhenThatComesAgain) {
 TEST(ReplicaTest, ATableThatHasEndedIsThereForTheEntriesThatComeAgain) {
   std::vector<Entry> log(1);
   Replica replica(log, 1);
-  const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
-    log.push_back({std::string(batch.batch().bytes()), second});
-    log.back().written = replica.Apply(log.size() - 1);
-    return log.back().written;
-  };
-  ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
+  ASSERT_TRUE(replica.Append(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
   Must(replica.db().Flush());
-  ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 100));
-  ASSERT_TRUE(apply(BatchBuilder().Put("other", "1"), 200));
+  ASSERT_FALSE(replica.Append(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 100));
+  ASSERT_TRUE(replica.Append(BatchBuilder().Put("other", "1"), 200));
   ASSERT_EQ(*replica.db().Get("lock"), std::nullopt);
   replica.Rest();
   EXPECT_EQ(replica.db().History("lock")->size(), 1u);
@@ -277,21 +274,16 @@ TEST(ReplicaTest, ATableThatHasEndedIsThereForTheEntriesThatComeAgain) {
 TEST(ReplicaTest, ARejectedEntryIsRejectedAgainAfterItsKeyHasExpired) {
   std::vector<Entry> log(1);
   Replica replica(log, 1);
-  const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
-    log.push_back({std::string(batch.batch().bytes()), second});
-    log.back().written = replica.Apply(log.size() - 1);
-    return log.back().written;
-  };
-  ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
-  ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 105));
-  ASSERT_FALSE(apply(BatchBuilder().RequireEqual("other", "1").Delete("other"), 200));
+  ASSERT_TRUE(replica.Append(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
+  ASSERT_FALSE(replica.Append(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 105));
+  ASSERT_FALSE(replica.Append(BatchBuilder().RequireEqual("other", "1").Delete("other"), 200));
   Must(replica.db().CompactRange());
   replica.Crash(log.size() - 1);
   EXPECT_EQ(*replica.db().Get("lock"), std::nullopt);
 
   // A later entry releases the value, even if another rejected entry follows it.
-  ASSERT_TRUE(apply(BatchBuilder().Put("other", "2"), 201));
-  ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("other").Delete("other"), 202));
+  ASSERT_TRUE(replica.Append(BatchBuilder().Put("other", "2"), 201));
+  ASSERT_FALSE(replica.Append(BatchBuilder().RequireAbsent("other").Delete("other"), 202));
   Must(replica.db().CompactRange());
   EXPECT_EQ(replica.db().History("lock")->size(), 0u);
 }
@@ -300,22 +292,18 @@ TEST(ReplicaTest, ARejectedEntryIsRejectedAgainAfterItsKeyHasExpired) {
 TEST(ReplicaTest, ExpiredValuesAreRemovedOnlyAfterTheEmptyEntriesBeforeThemAreDurable) {
   std::vector<Entry> log(1);
   Replica replica(log, 1);
-  const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
-    log.push_back({std::string(batch.batch().bytes()), second, true});
-    EXPECT_TRUE(replica.Apply(log.size() - 1));
-  };
   Random random(1);
   for (int key = 0; key < 1000; ++key) {
     std::string value(1000, 0);
     for (char& byte : value) byte = static_cast<char>(random.Next());
-    apply(BatchBuilder().PutExpiring(std::to_string(key), value, 110), 100);
+    ASSERT_TRUE(replica.Append(BatchBuilder().PutExpiring(std::to_string(key), value, 110), 100));
   }
   Must(replica.db().CompactRange());
-  apply(BatchBuilder(), 105);
+  ASSERT_TRUE(replica.Append(BatchBuilder(), 105));
   const std::uint64_t reader = log.size() - 1;
   for (std::uint64_t second = 200; !replica.db().History("0")->empty(); ++second) {
     ASSERT_LT(second, 260u) << "the expired values stay";
-    apply(BatchBuilder(), second);
+    ASSERT_TRUE(replica.Append(BatchBuilder(), second));
     replica.Idle();
   }
   EXPECT_GE(replica.db().DurableIndex(), reader);
@@ -327,15 +315,10 @@ TEST(ReplicaTest, ARejectedEntryIsRejectedAgainAfterEarlierChecksAreFlushed) {
     SCOPED_TRACE(earlier);
     std::vector<Entry> log(1);
     Replica replica(log, 1);
-    const auto apply = [&](const BatchBuilder& batch, std::uint64_t second) {
-      log.push_back({std::string(batch.batch().bytes()), second});
-      log.back().written = replica.Apply(log.size() - 1);
-      return log.back().written;
-    };
-    ASSERT_TRUE(apply(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
-    ASSERT_TRUE(apply(BatchBuilder().RequireAbsent("other").Put("other", "1"), earlier));
-    ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 105));
-    ASSERT_FALSE(apply(BatchBuilder().RequireAbsent("other").Delete("other"), 200));
+    ASSERT_TRUE(replica.Append(BatchBuilder().PutExpiring("lock", "mine", 110), 100));
+    ASSERT_TRUE(replica.Append(BatchBuilder().RequireAbsent("other").Put("other", "1"), earlier));
+    ASSERT_FALSE(replica.Append(BatchBuilder().RequireAbsent("lock").Put("lock", "yours"), 105));
+    ASSERT_FALSE(replica.Append(BatchBuilder().RequireAbsent("other").Delete("other"), 200));
     Must(replica.db().CompactRange());
     replica.Crash(log.size() - 1);
     EXPECT_EQ(*replica.db().Get("lock"), std::nullopt);
