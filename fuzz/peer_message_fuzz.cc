@@ -8,8 +8,8 @@
 
 #include "base/check.h"
 #include "protocol/batch_steps.h"
-#include "replication/digest_entry.h"
 #include "replication/messages.h"
+#include "replication/observers/digest_entry.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);

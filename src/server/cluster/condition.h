@@ -1,5 +1,6 @@
 // The health of a node. A node is in exactly one condition, and everything that asks whether it may
-// lead or serve clients looks that up here. replication/health_rules.h determines the condition.
+// lead or serve clients looks that up here. replication/health/health_rules.h determines the
+// condition.
 #pragma once
 
 #include <cstdint>

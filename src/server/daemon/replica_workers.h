@@ -10,7 +10,7 @@
 #include "daemon/sweeper.h"
 #include "daemon/workers.h"
 #include "net/network.h"
-#include "replication/replica.h"
+#include "replication/shards/replica.h"
 #include "sharding/sharding_context.h"
 
 namespace beachdb::server {

@@ -6,10 +6,10 @@
 
 #include "base/try.h"
 #include "raft_store/node_file.h"
-#include "replication/auto_rejoin.h"
-#include "replication/first_start.h"
-#include "replication/forming.h"
-#include "replication/lobby.h"
+#include "replication/membership/auto_rejoin.h"
+#include "replication/membership/first_start.h"
+#include "replication/membership/forming.h"
+#include "replication/membership/lobby.h"
 #include "replication/root_loop.h"
 
 namespace beachdb::cluster {

@@ -14,7 +14,7 @@
 #include "peers/peer_identity.h"
 #include "raft_store/member_directory.h"
 #include "replication/group_node.h"
-#include "replication/shared_links.h"
+#include "replication/shards/shared_links.h"
 
 namespace beachdb::cluster {
 

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "replication/raft_log_source.h"
-#include "replication/replicated_sequencer.h"
+#include "replication/archiving/raft_log_source.h"
+#include "replication/turns/replicated_sequencer.h"
 #include "service/errors.h"
 #include "snapshots/old_engines.h"
 

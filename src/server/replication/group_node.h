@@ -16,7 +16,7 @@
 #include "cluster/cluster_control.h"
 #include "cluster/log_view.h"
 #include "raft_store/member_directory.h"
-#include "replication/node_status.h"
+#include "replication/health/node_status.h"
 #include "replication/shared_state.h"
 #include "service/limits/fair_queue.h"
 

@@ -14,8 +14,8 @@
 #include "consensus/core.h"
 #include "protocol/reply.h"
 #include "raft_store/entry.h"
-#include "replication/cluster_clock.h"
-#include "replication/shard_frame.h"
+#include "replication/shards/shard_frame.h"
+#include "replication/time/cluster_clock.h"
 #include "service/command_spec.h"
 #include "service/write/wait.h"
 

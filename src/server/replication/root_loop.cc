@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "replication/watchdog.h"
+#include "replication/health/watchdog.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {

@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "peers/transport.h"
-#include "replication/auto_rejoin.h"
-#include "replication/forming_watch.h"
-#include "replication/join_requests.h"
-#include "replication/message_relay.h"
-#include "replication/raft_loop.h"
-#include "replication/shared_links.h"
+#include "replication/membership/auto_rejoin.h"
+#include "replication/membership/forming_watch.h"
+#include "replication/membership/join_requests.h"
+#include "replication/raft/message_relay.h"
+#include "replication/raft/raft_loop.h"
+#include "replication/shards/shared_links.h"
 
 namespace beachdb::cluster {
 

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replication/link_event.h"
+#include "replication/shards/link_event.h"
 #include "sharding/backup_desk.h"
 #include "sharding/leader_duties.h"
 #include "sharding/loop_thread.h"

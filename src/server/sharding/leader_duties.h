@@ -10,7 +10,7 @@
 #include <map>
 
 #include "cluster/shard_status.h"
-#include "replication/shared_links.h"
+#include "replication/shards/shared_links.h"
 #include "sharding/replica_keeper.h"
 #include "sharding/shard_map.h"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "replication/shared_links.h"
+#include "replication/shards/shared_links.h"
 #include "sharding/node_messages.h"
 #include "sharding/shard_map.h"
 

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "replication/shard_frame.h"
+#include "replication/shards/shard_frame.h"
 #include "service/errors.h"
 
 namespace beachdb::sharding {

@@ -23,10 +23,10 @@
 #include <utility>
 #include <vector>
 
-#include "replication/client_side.h"
-#include "replication/digest_subscription.h"
-#include "replication/remote_reader.h"
-#include "replication/shared_links.h"
+#include "replication/forwarding/client_side.h"
+#include "replication/observers/digest_subscription.h"
+#include "replication/observers/remote_reader.h"
+#include "replication/shards/shared_links.h"
 #include "sharding/observer_port.h"
 #include "sharding/observers.h"
 

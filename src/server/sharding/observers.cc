@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/link_event.h"
-#include "replication/shared_links.h"
+#include "replication/shards/link_event.h"
+#include "replication/shards/shared_links.h"
 #include "sharding/observer.h"
 #include "sharding/observer_port.h"
 

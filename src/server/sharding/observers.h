@@ -18,7 +18,7 @@
 #include "cluster/condition.h"
 #include "cluster/slots.h"
 #include "net/network.h"
-#include "replication/open_watch.h"
+#include "replication/forwarding/open_watch.h"
 #include "service/routing/shard_view.h"
 #include "service/service.h"
 #include "sharding/shard_map.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "replication/replica.h"
+#include "replication/shards/replica.h"
 #include "sharding/sharding_context.h"
 
 namespace beachdb::sharding {

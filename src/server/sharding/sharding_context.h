@@ -13,7 +13,7 @@
 #include "net/network.h"
 #include "objects/object_store.h"
 #include "replication/cluster_node.h"
-#include "replication/replica.h"
+#include "replication/shards/replica.h"
 #include "service/service.h"
 
 namespace beachdb::sharding {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "archive/shard_logs.h"
-#include "replication/replica.h"
+#include "replication/shards/replica.h"
 #include "tests/cluster/sharded/backup_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "replication/replica.h"
+#include "replication/shards/replica.h"
 #include "tests/cluster/sharded/hazard_scenarios.h"
 #include "tests/cluster/sharded/test_load.h"
 

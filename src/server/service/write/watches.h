@@ -38,7 +38,8 @@ struct Watch : std::enable_shared_from_this<Watch> {
   // Set, by any thread, if a WATCH command failed. EXEC then aborts.
   std::atomic<bool> broken{false};
   // The next four fields are for a cluster, and only the keeper's thread uses them (see
-  // replication/watch_keeper.h). The first two identify the watch among those of all nodes.
+  // replication/forwarding/watch_keeper.h). The first two identify the watch among those of all
+  // nodes.
   std::uint64_t process = 0;
   std::uint64_t number = 0;
   bool is_known_to_leader = false;

@@ -1,0 +1,34 @@
+// Reads applied entries of the Raft log for the archive (see raft_log_source.h). Each slice is
+// small, so that the loop soon returns to its peers.
+//
+// Only the Raft loop uses this class.
+#pragma once
+
+#include <vector>
+
+#include "replication/archiving/clock_offsets.h"
+#include "replication/raft/raft_group.h"
+#include "replication/shared_state.h"
+
+namespace beachdb::cluster {
+
+class LogSlices {
+ public:
+  // REQUIRES: the TimeKeeper has published the cluster's time.
+  LogSlices(const NodeContext& context, RaftGroup& group) : context_(context), group_(group) {
+    NoteClocks();
+  }
+
+  // Answers the requests. The loop calls this in each iteration.
+  void Advance(const std::vector<SliceRequest>& requests);
+
+ private:
+  void NoteClocks();
+  Result<LogSlice> Read(const SliceRequest& request);
+
+  const NodeContext& context_;
+  RaftGroup& group_;
+  ClockOffsets offsets_;
+};
+
+}  // namespace beachdb::cluster

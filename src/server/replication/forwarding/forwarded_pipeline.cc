@@ -1,0 +1,107 @@
+#include "replication/forwarding/forwarded_pipeline.h"
+
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/try.h"
+#include "service/errors.h"
+#include "service/notify/key_events.h"
+
+namespace beachdb::cluster {
+namespace {
+
+bool MayRunInTurn(const service::CommandSpec& spec, const Forward::Item& item,
+                  bool in_transaction) {
+  if (spec.is(service::Special::kWatch) && item.watch == 0) return false;
+  return IsBatchable(spec.route) || ConcernsEventsOption(spec, item.args) ||
+         (in_transaction && spec.has(service::kInMulti));
+}
+
+// Returns the command of a forwarded item, or an error if this node cannot run it on `route`. A
+// correct peer has checked the same, but it may have a newer version.
+Result<const service::CommandSpec*> SpecOf(const service::Service& service, service::Route route,
+                                           const Forward::Item& item, bool in_transaction) {
+  const service::CommandSpec* const spec = service.commands.Find(item.args.front());
+  const bool may_run =
+      spec != nullptr && (route == service::Route::kWrite
+                              ? MayRunInTurn(*spec, item, in_transaction)
+                              : spec->route == route || spec->route == service::Route::kRead);
+  if (!may_run)
+    return service::InvalidArgument("the cluster's leader does not know this command; upgrade it");
+  RETURN_IF_ERROR(spec->CheckArity(item.args));
+  return spec;
+}
+
+}  // namespace
+
+bool IsWellFormed(const Forward& forward) {
+  std::size_t members_left = 0;
+  for (const Forward::Item& item : forward.commands) {
+    if (item.args.empty() || item.database >= service::kDatabases ||
+        (members_left > 0 && item.members > 0))
+      return false;
+    members_left = members_left > 0 ? members_left - 1 : item.members;
+  }
+  return !forward.commands.empty() && members_left == 0 &&
+         forward.dialect <= protocol::Dialect::kUnframed;
+}
+
+Status FillPipeline(const service::Service& service, service::Pipeline& pipeline,
+                    const Forward& forward, const WatchOfItem& watch_of) {
+  std::size_t bytes = 0;
+  for (const Forward::Item& item : forward.commands) {
+    for (const std::string_view arg : item.args) bytes += arg.size() + sizeof(std::string_view);
+  }
+  RETURN_IF_ERROR(pipeline.charge().Grow(bytes));
+
+  std::size_t members_left = 0;
+  for (const Forward::Item& item : forward.commands) {
+    service::Command command{.id = item.id, .database = item.database, .members = item.members};
+    const auto spec =
+        item.answered ? nullptr : SpecOf(service, pipeline.route, item, members_left > 0);
+    members_left = members_left > 0 ? members_left - 1 : item.members;
+    if (!spec.ok()) {
+      std::string refusal;
+      protocol::Reply(refusal, forward.dialect).Failure(spec.error());
+      const std::string_view only = refusal;
+      pipeline.AddStored(std::move(command), {&only, 1});
+      continue;
+    }
+    command.spec = *spec;
+    if (item.watch != 0 && watch_of) command.watch = watch_of(item);
+    pipeline.AddStored(std::move(command), item.args);
+  }
+  pipeline.Account();
+
+  // This node checks the rights again, against its own users.
+  service::Login& login = pipeline.login;
+  login.generation = service.users.generation();
+  if (forward.by_password) login.user = service.users.Find(forward.user);
+  login.by_password = login.user != nullptr;
+  if (!forward.by_password) login.certified_name = forward.user;
+  if (login.user == nullptr) login.user = service.users.WithoutPassword(login.certified_name);
+  pipeline.rights_changed = true;
+  return OkStatus();
+}
+
+ForwardResult ResultOf(const service::Pipeline& pipeline) {
+  ForwardResult result{
+      {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
+  result.first_expiry_ms = pipeline.first_expiry_ms;
+  if (pipeline.selected)
+    result.selected = {pipeline.selected->command, pipeline.selected->database};
+  return result;
+}
+
+OutgoingMessage ChargedMessage(NodeId to, const PeerMessage& message, service::Budget& budget,
+                               const std::shared_ptr<service::ConnectionMemory>& owner) {
+  OutgoingMessage outgoing{to, EncodeMessage(message)};
+  if (outgoing.bytes.size() > service::Budget::kSmall) {
+    outgoing.charge = std::make_shared<service::Charge>(budget, owner);
+    outgoing.charge->Set(outgoing.bytes.size());
+  }
+  return outgoing;
+}
+
+}  // namespace beachdb::cluster

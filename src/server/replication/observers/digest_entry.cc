@@ -1,0 +1,59 @@
+#include "replication/observers/digest_entry.h"
+
+#include <string>
+#include <vector>
+
+#include "base/try.h"
+#include "beachdb/write_batch.h"
+#include "protocol/batch_steps.h"
+#include "service/notify/tracking.h"
+#include "service/ownership.h"
+#include "service/shard.h"
+
+namespace beachdb::cluster {
+namespace {
+
+Status AddWithoutValue(const protocol::BatchStep& step, const service::Shard& shard,
+                       WriteBatch& keys) {
+  using What = protocol::BatchStep::What;
+  if (!service::IsTrackable(step.key)) return OkStatus();
+  if (step.what == What::kDeleteRange)
+    return service::IsForeignRange(shard, step.key) ? OkStatus()
+                                                    : keys.DeleteRange(step.key, step.value);
+  if (!shard.Owns(step.key)) return OkStatus();
+  if (step.what == What::kDelete) return keys.Delete(step.key);
+  return step.expires_at_ms == 0 ? keys.Put(step.key, "")
+                                 : keys.PutExpiringMs(step.key, "", step.expires_at_ms);
+}
+
+}  // namespace
+
+Result<Payload> ReduceEntry(Entry entry, DigestFilter filter, const service::Shard& shard) {
+  std::erase_if(entry.forwards,
+                [&](const ForwardResult& result) { return result.id.process != filter.process; });
+  std::erase_if(entry.watched,
+                [&](const WatchedKey& key) { return key.process != filter.process; });
+  WriteBatch keys;
+  Status added;
+  if (filter.wants_keys && !entry.batch.empty()) {
+    protocol::VisitWrites(entry.batch, [&](const protocol::BatchStep& step) {
+      if (added.ok()) added = AddWithoutValue(step, shard, keys);
+    });
+  }
+  RETURN_IF_ERROR(added);
+  if (entry.forwards.empty() && entry.messages.empty() && keys.empty()) return Payload();
+  entry.batch = keys.empty() ? std::string_view() : keys.bytes();
+  if (keys.empty()) entry.cleaned.clear();
+  entry.compare.reset();
+  return EncodeEntry(entry);
+}
+
+Result<Entry> DecodeReducedEntry(std::string_view payload) {
+  ASSIGN_OR_RETURN(Entry entry, DecodeEntry(payload));
+  if (entry.batch.empty()) return entry;
+  RETURN_IF_ERROR(protocol::VisitBatch(
+      entry.batch, [](const protocol::BatchStep& /*step*/) { return OkStatus(); }));
+  return entry;
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,69 @@
+// An observer's subscription to the digests of one replica, its source (see digest_feed.h). It
+// keeps the observer's position, and asks the source for the observer's barriers and times.
+//
+// Invariants:
+//   1. An accepted digest starts at the position, or says that it skips entries. Nothing can
+//      therefore overtake the record of a forward.
+//   2. No digest without keys is accepted while keys are needed. The subscription starts again from
+//      the same position instead, so a first watch or tracking client misses no write.
+//
+// Thread safety: none.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "replication/forwarding/client_side.h"
+#include "replication/messages.h"
+#include "replication/shared_state.h"
+
+namespace beachdb::cluster {
+
+class DigestSubscription {
+ public:
+  // Without `start`, the observer takes the position of its first source.
+  DigestSubscription(const NodeContext& context, ClientSide& client,
+                     std::optional<LogPosition> start)
+      : context_(context), client_(client), position_(start) {}
+
+  const std::optional<LogPosition>& position() const { return position_; }
+  NodeId source() const { return source_; }
+  // Returns whether the source has sent a digest since it became the source. It has then applied
+  // all entries up to the position.
+  bool has_answer() const { return has_answer_; }
+  // Returns whether any source has sent a digest so recently that the next one is not overdue.
+  bool IsCurrent() const;
+
+  // `source` may be 0, which pauses the subscription.
+  void SetSource(NodeId source);
+  void OnLinkChange(NodeId node);  // The digests that were under way are lost.
+  // Passes the entries of a digest of `bytes` bytes to the client side, and advances the position,
+  // the time and the barriers. Returns false if it has ignored the digest.
+  bool OnDigest(NodeId from, const Digest& digest, std::size_t bytes);
+  // Returns the request to send to the source, if one is due. Call this ten times per second, and
+  // after any other call.
+  std::optional<Observe> TakeRequest();
+
+ private:
+  // Begins a new subscription, whose first request is due at once.
+  void Restart();
+  void RestartAfterLoss();
+  // Returns false if the subscription lacks the keys that are needed, and restarts it.
+  bool CheckKeys();
+  void Publish(const Digest& digest);
+
+  const NodeContext& context_;
+  ClientSide& client_;
+  std::optional<LogPosition> position_;
+  NodeId source_ = 0;
+  bool has_answer_ = false;
+  std::optional<std::uint64_t> heard_at_;
+
+  Observe request_{.process = context_.process};  // the latest one
+  std::optional<std::uint64_t> requested_at_;     // empty if the request is not sent yet
+  std::uint64_t received_bytes_ = 0;              // in this subscription
+  std::uint64_t keys_needed_at_ = 0;
+};
+
+}  // namespace beachdb::cluster

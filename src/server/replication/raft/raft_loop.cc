@@ -1,0 +1,338 @@
+#include "replication/raft/raft_loop.h"
+
+#include <algorithm>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <variant>
+
+#include <fmt/format.h>
+
+#include "base/crc32c.h"
+#include "base/try.h"
+#include "cluster/codec.h"
+
+namespace beachdb::cluster {
+
+// ---- starting -----------------------------------------------------------------------------------
+
+RaftLoop::RaftLoop(Surroundings around, std::unique_ptr<RaftGroup> group)
+    : context_(around.context),
+      owner_(around.owner),
+      status_(around.status),
+      identity_(around.identity),
+      peers_(around.peers),
+      group_(std::move(group)),
+      pacing_(context_, *group_, peers_),
+      reads_(context_, *group_, peers_),
+      changes_(context_, *group_, peers_),
+      shard_changes_(context_, *group_, peers_, changes_),
+      admin_(context_, around.links, *group_, peers_, changes_),
+      retention_(context_, *group_, peers_, housekeeping_),
+      snapshots_(context_, *group_, peers_, housekeeping_, std::move(around.self),
+                 std::move(around.security)),
+      time_(context_, *group_, peers_, housekeeping_),
+      slices_(context_, *group_),
+      monitor_(context_, *group_, peers_, snapshots_),
+      housekeeping_(context_.network) {}
+
+Result<std::unique_ptr<RaftLoop>> RaftLoop::Open(Surroundings around, const AppliedState& applied) {
+  ASSIGN_OR_RETURN(auto group,
+                   RaftGroup::Open(around.context, around.links, around.identity, applied));
+  std::unique_ptr<RaftLoop> loop(new RaftLoop(std::move(around), std::move(group)));
+  RETURN_IF_ERROR(loop->housekeeping_.Start("beachd-upkeep"));
+  return loop;
+}
+
+void RaftLoop::Refresh() {
+  UpdateHealth();
+  PublishStatus();
+  AnnounceMilestones();
+}
+
+Role RaftLoop::role() const {
+  const Membership& members = group_->members();
+  if (members.members.empty()) return Role::kJoining;
+  if (members.Find(context_.id) == nullptr || not_member_at_ > group_->passed().index)
+    return Role::kRemoved;
+  if (!members.IsVoter(context_.id)) return Role::kLearner;
+  if (group_->state().role == CoreState::Role::kLeader) return Role::kLeader;
+  return group_->state().role == CoreState::Role::kFollower ? Role::kFollower : Role::kCandidate;
+}
+
+bool RaftLoop::has_committed() const {
+  const std::optional<ShardRecord>& record = group_->shard_record();
+  return record && group_->state().commit > record->first_index;
+}
+
+// ---- input from peers ---------------------------------------------------------------------------
+
+void RaftLoop::OnLinkUp(NodeId node) {
+  group_->OnLinkChange(node);
+  reads_.OnLinkUp(node);
+  snapshots_.OnLinkChange(node);
+  time_.OnLinkUp(node);
+}
+
+void RaftLoop::OnLinkDown(NodeId node) {
+  periodic_at_ = 0;  // The status must not call the cluster healthy for another moment.
+  snapshots_.OnLinkChange(node);
+  group_->OnLinkChange(node);
+}
+
+void RaftLoop::Handle(NodeId from, const PeerMessage& message) {
+  if (const auto* frame = std::get_if<RaftFrame>(&message)) {
+    reads_.OnRaftMessage(from, frame->header);
+    group_->Step(from, *frame);
+  } else if (const auto* notice = std::get_if<CommitNotice>(&message)) {
+    group_->OnCommitNotice(from, *notice);
+  } else if (const auto* read = std::get_if<ReadRequest>(&message)) {
+    reads_.OnRequest(from, *read);
+    pacing_.NoteRead(from);
+  } else if (const auto* time = std::get_if<TimeRequest>(&message)) {
+    time_.OnRequest(*time);
+    pacing_.NoteRead(from);
+  } else if (const auto* reply = std::get_if<ReadReply>(&message)) {
+    reads_.OnReply(*reply);
+  } else if (const auto* report = std::get_if<NodeReport>(&message)) {
+    OnReport(from, *report, nullptr);
+  } else if (const auto* with_health = std::get_if<HealthReport>(&message)) {
+    NodeReport complete = with_health->report;
+    complete.health = with_health->health;
+    peers_.NoteSyncTime(from, with_health->recent_sync_nanos);
+    OnReport(from, complete, &with_health->clock);
+  } else if (const auto* offer = std::get_if<SnapshotOffer>(&message)) {
+    snapshots_.OnOffer(from, *offer);
+  } else if (const auto* change = std::get_if<ChangeRequest>(&message)) {
+    if (const Status accepted = changes_.OnRequest(*change); !accepted.ok())
+      peers_.Send(from, ChangeRefusal{change->number, accepted.error().message()});
+  } else if (const auto* refusal = std::get_if<ChangeRefusal>(&message)) {
+    admin_.OnRefusal(*refusal);
+  }
+}
+
+void RaftLoop::OnReport(NodeId from, const NodeReport& report, const ClockReport* clock) {
+  peers_.NoteReport(from, report);
+  time_.OnReport(from, report, clock);
+}
+
+// ---- the loop -----------------------------------------------------------------------------------
+
+bool RaftLoop::IsIdle() const {
+  const SharedState& shared = context_.shared;
+  const CoreState& state = group_->state();
+  const bool is_sharded = group_->shard_record() || group_->life() != ShardLife::kOpen;
+  return is_sharded && state.leader != 0 && state.transferee == 0 &&
+         state.last_index == ticked_index_ && state.last_index == shared.applied_index &&
+         shared.barriers.HasPassed(shared.barriers.requested());
+}
+
+std::uint64_t RaftLoop::PlanSleep() {
+  ticks_slept_ = IsIdle() ? Core::kHeartbeatTicks : 1;
+  const std::uint64_t due =
+      std::min(tick_at_ + (ticks_slept_ - 1) * group_->TickNanos(), periodic_at_);
+  return group_->has_work() ? 0 : due - std::min(due, context_.Now());
+}
+
+void RaftLoop::Tick() {
+  const std::uint64_t tick_nanos = group_->TickNanos();
+  for (std::uint64_t tick = 0; tick < ticks_slept_ && now_ >= tick_at_; ++tick) {
+    if (tick > 0) group_->Drain();
+    group_->core().Tick();
+    tick_at_ += tick_nanos;
+  }
+  if (ticks_slept_ == 1 || tick_at_ <= now_) tick_at_ = now_ + tick_nanos;
+  ticked_index_ = group_->state().last_index;
+  pacing_.OnTick();
+  reads_.OnTick();
+  if (pacing_.HasLiveReaders() != health_.has_live_readers) periodic_at_ = 0;
+}
+
+void RaftLoop::Iterate(LoopInput& input) {
+  RaftGroup& group = *group_;
+  now_ = context_.Now();
+  if (now_ >= tick_at_) Tick();
+  group.Drain();
+  group.PassCommitted();
+  PostPeerEvents();
+
+  group.Propose(input.proposals);
+  owner_.OnInput(input);
+  for (AdminCall& call : input.calls) admin_.Begin(std::move(call));
+  if (now_ >= periodic_at_ || !input.calls.empty()) DoPeriodicWork();
+  reads_.Advance();
+  time_.Advance();
+  group.SendWaiting();
+  pacing_.Advance();
+
+  group.Persist();
+  group.PassCommitted();
+  group.SendWaiting();
+  pacing_.Advance();
+  time_.Advance();
+  reads_.Advance();
+  snapshots_.Advance();
+  slices_.Advance(input.slices);
+  if (group.leadership() != status_.leadership()) {
+    periodic_at_ = 0;  // The next iteration reports the new condition.
+    PublishStatus();
+  }
+  AnnounceMilestones();
+}
+
+void RaftLoop::PostPeerEvents() {
+  if (peer_events_.empty()) return;
+  context_.shared.sequencer_inbox.Post([this](SequencerInput& input) {
+    std::move(peer_events_.begin(), peer_events_.end(), std::back_inserter(input.peer_events));
+  });
+  peer_events_.clear();
+}
+
+// ---- periodic work ------------------------------------------------------------------------------
+
+void RaftLoop::DoPeriodicWork() {
+  SharedState& shared = context_.shared;
+  RaftGroup& group = *group_;
+  periodic_at_ = now_ + kPeriod;
+  CheckChecksums();
+  UpdateHealth();
+  peers_.NoteSyncTime(context_.id, group.RecentSyncNanos());
+  group.SetQuorumSyncNanos(peers_.QuorumSyncNanos(group.members()));
+  time_.Sweep();
+  peers_.NoteReport(context_.id, Report());
+  for (const NodeId peer : owner_.ReportReceivers()) SendReport(peer);
+  shared.quorum_free_bytes = peers_.QuorumFreeBytes(group.members());
+  peers_.ForgetStrangers(group.members());
+
+  owner_.DoPeriodicWork();
+  admin_.Advance(role() == Role::kRemoved);
+  changes_.Advance();
+  shard_changes_.Advance();
+  snapshots_.Sweep();
+  retention_.Sweep(snapshots_.HeldIndex());
+  PublishStatus();
+  owner_.Publish();
+  shared.sequencer_inbox.Post([](SequencerInput& input) { input.timer = true; });
+}
+
+void RaftLoop::UpdateHealth() {
+  SharedState& shared = context_.shared;
+  RaftGroup& group = *group_;
+  // A replay of the log may pass both the addition and the removal of a member at once.
+  const bool is_founding = IsFounding(identity_.get(), group.members(), group.passed());
+  if (!is_founding && (group.members().members.size() > 1 || !group.removed().empty()))
+    identity_.Set(&NodeIdentity::awaits_peers, false);
+  shared.low_on_space =
+      retention_.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
+  monitor_.Update(role(), identity_.get().awaits_peers);
+  health_ = monitor_.health();
+  // A cluster of the first version may still return to a release that cannot read the mark.
+  if (health_.condition == Condition::kDamaged && group.members().version > kFirstVersion)
+    identity_.Set(&NodeIdentity::damaged, true);
+  status_.SetCondition(health_.condition, monitor_.keeps_up());
+  // The clients of a sharded node do not need the root, so its report has the node's readiness.
+  const service::Service& service = context_.service;
+  const bool is_sharded_root = context_.shard.number == kRootShard && service.is_sharded();
+  health_.ready = is_sharded_root ? service.ready() : shared.ready.load();
+  health_.has_live_readers = pacing_.HasLiveReaders();
+  group.core().SetCampaign(monitor_.may_campaign() && !is_founding ? Core::Campaign::kAllowed
+                                                                   : Core::Campaign::kForbidden);
+}
+
+void RaftLoop::SendReport(NodeId to) {
+  // The monotonic clock is read first, so that the system clock was read after the echoed time.
+  const ClockReport clock = time_.ReportFor(to);
+  peers_.SendReport(to, Report(), clock);
+}
+
+NodeReport RaftLoop::Report() const {
+  const SharedState& shared = context_.shared;
+  service::Service& service = context_.service;
+  RaftGroup& group = *group_;
+  const SnapshotFetcher::Progress fetch = snapshots_.progress();
+  // These are read in this order, so that a report never claims to have skipped a comparison.
+  const std::uint64_t applied =
+      std::max<std::uint64_t>(shared.applied_index, group.log().base().index);
+  const std::uint64_t comparing = shared.comparing_index;
+  const Checksum checksum = shared.checksum.Get();
+  return {.protocol_version = context_.version,
+          .addresses = context_.addresses,
+          .wall_ms = context_.ttl_clock.WallMicros() / 1000,
+          .term = group.state().term,
+          .leader = group.state().leader,
+          .last_index = group.log().last_index(),
+          .applied_index = applied,
+          .config_digest = crc32c::Value(Encode(service.users.digest(),
+                                                std::uint64_t{service.settings.max_value_size},
+                                                std::uint64_t{service.settings.max_request_size})),
+          .low_on_space = shared.low_on_space,
+          .diverged = shared.diverged,
+          .stopping = shared.handing_over,
+          .snapshot_bytes_done = fetch.active ? fetch.bytes_done : 0,
+          .snapshot_bytes = fetch.active ? fetch.bytes : 0,
+          .comparing = comparing > checksum.index,
+          .checksum = checksum,
+          .health = health_};
+}
+
+void RaftLoop::CheckChecksums() {
+  const Checksum own = context_.shared.checksum.Get();
+  if (identity_.get().diverged || !peers_.MajorityDiffersFrom(own, group_->members())) return;
+  const service::Settings& settings = context_.service.settings;
+  std::string remedy = settings.auto_rejoin != 0
+                           ? "it will rejoin by itself"
+                           : "stop it and run: beach cluster rejoin " + settings.dir;
+  if (context_.shard.number != kRootShard) {
+    context_.shard.serves_reads = false;
+    remedy = "the shard will replace this replica";
+  }
+  context_.shared.diverged = true;
+  context_.logger.Log(
+      LogLevel::kError,
+      fmt::format("this node's data differs from that of the majority at entry {}; {}", own.index,
+                  remedy));
+  identity_.Set(&NodeIdentity::diverged, true);
+}
+
+void RaftLoop::PublishStatus() {
+  ClusterStatus status{.cluster = identity_.get().cluster, .self = context_.id};
+  const auto add_problem = [&status](const char* what, const Status& cause) {
+    if (!cause.ok())
+      status.problems.push_back(fmt::format("{}: {}", what, cause.error().message()));
+  };
+  RaftGroup& group = *group_;
+  status.version = group.members().version;
+  status.role = role();
+  status.term = group.state().term;
+  status.leader = group.state().leader;
+  status.commit_index = group.state().commit;
+  status.applied_index = context_.shared.applied_index;
+  status.log_first_index = group.log().base().index + 1;
+  status.log_last_index = group.log().last_index();
+  status.log_bytes = group.log().BytesAfter(group.log().base().index);
+  status.members = peers_.StatusOf(group.members());
+  time_.Describe(status);
+  status.durable_replicas = group.members().majority() - 1;
+  status.counters = group.counters();
+  status.counters.snapshots_sent = snapshots_.sent();
+  status.counters.forwards = context_.shared.forwards;
+  add_problem("This node has found damage", context_.shard.health.damage());
+  add_problem("This node cannot append to its Raft log", group.log_space());
+  add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
+  add_problem("This node has failed to fetch a snapshot", snapshots_.fetch_error());
+  owner_.Describe(status);
+  status_.Publish(std::move(status));
+}
+
+void RaftLoop::AnnounceMilestones() {
+  if (applied_life_ != group_->life()) applied_life_ = LifeOf(context_.shared.seal.Get());
+  const Milestones now{group_->leadership(), group_->members_index(), group_->members_are_settled(),
+                       has_committed(),      applied_life_,           health_.condition};
+  if (now == announced_) return;
+  if (std::exchange(announced_, now).members_index != now.members_index)
+    context_.shared.members.Set(group_->members());
+  owner_.Publish();
+  if (context_.callbacks.on_change) context_.callbacks.on_change();
+}
+
+}  // namespace beachdb::cluster

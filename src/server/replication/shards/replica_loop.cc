@@ -1,0 +1,153 @@
+#include "replication/shards/replica_loop.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "base/try.h"
+#include "replication/health/watchdog.h"
+#include "replication/observers/observer_frames.h"
+
+namespace beachdb::cluster {
+
+ReplicaLoop::~ReplicaLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
+
+Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& security) {
+  context_.shared.diverged = identity_.get().diverged;
+  if (identity_.get().diverged) context_.shard.serves_reads = false;
+  PeerIdentity self = context_.links->self();
+  self.group.group = context_.shard.number;
+  ASSIGN_OR_RETURN(poller_, context_.network.NewPoller());
+  ASSIGN_OR_RETURN(
+      raft_, RaftLoop::Open({context_, *this, status_, identity_, links_, peers_, self, security},
+                            applied));
+  links_.SetMembers(raft_->group().members());
+  observers_.emplace(context_, raft_->group().log());
+  context_.shared.loop_inbox.SetWake([this] { poller_->Wake(); });
+  raft_->Refresh();
+  return OkStatus();
+}
+
+void ReplicaLoop::Run() {
+  SharedState& shared = context_.shared;
+  Watchdog watchdog(context_, status_);
+  if (const Status started = watchdog.Start(); !started.ok()) return context_.Fail(started.error());
+  raft_->group().core().CampaignIfAlone();
+  raft_->group().Drain();
+  while (!shared.stopping && !shared.failed) {
+    const std::uint64_t nanos = raft_->PlanSleep();
+    poller_->AwaitWake(nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
+    shared.loop_progress.Advance();
+    LoopInput input = shared.loop_inbox.Take();
+    for (LinkEvent& event : input.link_events) OnEvent(event);
+    raft_->Iterate(input);
+    if (shared.failed) return;
+    std::vector<OutgoingMessage> messages = observers_->Advance();
+    SendToObservers(context_, messages);  // This also flushes the messages to the other replicas.
+  }
+}
+
+// ---- input --------------------------------------------------------------------------------------
+
+void ReplicaLoop::OnEvent(LinkEvent& event) {
+  if (context_.shared.failed) return;
+  if (event.what == LinkEvent::What::kFrame) return OnFrame(event);
+  if (event.what == LinkEvent::What::kChannel) return raft_->OnChannel(std::move(event.channel));
+  observers_->OnLinkChange(event.node);
+  if (event.node != context_.id) OnLinkChange(event);
+}
+
+void ReplicaLoop::OnLinkChange(const LinkEvent& event) {
+  if (event.what == LinkEvent::What::kLinkDown) {
+    links_.NoteLinkDown(event.node);
+    peers_.NoteLinkDown(event.node);
+    return raft_->OnLinkDown(event.node);
+  }
+  links_.NoteLinkUp(event.peer);
+  peers_.NoteLinkUp(event.peer);
+  raft_->OnLinkUp(event.node);
+  if (GetsReports(event.node)) raft_->SendReport(event.node);
+}
+
+void ReplicaLoop::OnFrame(const LinkEvent& frame) {
+  const bool is_from_observer = frame.generation == 0;
+  if (!is_from_observer && !Admit(frame)) return;
+  const std::optional<PeerMessage> message = DecodeMessage(frame.bytes);
+  if (message && !is_from_observer) return raft_->Handle(frame.node, *message);
+  if (!message || !observers_->OnMessage(frame.node, *message))
+    context_.logger.Warning("ignoring a malformed message from node " + IdText(frame.node));
+}
+
+bool ReplicaLoop::Admit(const LinkEvent& frame) {
+  RaftGroup& group = raft_->group();
+  if (!generations_.Accepts(group.members(), frame.node, frame.sender_generation, frame.bytes)) {
+    context_.service.NoteHazard("outdated-generation");
+    return false;
+  }
+  peers_.NoteHeard(frame.node, context_.Now());
+  const std::uint64_t earlier = generations_.HeardOf(frame.node);
+  if (earlier == frame.sender_generation) return true;
+  // The answers that wait for a write are meant for the earlier generation.
+  if (earlier != 0) group.Persist();
+  generations_.NoteHeard(frame.node, frame.sender_generation);
+  peers_.ForgetReport(frame.node);
+  // A new replica has missed the reports so far, and needs one to take over the shard's time.
+  if (GetsReports(frame.node)) raft_->SendReport(frame.node);
+  return !context_.shared.failed;
+}
+
+void ReplicaLoop::OnInput(LoopInput& input) {
+  if (!input.messages.empty()) SendToObservers(context_, input.messages);
+  for (const ShardStep& step : input.steps) raft_->shard_changes().OnStep(step);
+  if (!input.campaign) return;
+  raft_->group().core().CampaignIfLeaderless();
+  raft_->group().Drain();
+  raft_->group().PassCommitted();  // The sequencer must learn of a leadership before any observer.
+}
+
+// ---- reports ------------------------------------------------------------------------------------
+
+// An empty replica has no members, and a lagging one may not have its leader among them.
+bool ReplicaLoop::GetsReports(NodeId node) const {
+  const RaftGroup& group = raft_->group();
+  return group.members().Find(node) != nullptr || node == group.state().leader ||
+         (group.members().members.empty() && generations_.HeardOf(node) != 0);
+}
+
+std::vector<NodeId> ReplicaLoop::ReportReceivers() const {
+  std::vector<NodeId> nodes = peers_.Linked();
+  std::erase_if(nodes, [this](NodeId node) { return !GetsReports(node); });
+  return nodes;
+}
+
+void ReplicaLoop::DoPeriodicWork() {
+  raft_->retention().KeepForObservers(observers_->IndexNeeded());
+}
+
+void ReplicaLoop::Publish() {
+  using State = ReplicaReport::State;
+  const RaftGroup& group = raft_->group();
+  const Condition condition = raft_->health().condition;
+  const SnapshotFetcher::Progress fetch = raft_->fetch_progress();
+  ReplicaReport report{
+      .shard = context_.shard.number,
+      .generation = context_.generation,
+      .state = group.members().members.empty() ? State::kEmpty : State::kHeld,
+      .condition = condition,
+      .term = group.state().term,
+      .leader = group.state().leader,
+      .revision = group.members().revision,
+      .members_are_settled = group.members_are_settled(),
+      .commit_index = group.state().commit,
+      .has_committed = raft_->has_committed(),
+      .snapshot_bytes_done = fetch.active ? fetch.bytes_done : 0,
+      .snapshot_bytes = fetch.active ? fetch.bytes : 0,
+      .parent_bytes = group.shard_record() ? group.shard_record()->parent_bytes : 0,
+      .is_sealed = raft_->applied_life() != ShardLife::kOpen};
+  if (condition == Condition::kDiverged || condition == Condition::kDamaged)
+    report.state = State::kDiverged;
+  for (const Member& member : group.members().members)
+    report.members.push_back({member.id, member.generation, member.voter});
+  context_.shared.report.Set(std::move(report));
+}
+
+}  // namespace beachdb::cluster

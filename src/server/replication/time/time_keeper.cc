@@ -1,0 +1,232 @@
+#include "replication/time/time_keeper.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "raft_store/clock_file.h"
+
+namespace beachdb::cluster {
+namespace {
+
+// The file CLOCK is rewritten when it is wrong by more than this. A restart assumes the worst case.
+constexpr std::int64_t kStoredErrorMsMax = 50;
+// No system clock is this far from the cluster's time. It stands for an unknown bound.
+constexpr std::int64_t kUnboundedMs = std::int64_t{1} << 60;
+
+std::int64_t MsBetween(std::uint64_t earlier_ms, std::uint64_t later_ms) {
+  return std::clamp(static_cast<std::int64_t>(later_ms - earlier_ms), -kUnboundedMs, kUnboundedMs);
+}
+
+}  // namespace
+
+TimeKeeper::TimeKeeper(const NodeContext& context, RaftGroup& group, PeerTable& peers,
+                       TaskThread& housekeeping)
+    : context_(context),
+      group_(group),
+      peers_(peers),
+      housekeeping_(housekeeping),
+      clock_(group.TakeAppendedTime().value_or(LeaderTime()), ReadSystemClockAtStart()) {
+  context_.shared.time_offset_micros = clock_.offset_micros();
+}
+
+std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
+  const service::Shard& shard = context_.shard;
+  const Result<std::int64_t> ahead_ms = ReadClockFile(shard.db.fs(), shard.directory);
+  if (!ahead_ms.ok()) {
+    context_.logger.Warning("this node cannot tell for how long it was down: " +
+                            ahead_ms.error().message());
+  }
+  stored_ahead_ms_ =
+      ahead_ms.ok() ? std::clamp(*ahead_ms, -kUnboundedMs, kUnboundedMs) : kUnboundedMs;
+  const std::int64_t time_ms =
+      static_cast<std::int64_t>(WallMs()) - stored_ahead_ms_ - kStoredErrorMsMax;
+  return static_cast<std::uint64_t>(std::max<std::int64_t>(time_ms, 0));
+}
+
+bool TimeKeeper::keeps_time() const {
+  return group_.leads() && context_.shared.time_term == group_.state().term;
+}
+
+// ---- reports ------------------------------------------------------------------------------------
+
+ClockReport TimeKeeper::ReportFor(NodeId peer) const {
+  ClockReport report{.sent_at_ms = MonotonicMs(),
+                     .estimate = clock_.Estimate(context_.TtlNow()),
+                     .keeps_time = keeps_time()};
+  if (const auto found = reports_.find(peer); found != reports_.end() && found->second.sent_at != 0)
+    report.echo_ms = found->second.sent_at + (report.sent_at_ms - found->second.received_at);
+  return report;
+}
+
+void TimeKeeper::OnLinkUp(NodeId peer) {
+  if (const auto found = reports_.find(peer); found != reports_.end()) found->second.sent_at = 0;
+}
+
+void TimeKeeper::OnReport(NodeId from, const NodeReport& report, const ClockReport* clock) {
+  const std::uint64_t now_ms = MonotonicMs();
+  if (clock == nullptr) {
+    // In a cluster with such nodes, the time has always been the median of the system clocks.
+    reports_[from] = {
+        now_ms, now_ms, 0, report.wall_ms, {UINT64_MAX, report.wall_ms, report.wall_ms}};
+    return;
+  }
+  reports_[from] = {now_ms, std::min(clock->echo_ms, now_ms), clock->sent_at_ms, report.wall_ms,
+                    clock->estimate};
+  // Until this node has an entry of the term, its log may end with a later time of an older leader.
+  if (clock->keeps_time && group_.leadership() == Leadership{report.term, from} &&
+      group_.passed().term == report.term) {
+    clock_.Follow({report.term, clock->estimate.now_ms, context_.TtlNow()});
+    clock_.MarkInStep();
+  }
+}
+
+// ---- each iteration -----------------------------------------------------------------------------
+
+void TimeKeeper::Advance() {
+  SharedState& shared = context_.shared;
+  if (const std::optional<LeaderTime> time = group_.TakeAppendedTime()) {
+    const bool is_current = time->term == group_.state().term;
+    if (!is_current || shared.time_term != time->term) {
+      clock_.Follow(*time);
+    } else if (clock_.NoteOwnEntry(*time)) {
+      CompareClocks();
+    }
+    if (is_current) clock_.MarkInStep();
+  }
+  if (group_.leads() && !keeps_time()) TakeOver();
+  shared.time_offset_micros = clock_.offset_micros();
+  RequestEntry();
+}
+
+void TimeKeeper::TakeOver() {
+  const Membership& members = group_.members();
+  if (!clock_.is_in_step()) {
+    std::vector<TimeEstimate> voters = {clock_.Estimate(context_.TtlNow())};
+    for (const auto& [node, peer] : reports_) {
+      if (!members.IsVoter(node)) continue;
+      voters.emplace_back(peer.estimate).now_ms += MonotonicMs() - peer.received_at;
+    }
+    if (voters.size() < members.majority()) return;
+    const std::uint64_t now = context_.TtlNow();
+    const std::uint64_t before_ms = clock_.NowMs(now);
+    clock_.Resume(now, voters, members.majority());
+    if (const std::uint64_t seconds = (clock_.NowMs(now) - before_ms) / 1000; seconds > 0)
+      context_.logger.Info(
+          fmt::format("the cluster's time advances by a downtime of {} s", seconds));
+  }
+  CompareClocks();  // The first turn may already convert absolute times.
+  SharedState& shared = context_.shared;
+  shared.time_offset_micros = clock_.offset_micros();
+  shared.time_term = group_.state().term;
+  shared.sequencer_inbox.Notify();
+}
+
+void TimeKeeper::RequestEntry() {
+  SharedState& shared = context_.shared;
+  std::uint64_t wanted_ms = shared.wanted_time_ms;
+  const NodeId leader = group_.state().leader;
+  if (wanted_ms <= group_.passed_time_ms() || leader == 0 || group_.life() != ShardLife::kOpen)
+    return;
+  // The request may stem from an estimate that the leader has corrected since.
+  const std::uint64_t now = context_.Now();
+  const std::uint64_t now_ms = clock_.Estimate(context_.TtlNow()).now_ms;
+  if (wanted_ms > now_ms) shared.wanted_time_ms.compare_exchange_strong(wanted_ms, now_ms);
+  if (requested_at_index_ == group_.passed().index && now < request_again_at_) return;
+  requested_at_index_ = group_.passed().index;
+  request_again_at_ = now + 100 * kMillisecond;
+  const TimeRequest request{std::min(wanted_ms, now_ms)};
+  if (leader == context_.id) {
+    OnRequest(request);
+  } else if (peers_.VersionOf(leader) > kFirstVersion) {
+    peers_.Send(leader, request);
+  } else {
+    context_.shard.log.RequestBarrier();  // Such a leader logs its time before it confirms reads.
+  }
+}
+
+void TimeKeeper::OnRequest(const TimeRequest& request) const {
+  if (request.time_ms <= group_.passed_time_ms()) return;
+  context_.shared.sequencer_inbox.Post([&](SequencerInput& input) {
+    input.wanted_time_ms = std::max(input.wanted_time_ms, request.time_ms);
+  });
+}
+
+// ---- the system clocks --------------------------------------------------------------------------
+
+std::optional<ClockInterval> TimeKeeper::IntervalOf(NodeId node) const {
+  const std::uint64_t time_ms = clock_.Estimate(context_.TtlNow()).now_ms;
+  if (node == context_.id) {
+    const std::int64_t ahead_ms = MsBetween(time_ms, WallMs());
+    return ClockInterval{ahead_ms - 1, ahead_ms + 1};
+  }
+  const auto found = reports_.find(node);
+  if (found == reports_.end()) return std::nullopt;
+  const Peer& peer = found->second;
+  const auto ahead_if_sent_at = [&](std::uint64_t at) {
+    return MsBetween(time_ms, peer.wall_ms + (MonotonicMs() - at));
+  };
+  return ClockInterval{ahead_if_sent_at(peer.received_at) - 1,
+                       peer.sent_after != 0 ? ahead_if_sent_at(peer.sent_after) + 1 : kUnboundedMs};
+}
+
+bool TimeKeeper::CompareClocks() {
+  const Membership& members = group_.members();
+  std::vector<ClockInterval> clocks;
+  for (const Member& member : members.members) {
+    const std::optional<ClockInterval> interval = IntervalOf(member.id);
+    if (member.voter && interval && peers_.IsLive(member.id)) clocks.push_back(*interval);
+  }
+  SharedState& shared = context_.shared;
+  if (clocks.size() < members.majority()) {
+    shared.system_time_offset_micros = 0;
+    return false;
+  }
+  difference_ms_ = AgreedDifferenceMs(clocks, members.majority());
+  shared.system_time_offset_micros =
+      difference_ms_ >= kClockDifferenceMsMin
+          ? clock_.offset_micros() + static_cast<std::uint64_t>(difference_ms_) * 1000
+          : 0;
+  shared.clock_lead_ms = std::abs(difference_ms_) >= kClockDifferenceMsMin ? -difference_ms_ : 0;
+  return true;
+}
+
+void TimeKeeper::Sweep() {
+  const Membership& members = group_.members();
+  std::erase_if(reports_,
+                [&](const auto& report) { return members.Find(report.first) == nullptr; });
+  if (!clock_.is_in_step()) return;
+  const bool steers = CompareClocks() && keeps_time();
+  clock_.Steer(context_.TtlNow(), steers ? difference_ms_ : 0);
+  StoreSystemClock();
+}
+
+void TimeKeeper::StoreSystemClock() {
+  const std::uint64_t now = context_.Now();
+  const std::int64_t ahead_ms = MsBetween(clock_.NowMs(context_.TtlNow()), WallMs());
+  if (std::abs(ahead_ms - stored_ahead_ms_) <= kStoredErrorMsMax || now < store_again_at_ ||
+      !housekeeping_.idle())
+    return;
+  store_again_at_ = now + kSecond;
+  housekeeping_.Post([this, ahead_ms] {
+    const service::Shard& shard = context_.shard;
+    const Status stored = WriteClockFile(shard.db.fs(), shard.directory, ahead_ms);
+    if (stored.ok()) stored_ahead_ms_ = ahead_ms;
+    if (std::exchange(store_outcome_, stored).ok() && !stored.ok())
+      context_.logger.Warning("cannot store the system clock's offset: " +
+                              stored.error().message());
+  });
+}
+
+void TimeKeeper::Describe(ClusterStatus& status) const {
+  if (!clock_.is_in_step()) return;
+  status.clock_lead_ms = -difference_ms_;
+  for (MemberStatus& member : status.members) {
+    if (const std::optional<ClockInterval> interval = IntervalOf(member.member.id))
+      member.clock_offset_ms = std::clamp(difference_ms_, interval->low_ms, interval->high_ms);
+  }
+}
+
+}  // namespace beachdb::cluster

@@ -1,0 +1,104 @@
+#include "replication/turns/applier.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace beachdb::cluster {
+
+Applier::Applier(const NodeContext& context, AppliedState state)
+    : context_(context), db_(context.shard.db.Current()), state_(std::move(state)) {
+  PublishSeal();
+  PublishState();
+  ReleaseReaders();
+}
+
+void Applier::PublishState() {
+  SharedState& shared = context_.shared;
+  shared.applied_term = state_.position.term;
+  shared.applied_time_ms = state_.time_ms;
+  shared.applied_version = state_.members.version;
+  shared.applied_index = state_.position.index;
+}
+
+void Applier::MarkSealed() const {
+  context_.shard.sealed = true;
+  context_.shard.serves_reads = false;
+}
+
+void Applier::PublishSeal() {
+  if (!state_.seal) return;
+  MarkSealed();
+  context_.shared.seal.Set(state_.seal);
+  context_.shared.loop_inbox.Notify();
+}
+
+void Applier::ReleaseReaders() {
+  SharedState& shared = context_.shared;
+  const bool awaits_time = shared.wanted_time_ms > std::exchange(released_time_ms_, state_.time_ms);
+  if (shared.barriers.NoteApplied(state_.position.index) || awaits_time)
+    context_.callbacks.wake_readers();
+}
+
+void Applier::Add(std::vector<LogEntry>& entries) {
+  std::move(entries.begin(), entries.end(), std::back_inserter(queue_));
+}
+
+void Applier::Restart(InstalledSnapshot snapshot) {
+  queue_.clear();
+  db_ = std::move(snapshot.db);
+  state_ = std::move(snapshot.state);
+  PublishSeal();
+  PublishState();
+  ReleaseReaders();
+}
+
+bool Applier::ApplySome(const OnApplied& on_applied) {
+  constexpr std::size_t kWriteBytesMax = 1u << 20;
+  if (queue_.empty() || waits_for_retry_) return false;
+
+  std::vector<LogEntry> entries;
+  std::vector<Entry> contents;
+  std::size_t bytes = 0;
+  for (const LogEntry& entry : queue_) {
+    bytes += entry.payload->size();
+    if (!entries.empty() &&
+        (bytes > kWriteBytesMax || contents.back().compare || contents.back().seal))
+      break;
+    Result<Entry> content = entry.kind == EntryKind::kData ? DecodeEntry(*entry.payload) : Entry();
+    if (!content.ok()) {
+      context_.Fail(content.error().WithContext(fmt::format("entry {}: ", entry.index)));
+      return false;
+    }
+    entries.push_back(entry);
+    contents.push_back(*std::move(content));
+  }
+
+  if (contents.back().seal) MarkSealed();
+  const Status applied = ApplyEntries(*db_, entries, state_);
+  if (std::exchange(has_failed_, !applied.ok()) || has_failed_)
+    context_.shared.apply_error.Set(applied);
+  if (!applied.ok()) {
+    const Code code = applied.error().code();
+    if (code != Code::kNoSpace && code != Code::kBusy) context_.Fail(applied.error());
+    waits_for_retry_ = true;
+    return false;
+  }
+  queue_.erase(queue_.begin(), queue_.begin() + std::ssize(entries));
+  if (const auto& range = contents.back().compare) {
+    context_.shared.applied_time_ms = state_.time_ms;
+    checksums_.Begin(db_, state_.position.index, *range);
+  }
+  PublishState();
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (context_.callbacks.on_applied) context_.callbacks.on_applied(entries[i]);
+    on_applied(entries[i], contents[i]);
+  }
+  PublishSeal();
+  ReleaseReaders();
+  return true;
+}
+
+}  // namespace beachdb::cluster

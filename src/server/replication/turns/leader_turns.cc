@@ -1,0 +1,252 @@
+#include "replication/turns/leader_turns.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/check.h"
+#include "replication/turns/watch_records.h"
+#include "service/evaluator.h"
+
+namespace beachdb::cluster {
+namespace {
+
+using service::Change;
+
+// The commands that arrive while this many turns are pending share the next turn.
+constexpr std::size_t kPendingTurnsMax = 2;
+// An idle leader logs its time this often, so that compactions see keys expire.
+constexpr std::uint64_t kIdleEntryMs = 1000;
+constexpr std::uint64_t kDayMs = std::uint64_t{24} * 3600 * 1000;
+
+bool SetsTtl(const Change& change) { return change.expires_at_ms != 0; }
+bool Publishes(const Change& change) { return change.what == Change::What::kPublish; }
+
+void RefuseTurn(service::Proposal& proposal, const Error& why) {
+  proposal.writes.Rewind({});
+  proposal.batch.Clear();
+  for (const service::Proposal::PipelineSlice& slice : proposal.slices) {
+    service::Pipeline& pipeline = *slice.pipeline;
+    pipeline.replies.clear();
+    for (std::size_t i = slice.from; i < slice.to; i = pipeline.After(i))
+      pipeline.Refuse(i, why, pipeline.replies);
+  }
+}
+
+}  // namespace
+
+void LeaderTurns::SetTerm(std::uint64_t term) {
+  term_ = term;
+  seal_.reset();
+  has_proposed_seal_ = wants_emptying_ = has_proposed_emptying_ = false;
+  proposed_time_ms_ = wanted_time_ms_ = 0;
+  wants_comparison_ = wants_step_ = false;
+  ttls_.reset();
+}
+
+void LeaderTurns::NoteRequests(const SequencerInput& input) {
+  if (term_ == 0) return;
+  wanted_time_ms_ = std::max(wanted_time_ms_, input.wanted_time_ms);
+  wants_comparison_ = wants_comparison_ || input.compare;
+  wants_step_ = wants_step_ || input.step_time;
+  if (!seal_) seal_ = input.seal;
+  wants_emptying_ = wants_emptying_ || input.empties_root;
+}
+
+bool LeaderTurns::leads() const {
+  return term_ != 0 && applier_.state().position.term == term_ &&
+         context_.shared.time_term == term_ && !context_.shared.diverged;
+}
+
+// ---- starting a turn ----------------------------------------------------------------------------
+
+LeaderTurns::Ttls LeaderTurns::ReadTtls() {
+  if (ttls_) return *ttls_;
+  const auto marker = applier_.db().Get(kNoTtlKey);
+  if (marker.ok()) return ttls_.emplace(marker->has_value() ? Ttls::kNever : Ttls::kUsed);
+  context_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
+  return ttls_.emplace(Ttls::kUnknown);
+}
+
+bool LeaderTurns::AdvanceHold() {
+  WriteHold& hold = context_.shared.hold;
+  if (hold.state() == WriteHold::State::kOff) [[likely]]
+    return false;
+  const bool is_open = leads() && !has_proposed_seal_ && !applier_.state().seal;
+  return hold.Advance(context_.Now(), is_open ? term_ : 0,
+                      finished_number() < last_commands_number_);
+}
+
+bool LeaderTurns::Begin(service::FairQueue& runnable) {
+  const SharedState& shared = context_.shared;
+  const bool is_held = AdvanceHold();
+  if (!leads() || turns_.size() >= kPendingTurnsMax || (!empty() && turns_.back().steps))
+    return false;
+  const std::uint64_t now = context_.TtlNow();
+  std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
+  if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
+  // The Raft loop's clock follows a step when it appends the entry.
+  const std::uint64_t system_ms = shared.SystemMs(now);
+  const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
+                     system_ms >= now_ms + kClockDifferenceMsMin / 2;
+  if (steps) {
+    context_.logger.Warning(fmt::format(
+        "stepping the cluster's time forward by {} ms, to the system clocks", system_ms - now_ms));
+    now_ms = system_ms;
+  }
+  const bool needs_entry = std::exchange(wanted_time_ms_, 0) > logged_ms() || steps ||
+                           wants_comparison_ ||
+                           (turns_.empty() && now_ms >= logged_ms() + kIdleEntryMs);
+  if (!needs_entry && (is_held || (runnable.empty() && !shard_.waiters.has_ready()))) return false;
+
+  service::WriteSet* const below = turns_.empty() ? nullptr : &turns_.back().proposal.writes;
+  Turn& turn = turns_.emplace_back(shard_);
+  turn.number = ++last_number_;
+  turn.term = term_;
+  turn.proposal.writes.below = below;
+  // Commands wait for the step, because they would convert absolute times as before it.
+  turn.steps = steps;
+  service::FairQueue nothing;
+  if (!is_held) last_commands_number_ = turn.number;
+  const bool saw_new_expiry =
+      !is_held && RunCommands(turn.proposal, steps ? nothing : runnable, now_ms);
+  const std::vector<Change>& changes = turn.proposal.writes.changes();
+  if (needs_entry || saw_new_expiry || !turn.proposal.batch.empty() ||
+      std::any_of(changes.begin(), changes.end(), Publishes)) {
+    Propose(turn, now_ms);
+  } else {
+    context_.shared.sequencer_awaits_barrier = true;
+    turn.barrier = shard_.log.RequestBarrier();
+  }
+  return true;
+}
+
+bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& runnable,
+                              std::uint64_t now_ms) {
+  SharedState& shared = context_.shared;
+  proposal.failure = space_.CheckReserve();
+  if (!proposal.failure.ok()) proposal.may_write = service::Proposal::MayWrite::kDeletions;
+  service::Evaluator evaluator(shard_, {.writes = &proposal.writes}, now_ms, logged_ms());
+  shared.sequencer_progress.Advance(service_.settings.script_time);
+  proposal.Fill(evaluator, runnable);
+  shared.sequencer_progress.Advance();
+  proposal.BuildBatch();
+  if (const Status fits = space_.Admit(proposal); !fits.ok()) {
+    RefuseTurn(proposal, fits.error());
+    shard_.waiters.NoteAllChanged();
+  }
+  const std::vector<Change>& changes = proposal.writes.changes();
+  if (ReadTtls() != Ttls::kUsed && std::any_of(changes.begin(), changes.end(), SetsTtl)) {
+    ttls_ = Ttls::kUsed;
+    const Status deleted = proposal.batch.Delete(kNoTtlKey);
+    CHECK(deleted.ok());
+  }
+  proposal.sync = true;  // A cluster has no buffered writes.
+  return evaluator.saw_new_expiry();
+}
+
+void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
+  const service::Proposal& proposal = turn.proposal;
+  Entry entry{
+      .time_ms = now_ms, .number = turn.number, .forwards = ForwardReceiver::RecordsOf(proposal)};
+  for (const Change& change : proposal.writes.changes()) {
+    if (Publishes(change)) entry.messages.push_back({change.key, change.value, change.is_sharded});
+  }
+  std::pair<std::string, std::string> range;
+  const bool is_new_day = logged_ms() != 0 && now_ms / kDayMs != logged_ms() / kDayMs;
+  if (is_new_day && !wants_comparison_) range = RangeOfDay(applier_.db(), now_ms / kDayMs);
+  if (std::exchange(wants_comparison_, false) || is_new_day)
+    entry.compare = {range.first, range.second};
+  if (!proposal.batch.empty()) entry.batch = proposal.batch.bytes();
+  // A node may learn the results of its forwards from the entry alone.
+  if (!entry.forwards.empty() && knows_watched_keys())
+    entry.watched = WatchedKeysOf(proposal.writes);
+  if (knows_watched_keys()) entry.cleaned = CleanedKeysOf(proposal.writes, shard_);
+  output_.to_loop.proposals.push_back({turn.term, EncodeEntry(entry)});
+  proposed_time_ms_ = now_ms;
+  turn.proposed_at = context_.Now();
+}
+
+bool LeaderTurns::ProposeEnd(std::uint64_t now_ms) {
+  Entry entry{.time_ms = logged_ms(), .number = last_number_ + 1};
+  if (const std::optional<SealRecord>& applied = applier_.state().seal) {
+    if (!wants_emptying_ || applied->is_retired || std::exchange(has_proposed_emptying_, true))
+      return false;
+    entry.empties_root = true;
+  } else {
+    if (std::exchange(has_proposed_seal_, true)) return false;
+    entry.seal = seal_;
+    entry.time_ms = proposed_time_ms_ = now_ms;  // The children start with this time.
+  }
+  ++last_number_;
+  output_.to_loop.proposals.push_back({term_, EncodeEntry(entry)});
+  return true;
+}
+
+// ---- finishing a turn ---------------------------------------------------------------------------
+
+bool LeaderTurns::OnApplied(const LogEntry& entry, const Entry& content) {
+  if (!turns_.empty() && entry.term > turns_.front().term) Fail(Failure::kNotApplied);
+  if (turns_.empty() || entry.term != turns_.front().term) return false;
+  while (!turns_.empty() && turns_.front().number <= content.number) CommitOldest();
+  return true;
+}
+
+// A barrier that another leader has confirmed passes only after this node has applied an entry of
+// that leader, which has failed the turn.
+void LeaderTurns::CommitConfirmed() {
+  while (!turns_.empty() && turns_.front().barrier != 0 &&
+         context_.shared.barriers.HasPassed(turns_.front().barrier))
+    CommitOldest();
+}
+
+void LeaderTurns::CommitOldest() {
+  Turn& turn = turns_.front();
+  if (turn.barrier == 0) service_.metrics.commit_latency.Add(context_.Now() - turn.proposed_at);
+  // After a change of leader, the waiters have moved on without their memos.
+  for (const service::PipelineRef& pipeline : turn.proposal.parked) {
+    if (turn.term != term_) break;
+    pipeline->wait.is_confirmed = true;
+    if (pipeline->is_forwarded()) receiver_.AnnounceWait(*pipeline);
+  }
+  const WatchesBegun begun{turn.term, turn.number, WatchedKeysOf(turn.proposal.writes)};
+  watches_.OnWatched({turn.term, turn.number}, begun.keys);
+  if (!begun.keys.empty() && knows_watched_keys()) receiver_.AnnounceWatches(turn.proposal, begun);
+  std::vector<service::PipelineRef> finished;
+  turn.proposal.Commit(finished);
+  for (service::PipelineRef& pipeline : finished) {
+    pipeline->is_forwarded() ? receiver_.Reply(*pipeline)
+                             : output_.answered->push_back(std::move(pipeline));
+  }
+  turns_.pop_front();
+  if (!turns_.empty()) turns_.front().proposal.writes.below = nullptr;
+}
+
+// A forwarded pipeline is simply dropped, because its own node draws the same conclusion from the
+// log.
+void LeaderTurns::Fail(Failure failure) {
+  for (auto turn = turns_.rbegin(); turn != turns_.rend(); ++turn) turn->proposal.writes.Rewind({});
+  shard_.waiters.NoteAllChanged();
+  for (Turn& turn : turns_) {
+    for (service::Proposal::PipelineSlice& slice : turn.proposal.slices) {
+      service::Pipeline& pipeline = *slice.pipeline;
+      if (pipeline.is_forwarded()) continue;
+      pipeline.replies.clear();
+      pipeline.next = slice.from;
+      if (failure == Failure::kUnknown && turn.barrier == 0) {
+        AnswerUnknown(service_, pipeline, slice.to,
+                      "this node has lost the leadership, and has installed a snapshot");
+        output_.answered->push_back(std::move(slice.pipeline));
+      } else if (pipeline.Requeue()) {
+        output_.waiting->Push(std::move(slice.pipeline));
+      }
+    }
+  }
+  turns_.clear();
+}
+
+}  // namespace beachdb::cluster
