@@ -9,8 +9,8 @@
 #include "base/check.h"
 #include "base/coding.h"
 #include "beachdb/db.h"
-#include "cluster/codec.h"
 #include "raft_store/applied_state.h"
+#include "server_base/codec.h"
 
 namespace beachdb::cluster {
 namespace {

@@ -22,10 +22,10 @@
 #include "archive/log_source.h"
 #include "base/logger.h"
 #include "beachdb/result.h"
-#include "cluster/archive_view.h"
 #include "io/environment.h"
 #include "net/network.h"
 #include "objects/object_store.h"
+#include "server_base/archive_view.h"
 
 namespace beachdb::archive {
 

@@ -8,9 +8,9 @@
 
 #include "archive/base_record.h"
 #include "beachdb/result.h"
-#include "cluster/slots.h"
 #include "io/file_system.h"
 #include "objects/object_store.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

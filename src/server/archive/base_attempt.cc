@@ -8,7 +8,7 @@
 
 #include "archive/checkpoint_files.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

@@ -12,7 +12,7 @@
 #include "archive/shard_logs.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

@@ -9,8 +9,8 @@
 #include "archive/source_support.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/time_stamp.h"
 #include "format/file_names.h"
+#include "server_base/time_stamp.h"
 
 namespace beachdb::archive {
 namespace {

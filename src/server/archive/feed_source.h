@@ -1,5 +1,5 @@
 // The LogSource of a standalone server. It reads the change feed of the database, and takes the
-// time of each batch from its time stamp (cluster/time_stamp.h).
+// time of each batch from its time stamp (server_base/time_stamp.h).
 //
 // The feed cannot tell whether a position that it has given up belonged to its own history. The
 // source therefore remembers the positions that it has seen in the feed. It calls only those
@@ -26,8 +26,8 @@
 #include "archive/timeline_file.h"
 #include "base/logger.h"
 #include "base/mutex.h"
-#include "cluster/served_db.h"
 #include "io/environment.h"
+#include "server_base/served_db.h"
 
 namespace beachdb::archive {
 

@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "archive/source_support.h"
-#include "cluster/time_stamp.h"
+#include "server_base/time_stamp.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"

@@ -18,7 +18,7 @@
 
 #include "archive/names.h"
 #include "beachdb/result.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

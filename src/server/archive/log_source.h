@@ -12,7 +12,7 @@
 
 #include "beachdb/db.h"
 #include "beachdb/result.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

@@ -7,7 +7,7 @@
 #include "archive/base_record.h"
 #include "archive/names.h"
 #include "archive/segment.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

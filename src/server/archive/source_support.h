@@ -6,7 +6,7 @@
 
 #include "archive/checkpoint_files.h"
 #include "beachdb/result.h"
-#include "cluster/served_db.h"
+#include "server_base/served_db.h"
 
 namespace beachdb::archive {
 

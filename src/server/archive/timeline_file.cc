@@ -6,10 +6,10 @@
 
 #include "archive/names.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/text_line.h"
 #include "io/labelled_file.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

@@ -2,10 +2,10 @@
 #include <string>
 
 #include "base/try.h"
-#include "cluster/cluster_control.h"
 #include "commands/shard_admin.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
+#include "server_base/cluster_control.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/status/archive_report.h"

@@ -16,9 +16,9 @@
 
 #include "base/check.h"
 #include "base/random.h"
-#include "cluster/local_commit_log.h"
 #include "commands/table.h"
 #include "protocol/reply_size.h"
+#include "server_base/local_commit_log.h"
 #include "service/session/session.h"
 #include "service/write/sequencer.h"
 #include "sim/sim_disk.h"

@@ -6,7 +6,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "service/errors.h"
 #include "service/status/shard_facts.h"
 #include "service/time_units.h"

@@ -13,8 +13,8 @@
 #include <span>
 #include <vector>
 
-#include "cluster/ids.h"
-#include "cluster/membership.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

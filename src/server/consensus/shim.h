@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "cluster/ids.h"
 #include "consensus/core.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster::shim {
 

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/membership.h"
 #include "peers/peer_identity.h"
+#include "server_base/membership.h"
 #include "service/settings.h"
 
 namespace beachdb::server {

@@ -13,7 +13,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "cluster/local_commit_log.h"
 #include "daemon/archive_config.h"
 #include "daemon/config.h"
 #include "daemon/http_routes.h"
@@ -25,6 +24,7 @@
 #include "format/member_files.h"
 #include "http/http_server.h"
 #include "inspector/page.h"
+#include "server_base/local_commit_log.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 #include "text/encodings.h"

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/cluster_control.h"
 #include "protocol/reply.h"
 #include "protocol/request.h"
+#include "server_base/cluster_control.h"
 #include "service/service.h"
 #include "service/status/topology.h"
 

@@ -24,8 +24,6 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/commit_log.h"
-#include "cluster/slots.h"
 #include "daemon/reactor.h"
 #include "daemon/server_archive.h"
 #include "daemon/sweeper.h"
@@ -34,6 +32,8 @@
 #include "net/tls.h"
 #include "peers/peer_identity.h"
 #include "raft_store/entry.h"
+#include "server_base/commit_log.h"
+#include "server_base/slots.h"
 #include "service/service.h"
 #include "service/status/relaxed_atomic.h"
 

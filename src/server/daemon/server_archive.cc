@@ -12,9 +12,9 @@
 #include "archive/archiver_threads.h"
 #include "archive/feed_source.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "objects/open_store.h"
+#include "server_base/data_directory.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 

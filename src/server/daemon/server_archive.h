@@ -17,9 +17,9 @@
 #include "archive/log_source.h"
 #include "base/logger.h"
 #include "base/mutex.h"
-#include "cluster/archive_view.h"
 #include "net/network.h"
 #include "objects/object_store.h"
+#include "server_base/archive_view.h"
 #include "service/service.h"
 
 namespace beachdb::archive {

@@ -6,8 +6,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/local_commit_log.h"
 #include "daemon/http_routes.h"
+#include "server_base/local_commit_log.h"
 #include "tests/support/counter_history.h"
 #include "tests/support/scratch.h"
 

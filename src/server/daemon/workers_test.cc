@@ -5,8 +5,8 @@
 
 #include <gtest/gtest.h>
 
-#include "cluster/local_commit_log.h"
 #include "daemon/server.h"
+#include "server_base/local_commit_log.h"
 #include "service/session/cursors.h"
 
 namespace beachdb::server::workers_test {

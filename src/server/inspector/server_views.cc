@@ -7,9 +7,9 @@
 
 #include "base/json_object.h"
 #include "base/try.h"
-#include "cluster/cluster_control.h"
 #include "inspector/key_scanner.h"
 #include "inspector/views.h"
+#include "server_base/cluster_control.h"
 #include "service/service.h"
 #include "service/status/cluster_report.h"
 #include "service/status/shard_facts.h"

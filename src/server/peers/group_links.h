@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <string>
 
-#include "cluster/ids.h"
 #include "peers/peer_identity.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <string>
 
-#include "cluster/ids.h"
 #include "net/tls.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
-#include "cluster/codec.h"
+#include "server_base/codec.h"
 
 namespace beachdb::cluster {
 namespace {

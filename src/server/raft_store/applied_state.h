@@ -12,9 +12,9 @@
 #include <string_view>
 
 #include "beachdb/db.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
 #include "raft_store/entry.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

@@ -6,11 +6,11 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/text_line.h"
 #include "io/labelled_file.h"
 #include "raft_store/member_directory.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "cluster/codec.h"
+#include "server_base/codec.h"
 
 namespace beachdb::cluster {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

@@ -39,7 +39,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

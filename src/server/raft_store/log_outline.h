@@ -6,8 +6,8 @@
 #include <cstdint>
 #include <deque>
 
-#include "cluster/ids.h"
 #include "raft_store/log_layout.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "io/file_system.h"
 #include "raft_store/log_layout.h"
 #include "raft_store/log_outline.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

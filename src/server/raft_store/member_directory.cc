@@ -5,12 +5,12 @@
 
 #include "base/try.h"
 #include "beachdb/db.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/environment.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/node_file.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

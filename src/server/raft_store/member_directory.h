@@ -12,9 +12,9 @@
 #include "beachdb/db.h"
 #include "beachdb/options.h"
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
 #include "io/file_system.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

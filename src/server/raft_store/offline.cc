@@ -12,7 +12,6 @@
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/environment.h"
@@ -20,6 +19,7 @@
 #include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
 #include "raft_store/vote_file.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

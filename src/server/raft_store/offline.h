@@ -13,11 +13,11 @@
 
 #include "beachdb/options.h"
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/node_file.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

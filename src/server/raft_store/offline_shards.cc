@@ -8,10 +8,10 @@
 #include <fmt/ranges.h>
 
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/environment.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 

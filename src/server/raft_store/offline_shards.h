@@ -8,10 +8,10 @@
 
 #include "beachdb/options.h"
 #include "beachdb/result.h"
-#include "cluster/slots.h"
 #include "io/file_system.h"
 #include "raft_store/offline.h"
 #include "raft_store/shards_file.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

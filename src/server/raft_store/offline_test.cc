@@ -8,14 +8,14 @@
 #include <gtest/gtest.h>
 
 #include "base/failpoint.h"
-#include "cluster/data_directory.h"
-#include "cluster/served_db.h"
 #include "format/member_files.h"
 #include "format/text_line.h"
 #include "raft_store/offline_shards.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
+#include "server_base/data_directory.h"
+#include "server_base/served_db.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 

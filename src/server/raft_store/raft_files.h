@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "format/file_header.h"
 #include "io/file_system.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -22,7 +22,6 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "io/environment.h"
 #include "raft_store/entry.h"
 #include "raft_store/log_file_reader.h"
@@ -30,6 +29,7 @@
 #include "raft_store/log_layout.h"
 #include "raft_store/log_outline.h"
 #include "raft_store/spare_files.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

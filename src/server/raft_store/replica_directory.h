@@ -7,10 +7,10 @@
 
 #include "beachdb/options.h"
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/slots.h"
 #include "io/environment.h"
 #include "io/file_system.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "raft_store/member_directory.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

@@ -10,8 +10,8 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "io/file_system.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -10,10 +10,10 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "format/text_line.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

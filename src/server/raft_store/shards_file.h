@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/slots.h"
 #include "io/file_system.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

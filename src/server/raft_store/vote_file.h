@@ -20,8 +20,8 @@
 #include <string>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "io/file_system.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -13,11 +13,11 @@
 
 #include "archive/log_source.h"
 #include "base/mutex.h"
-#include "cluster/cluster_control.h"
-#include "cluster/log_view.h"
 #include "raft_store/member_directory.h"
 #include "replication/health/node_status.h"
 #include "replication/shared_state.h"
+#include "server_base/cluster_control.h"
+#include "server_base/log_view.h"
 #include "service/limits/fair_queue.h"
 
 namespace beachdb::cluster {

@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <type_traits>
 
-#include "cluster/codec.h"
+#include "server_base/codec.h"
 
 namespace beachdb::cluster {
 namespace {

@@ -1,5 +1,5 @@
 // The messages that nodes exchange over their links. A message is its position in PeerMessage as a
-// varint, followed by its fields (see cluster/codec.h). docs/internals/formats/peer-protocol.md
+// varint, followed by its fields (see server_base/codec.h). docs/internals/formats/peer-protocol.md
 // specifies them. The views of a decoded message point into its bytes.
 #pragma once
 
@@ -10,12 +10,12 @@
 #include <variant>
 #include <vector>
 
-#include "cluster/cluster_control.h"
 #include "consensus/core.h"
 #include "protocol/reply.h"
 #include "raft_store/entry.h"
 #include "replication/shards/shard_frame.h"
 #include "replication/time/cluster_clock.h"
+#include "server_base/cluster_control.h"
 #include "service/command_spec.h"
 #include "service/write/wait.h"
 

@@ -13,8 +13,6 @@
 
 #include "base/logger.h"
 #include "base/mutex.h"
-#include "cluster/cluster_control.h"
-#include "cluster/shard_status.h"
 #include "net/network.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/entry.h"
@@ -23,6 +21,8 @@
 #include "replication/raft/barriers.h"
 #include "replication/shards/link_event.h"
 #include "replication/turns/write_hold.h"
+#include "server_base/cluster_control.h"
+#include "server_base/shard_status.h"
 #include "service/service.h"
 #include "service/time_units.h"
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/shard_status.h"
 #include "io/clock.h"
+#include "server_base/shard_status.h"
 #include "service/keyspace.h"
 
 namespace beachdb::service {
@@ -55,7 +55,7 @@ class KeyCounts {
   // Returns an estimate of the number of keys in a database that is known to have more than
   // `counted` keys.
   Result<std::uint64_t> Estimate(const Db& db, int database, std::uint64_t counted) EXCLUDES(mu_);
-  // Tells the estimates that each batch ends with a time stamp (see cluster/time_stamp.h).
+  // Tells the estimates that each batch ends with a time stamp (see server_base/time_stamp.h).
   void ExpectTimeStamps() { has_time_stamps_ = true; }
 
  private:

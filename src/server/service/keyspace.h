@@ -6,7 +6,7 @@
 //                         `beach` tool see the same key as the client.
 //   \xff\xff d <n> key    A key of database n, from 1 to 15. The empty key of database 0 is also
 //                         stored in this form.
-//   \xff\xff a <time>     Never stored, but deleted as a time stamp (see cluster/time_stamp.h).
+//   \xff\xff a <time>     Never stored, but deleted as a time stamp (see server_base/time_stamp.h).
 //   \xff\xff c ...        Reserved for the cluster.
 //   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
 //   \xff\xff l, s ...     The libraries of functions, and the stored scripts.

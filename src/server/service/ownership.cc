@@ -1,6 +1,6 @@
 #include "service/ownership.h"
 
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/keyspace.h"
 #include "service/shard.h"
 #include "service/write/write_set.h"

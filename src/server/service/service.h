@@ -12,10 +12,10 @@
 
 #include "base/logger.h"
 #include "base/mutex.h"
-#include "cluster/cluster_control.h"
-#include "cluster/log_view.h"
-#include "cluster/shard_status.h"
 #include "io/environment.h"
+#include "server_base/cluster_control.h"
+#include "server_base/log_view.h"
+#include "server_base/shard_status.h"
 #include "service/auth/acl_log.h"
 #include "service/auth/users.h"
 #include "service/limits/budget.h"

@@ -13,11 +13,11 @@
 #include <string_view>
 
 #include "base/logger.h"
-#include "cluster/archive_view.h"
-#include "cluster/cluster_control.h"
-#include "cluster/log_view.h"
-#include "cluster/served_db.h"
-#include "cluster/slots.h"
+#include "server_base/archive_view.h"
+#include "server_base/cluster_control.h"
+#include "server_base/log_view.h"
+#include "server_base/served_db.h"
+#include "server_base/slots.h"
 #include "service/key_counts.h"
 #include "service/session/held_snapshots.h"
 #include "service/settings.h"

@@ -10,8 +10,8 @@
 #include "archive/source_support.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
+#include "server_base/data_directory.h"
 #include "sharding/node_sender.h"
 
 namespace beachdb::sharding {

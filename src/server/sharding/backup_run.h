@@ -8,7 +8,7 @@
 #include <string>
 
 #include "beachdb/result.h"
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "sharding/backup_desk.h"
 #include "sharding/shard_admin.h"
 #include "sharding/sharding_context.h"

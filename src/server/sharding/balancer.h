@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "sharding/shard_map.h"
 
 namespace beachdb::sharding {

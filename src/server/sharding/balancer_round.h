@@ -8,7 +8,7 @@
 #include <map>
 #include <vector>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "sharding/balancer_survey.h"
 
 namespace beachdb::sharding {

@@ -9,8 +9,8 @@
 #include <cstdint>
 #include <map>
 
-#include "cluster/shard_status.h"
 #include "replication/shards/shared_links.h"
+#include "server_base/shard_status.h"
 #include "sharding/replica_keeper.h"
 #include "sharding/shard_map.h"
 

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "cluster/codec.h"
+#include "server_base/codec.h"
 
 namespace beachdb::sharding {
 namespace {

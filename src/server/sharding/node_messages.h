@@ -1,6 +1,6 @@
 // The messages that the coordinators of a sharded cluster exchange, in frames for
 // ShardFrame::To::kNode. A message is the varint of its position in NodeMessage, followed by its
-// fields (see cluster/codec.h). Any message may be lost or repeated.
+// fields (see server_base/codec.h). Any message may be lost or repeated.
 // docs/internals/formats/shards.md specifies them.
 #pragma once
 
@@ -10,8 +10,8 @@
 #include <string_view>
 #include <variant>
 
-#include "cluster/shard_status.h"
-#include "cluster/slots.h"
+#include "server_base/shard_status.h"
+#include "server_base/slots.h"
 
 namespace beachdb::sharding {
 

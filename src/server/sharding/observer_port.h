@@ -7,9 +7,9 @@
 #include <span>
 #include <vector>
 
-#include "cluster/log_view.h"
 #include "replication/inbox.h"
 #include "replication/shared_state.h"
+#include "server_base/log_view.h"
 #include "service/shard.h"
 
 namespace beachdb::sharding {

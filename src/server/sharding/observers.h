@@ -15,10 +15,10 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "cluster/condition.h"
-#include "cluster/slots.h"
 #include "net/network.h"
 #include "replication/forwarding/open_watch.h"
+#include "server_base/condition.h"
+#include "server_base/slots.h"
 #include "service/routing/shard_view.h"
 #include "service/service.h"
 #include "sharding/shard_map.h"

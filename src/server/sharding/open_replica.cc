@@ -2,7 +2,7 @@
 
 #include "base/try.h"
 #include "beachdb/db.h"
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 #include "service/time_units.h"
 #include "sharding/backup_job.h"
 

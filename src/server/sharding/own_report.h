@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "sharding/replica_keeper.h"
 #include "sharding/shard_map.h"
 #include "sharding/sharding_context.h"

@@ -7,10 +7,10 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "raft_store/replica_directory.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::sharding {
 namespace {

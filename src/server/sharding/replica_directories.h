@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/slots.h"
 #include "io/file_system.h"
 #include "raft_store/shards_file.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::sharding {
 

@@ -10,7 +10,7 @@
 
 #include "base/failpoint.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 

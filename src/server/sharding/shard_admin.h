@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "sharding/balancer.h"
 #include "sharding/shard_map.h"
 #include "sharding/sharding_context.h"

@@ -17,10 +17,10 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
-#include "cluster/shard_status.h"
-#include "cluster/slots.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
+#include "server_base/shard_status.h"
+#include "server_base/slots.h"
 
 namespace beachdb::sharding {
 

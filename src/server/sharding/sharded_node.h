@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/shard_status.h"
 #include "raft_store/shards_file.h"
+#include "server_base/shard_status.h"
 #include "sharding/sharding_context.h"
 
 namespace beachdb::sharding {

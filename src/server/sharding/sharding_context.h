@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "base/logger.h"
-#include "cluster/slots.h"
 #include "net/network.h"
 #include "objects/object_store.h"
 #include "replication/cluster_node.h"
 #include "replication/shards/replica.h"
+#include "server_base/slots.h"
 #include "service/service.h"
 
 namespace beachdb::sharding {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::sharding {
 namespace {

@@ -12,9 +12,9 @@
 #include "base/hash.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/codec.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
+#include "server_base/codec.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

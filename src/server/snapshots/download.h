@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "io/file_system.h"
 #include "peers/channel.h"
+#include "server_base/ids.h"
 #include "snapshots/transfer.h"
 
 namespace beachdb::cluster {

@@ -7,10 +7,10 @@
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
-#include "cluster/codec.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
+#include "server_base/codec.h"
+#include "server_base/data_directory.h"
 #include "snapshots/transfer.h"
 
 namespace beachdb::cluster {

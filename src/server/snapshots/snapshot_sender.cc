@@ -11,9 +11,9 @@
 #include "base/coding.h"
 #include "base/hash.h"
 #include "base/try.h"
-#include "cluster/codec.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
+#include "server_base/codec.h"
+#include "server_base/data_directory.h"
 #include "snapshots/transfer.h"
 
 namespace beachdb::cluster {

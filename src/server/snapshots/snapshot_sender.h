@@ -14,10 +14,10 @@
 
 #include "base/logger.h"
 #include "base/mutex.h"
-#include "cluster/ids.h"
-#include "cluster/served_db.h"
 #include "net/network.h"
 #include "peers/channel.h"
+#include "server_base/ids.h"
+#include "server_base/served_db.h"
 
 namespace beachdb::cluster {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/ids.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

@@ -7,7 +7,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
-#include "cluster/codec.h"
+#include "server_base/codec.h"
 #include "snapshots/transfer_test_util.h"
 
 namespace beachdb::cluster {

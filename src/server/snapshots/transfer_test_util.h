@@ -13,9 +13,9 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "cluster/served_db.h"
 #include "io/environment_over.h"
 #include "raft_store/member_directory.h"
+#include "server_base/served_db.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_network.h"

@@ -13,7 +13,7 @@
 #include "archive/restore/part_directory.h"
 #include "beachdb/client.h"
 #include "beachdb/result.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "tools/beach/completion.h"
 #include "tools/cli/console.h"
 #include "tools/cli/exit_code.h"

@@ -7,7 +7,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/stats_report.h"
+#include "server_base/stats_report.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/inspect/running_writer.h"

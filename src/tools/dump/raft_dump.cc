@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "cluster/ids.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
 #include "raft_store/entry.h"
@@ -18,6 +17,7 @@
 #include "raft_store/member_directory.h"
 #include "raft_store/raft_files.h"
 #include "raft_store/vote_file.h"
+#include "server_base/ids.h"
 
 namespace beachdb::tools {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "archive/restore/restore.h"
 #include "base/try.h"
-#include "cluster/local_commit_log.h"
+#include "server_base/local_commit_log.h"
 #include "types/checker.h"
 #include "types/snapshot_records.h"
 

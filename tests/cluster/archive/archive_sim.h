@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "archive/restore/restore_plan.h"
-#include "cluster/archive_view.h"
+#include "server_base/archive_view.h"
 #include "sim/sim_store.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 

@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/data_directory.h"
 #include "raft_store/set_aside.h"
+#include "server_base/data_directory.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 #include "tests/cluster/simulated/scenario_steps.h"

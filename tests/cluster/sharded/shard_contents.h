@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "beachdb/db.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster_test {
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 #include "tests/cluster/simulated/auto_cluster.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 

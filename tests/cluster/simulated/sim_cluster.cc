@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "cluster/local_commit_log.h"
+#include "server_base/local_commit_log.h"
 
 namespace beachdb::cluster_test {
 

@@ -30,9 +30,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "cluster/cluster_control.h"
-#include "cluster/shard_status.h"
 #include "daemon/server.h"
+#include "server_base/cluster_control.h"
+#include "server_base/shard_status.h"
 #include "sim/sim_machine.h"
 #include "tests/support/resp_client.h"
 

@@ -33,10 +33,10 @@ constexpr struct {
     {"server/raft_store/spare_files.cc", "file->Truncate("},
     {"server/raft_store/spare_files.cc", "fs.RemoveFile("},
     {"server/raft_store/raft_log.cc", "writer_->Sync("},  // LogFileWriter::Sync has a failpoint
-    {"server/replication/raft/raft_group.cc", "log_->Sync("},  // also calls LogFileWriter::Sync
-    {"server/cluster/data_directory.cc", "fs.RemoveFile("},    // the files are no longer needed
-    {"server/snapshots/download.cc", "fs_.RemoveFile("},       // the file is fetched again
-    {"server/raft_store/offline.cc", "fs_.RemoveFile("},       // offline_step_sync follows
+    {"server/replication/raft/raft_group.cc", "log_->Sync("},    // also calls LogFileWriter::Sync
+    {"server/server_base/data_directory.cc", "fs.RemoveFile("},  // the files are no longer needed
+    {"server/snapshots/download.cc", "fs_.RemoveFile("},         // the file is fetched again
+    {"server/raft_store/offline.cc", "fs_.RemoveFile("},         // offline_step_sync follows
     {"server/raft_store/offline.cc", "fs_.Rename("},
     {"server/archive/timeline_file.cc", "fs.RemoveFile("},  // the file may return
 };

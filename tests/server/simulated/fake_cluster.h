@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/cluster_control.h"
+#include "server_base/cluster_control.h"
 #include "tests/server/simulated/fake_sharding.h"
 #include "tests/server/simulated/sim_server.h"
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::server_test {
 

@@ -11,8 +11,8 @@
 #include <gtest/gtest.h>
 
 #include "beachdb/client.h"
-#include "cluster/local_commit_log.h"
 #include "daemon/server.h"
+#include "server_base/local_commit_log.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_network.h"

@@ -10,14 +10,14 @@
 #include "base/hash.h"
 #include "base/try.h"
 #include "beachdb/db.h"
-#include "cluster/codec.h"
-#include "cluster/membership.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/environment.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/node_file.h"
 #include "raft_store/replica_directory.h"
+#include "server_base/codec.h"
+#include "server_base/membership.h"
 
 namespace beachdb::archive {
 namespace {

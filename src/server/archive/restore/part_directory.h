@@ -17,8 +17,8 @@
 
 #include "beachdb/options.h"
 #include "beachdb/result.h"
-#include "cluster/ids.h"
-#include "cluster/slots.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

@@ -18,10 +18,10 @@
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "io/environment.h"
 #include "raft_store/applied_state.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

@@ -10,9 +10,9 @@
 #include "base/failpoint.h"
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

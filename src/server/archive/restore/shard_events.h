@@ -7,7 +7,7 @@
 #include <map>
 
 #include "archive/survey.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "archive/survey.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

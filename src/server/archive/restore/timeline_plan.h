@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "archive/restore/restore_plan.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::archive {
 

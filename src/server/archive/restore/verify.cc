@@ -15,9 +15,9 @@
 #include "archive/restore/time_text.h"
 #include "archive/restore/timeline_plan.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/file_names.h"
 #include "io/environment.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::archive {
 namespace {

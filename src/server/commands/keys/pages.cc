@@ -4,8 +4,8 @@
 #include <vector>
 
 #include "base/try.h"
-#include "cluster/codec.h"
 #include "commands/transfer.h"
+#include "server_base/codec.h"
 #include "service/errors.h"
 #include "service/scan_arguments.h"
 

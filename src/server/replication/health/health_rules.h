@@ -1,12 +1,12 @@
-// The rules that turn measurements into a node's condition (cluster/condition.h). They use no clock
-// and no I/O. Thread safety: none.
+// The rules that turn measurements into a node's condition (server_base/condition.h). They use no
+// clock and no I/O. Thread safety: none.
 #pragma once
 
 #include <cstdint>
 #include <deque>
 #include <optional>
 
-#include "cluster/cluster_control.h"
+#include "server_base/cluster_control.h"
 
 namespace beachdb::cluster {
 

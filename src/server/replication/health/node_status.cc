@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {

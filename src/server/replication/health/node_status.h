@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/cluster_control.h"
 #include "replication/shared_state.h"
+#include "server_base/cluster_control.h"
 
 namespace beachdb::cluster {
 

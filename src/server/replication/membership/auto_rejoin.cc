@@ -9,10 +9,10 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "raft_store/offline.h"
 #include "raft_store/set_aside.h"
 #include "replication/membership/lobby.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {

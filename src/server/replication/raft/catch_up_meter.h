@@ -6,7 +6,7 @@
 #include <optional>
 #include <utility>
 
-#include "cluster/cluster_control.h"
+#include "server_base/cluster_control.h"
 #include "service/time_units.h"
 
 namespace beachdb::cluster {

@@ -8,10 +8,10 @@
 #include <string>
 #include <vector>
 
-#include "cluster/cluster_control.h"
 #include "peers/group_links.h"
 #include "replication/messages.h"
 #include "replication/shared_state.h"
+#include "server_base/cluster_control.h"
 
 namespace beachdb::cluster {
 

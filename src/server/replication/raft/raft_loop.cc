@@ -10,7 +10,7 @@
 
 #include "base/crc32c.h"
 #include "base/try.h"
-#include "cluster/codec.h"
+#include "server_base/codec.h"
 
 namespace beachdb::cluster {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstddef>
 
-#include "cluster/codec.h"
 #include "replication/messages.h"
+#include "server_base/codec.h"
 
 namespace beachdb::cluster {
 namespace {

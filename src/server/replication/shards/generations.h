@@ -19,8 +19,8 @@
 #include <map>
 #include <string_view>
 
-#include "cluster/ids.h"
-#include "cluster/membership.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

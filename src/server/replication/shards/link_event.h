@@ -5,11 +5,11 @@
 #include <memory>
 #include <string>
 
-#include "cluster/ids.h"
-#include "cluster/slots.h"
 #include "peers/channel.h"
 #include "peers/peer_identity.h"
 #include "replication/shards/shard_frame.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

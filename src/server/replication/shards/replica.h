@@ -12,10 +12,10 @@
 #include <memory>
 #include <string>
 
-#include "cluster/shard_status.h"
 #include "peers/peer_identity.h"
 #include "replication/group_node.h"
 #include "replication/shards/shared_links.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::cluster {
 

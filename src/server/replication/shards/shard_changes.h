@@ -9,10 +9,10 @@
 #include <cstdint>
 #include <string>
 
-#include "cluster/shard_status.h"
 #include "replication/membership/membership_changes.h"
 #include "replication/raft/peer_table.h"
 #include "replication/raft/raft_group.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::cluster {
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

@@ -24,11 +24,11 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/ids.h"
-#include "cluster/slots.h"
 #include "peers/group_links.h"
 #include "replication/shards/link_event.h"
 #include "replication/shards/shard_frame.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

@@ -10,8 +10,8 @@
 
 #include "base/crc32c.h"
 #include "base/try.h"
-#include "cluster/codec.h"
 #include "protocol/words.h"
+#include "server_base/codec.h"
 #include "text/encodings.h"
 
 namespace beachdb::service {

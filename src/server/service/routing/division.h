@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "service/routing/held_replies.h"
 #include "service/routing/part.h"
 #include "service/routing/placement.h"

@@ -5,9 +5,9 @@
 #include <memory>
 #include <utility>
 
-#include "cluster/codec.h"
 #include "protocol/answer.h"
 #include "protocol/words.h"
+#include "server_base/codec.h"
 #include "service/service.h"
 
 namespace beachdb::service {

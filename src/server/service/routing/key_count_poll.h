@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "service/routing/part.h"
 #include "service/routing/routing_context.h"
 #include "service/time_units.h"

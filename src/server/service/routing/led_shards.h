@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/ids.h"
+#include "server_base/ids.h"
 #include "service/routing/shard_view.h"
 #include "service/time_units.h"
 

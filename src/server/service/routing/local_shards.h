@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 namespace beachdb::service {
 

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "beachdb/result.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/command_spec.h"
 
 namespace beachdb::service {

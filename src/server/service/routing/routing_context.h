@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/ids.h"
+#include "server_base/ids.h"
 #include "service/pipeline.h"
 #include "service/routing/shard_view.h"
 

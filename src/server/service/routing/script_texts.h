@@ -15,7 +15,7 @@
 #include <unordered_map>
 
 #include "base/mutex.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/limits/budget.h"
 
 namespace beachdb::service {

@@ -7,8 +7,8 @@
 #include <memory>
 #include <vector>
 
-#include "cluster/ids.h"
-#include "cluster/slots.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::service {
 

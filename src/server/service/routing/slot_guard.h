@@ -11,7 +11,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/command_spec.h"
 
 namespace beachdb::service {

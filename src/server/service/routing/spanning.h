@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/ids.h"
 #include "protocol/reply.h"
+#include "server_base/ids.h"
 #include "service/pipeline.h"
 #include "service/routing/shard_view.h"
 

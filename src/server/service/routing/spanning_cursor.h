@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/codec.h"
-#include "cluster/slots.h"
+#include "server_base/codec.h"
+#include "server_base/slots.h"
 
 namespace beachdb::service {
 

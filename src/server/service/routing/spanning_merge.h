@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "beachdb/client.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/keyspace.h"
 
 namespace beachdb::service {

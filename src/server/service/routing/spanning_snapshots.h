@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/ids.h"
-#include "cluster/slots.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 #include "service/auth/login.h"
 
 namespace beachdb::service {

@@ -8,7 +8,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 #include "service/errors.h"
 #include "service/service.h"
 

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/cluster_control.h"
-#include "cluster/shard_status.h"
+#include "server_base/cluster_control.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::service {
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "cluster/cluster_control.h"
+#include "server_base/cluster_control.h"
 #include "service/status/metric_export.h"
 
 namespace beachdb::service {

@@ -4,8 +4,8 @@
 
 #include <string>
 
-#include "cluster/cluster_control.h"
-#include "cluster/shard_status.h"
+#include "server_base/cluster_control.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::service {
 

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "beachdb/stats.h"
-#include "cluster/cluster_control.h"
+#include "server_base/cluster_control.h"
 #include "service/service.h"
 
 namespace beachdb::service {

@@ -13,7 +13,7 @@
 #include <tuple>
 
 #include "base/mutex.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/routing/placement.h"
 
 namespace beachdb::service {

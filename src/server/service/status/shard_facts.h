@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::service {
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 #include "service/status/metric_export.h"
 
 namespace beachdb::service {

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "cluster/shard_status.h"
+#include "server_base/shard_status.h"
 
 namespace beachdb::service {
 

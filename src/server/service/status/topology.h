@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/cluster_control.h"
+#include "server_base/cluster_control.h"
 
 namespace beachdb::service {
 

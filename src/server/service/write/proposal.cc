@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
-#include "cluster/time_stamp.h"
+#include "server_base/time_stamp.h"
 #include "service/errors.h"
 #include "service/notify/tracking.h"
 #include "service/ownership.h"

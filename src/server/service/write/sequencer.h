@@ -34,7 +34,7 @@
 #include <list>
 #include <vector>
 
-#include "cluster/commit_log.h"
+#include "server_base/commit_log.h"
 #include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
 #include "service/write/proposal.h"

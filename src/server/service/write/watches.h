@@ -19,7 +19,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 #include "service/limits/budget.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"

@@ -12,7 +12,7 @@
 
 #include "beachdb/result.h"
 #include "beachdb/write_batch.h"
-#include "cluster/log_view.h"
+#include "server_base/log_view.h"
 
 namespace beachdb {
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "cluster/ids.h"
+#include "server_base/ids.h"
 
 namespace beachdb::cluster {
 

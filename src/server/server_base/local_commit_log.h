@@ -14,8 +14,8 @@
 #include <atomic>
 #include <cstdint>
 
-#include "cluster/commit_log.h"
 #include "io/clock.h"
+#include "server_base/commit_log.h"
 
 namespace beachdb {
 

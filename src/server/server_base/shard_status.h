@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/condition.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
-#include "cluster/slots.h"
+#include "server_base/condition.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 

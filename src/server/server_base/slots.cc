@@ -1,4 +1,4 @@
-#include "cluster/slots.h"
+#include "server_base/slots.h"
 
 #include <algorithm>
 #include <bit>

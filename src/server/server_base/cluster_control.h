@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "beachdb/result.h"
-#include "cluster/condition.h"
-#include "cluster/ids.h"
-#include "cluster/membership.h"
+#include "server_base/condition.h"
+#include "server_base/ids.h"
+#include "server_base/membership.h"
 
 namespace beachdb::cluster {
 

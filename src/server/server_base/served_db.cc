@@ -1,11 +1,11 @@
-#include "cluster/served_db.h"
+#include "server_base/served_db.h"
 
 #include <string_view>
 
 #include "base/logger.h"
 #include "base/try.h"
-#include "cluster/data_directory.h"
 #include "format/member_files.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb {
 

@@ -1,4 +1,4 @@
-#include "cluster/condition.h"
+#include "server_base/condition.h"
 
 #include <algorithm>
 #include <cstddef>

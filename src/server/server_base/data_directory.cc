@@ -1,4 +1,4 @@
-#include "cluster/data_directory.h"
+#include "server_base/data_directory.h"
 
 #include <algorithm>
 #include <cstdint>

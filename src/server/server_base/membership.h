@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "cluster/ids.h"
-#include "cluster/slots.h"
+#include "server_base/ids.h"
+#include "server_base/slots.h"
 
 namespace beachdb::cluster {
 
