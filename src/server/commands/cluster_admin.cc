@@ -5,12 +5,12 @@
 #include "commands/shard_admin.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
+#include "reports/archive_report.h"
+#include "reports/cluster_report.h"
+#include "reports/shard_facts.h"
 #include "server_base/cluster_control.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "service/status/archive_report.h"
-#include "service/status/cluster_report.h"
-#include "service/status/shard_facts.h"
 
 namespace beachdb::service {
 namespace {

@@ -10,10 +10,10 @@
 
 #include <fmt/format.h>
 
+#include "reports/shard_facts.h"
+#include "reports/topology.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "service/status/shard_facts.h"
-#include "service/status/topology.h"
 
 namespace beachdb::service {
 namespace {

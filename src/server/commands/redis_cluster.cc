@@ -13,10 +13,10 @@
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "protocol/hash_slot.h"
+#include "reports/topology.h"
 #include "service/call.h"
 #include "service/command_docs.h"
 #include "service/errors.h"
-#include "service/status/topology.h"
 
 namespace beachdb::service {
 namespace {

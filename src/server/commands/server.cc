@@ -12,10 +12,10 @@
 #include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
+#include "reports/metric_export.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/session/session.h"
-#include "service/status/metric_export.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
 

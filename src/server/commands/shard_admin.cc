@@ -6,9 +6,9 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "reports/shard_facts.h"
 #include "server_base/shard_status.h"
 #include "service/errors.h"
-#include "service/status/shard_facts.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

@@ -16,8 +16,8 @@
 #include "io/environment.h"
 #include "net/address.h"
 #include "net/tls.h"
+#include "reports/topology.h"
 #include "service/errors.h"
-#include "service/status/topology.h"
 
 namespace beachdb::server {
 namespace {

@@ -11,9 +11,9 @@
 #include "beachdb/result.h"
 #include "protocol/reply.h"
 #include "protocol/request.h"
+#include "reports/topology.h"
 #include "server_base/cluster_control.h"
 #include "service/service.h"
-#include "service/status/topology.h"
 
 namespace beachdb::server {
 

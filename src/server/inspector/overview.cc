@@ -12,9 +12,9 @@
 #include "base/strings.h"
 #include "file_views/json_page.h"
 #include "inspector/views.h"
+#include "reports/metric_export.h"
+#include "reports/node_stats.h"
 #include "service/service.h"
-#include "service/status/metric_export.h"
-#include "service/status/node_stats.h"
 #include "service/time_units.h"
 
 namespace beachdb::inspector {

@@ -9,10 +9,10 @@
 #include "base/try.h"
 #include "inspector/key_scanner.h"
 #include "inspector/views.h"
+#include "reports/cluster_report.h"
+#include "reports/shard_facts.h"
 #include "server_base/cluster_control.h"
 #include "service/service.h"
-#include "service/status/cluster_report.h"
-#include "service/status/shard_facts.h"
 #include "text/encodings.h"
 
 namespace beachdb::inspector {

@@ -5,7 +5,7 @@
 
 #include "archive/catalog.h"
 #include "archive/survey.h"
-#include "service/status/metric_export.h"
+#include "reports/metric_export.h"
 #include "tests/cluster/archive/archive_sim.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "service/status/cluster_diagnosis.h"
+#include "reports/cluster_diagnosis.h"
 
 namespace beachdb::cluster_test {
 namespace {

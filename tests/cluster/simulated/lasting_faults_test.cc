@@ -9,8 +9,8 @@
 #include <tuple>
 
 #include "daemon/http_routes.h"
-#include "service/status/cluster_diagnosis.h"
-#include "service/status/topology.h"
+#include "reports/cluster_diagnosis.h"
+#include "reports/topology.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "service/status/cluster_diagnosis.h"
+#include "reports/cluster_diagnosis.h"
 
 namespace beachdb::cluster_test {
 namespace {

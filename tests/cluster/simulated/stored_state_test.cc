@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "service/status/cluster_diagnosis.h"
+#include "reports/cluster_diagnosis.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 

@@ -1,8 +1,8 @@
 // Tests what operators and clients see of a cluster on the data port and in the metrics.
 #include <string>
 
-#include "service/status/cluster_diagnosis.h"
-#include "service/status/metric_export.h"
+#include "reports/cluster_diagnosis.h"
+#include "reports/metric_export.h"
 #include "tests/server/simulated/fake_cluster.h"
 
 namespace beachdb::server_test::cluster_commands_test {

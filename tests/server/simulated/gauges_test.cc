@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "service/status/metric_export.h"
+#include "reports/metric_export.h"
 #include "tests/server/simulated/scenario.h"
 
 namespace beachdb::server_test::gauges_test {

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "commands/table.h"
+#include "reports/metric_export.h"
 #include "service/command_docs.h"
-#include "service/status/metric_export.h"
 #include "tests/server/simulated/sim_server.h"
 
 namespace beachdb::server_test {

@@ -19,9 +19,9 @@
 
 #include "commands/table.h"
 #include "daemon/config.h"
+#include "reports/metric_export.h"
 #include "service/command_docs.h"
 #include "service/settings.h"
-#include "service/status/metric_export.h"
 #include "tests/server/simulated/fake_cluster.h"
 #include "tests/support/paths.h"
 

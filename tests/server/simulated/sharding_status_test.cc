@@ -6,9 +6,9 @@
 #include <fmt/format.h>
 
 #include "commands/cluster_port.h"
+#include "reports/metric_export.h"
+#include "reports/topology.h"
 #include "service/status/lasting_totals.h"
-#include "service/status/metric_export.h"
-#include "service/status/topology.h"
 #include "tests/server/simulated/fake_cluster.h"
 
 namespace beachdb::server_test::sharding_status_test {

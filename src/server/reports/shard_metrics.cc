@@ -1,8 +1,8 @@
-#include "service/status/shard_metrics.h"
+#include "reports/shard_metrics.h"
 
 #include <algorithm>
 
-#include "service/status/shard_facts.h"
+#include "reports/shard_facts.h"
 
 namespace beachdb::service {
 

@@ -1,4 +1,4 @@
-#include "service/status/cluster_diagnosis.h"
+#include "reports/cluster_diagnosis.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,9 +1,9 @@
-#include "service/status/cluster_metrics.h"
+#include "reports/cluster_metrics.h"
 
 #include <cstdint>
 
-#include "service/status/cluster_diagnosis.h"
-#include "service/status/shard_metrics.h"
+#include "reports/cluster_diagnosis.h"
+#include "reports/shard_metrics.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

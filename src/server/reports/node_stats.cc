@@ -1,4 +1,4 @@
-#include "service/status/node_stats.h"
+#include "reports/node_stats.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "reports/metric_export.h"
 #include "server_base/shard_status.h"
-#include "service/status/metric_export.h"
 
 namespace beachdb::service {
 

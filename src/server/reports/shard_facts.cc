@@ -1,4 +1,4 @@
-#include "service/status/shard_facts.h"
+#include "reports/shard_facts.h"
 
 #include <algorithm>
 

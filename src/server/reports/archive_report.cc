@@ -1,4 +1,4 @@
-#include "service/status/archive_report.h"
+#include "reports/archive_report.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "service/status/shard_report.h"
+#include "reports/shard_report.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -9,9 +9,9 @@
 
 #include "base/json_object.h"
 #include "base/strings.h"
-#include "service/status/cluster_diagnosis.h"
-#include "service/status/shard_facts.h"
-#include "service/status/text_table.h"
+#include "reports/cluster_diagnosis.h"
+#include "reports/shard_facts.h"
+#include "reports/text_table.h"
 
 namespace beachdb::service {
 namespace {

@@ -1,4 +1,4 @@
-#include "service/status/metric_export.h"
+#include "reports/metric_export.h"
 
 #include <iterator>
 #include <memory>
@@ -8,13 +8,13 @@
 #include <fmt/format.h>
 
 #include "base/json_object.h"
-#include "service/status/archive_report.h"
-#include "service/status/cluster_diagnosis.h"
-#include "service/status/cluster_metrics.h"
-#include "service/status/cluster_report.h"
-#include "service/status/node_stats.h"
-#include "service/status/shard_facts.h"
-#include "service/status/shard_metrics.h"
+#include "reports/archive_report.h"
+#include "reports/cluster_diagnosis.h"
+#include "reports/cluster_metrics.h"
+#include "reports/cluster_report.h"
+#include "reports/node_stats.h"
+#include "reports/shard_facts.h"
+#include "reports/shard_metrics.h"
 #include "service/time_units.h"
 #include "service/write/follow_guard.h"
 

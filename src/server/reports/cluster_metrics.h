@@ -3,8 +3,8 @@
 
 #include <vector>
 
+#include "reports/metric_export.h"
 #include "server_base/cluster_control.h"
-#include "service/status/metric_export.h"
 
 namespace beachdb::service {
 

@@ -1,10 +1,10 @@
-#include "service/status/topology.h"
+#include "reports/topology.h"
 
 #include <algorithm>
 #include <cstddef>
 
 #include "protocol/words.h"
-#include "service/status/cluster_diagnosis.h"
+#include "reports/cluster_diagnosis.h"
 
 namespace beachdb::service {
 namespace {

@@ -1,4 +1,4 @@
-#include "service/status/cluster_report.h"
+#include "reports/cluster_report.h"
 
 #include <cstdint>
 #include <string_view>
@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 
 #include "base/json_object.h"
-#include "service/status/cluster_diagnosis.h"
-#include "service/status/shard_report.h"
-#include "service/status/text_table.h"
+#include "reports/cluster_diagnosis.h"
+#include "reports/shard_report.h"
+#include "reports/text_table.h"
 
 namespace beachdb::service {
 namespace {

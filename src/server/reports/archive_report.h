@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "reports/metric_export.h"
 #include "service/service.h"
-#include "service/status/metric_export.h"
 
 namespace beachdb::service {
 
