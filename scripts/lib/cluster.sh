@@ -52,7 +52,8 @@ free_first_port() {
   local first attempt
   for attempt in {0..99}; do
     first=$((20000 + ($$ + 97 * attempt) % 270 * 10))
-    [ "$first" -ne 21620 ] || continue  # The members in tests/packages/released have these ports.
+    # The members in tests/packages/released have these ports.
+    case $first in 21620 | 21630) continue ;; esac
     # shellcheck disable=SC2046
     if ! taken_port $(seq "$first" $((first + $1 - 1))) \
       $(seq $((first + 10000)) $((first + 10000 + $1 - 1))) > /dev/null; then
