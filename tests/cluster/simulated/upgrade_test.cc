@@ -1,5 +1,5 @@
 // Checks the cluster version, with nodes that present themselves as release 0.3.0. `make
-// check-upgrade` runs the real programs of that release.
+// check-upgrade` runs the real programs of a release.
 #include <cstdint>
 #include <string>
 
