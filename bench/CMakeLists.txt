@@ -59,7 +59,7 @@ if(TARGET beachdb_pkg_benchmark)
 endif()
 
 # `instructions` runs the hot paths that callgrind counts, in a single-threaded simulation.
-if(TARGET beachdb_pkg_valgrind)
+if(TARGET beachdb_pkg_valgrind AND TARGET beachdb_sim)
   file(GLOB sources CONFIGURE_DEPENDS instructions/*.cc)
   beachdb_program(instructions ${sources})
   beachdb_compile_together(instructions)

@@ -69,6 +69,8 @@ if(BEACHDB_LIBRARY_ALONE)
       list(REMOVE_ITEM BEACHDB_LAYERS ${layer})
     endif()
   endforeach()
+elseif(NOT TARGET beachdb_pkg_context)
+  list(REMOVE_ITEM BEACHDB_LAYERS sim)
 endif()
 
 foreach(layer IN LISTS BEACHDB_LAYERS)

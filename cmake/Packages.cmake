@@ -48,6 +48,13 @@ if(NOT BEACHDB_LIBRARY_ALONE)
   beachdb_package(beast HEADER boost/beast/http/basic_parser.hpp DEBIAN libboost1.81-dev)
   beachdb_package(toml LIBRARY tomlplusplus HEADER toml++/toml.h DEBIAN libtomlplusplus-dev)
   target_compile_definitions(beachdb_pkg_toml INTERFACE TOML_HEADER_ONLY=0 TOML_SHARED_LIB=1)
+  # Only the simulation needs Boost.Context. Without it, a build without tests omits that layer.
+  set(optional_without_tests OPTIONAL)
+  if(BEACHDB_TESTS)
+    set(optional_without_tests "")
+  endif()
+  beachdb_package(context ${optional_without_tests} LIBRARY boost_context
+                  HEADER boost/context/detail/fcontext.hpp DEBIAN libboost-context1.81-dev)
 endif()
 
 # These are the third-party packages of each layer. Layers that are not listed use none.
@@ -57,6 +64,7 @@ set(BEACHDB_PACKAGES_sstable lz4 zstd)
 set(BEACHDB_PACKAGES_text json)
 set(BEACHDB_PACKAGES_net ssl crypto)
 set(BEACHDB_PACKAGES_objects curl expat crypto)
+set(BEACHDB_PACKAGES_sim context)
 set(BEACHDB_PACKAGES_archive lz4)
 set(BEACHDB_PACKAGES_rdb isal lzf)
 set(BEACHDB_PACKAGES_consensus raft)  # from RaftShim.cmake

@@ -8,6 +8,9 @@ library_packages() {
   sed -n '/^\[run\]/,/^$/p' scripts/setup/packages.txt | grep -E -- '-dev$'
 }
 
+# Prints the further packages that test programs are linked with.
+test_library_packages() { printf '%s\n' libgtest-dev libgmock-dev libboost-context1.81-dev; }
+
 # Configures FOLDER for one run of the tests. Further arguments go to CMake.
 configure_for_tests() {  # FOLDER [OPTION...]
   cmake -S . -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=Debug "-DCMAKE_CXX_FLAGS_DEBUG=${OPTIMISATION:--O1}" \

@@ -1,21 +1,19 @@
 #include "sim/sim_scheduler.h"
 
-#include <linux/futex.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
-#include <unistd.h>
-
 #include <cstdio>
 #include <cstdlib>
 #include <iterator>
 #include <utility>
 
 #include "base/check.h"
+#include "sim/fiber.h"
 
 namespace beachdb {
 namespace {
 
 thread_local SimScheduler* current = nullptr;
+// The fibers of the current scheduler, by the IDs of their threads.
+thread_local std::vector<std::unique_ptr<Fiber>>* fibers = nullptr;
 
 constexpr std::uint64_t kSwitchOneIn[] = {1, 2, 3, 8, 32};
 // Each simulation run picks one value N from this list. The scheduler then switches threads at
@@ -46,22 +44,6 @@ void SimScheduler::Enter() {
   meeting_hook = this;
 }
 
-// Blocks until the scheduler lets the thread `self` run. The scheduler signals that by setting
-// `self.baton`. The acquire here pairs with the release in GiveBaton, so `self` sees all writes of
-// the thread that ran previously.
-void SimScheduler::AwaitBaton(Thread& self) {
-  while (self.baton.exchange(0, std::memory_order_acquire) == 0) {
-    ::syscall(SYS_futex, &self.baton, FUTEX_WAIT_PRIVATE, 0, nullptr, nullptr, 0);
-  }
-}
-
-void SimScheduler::GiveBaton(std::size_t next) {
-  running_ = next;
-  std::atomic<std::uint32_t>& baton = threads_[next]->baton;
-  baton.store(1, std::memory_order_release);
-  ::syscall(SYS_futex, &baton, FUTEX_WAKE_PRIVATE, 1, nullptr, nullptr, 0);
-}
-
 std::uint64_t SimScheduler::DrawTurns() {
   return some_are_slow_ ? kTurns[random_.Uniform(std::size(kTurns))] : 1;
 }
@@ -87,12 +69,14 @@ void SimScheduler::Retire(Thread& thread) {
 void SimScheduler::Run(const std::function<void()>& body) {
   CHECK(threads_.empty() && current == nullptr);
   AddThread("main");
+  std::vector<std::unique_ptr<Fiber>> all;
+  all.push_back(std::make_unique<Fiber>());
+  fibers = &all;
   Enter();
   body();
   for (ThreadId thread = 1; thread < threads_.size(); ++thread) Join(thread);
-  for (const auto& thread : threads_) {
-    if (thread->thread.joinable()) thread->thread.join();
-  }
+  all.clear();
+  fibers = nullptr;
   ready_.clear();
   threads_.clear();
   first_alive_ = nullptr;
@@ -104,8 +88,8 @@ void SimScheduler::Run(const std::function<void()>& body) {
 SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void()> body) {
   CHECK(current == this);
   Thread& self = AddThread(std::move(name));
-  self.thread = std::thread([this, &self, run = std::move(body)]() mutable {
-    AwaitBaton(self);
+  auto main = [this, &self, all = fibers, run = std::move(body)]() mutable -> Fiber& {
+    fibers = all;
     Enter();
     run();
     // Destroy the thread's closure, including all captured objects, before marking the thread as
@@ -115,15 +99,17 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
     current = nullptr;
     blocking_hook = nullptr;
     meeting_hook = nullptr;
-    GiveBaton(PickNext());
-  });
+    running_ = PickNext();
+    return *(*all)[running_];
+  };
+  fibers->push_back(std::make_unique<Fiber>(std::move(main)));
   return self.id;
 }
 
 void SimScheduler::Join(ThreadId thread) {
   WaitForFlag("the end of a thread", threads_[thread]->done);
   // In a large simulation, the stacks of finished threads would use up the process's mappings.
-  if (tick_nanos_ != 0 && threads_[thread]->thread.joinable()) threads_[thread]->thread.join();
+  if (tick_nanos_ != 0) (*fibers)[thread].reset();
 }
 
 void SimScheduler::WaitUntil(const char* what, const Condition& reached) {
@@ -152,14 +138,7 @@ void SimScheduler::SleepUntilVariable(const std::uint64_t& nanos) {
   Block("its time", {.time = &nanos});
 }
 
-void SimScheduler::RunInRounds(std::uint64_t tick_nanos) {
-  tick_nanos_ = tick_nanos;
-  // Newer kernels size a process's table of futexes by the number of processors, so each switch
-  // would search through hundreds of waiters. Older ones refuse the call, and do not need it.
-  constexpr int kFutexHash = 78;  // PR_FUTEX_HASH
-  constexpr std::uint64_t kSetSlots = 1, kSlots = 16384, kUnused = 0;
-  ::prctl(kFutexHash, kSetSlots, kSlots, kUnused, kUnused);
-}
+void SimScheduler::RunInRounds(std::uint64_t tick_nanos) { tick_nanos_ = tick_nanos; }
 
 void SimScheduler::Yield() {
   if (current == nullptr || current->StoodStill() || current->tick_nanos_ != 0) return;
@@ -299,14 +278,12 @@ void SimScheduler::MakeThreadsRunnable() {
 }
 
 void SimScheduler::PassBaton() {
-  // Get the calling thread's entry in threads_ before switching to another thread. The other thread
-  // may spawn new threads, which can reallocate threads_.
   Thread& self = *threads_[running_];
   const std::size_t next = PickNext();
   if (next == running_) return;
   ++switches_;
-  GiveBaton(next);
-  AwaitBaton(self);
+  running_ = next;
+  (*fibers)[self.id]->SwitchTo(*(*fibers)[next]);
 }
 
 void SimScheduler::AbortWithThreads() const {
