@@ -39,6 +39,15 @@ function(beachdb_test_code target)
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}")
 endfunction()
 
+# Defines beachdb_<name>, a library of test code from the sources in the further arguments. Unlike
+# other test code it is optimised, because several suites spend much of their time in it.
+function(beachdb_test_library name)
+  add_library(beachdb_${name} STATIC ${ARGN})
+  beachdb_compile_together(beachdb_${name})
+  target_compile_options(beachdb_${name} PRIVATE $<$<NOT:$<CONFIG:Debug>>:-O1>)
+  target_include_directories(beachdb_${name} PRIVATE "${PROJECT_SOURCE_DIR}")
+endfunction()
+
 # Defines the GoogleTest program `name` from the sources in the further arguments. The first of the
 # labels is also the prefix of the names of its tests.
 function(beachdb_google_test name labels)
@@ -77,11 +86,12 @@ endfunction()
 #               $BEACHDB_BUILD_DIR; they print `skipped: REASON` to be skipped
 #
 #   TIERS       the tiers that run the suite (default: release and asan)
-#   LINKS       the layers that the program links
+#   LINKS       the layers and the test libraries that the program links
 #   SOURCES     further sources of the program
+#   WITHOUT     the sources in the folder that a test library compiles instead
 #   NEEDS       the targets that the tests run or install
 function(beachdb_suite name)
-  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "TIERS;LINKS;SOURCES;NEEDS")
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "" "TIERS;LINKS;SOURCES;WITHOUT;NEEDS")
   if(NOT arg_TIERS)
     set(arg_TIERS release asan)
   endif()
@@ -91,6 +101,7 @@ function(beachdb_suite name)
 
   if(arg_LINKS)
     file(GLOB sources CONFIGURE_DEPENDS "${name}/*.cc")
+    list(REMOVE_ITEM sources ${arg_WITHOUT})
     beachdb_google_test(tests_${group}_${name} "${labels}" ${sources} ${arg_SOURCES})
     list(TRANSFORM arg_LINKS PREPEND beachdb_)
     target_link_libraries(tests_${group}_${name} PRIVATE ${arg_LINKS} beachdb_test_support)
@@ -103,8 +114,7 @@ function(beachdb_suite name)
   foreach(script IN LISTS scripts)
     cmake_path(GET script STEM stem)
     add_test(NAME ${group}/${name}/${stem} COMMAND "${script}")
-    # Some scripts take minutes. The cost makes them start first, so that no processor idles at the end.
-    set_tests_properties(${group}/${name}/${stem} PROPERTIES LABELS "${labels}" COST 100
+    set_tests_properties(${group}/${name}/${stem} PROPERTIES LABELS "${labels}"
       TIMEOUT ${BEACHDB_TEST_TIMEOUT_S} SKIP_REGULAR_EXPRESSION "^skipped: "
       ENVIRONMENT "BEACHDB_BIN_DIR=${BEACHDB_BIN_DIR};BEACHDB_BUILD_DIR=${PROJECT_BINARY_DIR}")
   endforeach()

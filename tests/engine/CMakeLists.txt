@@ -1,6 +1,10 @@
 # Defines the suites of the storage engine. cmake/Tests.cmake explains the arguments.
-beachdb_suite(concurrency LINKS engine TIERS release asan tsan)
-beachdb_suite(crash LINKS tools NEEDS crash)
+set(checker "${CMAKE_CURRENT_SOURCE_DIR}/concurrency/linearizability.cc")
+beachdb_test_library(linearizability ${checker})
+target_link_libraries(beachdb_linearizability PUBLIC beachdb_base)
+
+beachdb_suite(concurrency LINKS engine linearizability WITHOUT ${checker} TIERS release asan tsan)
+beachdb_suite(crash LINKS crash_harness NEEDS crash)
 beachdb_suite(damage LINKS tools)
 beachdb_suite(direct_reads LINKS engine)
 beachdb_suite(errors LINKS engine)
