@@ -1,8 +1,12 @@
 // Runs a fuzz target on files without libFuzzer, so that a build with any compiler can replay the
-// committed corpus. The arguments are files or folders. The empty input is always run as well.
+// committed corpus. The empty input is always run as well.
 //
-// The exit code is 0 if all inputs ran, and 2 if an argument cannot be read. A failing input
-// crashes the process.
+//   fuzz_replay TARGET [FILE or FOLDER...]      TARGET is a name such as table
+//
+// The exit code is 0 if all inputs ran, and 2 if the target is unknown or an argument cannot be
+// read. A failing input crashes the process.
+#include <dlfcn.h>
+
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -13,11 +17,16 @@
 #include <string>
 #include <vector>
 
-extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
-
 namespace {
 
 namespace fs = std::filesystem;
+
+using Target = int (*)(const std::uint8_t* data, std::size_t size);
+
+// Returns the target's LLVMFuzzerTestOneInput, which CMakeLists.txt has renamed, or nullptr.
+Target FindTarget(const std::string& name) {
+  return reinterpret_cast<Target>(::dlsym(RTLD_DEFAULT, ("beachdb_fuzz_" + name).c_str()));
+}
 
 // Returns the files under `root` in sorted order, so that the output is reproducible.
 std::vector<fs::path> FilesUnder(const fs::path& root) {
@@ -32,7 +41,7 @@ std::vector<fs::path> FilesUnder(const fs::path& root) {
 
 // Runs the target on one file, and returns false if it cannot be read. The buffer has exactly the
 // size of the input, so that ASan detects a read of even one byte past its end.
-bool ReplayFile(const fs::path& path) {
+bool ReplayFile(Target target, const fs::path& path) {
   std::ifstream in(path, std::ios::binary);
   if (!in) {
     std::fprintf(stderr, "cannot read %s\n", path.c_str());
@@ -41,15 +50,21 @@ bool ReplayFile(const fs::path& path) {
   const std::string text{std::istreambuf_iterator<char>(in), std::istreambuf_iterator<char>()};
   const std::vector<std::uint8_t> bytes(text.begin(), text.end());
   std::fprintf(stderr, "replaying %s (%zu bytes)\n", path.c_str(), bytes.size());
-  LLVMFuzzerTestOneInput(bytes.data(), bytes.size());
+  target(bytes.data(), bytes.size());
   return true;
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::vector<std::string> arguments(argv + 1, argv + argc);
-  LLVMFuzzerTestOneInput(nullptr, 0);
+  const Target target = argc > 1 ? FindTarget(argv[1]) : nullptr;
+  if (target == nullptr) {
+    std::fprintf(stderr,
+                 "the first argument must name a target, such as table for table_fuzz.cc\n");
+    return 2;
+  }
+  const std::vector<std::string> arguments(argv + 2, argv + argc);
+  target(nullptr, 0);
   std::size_t replayed = 1;
   for (const std::string& argument : arguments) {
     if (!fs::exists(argument)) {
@@ -57,7 +72,7 @@ int main(int argc, char** argv) {
       return 2;
     }
     for (const fs::path& file : FilesUnder(argument)) {
-      if (!ReplayFile(file)) return 2;
+      if (!ReplayFile(target, file)) return 2;
       ++replayed;
     }
   }
