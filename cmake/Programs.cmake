@@ -25,6 +25,7 @@ foreach(main IN LISTS mains)
   list(APPEND BEACHDB_TOOL_PROGRAMS ${name})
   target_link_libraries(${name} PRIVATE beachdb_tools beachdb_commit)
 endforeach()
+target_link_libraries(crash PRIVATE beachdb_crash_harness)
 
 beachdb_program(beachd "${PROJECT_SOURCE_DIR}/src/server/daemon/beachd_main.cc")
 target_link_libraries(beachd PRIVATE beachdb_daemon beachdb_commit)
