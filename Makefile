@@ -9,6 +9,9 @@ TEST_JOBS ?= $(shell expr $(JOBS) + 1)
 # Further options for ctest, such as CTEST_ARGS='-R Torn'.
 CTEST_ARGS ?=
 RUN_TESTS = -j $(TEST_JOBS) $(CTEST_ARGS)
+# check-tiers needs the results of all tests in all tiers, including those of make test.
+SELECTION = $(LAYER)$(SUITE)$(CTEST_ARGS)
+TEST_UNLESS_DONE = $(if $(wildcard build/release/results/label_release.xml),,test)
 
 PROGRAMS := $(patsubst %_main.cc,%,$(notdir $(wildcard src/tools/*/*_main.cc))) beachd \
             bench bench_load
@@ -45,8 +48,13 @@ run: ## build, then load real data and demonstrate crash recovery and failover (
 serve: ## build, then run beachd in the foreground: Redis clients on port 6379; ARGS=options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
-	@scripts/build release beach beachd
+	@scripts/build release beachd
 	@exec bin/beachd $(ARGS)
+
+.PHONY: beach
+beach: ## build the command-line tool bin/beach
+	@scripts/setup/install-packages run
+	@scripts/build release beach
 
 .PHONY: cluster
 cluster: ## build, then start three nodes on loopback, from port 7001 or PORT=; NODES=6 shards
@@ -125,7 +133,7 @@ test: test-tools ## the whole suite on the optimised build, or one suite with SU
 	@scripts/run-tests release $(or $(LAYER),$(SUITE),release) $(RUN_TESTS)
 
 .PHONY: sanitize
-sanitize: asan tsan ## make asan and make tsan
+sanitize: $(if $(SELECTION),asan tsan,$(TEST_UNLESS_DONE) asan tsan check-tiers) ## make asan, make tsan and make check-tiers
 	@echo "make sanitize: all passed"
 
 .PHONY: asan
@@ -139,7 +147,7 @@ tsan: test-tools ## the tests with real threads under the thread sanitizer, or o
 	@scripts/run-tests tsan $(or $(LAYER),$(SUITE),tsan) $(RUN_TESTS)
 
 .PHONY: check-tiers
-check-tiers: ## after make test and make sanitize: fail if a test has passed in no tier
+check-tiers: ## the last step of make sanitize: fail if a test has passed in no tier
 	@scripts/check/check-tiers
 
 .PHONY: check

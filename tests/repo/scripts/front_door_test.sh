@@ -40,8 +40,23 @@ check "make deb installs packages, builds, packs" \
   "scripts/setup/install-packages scripts/setup/install-rust scripts/build scripts/release/build-deb" "$(plan deb)"
 check "make test uses the build of make run" release \
   "$(make -C "$root" -n test | awk '$1 == "scripts/run-tests" { print $2 }')"
-check "make sanitize runs both sanitizer builds" "asan-ubsan asan tsan tsan" \
-  "$(make -C "$root" -n sanitize | awk '$1 == "scripts/run-tests" { print $2, $3 }' | xargs)"
+# Prints the tiers and checks of make sanitize, in a folder that has only the Makefile.
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+sanitize() {
+  make -C "$work" -f "$root/Makefile" -n sanitize "$@" |
+    awk '$1 == "scripts/run-tests" { print $2 ":" $3 } $1 ~ /check-tiers/ { print "tiers" }' | xargs
+}
+check "make sanitize runs make test too, if check-tiers would lack its results" \
+  "release:release asan-ubsan:asan tsan:tsan tiers" "$(sanitize)"
+check "make sanitize does not check the tiers after a selection of tests" "asan-ubsan:wal tsan:wal" "$(sanitize LAYER=wal)"
+mkdir -p "$work/build/release/results"
+touch "$work/build/release/results/label_release.xml"
+check "make sanitize runs both sanitizer builds, and checks the tiers" "asan-ubsan:asan tsan:tsan tiers" "$(sanitize)"
+check "make serve builds only the server" "scripts/build release beachd" "$(make -C "$root" -n serve | grep scripts/build)"
+compiles_crash() { ninja -C "$BEACHDB_BUILD_DIR" -t commands "$@" | grep -cE -m 1 -- ' -c [^ ]*(unity_crash|tools/crash/)' || true; }
+check "the program crash needs tools/crash, but those of make run do not" "1 0" \
+  "$(compiles_crash crash) $(compiles_crash recovery_example beach beachd)"
 check "make proof is make soak" "$(make -C "$root" -n soak)" "$(make -C "$root" -n proof)"
 for step in setup/install-ruff check/check-{format,scripts,python,python-package,rust,web,the-checks,cpp} \
   "check/check-cpp --alone" "run-tests tsan .*"; do
