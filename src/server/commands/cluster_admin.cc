@@ -79,11 +79,12 @@ Status AdministerCluster(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> ClusterAdminCommands() {
-  static constexpr CommandSpec kCommands[] = {
-      {"beach.cluster", -2, Route::kMaintenance, kNoKey, AdministerCluster,
-       "subcommand [argument ...]", kAdmin},
+std::span<const CommandRow> ClusterAdminCommands() {
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.cluster", -2, Route::kMaintenance, kNoKey, AdministerCluster, "subcommand [argument ...]", kAdmin}, {"beach", 0, "Reports the state of the cluster and changes its members.", "O(n) for n members"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -10,7 +10,6 @@
 
 #include <fmt/format.h>
 
-#include "base/check.h"
 #include "base/try.h"
 #include "commands/geo/search_options.h"
 #include "commands/lists/sort_options.h"
@@ -41,19 +40,18 @@ struct CommandDescription {
 };
 
 CommandDescription Describe(const CommandSpec& spec) {
-  const CommandDoc* const doc = FindCommandDoc(spec.name);
-  CHECK(doc != nullptr);  // Every command needs a description.
+  const CommandDoc& doc = DocOf(spec);
   const std::span<const SubcommandDoc> subcommands = SubcommandsOf(spec);
   return {.spec = &spec,
           .name = std::string(spec.name),
           .arity = spec.arity,
-          .flags = doc->flags | (spec.has(kAdmin) ? unsigned{kDocAdmin} : 0),
+          .flags = doc.flags | (spec.has(kAdmin) ? unsigned{kDocAdmin} : 0),
           .keys = subcommands.empty() ? spec.keys : kNoKey,
-          .group = doc->group,
-          .summary = doc->summary,
+          .group = doc.group,
+          .summary = doc.summary,
           .syntax = spec.syntax,
-          .key_flags = doc->key_flags,
-          .second_key_flags = doc->second_key_flags,
+          .key_flags = doc.key_flags,
+          .second_key_flags = doc.second_key_flags,
           .subcommands = subcommands};
 }
 
@@ -350,10 +348,12 @@ std::map<std::string_view, std::vector<std::string>> CommandsByCategory() {
   return names;
 }
 
-std::span<const CommandSpec> IntrospectionCommands() {
-  static constexpr CommandSpec kCommands[] = {
-      {"command", -1, Route::kRead, kNoKey, RunCommandCommand, "[subcommand [argument ...]]"},
+std::span<const CommandRow> IntrospectionCommands() {
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"command", -1, Route::kRead, kNoKey, RunCommandCommand, "[subcommand [argument ...]]"}, {"connection", 0, "Describes the commands of the server.", "O(m) for m described commands"}},
   };
+  // clang-format on
   return kCommands;
 }
 

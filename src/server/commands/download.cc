@@ -53,14 +53,16 @@ Status ReleaseDownload(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> DownloadCommands() {
+std::span<const CommandRow> DownloadCommands() {
   using enum Route;
   // The pieces do not use the pool for maintenance, in which they could wait for a compaction.
-  static constexpr CommandSpec kCommands[] = {
-      {"beach.download", 1, kMaintenance, kNoKey, OpenDownload, "", kAdmin | kCopiesData},
-      {"beach.piece", 4, kScan, kNoKey, ReadDownloadPiece, "name offset size", kAdmin | kThisNode},
-      {"beach.release", -1, kScan, kNoKey, ReleaseDownload, "[SAVED]", kAdmin | kThisNode},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.download", 1, kMaintenance, kNoKey, OpenDownload, "", kAdmin | kCopiesData}, {"beach", 0, "Opens a checkpoint that this connection can read, and lists its files.", "O(f) for f files, and O(b) for b bytes in the memtable"}},
+      {{"beach.piece", 4, kScan, kNoKey, ReadDownloadPiece, "name offset size", kAdmin | kThisNode}, {"beach", 0, "Reads up to 1 MiB of a file of this connection's download.", "O(size)"}},
+      {{"beach.release", -1, kScan, kNoKey, ReleaseDownload, "[SAVED]", kAdmin | kThisNode}, {"beach", 0, "Ends this connection's download.", "O(1)"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -273,20 +273,21 @@ Status Files(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> EngineCommands() {
+std::span<const CommandRow> EngineCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"beach.explain", -2, kScan, kNoKey, Explain,
-       "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kReadsAllKeys},
-      {"beach.history", 2, kScan, kOneKey, History, "key", kBlind},
-      {"beach.stats", -1, kScan, kNoKey, EngineStats, "[JSON]", kReadsAllKeys | kThisNode},
-      {"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin | kThisNode},
-      {"beach.flush", 1, kMaintenance, kNoKey, FlushMemTable, "", kAdmin},
-      {"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin},
-      {"beach.checkpoint", 2, kMaintenance, kNoKey, Checkpoint, "directory", kAdmin | kCopiesData},
-      {"beach.backup", 2, kMaintenance, kNoKey, Backup, "repository", kAdmin | kCopiesData},
-      {"beach.verify", -1, kMaintenance, kNoKey, VerifyFiles, "[DEEP]", kAdmin},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.explain", -2, kScan, kNoKey, Explain, "[JSON] GET key|RANGE from to [PREFIX prefix] [REV] [LIMIT count]", kReadsAllKeys}, {"beach", kDocReads, "Traces a read through the engine.", kRecordsCost}},
+      {{"beach.history", 2, kScan, kOneKey, History, "key", kBlind}, {"beach", kDocReads, "Lists the stored versions of a key.", "O(m) for m stored versions", kReadsValue}},
+      {{"beach.stats", -1, kScan, kNoKey, EngineStats, "[JSON]", kReadsAllKeys | kThisNode}, {"beach", 0, "Returns the statistics of the engine.", "O(f) for f files"}},
+      {{"beach.files", -1, kScan, kNoKey, Files, "[name [offset size]]", kAdmin | kThisNode}, {"beach", 0, "Lists or reads the files of the database.", "O(f) for f files, or O(size)"}},
+      {{"beach.flush", 1, kMaintenance, kNoKey, FlushMemTable, "", kAdmin}, {"beach", 0, "Flushes the memtable to a table file.", "O(b) for b bytes in the memtable"}},
+      {{"beach.compact", -1, kMaintenance, kNoKey, Compact, "[from to]", kAdmin}, {"beach", 0, "Compacts a range of keys, or all of them.", "O(b) for b bytes in the range"}},
+      {{"beach.checkpoint", 2, kMaintenance, kNoKey, Checkpoint, "directory", kAdmin | kCopiesData}, {"beach", 0, "Makes a consistent copy of the database in a directory.", "O(f) for f files that it can link, and O(b) for b bytes that it must copy"}},
+      {{"beach.backup", 2, kMaintenance, kNoKey, Backup, "repository", kAdmin | kCopiesData}, {"beach", 0, "Adds a backup to a repository.", "O(b) for b bytes that the repository lacks"}},
+      {{"beach.verify", -1, kMaintenance, kNoKey, VerifyFiles, "[DEEP]", kAdmin}, {"beach", 0, "Checks the files of the database for corruption.", "O(b) for b bytes in the database"}},
   };
+  // clang-format on
   return kCommands;
 }
 

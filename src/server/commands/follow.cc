@@ -153,12 +153,12 @@ Status Follow(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> FollowCommands() {
-  static constexpr CommandSpec kCommands[] = {
-      {"beach.follow", -2, Route::kWrite, kNoKey, Follow,
-       "POSITION|CLAIM token|APPLY token next-token position commands|RELEASE token key|END token",
-       kAdmin | kNotInScripts},
+std::span<const CommandRow> FollowCommands() {
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.follow", -2, Route::kWrite, kNoKey, Follow, "POSITION|CLAIM token|APPLY token next-token position commands|RELEASE token key|END token", kAdmin | kNotInScripts}, {"beach", kDocWrites | kDocDangerous, "Applies the replication stream of a Redis server. The program beach uses it to follow that server.", "O(c) for c applied commands, plus their own costs"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -229,11 +229,13 @@ Status Info(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> InfoCommands() {
+std::span<const CommandRow> InfoCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"info", -1, kScan, kNoKey, Info, "[section ...]", kInMulti | kThisNode},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"info", -1, kScan, kNoKey, Info, "[section ...]", kInMulti | kThisNode}, {"server", kDocDangerous, "Returns the state and the statistics of the server.", "O(1), and a cached count of the keys for the section keyspace"}},
   };
+  // clang-format on
   return kCommands;
 }
 

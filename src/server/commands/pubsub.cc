@@ -173,22 +173,21 @@ Status Pubsub(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> ChannelCommands() {
+std::span<const CommandRow> ChannelCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"subscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed},
-      {"psubscribe", -2, kSession, kNoKey, Subscribe, "pattern [pattern ...]", kSubscribed},
-      {"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
-      {"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed},
-      {"ssubscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed},
-      {"sunsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed},
-      {"spublish", 3, kWrite, kNoKey, Publish, "channel message"},
-      {"publish", 3, kWrite, kNoKey, Publish, "channel message"},
-      {"pubsub", -2, kScan, kNoKey, Pubsub,
-       "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT|SHARDCHANNELS [pattern]|"
-       "SHARDNUMSUB [channel ...]",
-       kThisNode},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"subscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed}, {"pubsub", kDocPubsub, "Subscribes to channels.", "O(m) for m channels or patterns"}},
+      {{"psubscribe", -2, kSession, kNoKey, Subscribe, "pattern [pattern ...]", kSubscribed}, {"pubsub", kDocPubsub, "Subscribes to the channels that match patterns.", "O(m) for m channels or patterns"}},
+      {{"unsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed}, {"pubsub", kDocPubsub, "Unsubscribes from channels.", "O(m) for m channels or patterns"}},
+      {{"punsubscribe", -1, kSession, kNoKey, Unsubscribe, "[pattern ...]", kSubscribed}, {"pubsub", kDocPubsub, "Unsubscribes from patterns.", "O(m) for m channels or patterns"}},
+      {{"ssubscribe", -2, kSession, kNoKey, Subscribe, "channel [channel ...]", kSubscribed}, {"pubsub", kDocPubsub, "Subscribes to shard channels.", "O(c) for c channels"}},
+      {{"sunsubscribe", -1, kSession, kNoKey, Unsubscribe, "[channel ...]", kSubscribed}, {"pubsub", kDocPubsub, "Unsubscribes from shard channels.", "O(c) for c channels"}},
+      {{"spublish", 3, kWrite, kNoKey, Publish, "channel message"}, {"pubsub", kDocPubsub | kDocFast, "Sends a message to a shard channel after the preceding writes are durable.", "O(s) for s subscribers"}},
+      {{"publish", 3, kWrite, kNoKey, Publish, "channel message"}, {"pubsub", kDocPubsub | kDocFast, "Sends a message to a channel after the preceding writes are durable.", "O(s + p) for s subscribers and p subscribed patterns"}},
+      {{"pubsub", -2, kScan, kNoKey, Pubsub, "CHANNELS [pattern]|NUMSUB [channel ...]|NUMPAT|SHARDCHANNELS [pattern]|SHARDNUMSUB [channel ...]", kThisNode}, {"pubsub", 0, "Describes the current subscriptions.", "O(n) for n channels"}},
   };
+  // clang-format on
   return kCommands;
 }
 

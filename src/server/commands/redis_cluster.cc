@@ -114,12 +114,14 @@ Status Asking(Call& call) {
 
 // These commands have Route::kSession because it needs no read barrier. Clients can therefore
 // discover the nodes while there is no leader.
-std::span<const CommandSpec> RedisClusterCommands() {
+std::span<const CommandRow> RedisClusterCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"cluster", -2, kSession, kNoKey, RedisCluster, "subcommand [argument ...]", kInMulti},
-      {"asking", 1, kSession, kNoKey, Asking, "", kInMulti},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"cluster", -2, kSession, kNoKey, RedisCluster, "subcommand [argument ...]", kInMulti}, {"server", 0, "Describes the cluster to clients of Redis Cluster. It needs redis-cluster-mode or redis-cluster-port.", "O(n) for n members"}},
+      {{"asking", 1, kSession, kNoKey, Asking, "", kInMulti}, {"connection", kDocFast, "Has no effect, because no node sends ASK. It needs redis-cluster-mode or redis-cluster-port.", "O(1)"}},
   };
+  // clang-format on
   return kCommands;
 }
 

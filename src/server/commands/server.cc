@@ -238,22 +238,25 @@ Status Shutdown(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> ServerCommands() {
+std::span<const CommandRow> ServerCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti | kThisNode},
-      {"time", 1, kRead, kNoKey, Time, ""},
-      {"save", 1, kWrite, kNoKey, Save, "", kOnlyReads},
-      {"bgsave", -1, kWrite, kNoKey, Save, "[SCHEDULE]", kOnlyReads},
-      {"lastsave", 1, kRead, kNoKey, LastSave, ""},
-      {"wait", 3, kRead, kNoKey, WaitForReplicas, "replicas timeout"},
-      {"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads},
-      {"module", -2, kRead, kNoKey, Module, "subcommand", kNotInScripts},
-      {"role", 1, kRead, kNoKey, Role, ""},
-      {"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly},
-      {"readwrite", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadWrite},
-      {"shutdown", -1, kSession, kNoKey, Shutdown, "[NOSAVE|SAVE]", kAdmin},
+  constexpr const char* kSyncCost = "One sync of the log";
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"config", -2, kSession, kNoKey, Config, "subcommand [argument ...]", kInMulti | kThisNode}, {"server", 0, "Reads and changes options.", "O(1)"}},
+      {{"time", 1, kRead, kNoKey, Time, ""}, {"server", kDocFast, "Returns the server's Unix time in seconds and microseconds.", "O(1)"}},
+      {{"save", 1, kWrite, kNoKey, Save, "", kOnlyReads}, {"server", 0, "Makes all buffered writes durable.", kSyncCost}},
+      {{"bgsave", -1, kWrite, kNoKey, Save, "[SCHEDULE]", kOnlyReads}, {"server", 0, "Makes all buffered writes durable, as SAVE does.", kSyncCost}},
+      {{"lastsave", 1, kRead, kNoKey, LastSave, ""}, {"server", kDocFast, "Returns the Unix time of the latest SAVE, or of the start.", "O(1)"}},
+      {{"wait", 3, kRead, kNoKey, WaitForReplicas, "replicas timeout"}, {"connection", 0, "Returns at once how many other nodes have the acknowledged writes on disk.", "O(1)"}},
+      {{"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads}, {"connection", 0, "Makes all buffered writes durable.", kSyncCost}},
+      {{"module", -2, kRead, kNoKey, Module, "subcommand", kNotInScripts}, {"server", 0, "Reports that the server has no modules.", "O(1)"}},
+      {{"role", 1, kRead, kNoKey, Role, ""}, {"server", kDocFast, "Reports that the server is a master without replicas.", "O(1)"}},
+      {{"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly}, {"connection", kDocFast, "Lets a node of a cluster answer reads from its own copy, which may be stale. It has no effect on a standalone server.", "O(1)"}},
+      {{"readwrite", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadWrite}, {"connection", kDocFast, "Ends the effect of READONLY.", "O(1)"}},
+      {{"shutdown", -1, kSession, kNoKey, Shutdown, "[NOSAVE|SAVE]", kAdmin}, {"server", 0, "Makes all writes durable and stops the server.", kSyncCost}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -82,12 +82,14 @@ Status Latency(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> SlowLogCommands() {
+std::span<const CommandRow> SlowLogCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"slowlog", -2, kSession, kNoKey, RunSlowLogCommand, "subcommand [argument ...]", kAdmin},
-      {"latency", -2, kSession, kNoKey, Latency, "subcommand [argument ...]", kAdmin},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"slowlog", -2, kSession, kNoKey, RunSlowLogCommand, "subcommand [argument ...]", kAdmin}, {"server", 0, "Reports the requests that took longer than slow-request.", "O(m) for m logged requests"}},
+      {{"latency", -2, kSession, kNoKey, Latency, "subcommand [argument ...]", kAdmin}, {"server", 0, "Explains the requests that took longer than slow-request.", "O(m) for m logged requests"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -3,10 +3,11 @@
 #include <vector>
 
 namespace beachdb::service {
+namespace {
 
-const CommandTable& BuiltinCommands() {
-  static const CommandTable kTable([] {
-    std::vector<CommandSpec> all;
+const std::vector<CommandRow>& AllCommandRows() {
+  static const std::vector<CommandRow> kRows = [] {
+    std::vector<CommandRow> all;
     for (const auto part :
          {StringCommands,        SubstringCommands,    KeyCommands,         ExpiryCommands,
           ScanCommands,          RangeCommands,        TransactionCommands, ChannelCommands,
@@ -14,25 +15,30 @@ const CommandTable& BuiltinCommands() {
           IntrospectionCommands, SlowLogCommands,      EngineCommands,      SweepCommands,
           ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,      BitCommands,
           FollowCommands,        RdbCommands,          AclCommands,         DownloadCommands}) {
-      for (const CommandSpec& spec : part()) all.push_back(spec);
+      for (const CommandRow& row : part()) all.push_back(row);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,
                             SortedSetCommands, GeoCommands, StreamCommands}) {
-      for (const CommandSpec& spec : part()) all.emplace_back(spec).flags |= kReadsBodies;
+      for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
     }
     return all;
+  }();
+  return kRows;
+}
+
+}  // namespace
+
+const CommandTable& BuiltinCommands() {
+  static const CommandTable kTable([] {
+    std::vector<CommandSpec> specs;
+    for (const CommandRow& row : AllCommandRows()) specs.push_back(row.spec);
+    return specs;
   }());
   return kTable;
 }
 
-const CommandDoc* FindCommandDoc(std::string_view name) {
-  for (const auto part : {BasicDocs, HashDocs, SetDocs, ListDocs, SortedSetDocs, GeoDocs,
-                          StreamDocs, ScriptDocs, BitDocs}) {
-    for (const CommandDoc& doc : part()) {
-      if (doc.name == name) return &doc;
-    }
-  }
-  return nullptr;
+const CommandDoc& DocOf(const CommandSpec& spec) {
+  return AllCommandRows()[BuiltinCommands().IndexOf(spec)].doc;
 }
 
 }  // namespace beachdb::service

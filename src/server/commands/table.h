@@ -9,54 +9,73 @@
 
 namespace beachdb::service {
 
+// Describes a command for the replies of COMMAND and for docs/reference/commands.md.
+struct CommandDoc {
+  std::string_view group;
+  unsigned flags;  // a combination of DocFlag bits
+  const char* summary;
+  // How the time of the command grows, such as "O(log n + m) for m returned members". It may be
+  // null if the subcommands have costs.
+  const char* cost = nullptr;
+  // The flags of the command's key specification in COMMAND INFO, separated by spaces.
+  std::string_view key_flags = {};
+  // The COMMAND INFO flags of the command's second key. Set this only if they differ from the flags
+  // of the first key, as they do for RENAME.
+  std::string_view second_key_flags = {};
+};
+
+// Defines one command. The command table copies only `spec`, so that the fields that every request
+// reads stay close together.
+struct CommandRow {
+  CommandSpec spec;
+  CommandDoc doc;
+};
+
+// The rows of several files have these costs.
+inline constexpr const char* kAllValuesCost = "O(b) for b bytes in all keys and values";
+inline constexpr const char* kRecordsCost = "O(b) for b bytes in the records that it reads";
+inline constexpr const char* kRangeDeleteCost = "O(1); the space is reclaimed in the background";
+inline constexpr const char* kRewriteCost =
+    "O(b) for a string of b bytes, and O(1) for a collection or a string in chunks";
+
 // Returns the table of every command that beachd implements.
 const CommandTable& BuiltinCommands();
-// Returns the description of the command with this lower-case name, or nullptr if there is none. A
-// test ensures that every command has a description.
-const CommandDoc* FindCommandDoc(std::string_view name);
+// Returns the description of a command. REQUIRES: `spec` is an element of BuiltinCommands().
+const CommandDoc& DocOf(const CommandSpec& spec);
 
 // Each function below returns the commands that one source file of this folder implements.
-std::span<const CommandSpec> StringCommands();
-std::span<const CommandSpec> SubstringCommands();
-std::span<const CommandSpec> KeyCommands();
-std::span<const CommandSpec> RdbCommands();
-std::span<const CommandSpec> ExpiryCommands();
-std::span<const CommandSpec> ScanCommands();
-std::span<const CommandSpec> RangeCommands();
-std::span<const CommandSpec> TransactionCommands();
-std::span<const CommandSpec> ChannelCommands();
-std::span<const CommandSpec> ConnectionCommands();
-std::span<const CommandSpec> ClientCommands();
-std::span<const CommandSpec> AclCommands();
-std::span<const CommandSpec> ServerCommands();
-std::span<const CommandSpec> InfoCommands();
-std::span<const CommandSpec> IntrospectionCommands();
-std::span<const CommandSpec> SlowLogCommands();
-std::span<const CommandSpec> EngineCommands();
-std::span<const CommandSpec> DownloadCommands();
-std::span<const CommandSpec> SweepCommands();
-std::span<const CommandSpec> FollowCommands();
-std::span<const CommandSpec> ClusterAdminCommands();
-std::span<const CommandSpec> RedisClusterCommands();
-std::span<const CommandDoc> BasicDocs();
+std::span<const CommandRow> StringCommands();
+std::span<const CommandRow> SubstringCommands();
+std::span<const CommandRow> KeyCommands();
+std::span<const CommandRow> RdbCommands();
+std::span<const CommandRow> ExpiryCommands();
+std::span<const CommandRow> ScanCommands();
+std::span<const CommandRow> RangeCommands();
+std::span<const CommandRow> TransactionCommands();
+std::span<const CommandRow> ChannelCommands();
+std::span<const CommandRow> ConnectionCommands();
+std::span<const CommandRow> ClientCommands();
+std::span<const CommandRow> AclCommands();
+std::span<const CommandRow> ServerCommands();
+std::span<const CommandRow> InfoCommands();
+std::span<const CommandRow> IntrospectionCommands();
+std::span<const CommandRow> SlowLogCommands();
+std::span<const CommandRow> EngineCommands();
+std::span<const CommandRow> DownloadCommands();
+std::span<const CommandRow> SweepCommands();
+std::span<const CommandRow> FollowCommands();
+std::span<const CommandRow> ClusterAdminCommands();
+std::span<const CommandRow> RedisClusterCommands();
 
-// Each subfolder implements and describes one family of commands.
-std::span<const CommandSpec> HashCommands();
-std::span<const CommandSpec> FieldExpiryCommands();
-std::span<const CommandDoc> HashDocs();
-std::span<const CommandSpec> SetCommands();
-std::span<const CommandDoc> SetDocs();
-std::span<const CommandSpec> ListCommands();
-std::span<const CommandDoc> ListDocs();
-std::span<const CommandSpec> SortedSetCommands();
-std::span<const CommandDoc> SortedSetDocs();
-std::span<const CommandSpec> GeoCommands();
-std::span<const CommandDoc> GeoDocs();
-std::span<const CommandSpec> StreamCommands();
-std::span<const CommandDoc> StreamDocs();
-std::span<const CommandSpec> ScriptCommands();
-std::span<const CommandDoc> ScriptDocs();
-std::span<const CommandSpec> BitCommands();
-std::span<const CommandDoc> BitDocs();
+// Each subfolder implements one family of commands.
+std::span<const CommandRow> HashCommands();
+std::span<const CommandRow> FieldExpiryCommands();
+std::span<const CommandRow> SetCommands();
+std::span<const CommandRow> ListCommands();
+std::span<const CommandRow> SortedSetCommands();
+std::span<const CommandRow> GeoCommands();
+std::span<const CommandRow> StreamCommands();
+std::span<const CommandRow> ScriptCommands();
+std::span<const CommandRow> BitCommands();
 
 }  // namespace beachdb::service

@@ -82,16 +82,18 @@ Status WriteBatchBytes(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> TransactionCommands() {
+std::span<const CommandRow> TransactionCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"multi", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kMulti},
-      {"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued, Special::kExec},
-      {"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued, Special::kDiscard},
-      {"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kOnlyReads, Special::kWatch},
-      {"unwatch", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kUnwatch},
-      {"beach.write", 2, kWrite, kNoKey, WriteBatchBytes, "batch"},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"multi", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kMulti}, {"transactions", kDocFast, "Starts a transaction, whose commands are queued until EXEC.", "O(1)"}},
+      {{"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued, Special::kExec}, {"transactions", 0, "Runs the queued commands atomically.", "The sum of the queued commands"}},
+      {{"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued, Special::kDiscard}, {"transactions", kDocFast, "Drops the queued commands.", "O(k) for k watched keys"}},
+      {{"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kOnlyReads, Special::kWatch}, {"transactions", kDocFast, "Makes the next EXEC fail if one of the keys changes.", "O(k) for k keys", kInspectsKey}},
+      {{"unwatch", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kUnwatch}, {"transactions", kDocFast, "Stops watching all keys.", "O(k) for k watched keys"}},
+      {{"beach.write", 2, kWrite, kNoKey, WriteBatchBytes, "batch"}, {"beach", kDocWrites, "Applies a batch if its preconditions hold.", "O(b) for a batch of b bytes"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -1,7 +1,7 @@
-// Describes each command and subcommand for the replies of COMMAND and HELP, and for
-// docs/reference/commands.md (run `make reference` after a change). The server also uses the table
-// of subcommands to check that a subcommand exists, that it has the right number of arguments, and
-// that the user may run it.
+// Describes each subcommand for the replies of COMMAND and HELP, and for docs/reference/commands.md
+// (run `make reference` after a change). The server also uses this table to check that a subcommand
+// exists, that it has the right number of arguments, and that the user may run it. The rows of the
+// commands themselves use the same flags (see commands/table.h).
 #pragma once
 
 #include <cstdint>
@@ -32,21 +32,8 @@ inline constexpr unsigned kFastRead = kDocReads | kDocFast, kFastWrite = kDocWri
 inline constexpr std::string_view kReadsValue = "RO access", kInspectsKey = "RO",
                                   kReplacesValue = "OW update", kCreatesKey = "OW insert",
                                   kEditsValue = "RW update", kExchangesValue = "RW access update",
-                                  kTakesValue = "RW access delete", kRemovesKey = "RM delete";
-
-struct CommandDoc {
-  std::string_view name;
-  std::string_view group;
-  unsigned flags;
-  const char* summary;
-  // The flags of the command's key specification in COMMAND INFO, separated by spaces.
-  std::string_view key_flags = {};
-  // The COMMAND INFO flags of the command's second key. Set this only if they differ from the flags
-  // of the first key, as they do for RENAME.
-  std::string_view second_key_flags = {};
-  // How the time of the command grows, such as "O(log n + m) for m returned members".
-  const char* cost = nullptr;
-};
+                                  kTakesValue = "RW access delete", kRemovesKey = "RM delete",
+                                  kInsertsValue = "RW insert", kDeletesValue = "RW delete";
 
 struct SubcommandDoc {
   std::string_view command;
@@ -59,7 +46,7 @@ struct SubcommandDoc {
   const char* summary;
   // The flags that COMMAND INFO reports for the subcommand's key, or empty if it takes no key.
   std::string_view key_flags = {};
-  const char* cost = nullptr;  // see CommandDoc::cost
+  const char* cost = nullptr;  // how the time of the subcommand grows
 };
 
 std::span<const SubcommandDoc> AllSubcommands();

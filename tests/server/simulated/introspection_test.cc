@@ -42,19 +42,19 @@ SIM_TEST(IntrospectionTest, EveryCommandIsDescribedAsItBehaves) {
   for (const service::CommandSpec& spec : service::BuiltinCommands().all()) {
     const std::string name(spec.name);
     SCOPED_TRACE(name);
-    const service::CommandDoc* const doc = service::FindCommandDoc(name);
-    ASSERT_NE(doc, nullptr) << "add a row to src/server/service/command_docs.cc";
+    const service::CommandDoc& doc = service::DocOf(spec);
+    ASSERT_NE(doc.summary, nullptr) << "add the description to the command's row";
     // As in Redis, scripts have no flag for writes, and XGROUP has it on its subcommands.
     const bool writes_keys = spec.writes() && !spec.has(service::kScripting) && name != "exec" &&
                              name != "xgroup" && name != "function" && !name.ends_with("publish");
-    EXPECT_EQ((doc->flags & service::kDocWrites) != 0, writes_keys);
+    EXPECT_EQ((doc.flags & service::kDocWrites) != 0, writes_keys);
     const auto its_subcommands = service::SubcommandsOf(spec);
     const bool has_keys = spec.keys.first != 0 && its_subcommands.empty();
-    EXPECT_EQ(!doc->key_flags.empty(), has_keys);
+    EXPECT_EQ(!doc.key_flags.empty(), has_keys);
     if (has_keys && spec.route == service::Route::kRead) {
-      EXPECT_NE(doc->flags & service::kDocReads, 0u);
+      EXPECT_NE(doc.flags & service::kDocReads, 0u);
     }
-    EXPECT_THAT(client.Ask("COMMAND DOCS " + name), HasSubstr(doc->summary));
+    EXPECT_THAT(client.Ask("COMMAND DOCS " + name), HasSubstr(doc.summary));
     subcommands += its_subcommands.size();
     if (service::FindSubcommand(spec, "help") == nullptr) continue;
     for (const service::SubcommandDoc& subcommand : its_subcommands) {

@@ -183,9 +183,9 @@ std::string CommandRows(const CommandSpec& spec, const service::CommandDoc& doc)
 TEST(ReferenceTest, TheCommandsPageIsCurrent) {
   std::map<std::string_view, std::map<std::string_view, std::string>> rows_by_group;
   for (const CommandSpec& spec : service::BuiltinCommands().all()) {
-    const service::CommandDoc* const doc = service::FindCommandDoc(spec.name);
-    ASSERT_NE(doc, nullptr) << spec.name;
-    rows_by_group[doc->group][spec.name] = CommandRows(spec, *doc);
+    const service::CommandDoc& doc = service::DocOf(spec);
+    ASSERT_NE(doc.summary, nullptr) << spec.name;
+    rows_by_group[doc.group][spec.name] = CommandRows(spec, doc);
   }
   std::string text;
   for (const auto& [group, heading] : kGroups) {

@@ -267,11 +267,12 @@ Status CheckClientLabel(std::string_view text, std::string_view subject) {
   return OkStatus();
 }
 
-std::span<const CommandSpec> ClientCommands() {
-  static constexpr CommandSpec kCommands[] = {
-      {"client", -2, Route::kSession, kNoKey, RunClientCommand, "subcommand [argument ...]",
-       kInMulti | kThisNode},
+std::span<const CommandRow> ClientCommands() {
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"client", -2, Route::kSession, kNoKey, RunClientCommand, "subcommand [argument ...]", kInMulti | kThisNode}, {"connection", 0, "Describes, configures, pauses and closes connections.", "O(1), or O(n) to list or close n connections"}},
   };
+  // clang-format on
   return kCommands;
 }
 

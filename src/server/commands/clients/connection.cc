@@ -133,23 +133,24 @@ Status SetDeadline(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> ConnectionCommands() {
+std::span<const CommandRow> ConnectionCommands() {
   using enum Route;
   constexpr unsigned kAlways = kBeforeLogin | kSubscribed | kNotQueued;
-  static constexpr CommandSpec kCommands[] = {
-      {"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed, Special::kPing},
-      {"echo", 2, kRead, kNoKey, Echo, "message"},
-      {"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin, Special::kAuth},
-      {"hello", -1, kPassword, kNoKey, Hello, "[2|3 [AUTH user password] [SETNAME name]]",
-       kBeforeLogin},
-      {"select", 2, kSession, kNoKey, Select, "index", kInMulti, Special::kSelect},
-      {"quit", -1, kSession, kNoKey, Quit, "", kAlways},
-      {"reset", 1, kSession, kNoKey, ResetSession, "", kAlways},
-      {"monitor", 1, kSession, kNoKey, Monitor, "", kAdmin | kThisNode},
-      {"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"},
-      {"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"},
-      {"beach.order", -1, kSession, kNoKey, SetOrder, "[CONNECTION|SLOT]"},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"ping", -1, kRead, kNoKey, Ping, "[message]", kSubscribed, Special::kPing}, {"connection", kDocFast, "Returns PONG, or its argument.", "O(1)"}},
+      {{"echo", 2, kRead, kNoKey, Echo, "message"}, {"connection", kDocFast, "Returns its argument.", "O(1)"}},
+      {{"auth", -2, kPassword, kNoKey, Auth, "[user] password", kBeforeLogin, Special::kAuth}, {"connection", kDocFast, "Authenticates the connection with a password.", "O(1), and one slow hash for a password"}},
+      {{"hello", -1, kPassword, kNoKey, Hello, "[2|3 [AUTH user password] [SETNAME name]]", kBeforeLogin}, {"connection", kDocFast, "Chooses RESP2 or RESP3, and optionally authenticates the connection.", "O(1), and one slow hash for a password"}},
+      {{"select", 2, kSession, kNoKey, Select, "index", kInMulti, Special::kSelect}, {"connection", kDocFast, "Chooses one of the 16 databases.", "O(1)"}},
+      {{"quit", -1, kSession, kNoKey, Quit, "", kAlways}, {"connection", kDocFast, "Closes the connection after its replies are sent.", "O(1)"}},
+      {{"reset", 1, kSession, kNoKey, ResetSession, "", kAlways}, {"connection", kDocFast, "Resets the connection to its initial state.", "O(n) for n subscriptions and watched keys"}},
+      {{"monitor", 1, kSession, kNoKey, Monitor, "", kAdmin | kThisNode}, {"server", kDocDangerous, "Streams the commands that this node receives.", "O(b) for each later command of b bytes"}},
+      {{"beach.durability", -1, kSession, kNoKey, SetDurability, "[SYNC|BUFFERED]"}, {"beach", kDocFast, "Reads or sets whether this connection's writes wait for a sync. In a cluster, BUFFERED behaves like SYNC.", "O(1)"}},
+      {{"beach.deadline", 2, kSession, kNoKey, SetDeadline, "ms"}, {"beach", kDocFast, "Sets the timeout of this connection's requests.", "O(1)"}},
+      {{"beach.order", -1, kSession, kNoKey, SetOrder, "[CONNECTION|SLOT]"}, {"beach", kDocFast, "Reads or sets whether a sharded cluster keeps the order of all pipelined commands of this connection, or only within each slot.", "O(1)"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -148,30 +148,24 @@ Status HSetEx(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> FieldExpiryCommands() {
+std::span<const CommandRow> FieldExpiryCommands() {
   using enum Route;
   constexpr const char* kFields = "key FIELDS numfields field [field ...]";
-  static constexpr CommandSpec kCommands[] = {
-      {"hexpire", -6, kWrite, kOneKey, HExpire<kEx>,
-       "key seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]"},
-      {"hpexpire", -6, kWrite, kOneKey, HExpire<kPx>,
-       "key ms [NX|XX|GT|LT] FIELDS numfields field [field ...]"},
-      {"hexpireat", -6, kWrite, kOneKey, HExpire<kExAt>,
-       "key unix-seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]"},
-      {"hpexpireat", -6, kWrite, kOneKey, HExpire<kPxAt>,
-       "key unix-ms [NX|XX|GT|LT] FIELDS numfields field [field ...]"},
-      {"httl", -5, kRead, kOneKey, HTtl<kEx>, kFields},
-      {"hpttl", -5, kRead, kOneKey, HTtl<kPx>, kFields},
-      {"hexpiretime", -5, kRead, kOneKey, HTtl<kExAt>, kFields},
-      {"hpexpiretime", -5, kRead, kOneKey, HTtl<kPxAt>, kFields},
-      {"hpersist", -5, kWrite, kOneKey, HPersist, kFields},
-      {"hgetex", -5, kWrite, kOneKey, HGetEx,
-       "key [EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms|PERSIST] FIELDS numfields field "
-       "[field ...]"},
-      {"hsetex", -6, kWrite, kOneKey, HSetEx,
-       "key [NX|XX] [FNX|FXX] [EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms|KEEPTTL] FIELDS "
-       "numfields field value [field value ...]"},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"hexpire", -6, kWrite, kOneKey, HExpire<kEx>, "key seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]"}, {"hash", kFastWrite, "Sets the TTLs of fields in seconds.", "O(m log t) for m given fields and t distinct expiry times in the hash", kEditsValue}},
+      {{"hpexpire", -6, kWrite, kOneKey, HExpire<kPx>, "key ms [NX|XX|GT|LT] FIELDS numfields field [field ...]"}, {"hash", kFastWrite, "Sets the TTLs of fields in milliseconds.", "O(m log t) for m given fields and t distinct expiry times in the hash", kEditsValue}},
+      {{"hexpireat", -6, kWrite, kOneKey, HExpire<kExAt>, "key unix-seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]"}, {"hash", kFastWrite, "Sets the expiry times of fields in Unix seconds.", "O(m log t) for m given fields and t distinct expiry times in the hash", kEditsValue}},
+      {{"hpexpireat", -6, kWrite, kOneKey, HExpire<kPxAt>, "key unix-ms [NX|XX|GT|LT] FIELDS numfields field [field ...]"}, {"hash", kFastWrite, "Sets the expiry times of fields in Unix milliseconds.", "O(m log t) for m given fields and t distinct expiry times in the hash", kEditsValue}},
+      {{"httl", -5, kRead, kOneKey, HTtl<kEx>, kFields}, {"hash", kFastRead, "Returns the remaining TTLs of fields in seconds.", "O(m) for m given fields", kReadsValue}},
+      {{"hpttl", -5, kRead, kOneKey, HTtl<kPx>, kFields}, {"hash", kFastRead, "Returns the remaining TTLs of fields in milliseconds.", "O(m) for m given fields", kReadsValue}},
+      {{"hexpiretime", -5, kRead, kOneKey, HTtl<kExAt>, kFields}, {"hash", kFastRead, "Returns the expiry times of fields in Unix seconds.", "O(m) for m given fields", kReadsValue}},
+      {{"hpexpiretime", -5, kRead, kOneKey, HTtl<kPxAt>, kFields}, {"hash", kFastRead, "Returns the expiry times of fields in Unix milliseconds.", "O(m) for m given fields", kReadsValue}},
+      {{"hpersist", -5, kWrite, kOneKey, HPersist, kFields}, {"hash", kFastWrite, "Removes the TTLs of fields.", "O(m log t) for m given fields and t distinct expiry times in the hash", kEditsValue}},
+      {{"hgetex", -5, kWrite, kOneKey, HGetEx, "key [EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms|PERSIST] FIELDS numfields field [field ...]"}, {"hash", kFastWrite, "Returns the values of fields, and can set or remove their TTLs.", "O(m log t) for m given fields and t distinct expiry times in the hash", kExchangesValue}},
+      {{"hsetex", -6, kWrite, kOneKey, HSetEx, "key [NX|XX] [FNX|FXX] [EX seconds|PX ms|EXAT unix-seconds|PXAT unix-ms|KEEPTTL] FIELDS numfields field value [field value ...]"}, {"hash", kFastWrite, "Stores fields, with a TTL or under a condition.", "O(m log t) for m given fields and t distinct expiry times in the hash", kEditsValue}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -189,28 +189,29 @@ Status HScan(Call& call) { return ScanMemberTable(call, types::Type::kHash); }
 
 }  // namespace
 
-std::span<const CommandSpec> HashCommands() {
+std::span<const CommandRow> HashCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"hset", -4, kWrite, kOneKey, HSet, "key field value [field value ...]"},
-      {"hmset", -4, kWrite, kOneKey, HMSet, "key field value [field value ...]"},
-      {"hsetnx", 4, kWrite, kOneKey, HSetNx, "key field value"},
-      {"hget", 3, kRead, kOneKey, HGet, "key field", kReadsBodies},
-      {"hmget", -3, kRead, kOneKey, HMGet, "key field [field ...]", kReadsBodies},
-      {"hdel", -3, kWrite, kOneKey, HDel, "key field [field ...]"},
-      {"hgetdel", -5, kWrite, kOneKey, HGetDel, "key FIELDS numfields field [field ...]"},
-      {"hlen", 2, kRead, kOneKey, HLen, "key"},
-      {"hstrlen", 3, kRead, kOneKey, HStrLen, "key field", kReadsBodies},
-      {"hexists", 3, kRead, kOneKey, HExists, "key field", kReadsBodies},
-      {"hkeys", 2, kRead, kOneKey, HKeys, "key", kReadsBodies},
-      {"hvals", 2, kRead, kOneKey, HVals, "key", kReadsBodies},
-      {"hgetall", 2, kRead, kOneKey, HGetAll, "key", kReadsBodies},
-      {"hincrby", 4, kWrite, kOneKey, HIncrBy, "key field increment"},
-      {"hincrbyfloat", 4, kWrite, kOneKey, HIncrByFloat, "key field increment"},
-      {"hrandfield", -2, kRead, kOneKey, HRandField, "key [count [WITHVALUES]]", kReadsBodies},
-      {"hscan", -3, kRead, kOneKey, HScan, "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
-       kReadsBodies},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"hset", -4, kWrite, kOneKey, HSet, "key field value [field value ...]"}, {"hash", kFastWrite, "Stores fields, and returns how many are new.", "O(m) for m given fields", kEditsValue}},
+      {{"hmset", -4, kWrite, kOneKey, HMSet, "key field value [field value ...]"}, {"hash", kFastWrite, "Stores fields.", "O(m) for m given fields", kEditsValue}},
+      {{"hsetnx", 4, kWrite, kOneKey, HSetNx, "key field value"}, {"hash", kFastWrite, "Stores a field if it is absent.", "O(1)", kInsertsValue}},
+      {{"hget", 3, kRead, kOneKey, HGet, "key field", kReadsBodies}, {"hash", kFastRead, "Returns the value of a field.", "O(1)", kReadsValue}},
+      {{"hmget", -3, kRead, kOneKey, HMGet, "key field [field ...]", kReadsBodies}, {"hash", kFastRead, "Returns the values of several fields.", "O(m) for m given fields", kReadsValue}},
+      {{"hdel", -3, kWrite, kOneKey, HDel, "key field [field ...]"}, {"hash", kFastWrite, "Deletes fields, and returns how many existed.", "O(m) for m given fields", kDeletesValue}},
+      {{"hgetdel", -5, kWrite, kOneKey, HGetDel, "key FIELDS numfields field [field ...]"}, {"hash", kFastWrite, "Deletes fields and returns their values.", "O(m) for m given fields", kTakesValue}},
+      {{"hlen", 2, kRead, kOneKey, HLen, "key"}, {"hash", kFastRead, "Returns the number of fields.", "O(1), or O(log n) while expired fields are still stored", kInspectsKey}},
+      {{"hstrlen", 3, kRead, kOneKey, HStrLen, "key field", kReadsBodies}, {"hash", kFastRead, "Returns the size of a field's value in bytes.", "O(1)", kInspectsKey}},
+      {{"hexists", 3, kRead, kOneKey, HExists, "key field", kReadsBodies}, {"hash", kFastRead, "Returns whether a field exists.", "O(1)", kInspectsKey}},
+      {{"hkeys", 2, kRead, kOneKey, HKeys, "key", kReadsBodies}, {"hash", kDocReads, "Returns the names of all fields.", "O(n)", kReadsValue}},
+      {{"hvals", 2, kRead, kOneKey, HVals, "key", kReadsBodies}, {"hash", kDocReads, "Returns the values of all fields.", "O(n)", kReadsValue}},
+      {{"hgetall", 2, kRead, kOneKey, HGetAll, "key", kReadsBodies}, {"hash", kDocReads, "Returns all fields with their values.", "O(n)", kReadsValue}},
+      {{"hincrby", 4, kWrite, kOneKey, HIncrBy, "key field increment"}, {"hash", kFastWrite, "Adds a number to the integer in a field.", "O(1)", kExchangesValue}},
+      {{"hincrbyfloat", 4, kWrite, kOneKey, HIncrByFloat, "key field increment"}, {"hash", kFastWrite, "Adds a number to the floating-point value in a field.", "O(1)", kExchangesValue}},
+      {{"hrandfield", -2, kRead, kOneKey, HRandField, "key [count [WITHVALUES]]", kReadsBodies}, {"hash", kDocReads, "Returns random fields.", "O(m) for m returned fields", kReadsValue}},
+      {{"hscan", -3, kRead, kOneKey, HScan, "key cursor [MATCH pattern] [COUNT count] [NOVALUES]", kReadsBodies}, {"hash", kDocReads, "Returns one page of fields and the next cursor.", "O(m) for a COUNT of m", kReadsValue}},
   };
+  // clang-format on
   return kCommands;
 }
 

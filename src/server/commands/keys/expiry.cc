@@ -113,19 +113,21 @@ Status ChangeExpiry(Call& call, const Value& value, std::uint64_t expires_at_ms)
   return call.Notify(kGenericEvent, expires_at_ms != 0 ? "expire" : "persist", key);
 }
 
-std::span<const CommandSpec> ExpiryCommands() {
+std::span<const CommandRow> ExpiryCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"expire", -3, kWrite, kOneKey, Expire<kEx>, "key seconds [NX|XX|GT|LT]"},
-      {"pexpire", -3, kWrite, kOneKey, Expire<kPx>, "key ms [NX|XX|GT|LT]"},
-      {"expireat", -3, kWrite, kOneKey, Expire<kExAt>, "key unix-seconds [NX|XX|GT|LT]"},
-      {"pexpireat", -3, kWrite, kOneKey, Expire<kPxAt>, "key unix-ms [NX|XX|GT|LT]"},
-      {"ttl", 2, kRead, kOneKey, ReplyExpiry<kEx>, "key"},
-      {"pttl", 2, kRead, kOneKey, ReplyExpiry<kPx>, "key"},
-      {"expiretime", 2, kRead, kOneKey, ReplyExpiry<kExAt>, "key"},
-      {"pexpiretime", 2, kRead, kOneKey, ReplyExpiry<kPxAt>, "key"},
-      {"persist", 2, kWrite, kOneKey, Persist, "key"},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"expire", -3, kWrite, kOneKey, Expire<kEx>, "key seconds [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Sets a TTL in seconds.", kRewriteCost, kEditsValue}},
+      {{"pexpire", -3, kWrite, kOneKey, Expire<kPx>, "key ms [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Sets a TTL in milliseconds.", kRewriteCost, kEditsValue}},
+      {{"expireat", -3, kWrite, kOneKey, Expire<kExAt>, "key unix-seconds [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Makes a key expire at a Unix time in seconds.", kRewriteCost, kEditsValue}},
+      {{"pexpireat", -3, kWrite, kOneKey, Expire<kPxAt>, "key unix-ms [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Makes a key expire at a Unix time in milliseconds.", kRewriteCost, kEditsValue}},
+      {{"ttl", 2, kRead, kOneKey, ReplyExpiry<kEx>, "key"}, {"generic", kFastRead, "Returns the seconds until a key expires.", "O(1)", kReadsValue}},
+      {{"pttl", 2, kRead, kOneKey, ReplyExpiry<kPx>, "key"}, {"generic", kFastRead, "Returns the milliseconds until a key expires.", "O(1)", kReadsValue}},
+      {{"expiretime", 2, kRead, kOneKey, ReplyExpiry<kExAt>, "key"}, {"generic", kFastRead, "Returns when a key expires, in Unix seconds.", "O(1)", kReadsValue}},
+      {{"pexpiretime", 2, kRead, kOneKey, ReplyExpiry<kPxAt>, "key"}, {"generic", kFastRead, "Returns when a key expires, in Unix milliseconds.", "O(1)", kReadsValue}},
+      {{"persist", 2, kWrite, kOneKey, Persist, "key"}, {"generic", kFastWrite, "Removes the TTL of a key.", kRewriteCost, kEditsValue}},
   };
+  // clang-format on
   return kCommands;
 }
 

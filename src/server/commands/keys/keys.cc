@@ -210,24 +210,26 @@ Status Memory(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> KeyCommands() {
+std::span<const CommandRow> KeyCommands() {
   using enum Route;
   constexpr KeySpec kAfterSubcommand{2, 2};
-  static constexpr CommandSpec kCommands[] = {
-      {"del", -2, kWrite, kAllKeys, Del, "key [key ...]"},
-      {"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]"},
-      {"exists", -2, kRead, kAllKeys, Exists, "key [key ...]"},
-      {"touch", -2, kRead, kAllKeys, Exists, "key [key ...]"},
-      {"type", 2, kRead, kOneKey, TypeOf, "key"},
-      {"rename", 3, kWrite, kTwoKeys, Rename, "key newkey"},
-      {"renamenx", 3, kWrite, kTwoKeys, Rename, "key newkey"},
-      {"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]", kKeepsSource},
-      {"move", 3, kWrite, kOneKey, Move, "key db"},
-      {"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
-      {"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"},
-      {"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]"},
-      {"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]", kReadsBodies},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"del", -2, kWrite, kAllKeys, Del, "key [key ...]"}, {"generic", kDocWrites, "Deletes keys and returns how many existed.", "O(k) for k keys, whatever the size of a collection", kRemovesKey}},
+      {{"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]"}, {"generic", kFastWrite, "Is an alias of DEL.", "O(k) for k keys, whatever the size of a collection", kRemovesKey}},
+      {{"exists", -2, kRead, kAllKeys, Exists, "key [key ...]"}, {"generic", kFastRead, "Returns how many of the keys exist.", "O(k) for k keys", kInspectsKey}},
+      {{"touch", -2, kRead, kAllKeys, Exists, "key [key ...]"}, {"generic", kFastRead, "Is an alias of EXISTS.", "O(k) for k keys", kInspectsKey}},
+      {{"type", 2, kRead, kOneKey, TypeOf, "key"}, {"generic", kFastRead, "Returns string, hash, list, set, zset or stream, or none if the key is absent.", "O(1)", kInspectsKey}},
+      {{"rename", 3, kWrite, kTwoKeys, Rename, "key newkey"}, {"generic", kDocWrites, "Moves a value and its TTL to another key.", kRewriteCost, kTakesValue, kReplacesValue}},
+      {{"renamenx", 3, kWrite, kTwoKeys, Rename, "key newkey"}, {"generic", kFastWrite, "Moves a value and its TTL to a key that is absent.", kRewriteCost, kTakesValue, kCreatesKey}},
+      {{"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]", kKeepsSource}, {"generic", kDocWrites, "Copies a value and its TTL to another key or database.", "O(b) for b bytes in the value or the collection", kReadsValue, kReplacesValue}},
+      {{"move", 3, kWrite, kOneKey, Move, "key db"}, {"generic", kFastWrite, "Moves a key to a database in which it is absent.", kRewriteCost, kExchangesValue}},
+      {{"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"}, {"generic", kDocWrites | kDocDangerous, "Deletes every key of the selected database.", kRangeDeleteCost}},
+      {{"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"}, {"generic", kDocWrites | kDocDangerous, "Deletes every key of every database.", kRangeDeleteCost}},
+      {{"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]"}, {"generic", 0, "Describes the value of a key.", "O(1)"}},
+      {{"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]", kReadsBodies}, {"server", 0, "Reports memory usage.", "O(1)"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -238,22 +238,21 @@ Status ReadPageOfRecords(Call& call) {
   return call.RunInSlices(std::make_unique<ReadShardPage>(held, database, query, page));
 }
 
-std::span<const CommandSpec> RangeCommands() {
+std::span<const CommandRow> RangeCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"beach.range", -3, kScan, kNoKey, Range<ReadRange::Answer::kRecords>,
-       "from to [PREFIX prefix] [REV] [LIMIT count]"},
-      {"beach.count", -1, kScan, kNoKey, Range<ReadRange::Answer::kCount>,
-       "[from to [PREFIX prefix] [LIMIT count]]"},
-      {"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"},
-      {"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"},
-      {"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext},
-      {"beach.close", 2, kScan, kNoKey, CloseScan, "scan"},
-      {"beach.page", -2, kScan, kNoKey, ReadPageOfShard, "form [argument ...]", kNotInScripts},
-      {"beach.stored", -2, kScan, kNoKey, ReadStored,
-       "scan key [from to count] | SCRIPTS | LIBRARIES"},
-      {"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.range", -3, kScan, kNoKey, Range<ReadRange::Answer::kRecords>, "from to [PREFIX prefix] [REV] [LIMIT count]"}, {"beach", kDocReads, "Returns the keys and values of a range from one snapshot.", kRecordsCost}},
+      {{"beach.count", -1, kScan, kNoKey, Range<ReadRange::Answer::kCount>, "[from to [PREFIX prefix] [LIMIT count]]"}, {"beach", kDocReads, "Counts the keys of a range exactly.", kRecordsCost}},
+      {{"beach.delrange", -3, kWrite, kNoKey, DelRange, "from to [PREFIX prefix]"}, {"beach", kDocWrites | kDocDangerous, "Deletes a range of keys with one write.", kRangeDeleteCost}},
+      {{"beach.open", -3, kScan, kNoKey, OpenScan, "from to [PREFIX prefix] [REV]"}, {"beach", kDocReads, "Opens a scan of a range on a snapshot.", "O(1)"}},
+      {{"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext}, {"beach", kDocReads, "Returns the next page of an open scan.", kRecordsCost}},
+      {{"beach.close", 2, kScan, kNoKey, CloseScan, "scan"}, {"beach", kDocFast, "Closes an open scan.", "O(1)"}},
+      {{"beach.page", -2, kScan, kNoKey, ReadPageOfShard, "form [argument ...]", kNotInScripts}, {"beach", kDocReads, "Reads one shard's part of a scan. Only the nodes of a sharded cluster can send it.", kRecordsCost}},
+      {{"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS | LIBRARIES"}, {"beach", kDocReads, "Returns the stored records of a collection at the snapshot of an open scan.", kRecordsCost}},
+      {{"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"}, {"beach", kDocWrites, "Stores one chunk of an exported collection.", "O(n log m) for n elements in the chunk and m in the collection", kReplacesValue}},
   };
+  // clang-format on
   return kCommands;
 }
 

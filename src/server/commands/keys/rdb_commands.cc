@@ -178,16 +178,17 @@ Status RefuseReplica(Call& /*call*/) { return NoReplicas(); }
 
 }  // namespace
 
-std::span<const CommandSpec> RdbCommands() {
+std::span<const CommandRow> RdbCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"dump", 2, kRead, kOneKey, Dump, "key", kReadsBodies},
-      {"restore", -4, kWrite, kOneKey, Restore,
-       "key ms payload [REPLACE] [ABSTTL] [IDLETIME seconds|FREQ frequency]"},
-      {"replconf", -1, kSession, kNoKey, ReplConf, "[option value ...]"},
-      {"sync", 1, kSession, kNoKey, SendSnapshot, "", kReadsAllKeys | kCopiesData},
-      {"psync", -3, kSession, kNoKey, RefuseReplica, "replication-id offset"},
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"dump", 2, kRead, kOneKey, Dump, "key", kReadsBodies}, {"generic", kDocReads, "Returns a value in the format that RESTORE reads.", "O(b) for b bytes in the value or the collection", kReadsValue}},
+      {{"restore", -4, kWrite, kOneKey, Restore, "key ms payload [REPLACE] [ABSTTL] [IDLETIME seconds|FREQ frequency]"}, {"generic", kDocWrites | kDocDangerous, "Stores a value from the output of DUMP.", "O(b) for a string of b bytes, and O(n log n) for a collection of n elements", kReplacesValue}},
+      {{"replconf", -1, kSession, kNoKey, ReplConf, "[option value ...]"}, {"server", kDocDangerous, "Prepares the connection for SYNC.", "O(1)"}},
+      {{"sync", 1, kSession, kNoKey, SendSnapshot, "", kReadsAllKeys | kCopiesData}, {"server", kDocDangerous, "Sends a snapshot of all databases as an RDB file, for redis-cli --rdb.", kAllValuesCost}},
+      {{"psync", -3, kSession, kNoKey, RefuseReplica, "replication-id offset"}, {"server", kDocDangerous, "Always fails, because the server cannot have a Redis replica.", "O(1)"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -77,13 +77,12 @@ Status Sweep(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> SweepCommands() {
-  static constexpr CommandSpec kCommands[] = {
-      {"beach.sweep", -2, Route::kWrite, kNoKey, Sweep,
-       "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|"
-       "PURGE from to [key ...]",
-       kAdmin | kNotInScripts},
+std::span<const CommandRow> SweepCommands() {
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|PURGE from to [key ...]", kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, and the keys of other shards. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
   };
+  // clang-format on
   return kCommands;
 }
 

@@ -116,42 +116,28 @@ Status RunScriptCommand(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> ScriptCommands() {
+std::span<const CommandRow> ScriptCommands() {
   using enum Route;
   constexpr KeySpec kKeys{3, KeySpec::kCounted};
   constexpr const char* kByText = "script numkeys [key ...] [arg ...]";
   constexpr const char* kByDigest = "sha1 numkeys [key ...] [arg ...]";
   constexpr const char* kByName = "function numkeys [key ...] [arg ...]";
-  static constexpr CommandSpec kCommands[] = {
-      {"eval", -3, kWrite, kKeys, Eval, kByText, kScripting},
-      {"evalsha", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting},
-      {"eval_ro", -3, kWrite, kKeys, Eval, kByText, kScripting | kOnlyReads},
-      {"evalsha_ro", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting | kOnlyReads},
-      {"script", -2, kWrite, kNoKey, RunScriptCommand, "subcommand [argument ...]", kScripting},
-      {"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting},
-      {"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads},
-      {"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"},
-  };
-  return kCommands;
-}
-
-std::span<const CommandDoc> ScriptDocs() {
   constexpr const char* kCost = "The cost of the script, within script-time";
   constexpr const char* kFunctionCost =
       "The cost of the library's top level and of the function, within script-time";
   // clang-format off
-  static constexpr CommandDoc kDocs[] = {
-      {"eval", "scripting", 0, "Runs a Lua script atomically.", kExchangesValue, {}, kCost},
-      {"evalsha", "scripting", 0, "Runs a stored script, given its SHA-1 digest.", kExchangesValue, {}, kCost},
-      {"eval_ro", "scripting", kDocReads, "Runs a Lua script that may not write.", kReadsValue, {}, kCost},
-      {"evalsha_ro", "scripting", kDocReads, "Runs a stored script that may not write.", kReadsValue, {}, kCost},
-      {"script", "scripting", 0, "Manages the stored scripts.", {}, {}, "Depends on the subcommand"},
-      {"fcall", "scripting", 0, "Runs a function of a library atomically.", kExchangesValue, {}, kFunctionCost},
-      {"fcall_ro", "scripting", kDocReads, "Runs a function that has the flag no-writes.", kReadsValue, {}, kFunctionCost},
-      {"function", "scripting", 0, "Manages the libraries of functions.", {}, {}, "Depends on the subcommand"},
+  static constexpr CommandRow kCommands[] = {
+      {{"eval", -3, kWrite, kKeys, Eval, kByText, kScripting}, {"scripting", 0, "Runs a Lua script atomically.", kCost, kExchangesValue}},
+      {{"evalsha", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting}, {"scripting", 0, "Runs a stored script, given its SHA-1 digest.", kCost, kExchangesValue}},
+      {{"eval_ro", -3, kWrite, kKeys, Eval, kByText, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a Lua script that may not write.", kCost, kReadsValue}},
+      {{"evalsha_ro", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a stored script that may not write.", kCost, kReadsValue}},
+      {{"script", -2, kWrite, kNoKey, RunScriptCommand, "subcommand [argument ...]", kScripting}, {"scripting", 0, "Manages the stored scripts.", "Depends on the subcommand"}},
+      {{"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting}, {"scripting", 0, "Runs a function of a library atomically.", kFunctionCost, kExchangesValue}},
+      {{"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a function that has the flag no-writes.", kFunctionCost, kReadsValue}},
+      {{"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"}, {"scripting", 0, "Manages the libraries of functions.", "Depends on the subcommand"}},
   };
   // clang-format on
-  return kDocs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -5,61 +5,36 @@
 
 namespace beachdb::service {
 
-std::span<const CommandSpec> SetCommands() {
+std::span<const CommandRow> SetCommands() {
   using enum Route;
   constexpr KeySpec kCountedKeys{2, KeySpec::kCounted};
   constexpr const char* kStoreSyntax = "destination key [key ...]";
-  static constexpr CommandSpec kCommands[] = {
-      {"sadd", -3, kWrite, kOneKey, sets::SAdd, "key member [member ...]"},
-      {"srem", -3, kWrite, kOneKey, sets::SRem, "key member [member ...]"},
-      {"scard", 2, kRead, kOneKey, sets::SCard, "key"},
-      {"sismember", 3, kRead, kOneKey, sets::SIsMember, "key member", kReadsBodies},
-      {"smismember", -3, kRead, kOneKey, sets::SMIsMember, "key member [member ...]", kReadsBodies},
-      {"smembers", 2, kRead, kOneKey, sets::SMembers, "key", kReadsBodies},
-      {"spop", -2, kWrite, kOneKey, sets::SPop, "key [count]"},
-      {"srandmember", -2, kRead, kOneKey, sets::SRandMember, "key [count]", kReadsBodies},
-      {"smove", 4, kWrite, kTwoKeys, sets::SMove, "source destination member"},
-      {"sscan", -3, kRead, kOneKey, sets::SScan, "key cursor [MATCH pattern] [COUNT count]",
-       kReadsBodies},
-      {"sinter", -2, kRead, kAllKeys, sets::SInter, "key [key ...]", kReadsBodies},
-      {"sintercard", -3, kRead, kCountedKeys, sets::SInterCard,
-       "numkeys key [key ...] [LIMIT limit]", kReadsBodies},
-      {"sunion", -2, kRead, kAllKeys, sets::SUnion, "key [key ...]", kReadsBodies},
-      {"sdiff", -2, kRead, kAllKeys, sets::SDiff, "key [key ...]", kReadsBodies},
-      {"sinterstore", -3, kWrite, kAllKeys, sets::SInterStore, kStoreSyntax, kWritesFirstKey},
-      {"sunionstore", -3, kWrite, kAllKeys, sets::SUnionStore, kStoreSyntax, kWritesFirstKey},
-      {"sdiffstore", -3, kWrite, kAllKeys, sets::SDiffStore, kStoreSyntax, kWritesFirstKey},
-  };
-  return kCommands;
-}
-
-std::span<const CommandDoc> SetDocs() {
   constexpr const char* kIntersectionCost =
       "O(k * n) for k sets, of which the smallest has n members";
   constexpr const char* kUnionCost = "O(n) for n members in all sets";
   constexpr const char* kDifferenceCost = "O(k * n) for k sets, of which the first has n members";
   // clang-format off
-static constexpr CommandDoc kDocs[] = {
-    {"sadd", "set", kFastWrite, "Adds members, and returns how many are new.", "RW insert", {}, "O(m) for m given members"},
-    {"srem", "set", kFastWrite, "Removes members, and returns how many existed.", "RW delete", {}, "O(m) for m given members"},
-    {"scard", "set", kFastRead, "Returns the number of members.", kInspectsKey, {}, "O(1)"},
-    {"sismember", "set", kFastRead, "Returns whether a string is a member.", kInspectsKey, {}, "O(1)"},
-    {"smismember", "set", kFastRead, "Returns whether each of several strings is a member.", kReadsValue, {}, "O(m) for m given members"},
-    {"smembers", "set", kDocReads, "Returns all members.", kReadsValue, {}, "O(n)"},
-    {"spop", "set", kFastWrite, "Removes and returns random members.", kTakesValue, {}, "O(m) for m returned members"},
-    {"srandmember", "set", kDocReads, "Returns random members.", kReadsValue, {}, "O(m) for m returned members"},
-    {"smove", "set", kFastWrite, "Moves a member to another set.", kTakesValue, "RW insert", "O(1)"},
-    {"sscan", "set", kDocReads, "Returns one page of members and the next cursor.", kReadsValue, {}, "O(m) for a COUNT of m"},
-    {"sinter", "set", kDocReads, "Returns the intersection of sets.", kReadsValue, {}, kIntersectionCost},
-    {"sintercard", "set", kDocReads, "Returns the size of the intersection of sets.", kReadsValue, {}, kIntersectionCost},
-    {"sunion", "set", kDocReads, "Returns the union of sets.", kReadsValue, {}, kUnionCost},
-    {"sdiff", "set", kDocReads, "Returns the members of the first set that are in no other set.", kReadsValue, {}, kDifferenceCost},
-    {"sinterstore", "set", kDocWrites, "Stores the intersection of sets.", kReplacesValue, kReadsValue, kIntersectionCost},
-    {"sunionstore", "set", kDocWrites, "Stores the union of sets.", kReplacesValue, kReadsValue, kUnionCost},
-    {"sdiffstore", "set", kDocWrites, "Stores the members of the first set that are in no other set.", kReplacesValue, kReadsValue, kDifferenceCost},
-};
+  static constexpr CommandRow kCommands[] = {
+      {{"sadd", -3, kWrite, kOneKey, sets::SAdd, "key member [member ...]"}, {"set", kFastWrite, "Adds members, and returns how many are new.", "O(m) for m given members", kInsertsValue}},
+      {{"srem", -3, kWrite, kOneKey, sets::SRem, "key member [member ...]"}, {"set", kFastWrite, "Removes members, and returns how many existed.", "O(m) for m given members", kDeletesValue}},
+      {{"scard", 2, kRead, kOneKey, sets::SCard, "key"}, {"set", kFastRead, "Returns the number of members.", "O(1)", kInspectsKey}},
+      {{"sismember", 3, kRead, kOneKey, sets::SIsMember, "key member", kReadsBodies}, {"set", kFastRead, "Returns whether a string is a member.", "O(1)", kInspectsKey}},
+      {{"smismember", -3, kRead, kOneKey, sets::SMIsMember, "key member [member ...]", kReadsBodies}, {"set", kFastRead, "Returns whether each of several strings is a member.", "O(m) for m given members", kReadsValue}},
+      {{"smembers", 2, kRead, kOneKey, sets::SMembers, "key", kReadsBodies}, {"set", kDocReads, "Returns all members.", "O(n)", kReadsValue}},
+      {{"spop", -2, kWrite, kOneKey, sets::SPop, "key [count]"}, {"set", kFastWrite, "Removes and returns random members.", "O(m) for m returned members", kTakesValue}},
+      {{"srandmember", -2, kRead, kOneKey, sets::SRandMember, "key [count]", kReadsBodies}, {"set", kDocReads, "Returns random members.", "O(m) for m returned members", kReadsValue}},
+      {{"smove", 4, kWrite, kTwoKeys, sets::SMove, "source destination member"}, {"set", kFastWrite, "Moves a member to another set.", "O(1)", kTakesValue, kInsertsValue}},
+      {{"sscan", -3, kRead, kOneKey, sets::SScan, "key cursor [MATCH pattern] [COUNT count]", kReadsBodies}, {"set", kDocReads, "Returns one page of members and the next cursor.", "O(m) for a COUNT of m", kReadsValue}},
+      {{"sinter", -2, kRead, kAllKeys, sets::SInter, "key [key ...]", kReadsBodies}, {"set", kDocReads, "Returns the intersection of sets.", kIntersectionCost, kReadsValue}},
+      {{"sintercard", -3, kRead, kCountedKeys, sets::SInterCard, "numkeys key [key ...] [LIMIT limit]", kReadsBodies}, {"set", kDocReads, "Returns the size of the intersection of sets.", kIntersectionCost, kReadsValue}},
+      {{"sunion", -2, kRead, kAllKeys, sets::SUnion, "key [key ...]", kReadsBodies}, {"set", kDocReads, "Returns the union of sets.", kUnionCost, kReadsValue}},
+      {{"sdiff", -2, kRead, kAllKeys, sets::SDiff, "key [key ...]", kReadsBodies}, {"set", kDocReads, "Returns the members of the first set that are in no other set.", kDifferenceCost, kReadsValue}},
+      {{"sinterstore", -3, kWrite, kAllKeys, sets::SInterStore, kStoreSyntax, kWritesFirstKey}, {"set", kDocWrites, "Stores the intersection of sets.", kIntersectionCost, kReplacesValue, kReadsValue}},
+      {{"sunionstore", -3, kWrite, kAllKeys, sets::SUnionStore, kStoreSyntax, kWritesFirstKey}, {"set", kDocWrites, "Stores the union of sets.", kUnionCost, kReplacesValue, kReadsValue}},
+      {{"sdiffstore", -3, kWrite, kAllKeys, sets::SDiffStore, kStoreSyntax, kWritesFirstKey}, {"set", kDocWrites, "Stores the members of the first set that are in no other set.", kDifferenceCost, kReplacesValue, kReadsValue}},
+  };
   // clang-format on
-  return kDocs;
+  return kCommands;
 }
 
 }  // namespace beachdb::service

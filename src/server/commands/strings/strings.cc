@@ -254,34 +254,34 @@ Status IncrByFloat(Call& call) {
 
 }  // namespace
 
-std::span<const CommandSpec> StringCommands() {
+std::span<const CommandRow> StringCommands() {
   using enum Route;
   constexpr KeySpec kPairs{1, KeySpec::kToTheEnd, 2};
   constexpr KeySpec kCountedPairs{2, KeySpec::kCounted, 2};
-  static constexpr CommandSpec kCommands[] = {
-      {"get", 2, kRead, kOneKey, Get, "key"},
-      {"mget", -2, kRead, kAllKeys, MGet, "key [key ...]"},
-      {"set", -3, kWrite, kOneKey, Set,
-       "key value [NX|XX|IFEQ old|IFNE old] [GET] [EX|PX|EXAT|PXAT time|KEEPTTL]", kNoFlags,
-       Special::kSet},
-      {"setnx", 3, kWrite, kOneKey, SetNx, "key value"},
-      {"setex", 4, kWrite, kOneKey, SetEx<kEx>, "key seconds value", kBlind},
-      {"psetex", 4, kWrite, kOneKey, SetEx<kPx>, "key ms value", kBlind},
-      {"getset", 3, kWrite, kOneKey, GetSet, "key value"},
-      {"getdel", 2, kWrite, kOneKey, GetDel, "key"},
-      {"getex", -2, kWrite, kOneKey, GetEx, "key [EX|PX|EXAT|PXAT time|PERSIST]"},
-      {"mset", -3, kWrite, kPairs, MSet, "key value [key value ...]", kBlind},
-      {"msetnx", -3, kWrite, kPairs, MSetNx, "key value [key value ...]"},
-      {"msetex", -4, kWrite, kCountedPairs, MSetEx,
-       "numkeys key value [key value ...] [NX|XX] [EX|PX|EXAT|PXAT time|KEEPTTL]"},
-      {"delex", -2, kWrite, kOneKey, DelEx, "key [IFEQ value|IFNE value]"},
-      {"delifeq", 3, kWrite, kOneKey, DelIfEq, "key value"},
-      {"incr", 2, kWrite, kOneKey, Increment<1>, "key"},
-      {"decr", 2, kWrite, kOneKey, Increment<-1>, "key"},
-      {"incrby", 3, kWrite, kOneKey, Increment<1>, "key increment"},
-      {"decrby", 3, kWrite, kOneKey, Increment<-1>, "key decrement"},
-      {"incrbyfloat", 3, kWrite, kOneKey, IncrByFloat, "key increment"},
+  constexpr const char* kValueCost = "O(b) for a value of b bytes";
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"get", 2, kRead, kOneKey, Get, "key"}, {"string", kFastRead, "Returns the value of a key.", kValueCost, kReadsValue}},
+      {{"mget", -2, kRead, kAllKeys, MGet, "key [key ...]"}, {"string", kFastRead, "Returns the values of several keys from one snapshot.", kAllValuesCost, kReadsValue}},
+      {{"set", -3, kWrite, kOneKey, Set, "key value [NX|XX|IFEQ old|IFNE old] [GET] [EX|PX|EXAT|PXAT time|KEEPTTL]", kNoFlags, Special::kSet}, {"string", kDocWrites, "Stores a value, optionally with a condition or a TTL.", kValueCost, kExchangesValue}},
+      {{"setnx", 3, kWrite, kOneKey, SetNx, "key value"}, {"string", kFastWrite, "Stores a value if the key is absent.", kValueCost, kCreatesKey}},
+      {{"setex", 4, kWrite, kOneKey, SetEx<kEx>, "key seconds value", kBlind}, {"string", kDocWrites, "Stores a value with a TTL in seconds.", kValueCost, kReplacesValue}},
+      {{"psetex", 4, kWrite, kOneKey, SetEx<kPx>, "key ms value", kBlind}, {"string", kDocWrites, "Stores a value with a TTL in milliseconds.", kValueCost, kReplacesValue}},
+      {{"getset", 3, kWrite, kOneKey, GetSet, "key value"}, {"string", kFastWrite, "Stores a value and returns the old one.", kValueCost, kExchangesValue}},
+      {{"getdel", 2, kWrite, kOneKey, GetDel, "key"}, {"string", kFastWrite, "Deletes a key and returns its value.", kValueCost, kTakesValue}},
+      {{"getex", -2, kWrite, kOneKey, GetEx, "key [EX|PX|EXAT|PXAT time|PERSIST]"}, {"string", kFastWrite, "Returns a value and changes its TTL.", kValueCost, kExchangesValue}},
+      {{"mset", -3, kWrite, kPairs, MSet, "key value [key value ...]", kBlind}, {"string", kDocWrites, "Stores several values atomically.", kAllValuesCost, kReplacesValue}},
+      {{"msetnx", -3, kWrite, kPairs, MSetNx, "key value [key value ...]"}, {"string", kDocWrites, "Stores several values if all of their keys are absent.", kAllValuesCost, kCreatesKey}},
+      {{"msetex", -4, kWrite, kCountedPairs, MSetEx, "numkeys key value [key value ...] [NX|XX] [EX|PX|EXAT|PXAT time|KEEPTTL]"}, {"string", kDocWrites, "Stores several values with one condition and one TTL.", kAllValuesCost, kReplacesValue}},
+      {{"delex", -2, kWrite, kOneKey, DelEx, "key [IFEQ value|IFNE value]"}, {"string", kFastWrite, "Deletes a key, optionally depending on its value.", kValueCost, kDeletesValue}},
+      {{"delifeq", 3, kWrite, kOneKey, DelIfEq, "key value"}, {"string", kFastWrite, "Deletes a key if it has the given value.", kValueCost, kTakesValue}},
+      {{"incr", 2, kWrite, kOneKey, Increment<1>, "key"}, {"string", kFastWrite, "Adds 1 to an integer.", "O(1)", kExchangesValue}},
+      {{"decr", 2, kWrite, kOneKey, Increment<-1>, "key"}, {"string", kFastWrite, "Subtracts 1 from an integer.", "O(1)", kExchangesValue}},
+      {{"incrby", 3, kWrite, kOneKey, Increment<1>, "key increment"}, {"string", kFastWrite, "Adds a number to an integer.", "O(1)", kExchangesValue}},
+      {{"decrby", 3, kWrite, kOneKey, Increment<-1>, "key decrement"}, {"string", kFastWrite, "Subtracts a number from an integer.", "O(1)", kExchangesValue}},
+      {{"incrbyfloat", 3, kWrite, kOneKey, IncrByFloat, "key increment"}, {"string", kFastWrite, "Adds a number to a floating-point value.", "O(1)", kExchangesValue}},
   };
+  // clang-format on
   return kCommands;
 }
 

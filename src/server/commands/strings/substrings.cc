@@ -68,15 +68,19 @@ IndexSpan ClampIndexes(std::int64_t first, std::int64_t last, std::size_t size) 
   return {static_cast<std::size_t>(first), static_cast<std::size_t>(last) + 1};
 }
 
-std::span<const CommandSpec> SubstringCommands() {
+std::span<const CommandRow> SubstringCommands() {
   using enum Route;
-  static constexpr CommandSpec kCommands[] = {
-      {"strlen", 2, kRead, kOneKey, StrLen, "key"},
-      {"append", 3, kWrite, kOneKey, Append, "key value"},
-      {"getrange", 4, kRead, kOneKey, GetRange, "key start end"},
-      {"substr", 4, kRead, kOneKey, GetRange, "key start end"},
-      {"setrange", 4, kWrite, kOneKey, SetRange, "key offset value"},
+  constexpr const char* kEditCost =
+      "O(c) for c new bytes; the first change of a whole value of b bytes is O(b)";
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"strlen", 2, kRead, kOneKey, StrLen, "key"}, {"string", kFastRead, "Returns the size of a value in bytes.", "O(1)", kInspectsKey}},
+      {{"append", 3, kWrite, kOneKey, Append, "key value"}, {"string", kFastWrite, "Adds bytes to the end of a value.", kEditCost, kInsertsValue}},
+      {{"getrange", 4, kRead, kOneKey, GetRange, "key start end"}, {"string", kDocReads, "Returns a range of the bytes of a value.", "O(r) for a range of r bytes", kReadsValue}},
+      {{"substr", 4, kRead, kOneKey, GetRange, "key start end"}, {"string", kDocReads, "Is an alias of GETRANGE.", "O(r) for a range of r bytes", kReadsValue}},
+      {{"setrange", 4, kWrite, kOneKey, SetRange, "key offset value"}, {"string", kDocWrites, "Overwrites the bytes of a value, starting at an offset.", kEditCost, kEditsValue}},
   };
+  // clang-format on
   return kCommands;
 }
 
