@@ -55,7 +55,7 @@ class ClusterNode final : public GroupNode {
   void ShareCursor(std::uint64_t cursor, const std::string& key) override;
 
   // Returns the watches that the root's children continue. Call it once, after seal() has a value.
-  std::vector<OpenWatch> TakeOpenWatches() { return shared().open_watches.Take(); }
+  std::vector<OpenWatch> TakeOpenWatches() { return shared().sequencer.open_watches.Take(); }
   SharedLinks& links() { return links_; }
   // The next four functions ask the root's leader once, and do not block. The caller repeats a call
   // until it sees the effect in members() or seal().

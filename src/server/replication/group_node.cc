@@ -13,7 +13,7 @@
 
 namespace beachdb::cluster {
 
-GroupNode::GroupNode() { shared_.status.Set(std::make_shared<const ClusterStatus>()); }
+GroupNode::GroupNode() { shared_.serving.status.Set(std::make_shared<const ClusterStatus>()); }
 
 GroupNode::~GroupNode() = default;
 
@@ -82,7 +82,7 @@ void GroupNode::HandOver() {
     });
   };
   // Once this node has applied the successor's first entry, all of its own turns are decided.
-  while (shared_.applied_term <= handed_term_ && !shared_.failed && has_successor() &&
+  while (shared_.sequencer.applied_term <= handed_term_ && !shared_.failed && has_successor() &&
          context_->Now() < hand_over_deadline_)
     context_->service.clock.SleepNanos(5 * kMillisecond);
 }
@@ -115,7 +115,7 @@ std::uint64_t GroupNode::RequestBarrier() {
 std::uint64_t GroupNode::EstimatedMs() {
   // A node that has not joined a cluster knows no time.
   const std::uint64_t logged_ms = NowMs();
-  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.ClusterMs(context_->TtlNow()));
+  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.loop.ClusterMs(context_->TtlNow()));
 }
 
 void GroupNode::RequestTime(std::uint64_t time_ms) {
@@ -127,11 +127,11 @@ void GroupNode::RequestTime(std::uint64_t time_ms) {
 
 Status GroupNode::Available() const {
   if (shared_.failed || shared_.stopping) return service::TryAgain("the server is stopping");
-  return shared_.unavailable ? shared_.availability.Get() : OkStatus();
+  return shared_.serving.unavailable ? shared_.serving.availability.Get() : OkStatus();
 }
 
 Status GroupNode::AvailableForStaleReads() const {
-  if (shared_.has_data && shared_.applied_index != 0) return OkStatus();
+  if (shared_.serving.has_data && shared_.sequencer.applied_index != 0) return OkStatus();
   return service::TryAgain(
       "this node has no valid copy of the data; try another node, or see: beach cluster status");
 }

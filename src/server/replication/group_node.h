@@ -15,7 +15,7 @@
 #include "base/mutex.h"
 #include "raft_store/member_directory.h"
 #include "replication/health/node_status.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "server_base/cluster_control.h"
 #include "server_base/log_view.h"
 #include "service/limits/fair_queue.h"
@@ -45,25 +45,29 @@ class GroupNode : public LogView, public ClusterControl {
   void CancelAdministration() EXCLUDES(mu_);
 
   // Returns the committed members. The list is empty until the group has data.
-  Membership members() const { return shared_.members.Get(); }
+  Membership members() const { return shared_.loop.members.Get(); }
   // Returns the record of the seal, once the sequencer has applied it.
-  std::optional<SealRecord> seal() const { return shared_.seal.Get(); }
+  std::optional<SealRecord> seal() const { return shared_.sequencer.seal.Get(); }
   void SetShares(const GroupShares& shares) { shared_.shares.Set(shares); }
 
   std::uint64_t RequestBarrier() override;
   bool HasPassed(std::uint64_t barrier) const override {
     return shared_.barriers.HasPassed(barrier);
   }
-  std::uint64_t NowMs() override { return shared_.applied_time_ms; }
+  std::uint64_t NowMs() override { return shared_.sequencer.applied_time_ms; }
   std::uint64_t EstimatedMs() override;
   void RequestTime(std::uint64_t time_ms) override;
-  std::int64_t ClockLeadMs() override { return shared_.clock_lead_ms; }
+  std::int64_t ClockLeadMs() override { return shared_.loop.clock_lead_ms; }
   Status Available() const override;
   Status AvailableForStaleReads() const override;
-  bool allows_extensions() const override { return shared_.applied_version > kFirstVersion; }
-  bool ready() const override { return shared_.ready && !shared_.failed; }
+  bool allows_extensions() const override {
+    return shared_.sequencer.applied_version > kFirstVersion;
+  }
+  bool ready() const override { return shared_.serving.ready && !shared_.failed; }
 
-  std::shared_ptr<const ClusterStatus> status() const override { return shared_.status.Get(); }
+  std::shared_ptr<const ClusterStatus> status() const override {
+    return shared_.serving.status.Get();
+  }
   Result<std::string> Administer(const AdminRequest& request) override EXCLUDES(mu_);
 
  protected:

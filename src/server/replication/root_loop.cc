@@ -44,7 +44,7 @@ PeerIdentity RootLoop::Self() const {
 Status RootLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
                       const AppliedState& applied) {
   service::Service& service = context_.service;
-  context_.shared.diverged = identity_.get().diverged;
+  context_.shared.loop.diverged = identity_.get().diverged;
   ASSIGN_OR_RETURN(transport_,
                    Transport::Start(context_.network, std::move(listeners), Self(), security_,
                                     service.environment.Seed(), service.logger, *this));
@@ -187,7 +187,7 @@ void RootLoop::Run() {
                                     ? parts_->raft->PlanSleep()
                                     : periodic_at_ - std::min(periodic_at_, context_.Now());
     transport_->Poll(!has_frames && nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
-    shared.loop_progress.Advance();
+    shared.loop.progress.Advance();
     LoopInput input = shared.loop_inbox.Take();
     parts_ != nullptr ? parts_->raft->Iterate(input) : IterateWithoutCluster(input);
   }
@@ -274,7 +274,7 @@ void RootLoop::UpdateTargets() {
 bool RootLoop::WantsToRejoin() const {
   const SharedState& shared = context_.shared;
   return context_.service.settings.auto_rejoin != 0 && !shared.handing_over &&
-         (parts_->raft->health().is_damaged || shared.diverged);
+         (parts_->raft->health().is_damaged || shared.loop.diverged);
 }
 
 void RootLoop::AskToRejoin() {

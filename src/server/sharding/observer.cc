@@ -44,8 +44,8 @@ Observer::~Observer() {
   context_.shard.waiters.TakeInterrupted();
   if (is_finished()) return;
   // The connections must not wait for the pipelines that are dropped here.
-  context_.shared.availability.Set(service::TryAgain("the server is stopping"));
-  context_.shared.unavailable = true;
+  context_.shared.serving.availability.Set(service::TryAgain("the server is stopping"));
+  context_.shared.serving.unavailable = true;
 }
 
 // ---- input --------------------------------------------------------------------------------------
@@ -236,18 +236,18 @@ void Observer::PublishState() {
   if (reaches_leader() && subscription_.position() && subscription_.has_answer()) served_at_ = now;
   const bool refuses = now - served_at_ >= context_.StallNanos();
   const bool is_ready = !refuses && subscription_.position().has_value();
-  has_changed_ = shared.ready.exchange(is_ready) != is_ready || has_changed_;
-  shared.has_data = AnyVoter() != 0;
-  if (shared.unavailable == refuses) return;
+  has_changed_ = shared.serving.ready.exchange(is_ready) != is_ready || has_changed_;
+  shared.serving.has_data = AnyVoter() != 0;
+  if (shared.serving.unavailable == refuses) return;
   const std::string why = fmt::format("this node reaches no leader of shard {}", route_.number);
   if (refuses) {
-    shared.availability.Set(
+    shared.serving.availability.Set(
         service::TryAgain(why + "; try another node, or see: beach cluster status"));
     context_.service.logger.Warning("refusing reads and writes: " + why);
   } else {
     context_.service.logger.Info(fmt::format("this node serves shard {} again", route_.number));
   }
-  shared.unavailable = refuses;
+  shared.serving.unavailable = refuses;
   context_.callbacks.wake_readers();
 }
 

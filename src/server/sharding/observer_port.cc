@@ -53,7 +53,8 @@ std::uint64_t ObserverPort::RequestBarrier() {
 
 std::uint64_t ObserverPort::EstimatedMs() {
   const std::uint64_t logged_ms = NowMs();
-  return logged_ms == 0 ? 0 : std::max(logged_ms, shared_.ClusterMs(ttl_clock_.MonotonicNanos()));
+  return logged_ms == 0 ? 0
+                        : std::max(logged_ms, shared_.loop.ClusterMs(ttl_clock_.MonotonicNanos()));
 }
 
 void ObserverPort::RequestTime(std::uint64_t time_ms) {

@@ -45,17 +45,17 @@ class ObserverPort final : public LogView, public service::PipelineQueue {
   bool HasPassed(std::uint64_t barrier) const override {
     return shared_.barriers.HasPassed(barrier);
   }
-  std::uint64_t NowMs() override { return shared_.applied_time_ms; }
+  std::uint64_t NowMs() override { return shared_.sequencer.applied_time_ms; }
   std::uint64_t EstimatedMs() override;
   void RequestTime(std::uint64_t time_ms) override;
-  std::int64_t ClockLeadMs() override { return shared_.clock_lead_ms; }
+  std::int64_t ClockLeadMs() override { return shared_.loop.clock_lead_ms; }
   Status Available() const override {
-    return shared_.unavailable ? shared_.availability.Get() : OkStatus();
+    return shared_.serving.unavailable ? shared_.serving.availability.Get() : OkStatus();
   }
   Status AvailableForStaleReads() const override {
-    return shared_.has_data ? OkStatus() : Available();
+    return shared_.serving.has_data ? OkStatus() : Available();
   }
-  bool ready() const override { return shared_.ready; }
+  bool ready() const override { return shared_.serving.ready; }
 
  private:
   Clock& ttl_clock_;

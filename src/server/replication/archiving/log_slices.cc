@@ -24,7 +24,7 @@ void LogSlices::Advance(const std::vector<SliceRequest>& requests) {
 void LogSlices::NoteClocks() {
   // A delay between the two readings makes entries seem earlier, so no restore lacks one.
   const std::uint64_t system_ms = context_.service.clock.WallMicros() / 1000;
-  offsets_.Note(context_.shared.ClusterMs(context_.TtlNow()), system_ms);
+  offsets_.Note(context_.shared.loop.ClusterMs(context_.TtlNow()), system_ms);
 }
 
 Result<LogSlice> LogSlices::Read(const SliceRequest& request) {
@@ -36,7 +36,8 @@ Result<LogSlice> LogSlices::Read(const SliceRequest& request) {
   RaftLog& log = group_.log();
   LogSlice slice{.base = log.base()};
   // The sequencer learns of an installed snapshot later than the log does.
-  slice.applied_index = std::max<std::uint64_t>(context_.shared.applied_index, slice.base.index);
+  slice.applied_index =
+      std::max<std::uint64_t>(context_.shared.sequencer.applied_index, slice.base.index);
   const std::uint64_t first =
       request.first == SliceRequest::kLatest ? slice.applied_index : request.first;
   if (first < slice.base.index) return slice;

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "replication/archiving/clock_offsets.h"
+#include "replication/node_context.h"
 #include "replication/raft/raft_group.h"
-#include "replication/shared_state.h"
 
 namespace beachdb::cluster {
 

@@ -68,9 +68,9 @@ void RaftLogSource::Cancel() {
 
 std::optional<archive::SourceIdentity> RaftLogSource::identity() {
   const SharedState& shared = context_.shared;
-  const std::shared_ptr<const ClusterStatus> status = shared.status.Get();
+  const std::shared_ptr<const ClusterStatus> status = shared.serving.status.Get();
   // Until a new cluster has committed an entry, its nodes may still give it up and form another.
-  if (!shared.has_data || status->applied_index == 0 || shared.applied_term < 2 ||
+  if (!shared.serving.has_data || status->applied_index == 0 || shared.sequencer.applied_term < 2 ||
       (context_.shard.number == kRootShard && AwaitsItsPeers(*status)))
     return std::nullopt;
   if (MutexLock lock(mu_); identity_) return identity_;
@@ -102,7 +102,7 @@ Result<archive::SourceIdentity> RaftLogSource::ReadIdentity() const {
 }
 
 std::optional<std::uint64_t> RaftLogSource::seal_position() {
-  const std::optional<SealRecord> seal = context_.shared.seal.Get();
+  const std::optional<SealRecord> seal = context_.shared.sequencer.seal.Get();
   return seal ? std::optional(seal->index) : std::nullopt;
 }
 
@@ -112,7 +112,8 @@ Status RaftLogSource::StartNewTimeline() {
 
 Result<RaftLogSource::SliceRef> RaftLogSource::Fetch(std::uint64_t first) {
   // The loop answers only once it has a log.
-  if (context_.shared.applied_index == 0) return service::TryAgain("this node has no data yet");
+  if (context_.shared.sequencer.applied_index == 0)
+    return service::TryAgain("this node has no data yet");
   const auto answer = std::make_shared<SliceRef>();
   const auto finish = [this, answer](LogSlice slice) {
     MutexLock lock(mu_);

@@ -16,7 +16,7 @@
 
 #include "archive/log_source.h"
 #include "base/mutex.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 
@@ -29,7 +29,7 @@ class RaftLogSource final : public archive::LogSource {
 
   std::optional<archive::SourceIdentity> identity() override EXCLUDES(mu_);
   Status StartNewTimeline() override;
-  bool leads() override { return context_.shared.status.Get()->role == Role::kLeader; }
+  bool leads() override { return context_.shared.serving.status.Get()->role == Role::kLeader; }
   std::optional<std::uint64_t> seal_position() override;
   Result<archive::Point> Latest() override EXCLUDES(mu_);
   Result<archive::SourceRead> Read(archive::Point after, std::size_t bytes_max) override

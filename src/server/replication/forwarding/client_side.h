@@ -10,7 +10,7 @@
 #include "replication/forwarding/forwarder.h"
 #include "replication/forwarding/watch_keeper.h"
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

@@ -6,7 +6,7 @@
 #include <memory>
 
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "service/pipeline.h"
 
 namespace beachdb::cluster {

@@ -67,7 +67,7 @@ void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   pipeline->forward_sequence = last_sequence_;
   output_.to_loop.messages.push_back({to.leader, EncodeMessage(message)});
   sent_.emplace(last_sequence_, Sent{std::move(pipeline), to});
-  ++context_.shared.forwards;
+  ++context_.shared.sequencer.forwards;
 }
 
 void Forwarder::OnWaitBegun(const WaitBegun& begun) {
@@ -115,7 +115,7 @@ void Forwarder::AnswerLost(Sent& sent, std::size_t commands, const char* why) {
 
 // The commands may have written nothing, and then no entry records them. A barrier covers that too.
 void Forwarder::HoldReply(std::uint64_t sequence, Sent sent) {
-  context_.shared.sequencer_awaits_barrier = true;
+  context_.shared.sequencer.awaits_barrier = true;
   sent.barrier = context_.shard.log.RequestBarrier();
   sent.give_up_at = context_.Now() + kSecond;
   held_.emplace(sequence, std::move(sent));

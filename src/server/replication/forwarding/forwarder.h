@@ -34,7 +34,7 @@
 #include <vector>
 
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
 

@@ -211,7 +211,7 @@ void WatchKeeper::Advance() {
   std::erase_if(*output_.answered, [this](const service::PipelineRef& pipeline) {
     const std::shared_ptr<service::Watch>& watch = pipeline->commands().front().watch;
     if (pipeline->connection != 0 || watch == nullptr) return false;
-    context_.shared.sequencer_awaits_barrier = true;
+    context_.shared.sequencer.awaits_barrier = true;
     kept_.at(watch->number).barrier = context_.shard.log.RequestBarrier();
     return true;
   });
@@ -229,7 +229,8 @@ void WatchKeeper::FinishRenewal(Kept& kept) {
   KeyVerdict verdict = kept.verdict;
   if (!renewal->replies.starts_with('+')) verdict = std::max(verdict, KeyVerdict::kUnknown);
   // The renewal has logged its time if it has found a key expired.
-  if (kept.first_expiry_ms <= context_.shared.applied_time_ms) verdict = KeyVerdict::kChanged;
+  if (kept.first_expiry_ms <= context_.shared.sequencer.applied_time_ms)
+    verdict = KeyVerdict::kChanged;
   if (verdict != KeyVerdict::kUnchanged) Settle(kept, verdict);
   ApplyVerdict(kept, *renewal->commands().front().watch);
   for (service::PipelineRef& pipeline : std::exchange(kept.held, {}))

@@ -29,7 +29,7 @@
 #include "replication/forwarding/forwarder.h"
 #include "replication/forwarding/key_history.h"
 #include "replication/forwarding/open_watch.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "service/write/watches.h"
 
 namespace beachdb::cluster {

@@ -34,42 +34,43 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
   } else if (leader != nullptr) {
     committed = std::max(state.commit, leader->applied_index);
   }
-  backlog_.Update(now, committed, shared.applied_index);
+  backlog_.Update(now, committed, shared.sequencer.applied_index);
   // A leader's entries wait to be applied while it runs a script, which is no reason to avoid it.
   if (state.leader == context_.id) delay_.Update(now, state.last_index, state.commit);
-  if (leader != nullptr) delay_.Update(now, leader->last_index, shared.applied_index);
+  if (leader != nullptr) delay_.Update(now, leader->last_index, shared.sequencer.applied_index);
   // The wait for a leader lasts until that leader has committed something.
-  if (!has_leader) delay_.Update(now, state.commit + 1, shared.applied_index);
+  if (!has_leader) delay_.Update(now, state.commit + 1, shared.sequencer.applied_index);
   // A sealed group gets no further entry that would end these waits.
-  if (has_leader && group_.life() != ShardLife::kOpen && shared.applied_index >= state.commit)
+  if (has_leader && group_.life() != ShardLife::kOpen &&
+      shared.sequencer.applied_index >= state.commit)
     delay_.Update(now, std::nullopt, UINT64_MAX);
   syncs_.Update(now, group_.counters(), PeersSyncMicros());
-  const bool has_applied_term = has_leader && shared.applied_term == state.term;
+  const bool has_applied_term = has_leader && shared.sequencer.applied_term == state.term;
   has_caught_up_ = has_caught_up_ || (has_applied_term && backlog_.has_caught_up());
 
   // A leader that runs commands is not behind. Its entries wait only while it runs a long one.
   const bool runs_commands = role == Role::kLeader && has_applied_term;
   facts_ = {.role = role,
             .has_leader = has_leader,
-            .diverged = shared.diverged,
+            .diverged = shared.loop.diverged,
             .awaits_peers = awaits_peers,
             .stopping = shared.handing_over,
             .is_damaged = !context_.shard.health.damage().ok(),
             .has_intact_peer = HasIntactPeer(),
             .engine_hangs = shared.engine_hangs,
-            .disk_is_full = !group_.log_space().ok() || !shared.apply_error.Get().ok(),
+            .disk_is_full = !group_.log_space().ok() || !shared.sequencer.apply_error.Get().ok(),
             .fetches_snapshot = snapshots_.progress().active,
             .has_backlog = backlog_.has_backlog() && !runs_commands,
             .is_starting = !has_caught_up_ || !group_.has_stored_members(),
             .has_expired_certificate = HasExpiredCertificate(context_.service),
-            .is_low_on_space = shared.low_on_space,
+            .is_low_on_space = shared.loop.low_on_space,
             .has_slow_syncs = syncs_.is_slow()};
 }
 
 NodeHealth HealthMonitor::health() const {
   NodeHealth health{.condition = ConditionFor(facts_),
                     .sync_micros = syncs_.median_micros(),
-                    .free_bytes = context_.shared.free_bytes,
+                    .free_bytes = context_.shared.loop.free_bytes,
                     .is_damaged = facts_.is_damaged};
   for (const Member& member : group_.members().members) {
     if (member.voter && !peers_.IsLive(member.id)) health.silent_voters.push_back(member.id);

@@ -23,11 +23,11 @@ void NodeStatus::SetCondition(Condition condition, bool keeps_up) {
   if (refuses) {
     why = condition == Condition::kDiverged ? "this node's data differs from that of the majority"
                                             : fmt::format("this node {}", traits.description);
-    shared.availability.Set(
+    shared.serving.availability.Set(
         service::TryAgain(why + "; try another node, or see: beach cluster status"));
   }
-  shared.ready = keeps_up && !refuses;
-  if (shared.unavailable.exchange(refuses) == refuses) return;
+  shared.serving.ready = keeps_up && !refuses;
+  if (shared.serving.unavailable.exchange(refuses) == refuses) return;
   // The clients of a sharded node do not depend on any one of its groups.
   const LogLevel level = context_.service.is_sharded() ? LogLevel::kInfo : LogLevel::kWarning;
   // Each move adds one replica and removes another, while their nodes stay in the cluster.
@@ -42,10 +42,10 @@ void NodeStatus::SetCondition(Condition condition, bool keeps_up) {
 }
 
 void NodeStatus::PublishHangingLog() {
-  ClusterStatus status = *context_.shared.status.Get();
+  ClusterStatus status = *context_.shared.serving.status.Get();
   // The clients of a sole member have nowhere else to go, so they wait, as on a standalone server.
   if (status.members.size() == 1) {
-    context_.shared.ready = false;
+    context_.shared.serving.ready = false;
   } else {
     SetCondition(Condition::kLogHangs, false);
   }
@@ -56,7 +56,7 @@ void NodeStatus::PublishHangingLog() {
     if (member.member.id == status.self && member.report)
       member.report->health = NodeHealth{.condition = Condition::kLogHangs};
   }
-  context_.shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
+  context_.shared.serving.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
 }
 
 void NodeStatus::NoteLeader(const ClusterStatus& status) {
@@ -80,9 +80,9 @@ void NodeStatus::Publish(ClusterStatus status) {
   status.counters.leader_changes = leader_changes_;
   NoteLeader(status);
   status.recent_leaders = recent_leaders_;
-  shared.has_data =
-      status.role != Role::kJoining && status.role != Role::kRemoved && !shared.diverged;
-  shared.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
+  shared.serving.has_data =
+      status.role != Role::kJoining && status.role != Role::kRemoved && !shared.loop.diverged;
+  shared.serving.status.Set(std::make_shared<const ClusterStatus>(std::move(status)));
 }
 
 }  // namespace beachdb::cluster

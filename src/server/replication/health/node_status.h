@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "server_base/cluster_control.h"
 
 namespace beachdb::cluster {

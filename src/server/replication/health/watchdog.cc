@@ -48,8 +48,8 @@ Status Watchdog::Start() {
 void Watchdog::Run() {
   constexpr std::uint64_t kInterval = 100 * kMillisecond;
   SharedState& shared = context_.shared;
-  Standstill loop(shared.loop_progress);
-  Standstill sequencer(shared.sequencer_progress);
+  Standstill loop(shared.loop.progress);
+  Standstill sequencer(shared.sequencer.progress);
   for (std::uint64_t before = context_.Now(); !stopping_; poller_->AwaitWake(kInterval)) {
     const std::uint64_t now = context_.Now();
     const std::uint64_t elapsed = std::min(now - std::exchange(before, now), 2 * kInterval);

@@ -7,7 +7,7 @@
 #include <memory>
 
 #include "replication/health/node_status.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

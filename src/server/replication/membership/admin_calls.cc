@@ -204,7 +204,7 @@ AdminCalls::Outcome AdminCalls::AdvanceTransfer(Open& open) {
 
 AdminCalls::Outcome AdminCalls::AdvanceStepTime(Open& open) {
   if (group_.state().leader == 0) return std::nullopt;
-  const std::int64_t lead_ms = context_.shared.clock_lead_ms;
+  const std::int64_t lead_ms = context_.shared.loop.clock_lead_ms;
   if (lead_ms == 0)
     return std::string(
         open.asked.leader != 0
@@ -225,8 +225,8 @@ AdminCalls::Outcome AdminCalls::AdvanceStepTime(Open& open) {
 }
 
 AdminCalls::Outcome AdminCalls::AdvanceCompare(Open& open) {
-  const Checksum own = context_.shared.checksum.Get();
-  if (context_.shared.comparing_index > own.index) {
+  const Checksum own = context_.shared.comparison.checksum.Get();
+  if (context_.shared.comparison.index > own.index) {
     Extend(open);
     return std::nullopt;
   }

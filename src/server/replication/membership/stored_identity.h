@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "raft_store/member_directory.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

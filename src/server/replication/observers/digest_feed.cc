@@ -44,7 +44,7 @@ void DigestFeed::NoteHistory(std::uint64_t now) {
   constexpr std::size_t kSecondsKept = 60;
   if (now < history_at_) return;
   history_at_ = now + kSecond;
-  history_.push_back(context_.shared.applied_index);
+  history_.push_back(context_.shared.sequencer.applied_index);
   if (history_.size() > kSecondsKept + 1) history_.pop_front();
 }
 
@@ -58,14 +58,14 @@ Status DigestFeed::Advance(std::vector<OutgoingMessage>& out) {
   for (auto& [node, subscriber] : subscribers_) {
     if (subscriber.own_barrier != 0 && subscriber.barrier_index == 0 &&
         shared.barriers.HasPassed(subscriber.own_barrier))
-      subscriber.barrier_index = shared.applied_index;
+      subscriber.barrier_index = shared.sequencer.applied_index;
   }
 
   // The shard is marked as sealed before the applied index reaches the seal, and the seal's record
   // is published afterwards. No digest may pass the seal without naming it.
-  const std::uint64_t applied = shared.applied_index;
+  const std::uint64_t applied = shared.sequencer.applied_index;
   if (context_.shard.sealed && !sealed_) {
-    const std::optional<SealRecord> record = shared.seal.Get();
+    const std::optional<SealRecord> record = shared.sequencer.seal.Get();
     if (!record) return OkStatus();
     sealed_ = Digest::Sealed{record->index, record->seal.lower, record->seal.upper};
   }
@@ -124,7 +124,7 @@ bool DigestFeed::IsDue(const Subscriber& subscriber, std::uint64_t now) const {
       subscriber.sent_bytes >= request.received_bytes + kWindowBytes)
     return false;
   const bool has_wanted_time = subscriber.sent_time_ms < request.wanted_time_ms &&
-                               request.wanted_time_ms <= context_.shared.applied_time_ms;
+                               request.wanted_time_ms <= context_.shared.sequencer.applied_time_ms;
   const bool is_behind = subscriber.sent->index < scanned_.index;
   return subscriber.is_urgent || subscriber.sent->term != scanned_.term ||
          subscriber.barrier_index != 0 || has_wanted_time ||

@@ -72,7 +72,7 @@ class StateView final : public LogView {
   bool HasPassed(std::uint64_t barrier) const override {
     return shared.barriers.HasPassed(barrier);
   }
-  std::uint64_t NowMs() override { return shared.applied_time_ms; }
+  std::uint64_t NowMs() override { return shared.sequencer.applied_time_ms; }
   std::int64_t ClockLeadMs() override { return 0; }
 
   SharedState shared;
@@ -111,8 +111,8 @@ class DigestFeedTest : public ::testing::Test {
     entry.time_ms = 1000 + index;
     log_->Append({index, term_, EntryKind::kData, EncodeEntry(entry)}, index);
     ASSERT_TRUE(log_->Sync().ok());
-    source_.shared.applied_time_ms = entry.time_ms;
-    source_.shared.applied_index = index;
+    source_.shared.sequencer.applied_time_ms = entry.time_ms;
+    source_.shared.sequencer.applied_index = index;
     source_.shared.barriers.NoteApplied(index);
   }
   void Publish(const std::string& text) { Apply({.messages = {{"news", text}}}); }
@@ -273,7 +273,7 @@ TEST_F(DigestFeedTest, NoDigestPassesTheSealWithoutNamingIt) {
   Apply({.seal = seal});
   Exchange();
   EXPECT_EQ(position(), 1);
-  source_.shared.seal.Set(SealRecord{seal, 3});
+  source_.shared.sequencer.seal.Set(SealRecord{seal, 3});
   Exchange();
   EXPECT_THAT(host_.messages, ElementsAre("last"));
   EXPECT_EQ(sealed_.value_or(Digest::Sealed()).index, 3);

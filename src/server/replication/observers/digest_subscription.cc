@@ -61,8 +61,8 @@ std::optional<Observe> DigestSubscription::TakeRequest() {
   const std::uint64_t barrier = shared.barriers.requested();
   const bool needs_barrier = request_.barrier == 0 && !shared.barriers.HasPassed(barrier);
   const std::uint64_t wanted_ms = shared.wanted_time_ms;
-  const bool needs_time =
-      wanted_ms > std::max<std::uint64_t>(shared.applied_time_ms, request_.wanted_time_ms);
+  const bool needs_time = wanted_ms > std::max<std::uint64_t>(shared.sequencer.applied_time_ms,
+                                                              request_.wanted_time_ms);
   const std::uint64_t period = received_bytes_ == 0 ? kRetryNanos : DigestFeed::kHeartbeatNanos;
   if (requested_at_ && now - *requested_at_ < period && !needs_barrier && !needs_time &&
       received_bytes_ - request_.received_bytes < DigestFeed::kWindowBytes / 4)
@@ -71,7 +71,7 @@ std::optional<Observe> DigestSubscription::TakeRequest() {
   if (position_) request_.index = position_->index;
   request_.received_bytes = received_bytes_;
   if (needs_barrier) request_.barrier = barrier;
-  request_.wanted_time_ms = wanted_ms > shared.applied_time_ms ? wanted_ms : 0;
+  request_.wanted_time_ms = wanted_ms > shared.sequencer.applied_time_ms ? wanted_ms : 0;
   requested_at_ = now;
   return request_;
 }
@@ -113,10 +113,10 @@ bool DigestSubscription::OnDigest(NodeId from, const Digest& digest, std::size_t
 // As on a replica, a barrier passes only after the messages of its entries are delivered.
 void DigestSubscription::Publish(const Digest& digest) {
   SharedState& shared = context_.shared;
-  const std::uint64_t before_ms = shared.applied_time_ms;
-  shared.time_offset_micros = digest.estimated_ms * 1000 - context_.TtlNow() / 1000;
-  shared.clock_lead_ms = static_cast<std::int64_t>(digest.clock_lead_ms);
-  shared.applied_time_ms = std::max(before_ms, digest.time_ms);
+  const std::uint64_t before_ms = shared.sequencer.applied_time_ms;
+  shared.loop.time_offset_micros = digest.estimated_ms * 1000 - context_.TtlNow() / 1000;
+  shared.loop.clock_lead_ms = static_cast<std::int64_t>(digest.clock_lead_ms);
+  shared.sequencer.applied_time_ms = std::max(before_ms, digest.time_ms);
   const bool has_passed = digest.barrier != 0 && digest.barrier == request_.barrier &&
                           shared.barriers.Confirm(digest.barrier, 0);
   if (has_passed || shared.wanted_time_ms > before_ms) context_.callbacks.wake_readers();

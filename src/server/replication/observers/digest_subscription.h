@@ -16,7 +16,7 @@
 
 #include "replication/forwarding/client_side.h"
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "replication/node_context.h"
 #include "replication/shards/shared_links.h"
-#include "replication/shared_state.h"
 
 namespace beachdb::cluster {
 

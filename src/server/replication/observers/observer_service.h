@@ -10,7 +10,7 @@
 
 #include "raft_store/raft_log.h"
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

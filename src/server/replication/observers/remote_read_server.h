@@ -12,7 +12,7 @@
 
 #include "replication/inbox.h"
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "service/pipeline.h"
 
 namespace beachdb::cluster {

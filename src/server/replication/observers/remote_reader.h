@@ -12,7 +12,7 @@
 
 #include "replication/forwarding/forwarder.h"
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "service/limits/fair_queue.h"
 
 namespace beachdb::cluster {

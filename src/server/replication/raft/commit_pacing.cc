@@ -46,9 +46,9 @@ void CommitPacing::Advance() {
   if (woken_for_index_ == group_.passed().index) return;
   // The first entry of a term decides what has become of the forwards to the previous leader.
   if (is_due || group_.unapplied_bytes() >= kBatchBytes ||
-      group_.passed().term != shared.applied_term ||
+      group_.passed().term != shared.sequencer.applied_term ||
       !shared.barriers.HasPassed(shared.barriers.requested()) ||
-      shared.wanted_time_ms > shared.applied_time_ms || HasLiveReaders()) {
+      shared.wanted_time_ms > shared.sequencer.applied_time_ms || HasLiveReaders()) {
     woken_for_index_ = group_.passed().index;
     shared.sequencer_inbox.Notify();
   }

@@ -50,7 +50,7 @@ std::uint64_t LogRetention::IndexNeededByArchive() const {
   const RaftLog& log = group_.log();
   const std::uint64_t limit = archive::UnarchivedBytesMax(
       context_.service.settings.archive_buffer,
-      {shared.free_bytes, log.BytesAfter(log.base().index), shared.reserve_bytes});
+      {shared.loop.free_bytes, log.BytesAfter(log.base().index), shared.loop.reserve_bytes});
   // The last archived entry stays, because it proves that the archive has this log's history.
   // Beyond the limit the newest entries stay, because another node may have archived the others.
   const std::uint64_t low =
@@ -68,14 +68,14 @@ void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {
                 FirstIndexWithin(observed_index_, size_max)});
   for (const Member& member : members.members)
     through = std::min(through, IndexNeededBy(member.id, held_index));
-  group_.DropLogThrough(context_.shared.low_on_space ? durable : through);
+  group_.DropLogThrough(context_.shared.loop.low_on_space ? durable : through);
 
   // The engine flushes when its memtable is full, but entries such as pub/sub messages fill only
   // the log. The limit also bounds the entries that a restart must replay.
   const bool is_long = SizeAfter(durable) > std::min<std::uint64_t>(size_max / 2, 64u << 20);
   // The tables of an emptied root are dropped only once its deletion has been flushed.
-  const bool flush =
-      (is_long || group_.life() == ShardLife::kRetired) && context_.shared.applied_index > durable;
+  const bool flush = (is_long || group_.life() == ShardLife::kRetired) &&
+                     context_.shared.sequencer.applied_index > durable;
   if (housekeeping_.idle()) housekeeping_.Post([this, flush] { DoSlowWork(flush); });
 }
 
@@ -89,8 +89,8 @@ void LogRetention::DoSlowWork(bool flush) {
       for_node != 0 ? for_node : ReserveBytesFor(write_buffer, context_.LogBytesMax());
   const Result<std::uint64_t> free_bytes = shard.db.fs().FreeSpace(shard.directory);
   if (free_bytes.ok()) {
-    context_.shared.free_bytes = *free_bytes;
-    context_.shared.reserve_bytes = needed;
+    context_.shared.loop.free_bytes = *free_bytes;
+    context_.shared.loop.reserve_bytes = needed;
     low_on_space_ = *free_bytes < needed;
   }
 

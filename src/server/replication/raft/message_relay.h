@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "peers/transport.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

@@ -10,7 +10,7 @@
 
 #include "peers/group_links.h"
 #include "replication/messages.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "server_base/cluster_control.h"
 
 namespace beachdb::cluster {

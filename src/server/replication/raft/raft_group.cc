@@ -152,7 +152,7 @@ void RaftGroup::Step(NodeId from, const RaftFrame& frame) {
   // A node that cannot apply entries stops taking them, or its log would grow without a limit.
   const SharedState& shared = context_.shared;
   if (!payloads.empty() && unapplied_bytes_ > 0 &&
-      (shared.engine_hangs || !shared.apply_error.Get().ok()) &&
+      (shared.engine_hangs || !shared.sequencer.apply_error.Get().ok()) &&
       log_->BytesAfter(passed_.index) > context_.LogBytesMax())
     return;
   // Without room in the log, the message counts as lost, and the leader sends it again.
@@ -348,7 +348,7 @@ void RaftGroup::Persist() {
     const auto between_pieces = [&] {
       ++pieces;
       // The watchdog expects the sequencer to make progress whenever the loop does.
-      context_.shared.loop_progress.Advance();
+      context_.shared.loop.progress.Advance();
       context_.shared.sequencer_inbox.Notify();
       SendKeepAlives();
     };
@@ -394,7 +394,7 @@ void RaftGroup::ApplyMembers(const LogEntry& entry) {
 }
 
 void RaftGroup::PassCommitted() {
-  for (; !unapplied_.empty() && unapplied_.front().first <= context_.shared.applied_index;
+  for (; !unapplied_.empty() && unapplied_.front().first <= context_.shared.sequencer.applied_index;
        unapplied_.pop_front())
     unapplied_bytes_ -= unapplied_.front().second;
 

@@ -33,8 +33,8 @@
 #include "raft_store/vote_file.h"
 #include "replication/membership/stored_identity.h"
 #include "replication/messages.h"
+#include "replication/node_context.h"
 #include "replication/raft/raft_outbox.h"
-#include "replication/shared_state.h"
 
 namespace beachdb::cluster {
 

@@ -123,7 +123,7 @@ bool RaftLoop::IsIdle() const {
   const CoreState& state = group_->state();
   const bool is_sharded = group_->shard_record() || group_->life() != ShardLife::kOpen;
   return is_sharded && state.leader != 0 && state.transferee == 0 &&
-         state.last_index == ticked_index_ && state.last_index == shared.applied_index &&
+         state.last_index == ticked_index_ && state.last_index == shared.sequencer.applied_index &&
          shared.barriers.HasPassed(shared.barriers.requested());
 }
 
@@ -201,7 +201,7 @@ void RaftLoop::DoPeriodicWork() {
   time_.Sweep();
   peers_.NoteReport(context_.id, Report());
   for (const NodeId peer : owner_.ReportReceivers()) SendReport(peer);
-  shared.quorum_free_bytes = peers_.QuorumFreeBytes(group.members());
+  shared.loop.quorum_free_bytes = peers_.QuorumFreeBytes(group.members());
   peers_.ForgetStrangers(group.members());
 
   owner_.DoPeriodicWork();
@@ -222,8 +222,8 @@ void RaftLoop::UpdateHealth() {
   const bool is_founding = IsFounding(identity_.get(), group.members(), group.passed());
   if (!is_founding && (group.members().members.size() > 1 || !group.removed().empty()))
     identity_.Set(&NodeIdentity::awaits_peers, false);
-  shared.low_on_space =
-      retention_.low_on_space() || !group.log_space().ok() || !shared.apply_error.Get().ok();
+  shared.loop.low_on_space = retention_.low_on_space() || !group.log_space().ok() ||
+                             !shared.sequencer.apply_error.Get().ok();
   monitor_.Update(role(), identity_.get().awaits_peers);
   health_ = monitor_.health();
   // A cluster of the first version may still return to a release that cannot read the mark.
@@ -233,7 +233,7 @@ void RaftLoop::UpdateHealth() {
   // The clients of a sharded node do not need the root, so its report has the node's readiness.
   const service::Service& service = context_.service;
   const bool is_sharded_root = context_.shard.number == kRootShard && service.is_sharded();
-  health_.ready = is_sharded_root ? service.ready() : shared.ready.load();
+  health_.ready = is_sharded_root ? service.ready() : shared.serving.ready.load();
   health_.has_live_readers = pacing_.HasLiveReaders();
   group.core().SetCampaign(monitor_.may_campaign() && !is_founding ? Core::Campaign::kAllowed
                                                                    : Core::Campaign::kForbidden);
@@ -252,9 +252,9 @@ NodeReport RaftLoop::Report() const {
   const SnapshotFetcher::Progress fetch = snapshots_.progress();
   // These are read in this order, so that a report never claims to have skipped a comparison.
   const std::uint64_t applied =
-      std::max<std::uint64_t>(shared.applied_index, group.log().base().index);
-  const std::uint64_t comparing = shared.comparing_index;
-  const Checksum checksum = shared.checksum.Get();
+      std::max<std::uint64_t>(shared.sequencer.applied_index, group.log().base().index);
+  const std::uint64_t comparing = shared.comparison.index;
+  const Checksum checksum = shared.comparison.checksum.Get();
   return {.protocol_version = context_.version,
           .addresses = context_.addresses,
           .wall_ms = context_.ttl_clock.WallMicros() / 1000,
@@ -265,8 +265,8 @@ NodeReport RaftLoop::Report() const {
           .config_digest = crc32c::Value(Encode(service.users.digest(),
                                                 std::uint64_t{service.settings.max_value_size},
                                                 std::uint64_t{service.settings.max_request_size})),
-          .low_on_space = shared.low_on_space,
-          .diverged = shared.diverged,
+          .low_on_space = shared.loop.low_on_space,
+          .diverged = shared.loop.diverged,
           .stopping = shared.handing_over,
           .snapshot_bytes_done = fetch.active ? fetch.bytes_done : 0,
           .snapshot_bytes = fetch.active ? fetch.bytes : 0,
@@ -276,7 +276,7 @@ NodeReport RaftLoop::Report() const {
 }
 
 void RaftLoop::CheckChecksums() {
-  const Checksum own = context_.shared.checksum.Get();
+  const Checksum own = context_.shared.comparison.checksum.Get();
   if (identity_.get().diverged || !peers_.MajorityDiffersFrom(own, group_->members())) return;
   const service::Settings& settings = context_.service.settings;
   std::string remedy = settings.auto_rejoin != 0
@@ -286,7 +286,7 @@ void RaftLoop::CheckChecksums() {
     context_.shard.serves_reads = false;
     remedy = "the shard will replace this replica";
   }
-  context_.shared.diverged = true;
+  context_.shared.loop.diverged = true;
   context_.logger.Log(
       LogLevel::kError,
       fmt::format("this node's data differs from that of the majority at entry {}; {}", own.index,
@@ -306,7 +306,7 @@ void RaftLoop::PublishStatus() {
   status.term = group.state().term;
   status.leader = group.state().leader;
   status.commit_index = group.state().commit;
-  status.applied_index = context_.shared.applied_index;
+  status.applied_index = context_.shared.sequencer.applied_index;
   status.log_first_index = group.log().base().index + 1;
   status.log_last_index = group.log().last_index();
   status.log_bytes = group.log().BytesAfter(group.log().base().index);
@@ -315,22 +315,23 @@ void RaftLoop::PublishStatus() {
   status.durable_replicas = group.members().majority() - 1;
   status.counters = group.counters();
   status.counters.snapshots_sent = snapshots_.sent();
-  status.counters.forwards = context_.shared.forwards;
+  status.counters.forwards = context_.shared.sequencer.forwards;
   add_problem("This node has found damage", context_.shard.health.damage());
   add_problem("This node cannot append to its Raft log", group.log_space());
-  add_problem("This node cannot apply committed entries", context_.shared.apply_error.Get());
+  add_problem("This node cannot apply committed entries",
+              context_.shared.sequencer.apply_error.Get());
   add_problem("This node has failed to fetch a snapshot", snapshots_.fetch_error());
   owner_.Describe(status);
   status_.Publish(std::move(status));
 }
 
 void RaftLoop::AnnounceMilestones() {
-  if (applied_life_ != group_->life()) applied_life_ = LifeOf(context_.shared.seal.Get());
+  if (applied_life_ != group_->life()) applied_life_ = LifeOf(context_.shared.sequencer.seal.Get());
   const Milestones now{group_->leadership(), group_->members_index(), group_->members_are_settled(),
                        has_committed(),      applied_life_,           health_.condition};
   if (now == announced_) return;
   if (std::exchange(announced_, now).members_index != now.members_index)
-    context_.shared.members.Set(group_->members());
+    context_.shared.loop.members.Set(group_->members());
   owner_.Publish();
   if (context_.callbacks.on_change) context_.callbacks.on_change();
 }

@@ -19,7 +19,7 @@
 #include "consensus/core.h"
 #include "peers/group_links.h"
 #include "raft_store/raft_log.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 
 namespace beachdb::cluster {
 

@@ -47,7 +47,7 @@ void ReadRounds::OnReply(const ReadReply& reply) {
   SharedState& shared = context_.shared;
   if (!shared.barriers.Confirm(confirmed_barrier_, reply.index)) return;
   context_.callbacks.wake_readers();
-  if (shared.sequencer_awaits_barrier) shared.sequencer_inbox.Notify();
+  if (shared.sequencer.awaits_barrier) shared.sequencer_inbox.Notify();
 }
 
 // ---- on the leader ------------------------------------------------------------------------------
@@ -58,11 +58,11 @@ void ReadRounds::OnRequest(NodeId from, const ReadRequest& request) {
   std::erase_if(waiting_, [from](const Waiter& waiter) { return waiter.node == from; });
   waiting_.push_back({from, request.number});
   if (from == context_.id || peers_.VersionOf(from) != kFirstVersion ||
-      context_.shared.time_term != leadership_.term)
+      context_.shared.loop.time_term != leadership_.term)
     return;
   // A node of the first version reads at the logged time, which the leader must keep recent for it.
   constexpr std::uint64_t kLagMsMax = 100;
-  const std::uint64_t now_ms = context_.shared.ClusterMs(context_.TtlNow());
+  const std::uint64_t now_ms = context_.shared.loop.ClusterMs(context_.TtlNow());
   waiting_.back().time_ms_min = now_ms - kLagMsMax;
   if (group_.passed_time_ms() >= now_ms - kLagMsMax / 2) return;
   context_.shared.sequencer_inbox.Post(

@@ -32,7 +32,7 @@ SnapshotExchange::SnapshotExchange(const NodeContext& context, RaftGroup& group,
                }) {}
 
 void SnapshotExchange::OnChannel(std::unique_ptr<Channel> channel) {
-  if (!context_.shared.diverged) sender_.Serve(std::move(channel));
+  if (!context_.shared.loop.diverged) sender_.Serve(std::move(channel));
 }
 
 void SnapshotExchange::OnLinkChange(NodeId node) {

@@ -153,8 +153,8 @@ void Replica::Receive(LinkEvent event) {
 }
 
 ReplicaReport Replica::report() const {
-  ReplicaReport report = shared().report.Get();
-  report.applied_index = shared().applied_index;
+  ReplicaReport report = shared().loop.report.Get();
+  report.applied_index = shared().sequencer.applied_index;
   // A loop that hangs or has ended cannot withdraw its last report.
   const std::shared_ptr<const ClusterStatus> latest = status();
   const bool hangs = std::ranges::any_of(latest->members, [&](const MemberStatus& member) {

@@ -78,7 +78,7 @@ class Replica final : public GroupNode {
   WriteHold::State hold_state() const { return shared().hold.state(); }
   std::uint64_t EndHold();
   // Returns the term of the latest applied entry.
-  std::uint64_t applied_term() const { return shared().applied_term; }
+  std::uint64_t applied_term() const { return shared().sequencer.applied_term; }
 
   void ShareCursor(std::uint64_t cursor, const std::string& key) override;
 

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "peers/group_links.h"
+#include "replication/node_context.h"
 #include "replication/shards/generations.h"
 #include "replication/shards/shared_links.h"
-#include "replication/shared_state.h"
 
 namespace beachdb::cluster {
 

@@ -12,7 +12,7 @@ namespace beachdb::cluster {
 ReplicaLoop::~ReplicaLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
 
 Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& security) {
-  context_.shared.diverged = identity_.get().diverged;
+  context_.shared.loop.diverged = identity_.get().diverged;
   if (identity_.get().diverged) context_.shard.serves_reads = false;
   PeerIdentity self = context_.links->self();
   self.group.group = context_.shard.number;
@@ -36,7 +36,7 @@ void ReplicaLoop::Run() {
   while (!shared.stopping && !shared.failed) {
     const std::uint64_t nanos = raft_->PlanSleep();
     poller_->AwaitWake(nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
-    shared.loop_progress.Advance();
+    shared.loop.progress.Advance();
     LoopInput input = shared.loop_inbox.Take();
     for (LinkEvent& event : input.link_events) OnEvent(event);
     raft_->Iterate(input);
@@ -147,7 +147,7 @@ void ReplicaLoop::Publish() {
     report.state = State::kDiverged;
   for (const Member& member : group.members().members)
     report.members.push_back({member.id, member.generation, member.voter});
-  context_.shared.report.Set(std::move(report));
+  context_.shared.loop.report.Set(std::move(report));
 }
 
 }  // namespace beachdb::cluster

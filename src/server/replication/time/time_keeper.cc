@@ -29,7 +29,7 @@ TimeKeeper::TimeKeeper(const NodeContext& context, RaftGroup& group, PeerTable& 
       peers_(peers),
       housekeeping_(housekeeping),
       clock_(group.TakeAppendedTime().value_or(LeaderTime()), ReadSystemClockAtStart()) {
-  context_.shared.time_offset_micros = clock_.offset_micros();
+  context_.shared.loop.time_offset_micros = clock_.offset_micros();
 }
 
 std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
@@ -47,7 +47,7 @@ std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
 }
 
 bool TimeKeeper::keeps_time() const {
-  return group_.leads() && context_.shared.time_term == group_.state().term;
+  return group_.leads() && context_.shared.loop.time_term == group_.state().term;
 }
 
 // ---- reports ------------------------------------------------------------------------------------
@@ -89,7 +89,7 @@ void TimeKeeper::Advance() {
   SharedState& shared = context_.shared;
   if (const std::optional<LeaderTime> time = group_.TakeAppendedTime()) {
     const bool is_current = time->term == group_.state().term;
-    if (!is_current || shared.time_term != time->term) {
+    if (!is_current || shared.loop.time_term != time->term) {
       clock_.Follow(*time);
     } else if (clock_.NoteOwnEntry(*time)) {
       CompareClocks();
@@ -97,7 +97,7 @@ void TimeKeeper::Advance() {
     if (is_current) clock_.MarkInStep();
   }
   if (group_.leads() && !keeps_time()) TakeOver();
-  shared.time_offset_micros = clock_.offset_micros();
+  shared.loop.time_offset_micros = clock_.offset_micros();
   RequestEntry();
 }
 
@@ -119,8 +119,8 @@ void TimeKeeper::TakeOver() {
   }
   CompareClocks();  // The first turn may already convert absolute times.
   SharedState& shared = context_.shared;
-  shared.time_offset_micros = clock_.offset_micros();
-  shared.time_term = group_.state().term;
+  shared.loop.time_offset_micros = clock_.offset_micros();
+  shared.loop.time_term = group_.state().term;
   shared.sequencer_inbox.Notify();
 }
 
@@ -181,15 +181,16 @@ bool TimeKeeper::CompareClocks() {
   }
   SharedState& shared = context_.shared;
   if (clocks.size() < members.majority()) {
-    shared.system_time_offset_micros = 0;
+    shared.loop.system_time_offset_micros = 0;
     return false;
   }
   difference_ms_ = AgreedDifferenceMs(clocks, members.majority());
-  shared.system_time_offset_micros =
+  shared.loop.system_time_offset_micros =
       difference_ms_ >= kClockDifferenceMsMin
           ? clock_.offset_micros() + static_cast<std::uint64_t>(difference_ms_) * 1000
           : 0;
-  shared.clock_lead_ms = std::abs(difference_ms_) >= kClockDifferenceMsMin ? -difference_ms_ : 0;
+  shared.loop.clock_lead_ms =
+      std::abs(difference_ms_) >= kClockDifferenceMsMin ? -difference_ms_ : 0;
   return true;
 }
 

@@ -17,10 +17,10 @@ Applier::Applier(const NodeContext& context, AppliedState state)
 
 void Applier::PublishState() {
   SharedState& shared = context_.shared;
-  shared.applied_term = state_.position.term;
-  shared.applied_time_ms = state_.time_ms;
-  shared.applied_version = state_.members.version;
-  shared.applied_index = state_.position.index;
+  shared.sequencer.applied_term = state_.position.term;
+  shared.sequencer.applied_time_ms = state_.time_ms;
+  shared.sequencer.applied_version = state_.members.version;
+  shared.sequencer.applied_index = state_.position.index;
 }
 
 void Applier::MarkSealed() const {
@@ -31,7 +31,7 @@ void Applier::MarkSealed() const {
 void Applier::PublishSeal() {
   if (!state_.seal) return;
   MarkSealed();
-  context_.shared.seal.Set(state_.seal);
+  context_.shared.sequencer.seal.Set(state_.seal);
   context_.shared.loop_inbox.Notify();
 }
 
@@ -79,7 +79,7 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
   if (contents.back().seal) MarkSealed();
   const Status applied = ApplyEntries(*db_, entries, state_);
   if (std::exchange(has_failed_, !applied.ok()) || has_failed_)
-    context_.shared.apply_error.Set(applied);
+    context_.shared.sequencer.apply_error.Set(applied);
   if (!applied.ok()) {
     const Code code = applied.error().code();
     if (code != Code::kNoSpace && code != Code::kBusy) context_.Fail(applied.error());
@@ -88,7 +88,7 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
   }
   queue_.erase(queue_.begin(), queue_.begin() + std::ssize(entries));
   if (const auto& range = contents.back().compare) {
-    context_.shared.applied_time_ms = state_.time_ms;
+    context_.shared.sequencer.applied_time_ms = state_.time_ms;
     checksums_.Begin(db_, state_.position.index, *range);
   }
   PublishState();

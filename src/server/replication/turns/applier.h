@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "raft_store/applied_state.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "replication/turns/replica_checksums.h"
 
 namespace beachdb::cluster {

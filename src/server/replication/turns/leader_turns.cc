@@ -59,7 +59,7 @@ void LeaderTurns::NoteRequests(const SequencerInput& input) {
 
 bool LeaderTurns::leads() const {
   return term_ != 0 && applier_.state().position.term == term_ &&
-         context_.shared.time_term == term_ && !context_.shared.diverged;
+         context_.shared.loop.time_term == term_ && !context_.shared.loop.diverged;
 }
 
 // ---- starting a turn ----------------------------------------------------------------------------
@@ -87,10 +87,10 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   if (!leads() || turns_.size() >= kPendingTurnsMax || (!empty() && turns_.back().steps))
     return false;
   const std::uint64_t now = context_.TtlNow();
-  std::uint64_t now_ms = std::max(shared.ClusterMs(now), logged_ms());
+  std::uint64_t now_ms = std::max(shared.loop.ClusterMs(now), logged_ms());
   if (!is_held && (seal_ || applier_.state().seal)) return ProposeEnd(now_ms);
   // The Raft loop's clock follows a step when it appends the entry.
-  const std::uint64_t system_ms = shared.SystemMs(now);
+  const std::uint64_t system_ms = shared.loop.SystemMs(now);
   const bool steps = (std::exchange(wants_step_, false) || ReadTtls() == Ttls::kNever) &&
                      system_ms >= now_ms + kClockDifferenceMsMin / 2;
   if (steps) {
@@ -119,7 +119,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
       std::any_of(changes.begin(), changes.end(), Publishes)) {
     Propose(turn, now_ms);
   } else {
-    context_.shared.sequencer_awaits_barrier = true;
+    context_.shared.sequencer.awaits_barrier = true;
     turn.barrier = shard_.log.RequestBarrier();
   }
   return true;
@@ -131,9 +131,9 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
   proposal.failure = space_.CheckReserve();
   if (!proposal.failure.ok()) proposal.may_write = service::Proposal::MayWrite::kDeletions;
   service::Evaluator evaluator(shard_, {.writes = &proposal.writes}, now_ms, logged_ms());
-  shared.sequencer_progress.Advance(service_.settings.script_time);
+  shared.sequencer.progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);
-  shared.sequencer_progress.Advance();
+  shared.sequencer.progress.Advance();
   proposal.BuildBatch();
   if (const Status fits = space_.Admit(proposal); !fits.ok()) {
     RefuseTurn(proposal, fits.error());

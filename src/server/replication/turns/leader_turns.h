@@ -24,7 +24,7 @@
 #include "replication/forwarding/forward_receiver.h"
 #include "replication/forwarding/forwarder.h"
 #include "replication/forwarding/watch_keeper.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "replication/turns/applier.h"
 #include "replication/turns/space_guard.h"
 #include "service/write/proposal.h"

@@ -27,7 +27,7 @@ void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) 
   Checksum checksum{.index = index};
   std::string record;
   for (at.SeekToFirst(); at.Valid(); at.Next(), ++checksum.keys) {
-    if (shared.stopping || shared.comparing_index != index) return;
+    if (shared.stopping || shared.comparison.index != index) return;
     record.clear();
     for (const std::uint64_t part :
          {checksum.hash, Hash64(at.key()), Hash64(at.value()), at.expires_at_ms()})
@@ -39,21 +39,21 @@ void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) 
   if (const Status read = at.status(); !read.ok()) {
     context.logger.Log(LogLevel::kError, "cannot compare the data: " + read.ToString());
     if (read.error().code() != Code::kCorruption) {
-      shared.comparing_index.compare_exchange_strong(index, 0);
+      shared.comparison.index.compare_exchange_strong(index, 0);
       return;
     }
     context.shard.health.NoteRead(read);
     // A damaged replica differs from the others, so it gets a hash of its own.
     checksum.hash ^= context.id;
   }
-  shared.checksum.Set(checksum);
+  shared.comparison.checksum.Set(checksum);
 }
 
 }  // namespace
 
 void ReplicaChecksums::Begin(const std::shared_ptr<Db>& db, std::uint64_t index,
                              Entry::Range range) {
-  context_.shared.comparing_index = index;
+  context_.shared.comparison.index = index;
   thread_.Post([this, index, scan = std::make_shared<ChecksumScan>(db, range)] {
     HashRecords(context_, index, scan->iterator);
   });

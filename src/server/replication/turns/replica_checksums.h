@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "raft_store/entry.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "replication/task_thread.h"
 
 namespace beachdb::cluster {
@@ -21,7 +21,7 @@ class ReplicaChecksums {
   Status Start() { return thread_.Start("beachd-compare"); }
 
   // Fixes the state and the time that are hashed, and cancels any earlier comparison. The result
-  // appears in SharedState::checksum. REQUIRES: `index` is the last applied entry.
+  // appears in SharedState::comparison. REQUIRES: `index` is the last applied entry.
   void Begin(const std::shared_ptr<Db>& db, std::uint64_t index, Entry::Range range);
 
  private:

@@ -27,7 +27,7 @@ ReplicatedSequencer::~ReplicatedSequencer() {
 bool ReplicatedSequencer::Step(service::FairQueue& waiting,
                                std::vector<service::PipelineRef>& answered) {
   SharedState& shared = context_.shared;
-  shared.sequencer_progress.Advance();
+  shared.sequencer.progress.Advance();
   if (shared.failed) {
     waiting.RemoveAbandoned();
     return false;
@@ -61,7 +61,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
     if (applied) shared.loop_inbox.Notify();
   }
   const bool begun = answered.empty() && turns_.Begin(runnable_);
-  if (turns_.empty() && !client_.awaits_barrier()) shared.sequencer_awaits_barrier = false;
+  if (turns_.empty() && !client_.awaits_barrier()) shared.sequencer.awaits_barrier = false;
   PostToLoop();
   return applied || begun || !answered.empty() || !shared.sequencer_inbox.PrepareToSleep();
 }
@@ -111,7 +111,7 @@ void ReplicatedSequencer::OnSeal() {
   is_sealed_ = true;
   receiver_.Reset(0);
   TakeBackRunnable();
-  context_.shared.open_watches.Set(client_.OnSeal());
+  context_.shared.sequencer.open_watches.Set(client_.OnSeal());
 }
 
 void ReplicatedSequencer::TakeBackRunnable() {
@@ -123,7 +123,7 @@ void ReplicatedSequencer::TakeBackRunnable() {
 }
 
 void ReplicatedSequencer::NoteSpace() {
-  const bool is_low = context_.shared.low_on_space;
+  const bool is_low = context_.shared.loop.low_on_space;
   if (std::exchange(was_low_on_space_, is_low) != is_low)
     shard_.health.NoteWrite(is_low ? Error(Code::kNoSpace, "it is almost full") : OkStatus());
 }

@@ -14,7 +14,7 @@
 #include "replication/forwarding/forward_receiver.h"
 #include "replication/forwarding/forwarder.h"
 #include "replication/forwarding/watch_keeper.h"
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "replication/turns/applier.h"
 #include "replication/turns/leader_turns.h"
 

@@ -15,10 +15,11 @@ Status SpaceGuard::CheckReserve() {
 
   // A node stores each byte in its log and in a table.
   const SharedState& shared = context_.shared;
-  const std::uint64_t needed = shared.reserve_bytes + 2 * (recent_bytes_[0] + recent_bytes_[1]);
-  if (shared.low_on_space || shared.free_bytes < needed)
+  const std::uint64_t needed =
+      shared.loop.reserve_bytes + 2 * (recent_bytes_[0] + recent_bytes_[1]);
+  if (shared.loop.low_on_space || shared.loop.free_bytes < needed)
     return Error(Code::kNoSpace, "the disk of the cluster's leader is almost full");
-  if (shared.quorum_free_bytes < std::max<std::uint64_t>(needed, 1))
+  if (shared.loop.quorum_free_bytes < std::max<std::uint64_t>(needed, 1))
     return Error(Code::kNoSpace, "the disks of too many voters are almost full");
   return OkStatus();
 }
@@ -37,10 +38,11 @@ Status SpaceGuard::Admit(const service::Proposal& proposal) {
   if (bytes > kEntryBytesMax)
     return service::TryAgain("the writes that were to be committed together exceed 1100 MiB");
   if (!adds_data) return OkStatus();
-  if (bytes > shared.free_bytes / 2)
+  if (bytes > shared.loop.free_bytes / 2)
     return Error(Code::kNoSpace, "the disk of the cluster's leader has no room for this write");
   // Small messages still fit into the reserve of a voter that is low on space.
-  if (bytes > std::max<std::uint64_t>(shared.quorum_free_bytes / 2, service::Pipeline::kBytesMax))
+  if (bytes >
+      std::max<std::uint64_t>(shared.loop.quorum_free_bytes / 2, service::Pipeline::kBytesMax))
     return Error(Code::kNoSpace, "the disks of too many voters have no room for this write");
   recent_bytes_[0] += bytes;
   return OkStatus();

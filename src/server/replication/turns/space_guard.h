@@ -8,7 +8,7 @@
 #include <array>
 #include <cstdint>
 
-#include "replication/shared_state.h"
+#include "replication/node_context.h"
 #include "service/write/proposal.h"
 
 namespace beachdb::cluster {
