@@ -18,7 +18,7 @@ namespace beachdb::service {
 
 // A CommandRunner runs commands on the calling thread and may wait for the disk, so an event loop
 // thread must not use one. To see all acknowledged writes, the caller must first wait for a read
-// barrier (CommitLog::RequestBarrier), unless the cluster is sharded. The class is not thread-safe.
+// barrier (LogView::RequestBarrier), unless the cluster is sharded. The class is not thread-safe.
 class CommandRunner {
  public:
   // `session` must outlive the runner. The constructor switches it to Dialect::kUnframed, the reply

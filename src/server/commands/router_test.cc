@@ -18,7 +18,7 @@
 #include "base/random.h"
 #include "commands/table.h"
 #include "protocol/reply_size.h"
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 #include "service/session/session.h"
 #include "service/write/sequencer.h"
 #include "sim/sim_disk.h"
@@ -163,7 +163,7 @@ class Node final : private RouterClient {
   SimDisk files_;
   SimWorld world_{files_, 1, SimWorld::Threads::kInline};
   Settings settings_{.dir = "/db"};
-  LocalCommitLog log_{world_.clock()};
+  StandaloneLog log_{world_.clock()};
   QuietHost host_;
 
  public:

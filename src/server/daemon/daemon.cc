@@ -24,7 +24,7 @@
 #include "format/member_files.h"
 #include "http/http_server.h"
 #include "inspector/page.h"
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 #include "text/encodings.h"
@@ -206,7 +206,7 @@ class Daemon {
   service::Settings loaded_;
   service::Settings settings_;  // The settings in effect, including changes made with CONFIG SET.
   LogWriter log_writer_{settings_, STDERR_FILENO};
-  LocalCommitLog log_{SystemClock()};
+  StandaloneLog log_{SystemClock()};
   Server server_{settings_,
                  {.environment = SystemEnvironment(),
                   .network = net::PosixNetwork(),

@@ -206,22 +206,16 @@ Status Server::StartWorkers() {
 
 Status Server::StartCommitting() {
   Workers& sequencer = WorkersFor(service::Route::kWrite);
-  const auto wake_reactors = std::bind_front(&Server::WakeReactors, this);
   if (node_ != nullptr) {
     RETURN_IF_ERROR(node_->Start({.wake_sequencer = [&sequencer] { sequencer.Wake(); },
-                                  .wake_readers = wake_reactors,
+                                  .wake_readers = std::bind_front(&Server::WakeReactors, this),
                                   .on_fatal = context_.on_fatal,
                                   .on_applied = OnAppliedIn(cluster::kRootShard),
                                   .on_change = [this] { sharding_->OnRootChange(); }}));
     return sequencer.StartSequencer(std::bind_front(&cluster::ClusterNode::Step, node_.get()));
   }
-  context_.log.OnProgress([&sequencer, wake_reactors] {
-    sequencer.Wake();
-    wake_reactors();
-  });
-  RETURN_IF_ERROR(sequencer.StartSequencer(std::bind_front(
-      &service::Sequencer::Step, std::make_shared<service::Sequencer>(shard_, context_.log))));
-  return OkStatus();
+  return sequencer.StartSequencer(std::bind_front(
+      &service::Sequencer::Step, std::make_shared<service::Sequencer>(shard_, context_.log)));
 }
 
 std::function<void(const cluster::LogEntry&)> Server::OnAppliedIn(
@@ -284,7 +278,6 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   sweeper_.reset();
   after_clients();
   if (archive_ != nullptr) archive_->Stop();
-  context_.log.OnProgress([] {});
   // The node's threads wake the workers, and the sequencer's thread uses the node.
   if (node_ != nullptr) {
     sharding_->StopThreads();  // It comes first, because the root sends the replicas' last replies.

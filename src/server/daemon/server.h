@@ -4,7 +4,7 @@
 //
 //   socket -> reactor -+- a read that is served from memory ---------------> reply
 //                      +- a read that needs the disk, or a scan -> a pool -> reply
-//                      +- a write -> sequencer -> commit log -> Db --------> reply
+//                      +- a write -> sequencer -> Db ----------------------> reply
 //
 // Disk reads, scans, maintenance commands and password checks have separate thread pools, so that
 // one kind of work never waits for another. A read that turns out to be expensive moves to the pool
@@ -32,8 +32,8 @@
 #include "net/tls.h"
 #include "peers/peer_identity.h"
 #include "raft_store/entry.h"
-#include "server_base/commit_log.h"
 #include "server_base/slots.h"
+#include "server_base/standalone_log.h"
 #include "service/service.h"
 #include "service/status/relaxed_atomic.h"
 
@@ -52,7 +52,7 @@ namespace beachdb::server {
 struct ServerContext {
   Environment& environment;
   net::Network& network;
-  CommitLog& log;  // A node of a cluster does not use it.
+  StandaloneLog& log;  // A node of a cluster does not use it.
   Logger::Sink sink;
   std::function<void()> ask_to_stop;
   std::function<service::ProcessUsage()> usage;
@@ -106,6 +106,8 @@ class Server final : private service::Host {
   std::vector<std::shared_ptr<service::Shard>> replicas() const;
   // Returns whether this node waits for its peers to form or rejoin a cluster, and has no data.
   bool is_in_lobby() const;
+  // Makes the reactors check again the read barriers that their clients wait for.
+  void WakeReactors();
 
  private:
   void Deliver(const std::shared_ptr<service::Broadcast>& broadcast) override;
@@ -133,7 +135,6 @@ class Server final : private service::Host {
   Status StartArchive();
   Status StartSweeper();
   void OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) EXCLUDES(mu_);
-  void WakeReactors();
   service::PipelineQueue* QueueOf(const service::Pipeline& pipeline);
   void SubmitAll(std::vector<service::PipelineRef>& pipelines);
   void Complete(std::vector<service::PipelineRef>& pipelines);

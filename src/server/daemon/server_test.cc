@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "daemon/http_routes.h"
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 #include "tests/support/counter_history.h"
 #include "tests/support/scratch.h"
 
@@ -21,7 +21,7 @@ TEST(ServerTest, ClientsOfEveryKindAtOnceSeeOneOrder) {
       .port = 0,
       .reactors = 2,
       .slow_request = 0};
-  LocalCommitLog log(SystemClock());
+  StandaloneLog log(SystemClock());
   net::Network& network = net::PosixNetwork();
   Server server(
       settings,

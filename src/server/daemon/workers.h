@@ -49,7 +49,7 @@ class Workers final : public service::PipelineQueue {
 
   // Moves the pipelines into the queue, and wakes a thread.
   void Add(std::span<service::PipelineRef> pipelines) override EXCLUDES(mu_);
-  // Wakes the sequencer thread, so that it notices progress in the commit log.
+  // Wakes the sequencer thread, so that it notices work outside its queue.
   void Wake() override EXCLUDES(mu_);
 
  private:

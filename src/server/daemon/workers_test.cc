@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "daemon/server.h"
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 #include "service/session/cursors.h"
 
 namespace beachdb::server::workers_test {
@@ -15,7 +15,7 @@ namespace {
 // In a sharded cluster, a scan that ends submits the release of its snapshots to the pool.
 TEST(WorkersTest, TheScansOfAnAbandonedPipelineMayUseThePoolWhenTheyEnd) {
   service::Settings settings;
-  LocalCommitLog log(SystemClock());
+  StandaloneLog log(SystemClock());
   net::Network& network = net::PosixNetwork();
   Server server(
       settings,

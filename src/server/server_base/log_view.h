@@ -1,4 +1,4 @@
-// The part of the commit log that readers use: barriers that make reads linearizable, and the time
+// The part of a server's log that readers use: barriers that make reads linearizable, and the time
 // that decides whether keys have expired. Thread safety: thread-safe.
 #pragma once
 

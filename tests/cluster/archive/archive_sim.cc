@@ -8,7 +8,7 @@
 
 #include "archive/restore/restore.h"
 #include "base/try.h"
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 #include "types/checker.h"
 #include "types/snapshot_records.h"
 
@@ -146,7 +146,7 @@ std::uint64_t ArchiveSim::CheckRestoredServer() {
   service::Settings own = settings;
   own.archive.clear();
   own.port = Port(0) - 1;
-  LocalCommitLog log(scratch_.clock());
+  StandaloneLog log(scratch_.clock());
   server::Server restored(own, server::ServerContext{scratch_, scratch_.network(), log,
                                                      [](LogLevel, std::string_view) {}, [] {},
                                                      [] { return service::ProcessUsage(); }});

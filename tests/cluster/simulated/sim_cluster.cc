@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 
 namespace beachdb::cluster_test {
 
@@ -82,7 +82,7 @@ void SimCluster::Form(int count) {
 void SimCluster::RunProcess(int i) {
   SimNode& self = node(i);
   service::Settings own_settings = self.settings;
-  LocalCommitLog standalone_log(self.machine.clock());
+  StandaloneLog standalone_log(self.machine.clock());
   self.server.emplace(own_settings,
                       server::ServerContext{
                           self.machine, *self.network, standalone_log,

@@ -10,25 +10,13 @@
 namespace beachdb::server_model {
 namespace {
 
-// A commit log whose time moves only when the test moves it, and which can hold back turns.
-struct ModelLog final : LocalCommitLog {
-  using LocalCommitLog::LocalCommitLog;
-  void OnProgress(std::function<void()> callback) override { wake = std::move(callback); }
-  std::size_t depth() const override { return turns_max; }
+// A log whose time moves only when the test moves it.
+struct ModelLog final : server_test::ScriptedLog {
+  using ScriptedLog::ScriptedLog;
   std::uint64_t BeginTurn() override { return now_ms; }
   std::uint64_t NowMs() override { return now_ms; }
-  std::optional<ProposalResult> TakeResult() override {
-    if (held) return std::nullopt;
-    if (!std::exchange(replaces, false)) return ProposalResult();
-    return ProposalResult{.outcome = ProposalOutcome::kReplaced,
-                          .why = Error(Code::kBusy, "another leader")};
-  }
 
   std::uint64_t now_ms = 0;
-  std::size_t turns_max = 1;
-  bool held = false;
-  bool replaces = false;  // If set, the next proposal is lost, and its commands run again.
-  std::function<void()> wake;
 };
 
 class StandaloneRun final : public ModelRun {
@@ -63,10 +51,9 @@ class StandaloneRun final : public ModelRun {
   }
 
   // The clients send commands in a known order while commits are held back. Their writes therefore
-  // share a turn, or depend on turns that are not committed yet.
+  // share a turn. Sometimes the disk fails a batch, so that its commands run again.
   void DisturbCommits() override {
-    log_.held = true;
-    log_.turns_max = 1 + random_.Uniform(3);
+    log_.HoldTurns();
     std::vector<std::vector<Drawn>> sent;
     for (Pair& client : clients_) {
       const Drawn one = AnyCommand(true);
@@ -82,12 +69,14 @@ class StandaloneRun final : public ModelRun {
       Send(client, sent.back());
       sim_.Pass(5);
     }
-    log_.held = false;
-    log_.replaces = random_.OneIn(3);
-    log_.wake();
+    if (random_.OneIn(2)) {
+      log_.PassOneTurn();  // That turn has only the first client's commands.
+      sim_.Pass(5);
+    }
+    if (random_.OneIn(3)) sim_.FailBatches();
+    log_.Release();
     for (std::size_t i = 0; i < sent.size(); ++i) CompareReplies(clients_[i], sent[i]);
-    log_.replaces = false;
-    log_.turns_max = 1;
+    sim_.fs.Heal();
   }
 
   void Start() {
@@ -118,7 +107,7 @@ class StandaloneRun final : public ModelRun {
   }
 
   server_test::SimServer sim_;
-  ModelLog log_{sim_.world.clock()};
+  ModelLog log_{sim_.world, sim_.server};
 };
 
 TEST(ModelTest, EveryCommandHasARow) {

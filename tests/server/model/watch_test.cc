@@ -4,84 +4,48 @@
 
 #include "tests/server/simulated/sim_server.h"
 #include "tests/support/campaign_seeds.h"
+#include "tests/support/watch_interferences.h"
 
 namespace beachdb::server_model::watch {
 namespace {
 
 using server_test::SimServer;
 
-struct Interference {
-  const char* commands;
-  std::string_view changed;  // the keys that it changes, among a, m, t and z in database 0
-};
-
-// Before each of these, a and t have values, t has a TTL, and m and z are absent.
-constexpr Interference kInterferences[] = {{"SET a 1", "a"},
-                                           {"SET m 1", "m"},
-                                           {"SET a 2 NX", ""},
-                                           {"SET m 2 XX", ""},
-                                           {"SET a 2 IFEQ 7", ""},
-                                           {"MSET a 1 z 1", "az"},
-                                           {"MSETNX m 1 a 1", ""},
-                                           {"INCR a", "a"},
-                                           {"INCRBY a x", ""},
-                                           {"APPEND z 1", "z"},
-                                           {"SETRANGE a 0 ''", ""},
-                                           {"SETBIT a 0 1", "a"},
-                                           {"DEL a m", "a"},
-                                           {"GETDEL t", "t"},
-                                           {"GETEX a", ""},
-                                           {"GETEX t PERSIST", "t"},
-                                           {"PERSIST a", ""},
-                                           {"PERSIST t", "t"},
-                                           {"EXPIRE a 999", "a"},
-                                           {"EXPIRE a 0", "a"},
-                                           {"EXPIRE m 9", ""},
-                                           {"RENAME a m", "am"},
-                                           {"RENAMENX a t", ""},
-                                           {"COPY a z", "z"},
-                                           {"COPY a m DB 1", ""},
-                                           {"MOVE a 1", "a"},
-                                           {"FLUSHDB", "at"},
-                                           {"FLUSHALL", "at"},
-                                           {"BEACH.DELRANGE a t", "a"},
-                                           {"BEACH.DELRANGE b u", "t"},
-                                           {"SET ab 1", ""},
-                                           {"PUBLISH a 1", ""},
-                                           {"MULTI\nSET m 1\nDEL m\nEXEC", "m"},
-                                           {"MULTI\nSET a 2\nDISCARD", ""},
-                                           {"MULTI\nSELECT 1\nSET a 2\nFLUSHDB\nEXEC", ""}};
-
-enum class Meeting : std::uint8_t { kLaterTurn, kSameTurn, kUncommittedTurn, kReplacedTurn };
+enum class Meeting : std::uint8_t { kLaterTurn, kSameTurn, kRedoneTurn };
 
 void Meet(SimServer& sim, const Interference& interference, Meeting meeting) {
   SCOPED_TRACE(fmt::format("{}, meeting {}", interference.commands, static_cast<int>(meeting)));
   sim.Ask("FLUSHALL\nSET a 1\nSET t 1 EX 9999");
+  const std::uint64_t failed = sim.failed_batches;
   const std::string_view keys = "amtz";
   std::vector<RespClient> watchers;
   for (const char key : keys)
     watchers.emplace_back(sim.Connect()).Ask(fmt::format("WATCH other {0}\nWATCH {0}", key));
   RespClient blocker = sim.Connect(), writer = sim.Connect();
-  if (meeting != Meeting::kLaterTurn) sim.log.HoldTurns(meeting == Meeting::kSameTurn ? 1 : 3);
+  if (meeting != Meeting::kLaterTurn) sim.log.HoldTurns();
   blocker.Send("DEL nothing");
   sim.Pass(5);
   writer.Send(interference.commands);
   sim.Pass(5);
   for (RespClient& watcher : watchers) watcher.Send("MULTI\nECHO ran\nEXEC");
   sim.Pass(5);
-  if (meeting == Meeting::kReplacedTurn) sim.log.Decide(ProposalOutcome::kReplaced);
+  if (meeting == Meeting::kRedoneTurn) sim.FailBatches();
   sim.log.Release();
   for (std::size_t i = 0; i < keys.size(); ++i) {
     const bool changed = interference.changed.find(keys[i]) != std::string_view::npos;
     EXPECT_EQ(watchers[i].Read(3), changed ? "OK, QUEUED, nil" : R"(OK, QUEUED, ["ran"])")
         << keys[i];
   }
+  if (meeting == Meeting::kRedoneTurn && !interference.changed.empty()) {
+    EXPECT_EQ(sim.failed_batches, failed + 1);
+  }
+  sim.fs.Heal();
 }
 
 SIM_TEST(WatchTest, ExecRunsExactlyWhenNoWatchedKeyHasChanged) {
   using enum Meeting;
   for (const Interference& interference : kInterferences) {
-    for (const Meeting meeting : {kLaterTurn, kSameTurn, kUncommittedTurn, kReplacedTurn})
+    for (const Meeting meeting : {kLaterTurn, kSameTurn, kRedoneTurn})
       Meet(*this, interference, meeting);
   }
 }

@@ -83,7 +83,8 @@ SIM_TEST(BlockingTest, AWaiterKeepsItsPlaceIfTheTurnThatServedItIsRefused) {
 
 SIM_TEST(BlockingTest, AClientThatBlockedBehindARefusedPopIsServed) {
   Ask("RPUSH q x\nBEACH.FLUSH");
-  log.HoldTurns(2);
+  log.HoldTurns();
+  const RespClient earlier = BlockedIn(*this, "DEL nothing");
   RespClient mover = BlockedIn(*this, "LMOVE q done LEFT LEFT"),
              waiter = BlockedIn(*this, "BLPOP q 0");
   fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
@@ -98,11 +99,10 @@ SIM_TEST(BlockingTest, AWaiterThatARedoneTurnParksSeesTheLaterWritesOfThatTurn) 
   const RespClient earlier = BlockedIn(*this, "DEL nothing"),
                    first = BlockedIn(*this, "RPUSH q x\nLPOP q"),
                    second = BlockedIn(*this, "RPUSH q y\nRPUSH other z");
-  log.Decide(ProposalOutcome::kCommitted);
-  Pass();
-  log.Decide(ProposalOutcome::kReplaced);
+  FailBatches();
   log.Release();
   EXPECT_EQ(waiter.Read(), R"(["q" "y"])");
+  EXPECT_EQ(failed_batches, 1u);
 }
 
 SIM_TEST(BlockingTest, AWaiterOnManyKeysRunsOnceAfterATransactionThatWritesThemAll) {

@@ -43,7 +43,7 @@ struct TwoServers : server_test::SimServer {
   }
   std::uint64_t NowMs() { return world.clock().MonotonicNanos() / service::kMillisecond; }
 
-  LocalCommitLog second_log{world.clock()};
+  StandaloneLog second_log{world.clock()};
   service::Settings second_settings{
       .dir = "/second", .bind = "sim", .port = 6380, .memory = 8u << 20, .read_threads = 2};
   std::optional<server::Server> second;
@@ -87,18 +87,6 @@ FAILOVER_TEST(LogsInAndSelectsTheDatabaseOnTheNextNode) {
   ASSERT_TRUE(client.Put("a", "1").ok());
   EXPECT_EQ(*Open("sim:6380", options)->Get("a"), "1");
   EXPECT_EQ(client.Commit(BatchBuilder().Put("a", "2").batch()).error().code(), Code::kConflict);
-}
-
-FAILOVER_TEST(RepeatsARefusedWriteOnTheNextNodeIfTheNodeHasNoLeader) {
-  Client client = *Open(kBoth);
-  log.HoldTurns();
-  // The server proposes a write three times before it replies with TRYAGAIN.
-  const auto refuse = [&] {
-    for (int i = 0; i < 3; ++i) log.Decide(ProposalOutcome::kReplaced);
-  };
-  During([&] { EXPECT_EQ(client.Call({"INCR", "n"}).integer, 1); }, 10, refuse);
-  log.Release();
-  EXPECT_EQ(Ask("EXISTS n") + AskSecond("EXISTS n"), "01");
 }
 
 FAILOVER_TEST(LeavesAStoppingNodeWithoutAnError) {

@@ -61,13 +61,14 @@ SIM_TEST(BadClientTest, WhoLeavesInTheMiddleHasWrittenWholeRequestsAlone) {
 SIM_TEST(BadClientTest, ATransactionOutlivesItsConnection) {
   RespClient killed = Connect();
   log.HoldTurns();
-  killed.Send("MULTI\nCLIENT SETNAME ghost\nEXEC");
+  killed.Send("MULTI\nCLIENT SETNAME ghost\nSET a 1\nEXEC");
   Pass();
   EXPECT_EQ(Ask("CLIENT KILL ID 1"), "1");
   Pass();
-  log.Decide(ProposalOutcome::kReplaced);
+  FailBatches();
   log.Release();
   Pass();
+  EXPECT_EQ(failed_batches, 1u);
   EXPECT_TRUE(service().clients.All().empty());
 }
 

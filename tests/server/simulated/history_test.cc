@@ -22,9 +22,9 @@ void Disturb(SimServer& sim, Random& random) {
       sim.Ask("BEACH.COMPACT");
       break;
     case 1:
-      sim.log.HoldTurns(1 + random.Uniform(3));
+      sim.log.HoldTurns();
       sim.Pass(random.OneIn(2) ? 1 : 31'000);
-      if (random.OneIn(2)) sim.log.Decide(ProposalOutcome::kReplaced);
+      if (random.OneIn(2)) sim.FailBatches(1 + random.Uniform(2));
       sim.log.Release();
       sim.Ask("DEL nothing");
       break;
@@ -60,7 +60,7 @@ RunFigures RunHistory(std::uint64_t seed) {
       Disturb(sim, random);
       for (const auto client : clients) threads.Join(client);
       sim.network.BreakOneIn(0);
-      sim.Ask("DEL nothing");  // This write waits for all proposals that are still pending.
+      sim.Ask("DEL nothing");  // This write waits for the turn that is still running.
       sim.CutPower();
     }
     RespClient last = sim.Connect();

@@ -1,18 +1,18 @@
-// A test fixture that runs a complete server in the simulation. Its commit log lets a test delay
-// commits and choose their outcomes.
+// A test fixture that runs a complete server in the simulation. Its log lets a test hold back turns
+// and read barriers.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "beachdb/client.h"
 #include "daemon/server.h"
-#include "server_base/local_commit_log.h"
+#include "server_base/standalone_log.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_network.h"
@@ -23,31 +23,26 @@ namespace beachdb::server_test {
 using testing::HasSubstr;
 using testing::StartsWith;
 
-class ScriptedLog final : public LocalCommitLog {
+class ScriptedLog : public StandaloneLog {
  public:
-  using LocalCommitLog::LocalCommitLog;
+  ScriptedLog(SimWorld& world, std::optional<server::Server>& server)
+      : StandaloneLog(world.clock()), world_(world), server_(server) {}
 
-  // Keeps all further proposals pending until the test calls Decide or Release. Up to `depth`
-  // proposals may be pending at once.
-  void HoldTurns(std::size_t depth = 1) { held_depth_ = depth; }
+  // Makes the sequencer wait before it writes a batch, as if the disk hung, until the test calls
+  // PassOneTurn or Release.
+  void HoldTurns() { turns_pass_ = false; }
+  void PassOneTurn() { turns_pass_ = holds_next_turn_ = true; }
   void HoldBarriers() { barriers_pass_ = false; }
-  void Decide(ProposalOutcome end) {
-    verdicts_.push_back({.outcome = end, .why = Error(Code::kBusy, "another leader")});
-    wake_();
-  }
   void Release() {
-    held_depth_ = 0;
-    barriers_pass_ = true;
-    wake_();
+    turns_pass_ = true;
+    holds_next_turn_ = false;
+    if (!std::exchange(barriers_pass_, true) && server_) server_->WakeReactors();
   }
 
-  void OnProgress(std::function<void()> wake) override { wake_ = std::move(wake); }
-  std::size_t depth() const override { return std::max<std::size_t>(held_depth_, 1); }
-  std::optional<ProposalResult> TakeResult() override {
-    if (verdicts_.empty()) return held_depth_ > 0 ? std::nullopt : std::optional(ProposalResult());
-    const ProposalResult first = verdicts_.front();
-    verdicts_.pop_front();
-    return first;
+  void EndCommands() override {
+    StandaloneLog::EndCommands();
+    if (!turns_pass_) world_.scheduler().WaitForFlag("the release of a turn", turns_pass_);
+    if (std::exchange(holds_next_turn_, false)) turns_pass_ = false;
   }
   bool HasPassed(std::uint64_t /*barrier*/) const override { return barriers_pass_; }
   bool allows_extensions() const override { return extensions_allowed; }
@@ -55,10 +50,11 @@ class ScriptedLog final : public LocalCommitLog {
   bool extensions_allowed = true;
 
  private:
-  std::size_t held_depth_ = 0;
+  SimWorld& world_;
+  std::optional<server::Server>& server_;
+  bool turns_pass_ = true;
+  bool holds_next_turn_ = false;
   bool barriers_pass_ = true;
-  std::deque<ProposalResult> verdicts_;
-  std::function<void()> wake_;
 };
 
 struct SimServer {
@@ -89,6 +85,22 @@ struct SimServer {
     Start();
   }
 
+  // Makes the next `attempts` writes of a batch fail before they reach the WAL, so that the
+  // sequencer runs their commands again. The next batch then needs a WAL file that cannot be made.
+  void FailBatches(std::uint64_t attempts = 1) {
+    Fault fault{.ops = {FileOp::kOpen, FileOp::kRename}, .name = ".wal"};
+    const FaultFileSystem::FaultId lasting = fs.Inject(fault);
+    // Use up the open WAL file, and the one that the engine may have prepared.
+    do {
+      ASSERT_TRUE(db().Flush().ok());
+      Pass();
+    } while (db().Delete("no such key").ok());
+    fs.Remove(lasting);
+    fault.times = attempts;
+    fault.then = [this](const FileCall& /*call*/) { ++failed_batches; };
+    fs.Inject(fault);
+  }
+
   // Makes SETRANGE store whole values instead of chunks. A test can then cause a large write or
   // store a large record with a small request.
   void KeepStringsWhole() { settings.inline_size = UINT32_MAX; }
@@ -110,10 +122,11 @@ struct SimServer {
   FaultFileSystem fs{disk};
   SimWorld world;
   SimNetwork network{world};
-  ScriptedLog log{world.clock()};
+  ScriptedLog log{world, server};
   service::Settings settings{.dir = "/db", .bind = "sim", .memory = 8u << 20, .read_threads = 2};
   server::Access access;
   std::string logged;
+  std::uint64_t failed_batches = 0;  // see FailBatches
   std::optional<server::Server> server;
 };
 

@@ -15,19 +15,19 @@ struct ManualClock final : Clock {
 
 TEST(TimeTest, ItStandsStillWhileATurnIsEvaluatedAndLagsDuringItsSync) {
   ManualClock clock;
-  LocalCommitLog log(clock);
+  StandaloneLog log(clock);
   const std::uint64_t began = log.BeginTurn();
   clock.elapsed_ms += 5000;
   EXPECT_EQ(log.NowMs(), began);
-  log.Propose({});
+  log.EndCommands();
   EXPECT_EQ(log.NowMs(), began + 4900);
-  log.NoteIdle();
+  log.EndTurn();
   EXPECT_EQ(log.NowMs(), began + 5000);
 }
 
 TEST(TimeTest, ItRunsOnAfterTheClockWasSetBackUntilThatHasCaughtUp) {
   ManualClock clock;
-  LocalCommitLog log(clock);
+  StandaloneLog log(clock);
   const std::uint64_t before = log.NowMs();
   clock.wall_start_ms -= 60'000;
   EXPECT_EQ(log.NowMs(), before);

@@ -47,13 +47,13 @@ SIM_TEST(TrackingTest, AKeyIsInvalidatedOncePerReadOnEveryReactor) {
 
 SIM_TEST(TrackingTest, AnInvalidationWaitsForTheReplyOfARead) {
   RespClient writer = Connect(), reader = ConnectTracking(*this);
-  log.HoldTurns(2);
+  log.HoldTurns();
   writer.Send("SET a 1");
   Pass();
   reader.Send("MULTI\nGET a\nEXEC");
   EXPECT_EQ(reader.Read(2), "OK, QUEUED");
   Pass();
-  log.Decide(ProposalOutcome::kCommitted);
+  log.PassOneTurn();
   EXPECT_EQ(writer.Read(), "OK");
   Pass(2000);
   EXPECT_FALSE(reader.HasReply());
@@ -69,7 +69,7 @@ SIM_TEST(TrackingTest, AnInvalidationDoesNotWaitForASlowWrite) {
   Pass();
   reader.Send("SET b 1");
   Pass();
-  log.Decide(ProposalOutcome::kCommitted);
+  log.PassOneTurn();
   EXPECT_EQ(reader.Read(), Invalid("a"));
   log.Release();
   EXPECT_EQ(reader.Read(), "OK");

@@ -41,7 +41,7 @@ class MovableClock final : public Clock {
   SimServer& sim_;
   std::int64_t offset_ms_ = 0;
   std::int64_t step_ms_ = 0;
-  LocalCommitLog log_{*this};
+  StandaloneLog log_{*this};
 };
 
 double Number(const std::string& reply) { return std::stod(reply); }

@@ -1,4 +1,4 @@
-// Tests a turn of the sequencer with each of the three outcomes of its proposal.
+// Tests a turn of the sequencer whose batch is written, is refused, or has an unknown outcome.
 #include <vector>
 
 #include <fmt/format.h>
@@ -124,26 +124,14 @@ SIM_TEST(TurnTest, ADeadlineRefusesWhatWasNotTakenAndIsUnknownAfterwards) {
   EXPECT_EQ(first.Ask("MGET taken withdrawn"), "[\"1\" nil]");
 }
 
-SIM_TEST(TurnTest, TurnsUnderWayBuildOnEachOtherAndAreLostTogether) {
-  RespClient first = Connect(), second = Connect();
-  const auto two_turns = [&](std::initializer_list<ProposalOutcome> ends) {
-    log.HoldTurns(2);
-    for (RespClient* client : {&first, &second}) {
-      client->Send("INCR n");
-      Pass();
-    }
-    for (const ProposalOutcome end : ends) log.Decide(end);
-    log.Release();
-    const std::string reply = first.Read().substr(0, 4);
-    return reply + " " + second.Read().substr(0, 4);
-  };
-  using enum ProposalOutcome;
-  EXPECT_EQ(two_turns({kCommitted, kCommitted}), "1 2");
-  EXPECT_EQ(two_turns({kReplaced}), "3 4");
-  EXPECT_EQ(two_turns({kCommitted, kUnknown}), "5 -UNK");
-  EXPECT_EQ(two_turns({kReplaced, kReplaced, kReplaced}), "-TRY -TRY");
-  EXPECT_EQ(two_turns({kUnknown, kReplaced}), "-UNK -UNK");
-  EXPECT_EQ(Ask("GET n"), "\"5\"");
+SIM_TEST(TurnTest, ABatchThatFailsBeforeTheWalGetsOneMoreAttempt) {
+  Ask("SET n 7");
+  FailBatches(1);
+  EXPECT_EQ(Ask("INCR n\nINCR n"), "8, 9");
+  EXPECT_EQ(failed_batches, 1u);
+  FailBatches(2);
+  EXPECT_THAT(Ask("INCR n\nGET n"), testing::MatchesRegex("-TRYAGAIN .*, \"9\""));
+  EXPECT_EQ(Ask("INCR n"), "10");
 }
 
 SIM_TEST(TurnTest, AStopLeavesTheBalancerAnswersWhatIsUnderWayAndSyncs) {

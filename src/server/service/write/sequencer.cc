@@ -8,6 +8,14 @@
 #include "service/errors.h"
 
 namespace beachdb::service {
+namespace {
+
+// Returns whether a batch that has failed with `error` may still be in the WAL (see Db::WriteMany).
+bool MayBeApplied(const Error& error) {
+  return error.code() != Code::kNoSpace && error.code() != Code::kBusy;
+}
+
+}  // namespace
 
 using Effect = Proposal::Effect;
 using MayWrite = Proposal::MayWrite;
@@ -17,19 +25,23 @@ bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
   for (PipelineRef& pipeline : waiters.TakeInterrupted()) {
     if (waiters.Remove(*pipeline)) waiting.Push(std::move(pipeline));
   }
-  const bool begins = (!waiting.empty() || waiters.has_ready()) && proposals_.size() < log_.depth();
-  if (begins) Begin(waiting);
-  std::optional<ProposalResult> result = proposals_.empty() ? std::nullopt : log_.TakeResult();
-  if (!result) return begins;
-  Finish(*std::move(result), answered);
-  if (proposals_.empty()) log_.NoteIdle();
+  if (waiting.empty() && !waiters.has_ready()) return false;
+
+  Proposal proposal(shard_);
+  Evaluate(proposal, waiting);
+  Status written = Write(proposal);
+  while (!written.ok() && Redo(proposal, written.error())) written = Write(proposal);
+  if (written.ok()) {
+    proposal.Commit(answered);
+    KeepBatchMemory(proposal);
+  } else {
+    proposal.Complete(answered);
+  }
+  log_.EndTurn();
   return true;
 }
 
-void Sequencer::Begin(FairQueue& waiting) {
-  WriteSet* const below = proposals_.empty() ? nullptr : &proposals_.back().writes;
-  Proposal& proposal = proposals_.emplace_back(shard_);
-  proposal.writes.below = below;
+void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
   std::swap(proposal.batch, spare_batch_);
   proposal.failure = shard_.health.halted();
   if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
@@ -41,16 +53,16 @@ void Sequencer::Begin(FairQueue& waiting) {
   constexpr std::uint64_t kTurnNanosMin = 2 * kMillisecond;
   proposal.Fill(evaluator, waiting,
                 std::clamp(3 * apply_nanos_ / 2, kTurnNanosMin, Proposal::kTurnNanosMax));
-  Propose(proposal);
+  BuildBatch(proposal);
 }
 
-void Sequencer::Propose(Proposal& proposal) {
+void Sequencer::BuildBatch(Proposal& proposal) const {
   proposal.BuildBatch();
   if (shard_.archive != nullptr) proposal.AddTimeStamp();
-  log_.Propose(proposal.batch);
 }
 
-ProposalResult Sequencer::Apply(const Proposal& proposal) {
+Status Sequencer::Write(const Proposal& proposal) {
+  log_.EndCommands();
   const std::shared_ptr<Db> db = shard_.db.Current();
   BatchWrite write{&proposal.batch, {proposal.sync ? Durability::kSync : Durability::kBuffered}};
   const std::uint64_t began = service_.clock.MonotonicNanos();
@@ -62,9 +74,7 @@ ProposalResult Sequencer::Apply(const Proposal& proposal) {
   // Report the result to the health monitor, unless the batch succeeded and had no puts. Deletes
   // can succeed on a full disk, so their success does not show that writes work again.
   if (proposal.puts || !write.result.ok()) shard_.health.NoteWrite(write.result);
-  if (write.result.ok()) return {};
-  if (const Code code = write.result.error().code(); code == Code::kNoSpace || code == Code::kBusy)
-    return {.outcome = ProposalOutcome::kReplaced, .why = write.result};
+  if (write.result.ok() || !MayBeApplied(write.result.error())) return write.result;
   // Find out whether the write failed while appending to the WAL or while syncing it, by syncing
   // again. The engine recovers from a failed append. After a failed sync it returns kShutDown, and
   // the server must become read-only.
@@ -74,31 +84,7 @@ ProposalResult Sequencer::Apply(const Proposal& proposal) {
   // The WAL may contain the failed batch, so record that there may be unsynced data. From now on,
   // even a write that changes nothing must wait for a successful sync before it is acknowledged.
   unsynced_ = true;
-  return {.outcome = ProposalOutcome::kUnknown, .why = write.result};
-}
-
-void Sequencer::Finish(ProposalResult result, std::vector<PipelineRef>& answered) {
-  if (result.outcome == ProposalOutcome::kCommitted) result = Apply(proposals_.front());
-  if (result.outcome == ProposalOutcome::kCommitted) {
-    proposals_.front().Commit(answered);
-    KeepBatchMemory(proposals_.front());
-    proposals_.pop_front();
-    if (!proposals_.empty()) proposals_.front().writes.below = nullptr;
-    return;
-  }
-  // The proposal failed, and so did all later ones. Undo them, newest first, and then evaluate them
-  // again in their original order.
-  for (auto proposal = proposals_.rbegin(); proposal != proposals_.rend(); ++proposal)
-    proposal->writes.Rewind({});
-  WriteSet* below = nullptr;
-  proposals_.remove_if([&](Proposal& proposal) {
-    proposal.writes.below = below;
-    const bool reproposed = Redo(proposal, result);
-    if (reproposed) below = &proposal.writes;
-    if (!reproposed) proposal.Complete(answered);
-    return !reproposed;
-  });
-  shard_.waiters.NoteAllChanged();
+  return write.result;
 }
 
 // A batch that grows anew in each turn copies large values twice and causes page faults. The batch
@@ -110,14 +96,15 @@ void Sequencer::KeepBatchMemory(Proposal& proposal) {
   std::swap(proposal.batch, spare_batch_);
 }
 
-bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
+bool Sequencer::Redo(Proposal& proposal, const Error& why) {
+  proposal.writes.Rewind({});
   const bool gives_up = proposal.may_write == MayWrite::kNothing;
-  if (result.outcome == ProposalOutcome::kUnknown || !proposal.failure.ok()) {
+  if (MayBeApplied(why) || !proposal.failure.ok()) {
     proposal.may_write = MayWrite::kNothing;
-  } else if (result.why.error().code() == Code::kNoSpace) {
+  } else if (why.code() == Code::kNoSpace) {
     proposal.may_write = MayWrite::kDeletions;
   }
-  proposal.failure = result.why;
+  proposal.failure = why;
   proposal.batch.Clear();
   proposal.sync = proposal.puts = false;
 
@@ -129,7 +116,7 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
     const std::size_t planned = evaluator.Plan(pipeline);
     pipeline.replies.clear();
     for (pipeline.next = slice.from; pipeline.next < slice.to; ++effect) {
-      if (*effect == Effect::kWrote && result.outcome == ProposalOutcome::kUnknown) {
+      if (*effect == Effect::kWrote && MayBeApplied(why)) {
         *effect = Effect::kUnknown;
         service_.metrics.writes_unknown.Add();
       }
@@ -147,7 +134,6 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
           break;
         }
       }
-      const Error& why = result.why.error();
       pipeline.Refuse(
           pipeline.next,
           *effect == Effect::kUnknown ? UnknownOutcome(why.ToString()) : RefusalFor(why),
@@ -156,7 +142,8 @@ bool Sequencer::Redo(Proposal& proposal, const ProposalResult& result) {
     }
   }
   std::erase_if(proposal.slices, [](const auto& slice) { return slice.pipeline == nullptr; });
-  if (!gives_up) Propose(proposal);
+  if (!gives_up) BuildBatch(proposal);
+  shard_.waiters.NoteAllChanged();
   return !gives_up;
 }
 

@@ -118,7 +118,7 @@ class WriteSet {
   // Appends the puts, deletes and range deletes to `batch`.
   Status WriteTo(WriteBatch& batch) const;
 
-  // The write set of the previous batch while that batch is not yet committed, and null otherwise.
+  // On a cluster's leader, the write set of the previous turn until that turn has committed.
   WriteSet* below = nullptr;
 
  private:

@@ -1,5 +1,5 @@
-// The commit log of a single node. Every proposal commits immediately, and becomes durable through
-// the engine's WAL when the sequencer applies it.
+// The barriers and the time of a standalone server, whose only log is the engine's WAL. Every
+// barrier has passed at once, because no other node writes.
 //
 // The time that this log reports for TTLs follows the system clock, with three exceptions:
 //  - While the sequencer runs a batch of commands, the time does not advance. Otherwise a
@@ -8,6 +8,8 @@
 //    see a key expire although that batch extends its TTL.
 //  - If the system clock is set back, the time keeps advancing, 1% slower than the monotonic
 //    clock, until the system clock has caught up. An expired key therefore stays expired.
+//
+// Thread safety: thread-safe, but only the sequencer calls BeginTurn, EndCommands and EndTurn.
 #pragma once
 
 #include <algorithm>
@@ -15,25 +17,25 @@
 #include <cstdint>
 
 #include "io/clock.h"
-#include "server_base/commit_log.h"
+#include "server_base/log_view.h"
 
 namespace beachdb {
 
-class LocalCommitLog : public CommitLog {
+class StandaloneLog : public LogView {
  public:
-  explicit LocalCommitLog(Clock& clock) : clock_(clock) {}
+  explicit StandaloneLog(Clock& clock) : clock_(clock) {}
 
-  void OnProgress(std::function<void()> /*wake*/) override {}
-
-  std::size_t depth() const override { return 1; }
-  std::uint64_t BeginTurn() override {
+  // Returns the time, in milliseconds since 1970, that all commands of a turn use. The sequencer
+  // calls it again if it repeats the commands. Tests override it to control that time.
+  virtual std::uint64_t BeginTurn() {
     Advance(SteadyMs());
     lag_ms_.store(kLagMsMax);
     return latest_ms_.fetch_or(kFrozen) & ~kFrozen;
   }
-  void Propose(const WriteBatch& /*batch*/) override { latest_ms_.fetch_and(~kFrozen); }
-  std::optional<ProposalResult> TakeResult() override { return ProposalResult(); }
-  void NoteIdle() override {
+  // Notes that the commands have run, and that their batch is about to be written. Tests override
+  // it to hold back that write.
+  virtual void EndCommands() { latest_ms_.fetch_and(~kFrozen); }
+  void EndTurn() {
     lag_ms_.store(0);
     latest_ms_.fetch_and(~kFrozen);
   }
