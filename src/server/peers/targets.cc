@@ -50,7 +50,7 @@ std::string Targets::ErrorOfName(const State& name) const {
   for (const State& state : states_) {
     if (!IsAddressOf(state, name)) continue;
     std::string reason = state.error;
-    if (state.found == self_) {
+    if (state.found == self_.node) {
       reason = "the address leads to this node itself";
     } else if (const Link* const link = FindOpen(links_, state.found)) {
       if (count == 1 || link->peer().group.cluster != 0) return {};
@@ -72,7 +72,9 @@ std::string Targets::WhyUnanswered(const std::string& address) const {
   constexpr const char* kPending = "it has not answered yet";
   // The name of one node may also have addresses on which that node does not listen.
   for (const auto& [node, link] : links_) {
-    if (link->is_open() && link->peer().address == address) return {};
+    if (link->is_open() && link->peer().address == address &&
+        (TrustsAdvertisedAddresses() || IsAtTarget(node)))
+      return {};
   }
   bool is_target = false;
   for (const State& state : states_) {
@@ -83,6 +85,11 @@ std::string Targets::WhyUnanswered(const std::string& address) const {
     return state.ip.empty() ? reason : fmt::format("{} ({})", reason, state.ip);
   }
   return is_target ? "" : kPending;
+}
+
+bool Targets::IsAtTarget(NodeId node) const {
+  return std::any_of(states_.begin(), states_.end(),
+                     [&](const State& state) { return state.found == node && IsAnswered(state); });
 }
 
 Status Targets::StartAttempt(Connector& connector, const State& state) {
@@ -153,7 +160,8 @@ void Targets::OnReached(std::uint64_t number, const PeerIdentity& peer) {
 
 void Targets::OnLinkUp(const PeerIdentity& peer) {
   for (State& state : states_) {
-    if (!state.is_name && state.ip.empty() && state.target.address == peer.address) {
+    if (TrustsAdvertisedAddresses() && !state.is_name && state.ip.empty() &&
+        state.target.address == peer.address) {
       state.found = peer.node;
       state.found_process = peer.process;
     }
@@ -179,13 +187,14 @@ Targets::State* Targets::Find(std::uint64_t number) {
 
 bool Targets::IsAnswered(const State& state) const {
   const Link* const link = FindOpen(links_, state.found);
-  return state.found == self_ || (link != nullptr && link->peer().process == state.found_process);
+  return state.found == self_.node ||
+         (link != nullptr && link->peer().process == state.found_process);
 }
 
 bool Targets::IsSatisfied(const State& state) const {
   const NodeId node = state.target.node;
   if (node == 0) return IsAnswered(state);
-  return node == self_ || FindOpen(links_, node) != nullptr;
+  return node == self_.node || FindOpen(links_, node) != nullptr;
 }
 
 void Targets::SetError(State& state, const std::string& reason) {

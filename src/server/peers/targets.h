@@ -24,7 +24,8 @@ namespace beachdb::cluster::peers {
 
 class Targets {
  public:
-  Targets(NodeId self, const Links& links, ProblemLog& problems, std::uint64_t seed)
+  // `self` always holds this node's current cluster. All references must outlive the object.
+  Targets(const PeerIdentity& self, const Links& links, ProblemLog& problems, std::uint64_t seed)
       : self_(self), links_(links), problems_(problems), random_(seed) {}
 
   // Replaces the targets. Those that remain keep their state.
@@ -32,6 +33,7 @@ class Targets {
   std::string ErrorOf(const std::string& address) const;
   bool HasTried(const std::string& address) const;
   std::string WhyUnanswered(const std::string& address) const;
+  bool IsAtTarget(NodeId node) const;
 
   // Starts the attempts that are due. Returns when the next one is due, or UINT64_MAX.
   std::uint64_t Dial(Connector& connector, std::uint64_t now);
@@ -69,12 +71,14 @@ class Targets {
   }
   static Status StartAttempt(Connector& connector, const State& state);
   std::string ErrorOfName(const State& name) const;
+  // A node without a cluster chooses one by its targets, so it dials each of them itself.
+  bool TrustsAdvertisedAddresses() const { return self_.group.cluster != 0; }
   // Returns whether the process that was last found at the address is this one or is linked.
   bool IsAnswered(const State& state) const;
   bool IsSatisfied(const State& state) const;
   void SetError(State& state, const std::string& reason);
 
-  const NodeId self_;
+  const PeerIdentity& self_;
   const Links& links_;
   ProblemLog& problems_;
   Random random_;

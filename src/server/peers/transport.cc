@@ -30,7 +30,7 @@ class Transport::Impl {
         now_{.real = network.clock().MonotonicNanos()},
         problems_(logger, network.clock()),
         connector_(network, poller_),
-        targets_(self_.node, links_, problems_, seed),
+        targets_(self_, links_, problems_, seed),
         admission_(*poller_, self_, security_, links_, targets_, problems_) {}
 
   net::Poller& poller() { return *poller_; }
@@ -202,6 +202,8 @@ bool Transport::HasTried(const std::string& address) const {
 std::string Transport::WhyUnanswered(const std::string& address) const {
   return impl_->targets().WhyUnanswered(address);
 }
+
+bool Transport::IsAtTarget(NodeId peer) const { return impl_->targets().IsAtTarget(peer); }
 
 std::size_t Transport::Queued(NodeId peer) const {
   const peers::Link* const link = impl_->LinkTo(peer);

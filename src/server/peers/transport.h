@@ -84,6 +84,9 @@ class Transport final : public GroupLinks {
   // Returns an empty string if every IP address of the target at `address` leads to this node or to
   // a linked one, or if a linked node advertises `address`. Otherwise it returns the reason.
   std::string WhyUnanswered(const std::string& address) const;
+  // Returns whether the linked process of `peer` is at the address of a target. A node without a
+  // cluster knows that only from dialling the address, whatever a peer that dials in advertises.
+  bool IsAtTarget(NodeId peer) const;
   // Returns the size of the messages to `peer` that the socket has not taken yet.
   std::size_t Queued(NodeId peer) const override;
 

@@ -39,6 +39,27 @@ PEERS_TEST(TransportTest, UrgentMessagesOvertakeALargeOne, 1) {
   EXPECT_TRUE(b.messages == expected);
 }
 
+PEERS_TEST(TransportTest, ANodeWithoutAClusterFindsItsTargetsOnlyByDialling, 4) {
+  TestNode &fresh = nodes.Add({.node = 2, .cluster = 0}), &listed = nodes.Add({1});
+  TestNode& other = nodes.Add({.node = 3, .advertised = listed.self.address});
+  listed.is_paused = true;
+  fresh.Dial(listed);
+  ASSERT_TRUE(nodes.Link(other, fresh));
+  EXPECT_FALSE(fresh->IsAtTarget(3));
+  EXPECT_NE(fresh->WhyUnanswered(listed.self.address), "");
+
+  // A second connection confirms a link that the peer has opened, and does not replace it.
+  fresh->SetTargets({});
+  listed.is_paused = false;
+  nodes.RunFor(100 * kMilli);
+  ASSERT_TRUE(nodes.Link(listed, fresh));
+  EXPECT_FALSE(fresh->IsAtTarget(1));
+  fresh.Dial(listed);
+  EXPECT_TRUE(nodes.RunUntil([&] { return fresh->IsAtTarget(1); }));
+  EXPECT_FALSE(fresh->IsAtTarget(3));
+  EXPECT_EQ(fresh.ups.size(), 2u);
+}
+
 PEERS_TEST(TransportTest, NodesThatDialEachOtherSeeOneLink, 12) {
   const std::array<TestNode*, 3> all = {&nodes.Add({1}), &nodes.Add({2}), &nodes.Add({3})};
   std::vector<Transport::Target> targets;

@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "replication/health/watchdog.h"
+#include "replication/membership/lobby.h"
 #include "service/errors.h"
 
 namespace beachdb::cluster {
@@ -77,6 +78,28 @@ Status RootLoop::JoinCluster(ClusterId cluster) {
   return OpenGroup({});
 }
 
+void RootLoop::JoinClusterOfPeer() {
+  const std::vector<NodeId> linked = peers_->Linked();
+  const auto member = std::ranges::find_if(linked, [this](NodeId node) {
+    const PeerIdentity* const peer = transport_->IdentityOf(node);
+    return peer != nullptr && peer->group.cluster != 0 && MayJoinWith(*transport_, seeds_, node);
+  });
+  if (member == linked.end() || identity_.get().cluster != 0) return;
+  if (const Status joined = JoinCluster(transport_->IdentityOf(*member)->group.cluster);
+      !joined.ok())
+    return context_.Fail(joined.error());
+  for (const NodeId node : linked) {
+    // The transport has just closed the links to other clusters.
+    if (transport_->IsLinked(node)) Greet(node);
+  }
+}
+
+void RootLoop::Greet(NodeId peer) {
+  if (parts_ == nullptr) return;
+  parts_->raft->OnLinkUp(peer);
+  parts_->raft->SendReport(peer);
+}
+
 // ---- input from peers ---------------------------------------------------------------------------
 
 void RootLoop::TellSequencer(PeerEvent event) {
@@ -90,13 +113,7 @@ void RootLoop::OnLinkUp(const PeerIdentity& peer) {
   TellSequencer({PeerEvent::What::kLinkUp, peer.node});
   peers_->VersionOf(peer.node) >= kShardsVersion ? shared_links_.OnLinkUp(peer)
                                                  : shared_links_.OnLinkDown(peer.node);
-  if (identity_.get().cluster == 0 && peer.group.cluster != 0) {
-    if (const Status joined = JoinCluster(peer.group.cluster); !joined.ok())
-      context_.Fail(joined.error());
-  }
-  if (parts_ == nullptr) return;
-  parts_->raft->OnLinkUp(peer.node);
-  parts_->raft->SendReport(peer.node);
+  parts_ != nullptr ? Greet(peer.node) : JoinClusterOfPeer();
 }
 
 void RootLoop::OnLinkDown(NodeId peer) {
@@ -202,7 +219,9 @@ void RootLoop::Run() {
 void RootLoop::IterateWithoutCluster(const LoopInput& input) {
   for (const AdminCall& call : input.calls)
     call.finish(service::TryAgain("this node has not found a cluster yet; ask a member"));
-  if (context_.Now() < periodic_at_) return;
+  // A peer that has dialled in may since have answered at a seed, or have joined a cluster.
+  JoinClusterOfPeer();
+  if (parts_ != nullptr || context_.Now() < periodic_at_) return;
   periodic_at_ = context_.Now() + RaftLoop::kPeriod;
   UpdateTargets();
   PublishWithoutCluster();
@@ -305,6 +324,12 @@ void RootLoop::Describe(ClusterStatus& status) const {
   for (const std::string& seed : seeds_) {
     const std::string why = status.role == Role::kJoining ? transport_->ErrorOf(seed) : "";
     if (!why.empty()) status.problems.push_back(fmt::format("{} cannot be joined: {}", seed, why));
+  }
+  if (parts_ != nullptr) return;
+  for (const NodeId node : peers_->Linked()) {
+    const PeerIdentity* const peer = transport_->IdentityOf(node);
+    if (peer != nullptr && peer->group.cluster != 0 && !MayJoinWith(*transport_, seeds_, node))
+      status.problems.push_back("This node waits for a cluster. " + DescribeUnlistedPeer(*peer));
   }
 }
 

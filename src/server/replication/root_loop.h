@@ -61,6 +61,10 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
   PeerIdentity Self() const;
   Status OpenGroup(const AppliedState& applied);
   Status JoinCluster(ClusterId cluster);
+  // Joins the cluster of a linked peer, if this node has none and MayJoinWith allows it.
+  void JoinClusterOfPeer();
+  // Tells the Raft loop of a link, and sends this node's report on it.
+  void Greet(NodeId peer);
   void IterateWithoutCluster(const LoopInput& input);
   void PublishWithoutCluster();
   void UpdateBans();

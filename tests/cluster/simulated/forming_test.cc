@@ -211,6 +211,70 @@ TEST(FormingTest, EmptyNodesWaitForTheArchiveAndStillStopAtOnce) {
   });
 }
 
+// The nodes 0 and 1 keep dialling their silent member 2, whose address now belongs to a new node.
+// That node and the nodes 3 and 4 list only each other.
+void ReuseAnAddressForANewCluster(SimCluster& sim, std::uint64_t mode) {
+  sim.Form(3);
+  EXPECT_EQ(sim.Ask(0, "SET balance 100"), "OK");
+  const cluster::ClusterId old = sim.StatusOf(0).cluster;
+  sim.Wipe(2);
+  sim.AddNode();
+  sim.AddNode();
+  for (int i = 2; i < 5; ++i) {
+    sim.node(i).settings.cluster = mode;
+    sim.node(i).settings.cluster_peers = SimCluster::PeerAddress(2) + " " +
+                                         SimCluster::PeerAddress(3) + " " +
+                                         SimCluster::PeerAddress(4);
+  }
+  sim.Start(2);
+  sim.WaitUntil("the old cluster has dialled in", [&] {
+    return sim.StatusOf(2).cluster == old ||
+           testing::Value(sim.StatusOf(2).problems,
+                          testing::Contains(HasSubstr("of the cluster " + cluster::IdText(old))));
+  });
+  sim.Pass(1000);
+  ASSERT_EQ(sim.StatusOf(2).cluster, 0u);
+
+  // The fixture follows the history of only one cluster.
+  sim.Block(0, 1);
+  sim.Block(1, 0);
+  sim.WaitUntil("the old cluster stands still", [&] { return !sim.FindLeader(); });
+  sim.ForgetHistory();
+  if (mode == service::kClusterJoin) sim.node(3).settings.cluster = service::kClusterInit;
+  for (int i = 3; i < 5; ++i) sim.Start(i);
+  sim.WaitUntil("the new nodes have a cluster",
+                [&] { return sim.StatusOf(2).members.size() == 3 && sim.ShardOf(2).log.ready(); });
+  EXPECT_NE(sim.StatusOf(2).cluster, old);
+  EXPECT_EQ(sim.Ask(2, "GET balance"), "nil");
+}
+
+CLUSTER_TEST(FormingTest, NewNodesFormTheirOwnClusterAlthoughAnUnlistedOneDialsIn) {
+  ReuseAnAddressForANewCluster(*this, service::kClusterAuto);
+}
+
+CLUSTER_TEST(FormingTest, AJoiningNodeIgnoresAnUnlistedClusterThatDialsIn) {
+  ReuseAnAddressForANewCluster(*this, service::kClusterJoin);
+}
+
+CLUSTER_TEST(FormingTest, AnUnlistedNodeWithKeysDoesNotFoundTheCluster) {
+  for (int i = 0; i < 4; ++i) AddNode();
+  node(3).settings.cluster = service::kClusterOff;
+  Start(3);
+  EXPECT_EQ(Ask(3, "SET foreign 1"), "OK");
+  Stop(3);
+  node(3).may_fail = true;
+  for (int i = 3; i >= 0; --i) {
+    node(i).settings.cluster = service::kClusterAuto;
+    node(i).settings.cluster_peers = PeerAddress(0) + " " + PeerAddress(1) + " " + PeerAddress(2);
+    Start(i);
+    if (i > 0) Pass(1000);
+  }
+  AwaitVoters(3);
+  EXPECT_EQ(Ask(0, "GET foreign"), "nil");
+  WaitUntil("the unlisted node has ended", [&] { return node(3).error.has_value(); });
+  EXPECT_THAT(node(3).error->message(), HasSubstr("holds a database with keys"));
+}
+
 CLUSTER_TEST(FormingTest, AnEmptyNodeJoinsAClusterOfTheFirstVersion) {
   for (int i = 0; i < 2; ++i) node(AddNode()).version = cluster::kFirstVersion;
   Form(2);

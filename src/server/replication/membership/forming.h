@@ -1,5 +1,6 @@
 // Forms or joins a cluster with `--cluster auto`, on a node that belongs to none yet. Decision 46
-// explains the design. The node repeats these steps in the lobby:
+// explains the design. A node with cluster-peers counts only the linked nodes that it has reached
+// through them. It repeats these steps in the lobby:
 //
 //   1. If a linked node belongs to a cluster, this node joins that cluster or waits for its leader.
 //   2. The node's view is the set of itself and all linked nodes. It has a view only if every

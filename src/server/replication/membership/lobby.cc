@@ -47,6 +47,17 @@ std::vector<std::string> UnansweredSeeds(const NodeContext& context, const Trans
   return sentences;
 }
 
+bool MayJoinWith(const Transport& transport, const std::vector<std::string>& seeds, NodeId peer) {
+  return seeds.empty() || transport.IsAtTarget(peer);
+}
+
+std::string DescribeUnlistedPeer(const PeerIdentity& peer) {
+  const ClusterId cluster = peer.group.cluster;
+  return fmt::format(
+      "It ignores the node at {}{}, because no address of cluster-peers has led to that node.",
+      peer.address, cluster != 0 ? " of the cluster " + IdText(cluster) : "");
+}
+
 Status Lobby::Open(ClusterId cluster) {
   service::Service& service = context_.service;
   cluster_ = cluster;
@@ -65,7 +76,7 @@ Status Lobby::Open(ClusterId cluster) {
 
 void Lobby::Send(const PeerMessage& message) {
   const std::string bytes = EncodeMessage(message);
-  for (const auto& [node, peer] : peers_) {
+  for (const auto& [node, peer] : linked_) {
     if (std::min(peer.identity.version, context_.version) >= VersionOfMessage(bytes))
       transport_->Send(node, Transport::Priority::kUrgent, bytes);
   }
@@ -77,7 +88,7 @@ void Lobby::OnMessage(NodeId from, std::string_view bytes) {
     return context_.service.logger.Warning("ignoring a malformed message from node " +
                                            IdText(from));
   }
-  Peer& peer = peers_[from];
+  Peer& peer = linked_[from];
   if (const auto* report = std::get_if<NodeReport>(&*message)) {
     peer.report = *report;
   } else if (const auto* with_health = std::get_if<HealthReport>(&*message)) {
@@ -102,6 +113,9 @@ void Lobby::Log(const std::vector<std::string>& reasons) {
 
 Status Lobby::Wait(Condition condition, std::vector<std::string> reasons) {
   SharedState& shared = context_.shared;
+  for (const auto& [node, peer] : linked_) {
+    if (!peers_.contains(node)) reasons.push_back(DescribeUnlistedPeer(peer.identity));
+  }
   Log(reasons);
   status_.SetCondition(condition, false);
   ClusterStatus status;
@@ -111,14 +125,16 @@ Status Lobby::Wait(Condition condition, std::vector<std::string> reasons) {
   status.in_lobby = true;
   status_.Publish(std::move(status));
 
-  for (auto& [node, peer] : peers_) peer.rejoin.reset();
+  for (auto& [node, peer] : linked_) peer.rejoin.reset();
   const std::uint64_t deadline = context_.Now() + kLobbyRoundNanos;
   for (std::uint64_t now = context_.Now(); now < deadline && !shared.stopping; now = context_.Now())
     transport_->Poll(deadline - now);
-  // A peer's cluster changes when it joins one.
-  for (auto& [node, peer] : peers_) {
+  peers_.clear();
+  for (auto& [node, peer] : linked_) {
+    // A peer's cluster changes when it joins one.
     if (const PeerIdentity* const identity = transport_->IdentityOf(node))
       peer.identity = *identity;
+    if (cluster_ != 0 || MayJoinWith(*transport_, options_.peers, node)) peers_.emplace(node, peer);
   }
 
   const LoopInput input = shared.loop_inbox.Take();

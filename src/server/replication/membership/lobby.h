@@ -29,6 +29,13 @@ std::vector<std::unique_ptr<net::Listener>> LendListeners(const NodeOptions& opt
 std::vector<std::string> UnansweredSeeds(const NodeContext& context, const Transport& transport,
                                          const std::vector<std::string>& seeds);
 
+// Returns whether a node without a cluster may join or form one with the linked node `peer`. If it
+// has `seeds`, it must have reached `peer` through them, because any cluster with the same secret
+// may still dial this node's address. A node without seeds waits to be added.
+bool MayJoinWith(const Transport& transport, const std::vector<std::string>& seeds, NodeId peer);
+// Returns the sentence that explains why a node ignores a peer for which MayJoinWith is false.
+std::string DescribeUnlistedPeer(const PeerIdentity& peer);
+
 class Lobby final : private PeerHandler {
  public:
   // A linked node, and the latest message of each kind that has arrived on its link.
@@ -45,20 +52,22 @@ class Lobby final : private PeerHandler {
   // Starts to accept peers, and to dial those of cluster-peers. `cluster` may be 0.
   Status Open(ClusterId cluster);
 
+  // Returns the linked nodes as of the latest Wait. Without a cluster, they are only those for
+  // which MayJoinWith holds.
   const std::map<NodeId, Peer>& peers() const { return peers_; }
   std::vector<std::string> Unanswered() const {
     return UnansweredSeeds(context_, *transport_, options_.peers);
   }
 
-  // Sends `message` to all peers that understand it.
+  // Sends `message` to all linked nodes that understand it.
   void Send(const PeerMessage& message);
   // Publishes the node's condition and the sentences that explain it, and then receives messages
   // for 50 ms. Returns kShutDown if the node is stopping.
   Status Wait(Condition condition, std::vector<std::string> reasons);
 
  private:
-  void OnLinkUp(const PeerIdentity& peer) override { peers_[peer.node] = Peer{peer}; }
-  void OnLinkDown(NodeId peer) override { peers_.erase(peer); }
+  void OnLinkUp(const PeerIdentity& peer) override { linked_[peer.node] = Peer{peer}; }
+  void OnLinkDown(NodeId peer) override { linked_.erase(peer); }
   void OnMessage(NodeId from, std::string_view bytes) override;
   void OnChannel(std::unique_ptr<Channel> /*channel*/) override {}
 
@@ -68,6 +77,7 @@ class Lobby final : private PeerHandler {
   NodeStatus& status_;
   const NodeOptions& options_;
   ClusterId cluster_ = 0;
+  std::map<NodeId, Peer> linked_;
   std::map<NodeId, Peer> peers_;
   std::vector<std::string> logged_;
   std::uint64_t log_again_at_ = context_.Now() + kSecond;  // Most waits end sooner.
