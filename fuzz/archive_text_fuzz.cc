@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "archive/base_ages.h"
 #include "archive/base_record.h"
 #include "archive/log_description.h"
 #include "archive/names.h"
@@ -21,6 +22,7 @@ void TryObject(std::string_view text) {
     CHECK(EncodeBaseRecord(*record) == text);
   if (const auto description = DecodeLogDescription(text); description.ok())
     CHECK(EncodeLogDescription(*description) == text);
+  if (const auto ages = DecodeAgeList(text); ages.ok()) CHECK(EncodeAgeList(*ages) == text);
 }
 
 void TryName(std::string_view name) {
@@ -29,6 +31,7 @@ void TryName(std::string_view name) {
   if (const auto after = ParseSegmentName(kLog, name)) CHECK(SegmentName(kLog, *after) == name);
   if (const auto number = ParseBaseName(kLog, name)) CHECK(BaseName(kLog, *number) == name);
   if (const auto event = ParseEventName(kLog, name)) CHECK(EventName(kLog, *event) == name);
+  if (const auto id = ParseAgeListName(kLog, name)) CHECK(AgeListName(kLog, *id) == name);
   if (const auto id = ParsePieceName(kLog, name))
     CHECK(PieceName(kLog, id->folder, id->file, id->piece) == name);
 }

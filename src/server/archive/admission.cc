@@ -1,6 +1,7 @@
 #include "archive/admission.h"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -45,7 +46,7 @@ Status RefuseOtherDatabase(objects::ObjectStore& store, const std::string& datab
 }  // namespace
 
 Status MayStartEmpty(objects::ObjectStore& store) {
-  ASSIGN_OR_RETURN(const std::vector<LogId> logs, ListLogs(store));
+  ASSIGN_OR_RETURN(const std::set<LogId> logs, FindAllLogs(store));
   for (const LogId log : logs) {
     ASSIGN_OR_RETURN(const bool has_base, LogHasBase(LogCatalog(store, log)));
     if (!has_base) continue;

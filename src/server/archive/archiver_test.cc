@@ -198,6 +198,72 @@ TEST(ArchiverTest, ObjectsOfAnExpiredBaseRemainForOneIntervalEvenIfABaseFollows)
   });
 }
 
+// Restarts all nodes, and gives a cluster another leader.
+void RestartSite(ModelSite& site) {
+  site.StartAll();
+  if (site.nodes.size() > 1) site.Elect(site.Follower());
+}
+
+TEST(ArchiverTest, NoJumpOfTheClockDeletesHistory) {
+  constexpr std::int64_t kWeekMs = 7 * 86'400'000;
+  // The clock has the first error at the start, and then each other one for a while.
+  const std::vector<std::int64_t> stories[] = {{0, kWeekMs, 0},
+                                               {0, kWeekMs, kWeekMs, 2 * kWeekMs},
+                                               {-kWeekMs, 0, 0},
+                                               {0, -kWeekMs, kWeekMs}};
+  for (const Shape shape : {Shape::kServer, Shape::kCluster}) {
+    for (const std::vector<std::int64_t>& errors_ms : stories) {
+      SCOPED_TRACE(testing::PrintToString(errors_ms));
+      OnSite(shape, [&](ModelSite& site, ModelNode& /*node*/) {
+        site.schedule = {kSecond, 5 * kSecond, 3600 * kSecond};
+        for (const std::int64_t error_ms : errors_ms) {
+          site.SetClockError(error_ms);
+          if (site.leader().node.runs()) site.Pass(12);
+          RestartSite(site);
+          site.Pass(12);
+        }
+        EXPECT_GT(site.Survey().bases.size(), 5u);
+        for (const char* deleted : {"pruned_bases", "pruned_segments"})
+          EXPECT_EQ(site.hazards[deleted], 0u) << deleted;
+      });
+    }
+  }
+}
+
+TEST(ArchiverTest, BasesExpireAlthoughNoProcessRunsForThatLong) {
+  for (const Shape shape : {Shape::kServer, Shape::kCluster}) {
+    OnSite(shape, [](ModelSite& site, ModelNode& node) {
+      site.schedule = {kSecond, 20 * kSecond, 100 * kSecond};
+      for (int start = 0; start < 10; ++start) {
+        RestartSite(site);
+        site.Pass(25);
+      }
+      const LogSurvey survey = site.Survey();
+      EXPECT_GT(survey.bases.front().number, 2u);
+      EXPECT_LE(survey.bases.front().time_ms + 100'000, site.WallMs());
+      EXPECT_LE(site.bucket.Names(AgesFolder(node.log_id())).size(), 2u);
+    });
+  }
+}
+
+TEST(ArchiverTest, DamagedAgesOnlyDelayThePruning) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
+    site.schedule = {kSecond, 10 * kSecond, 60 * kSecond};
+    site.StartAll();
+    site.Pass(55);
+    ModelSite::Kill(site.leader());
+    const std::vector<std::string> lists = site.bucket.Names(AgesFolder(node.log_id()));
+    ASSERT_FALSE(lists.empty());
+    for (const std::string& name : lists) site.bucket.Put(name, "damaged");
+    site.StartAll();
+    site.Pass(55);
+    EXPECT_EQ(site.hazards["pruned_bases"], 0u);
+    site.Pass(25);
+    EXPECT_GT(site.hazards["pruned_bases"], 0u);
+    EXPECT_FALSE(site.bucket.Get(lists.front()).has_value());
+  });
+}
+
 TEST(ArchiverTest, SegmentHasOneEventOfEachKind) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     StartAndSettle(site);
@@ -404,6 +470,8 @@ TEST(ArchiverTest, EmptyServerMayStartUntilTheArchiveHasABase) {
     ASSERT_FALSE(refused.ok());
     EXPECT_EQ(refused.error().code(), Code::kConflict);
     EXPECT_THAT(refused.error().message(), HasSubstr("beach backup restore sim://bucket DIR"));
+    site.bucket.Remove(DescriptionName(node.log_id()));
+    EXPECT_FALSE(MayStartEmpty(store).ok()) << "a log without a description can be restored";
   });
 }
 

@@ -36,6 +36,7 @@ BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
     : context_(context),
       catalog_(context.store, log),
       upload_(context.store, log, context.environment, context.network),
+      ages_(context, log),
       start_nanos_(context.Nanos()),
       survey_backoff_(kOneSecondNanos, kStoreBackoffMaxNanos),
       base_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos),
@@ -49,6 +50,7 @@ void BaseScheduler::Step() {
     retry_nanos_ = 0;
   }
   if (context_.Nanos() >= retry_nanos_) context_.state.Report(WriterTask::kBases, KeepBases());
+  ages_.Step(context_.state.facts().log);
   if (!pruner_) PlanPruning();
   if (pruner_ && context_.Nanos() >= prune_retry_nanos_) Prune();
 }
@@ -139,6 +141,8 @@ Status BaseScheduler::Survey() {
     context_.logger.Warning("the archive is damaged: " + damage + ": run `beach backup verify`");
   logged_damage_ = damage;
   awaits_parent_ = survey.awaits_parent;
+  ages_.Replace(survey.bases);
+  oldest_base_ = survey.bases.empty() ? 0 : survey.bases.front().number;
   successor_ms_.reset();
   for (std::size_t i = 1; i < survey.bases.size(); ++i)
     successor_ms_ = std::min(successor_ms_.value_or(UINT64_MAX), survey.bases[i].time_ms);
@@ -185,6 +189,7 @@ Status BaseScheduler::MakeBase() {
   context_.logger.Info(fmt::format(
       "the archive has base {} at position {}: uploaded {} of {}", base.number, base.position,
       FormatBytes(upload_.progress().uploaded_bytes), FormatBytes(base.bytes())));
+  ages_.Add(base.number, base.position);
   has_new_base_ = true;
   return OkStatus();
 }
@@ -201,7 +206,9 @@ void BaseScheduler::PlanPruning() {
   const ArchiveSchedule schedule = context_.options.schedule();
   const std::uint64_t now_ms = context_.WallMs();
   const std::uint64_t keep_ms = schedule.keep_nanos / 1'000'000;
-  const bool has_expired = successor_ms_ && *successor_ms_ + keep_ms <= now_ms;
+  const std::uint64_t old_base = ages_.NewestOldBase();
+  const bool has_expired =
+      successor_ms_ && *successor_ms_ + keep_ms <= now_ms && old_base > oldest_base_;
   if (!has_new_base_ && !may_have_garbage_ && !has_expired) return;
 
   std::uint64_t pause = schedule.base_interval_nanos;
@@ -212,7 +219,7 @@ void BaseScheduler::PlanPruning() {
   if (has_new_base_ && !has_pruned_) pause = 0;
   if (context_.Nanos() - round_nanos_ < pause) return;
   has_new_base_ = false;
-  pruner_.emplace(catalog_, now_ms, keep_ms);
+  pruner_.emplace(catalog_, ExpiryRule{now_ms, keep_ms, old_base});
 }
 
 void BaseScheduler::Prune() {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "archive/base_ages.h"
 #include "archive/base_upload.h"
 #include "archive/catalog.h"
 #include "archive/pruning.h"
@@ -41,6 +42,7 @@ class BaseScheduler {
   const WriterContext& context_;
   const LogCatalog catalog_;
   BaseUpload upload_;
+  BaseAges ages_;
   const std::uint64_t start_nanos_;
 
   std::optional<std::uint64_t> survey_nanos_;  // unset if a survey is needed
@@ -62,6 +64,7 @@ class BaseScheduler {
   bool may_have_garbage_ = true;  // The log may have objects that no record needs.
   // The earliest time of a base that has a predecessor, which expires `archive-keep` later.
   std::optional<std::uint64_t> successor_ms_;
+  std::uint64_t oldest_base_ = 0;  // the number at the latest survey
   GrowingPause prune_backoff_;
   std::uint64_t prune_retry_nanos_ = 0;
 };

@@ -75,6 +75,28 @@ Result<std::vector<LogId>> ListLogs(objects::ObjectStore& store) {
   return logs;
 }
 
+Result<std::set<LogId>> FindAllLogs(objects::ObjectStore& store) {
+  constexpr std::size_t kFirstNames = 100;
+  ASSIGN_OR_RETURN(const std::vector<LogId> described, ListLogs(store));
+  std::set<LogId> logs(described.begin(), described.end());
+  // The search skips the rest of each folder after its first page.
+  for (std::string after;;) {
+    ASSIGN_OR_RETURN(const std::vector<objects::ObjectInfo> page,
+                     store.List("", after, kFirstNames));
+    for (const objects::ObjectInfo& object : page) {
+      const std::string_view name = object.name;
+      const std::optional<LogId> log = ParseLogText(name.substr(0, name.find('/')));
+      // Release 0.4.0 leaves the age lists of a log that it removes.
+      if (log && IsObjectOfLog(*log, name) && !ParseAgeListName(*log, name)) logs.insert(*log);
+    }
+    if (page.size() < kFirstNames) return logs;
+    const std::string& last = page.back().name;
+    const std::size_t slash = last.find('/');
+    // "0" is the character after "/".
+    after = slash == std::string::npos ? last : last.substr(0, slash) + "0";
+  }
+}
+
 Result<std::optional<LogDescription>> LogCatalog::ReadDescription() const {
   const std::string name = DescriptionName(log_);
   ASSIGN_OR_RETURN(const std::optional<std::string> text, store_->Read(name, kDescriptionBytesMax));

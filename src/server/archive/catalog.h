@@ -11,6 +11,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -49,6 +50,8 @@ class ObjectLister {
 
 // Returns the logs that have a description, in ascending order.
 Result<std::vector<LogId>> ListLogs(objects::ObjectStore& store);
+// Returns the logs that have a description, or any other object than an age list.
+Result<std::set<LogId>> FindAllLogs(objects::ObjectStore& store);
 
 // The numbers of the records of a log's bases, in ascending order.
 struct BaseNumbers {

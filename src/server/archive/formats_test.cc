@@ -9,6 +9,7 @@
 
 #include <gtest/gtest.h>
 
+#include "archive/base_ages.h"
 #include "archive/base_record.h"
 #include "archive/log_description.h"
 #include "archive/names.h"
@@ -100,6 +101,14 @@ TEST(ArchiveTextTest, TheExamplesOfThePageAreWhatTheCodeWrites) {
   EXPECT_TRUE(read.ok() && *read == record);
   EXPECT_EQ(record.Find("CURRENT"), &record.files[1]);
   EXPECT_EQ(record.Find("A"), nullptr);
+}
+
+TEST(ArchiveTextTest, AnAgeListIsThatOfThePageAndRefusesImpossibleAges) {
+  const std::string text = TextOnPage("beachdb-archive-ages");
+  EXPECT_EQ(EncodeAgeList({kLog, {{6, 871, 25'200'000}, {7, 1042, 3'600'000}}}), text);
+  EXPECT_EQ(EncodeAgeList(DecodeAgeList(text).value()), text);
+  for (const char* age : {"", "-1", "1 2", "18446744073709551615"})
+    EXPECT_EQ(CodeOf(DecodeAgeList(Edited(text, "3600000", age))), CodeName(Code::kCorruption));
 }
 
 TEST(ArchiveTextTest, DamageAndImpossibleValuesAreCorruption) {

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::string_view kSegmentNameSuffix = ".segment";
 constexpr std::string_view kBaseNameSuffix = ".base";
+constexpr std::string_view kAgeListNameSuffix = ".ages";
 constexpr std::size_t kBaseFileNameBytesMax = 128;
 
 // Removes `prefix` from `text`, or returns false if the text does not start with it.
@@ -68,6 +69,7 @@ std::string SegmentsFolder(LogId log) { return LogText(log) + "/segments/"; }
 std::string BasesFolder(LogId log) { return LogText(log) + "/bases/"; }
 std::string PiecesFolder(LogId log) { return LogText(log) + "/pieces/"; }
 std::string EventsFolder(LogId log) { return LogText(log) + "/events/"; }
+std::string AgesFolder(LogId log) { return LogText(log) + "/ages/"; }
 
 std::string SegmentName(LogId log, std::uint64_t after) {
   return fmt::format("{}{:020}{}", SegmentsFolder(log), after, kSegmentNameSuffix);
@@ -159,9 +161,20 @@ std::optional<LogEvent> ParseEventName(LogId log, std::string_view name) {
   return std::nullopt;
 }
 
+std::string AgeListName(LogId log, std::uint64_t id) {
+  return fmt::format("{}{:016x}{}", AgesFolder(log), id, kAgeListNameSuffix);
+}
+
+std::optional<std::uint64_t> ParseAgeListName(LogId log, std::string_view name) {
+  if (!SkipNamePrefix(name, AgesFolder(log)) || !name.ends_with(kAgeListNameSuffix))
+    return std::nullopt;
+  name.remove_suffix(kAgeListNameSuffix.size());
+  return ParseHexDigits(name, 16);
+}
+
 bool IsObjectOfLog(LogId log, std::string_view name) {
   return ParseSegmentName(log, name) || ParseBaseName(log, name) || ParsePieceName(log, name) ||
-         ParseEventName(log, name);
+         ParseEventName(log, name) || ParseAgeListName(log, name);
 }
 
 }  // namespace beachdb::archive

@@ -6,6 +6,7 @@
 //   LOG/bases/<number>.base
 //   LOG/pieces/<number>-<attempt>/<file>.<piece>
 //   LOG/events/<time>-<position>-<kind>
+//   LOG/ages/<id>.ages
 //
 // Names are complete, as ObjectStore takes and returns them, and folders end in "/". Each parser
 // accepts exactly the names that its builder makes, and returns nullopt for all others.
@@ -45,6 +46,7 @@ std::string SegmentsFolder(LogId log);
 std::string BasesFolder(LogId log);
 std::string PiecesFolder(LogId log);
 std::string EventsFolder(LogId log);
+std::string AgesFolder(LogId log);
 
 std::string SegmentName(LogId log, std::uint64_t after);
 // Returns the position that the segment follows.
@@ -98,7 +100,11 @@ std::string EventKindText(const LogEvent& event);
 std::string EventName(LogId log, const LogEvent& event);
 std::optional<LogEvent> ParseEventName(LogId log, std::string_view name);
 
-// Returns whether `name` is that of a segment, base record, piece or event of `log`.
+// `id` is a random number.
+std::string AgeListName(LogId log, std::uint64_t id);
+std::optional<std::uint64_t> ParseAgeListName(LogId log, std::string_view name);
+
+// Returns whether `name` is that of a segment, base record, piece, event or age list of `log`.
 bool IsObjectOfLog(LogId log, std::string_view name);
 
 }  // namespace beachdb::archive

@@ -20,7 +20,8 @@ struct NeedsOfBases {
 
   std::vector<Base> bases;  // oldest first
   std::set<std::pair<PieceFolder, std::string>> files;
-  std::uint64_t newest_damaged = 0;  // It may list any piece in a folder up to its number.
+  // The newest record that is damaged or missing may list any piece in a folder up to its number.
+  std::uint64_t newest_unknown = 0;
   std::uint64_t segment = UINT64_MAX;
   std::uint64_t position = UINT64_MAX;
 };
@@ -38,7 +39,7 @@ Result<std::optional<NeedsOfBases>> ReadNeedsOfBases(const LogCatalog& catalog) 
     if (!read.ok()) {
       if (needs.bases.empty()) needs.segment = needs.position = 0;
       needs.bases.push_back({.number = number});
-      needs.newest_damaged = number;
+      needs.newest_unknown = number;
       continue;
     }
     const std::optional<BaseRecord>& record = *read;
@@ -57,7 +58,7 @@ Status PrunePieces(const LogCatalog& catalog, const NeedsOfBases& needs) {
     ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
     if (!object) return OkStatus();
     const std::optional<PieceId> id = ParsePieceName(catalog.log(), object->name);
-    if (!id || id->folder.number <= needs.newest_damaged) continue;
+    if (!id || id->folder.number <= needs.newest_unknown) continue;
     if (id->folder.number > needs.bases.back().number) return OkStatus();
     if (!needs.files.contains({id->folder, id->file}))
       RETURN_IF_ERROR(catalog.store().Delete(object->name));
@@ -88,34 +89,52 @@ Status PruneEvents(const LogCatalog& catalog, const NeedsOfBases& needs) {
   }
 }
 
-// Returns whether the base after the one at `index` is at least `keep_ms` old. A time that is
-// unknown or in the future would stop the pruning for good, and one that steps back would delete
-// history too early. The next plausible time therefore takes the place of such a time.
-bool HasBaseExpired(const NeedsOfBases& needs, std::size_t index, std::uint64_t now_ms,
-                    std::uint64_t keep_ms) {
-  const std::uint64_t own_ms = needs.bases[index].time_ms;
-  const std::uint64_t earliest_ms = own_ms <= now_ms ? own_ms : 0;
-  while (++index < needs.bases.size()) {
-    const std::uint64_t time_ms = needs.bases[index].time_ms;
-    if (time_ms >= earliest_ms && time_ms <= now_ms) return now_ms - time_ms >= keep_ms;
+// Returns whether a base has expired, which it does when the base after it, at the index `next`, is
+// older than archive-keep. A time that is unknown or in the future would stop the pruning for good,
+// and one that steps back would delete history too early. The next plausible base therefore takes
+// the place of a base with such a time.
+bool HasBaseExpired(const NeedsOfBases& needs, std::uint64_t own_ms, std::size_t next,
+                    const ExpiryRule& rule) {
+  const std::uint64_t earliest_ms = own_ms <= rule.now_ms ? own_ms : 0;
+  for (; next < needs.bases.size(); ++next) {
+    const NeedsOfBases::Base& base = needs.bases[next];
+    if (base.time_ms < earliest_ms || base.time_ms > rule.now_ms) continue;
+    return rule.now_ms - base.time_ms >= rule.keep_ms && base.number <= rule.newest_old_base;
   }
   return false;
+}
+
+// A record may be missing only for now, so it keeps its objects until it would have expired. Adds
+// the needs of such records, and returns whether there are any.
+bool AddNeedsOfMissingBases(const ExpiryRule& rule, NeedsOfBases& needs) {
+  bool has_added = false;
+  for (std::size_t i = 0; i < needs.bases.size(); ++i) {
+    const std::uint64_t before = needs.bases[i].number - 1;
+    const bool is_missing = before != (i == 0 ? 0 : needs.bases[i - 1].number);
+    if (!is_missing || HasBaseExpired(needs, 0, i, rule)) continue;
+    if (i == 0) needs.segment = needs.position = 0;
+    needs.newest_unknown = std::max(needs.newest_unknown, before);
+    has_added = true;
+  }
+  return has_added;
 }
 
 }  // namespace
 
 Status Pruner::Run() {
   if (!expired_) {
-    ASSIGN_OR_RETURN(const std::optional<NeedsOfBases> needs, ReadNeedsOfBases(catalog_));
+    ASSIGN_OR_RETURN(std::optional<NeedsOfBases> needs, ReadNeedsOfBases(catalog_));
     // The writer that is deleting records prunes the log too.
     if (!needs || needs->bases.empty()) return OkStatus();
+    const bool lacks_records = AddNeedsOfMissingBases(rule_, *needs);
     RETURN_IF_ERROR(PrunePieces(catalog_, *needs));
     RETURN_IF_ERROR(PruneSegments(catalog_, *needs));
     RETURN_IF_ERROR(PruneEvents(catalog_, *needs));
     expired_.emplace();
-    for (std::size_t i = 0; i < kRecordsMax && HasBaseExpired(*needs, i, now_ms_, keep_ms_); ++i)
+    for (std::size_t i = 0;
+         i < kRecordsMax && HasBaseExpired(*needs, needs->bases[i].time_ms, i + 1, rule_); ++i)
       expired_->push_back(needs->bases[i].number);
-    leaves_objects_ = !expired_->empty();
+    leaves_objects_ = lacks_records || !expired_->empty();
   }
   for (; !expired_->empty(); expired_->pop_front())
     RETURN_IF_ERROR(catalog_.store().Delete(BaseName(catalog_.log(), expired_->front())));

@@ -16,14 +16,21 @@
 
 namespace beachdb::archive {
 
+// Says which bases are older than archive-keep. Both the system clock and the monotonic clock must
+// show that, so that a jump of one of them deletes nothing.
+struct ExpiryRule {
+  std::uint64_t now_ms = 0;
+  std::uint64_t keep_ms = 0;
+  std::uint64_t newest_old_base = 0;  // see BaseAges::NewestOldBase
+};
+
 // One round of pruning.
 class Pruner {
  public:
   static constexpr std::size_t kRecordsMax = 2;
 
-  // The round keeps what a restore to any time after `now_ms` - `keep_ms` needs.
-  Pruner(const LogCatalog& catalog, std::uint64_t now_ms, std::uint64_t keep_ms)
-      : catalog_(catalog), now_ms_(now_ms), keep_ms_(keep_ms) {}
+  // The round keeps what a restore to any time within archive-keep needs.
+  Pruner(const LogCatalog& catalog, const ExpiryRule& rule) : catalog_(catalog), rule_(rule) {}
 
   // Runs the round. After an error, another call continues it. A round deletes at most kRecordsMax
   // records, however often it is continued, and leaves their objects to the next round.
@@ -33,8 +40,7 @@ class Pruner {
 
  private:
   const LogCatalog catalog_;
-  const std::uint64_t now_ms_;
-  const std::uint64_t keep_ms_;
+  const ExpiryRule rule_;
   // The records that are still to be deleted. It is set once the other objects are done.
   std::optional<std::deque<std::uint64_t>> expired_;
   bool leaves_objects_ = false;

@@ -35,8 +35,8 @@ class PruningTest : public testing::Test {
   static std::string Mark(std::uint64_t number) {
     return EventName(kPruned, {1, 10 * number + 1, LogEventKind::kGap});
   }
-  void Prune(std::uint64_t now_ms) {
-    EXPECT_EQ(Pruner(catalog_, now_ms, kKeepMs).Run().ToString(), "ok");
+  void Prune(std::uint64_t now_ms, std::uint64_t newest_old_base = UINT64_MAX) {
+    EXPECT_EQ(Pruner(catalog_, {now_ms, kKeepMs, newest_old_base}).Run().ToString(), "ok");
   }
   bool Has(const std::string& name) const { return bucket_.Get(name).has_value(); }
   // Returns, for each base, whether its record, piece, segment and event exist, such as "-pse".
@@ -68,7 +68,27 @@ TEST_F(PruningTest, KeepsTheBaseThatTheOldestTimeNeedsAndDeletesObjectsOneRoundL
   EXPECT_THAT(Left(), ElementsAre("----", "rpse", "rpse"));
 }
 
-TEST_F(PruningTest, WrongClockDeletesTwoRecordsPerRoundAndNeverTheNewest) {
+TEST_F(PruningTest, ARecordExpiresOnlyIfBothClocksAgree) {
+  for (const std::uint64_t time_ms : {100u, 200u, 300u}) AddBase(time_ms);
+  Prune(1'000'000, 1);
+  Prune(299, 3);
+  EXPECT_THAT(Left(), ElementsAre("rpse", "rpse", "rpse"));
+  Prune(1'000'000, 2);
+  EXPECT_THAT(Left(), ElementsAre("-pse", "rpse", "rpse"));
+}
+
+TEST_F(PruningTest, MissingRecordsKeepTheirObjectsUntilTheyWouldHaveExpired) {
+  for (const std::uint64_t time_ms : {200u, 220u, 240u, 260u}) AddBase(time_ms);
+  for (const std::uint64_t number : {1u, 3u}) bucket_.Remove(BaseName(kPruned, number));
+  Prune(300);
+  Prune(1'000'000, 0);
+  EXPECT_THAT(Left(), ElementsAre("-pse", "rpse", "-pse", "rpse"));
+  Prune(360);
+  Prune(360);
+  EXPECT_THAT(Left(), ElementsAre("----", "----", "----", "rpse"));
+}
+
+TEST_F(PruningTest, ARoundDeletesTwoRecordsAndNeverTheNewest) {
   for (const std::uint64_t time_ms : {100u, 200u, 300u, 400u}) AddBase(time_ms);
   Prune(1'000'000);
   EXPECT_THAT(Left(), ElementsAre("-pse", "-pse", "rpse", "rpse"));
@@ -123,7 +143,7 @@ TEST_F(PruningTest, ContinuedRoundDeletesNoMoreThanAnUndisturbedOne) {
     if (request.op != StoreOp::kDelete || ++deletions % 2 == 0) return OkStatus();
     return Error(Code::kIoError, "the reply was lost");
   });
-  Pruner pruner(catalog_, 1'000'000, kKeepMs);
+  Pruner pruner(catalog_, {1'000'000, kKeepMs, UINT64_MAX});
   EXPECT_FALSE(pruner.Run().ok());
   EXPECT_FALSE(pruner.Run().ok());
   EXPECT_TRUE(pruner.Run().ok());

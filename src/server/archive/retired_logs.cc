@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "archive/base_ages.h"
 #include "archive/restore/removal.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
@@ -27,10 +28,16 @@ struct LogExpiry {
     const LogCatalog catalog(store, LogOfShard(timeline, shard));
     ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog.ListBases());
     if (numbers.usable.empty()) return HasExpired(shard);
+    if (!numbers.ignored.empty()) return false;
     const Result<std::optional<BaseRecord>> oldest = catalog.ReadBase(numbers.usable.front());
     if (!oldest.ok() && oldest.error().code() != Code::kCorruption) return oldest.error();
     if (!oldest.ok() || !*oldest || IsInherited(**oldest)) return false;
-    return (*oldest)->time_ms <= now_ms && now_ms - (*oldest)->time_ms >= keep_ms;
+    const BaseRecord& base = **oldest;
+    if (base.time_ms > now_ms || now_ms - base.time_ms < keep_ms) return false;
+    // The shard's writer has checked the measured age of this base when it pruned the one before.
+    if (base.number > 1) return true;
+    ASSIGN_OR_RETURN(const StoredAges stored, ReadStoredAges(catalog));
+    return stored.AgeMsOf(base.number, base.position) >= keep_ms;
   }
 
   objects::ObjectStore& store;

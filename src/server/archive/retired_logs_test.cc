@@ -6,6 +6,7 @@
 
 #include <gtest/gtest.h>
 
+#include "archive/base_ages.h"
 #include "archive/restore/site_test_util.h"
 #include "archive/shard_logs.h"
 
@@ -14,8 +15,15 @@ namespace {
 
 constexpr std::uint64_t kNowMs = 1000, kKeepMs = 100;
 
-enum class OldestBase : std::uint8_t { kNone, kInherited, kRecent, kInTheFuture, kOldEnough };
-constexpr int kKinds = 5;
+enum class OldestBase : std::uint8_t {
+  kNone,
+  kInherited,
+  kRecent,
+  kInTheFuture,
+  kMisdated,
+  kOldEnough
+};
+constexpr int kKinds = 6;
 
 void AddLog(objects::ObjectStore& store, LogId log, OldestBase kind) {
   using enum OldestBase;
@@ -29,6 +37,8 @@ void AddLog(objects::ObjectStore& store, LogId log, OldestBase kind) {
   if (kind == kRecent) ++base.time_ms;
   if (kind == kInTheFuture) base.time_ms = kNowMs + 1;
   ASSERT_TRUE(store.Create(BaseName(log, 1), EncodeBaseRecord(base)).ok());
+  const AgeList ages{log, {{base.number, base.position, kKeepMs - (kind == kMisdated ? 1 : 0)}}};
+  ASSERT_TRUE(store.Create(AgeListName(log, 1), EncodeAgeList(ages)).ok());
 }
 
 // Shard 1 has split into 2 and 3, and shard 3 into 6 and 7. Each case has a timeline of its own.
@@ -49,7 +59,7 @@ void CheckCase(RestoreSite& site, std::uint64_t timeline,
       is_needed =
           is_needed || (cluster::DescendsFrom(shard, parent) && kind != OldestBase::kOldEnough);
     const LogId log = LogOfShard(timeline, parent);
-    for (const std::string& name : {BaseName(log, 1), DescriptionName(log)})
+    for (const std::string& name : {BaseName(log, 1), AgeListName(log, 1), DescriptionName(log)})
       EXPECT_EQ(site.store.Read(name, 1).value().has_value(), is_needed) << name;
   }
 }

@@ -166,26 +166,6 @@ Status SurveyDescription(const LogCatalog& catalog, LogSurvey& survey) {
   return OkStatus();
 }
 
-// Adds the logs that have a folder to `logs`. It skips the rest of each folder after its first
-// page.
-Status FindLogFolders(objects::ObjectStore& store, std::set<LogId>& logs) {
-  constexpr std::size_t kPageNames = 100;
-  for (std::string after;;) {
-    ASSIGN_OR_RETURN(const std::vector<objects::ObjectInfo> page,
-                     store.List("", after, kPageNames));
-    for (const objects::ObjectInfo& object : page) {
-      const std::string_view name = object.name;
-      const std::optional<LogId> log = ParseLogText(name.substr(0, name.find('/')));
-      if (log && IsObjectOfLog(*log, name)) logs.insert(*log);
-    }
-    if (page.size() < kPageNames) return OkStatus();
-    const std::string& last = page.back().name;
-    const std::size_t slash = last.find('/');
-    // "0" is the character after "/".
-    after = slash == std::string::npos ? last : last.substr(0, slash) + "0";
-  }
-}
-
 // Returns whether the log has the segment for which the event was created. If the segment is
 // damaged, the event is all that an operator has, so it counts as confirmed.
 Result<bool> IsEventConfirmed(const LogCatalog& catalog, const LogEvent& event) {
@@ -260,9 +240,7 @@ Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {
 
 Result<std::vector<LogSurvey>> SurveyArchive(objects::ObjectStore& store,
                                              std::optional<std::uint64_t> timeline) {
-  ASSIGN_OR_RETURN(const std::vector<LogId> described, ListLogs(store));
-  std::set<LogId> logs(described.begin(), described.end());
-  RETURN_IF_ERROR(FindLogFolders(store, logs));
+  ASSIGN_OR_RETURN(const std::set<LogId> logs, FindAllLogs(store));
   std::vector<LogSurvey> surveys;
   for (const LogId log : logs) {
     if (timeline && log.timeline != *timeline) continue;

@@ -143,6 +143,25 @@ ARCHIVE_TEST(ClusterArchiveTest, WritesKeepTheSystemTimeOfTheirCommit) {
   ExpectOneTimeline(1);
 }
 
+ARCHIVE_TEST(ClusterArchiveTest, AFastClockOfTheLeaderPrunesNothing) {
+  settings.archive_base_interval = 2 * kSecond;
+  StartCluster();
+  WriteSteps(Leader(), 50);
+  const Ack early = acks.front();
+  const std::uint64_t early_ms = (early.acked_ms + acks[1].sent_ms) / 2;
+  const int fast = Leader();
+  machine(fast).SetClockError(8 * 86'400'000);
+  WriteSteps(fast, 50);
+  Restart(fast);
+  AwaitVoters(3);
+  TransferTo(*this, fast);
+  WriteSteps(fast, 50);
+  machine(fast).SetClockError(0);
+  WriteSteps(fast, 30);
+  EXPECT_EQ(Survey().at(0).bases.front().number, 1u);
+  EXPECT_EQ(RestoredSteps({.time_ms = early_ms}), early.number);
+}
+
 ARCHIVE_TEST(ClusterArchiveTest, StoppingAllNodesAtOnceUploadsTheLastWrites) {
   settings.archive_interval = 3600 * kSecond;
   StartCluster();

@@ -159,6 +159,42 @@ TEST(ShardedArchiveTest, AParentStaysUntilTheStoreHasItsSeal) {
   });
 }
 
+TEST(ShardedArchiveTest, OnlyTimeThatHasPassedExpiresBasesAndParents) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.settings.archive_base_interval = 2 * kSecond;
+  sim.RunChecked([&] {
+    const auto write_for_seconds = [&](int seconds) {
+      for (; seconds > 0; --seconds) {
+        sim.Write(0, 8);
+        sim.Pass(1000);
+      }
+    };
+    const auto has_root = [&] {
+      return bucket.Get(archive::DescriptionName({sim.StatusOf(0).cluster, 0})).has_value();
+    };
+    sim.FormArchived();
+    sim.Write(0, 3);
+    sim.Mark();
+    sim.Shard();
+    sim.AwaitBalanced();
+    write_for_seconds(3);
+    sim.Mark();
+    for (int i = 0; i < 3; ++i) {
+      sim.machine(i).SetClockError(8 * 86'400'000);
+      write_for_seconds(5);
+      sim.machine(i).SetClockError(0);
+    }
+    ASSERT_TRUE(has_root());
+    for (const archive::LogSurvey& log : sim.Survey())
+      EXPECT_EQ(log.bases.at(0).number, 1u) << "log " << log.description.id.log;
+    sim.ExpectMarks();
+
+    for (int i = 0; i < 3; ++i) sim.ServiceOf(i).settings.archive_keep = 10 * kSecond;
+    sim.WaitUntil("the root's log has expired", [&] { return !has_root(); });
+  });
+}
+
 TEST(ShardedArchiveTest, ARecoveredShardContinuesWithANewBase) {
   SimBucket bucket;
   ArchivedCluster sim(bucket);

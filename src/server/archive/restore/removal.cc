@@ -207,6 +207,14 @@ Result<Removal> RemoveOldBackups(objects::ObjectStore& store, LogId log, std::ui
   ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog.ListBases());
   if (numbers.usable.empty()) return Removal();
   const std::uint64_t kept = std::min<std::uint64_t>(keep, numbers.usable.size());
+  if (kept < keep && !numbers.ignored.empty()) {
+    return Error(Code::kCorruption,
+                 fmt::format("nothing is removed: {} is missing: restore that object, or keep at "
+                             "most {} backups",
+                             BaseName(log, numbers.usable.front() - 1), kept));
+  }
+  // An earlier record would have to stay, and it may be missing only for now.
+  if (kept < keep && numbers.usable.front() > 1) return Removal();
   ASSIGN_OR_RETURN(const KeptBases backups,
                    ReadKeptBases(catalog, numbers.usable.back() - kept + 1, numbers.usable.back()));
   std::vector<KeptBases> shards;

@@ -45,7 +45,9 @@ Status RemoveObjectsOfLog(objects::ObjectStore& store, LogId log, const RemovalO
 
 // Removes all but the newest `keep` backups of a log, and the pieces that no other backup needs. A
 // backup may be created meanwhile. Returns kCorruption, and removes nothing, if a record that must
-// stay is damaged. REQUIRES: the log is the log 0 of backups, and `keep` is at least 1.
+// stay is damaged, or is missing between two others. It also removes nothing while earlier records
+// are gone and fewer than `keep` remain.
+// REQUIRES: the log is the log 0 of backups, and `keep` is at least 1.
 Result<Removal> RemoveOldBackups(objects::ObjectStore& store, LogId log, std::uint64_t keep,
                                  const RemovalOptions& options);
 

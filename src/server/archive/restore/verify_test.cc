@@ -201,5 +201,25 @@ TEST(ArchiveRemovalTest, OldBackupsGoWithThePiecesThatOnlyTheyNeed) {
   });
 }
 
+TEST(ArchiveRemovalTest, AMissingRecordCostsNoBackupThatMustStay) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kBackups);
+    for (int i = 0; i < 3; ++i) {
+      model.Commit(3);
+      model.Base();
+    }
+    const std::vector<std::string> names = site.bucket.Names();
+    for (const std::uint64_t number : {1u, 3u}) {
+      const std::string record = site.bucket.Get(BaseName(kLog, number)).value();
+      site.bucket.Remove(BaseName(kLog, number));
+      const Result<Removal> removal = RemoveOldBackups(site.store, kLog, 4, {&site.network});
+      EXPECT_EQ(removal.ok(), number == 1);
+      EXPECT_TRUE(removal.ok() || FailsWithText(removal, Code::kCorruption, "3.base is missing"));
+      site.bucket.Put(BaseName(kLog, number), record);
+      EXPECT_EQ(site.bucket.Names(), names);
+    }
+  });
+}
+
 }  // namespace
 }  // namespace beachdb::archive::verify_test
