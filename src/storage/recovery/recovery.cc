@@ -13,9 +13,11 @@
 #include "format/file_names.h"
 #include "format/identity.h"
 #include "format/text_line.h"
+#include "manifest/manifest_reader.h"
 #include "recovery/file_owner.h"
 #include "recovery/replay.h"
 #include "sstable/table.h"
+#include "wal/log_reader.h"
 #include "wal/log_recovery.h"
 
 namespace beachdb {
@@ -36,11 +38,33 @@ Result<std::vector<ParsedName>> ListOurs(FileSystem& fs, const std::string& dire
   return ours;
 }
 
-void RemoveOrphan(const EngineContext& context, const std::string& name) {
+// Removes a file, or renames it if `new_name` is not empty.
+Status DisposeOf(const EngineContext& context, const std::string& name,
+                 const std::string& new_name) {
+  const std::string path = PathOf(context, name);
   // FAILPOINT: recovery_remove_orphan
-  const Status removed =
-      Step("recovery_remove_orphan", [&] { return context.fs.RemoveFile(PathOf(context, name)); });
+  return Step("recovery_remove_orphan", [&] {
+    return new_name.empty() ? context.fs.RemoveFile(path)
+                            : context.fs.Rename(path, PathOf(context, new_name));
+  });
+}
+
+void RemoveOrphan(const EngineContext& context, const std::string& name) {
+  const Status removed = DisposeOf(context, name, "");
   context.logger.Info("removed orphan " + name + (removed.ok() ? "" : ": " + removed.ToString()));
+}
+
+// Returns an error if the manifest lists a table. The creation of a database never writes such a
+// manifest, so the directory is that of a used database whose other files are missing.
+Status RefuseUsedManifest(const EngineContext& context, std::uint64_t number) {
+  const auto loaded = LoadManifest(context.fs, context.directory, number, context.database);
+  if (!loaded.ok()) return loaded.error().code() == Code::kCorruption ? OkStatus() : loaded.error();
+  if (loaded->state.version->AllFiles().empty()) return OkStatus();
+  return Error(Code::kCorruption,
+               context.directory + ": CURRENT and the tables are missing, but " +
+                   ManifestName(number) +
+                   " lists tables: restore the missing files, or move the others away to start "
+                   "an empty database");
 }
 
 // Cleans up after an earlier attempt to create the database crashed before writing CURRENT, by
@@ -67,12 +91,16 @@ Status ClearEarlierTry(EngineContext& context) {
   context.database = *earlier;
   const FileOwner owner(context);
   ASSIGN_OR_RETURN(const std::vector<std::string> names, context.fs.List(context.directory));
+  std::vector<std::string> leftovers;
   for (const std::string& name : names) {
     const auto file = ParseFileName(name);
     if (!file || file->type != FileType::kManifest) continue;
     ASSIGN_OR_RETURN(const bool left, owner.IsOurs(name, *file));
-    if (left) RemoveOrphan(context, name);
+    if (!left) continue;
+    RETURN_IF_ERROR(RefuseUsedManifest(context, file->number));
+    leftovers.push_back(name);
   }
+  for (const std::string& name : leftovers) RemoveOrphan(context, name);
   return OkStatus();
 }
 
@@ -380,6 +408,24 @@ void NoteIngestedTables(EngineContext& context, const Version& version,
   context.ingested.Reset(live, context.logger);
 }
 
+// Sets an obsolete WAL file aside if it starts with the write after `last_seqno`, and returns
+// whether it has done so. Recovery would have replayed such a file, so it was missing at that time.
+Result<bool> SetAsideUnreplayedLog(const EngineContext& context, std::uint64_t number,
+                                   Seqno last_seqno) {
+  const std::string path = PathOf(context, LogName(number));
+  ASSIGN_OR_RETURN(const auto log, LogReader::Open(context.fs, path, {context.database, number}));
+  LogRecord record;
+  ASSIGN_OR_RETURN(const bool has_record, log->Next(record));
+  if (!has_record || record.count == 0 || record.first_seqno != last_seqno + 1) return false;
+  const std::string aside = LogName(number) + ".set-aside";
+  ASSIGN_OR_RETURN(const bool is_taken, context.fs.Exists(PathOf(context, aside)));
+  if (is_taken) return Error(Code::kInvalidArgument, aside + " already exists");
+  RETURN_IF_ERROR(DisposeOf(context, LogName(number), aside));
+  context.logger.Warning(path + " was missing when the database was opened earlier, so the " +
+                         "database lacks its writes: the file is now " + aside);
+  return true;
+}
+
 }  // namespace
 
 Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
@@ -414,7 +460,15 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
       context.logger.Info(name + " does not belong to this database: left alone");
       continue;
     }
-    RemoveOrphan(context, name);
+    const Result<bool> is_kept =
+        file->type == FileType::kLog
+            ? SetAsideUnreplayedLog(context, file->number, state.last_seqno)
+            : Result<bool>(false);
+    if (!is_kept.ok()) {
+      context.logger.Warning(name + " is left alone: " + is_kept.error().message());
+    } else if (!*is_kept) {
+      RemoveOrphan(context, name);
+    }
   }
   NoteIngestedTables(context, *state.version, owner.ingested(), *names);
   return OkStatus();
