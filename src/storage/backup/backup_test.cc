@@ -248,6 +248,34 @@ TEST_F(BackupTest, WhatAnInterruptedOneLeftIsRemovedAndNothingElse) {
   EXPECT_FALSE(fs::exists(orphan));
 }
 
+TEST_F(BackupTest, ABackupWhoseRecordIsMissingKeepsItsFilesUntilItWouldHaveExpired) {
+  Db db = Open(Path("db"));
+  const auto back_up = [&](const std::string& value) {
+    Put(db, "conch", value);
+    EXPECT_TRUE(db.CompactRange().ok());
+    Create(db);
+  };
+  for (const char* value : {"1", "2", "3"}) back_up(value);
+  for (const std::uint64_t id : {1u, 2u, 3u}) {
+    const std::string record = Path("backups/backups/" + RecordName(id));
+    fs::rename(record, Path("away"));
+    EXPECT_EQ(PruneBackups(Path("backups"), 3)->files, 0u);
+    fs::rename(Path("away"), record);
+  }
+  fs::rename(Path("backups/backups"), Path("away"));
+  back_up("4");
+  fs::remove_all(Path("backups/backups"));
+  fs::rename(Path("away"), Path("backups/backups"));
+  for (const std::uint64_t id : {1u, 2u, 3u}) EXPECT_EQ(Restored(id, "conch"), std::to_string(id));
+
+  // The backup of the value 4 has no record, and is newer than all that have one.
+  EXPECT_EQ(PruneBackups(Path("backups"), 1)->files, 4u);
+  back_up("5");
+  EXPECT_EQ(PruneBackups(Path("backups"), 1)->files, 4u);
+  EXPECT_EQ(FilesIn(Path("backups/files")), 2u);
+  EXPECT_EQ(FilesIn(Path("backups/backups")), 1u);
+}
+
 TEST_F(BackupTest, DamageIsNamedWithTheBackupsThatItAffects) {
   Db db = Open(Path("db"));
   Put(db, "conch");

@@ -45,6 +45,10 @@ class Creation {
   // Calls `fill` to write a temporary file, then syncs that file and renames it to `path`.
   template <typename Fill>
   Status Store(const std::string& path, Fill fill);
+  Status SyncFiles();
+  Status SyncRecords();
+  std::string HalfRecordPath() const { return repository_.RecordPath(record_.id) + ".tmp"; }
+  Status WriteHalfRecord();
   Status Publish();
 
   Repository& repository_;
@@ -84,7 +88,7 @@ Status Creation::MakeRoom() {
   for (const StoredFile& table : record_.tables) {
     wanted.insert(StoredName(record_.database, table, StoredKind::kTable));
   }
-  RETURN_IF_ERROR(repository_.RemoveUnused(wanted));
+  RETURN_IF_ERROR(repository_.RemoveUnused(wanted, 0, [this] { return SyncFiles(); }));
   return OkStatus();
 }
 
@@ -183,20 +187,32 @@ Status Creation::CopyTable(const Missing& table, CopyMeter& meter) {
   });
 }
 
-Status Creation::Publish() {
+Status Creation::SyncFiles() {
   // FAILPOINT: backup_files_directory_sync
-  RETURN_IF_ERROR(SyncStep("backup_files_directory_sync",
-                           [&] { return fs_.SyncDirectory(repository_.FilesDirectory()); }));
-  const std::string path = repository_.RecordPath(record_.id);
-  const std::string temporary = path + ".tmp";
-  // FAILPOINT: backup_record_sync
-  RETURN_IF_ERROR(
-      fs_.WriteFileSynced(temporary, EncodeBackupRecord(record_), "backup_record_sync"));
-  // FAILPOINT: backup_record_rename
-  RETURN_IF_ERROR(Step("backup_record_rename", [&] { return fs_.Rename(temporary, path); }));
+  return SyncStep("backup_files_directory_sync",
+                  [&] { return fs_.SyncDirectory(repository_.FilesDirectory()); });
+}
+
+Status Creation::SyncRecords() {
   // FAILPOINT: backup_record_directory_sync
   return SyncStep("backup_record_directory_sync",
                   [&] { return fs_.SyncDirectory(repository_.RecordsDirectory()); });
+}
+
+// The temporary record precedes the manifest, and marks it as a leftover if the backup fails.
+Status Creation::WriteHalfRecord() {
+  // FAILPOINT: backup_record_sync
+  RETURN_IF_ERROR(
+      fs_.WriteFileSynced(HalfRecordPath(), EncodeBackupRecord(record_), "backup_record_sync"));
+  return SyncRecords();
+}
+
+Status Creation::Publish() {
+  RETURN_IF_ERROR(SyncFiles());
+  const std::string path = repository_.RecordPath(record_.id);
+  // FAILPOINT: backup_record_rename
+  RETURN_IF_ERROR(Step("backup_record_rename", [&] { return fs_.Rename(HalfRecordPath(), path); }));
+  return SyncRecords();
 }
 
 Result<BackupRecord> Creation::Run(const BackupOptions& options) {
@@ -209,6 +225,7 @@ Result<BackupRecord> Creation::Run(const BackupOptions& options) {
     RETURN_IF_ERROR(CopyTable(table, meter));
     meter.AddFile();
   }
+  RETURN_IF_ERROR(WriteHalfRecord());
   const std::string path = repository_.PathOf(record_, record_.manifest, StoredKind::kManifest);
   RETURN_IF_ERROR(Store(path, [&](File& to) { return to.WriteAt(0, manifest_); }));
   meter.AddBytes(manifest_.size());

@@ -12,10 +12,20 @@
 namespace beachdb {
 namespace {
 
+Status SyncPrunedDirectory(FileSystem& fs, const std::string& directory) {
+  // FAILPOINT: backup_prune_directory_sync
+  return SyncStep("backup_prune_directory_sync", [&] { return fs.SyncDirectory(directory); });
+}
+
+// The temporary name tells the next operation that the record is not merely missing.
 Status RemoveRecord(Repository& repository, std::uint64_t id) {
+  FileSystem& fs = repository.fs();
   const std::string path = repository.RecordPath(id);
+  const std::string temporary = path + ".tmp";
+  ASSIGN_OR_RETURN(const bool is_taken, fs.Exists(temporary));
   // FAILPOINT: backup_prune
-  RETURN_IF_ERROR(Step("backup_prune", [&] { return repository.fs().RemoveFile(path); }));
+  RETURN_IF_ERROR(Step(
+      "backup_prune", [&] { return is_taken ? fs.RemoveFile(path) : fs.Rename(path, temporary); }));
   repository.ForgetRecord(id);
   return OkStatus();
 }
@@ -46,10 +56,13 @@ Result<PruneReport> PruneBackups(const std::string& repository, std::uint64_t ke
   report.kept = opened.records().size();
   // Make the removal of the backup records durable before removing their files. Otherwise a record
   // could reappear after a power failure and list files that are gone.
-  // FAILPOINT: backup_prune_directory_sync
-  RETURN_IF_ERROR(SyncStep("backup_prune_directory_sync",
-                           [&] { return opened.fs().SyncDirectory(opened.RecordsDirectory()); }));
-  ASSIGN_OR_RETURN(const UnusedFiles removed, opened.RemoveUnused({}));
+  RETURN_IF_ERROR(SyncPrunedDirectory(opened.fs(), opened.RecordsDirectory()));
+  // A backup whose record is missing expires like the others, when `keep` newer ones exist.
+  const std::uint64_t kept_from_micros =
+      report.kept == keep ? opened.records().front().created_micros : 0;
+  const auto sync_files = [&] { return SyncPrunedDirectory(opened.fs(), opened.FilesDirectory()); };
+  ASSIGN_OR_RETURN(const UnusedFiles removed,
+                   opened.RemoveUnused({}, kept_from_micros, sync_files));
   report.files = removed.files;
   report.bytes = removed.bytes;
   return report;

@@ -9,8 +9,10 @@
 #include "base/failpoint.h"
 #include "base/logger.h"
 #include "base/try.h"
+#include "format/file_header.h"
 #include "format/file_names.h"
 #include "format/text_line.h"
+#include "manifest/manifest_reader.h"
 #include "recovery/database_directory.h"
 
 namespace beachdb {
@@ -251,39 +253,96 @@ std::string Repository::NeededBy(std::string_view stored_name) const {
   return (count == 1 ? "backup " : "backups ") + ids;
 }
 
-Result<std::vector<std::string>> Repository::ListUnused() const {
-  std::vector<std::string> unused;
-  ASSIGN_OR_RETURN(const bool exists, fs_->Exists(FilesDirectory()));
-  if (!exists) return unused;
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(FilesDirectory()));
-  const std::set<std::string> needed = NeededNames();
-  for (const std::string& name : names) {
-    if (IsStoredName(name) && !needed.contains(name)) unused.push_back(name);
-  }
-  return unused;
-}
-
-Result<UnusedFiles> Repository::RemoveUnused(const std::set<std::string>& wanted) {
+Result<std::vector<std::string>> Repository::ListHalfRecords() const {
   std::vector<std::string> paths;
-  ASSIGN_OR_RETURN(const std::vector<std::string> unused, ListUnused());
-  for (const std::string& name : unused) {
-    if (!wanted.contains(name)) paths.push_back(JoinPath(FilesDirectory(), name));
-  }
-  ASSIGN_OR_RETURN(const std::vector<std::string> records, fs_->List(RecordsDirectory()));
-  for (const std::string& name : records) {
+  ASSIGN_OR_RETURN(const bool exists, fs_->Exists(RecordsDirectory()));
+  if (!exists) return paths;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_->List(RecordsDirectory()));
+  for (const std::string& name : names) {
     if (!ParseHalfRecordName(name)) continue;
     std::string path = JoinPath(RecordsDirectory(), name);
     ASSIGN_OR_RETURN(const bool ours, MayBeginAs(path, kRecordLabel));
     if (ours) paths.push_back(std::move(path));
   }
-  UnusedFiles removed;
+  return paths;
+}
+
+Result<std::set<std::string>> Repository::NamesOfHalfRecords() const {
+  ASSIGN_OR_RETURN(const std::vector<std::string> paths, ListHalfRecords());
+  std::set<std::string> names;
   for (const std::string& path : paths) {
+    ASSIGN_OR_RETURN(const std::string text, fs_->ReadFile(path, kRecordBytesMax));
+    const auto record = DecodeBackupRecord(text);
+    if (!record.ok()) continue;
+    for (std::string& name : NamesOf(*record)) names.insert(std::move(name));
+  }
+  return names;
+}
+
+Status Repository::AddNeedsOfManifest(const std::string& name, std::uint64_t kept_from_micros,
+                                      std::set<std::string>& needed) const {
+  const std::string path = JoinPath(FilesDirectory(), name);
+  ASSIGN_OR_RETURN(const auto file, fs_->Open(path, OpenMode::kRead));
+  std::string front(kFileHeaderSize, '\0');
+  RETURN_IF_ERROR(file->ReadAt(0, front));
+  // No backup can be restored from a damaged manifest.
+  const auto unless_damaged = [](const Error& error) {
+    return error.code() == Code::kCorruption ? OkStatus() : Status(error);
+  };
+  const auto header = DecodeFileHeader(front, kManifestMagic);
+  if (!header.ok()) return unless_damaged(header.error());
+  if (header->created_micros < kept_from_micros) return OkStatus();
+  const auto loaded = LoadManifestFile(*fs_, path, header->identity);
+  if (!loaded.ok()) return unless_damaged(loaded.error());
+  needed.insert(name);
+  for (const FileRef& table : loaded->state.version->AllFiles()) {
+    needed.insert(StoredName(header->identity.database,
+                             {table->number, table->size, table->checksum}, StoredKind::kTable));
+  }
+  return OkStatus();
+}
+
+Result<std::vector<std::string>> Repository::ListUnused(std::uint64_t kept_from_micros) const {
+  ASSIGN_OR_RETURN(const bool exists, fs_->Exists(FilesDirectory()));
+  if (!exists) return std::vector<std::string>();
+  ASSIGN_OR_RETURN(std::vector<std::string> names, fs_->List(FilesDirectory()));
+  std::set<std::string> needed = NeededNames();
+  const auto is_used = [&](const std::string& name) {
+    return !IsStoredName(name) || needed.contains(name);
+  };
+  std::erase_if(names, is_used);
+  // Nothing is removed while a record is unreadable.
+  if (names.empty() || !problems_.empty()) return names;
+  ASSIGN_OR_RETURN(const std::set<std::string> unfinished, NamesOfHalfRecords());
+  for (const std::string& name : names) {
+    if (name.ends_with(".manifest") && !unfinished.contains(name))
+      RETURN_IF_ERROR(AddNeedsOfManifest(name, kept_from_micros, needed));
+  }
+  std::erase_if(names, is_used);
+  return names;
+}
+
+Status Repository::Discard(const std::string& path) {
+  // FAILPOINT: backup_remove_file
+  return Step("backup_remove_file", [&] { return fs_->RemoveFile(path); });
+}
+
+Result<UnusedFiles> Repository::RemoveUnused(const std::set<std::string>& wanted,
+                                             std::uint64_t kept_from_micros,
+                                             const std::function<Status()>& sync_files) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> unused, ListUnused(kept_from_micros));
+  UnusedFiles removed;
+  for (const std::string& name : unused) {
+    if (wanted.contains(name)) continue;
+    const std::string path = JoinPath(FilesDirectory(), name);
     ASSIGN_OR_RETURN(const std::uint64_t size, fs_->FileSize(path));
-    // FAILPOINT: backup_remove_file
-    RETURN_IF_ERROR(Step("backup_remove_file", [&] { return fs_->RemoveFile(path); }));
+    RETURN_IF_ERROR(Discard(path));
     ++removed.files;
     removed.bytes += size;
   }
+  ASSIGN_OR_RETURN(const std::vector<std::string> half_records, ListHalfRecords());
+  if (!half_records.empty()) RETURN_IF_ERROR(sync_files());
+  for (const std::string& path : half_records) RETURN_IF_ERROR(Discard(path));
   return removed;
 }
 

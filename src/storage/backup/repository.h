@@ -7,12 +7,14 @@
 //   backups/000003.backup   the record that lists the files of backup 3
 //
 // Changes are ordered so that a record never lists a missing file, even after a crash. To create a
-// backup, each file is written as *.tmp, synced and renamed, and files/ is synced. Then the record
-// is written in the same way, and backups/ is synced. To prune, the records are removed and
+// backup, each file is written as *.tmp, synced and renamed, and files/ is synced. The record gets
+// its final name last, and backups/ is synced. To prune, the records get temporary names and
 // backups/ is synced, and only then are the unused files removed.
 //
 // An interrupted operation may leave *.tmp files and files that no record lists. The next create or
-// prune removes them.
+// prune removes them. Whenever it leaves a manifest, it also leaves a temporary record that lists
+// it. Any other manifest without a record is that of a complete backup whose record is missing,
+// perhaps only for now. The files of such a backup stay until a prune would have removed it.
 //
 // A Repository object keeps using the directory that it opened, even if the directory is renamed
 // (see FileSystem::Enter).
@@ -23,6 +25,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -76,11 +79,15 @@ class Repository {
   // 3".
   std::string NeededBy(std::string_view stored_name) const;
 
-  // Returns the names of the files in files/ that no record lists.
-  Result<std::vector<std::string>> ListUnused() const;
-  // Removes the unused files, except those in `wanted`, and any partially written records. Returns
-  // how much was removed. REQUIRES: the lock is held, and problems() is empty.
-  Result<UnusedFiles> RemoveUnused(const std::set<std::string>& wanted);
+  // Returns the names of the files in files/ that no backup needs. A backup whose record is missing
+  // needs its files too, unless it was created before `kept_from_micros`.
+  Result<std::vector<std::string>> ListUnused(std::uint64_t kept_from_micros = 0) const;
+  // Removes the unused files, except those in `wanted`, and then the temporary records. Between the
+  // two steps, it calls `sync_files`, which must sync files/. Returns how many unused files were
+  // removed. REQUIRES: the lock is held, and problems() is empty.
+  Result<UnusedFiles> RemoveUnused(const std::set<std::string>& wanted,
+                                   std::uint64_t kept_from_micros,
+                                   const std::function<Status()>& sync_files);
   void ForgetRecord(std::uint64_t id);
 
  private:
@@ -97,6 +104,14 @@ class Repository {
   // with the same name.
   Result<bool> MayBeginAs(const std::string& path, std::string_view label) const;
   std::set<std::string> NeededNames() const;
+  // Returns the paths of the temporary records.
+  Result<std::vector<std::string>> ListHalfRecords() const;
+  // Returns the names of the files that the intact temporary records list.
+  Result<std::set<std::string>> NamesOfHalfRecords() const;
+  // Adds the manifest `name` and its tables to `needed`, unless it is damaged or too old.
+  Status AddNeedsOfManifest(const std::string& name, std::uint64_t kept_from_micros,
+                            std::set<std::string>& needed) const;
+  Status Discard(const std::string& path);
 
   // The file system, bound to directory_. Until Enter is called, this is a non-owning pointer to
   // the environment's file system.
