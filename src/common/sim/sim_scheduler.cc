@@ -1,5 +1,7 @@
 #include "sim/sim_scheduler.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdio>
 #include <cstdlib>
 #include <iterator>
@@ -12,8 +14,6 @@ namespace beachdb {
 namespace {
 
 thread_local SimScheduler* current = nullptr;
-// The fibers of the current scheduler, by the IDs of their threads.
-thread_local std::vector<std::unique_ptr<Fiber>>* fibers = nullptr;
 
 constexpr std::uint64_t kSwitchOneIn[] = {1, 2, 3, 8, 32};
 // Each simulation run picks one value N from this list. The scheduler then switches threads at
@@ -53,33 +53,26 @@ SimScheduler::Thread& SimScheduler::AddThread(std::string name) {
   thread.id = threads_.size() - 1;
   thread.name = std::move(name);
   thread.turns = DrawTurns();
-  Thread** link = &first_alive_;
-  while (*link != nullptr) link = &(*link)->next_alive;
-  *link = &thread;
+  thread.position = alive_.size();
+  alive_.push_back({.wakeup = {.flag = &kSet}, .thread = &thread});
   return thread;
 }
 
 void SimScheduler::Retire(Thread& thread) {
   thread.done = true;
-  Thread** link = &first_alive_;
-  while (*link != &thread) link = &(*link)->next_alive;
-  *link = thread.next_alive;
+  alive_.erase(alive_.begin() + static_cast<std::ptrdiff_t>(thread.position));
+  for (std::size_t i = thread.position; i < alive_.size(); ++i) alive_[i].thread->position = i;
 }
 
 void SimScheduler::Run(const std::function<void()>& body) {
   CHECK(threads_.empty() && current == nullptr);
-  AddThread("main");
-  std::vector<std::unique_ptr<Fiber>> all;
-  all.push_back(std::make_unique<Fiber>());
-  fibers = &all;
+  AddThread("main").fiber = std::make_unique<Fiber>();
   Enter();
   body();
   for (ThreadId thread = 1; thread < threads_.size(); ++thread) Join(thread);
-  all.clear();
-  fibers = nullptr;
   ready_.clear();
   threads_.clear();
-  first_alive_ = nullptr;
+  alive_.clear();
   current = nullptr;
   blocking_hook = nullptr;
   meeting_hook = nullptr;
@@ -88,8 +81,7 @@ void SimScheduler::Run(const std::function<void()>& body) {
 SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void()> body) {
   CHECK(current == this);
   Thread& self = AddThread(std::move(name));
-  auto main = [this, &self, all = fibers, run = std::move(body)]() mutable -> Fiber& {
-    fibers = all;
+  self.fiber = std::make_unique<Fiber>([this, &self, run = std::move(body)]() mutable -> Fiber& {
     Enter();
     run();
     // Destroy the thread's closure, including all captured objects, before marking the thread as
@@ -100,16 +92,15 @@ SimScheduler::ThreadId SimScheduler::Spawn(std::string name, std::function<void(
     blocking_hook = nullptr;
     meeting_hook = nullptr;
     running_ = PickNext();
-    return *(*all)[running_];
-  };
-  fibers->push_back(std::make_unique<Fiber>(std::move(main)));
+    return *threads_[running_]->fiber;
+  });
   return self.id;
 }
 
 void SimScheduler::Join(ThreadId thread) {
   WaitForFlag("the end of a thread", threads_[thread]->done);
   // In a large simulation, the stacks of finished threads would use up the process's mappings.
-  if (tick_nanos_ != 0) (*fibers)[thread].reset();
+  if (tick_nanos_ != 0) threads_[thread]->fiber.reset();
 }
 
 void SimScheduler::WaitUntil(const char* what, const Condition& reached) {
@@ -131,11 +122,11 @@ void SimScheduler::Wait(Mutex& mu, CondVar& cv) {
 }
 
 void SimScheduler::SleepUntil(std::uint64_t nanos, const Condition& sooner) {
-  Block("its time", {.time = &nanos, .condition = sooner ? &sooner : nullptr});
+  Block("its time", {.time = nanos, .condition = sooner ? &sooner : nullptr});
 }
 
 void SimScheduler::SleepUntilVariable(const std::uint64_t& nanos) {
-  Block("its time", {.time = &nanos});
+  Block("its time", {.variable_time = &nanos});
 }
 
 void SimScheduler::RunInRounds(std::uint64_t tick_nanos) { tick_nanos_ = tick_nanos; }
@@ -212,28 +203,26 @@ void SimScheduler::BlockOn(const char* what, Waiters& waiters, const void* objec
 void SimScheduler::Block(const char* what, Wakeup wakeup) {
   Thread& self = *threads_[running_];
   self.waits_for = what;
-  self.wakeup = wakeup;
+  alive_[self.position].wakeup = wakeup;
   PassBaton();
   self.waits_for = "";
-  self.wakeup = {};
+  alive_[self.position].wakeup = {.flag = &kSet};
 }
 
-inline bool SimScheduler::IsRunnable(const Thread& thread, std::uint64_t now) {
-  const auto& [flag, time, condition] = thread.wakeup;
-  if (thread.still) return false;
-  return (flag == nullptr && time == nullptr && condition == nullptr) ||
-         (flag != nullptr && *flag) || (time != nullptr && now >= *time) ||
-         (condition != nullptr && (*condition)());
+inline bool SimScheduler::IsRunnable(const AliveThread& alive, std::uint64_t now) {
+  const auto& [flag, time, variable_time, condition] = alive.wakeup;
+  if (*flag || now >= std::min(time, *variable_time)) return !alive.thread->still;
+  return condition != nullptr && !alive.thread->still && (*condition)();
 }
 
 std::uint64_t SimScheduler::FindRunnable() {
   ready_.clear();
   const std::uint64_t now = tick_nanos_ == 0 ? now_ : now_ - now_ % tick_nanos_;
   std::uint64_t turns = 0;
-  for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
-    if (!IsRunnable(*thread, now)) continue;
-    ready_.push_back(thread);
-    turns += thread->turns;
+  for (const AliveThread& alive : alive_) {
+    if (!IsRunnable(alive, now)) continue;
+    ready_.push_back(alive.thread);
+    turns += alive.thread->turns;
   }
   return turns;
 }
@@ -262,18 +251,17 @@ std::size_t SimScheduler::PickNextInRound() {
     const Thread& thread = *ready_.back();
     ready_.pop_back();
     // An earlier thread of the round may have made its condition false again.
-    if (!thread.done && IsRunnable(thread, now_)) return thread.id;
+    if (!thread.done && IsRunnable(alive_[thread.position], now_)) return thread.id;
   }
 }
 
 void SimScheduler::MakeThreadsRunnable() {
   if (EndStandstills()) return;
-  std::uint64_t earliest = UINT64_MAX;
-  for (const Thread* thread = first_alive_; thread != nullptr; thread = thread->next_alive) {
-    const std::uint64_t* const time = thread->wakeup.time;
-    if (time != nullptr && *time < earliest) earliest = *time;
+  std::uint64_t earliest = kNever;
+  for (const AliveThread& alive : alive_) {
+    earliest = std::min(earliest, std::min(alive.wakeup.time, *alive.wakeup.variable_time));
   }
-  if (earliest == UINT64_MAX) AbortWithThreads();
+  if (earliest == kNever) AbortWithThreads();
   now_ = tick_nanos_ == 0 ? earliest : (earliest + tick_nanos_ - 1) / tick_nanos_ * tick_nanos_;
 }
 
@@ -283,7 +271,7 @@ void SimScheduler::PassBaton() {
   if (next == running_) return;
   ++switches_;
   running_ = next;
-  (*fibers)[self.id]->SwitchTo(*(*fibers)[next]);
+  self.fiber->SwitchTo(*threads_[next]->fiber);
 }
 
 void SimScheduler::AbortWithThreads() const {

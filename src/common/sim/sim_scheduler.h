@@ -8,9 +8,9 @@
 //     scheduler.Join(writer);
 //   });
 //
-// The threads are real operating system threads, but only the thread that holds a token, called the
-// baton, may run. A thread passes the baton on whenever it would block: in an Executor wait, on a
-// held mutex, in Join, or to sleep. It may also pass the baton, at random, at these switch points:
+// The threads are fibers (fiber.h), and only the one that holds a token, called the baton, runs. A
+// thread passes the baton on whenever it would block: in an Executor wait, on a held mutex, in
+// Join, or to sleep. It may also pass the baton, at random, at these switch points:
 //   - every call to Yield, which the simulated disk makes for each I/O operation;
 //   - before every lock and every access to a SharedAtomic (base/shared_atomic.h), so that another
 //     thread can run between two steps that are in the wrong order.
@@ -29,8 +29,9 @@
 // thread at a chosen switch point and lets all other threads run as far as they can. Repeating this
 // for each switch point tests every gap between two steps of that thread.
 //
-// Only the scheduler's own threads may call its methods. It supports tens of threads, and a switch
-// costs about 5 microseconds. The baton design follows PCT (Burckhardt et al. 2010) and loom.
+// Only the scheduler's own threads may call its methods. Every switch checks the wait of every
+// thread, so use RunInRounds for more than a few hundred. The baton design follows PCT (Burckhardt
+// et al. 2010) and loom.
 #pragma once
 
 #include <atomic>
@@ -40,7 +41,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "base/mutex.h"
@@ -48,6 +48,8 @@
 #include "base/shared_atomic.h"
 
 namespace beachdb {
+
+class Fiber;
 
 // The class needs no virtual destructor, because it is final and is never deleted through a base.
 class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
@@ -109,31 +111,38 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
  private:
   static constexpr std::uint64_t kNanosPerLook = 100;
 
-  // The events that can unblock a thread. A thread that is not blocked has none.
+  static constexpr bool kSet = true;
+  static constexpr bool kNotSet = false;
+  static constexpr std::uint64_t kNever = UINT64_MAX;
+
+  // The events that can unblock a thread. Only `condition` may be null, so that checking the other
+  // events needs no branch. A thread that is not blocked has the flag kSet.
   struct Wakeup {
-    const bool* flag = nullptr;
-    const std::uint64_t* time = nullptr;
+    const bool* flag = &kNotSet;
+    std::uint64_t time = kNever;
+    const std::uint64_t* variable_time = &kNever;
     const Condition* condition = nullptr;
   };
 
   struct Thread {
     std::string name;
-    // The operating system thread. It is not set for the first simulated thread, which runs on the
-    // caller of Run.
-    std::thread thread;
-    std::atomic<std::uint32_t> baton{0};  // a futex word that is set to 1 when this thread may run
-    std::uint64_t turns = 1;              // scheduling weight, relative to the other threads
+    std::unique_ptr<Fiber> fiber;  // null once the thread has been joined
+    std::uint64_t turns = 1;       // scheduling weight, relative to the other threads
     // A description of the thread's current wait, for deadlock reports. It is "" if the thread is
     // not blocked.
     const char* waits_for = "";
-    Wakeup wakeup;
     bool notified = false;  // the mutex, condition variable or futex has woken the thread
     ThreadId id = 0;
-    Thread* next_alive = nullptr;
+    std::size_t position = 0;  // the index in `alive_`, until the thread is done
     // True while this thread is paused because a test called StandStillAt. The pause lasts until no
     // other thread can run.
     bool still = false;
     bool done = false;
+  };
+
+  struct AliveThread {
+    Wakeup wakeup;
+    Thread* thread = nullptr;
   };
 
   // The threads that wait for a mutex, a condition variable or a futex, each with its address.
@@ -150,12 +159,10 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   void GiveWay() override;
 
   void Enter();
-  static void AwaitBaton(Thread& self);
-  void GiveBaton(std::size_t next);
   std::uint64_t DrawTurns();
   Thread& AddThread(std::string name);
   void Retire(Thread& thread);
-  static bool IsRunnable(const Thread& thread, std::uint64_t now);
+  static bool IsRunnable(const AliveThread& alive, std::uint64_t now);
   // Fills `ready_` and returns the sum of the weights of its threads.
   std::uint64_t FindRunnable();
   // Pauses the running thread if a test has called StandStillAt to request a pause at the current
@@ -194,9 +201,9 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   std::uint64_t standstills_ = 0;
 
   std::vector<std::unique_ptr<Thread>> threads_;
-  // The head of the list of unfinished threads, in the order of their IDs. Every switch walks this
-  // list, which is several times faster than iterating over a vector in an unoptimised build.
-  Thread* first_alive_ = nullptr;
+  // The unfinished threads, in the order of their IDs. Every switch scans them, so their waits are
+  // stored side by side.
+  std::vector<AliveThread> alive_;
   Waiters mutex_waiters_;  // separate because it is usually empty, and every unlock searches it
   Waiters other_waiters_;
   std::size_t running_ = 0;
