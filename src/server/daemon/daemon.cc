@@ -50,8 +50,10 @@ int ExitCodeFor(const Error& error) {
 
 // Returns the remedy for damage in the data directory, or nothing if the error names its own.
 std::string RemedyFor(const Error& error, const std::string& directory) {
-  if (error.code() != Code::kCorruption ||
-      error.message().find("beach cluster") != std::string::npos)
+  const auto says = [&](const char* text) {
+    return error.message().find(text) != std::string::npos;
+  };
+  if (error.code() != Code::kCorruption || says("beach cluster") || says("an empty directory"))
     return {};
   const auto has = [&](std::string_view name) {
     const Result<bool> exists = PosixFileSystem().Exists(JoinPath(directory, name));

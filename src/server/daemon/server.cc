@@ -12,6 +12,7 @@
 #include "daemon/rdb_sender.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
+#include "raft_store/missing_files.h"
 #include "replication/cluster_node.h"
 #include "service/notify/key_events.h"
 #include "service/session/downloads.h"
@@ -159,6 +160,7 @@ Status Server::OpenDatabase() {
     ASSIGN_OR_RETURN(const auto identity,
                      cluster::ReadNodeIdentity(shard_.db.fs(), shard_.directory));
     if (!identity) {
+      RETURN_IF_ERROR(cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory));
       if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart());
       RETURN_IF_ERROR(shard_.db.Open());
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));

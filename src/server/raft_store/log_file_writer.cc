@@ -121,4 +121,10 @@ Status LogFileWriter::Mark(RaftRecordType type) {
   return file_->WriteAt(tail_.end, {header, sizeof header});
 }
 
+Status LogFileWriter::MarkContinued() {
+  RETURN_IF_ERROR(Mark(RaftRecordType::kContinuedMark));
+  // FAILPOINT: continued_mark_sync
+  return SyncStep("continued_mark_sync", [&] { return file_->Sync(); });
+}
+
 }  // namespace beachdb::cluster

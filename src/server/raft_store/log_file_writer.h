@@ -41,6 +41,8 @@ class LogFileWriter {
   Status Sync();
   // Writes a mark after the last record, without a sync. REQUIRES: all records are synced.
   Status Mark(RaftRecordType type);
+  // Ends the file durably with the mark which says that another file follows.
+  Status MarkContinued();
 
  private:
   Status Put(std::string_view bytes, const std::function<void()>& between_pieces);

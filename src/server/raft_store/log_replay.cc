@@ -39,17 +39,36 @@ Result<LogFileReader> OpenOwnLogFile(FileSystem& fs, const std::string& director
 // the other files in `numbers`.
 Result<std::vector<RaftFileHeader>> ReadLogHeaders(FileSystem& fs, const std::string& directory,
                                                    GroupId group,
+                                                   std::optional<std::uint64_t> applied_index,
                                                    std::vector<std::uint64_t>& numbers) {
   std::vector<RaftFileHeader> headers;
   for (; !numbers.empty() && (headers.empty() || !headers.back().first); numbers.pop_back()) {
-    if (!headers.empty() && numbers.back() + 1 != headers.back().number)
+    if (!headers.empty() && numbers.back() + 1 != headers.back().number) {
+      if (applied_index && headers.back().base.index <= *applied_index) break;
       return MissingLogFile(directory, headers.back().number - 1, headers.back().number);
+    }
     ASSIGN_OR_RETURN(const LogFileReader reader,
                      OpenOwnLogFile(fs, directory, group, numbers.back()));
     headers.push_back(reader.header());
   }
   std::reverse(headers.begin(), headers.end());
   return headers;
+}
+
+// Refuses to treat a file as obsolete if it starts later than the log whose first file is `first`.
+// The file with the higher number has then returned from an earlier log.
+Status CheckAreObsolete(FileSystem& fs, const std::string& directory,
+                        const std::vector<std::uint64_t>& numbers, const RaftFileHeader& first) {
+  for (const std::uint64_t number : numbers) {
+    const Result<LogFileReader> reader = LogFileReader::Open(fs, RaftFilePath(directory, number));
+    if (!reader.ok() && reader.error().code() == Code::kCorruption) continue;
+    if (!reader.ok()) return reader.error();
+    const LogPosition base = reader->header().base;
+    if (base.index <= first.base.index || base.term < first.base.term) continue;
+    return RaftFileDamage(RaftFilePath(directory, first.number), 0,
+                          fmt::format("the file has older entries than {}", reader->path()));
+  }
+  return OkStatus();
 }
 
 bool FollowsOutline(const RaftRecord& record, const LogOutline& outline) {
@@ -110,12 +129,18 @@ Status CheckLogTail(LogFileReader& reader, const std::string& directory, Replaye
 }
 
 // Checks that a file which is not the newest ends as the header of the next file says.
-Status CheckLogFileEnd(const LogFileReader& reader, const RaftFileHeader& next,
+Status CheckLogFileEnd(LogFileReader& reader, const RaftFileHeader& next,
                        const std::string& directory, const ReplayedLog& log) {
   const std::string next_path = RaftFilePath(directory, next.number);
   if (log.tail.end < next.previous_end) return DamagedLogRecord(reader, log, next_path);
-  if (log.tail.end == next.previous_end && log.tail.checksum == next.previous_checksum &&
-      log.outline.last() == next.base) {
+  // If the next file was absent during a start, the log has continued in this one.
+  ASSIGN_OR_RETURN(const std::optional<RaftRecord> after, reader.RecordAt(log.tail.end));
+  bool continues = false;
+  if (after && !after->is_mark()) {
+    ASSIGN_OR_RETURN(continues, reader.Verify(log.tail.end, *after, log.tail.checksum));
+  }
+  if (!continues && log.tail.end == next.previous_end &&
+      log.tail.checksum == next.previous_checksum && log.outline.last() == next.base) {
     return OkStatus();
   }
   return RaftFileDamage(next_path, 0, fmt::format("the file does not continue {}", reader.path()));
@@ -123,11 +148,14 @@ Status CheckLogFileEnd(const LogFileReader& reader, const RaftFileHeader& next,
 
 }  // namespace
 
-Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, GroupId group) {
+Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, GroupId group,
+                                  std::optional<std::uint64_t> applied_index) {
   ReplayedLog log;
   ASSIGN_OR_RETURN(log.obsolete, ListRaftFiles(fs, directory));
   ASSIGN_OR_RETURN(const std::vector<RaftFileHeader> headers,
-                   ReadLogHeaders(fs, directory, group, log.obsolete));
+                   ReadLogHeaders(fs, directory, group, applied_index, log.obsolete));
+  if (applied_index && !headers.empty())
+    RETURN_IF_ERROR(CheckAreObsolete(fs, directory, log.obsolete, headers.front()));
   for (std::size_t i = 0; i < headers.size(); ++i) {
     ASSIGN_OR_RETURN(LogFileReader reader, OpenOwnLogFile(fs, directory, group, headers[i].number));
     const bool newest = i + 1 == headers.size();
@@ -135,6 +163,9 @@ Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, 
         ReplayLogFile(reader, newest ? reader.size() : headers[i + 1].previous_end, log));
     RETURN_IF_ERROR(newest ? CheckLogTail(reader, directory, log)
                            : CheckLogFileEnd(reader, headers[i + 1], directory, log));
+    if (newest) break;
+    log.previous_tail = log.tail;
+    log.previous_tail->synced = log.tail.end;
   }
   return log;
 }

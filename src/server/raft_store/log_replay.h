@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,13 +30,19 @@ struct LogTail {
 };
 
 struct ReplayedLog {
-  LogOutline outline;                   // has no files if the directory holds no log
-  LogTail tail;                         // of the newest file
-  std::vector<std::uint64_t> obsolete;  // the files that an interrupted Reset has left
+  LogOutline outline;                    // has no files if the directory holds no log
+  LogTail tail;                          // of the newest file
+  std::optional<LogTail> previous_tail;  // of the file before that, if there is one
+  std::vector<std::uint64_t> obsolete;   // the files that the log has dropped, but that still exist
 };
 
 // Returns kCorruption or kNotSupported, with the file, the offset and the remedy, if the log cannot
 // be used.
-Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, GroupId group);
+//
+// `applied_index` is the last entry that the database holds durably, if the caller knows it. Files
+// before a gap are then obsolete if the log and the database are complete without them. Such a file
+// was absent while the log moved on.
+Result<ReplayedLog> ReplayRaftLog(FileSystem& fs, const std::string& directory, GroupId group,
+                                  std::optional<std::uint64_t> applied_index = {});
 
 }  // namespace beachdb::cluster

@@ -9,6 +9,7 @@
 #include "format/member_files.h"
 #include "io/environment.h"
 #include "raft_store/applied_state.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/node_file.h"
 #include "server_base/data_directory.h"
 
@@ -33,6 +34,8 @@ Result<Db> OpenStandalone(const std::string& directory, Options options) {
   return Db::Open(path, options);
 }
 
+}  // namespace
+
 Result<bool> HasUserKeys(const Db& db) {
   Iterator keys = db.NewIterator();
   keys.SkipValues();
@@ -41,8 +44,6 @@ Result<bool> HasUserKeys(const Db& db) {
   RETURN_IF_ERROR(keys.status());
   return keys.Valid();
 }
-
-}  // namespace
 
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::optional<NodeFile> file, ReadNodeFile(fs, directory));
@@ -88,6 +89,7 @@ Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& o
   const std::uint64_t time_ms =
       old.cluster != 0 && !has_peers ? old.time_ms : std::max(old.time_ms, wall_ms);
   ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
+  RETURN_IF_ERROR(CreateMarker(environment.file_system(), directory, kLogPendingName));
   // A leader of the first version would not delete the key.
   const bool has_no_ttl = !has_keys && old.cluster == 0 && version > kFirstVersion;
   RETURN_IF_ERROR(has_no_ttl ? db.Put(kNoTtlKey, "") : db.Delete(kNoTtlKey));
@@ -110,6 +112,17 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
                      " holds a database with keys, which joining a cluster would discard: use an "
                      "empty directory, or start a new cluster from this one");
   }
+  // A member's keys may all be in its log or in its shards. With the marker, the state is only that
+  // of an interrupted FoundCluster.
+  ASSIGN_OR_RETURN(const AppliedState state, ReadAppliedState(db));
+  ASSIGN_OR_RETURN(const bool is_new, fs.Exists(JoinPath(directory, kLogPendingName)));
+  if (state.cluster != 0 && !is_new) {
+    return Error(Code::kInvalidArgument,
+                 directory + " holds the database of a member of the cluster " +
+                     IdText(state.cluster) +
+                     ", which joining would discard: put its file NODE and its folder raft back, "
+                     "or use an empty directory");
+  }
   if (db.AppliedIndex() > 0) {
     // The database has a position in another log, so an unused one takes its place.
     const std::string folder = EngineFolderName(environment.Seed());
@@ -120,6 +133,7 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
     RETURN_IF_ERROR(ReplaceFileDurably(fs, directory, kEngineName, EncodeEngineFile(folder)));
   }
   const NodeIdentity identity{.node = node != 0 ? node : RandomId(environment)};
+  RETURN_IF_ERROR(CreateMarker(fs, directory, kLogPendingName));
   RETURN_IF_ERROR(BecomeMember(fs, directory, db, identity));
   return identity;
 }

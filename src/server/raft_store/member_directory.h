@@ -68,8 +68,8 @@ Result<NodeIdentity> FoundCluster(const std::string& directory, const Options& o
                                   Membership members);
 
 // Makes `directory` that of a new node that will join a cluster. Its ID is `node`, or a random one
-// if that is 0. Returns kInvalidArgument if the directory holds a database with any key, because
-// joining would discard it. REQUIRES: the directory is not a member's.
+// if that is 0. Returns kInvalidArgument if the directory holds a database with any key, or that of
+// a member, because joining would discard it. REQUIRES: the directory is not a member's.
 Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& options,
                                    NodeId node = 0);
 
@@ -77,6 +77,9 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
 // written first, so that no other process can write in between.
 Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
                     const NodeIdentity& identity);
+
+// Returns whether the database has a key other than those of the cluster's own state.
+Result<bool> HasUserKeys(const Db& db);
 
 // Returns whether `directory` holds a database with any key, and changes nothing. Returns
 // kCorruption if it holds only part of a database, as after an unfinished restore.

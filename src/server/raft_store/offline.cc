@@ -15,6 +15,8 @@
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "io/environment.h"
+#include "raft_store/missing_files.h"
+#include "raft_store/raft_files.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
@@ -25,12 +27,6 @@ namespace beachdb::cluster {
 namespace {
 
 constexpr std::size_t kReplayBatchBytes = 4u << 20;
-
-// Returns whether a node with this state must have stored a vote. Only the first node of a new or
-// recovered cluster has data without one, and that data has the term 1.
-bool HasStoredItsTerm(const AppliedState& applied) {
-  return applied.position.term > 1 || applied.members.members.size() > 1;
-}
 
 // A shard drops its other members, because their replicas may be ahead of this one. They get a
 // removal notice, and the balancer adds new replicas.
@@ -103,6 +99,7 @@ class StoppedMember {
         {identity.cluster, {db.AppliedIndex() + 1, 1}, std::min(old.time_ms, NowMs()), members}));
     RETURN_IF_ERROR(db.Flush());
     RETURN_IF_ERROR(db.Close());
+    RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
     return identity;
   }
@@ -155,6 +152,7 @@ class StoppedMember {
 
   Status Withdraw() const {
     if (node_.identity.cluster != 0) return Refusal("this node already belongs to a cluster");
+    RETURN_IF_ERROR(CheckLogIsUnused(fs_, directory_));
     RETURN_IF_ERROR(RemoveTree(fs_, RaftDirectory(directory_)));
     return RemoveMemberFiles();
   }
@@ -191,6 +189,7 @@ class StoppedMember {
     RETURN_IF_ERROR(FinishStep());
     const NodeIdentity identity{confirmed_id != 0 ? confirmed_id : RandomId(environment_),
                                 old.cluster, old.replaces};
+    RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
     return Rejoined{identity, aside};
   }
@@ -238,6 +237,7 @@ class StoppedMember {
   }
 
   Status RemoveMemberFiles() const {
+    RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kLogPendingName)));
     RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kLockName)));
     RETURN_IF_ERROR(FinishStep());
     RETURN_IF_ERROR(fs_.RemoveFile(PathOf(kNodeName)));
@@ -245,11 +245,23 @@ class StoppedMember {
     return FinishStep();
   }
 
-  // Returns nullptr if there is no log.
-  Result<std::unique_ptr<RaftLog>> OpenLog() const {
-    ASSIGN_OR_RETURN(const bool exists, fs_.Exists(RaftDirectory(directory_)));
+  // Returns nullptr if there is no log. It creates no file, because the missing one may return.
+  Result<std::unique_ptr<RaftLog>> OpenLog(std::uint64_t applied_index) const {
+    const std::string path = RaftDirectory(directory_);
+    ASSIGN_OR_RETURN(const bool exists, fs_.Exists(path));
     if (!exists) return std::unique_ptr<RaftLog>();
-    return RaftLog::Open(environment_, RaftDirectory(directory_), group());
+    ASSIGN_OR_RETURN(const bool has_vote, fs_.Exists(VoteFilePath(path)));
+    ASSIGN_OR_RETURN(const std::vector<std::uint64_t> files, ListRaftFiles(fs_, path));
+    if (!has_vote && files.empty()) return std::unique_ptr<RaftLog>();
+    return RaftLog::Open(environment_, path, group(), {.applied_index = applied_index});
+  }
+
+  // Returns the term of the stored vote, or nullopt if there is no vote file.
+  Result<std::optional<std::uint64_t>> ReadStoredTerm() const {
+    ASSIGN_OR_RETURN(const bool exists, fs_.Exists(VoteFilePath(RaftDirectory(directory_))));
+    if (!exists) return std::optional<std::uint64_t>();
+    ASSIGN_OR_RETURN(const auto vote, VoteFile::Open(fs_, RaftDirectory(directory_), group()));
+    return std::optional(vote->vote().term);
   }
 
   Status ReportDatabase(MemberReport& report) const {
@@ -268,15 +280,21 @@ class StoppedMember {
   }
 
   Status ReportLog(MemberReport& report) const {
-    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog());
-    report.log_lost = HasStoredItsTerm(report.applied) &&
-                      !IsFounding(node_.identity, report.applied.members, report.applied.position);
-    if (log == nullptr) return OkStatus();
-    ASSIGN_OR_RETURN(const std::unique_ptr<VoteFile> vote,
-                     VoteFile::Open(fs_, RaftDirectory(directory_), group()));
-    report.term = std::max(report.term, vote->vote().term);
     const LogPosition applied = report.applied.position;
-    report.log_lost = report.log_lost && vote->vote().term < applied.term;
+    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog(applied.index));
+    ASSIGN_OR_RETURN(const std::optional<std::uint64_t> term, ReadStoredTerm());
+    ASSIGN_OR_RETURN(const bool is_new, fs_.Exists(PathOf(kLogPendingName)));
+    ASSIGN_OR_RETURN(const bool is_restored, fs_.Exists(PathOf(kRestoredFolder)));
+    report.term = std::max(report.term, term.value_or(0));
+    report.log_lost = !is_new && !is_restored && term.value_or(0) < applied.term;
+    if (log == nullptr) return OkStatus();
+    if (log->base().index > applied.index) {
+      return Error(Code::kCorruption,
+                   fmt::format("the database ends at entry {}, but the Raft log starts only after "
+                               "entry {}: put back ENGINE or the log's first files if they are "
+                               "missing",
+                               applied.index, log->base().index));
+    }
     report.log_ignored = log->TermAt(applied.index) != applied.term;
     if (report.log_ignored) return OkStatus();
     report.commit_index = std::clamp(log->commit(), applied.index, log->last_index());
@@ -324,7 +342,7 @@ class StoppedMember {
     // No compaction may remove a key that has not expired by the time that the node will continue
     // at.
     RETURN_IF_ERROR(db.SetClockMs([time = std::min(state.time_ms, NowMs())] { return time; }));
-    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog());
+    ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog(state.position.index));
     if (log == nullptr || log->TermAt(state.position.index) != state.position.term)
       return OkStatus();
     std::vector<LogEntry> entries;

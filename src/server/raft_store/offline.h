@@ -29,8 +29,8 @@ struct MemberReport {
   // True if the log does not contain the applied position, which happens after a crash during the
   // installation of a snapshot. Such a log is ignored, as it is by the server.
   bool log_ignored = false;
-  // True if the database proves that the node has had a log and a vote, but the vote is gone or is
-  // older than the data. A log that is missing beside its vote is an error in `log` instead.
+  // True if the node has data and is not known to be new, but its vote is gone or is older than
+  // the data. A log that is missing beside its vote is an error in `log` instead.
   bool log_lost = false;
   std::uint64_t term = 0;          // the newest term that the node has seen
   std::uint64_t commit_index = 0;  // The entries up to this index are known to be committed.

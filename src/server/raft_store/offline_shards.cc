@@ -98,6 +98,7 @@ Result<std::string> StoppedShardedNode::Discard(ShardNumber shard) {
   const std::string path = ReplicaPath(directory_, shard);
   std::string copy =
       JoinPath(directory_, fmt::format("old-shard-{}-{}", shard, file_.GenerationOf(shard)));
+  RETURN_IF_ERROR(fs.CreateDirectory(path));  // The replica may be missing.
   RETURN_IF_ERROR(CopyReplica(path, options_, copy));
   file_.shards[shard].state = ShardsFile::State::kDeleted;
   // This also makes the name of the copy durable.

@@ -10,6 +10,7 @@
 #include "base/failpoint.h"
 #include "format/member_files.h"
 #include "format/text_line.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/offline_shards.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/replica_directory.h"
@@ -74,6 +75,7 @@ struct Machine {
     log->Append(
         {3, 2, EntryKind::kData, EncodeEntry({.time_ms = kFutureMs, .batch = batch.bytes()})}, 2);
     EXPECT_TRUE(log->Sync().ok());
+    EXPECT_TRUE(RemoveMarker(disk, "/d", kLogPendingName).ok());
     return identity;
   }
 
@@ -120,6 +122,10 @@ NodeIdentity IdentityOn(Machine& machine) {
   return identity.ok() ? identity->value_or(NodeIdentity()) : NodeIdentity();
 }
 
+Status CheckFilesOn(Machine& machine) {
+  return CheckMemberFiles(machine.disk, "/d", IdentityOn(machine), kRootShard);
+}
+
 TEST(MemberDirectoryTest, NodeHasTheDocumentedFormatAndDamageIsReported) {
   Machine m;
   EXPECT_EQ(*ReadNodeIdentity(m.disk, "/d"), std::nullopt);
@@ -161,6 +167,7 @@ TEST(MemberDirectoryTest, InitKeepsWritesThatAreOnlyInTheWalAndSurvivesPowerCuts
         const AppliedState state = m.State();
         EXPECT_EQ(state.cluster, IdentityOn(m).cluster);
         EXPECT_TRUE(state.members.IsVoter(IdentityOn(m).node));
+        EXPECT_TRUE(CheckFilesOn(m).ok());
       });
 }
 
@@ -275,8 +282,43 @@ TEST(MemberDirectoryTest, UnrelatedFilesNamedNodeOrEngineHaveNoEffectAndAreKept)
   ASSERT_TRUE(Db::Open("/d", m.options())->Put("key", "1").ok());
   EXPECT_TRUE(m.disk.Has("/d/CURRENT"));
   EXPECT_EQ(m.KeysIn(), Keys{"key"});
+  ASSERT_TRUE(m.disk.CreateDirectory("/d/raft").ok() && m.disk.CreateDirectory("/d/shards/1").ok());
+  EXPECT_TRUE(CheckDirectoryWithoutNode(m.disk, "/d").ok());
   EXPECT_EQ(*ReadNodeIdentity(m.disk, "/d"), std::nullopt);
   EXPECT_TRUE(IsRefused(InitCluster("/d", m.options(), {}), "move it away"));
+}
+
+TEST(MissingFilesTest, AnInspectionCreatesNeitherAVoteNorALog) {
+  Machine m;
+  m.MakeMember(true, false);
+  EXPECT_TRUE(Inspect("/d", m.options())->log_lost);
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "/d/raft/VOTE is missing"));
+  ASSERT_TRUE(RemoveTree(m.disk, "/d/raft").ok() && m.disk.CreateDirectory("/d/raft").ok());
+  EXPECT_TRUE(Inspect("/d", m.options())->log_lost);
+  EXPECT_EQ(*m.disk.List("/d/raft"), Keys());
+}
+
+TEST(MissingFilesTest, NoToolDropsALogWhoseDatabaseIsMissing) {
+  Machine m;
+  const NodeIdentity identity = m.MakeMember(false, false);
+  ASSERT_TRUE(CreateRaftFiles(m.world, "/d", {identity.cluster}, {9, 2}).ok());
+  EXPECT_TRUE(IsRefused(Recover("/d", m.options()), "put back ENGINE"));
+  EXPECT_TRUE(IsRefused(Leave("/d", m.options()), "put back ENGINE"));
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", {.node = 5}).ok());
+  EXPECT_TRUE(IsRefused(Withdraw("/d", m.options()), "may hold writes"));
+}
+
+TEST(MissingFilesTest, TheRejoinOfAnOlderReleaseNeedsNoMarker) {
+  Machine m;
+  m.MakeMember(true, false);
+  NodeIdentity identity = Rejoin("/d", m.options())->identity;
+  ASSERT_TRUE(RemoveMarker(m.disk, "/d", kLogPendingName).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+  // The version rises when the node gets its first snapshot.
+  ASSERT_TRUE(RemoveMarker(m.disk, "/d", kLogPendingName).ok());
+  identity.version = kProtocolVersion;
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "/d/CURRENT is missing"));
 }
 
 TEST(OfflineTest, EveryOperationIsRefusedWhileAServerRuns) {
@@ -319,6 +361,7 @@ TEST(OfflineTest, RecoverAppliesTheWholeLogAndSurvivesPowerCuts) {
         EXPECT_EQ(state.members,
                   (Membership{{{old.node, true, {"d:1", "d:2"}}}, kProtocolVersion}));
         EXPECT_LT(state.time_ms, Machine::kFutureMs);
+        EXPECT_TRUE(CheckFilesOn(m).ok());
         EXPECT_FALSE(*m.disk.Exists("/d/raft"));
       });
 }
@@ -349,6 +392,7 @@ TEST(OfflineTest, LeaveGivesAStandaloneDatabaseAndSurvivesPowerCuts) {
         for (const std::string& name :
              {std::string("raft"), std::string("ENGINE"), EngineFolderName(7)})
           EXPECT_FALSE(*m.disk.Exists("/d/" + name)) << name;
+        EXPECT_TRUE(CheckDirectoryWithoutNode(m.disk, "/d").ok());
         EXPECT_TRUE(Db::Open("/d", m.options()).ok());
       });
 }
@@ -367,6 +411,7 @@ TEST(OfflineTest, RejoinMovesTheDataAsideAndSurvivesPowerCuts) {
       [&](Machine& m) {
         EXPECT_EQ(IdentityOn(m).cluster, old.cluster);
         EXPECT_EQ(IdentityOn(m).replaces, old.node);
+        EXPECT_TRUE(CheckFilesOn(m).ok());
         EXPECT_EQ(m.KeysIn("/d/old-" + IdText(old.node)), (Keys{"old", "state"}));
         EXPECT_FALSE(*m.disk.Exists("/d/raft"));
         ServedDb served = m.Served();
@@ -390,6 +435,14 @@ TEST(OfflineTest, EachSyncIsNecessary) {
          EXPECT_TRUE(LockMemberDirectory(m.disk, "/d").ok());
        },
        [](Machine& m) { return !m.disk.Has("/d/ENGINE"); }},
+      {"marker_create_sync",
+       [](Machine& m) {
+         m.MakeMember(false, false);
+         EXPECT_TRUE(CreateMarker(m.disk, "/d", kShardsPendingName).ok());
+       },
+       [](Machine& m) { return m.disk.Has("/d/SHARDS.pending"); }},
+      {"marker_remove_sync", [](Machine& m) { m.MakeMember(false, false); },
+       [](Machine& m) { return !m.disk.Has("/d/raft.pending"); }},
       {"offline_link_sync",
        [](Machine& m) {
          m.MakeMember(true, false);

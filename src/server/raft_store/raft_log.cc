@@ -52,7 +52,7 @@ Status RaftLog::Recover() {
   // FAILPOINT: raft_recover_directory_sync
   RETURN_IF_ERROR(
       SyncStep("raft_recover_directory_sync", [&] { return fs.SyncDirectory(directory_); }));
-  ASSIGN_OR_RETURN(ReplayedLog log, ReplayRaftLog(fs, directory_, group_));
+  ASSIGN_OR_RETURN(ReplayedLog log, ReplayRaftLog(fs, directory_, group_, options_.applied_index));
   RETURN_IF_ERROR(spares_.Load());
   if (log.outline.files().empty()) {
     // The log is created before the vote file, and is never without a file afterwards.
@@ -63,6 +63,13 @@ Status RaftLog::Recover() {
   }
 
   outline_ = std::move(log.outline);
+  if (log.previous_tail) {
+    // The previous process may have ended in the middle of Rotate.
+    const std::string path = RaftFilePath(directory_, log.previous_tail->header.number);
+    ASSIGN_OR_RETURN(auto file, fs.Open(path, OpenMode::kReadWrite));
+    LogFileWriter previous(std::move(file), *log.previous_tail, options_.piece_bytes);
+    RETURN_IF_ERROR(previous.MarkContinued());
+  }
   ASSIGN_OR_RETURN(writer_, LogFileWriter::Resume(fs, directory_, log.tail, options_.piece_bytes));
   for (const std::uint64_t number : log.obsolete)
     RETURN_IF_ERROR(spares_.Retire(RaftFilePath(directory_, number)));
@@ -188,7 +195,7 @@ Status RaftLog::Rotate() {
                              .commit = outline_.commit(),
                              .previous_end = previous->tail().end,
                              .previous_checksum = previous->tail().checksum}));
-  return previous->Mark(RaftRecordType::kContinuedMark);
+  return previous->MarkContinued();
 }
 
 Status RaftLog::StartFile(RaftFileHeader header) {

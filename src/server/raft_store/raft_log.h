@@ -10,6 +10,8 @@
 //   3. A file's header is durable before its name, and its name before its records (StartFile).
 //   4. Files leave the log oldest first, each durably before the next (DropThrough).
 //   5. The base depends only on durable records, so reopening never changes it (DropThrough).
+//   6. A file durably names its successor before that has records, so a missing newest file is
+//      noticed (Rotate, Recover).
 #pragma once
 
 #include <cstddef>
@@ -37,6 +39,7 @@ struct RaftLogOptions {
   std::uint64_t file_bytes = 8u << 20;  // the usual size of one file
   std::size_t cache_bytes = 16u << 20;  // the memory for the payloads of the newest entries
   std::size_t piece_bytes = 4u << 20;   // the most that Sync writes between two syncs
+  std::optional<std::uint64_t> applied_index = {};  // see ReplayRaftLog
 };
 
 class RaftLog {

@@ -7,6 +7,7 @@
 
 #include "base/coding.h"
 #include "base/crc32c.h"
+#include "base/failpoint.h"
 #include "io/environment_over.h"
 #include "raft_store/raft_files.h"
 #include "sim/fault_file_system.h"
@@ -185,6 +186,72 @@ TEST_F(RaftLogTest, AMissingOrShortenedFileIsReported) {
   }
   disk_.SetContents(Path(3), disk_.Contents(Path(3)).substr(0, 1152));
   ExpectRefusal("000003.raft at offset 1152: the file is cut short");
+}
+
+TEST_F(RaftLogTest, AMissingNewestFileIsReportedAfterAPowerCut) {
+  ASSERT_TRUE(disk_.SyncDirectory("/").ok());
+  for (const bool syncs : {false, true}) {
+    ASSERT_TRUE(log_->Reset({}).ok());
+    if (!syncs) {
+      ASSERT_TRUE(ArmFailpoints("continued_mark_sync=skip").ok());
+    }
+    Write(1, 4);
+    DisarmFailpoints();
+    Crash();
+    disk_.CutPower({}, 1);
+    ASSERT_TRUE(disk_.RemoveFile(Path(ListRaftFiles(disk_, "/node/raft")->back())).ok());
+    EXPECT_EQ(Reopen().find("the file is missing") != std::string::npos, syncs);
+  }
+}
+
+TEST_F(RaftLogTest, AStartCompletesTheMarkThatACrashHasLeftOut) {
+  ASSERT_TRUE(disk_.SyncDirectory("/").ok());
+  ASSERT_TRUE(ArmFailpoints("continued_mark_sync=skip").ok());
+  Write(1, 4);
+  DisarmFailpoints();
+  Crash();
+  disk_.CutPower({}, 1);
+  const std::string unmarked = disk_.Contents(Path(1));
+  ASSERT_EQ(Reopen(), "ok");
+  Crash();
+  disk_.CutPower({}, 1);
+  ASSERT_TRUE(disk_.Rename(Path(2), "/node/raft/aside").ok());
+  ExpectRefusal(Path(2) + " at offset 0: the file is missing");
+
+  // Without the mark, the log continues in the first file, and the second must not cut that off.
+  disk_.SetContents(Path(1), unmarked);
+  ASSERT_EQ(Reopen(), "ok");
+  log_->Append(Make(4, 2, 8), 0);
+  ASSERT_TRUE(log_->Sync().ok());
+  log_.reset();
+  ASSERT_TRUE(disk_.Rename("/node/raft/aside", Path(2)).ok());
+  ExpectRefusal("the file does not continue");
+}
+
+TEST_F(RaftLogTest, AnOldFileThatReturnsIsDroppedOnlyIfTheDatabaseHasItsEntries) {
+  Write(1, 9);
+  const std::string oldest = disk_.Contents(Path(1));
+  ASSERT_TRUE(log_->DropThrough(6).ok());
+  ASSERT_TRUE(disk_.WriteFileSynced(Path(1), oldest).ok());
+  options_.applied_index = 5;
+  ExpectRefusal(Path(2) + " at offset 0: the file is missing");
+  EXPECT_TRUE(disk_.Has(Path(1)));
+  options_.applied_index = 6;
+  ASSERT_EQ(Reopen(), "ok");
+  EXPECT_EQ(log_->last_index(), 9u);
+  EXPECT_FALSE(disk_.Has(Path(1)));
+}
+
+TEST_F(RaftLogTest, AFileOfAnEarlierLogDoesNotReplaceTheLogByItsHigherNumber) {
+  for (int resets = 0; resets < 3; ++resets) ASSERT_TRUE(log_->Reset({5, 1}).ok());
+  log_.reset();
+  ASSERT_TRUE(disk_.Rename(Path(4), "/node/raft/aside").ok());
+  ASSERT_EQ(Reopen(), "ok");
+  ASSERT_TRUE(log_->Reset({20, 2}).ok());
+  ASSERT_TRUE(disk_.Rename("/node/raft/aside", Path(4)).ok());
+  options_.applied_index = 20;
+  ExpectRefusal("has older entries than " + Path(2));
+  EXPECT_TRUE(disk_.Has(Path(2)));
 }
 
 TEST_F(RaftLogTest, AForeignOrNewerFileIsRefused) {

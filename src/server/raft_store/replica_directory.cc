@@ -14,6 +14,7 @@
 #include "raft_store/applied_state.h"
 #include "raft_store/clock_file.h"
 #include "raft_store/member_directory.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/raft_files.h"
 #include "raft_store/raft_log.h"
 #include "raft_store/vote_file.h"
@@ -64,11 +65,11 @@ Status FinishReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
 }  // namespace
 
 Status CreateRaftFiles(Environment& environment, const std::string& directory, GroupId group,
-                       LogPosition start) {
+                       LogPosition start, std::uint64_t owner) {
   const std::string path = RaftDirectory(directory);
   ASSIGN_OR_RETURN(const auto log,
                    RaftLog::Open(environment, path, group, {.file_bytes = 64u << 10}));
-  ASSIGN_OR_RETURN(const auto vote, VoteFile::Open(environment.file_system(), path, group));
+  ASSIGN_OR_RETURN(const auto vote, VoteFile::Open(environment.file_system(), path, group, owner));
   RETURN_IF_ERROR(vote->Store({start.term, 0}));
   return log->Reset(start);
 }
@@ -93,8 +94,8 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
 
   RETURN_IF_ERROR(ResetAppliedState(db, state));
   RETURN_IF_ERROR(db.Flush());
-  RETURN_IF_ERROR(
-      CreateRaftFiles(environment, child.path, {child.cluster, child.shard}, state.position));
+  RETURN_IF_ERROR(CreateRaftFiles(environment, child.path, {child.cluster, child.shard},
+                                  state.position, VoteOwner(child.node, kFirstGeneration)));
   RETURN_IF_ERROR(InheritClock(environment.file_system(), parent_directory, child.path));
   RETURN_IF_ERROR(FinishReplica(environment.file_system(), child, db, state.members.version));
   return true;
@@ -116,8 +117,8 @@ Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layo
   RETURN_IF_ERROR(ResetAppliedState(db, {replica.cluster, start, time_ms, members,
                                          ShardRecord{replica.shard, layout, start.index}}));
   RETURN_IF_ERROR(db.Flush());
-  RETURN_IF_ERROR(
-      CreateRaftFiles(environment, replica.path, {replica.cluster, replica.shard}, start));
+  RETURN_IF_ERROR(CreateRaftFiles(environment, replica.path, {replica.cluster, replica.shard},
+                                  start, VoteOwner(replica.node, kFirstGeneration)));
   return FinishReplica(environment.file_system(), replica, db, kShardsVersion);
 }
 
@@ -131,7 +132,9 @@ Status MakeEmptyReplicaDirectory(const ReplicaDirectory& replica, const Options&
   create.create_if_missing = create.error_if_exists = true;
   create.log_owner = LogOwner::kCaller;
   ASSIGN_OR_RETURN(Db db, Db::Open(replica.path, create));
-  return FinishReplica(options.environment->file_system(), replica, db, kShardsVersion);
+  FileSystem& fs = options.environment->file_system();
+  RETURN_IF_ERROR(CreateMarker(fs, replica.path, kLogPendingName));
+  return FinishReplica(fs, replica, db, kShardsVersion);
 }
 
 }  // namespace beachdb::cluster

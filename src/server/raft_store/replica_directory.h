@@ -25,9 +25,9 @@ struct ReplicaDirectory {
 };
 
 // Creates an empty log that continues after `start`, and a vote for its term. A replica that has
-// data but no vote counts as damaged.
+// data but no vote counts as damaged. `owner` is that of VoteFile::Open.
 Status CreateRaftFiles(Environment& environment, const std::string& directory, GroupId group,
-                       LogPosition start);
+                       LogPosition start, std::uint64_t owner = 0);
 
 // Turns `child.path`, which holds a checkpoint of a sealed parent, into the durable directory of
 // that child. It uses only the checkpoint's own SealRecord, so all replicas start alike. The child

@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "format/file_header.h"
 #include "raft_store/raft_files.h"
+#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -35,18 +36,29 @@ Status WriteVoteSlot(File& file, GroupId group, VoteCopies::Copy copy) {
   return file.WriteAt(VoteCopies::OffsetOf(place), bytes);
 }
 
-Status CreateVoteFile(FileSystem& fs, const std::string& path, GroupId group) {
-  std::string bytes =
-      EncodeFileHeader({.magic = std::string(kVoteMagic), .identity = {GroupIdentity(group), 0}});
+Status CreateVoteFile(FileSystem& fs, const std::string& path, GroupId group, std::uint64_t owner,
+                      Vote vote) {
+  std::string bytes = EncodeFileHeader(
+      {.magic = std::string(kVoteMagic), .identity = {GroupIdentity(group), owner}});
   for (std::size_t place = 0; place < 4; ++place) {
     bytes.resize(VoteCopies::OffsetOf(place));
-    bytes += EncodeVoteCopy(group, place, {place / 2, {}});
+    bytes += EncodeVoteCopy(group, place, {place / 2, vote});
   }
   bytes.resize(kVoteFileSize);
   // FAILPOINT: raft_vote_create_sync
   RETURN_IF_ERROR(fs.WriteFileSynced(path + ".tmp", bytes, "raft_vote_create_sync"));
   // FAILPOINT: raft_vote_rename
   return Step("raft_vote_rename", [&] { return fs.Rename(path + ".tmp", path); });
+}
+
+// Gives a valid file that has no owner the same vote under `owner`. That can wait on a full disk.
+Status ClaimVoteFile(FileSystem& fs, const std::string& path, GroupId group, std::uint64_t owner) {
+  ASSIGN_OR_RETURN(const VoteCopies found, ReadVoteCopies(fs, path));
+  if (found.owner != 0 || found.group != group) return OkStatus();
+  ASSIGN_OR_RETURN(const VoteCopies::Copy newest, found.Newest(path));
+  Status replaced = CreateVoteFile(fs, path, group, owner, newest.vote);
+  if (replaced.ok() || replaced.error().code() != Code::kNoSpace) return replaced;
+  return RemoveTree(fs, path + ".tmp");
 }
 
 // Makes both copies of each slot valid, equal and durable. Each copy is written alone, and the bad
@@ -93,7 +105,7 @@ Result<VoteCopies> ReadVoteCopies(FileSystem& fs, const std::string& path) {
   ASSIGN_OR_RETURN(const std::size_t got, file->ReadAt(0, bytes));
   const Result<FileHeader> header = DecodeFileHeader({bytes.data(), got}, kVoteMagic);
   if (!header.ok()) return RaftFileError(path, 0, header.error());
-  VoteCopies found{GroupOfIdentity(header->identity.database), {}};
+  VoteCopies found{GroupOfIdentity(header->identity.database), header->identity.number, {}};
   for (std::size_t place = 0; place < found.copies.size(); ++place) {
     const char* p = bytes.data() + VoteCopies::OffsetOf(place);
     const VoteCopies::Copy copy{LoadFixed64(p), {LoadFixed64(p + 8), LoadFixed64(p + 16)}};
@@ -106,11 +118,12 @@ Result<VoteCopies> ReadVoteCopies(FileSystem& fs, const std::string& path) {
 }
 
 Result<std::unique_ptr<VoteFile>> VoteFile::Open(FileSystem& fs, const std::string& directory,
-                                                 GroupId group) {
+                                                 GroupId group, std::uint64_t owner) {
   RETURN_IF_ERROR(CreateRaftDirectory(fs, directory));
   const std::string path = VoteFilePath(directory);
   ASSIGN_OR_RETURN(const bool exists, fs.Exists(path));
-  if (!exists) RETURN_IF_ERROR(CreateVoteFile(fs, path, group));
+  if (!exists) RETURN_IF_ERROR(CreateVoteFile(fs, path, group, owner, {}));
+  if (exists && owner != 0) RETURN_IF_ERROR(ClaimVoteFile(fs, path, group, owner));
   // FAILPOINT: raft_vote_directory_sync
   RETURN_IF_ERROR(
       SyncStep("raft_vote_directory_sync", [&] { return fs.SyncDirectory(directory); }));
@@ -118,6 +131,8 @@ Result<std::unique_ptr<VoteFile>> VoteFile::Open(FileSystem& fs, const std::stri
   ASSIGN_OR_RETURN(const VoteCopies found, ReadVoteCopies(fs, path));
   if (const Status own = CheckFileGroup(found.group, group); !own.ok())
     return RaftFileError(path, 0, own.error());
+  if (owner != 0 && found.owner != 0 && found.owner != owner)
+    return RaftFileDamage(path, 0, "the vote is that of another member, or of an earlier one");
   ASSIGN_OR_RETURN(const VoteCopies::Copy newest, found.Newest(path));
   ASSIGN_OR_RETURN(auto file, fs.Open(path, OpenMode::kReadWrite));
   if (exists) RETURN_IF_ERROR(RepairVoteFile(*file, found));

@@ -42,6 +42,7 @@ struct VoteCopies {
   };
 
   GroupId group;
+  std::uint64_t owner = 0;                    // the result of VoteOwner, or 0 if it is unknown
   std::array<std::optional<Copy>, 4> copies;  // two for each slot; nullopt if it is not valid
 
   static std::uint64_t OffsetOf(std::size_t copy) { return 4096 * (copy + 1); }
@@ -51,6 +52,9 @@ struct VoteCopies {
   Result<Copy> Newest(const std::string& path) const;
 };
 
+// Returns the number that ties a vote file to one member. The root's members have generation 0.
+inline std::uint64_t VoteOwner(NodeId node, std::uint64_t generation) { return node + generation; }
+
 // Reads a vote file without changing it.
 Result<VoteCopies> ReadVoteCopies(FileSystem& fs, const std::string& path);
 
@@ -58,8 +62,9 @@ class VoteFile {
  public:
   // Opens the file in `directory`, or creates it with the vote {0, 0}. It repairs a
   // damaged copy and makes the vote durable. Returns kCorruption if the vote may have been lost.
+  // Unless `owner` is 0, it refuses the file of another owner, and claims a file that has none.
   static Result<std::unique_ptr<VoteFile>> Open(FileSystem& fs, const std::string& directory,
-                                                GroupId group);
+                                                GroupId group, std::uint64_t owner = 0);
 
   Vote vote() const;
   // Stores the vote durably, with one write and one sync. It needs no free disk space.

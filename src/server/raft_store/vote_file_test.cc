@@ -56,6 +56,32 @@ TEST_F(VoteFileTest, ALostSlotIsReportedInsteadOfAnOlderVote) {
   EXPECT_THAT(Reopen(), HasSubstr("`beach cluster rejoin /node`"));
 }
 
+TEST_F(VoteFileTest, AFileGetsItsOwnerOnceThereIsSpaceAndKeepsItsVoteInAPowerCut) {
+  const auto open_as = [this](std::uint64_t owner) {
+    const auto file = VoteFile::Open(faults_, "/node/raft", {7, 1}, owner);
+    return file.ok() ? fmt::format("term {}", (*file)->vote().term) : file.error().message();
+  };
+  EXPECT_EQ(open_as(5), "term 2");
+  EXPECT_EQ(ReadVoteCopies(disk_, "/node/raft/VOTE")->owner, 0u);
+  faults_.Heal();
+  faults_.LimitSpace(1u << 20);
+  ASSERT_TRUE(disk_.SyncDirectory("/").ok());
+  const std::size_t begin = disk_.Mark();
+  EXPECT_EQ(open_as(6), "term 2");
+  const std::size_t end = disk_.Mark();
+  EXPECT_THAT(open_as(5), HasSubstr("the vote is that of another member"));
+  EXPECT_EQ(Reopen(), "term 2, node 22");
+
+  const DiskJournal journal = disk_.TakeJournal();
+  DiskHistory history(journal);
+  for (std::size_t position = begin; position <= end; ++position) {
+    history.AdvanceTo(position);
+    SimDisk after(history.Cut({DataFate::kSectors, NameFate::kSubset}, position));
+    const auto file = VoteFile::Open(after, "/node/raft", {7, 1}, 6);
+    ASSERT_TRUE(file.ok() && (*file)->vote() == (Vote{2, 22})) << "a cut at " << position;
+  }
+}
+
 TEST_F(VoteFileTest, AForeignOrDamagedHeaderIsRefused) {
   EXPECT_THAT(Reopen({8, 1}), HasSubstr("belongs to cluster 0000000000000007"));
   Flip(30);

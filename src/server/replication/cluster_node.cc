@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/node_file.h"
 #include "replication/membership/auto_rejoin.h"
 #include "replication/membership/first_start.h"
@@ -50,6 +51,7 @@ Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
   service::Shard& shard = context().shard;
   RETURN_IF_ERROR(CheckDamageNote(shard));
   ASSIGN_OR_RETURN(AppliedState applied, OpenDatabase(identity));
+  RETURN_IF_ERROR(CheckShardsFileExists(shard.db.fs(), shard.directory, identity, applied));
   shard.service.logger.Info(fmt::format("this is node {}, with the peer address {}",
                                         IdText(identity.node), options_.addresses.peer));
   RETURN_IF_ERROR(RecheckDamage(shard, identity));

@@ -6,10 +6,10 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "raft_store/missing_files.h"
 #include "replication/archiving/raft_log_source.h"
 #include "replication/turns/replicated_sequencer.h"
 #include "service/errors.h"
-#include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {
 
@@ -24,8 +24,8 @@ void GroupNode::SetContext(NodeContext context) {
 
 Result<AppliedState> GroupNode::OpenDatabase(const NodeIdentity& identity) {
   service::Shard& shard = context_->shard;
+  RETURN_IF_ERROR(CheckMemberFiles(shard.db.fs(), shard.directory, identity, shard.number));
   RETURN_IF_ERROR(shard.db.Open());
-  RETURN_IF_ERROR(RemoveOldEngines(shard.db.fs(), shard.directory, shard.db.path()));
   ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*shard.db.Current()));
   if (applied.cluster != 0 && applied.cluster != identity.cluster) {
     return Error(Code::kCorruption,
@@ -39,7 +39,14 @@ Result<AppliedState> GroupNode::OpenDatabase(const NodeIdentity& identity) {
                              "directory can open",
                              shard.directory, applied.shard_number()));
   }
-  return applied;
+  // The first snapshot replaces the database of a new member.
+  if (applied.cluster != 0) return applied;
+  ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(*shard.db.Current()));
+  if (!has_keys) return applied;
+  return Error(Code::kCorruption,
+               fmt::format("{} holds keys that have not come from this node's cluster: move that "
+                           "database away, or start with an empty directory",
+                           shard.db.path()));
 }
 
 void GroupNode::CreateSequencer(AppliedState applied) {

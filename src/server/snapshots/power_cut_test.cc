@@ -6,6 +6,9 @@
 
 #include <gtest/gtest.h>
 
+#include "base/failpoint.h"
+#include "format/member_files.h"
+#include "server_base/data_directory.h"
 #include "snapshots/old_engines.h"
 #include "snapshots/transfer_test_util.h"
 
@@ -16,6 +19,7 @@ namespace {
 struct Installation {
   DiskJournal journal;
   std::string folder;
+  NodeId member = 0;  // the only one that the snapshot names
   std::size_t joined = 0;
   std::size_t fetched = 0;
   std::size_t replaced = 0;
@@ -33,6 +37,7 @@ Installation RecordInstallation(const std::function<void(TransferRig&, SimDisk&)
     const Result<FetchedSnapshot> snapshot = rig.Fetch(3);
     ASSERT_TRUE(snapshot.ok()) << snapshot.error().message();
     run.folder = snapshot->folder;
+    run.member = snapshot->state.members.members.front().id;
     run.fetched = disk.Mark();
     ASSERT_TRUE(served.Replace(run.folder).ok());
     run.replaced = disk.Mark();
@@ -52,7 +57,9 @@ std::string ProblemAfterCut(const Installation& run, std::size_t position, const
   }
   ServedDb served(disk, "/b", MemberOptions(world), NoPreparation);
   if (const Status opened = served.Open(); !opened.ok()) return opened.error().message();
-  if (!RemoveOldEngines(disk, "/b", served.path()).ok()) return "old databases cannot be removed";
+  const AppliedState state = *ReadAppliedState(*served.Current());
+  const auto set_aside = RemoveOldEngines(world, "/b", served.path(), state, run.member);
+  if (!set_aside.ok() || !set_aside->empty()) return "old databases cannot be removed";
   if (served.path() == "/b") {
     if (position > run.replaced) return "the installation was lost";
     return HoldsStateAt(*served.Current(), 0) ? "" : "the old state has changed";
@@ -99,6 +106,42 @@ TEST(SnapshotPowerCutTest, EachSyncIsNecessary) {
     ++syncs;
   }
   EXPECT_GE(syncs, 8u) << "at least four files, their folder, its new name, ENGINE and its name";
+}
+
+// Returns whether a database with keys, in the directory of a member whose own database is in a
+// subdirectory, is whole after a power cut at any point while it is set aside.
+bool ForeignDatabaseSurvivesEveryCut() {
+  const std::string own = "/b/" + EngineFolderName(7);
+  SimDisk disk;
+  SimWorld world(disk, 1, SimWorld::Threads::kInline);
+  EXPECT_TRUE(Db::Open("/b", MemberOptions(world))->Put("key", "value").ok());
+  EXPECT_TRUE(Db::Open(own, MemberOptions(world)).ok());
+  EXPECT_TRUE(
+      ReplaceFileDurably(disk, "/b", kEngineName, EncodeEngineFile(EngineFolderName(7))).ok());
+  const std::size_t begin = disk.Mark();
+  EXPECT_EQ(RemoveOldEngines(world, "/b", own, {}, 1)->size(), 1u);
+  const std::size_t end = disk.Mark();
+  const DiskJournal journal = disk.TakeJournal();
+  DiskHistory history(journal);
+  for (std::size_t position = begin; position <= end; ++position) {
+    history.AdvanceTo(position);
+    SimDisk after(history.Cut({DataFate::kLost, NameFate::kSubset}, position));
+    SimWorld next(after, 2, SimWorld::Threads::kInline);
+    EXPECT_TRUE(RemoveOldEngines(next, "/b", own, {}, 1).ok());
+    const auto holds_key = [&](const std::string& name) {
+      const Result<Db> db = Db::OpenReadOnly("/b/" + name, MemberOptions(next));
+      return name.starts_with("old-engine-") && db.ok() && *db->Get("key") == "value";
+    };
+    if (std::ranges::none_of(*after.List("/b"), holds_key)) return false;
+  }
+  return true;
+}
+
+TEST(SnapshotPowerCutTest, AForeignDatabaseIsSetAsideWhole) {
+  EXPECT_TRUE(ForeignDatabaseSurvivesEveryCut());
+  ASSERT_TRUE(ArmFailpoints("engine_move_sync=skip").ok());
+  EXPECT_FALSE(ForeignDatabaseSurvivesEveryCut());
+  DisarmFailpoints();
 }
 
 TEST(SnapshotPowerCutTest, AFileWhoseSyncFailedIsFetchedAgain) {

@@ -8,6 +8,7 @@
 
 #include "base/try.h"
 #include "peers/transport.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/offline.h"
 #include "replication/membership/auto_rejoin.h"
 
@@ -56,13 +57,8 @@ Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& ap
   if (context.service.settings.cluster != service::kClusterInit ||
       applied.members.members.size() != 1 || applied.seal)
     return false;
-  const std::shared_ptr<Db> db = context.shard.db.Current();
-  Iterator keys = db->NewIterator();
-  keys.SkipValues();
-  keys.SeekToFirst();
-  while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
-  RETURN_IF_ERROR(keys.status());
-  return !keys.Valid();
+  ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(*context.shard.db.Current()));
+  return !has_keys;
 }
 
 }  // namespace
@@ -96,10 +92,15 @@ Result<std::optional<NodeIdentity>> ResumeDirectory(service::Shard& shard, const
   const std::string& directory = shard.directory;
   RETURN_IF_ERROR(ResumeRejoin(shard, engine));
   ASSIGN_OR_RETURN(std::optional<NodeIdentity> identity, ReadNodeIdentity(fs, directory));
+  if (!identity) RETURN_IF_ERROR(CheckDirectoryWithoutNode(fs, directory));
   if (!identity || identity->cluster != 0) return identity;
   // A node stores its cluster before it creates a log, so this log is that of a former cluster.
   ASSIGN_OR_RETURN(const bool has_log, fs.Exists(RaftDirectory(directory)));
-  if (!has_log) return identity;
+  if (!has_log) {
+    // An older build has stored the ID without this marker.
+    RETURN_IF_ERROR(CreateMarker(fs, directory, kLogPendingName));
+    return identity;
+  }
   RETURN_IF_ERROR(Withdraw(directory, engine));
   return std::optional<NodeIdentity>();
 }

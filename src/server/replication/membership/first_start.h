@@ -12,6 +12,7 @@ namespace beachdb::cluster {
 
 // Completes what an earlier process has begun in the directory: a rejoin, or the withdrawal from a
 // cluster that has no data. Returns the identity that the directory has afterwards, if any.
+// Returns kCorruption if the directory has been in use, but lacks the file NODE.
 Result<std::optional<NodeIdentity>> ResumeDirectory(service::Shard& shard, const Options& engine);
 
 // Returns the identity of the member that owns the data directory. A directory that is not a

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "raft_store/node_file.h"
 #include "replication/membership/lobby.h"
 
 namespace beachdb::cluster {
@@ -53,10 +52,8 @@ void FormingWatch::Advance() {
     identity_.Set(&NodeIdentity::awaits_peers, false);
   if (!IsDataGone()) data_possible_at_ = context_.Now();
   if (context_.Now() - data_possible_at_ < context_.StallNanos()) return;
-  // The ID changes first, because the next start discards the votes that the old ID has cast.
   const ClusterId cluster = identity_.get().cluster;
-  identity_.Set(&NodeIdentity::node, RandomId(context_.service.environment));
-  identity_.Set(&NodeIdentity::cluster, 0);
+  identity_.ForgetCluster();
   context_.Fail(Error(Code::kShutDown,
                       fmt::format("all nodes are present, but none has the data of the cluster {}; "
                                   "start this node again, so that it forms a new cluster",

@@ -9,6 +9,8 @@
 #include "base/check.h"
 #include "base/try.h"
 #include "raft_store/member_directory.h"
+#include "raft_store/missing_files.h"
+#include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -52,7 +54,7 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, G
                                                    StoredIdentity& identity,
                                                    const AppliedState& applied) {
   std::unique_ptr<RaftGroup> opened(new RaftGroup(context, links, identity, applied));
-  RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster, context.shard.number}));
+  RETURN_IF_ERROR(opened->OpenFiles({identity.get().cluster, context.shard.number}, applied));
   ASSIGN_OR_RETURN(opened->appended_time_, opened->LastStoredTime());
   opened->outbox_.emplace(context, links, *opened->log_);
   const RaftLog& log = *opened->log_;
@@ -71,15 +73,18 @@ Result<std::unique_ptr<RaftGroup>> RaftGroup::Open(const NodeContext& context, G
   return opened;
 }
 
-Status RaftGroup::OpenFiles(GroupId group) {
+Status RaftGroup::OpenFiles(GroupId group, const AppliedState& applied) {
   const std::uint64_t size_max = context_.LogBytesMax();
   Environment& environment = context_.service.environment;
-  const std::string directory = RaftDirectory(context_.shard.directory);
+  const service::Shard& shard = context_.shard;
+  const std::string directory = RaftDirectory(shard.directory);
   const RaftLogOptions options{
       .file_bytes = std::clamp<std::uint64_t>(size_max / 8, 16u << 10, 8u << 20),
-      .cache_bytes = std::min<std::size_t>(size_max / 8, 16u << 20)};
+      .cache_bytes = std::min<std::size_t>(size_max / 8, 16u << 20),
+      .applied_index = passed_.index};
   ASSIGN_OR_RETURN(log_, RaftLog::Open(environment, directory, group, options));
-  ASSIGN_OR_RETURN(vote_, VoteFile::Open(environment.file_system(), directory, group));
+  ASSIGN_OR_RETURN(vote_, VoteFile::Open(environment.file_system(), directory, group,
+                                         VoteOwner(context_.id, context_.generation)));
 
   if (log_->base().index > passed_.index) {
     return LostData(context_, fmt::format("the database ends at entry {}, but the Raft log starts "
@@ -94,6 +99,16 @@ Status RaftGroup::OpenFiles(GroupId group) {
     if (!is_first || log_->last_index() > passed_.index)
       return LostData(context_, "the stored term and vote are older than the node's data");
     RETURN_IF_ERROR(vote_->Store({term, 0}));
+  }
+  RETURN_IF_ERROR(RemoveMarker(environment.file_system(), shard.directory, kLogPendingName));
+
+  // Only now is it known that the node needs no other database.
+  ASSIGN_OR_RETURN(
+      const std::vector<std::string> set_aside,
+      RemoveOldEngines(environment, shard.directory, shard.db.path(), applied, context_.id));
+  for (const std::string& path : set_aside) {
+    context_.logger.Warning("moved a database that this node does not use to " + path +
+                            "; remove it unless you need its keys");
   }
   // The log lacks the applied entry in a new cluster, and after a crash during the installation of
   // a snapshot.

@@ -142,7 +142,7 @@ class RaftGroup {
   RaftGroup(const NodeContext& context, GroupLinks& links, StoredIdentity& identity,
             const AppliedState& applied);
 
-  Status OpenFiles(GroupId group);
+  Status OpenFiles(GroupId group, const AppliedState& applied);
   Result<LeaderTime> LastStoredTime();
   bool Check(const Status& status) const;  // Ends the node after an error, and returns false.
   bool HasRoomFor(std::size_t entries, std::uint64_t bytes);
