@@ -15,7 +15,8 @@ std::string_view ReplicaStateOf(const ShardingStatus::Node* node, const ReplicaF
   if (node == nullptr || !node->live) return "silent";
   const ReplicaReport::State state = replica.report == nullptr ? kEmpty : replica.report->state;
   if (state == kDeleted) return "missing";
-  if (state == kDiverged) return "diverged";
+  if (state == kDiverged)
+    return replica.report->condition == cluster::Condition::kRemoved ? "missing" : "diverged";
   if (state == kEmpty || replica.report->snapshot_bytes > 0) return "snapshot";
   if (VerdictOf(replica.report->condition) == cluster::Verdict::kStuck) return "stuck";
   return replica.member.voter ? "live" : "learner";

@@ -98,7 +98,8 @@ void ExplainMember(const Survey& survey, const ShardMap::Shard& shard, const Sha
     problems.Add(shard.number, "has a replica on {} that {}", survey.NameOf(member.node), text);
   };
   if (survey.IsLost(shard, member)) {
-    add(replica->state == ReplicaReport::State::kDeleted
+    add(replica->state == ReplicaReport::State::kDeleted ||
+                replica->condition == cluster::Condition::kRemoved
             ? "is missing from its disk. The balancer replaces it while the shard has a quorum."
             : "is damaged, or differs from the others. The balancer replaces it while the shard "
               "has a quorum. Check the disk and the memory of that member.");

@@ -38,7 +38,8 @@ ReplicaReport ReportOfListed(const Holdings& holdings, ShardNumber shard) {
     report.condition = cluster::Condition::kRemoved;
   } else if (holdings.damaged.contains(shard)) {
     report.state = ReplicaReport::State::kDiverged;
-    report.condition = cluster::Condition::kDamaged;
+    report.condition = holdings.missing.contains(shard) ? cluster::Condition::kRemoved
+                                                        : cluster::Condition::kDamaged;
   }
   return report;
 }

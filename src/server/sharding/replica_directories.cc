@@ -1,7 +1,8 @@
 #include "sharding/replica_directories.h"
 
-#include <algorithm>
+#include <charconv>
 #include <memory>
+#include <set>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -11,12 +12,14 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
+#include "raft_store/missing_files.h"
 #include "server_base/data_directory.h"
 
 namespace beachdb::sharding {
 namespace {
 
 constexpr std::string_view kBallastSuffix = ".ballast";
+constexpr std::string_view kUnusedSuffix = ".unused";
 
 Error DamagedShardsFile(const std::string& directory, std::string_view fault) {
   return {Code::kCorruption,
@@ -30,6 +33,24 @@ Result<bool> IsMissingOrEmpty(FileSystem& fs, const std::string& path) {
   if (!exists) return true;
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(path));
   return names.empty();
+}
+
+// Returns the shards that have a directory, a marker or a ballast file. The folder may be a volume
+// with other names, such as lost+found.
+Result<std::set<cluster::ShardNumber>> ShardsNamedIn(FileSystem& fs, const std::string& folder) {
+  std::set<cluster::ShardNumber> shards;
+  ASSIGN_OR_RETURN(const bool exists, fs.Exists(folder));
+  if (!exists) return shards;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
+  for (const std::string& name : names) {
+    cluster::ShardNumber shard = 0;
+    const std::string_view suffix =
+        std::from_chars(name.data(), name.data() + name.size(), shard).ptr;
+    if (cluster::IsShardNumber(shard) &&
+        (suffix.empty() || suffix == kUnusedSuffix || suffix == kBallastSuffix))
+      shards.insert(shard);
+  }
+  return shards;
 }
 
 }  // namespace
@@ -55,6 +76,27 @@ std::string ReplicaDirectories::PathOf(cluster::ShardNumber shard) const {
   return JoinPath(FolderPath(), std::to_string(shard));
 }
 
+std::string ReplicaDirectories::MarkerPathOf(cluster::ShardNumber shard) const {
+  return PathOf(shard).append(kUnusedSuffix);
+}
+
+Status ReplicaDirectories::MarkUnused(cluster::ShardNumber shard) {
+  return cluster::CreateMarker(fs_, FolderPath(), std::to_string(shard).append(kUnusedSuffix));
+}
+
+// The new name is in the same folder, which may be a volume of its own.
+Status ReplicaDirectories::SetAside(cluster::ShardNumber shard) {
+  for (int number = 1;; ++number) {
+    std::string path = fmt::format("{}.old-{}", PathOf(shard), number);
+    ASSIGN_OR_RETURN(const bool is_taken, fs_.Exists(path));
+    if (is_taken) continue;
+    // FAILPOINT: shards_set_aside
+    RETURN_IF_ERROR(Step("shards_set_aside", [&] { return fs_.Rename(PathOf(shard), path); }));
+    set_aside_.push_back(std::move(path));
+    return OkStatus();
+  }
+}
+
 Status ReplicaDirectories::Store(ShardsFile file) {
   is_stored_ = false;
   RETURN_IF_ERROR(WriteShardsFile(fs_, directory_, file));
@@ -63,40 +105,35 @@ Status ReplicaDirectories::Store(ShardsFile file) {
   return OkStatus();
 }
 
-Result<std::vector<cluster::ShardNumber>> ReplicaDirectories::Recover() {
+Status ReplicaDirectories::Recover() {
   ASSIGN_OR_RETURN(const bool has_file, fs_.Exists(JoinPath(directory_, kShardsName)));
-  ASSIGN_OR_RETURN(const bool has_no_replicas, IsMissingOrEmpty(fs_, FolderPath()));
-  if (!has_file && !has_no_replicas) {
+  ASSIGN_OR_RETURN(const std::set<cluster::ShardNumber> found, ShardsNamedIn(fs_, FolderPath()));
+  if (!has_file && !found.empty()) {
     return DamagedShardsFile(directory_,
                              fmt::format("{} has files, but {} is missing", FolderPath(),
                                          JoinPath(directory_, kShardsName)));
-  }
-  ShardsFile file = file_;
-  std::vector<std::string> held;
-  std::vector<cluster::ShardNumber> missing;
-  for (auto& [shard, entry] : file.shards) {
-    if (entry.state != ShardsFile::State::kHeld) continue;
-    ASSIGN_OR_RETURN(const bool is_missing, IsMissingOrEmpty(fs_, PathOf(shard)));
-    if (is_missing) {
-      entry.state = ShardsFile::State::kDeleted;
-      missing.push_back(shard);
-    } else {
-      held.push_back(std::to_string(shard));
-    }
   }
   // The previous process may have died before it had synced the names of the file and the folder.
   RETURN_IF_ERROR(fs_.CreateDirectory(FolderPath()));
   // FAILPOINT: shards_recover_sync
   RETURN_IF_ERROR(SyncStep("shards_recover_sync", [&] { return fs_.SyncDirectory(directory_); }));
-  // The removals come before the write, because they may have to free the space for it.
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(FolderPath()));
-  for (const std::string& name : names) {
-    if (std::ranges::find(held, name) == held.end())
-      RETURN_IF_ERROR(RemoveTree(fs_, JoinPath(FolderPath(), name)));
-  }
-  if (!has_file || file != file_) RETURN_IF_ERROR(Store(std::move(file)));
+  if (!has_file) RETURN_IF_ERROR(Store(file_));
   is_stored_ = true;
-  return missing;
+  RETURN_IF_ERROR(cluster::RemoveMarker(fs_, directory_, cluster::kShardsPendingName));
+  for (const cluster::ShardNumber shard : found) {
+    RETURN_IF_ERROR(Release(shard));
+    RETURN_IF_ERROR(file_.Holds(shard) ? RemoveTree(fs_, MarkerPathOf(shard)) : Remove(shard));
+  }
+  return OkStatus();
+}
+
+Status ReplicaDirectories::PrepareToOpen(cluster::ShardNumber shard) {
+  ASSIGN_OR_RETURN(const bool is_missing, IsMissingOrEmpty(fs_, PathOf(shard)));
+  if (!is_missing) return RemoveTree(fs_, MarkerPathOf(shard));
+  return Error(Code::kCorruption,
+               fmt::format("{} is missing or empty; if you have its files, put them back and "
+                           "restart the node",
+                           PathOf(shard)));
 }
 
 bool ReplicaDirectories::MayCreate(cluster::ShardNumber shard, std::uint64_t generation) const {
@@ -107,6 +144,7 @@ Result<bool> ReplicaDirectories::Create(cluster::ShardNumber shard, std::uint64_
                                         const Fill& fill) {
   CHECK(MayCreate(shard, generation));
   RETURN_IF_ERROR(Remove(shard));
+  RETURN_IF_ERROR(MarkUnused(shard));
   const Result<bool> filled = fill(PathOf(shard));
   if (!filled.ok() || !*filled) {
     // A partial directory would hold disk space, which may be what is lacking.
@@ -123,6 +161,7 @@ Result<bool> ReplicaDirectories::Create(cluster::ShardNumber shard, std::uint64_
 
 Status ReplicaDirectories::MarkDeleted(cluster::ShardNumber shard) {
   CHECK(file_.Holds(shard));
+  RETURN_IF_ERROR(MarkUnused(shard));
   ShardsFile file = file_;
   file.shards[shard].state = ShardsFile::State::kDeleted;
   return Store(std::move(file));
@@ -131,13 +170,24 @@ Status ReplicaDirectories::MarkDeleted(cluster::ShardNumber shard) {
 Status ReplicaDirectories::Retire(cluster::ShardNumber shard) {
   ShardsFile file = file_;
   file.Retire(shard);
+  for (const auto& [listed, entry] : file_.shards) {
+    if (file_.Holds(listed) && !file.Holds(listed)) RETURN_IF_ERROR(MarkUnused(listed));
+  }
   return Store(std::move(file));
 }
 
 Status ReplicaDirectories::Remove(cluster::ShardNumber shard) {
   CHECK(!file_.Holds(shard));
   if (!is_stored_) RETURN_IF_ERROR(Store(file_));
-  return RemoveTree(fs_, PathOf(shard));
+  ASSIGN_OR_RETURN(const bool is_unused, fs_.Exists(MarkerPathOf(shard)));
+  if (!is_unused) {
+    ASSIGN_OR_RETURN(const bool has_no_files, IsMissingOrEmpty(fs_, PathOf(shard)));
+    return has_no_files ? RemoveTree(fs_, PathOf(shard)) : SetAside(shard);
+  }
+  RETURN_IF_ERROR(RemoveTree(fs_, PathOf(shard)));
+  // FAILPOINT: shards_remove_sync
+  RETURN_IF_ERROR(SyncStep("shards_remove_sync", [&] { return fs_.SyncDirectory(FolderPath()); }));
+  return RemoveTree(fs_, MarkerPathOf(shard));
 }
 
 Status ReplicaDirectories::Reserve(cluster::ShardNumber shard, std::uint64_t bytes) {

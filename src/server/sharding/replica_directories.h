@@ -5,6 +5,9 @@
 // 2. SHARDS stops listing a directory as held before any of its files is removed.
 // 3. A generation is listed at most once, and no shard is listed after its retirement. A replica
 //    starts only after it is listed, so no member forgets a vote or an entry.
+// 4. A directory is removed only while its marker shards/N.unused exists. The node creates that
+//    marker before it fills or gives up the directory. Any other directory that is not held may
+//    have been absent for a while, and is set aside. A missing directory stays held.
 //
 // Any function may be called again after an error. Thread safety: none.
 #pragma once
@@ -41,23 +44,26 @@ class ReplicaDirectories {
   ReplicaDirectories(FileSystem& fs, std::string directory, ShardsFile file)
       : fs_(fs), directory_(std::move(directory)), file_(std::move(file)) {}
 
-  // Stores the file if it is new, removes the directories that are not held, and marks a held
-  // replica whose directory is missing as deleted. Returns the shards of those replicas. Call it
+  // Stores the file if it is new, and calls Remove for each directory that is not held. Call it
   // until it succeeds, before the functions below.
-  Result<std::vector<cluster::ShardNumber>> Recover();
+  Status Recover();
 
   const ShardsFile& file() const { return file_; }
   std::string PathOf(cluster::ShardNumber shard) const;
+  // Returns the new paths of the directories that have been set aside since the last call.
+  std::vector<std::string> TakeSetAside() { return std::exchange(set_aside_, {}); }
+  // Prepares a held replica for its start. Returns kCorruption if its directory is missing.
+  Status PrepareToOpen(cluster::ShardNumber shard);
 
   // Returns whether invariant 3 allows this generation.
   bool MayCreate(cluster::ShardNumber shard, std::uint64_t generation) const;
   // Creates a replica's directory and lists it. Returns false if `fill` does. REQUIRES: MayCreate,
   // and no earlier generation is held or open.
   Result<bool> Create(cluster::ShardNumber shard, std::uint64_t generation, const Fill& fill);
-  // The next two functions change only the list. REQUIRES for MarkDeleted: the replica is held.
+  // The next two functions remove no file. REQUIRES for MarkDeleted: the replica is held.
   Status MarkDeleted(cluster::ShardNumber shard);
   Status Retire(cluster::ShardNumber shard);
-  // Removes the files of a replica. REQUIRES: it is neither held nor open.
+  // Removes the files of a replica, or sets them aside. REQUIRES: it is neither held nor open.
   Status Remove(cluster::ShardNumber shard);
 
   // Reserves disk space for the shard's children in a ballast file, until Release or a restart.
@@ -66,6 +72,9 @@ class ReplicaDirectories {
 
  private:
   std::string FolderPath() const;
+  std::string MarkerPathOf(cluster::ShardNumber shard) const;
+  Status MarkUnused(cluster::ShardNumber shard);
+  Status SetAside(cluster::ShardNumber shard);
   Status Store(ShardsFile file);
 
   FileSystem& fs_;
@@ -73,6 +82,7 @@ class ReplicaDirectories {
   ShardsFile file_;
   // It is false while the disk may hold another version of the file, as after a failed write.
   bool is_stored_ = false;
+  std::vector<std::string> set_aside_;
 };
 
 }  // namespace beachdb::sharding

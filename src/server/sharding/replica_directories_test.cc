@@ -54,12 +54,10 @@ struct Node {
 // The life of a node: the first split, a move away and back, and a second split.
 const std::vector<std::function<Status(Node&)>>& Steps() {
   static const std::vector<std::function<Status(Node&)>> kSteps = {
-      [](Node& node) -> Status {
-        RETURN_IF_ERROR(node.directories.Recover());
-        return OkStatus();
-      },
+      [](Node& node) { return node.directories.Recover(); },
       [](Node& node) { return node.Create(2, 1); },
       [](Node& node) { return node.Create(3, 1); },
+      [](Node& node) { return node.directories.PrepareToOpen(3); },
       [](Node& node) { return node.directories.Retire(1); },
       [](Node& node) { return node.directories.MarkDeleted(3); },
       [](Node& node) { return node.directories.Remove(3); },
@@ -83,8 +81,7 @@ void CreateDataDirectory(FileSystem& fs) {
 ShardsFile Restart(const DiskImage& image) {
   SimDisk disk(image);
   Node node(disk);
-  const Result<std::vector<ShardNumber>> missing = node.directories.Recover();
-  EXPECT_TRUE(missing.ok() && missing->empty());
+  EXPECT_TRUE(node.directories.Recover().ok());
   const ShardsFile& file = node.directories.file();
   std::vector<std::string> held;
   for (const auto& [shard, entry] : file.shards) {
@@ -155,22 +152,61 @@ class ListedReplicasTest : public ::testing::Test {
     ASSERT_TRUE(node.directories.Recover().ok());
     ASSERT_TRUE(node.Create(2, 3).ok());
     ASSERT_TRUE(node.Create(3, 1).ok());
+    ASSERT_TRUE(node.directories.PrepareToOpen(2).ok() && node.directories.PrepareToOpen(3).ok());
   }
   void TearDown() override { DisarmFailpoints(); }
 
   SimDisk disk_;
 };
 
-TEST_F(ListedReplicasTest, AMissingOrEmptyDirectoryCountsAsDeletedForGood) {
-  ASSERT_TRUE(RemoveTree(disk_, "/d/shards").ok());
+TEST_F(ListedReplicasTest, AMissingOrEmptyDirectoryStaysHeldAndWorksWhenItReturns) {
+  ASSERT_TRUE(disk_.Rename("/d/shards", "/d/volume").ok());
   ASSERT_TRUE(disk_.CreateDirectory("/d/shards/3").ok());
-  EXPECT_THAT(*Node(disk_).directories.Recover(), ElementsAre(2, 3));
+  Node without(disk_);
+  ASSERT_TRUE(without.directories.Recover().ok());
+  for (const ShardNumber shard : {2u, 3u})
+    EXPECT_THAT(without.directories.PrepareToOpen(shard).ToString(), HasSubstr("is missing"));
+  EXPECT_FALSE(without.directories.MayCreate(2, 3));
+  EXPECT_TRUE(without.directories.MayCreate(2, 4));
+  ASSERT_TRUE(RemoveTree(disk_, "/d/shards").ok() && disk_.Rename("/d/volume", "/d/shards").ok());
   Node again(disk_);
-  EXPECT_THAT(*again.directories.Recover(), IsEmpty());
-  EXPECT_FALSE(again.directories.MayCreate(2, 3));
-  EXPECT_TRUE(again.directories.MayCreate(2, 4));
+  ASSERT_TRUE(again.directories.Recover().ok());
+  EXPECT_TRUE(again.directories.file().Holds(2) && again.directories.PrepareToOpen(2).ok());
+  EXPECT_EQ(disk_.Contents("/d/shards/2/log"), DataOf(2, 3));
   ASSERT_TRUE(again.directories.Retire(4).ok());
   EXPECT_FALSE(again.directories.MayCreate(2, 4));
+}
+
+// An older release lists a missing replica as deleted, without any notice.
+TEST_F(ListedReplicasTest, ADirectoryThatTheNodeHasNotGivenUpIsSetAside) {
+  ShardsFile file = Node(disk_).directories.file();
+  file.shards[2].state = ShardsFile::State::kDeleted;
+  file.shards.erase(3);
+  ASSERT_TRUE(WriteShardsFile(disk_, "/d", file).ok());
+  ASSERT_TRUE(disk_.CreateDirectory("/d/shards/2.old-1").ok());
+  ASSERT_TRUE(disk_.CreateDirectory("/d/shards/lost+found").ok());
+  Node node(disk_);
+  ASSERT_TRUE(node.directories.Recover().ok());
+  EXPECT_THAT(node.directories.TakeSetAside(),
+              ElementsAre("/d/shards/2.old-2", "/d/shards/3.old-1"));
+  ASSERT_TRUE(node.directories.Recover().ok());
+  EXPECT_THAT(node.directories.TakeSetAside(), IsEmpty());
+  EXPECT_THAT(*disk_.List("/d/shards"), ElementsAre("2.old-1", "2.old-2", "3.old-1", "lost+found"));
+  EXPECT_EQ(disk_.Contents("/d/shards/2.old-2/log"), DataOf(2, 3));
+}
+
+TEST_F(ListedReplicasTest, ARemovedDirectoryDoesNotOutliveItsMarker) {
+  for (const bool syncs : {true, false}) {
+    const ShardNumber shard = syncs ? 2 : 3;
+    Node node(disk_);
+    ASSERT_TRUE(node.directories.MarkDeleted(shard).ok());
+    if (!syncs) {
+      ASSERT_TRUE(ArmFailpoints("shards_remove_sync=skip").ok());
+    }
+    ASSERT_TRUE(node.directories.Remove(shard).ok());
+    disk_.CutPower({}, 1);
+    EXPECT_EQ(*disk_.Exists(node.directories.PathOf(shard)), !syncs);
+  }
 }
 
 TEST_F(ListedReplicasTest, ALostDamagedOrForeignListRemovesNoReplica) {

@@ -104,6 +104,12 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
     RemoveClosed();
     if (context_.Now() >= measure_at_) Measure();
   }
+  for (const std::string& path : directories_.TakeSetAside()) {
+    context_.service.logger.Warning(
+        fmt::format("moved a replica that this node does not hold to {}; remove it once its shard "
+                    "is healthy",
+                    path));
+  }
   const std::uint64_t now = context_.Now();
   std::erase_if(failures_, [now](const auto& failure) {
     return now > failure.second.retry_at + kFailureNanos;
@@ -153,20 +159,10 @@ void ReplicaKeeper::Publish() {
 // ---- opening ------------------------------------------------------------------------------------
 
 Status ReplicaKeeper::Recover() {
-  const Result<std::vector<ShardNumber>> missing = directories_.Recover();
-  if (!missing.ok()) {
-    if (missing.error().code() == Code::kCorruption && context_.on_fatal)
-      context_.on_fatal(missing.error());
-    return missing.error();
-  }
-  for (const ShardNumber shard : *missing) {
-    context_.service.logger.Log(
-        LogLevel::kError,
-        fmt::format("shard {}: the directory {} is missing or empty, so this replica counts as "
-                    "deleted; the balancer replaces it while the shard has a quorum",
-                    shard, directories_.PathOf(shard)));
-  }
-  return OkStatus();
+  Status recovered = directories_.Recover();
+  if (!recovered.ok() && recovered.error().code() == Code::kCorruption && context_.on_fatal)
+    context_.on_fatal(recovered.error());
+  return recovered;
 }
 
 void ReplicaKeeper::StartRestored() {
@@ -189,9 +185,13 @@ void ReplicaKeeper::OpenHeld() {
 }
 
 Status ReplicaKeeper::Open(ShardNumber shard) {
-  auto opened = OpenDirectory(shard, directories_.file().GenerationOf(shard), /*is_new=*/false);
+  const Status prepared = directories_.PrepareToOpen(shard);
+  auto opened = prepared.ok() ? OpenDirectory(shard, directories_.file().GenerationOf(shard),
+                                              /*is_new=*/false)
+                              : prepared.error();
   if (!opened.ok() && opened.error().code() == Code::kCorruption) {
     state_.damaged[shard] = opened.error().message();
+    if (!prepared.ok()) state_.missing.insert(shard);
     context_.service.logger.Log(
         LogLevel::kError,
         fmt::format("shard {}: this replica is damaged: {}", shard, opened.error().message()));
@@ -386,6 +386,7 @@ void ReplicaKeeper::Dismiss(ShardNumber shard) {
   std::shared_ptr<OpenReplica>& closing = closing_[shard];
   if (auto open = state_.open.extract(shard)) closing = std::move(open.mapped());
   state_.damaged.erase(shard);
+  state_.missing.erase(shard);
   state_.split.erase(shard);
   measure_at_ = 0;
   Publish();

@@ -7,11 +7,10 @@
 //   (none)    held      the root gives this node its restored part    StartRestored
 //   any       held      a Raft message names a newer generation      CreateEmpty
 //   held      deleted   the shard's leader has removed the member    Delete
-//   held      deleted   the directory is missing at the start        Recover
 //   any       retired   the coordinator has heard of it              Retire
 //
-// A damaged replica stays held, and is reported as diverged. Its files may be the last copy, so
-// they too are deleted only after the leader's notice.
+// A replica that is damaged or missing stays held, and is reported as diverged. Its files may be
+// the last copy, or may return, so it too is deleted only after the leader's notice.
 //
 // Thread safety: one thread calls Start, Stop and the destructor. The other functions are
 // thread-safe, and do not block.
@@ -44,6 +43,7 @@ struct Holdings {
   std::map<cluster::ShardNumber, std::shared_ptr<OpenReplica>> open = {};
   // The replicas that are held but do not open, with the damage that each has.
   std::map<cluster::ShardNumber, std::string> damaged = {};
+  std::set<cluster::ShardNumber> missing = {};  // the damaged replicas that have no directory
   // The sealed shards, including the root, from which this node has no children left to create.
   std::set<cluster::ShardNumber> split = {};
   std::uint64_t free_bytes = 0;            // see ShardsReport
