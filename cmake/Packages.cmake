@@ -71,6 +71,7 @@ set(BEACHDB_PACKAGES_consensus raft)  # from RaftShim.cmake
 set(BEACHDB_PACKAGES_peers crypto)
 set(BEACHDB_PACKAGES_scripts cjson bitop lua crypto)  # lua is from Lua.cmake
 set(BEACHDB_PACKAGES_service crypto)
+set(BEACHDB_PACKAGES_routing crypto)
 set(BEACHDB_PACKAGES_http beast)
 set(BEACHDB_PACKAGES_daemon toml)
 set(BEACHDB_PACKAGES_tools cli11 edit isal json lz4 zstd)

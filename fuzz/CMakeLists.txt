@@ -55,7 +55,7 @@ beachdb_fuzz_target(reply_size protocol)
 beachdb_fuzz_target(resp protocol)
 beachdb_fuzz_target(s3_xml objects)
 beachdb_fuzz_target(shards_file raft_store)
-beachdb_fuzz_target(slot_cursor service)
+beachdb_fuzz_target(slot_cursor routing)
 
 foreach(part comparison follower operation outside_tables reads runner setup)
   target_sources(api_fuzz PRIVATE "${PROJECT_SOURCE_DIR}/tests/engine/metamorphic/${part}.cc")

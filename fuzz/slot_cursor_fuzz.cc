@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "service/routing/spanning_cursor.h"
+#include "routing/spanning_cursor.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using beachdb::service::SlotCursor;

@@ -6,9 +6,9 @@
 
 #include "base/try.h"
 #include "protocol/answer.h"
+#include "service/dispatch/dispatch_and_wait.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
-#include "service/routing/run_routed.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -38,7 +38,7 @@ Result<Answer> CommandRunner::RunAdmitted(const PipelineRef& admitted) {
       pipeline.replies.clear();
       pipeline.suspension.reset();
       pipeline.awaited_time_ms = 0;
-      return Decode(RunRouted(service_, session_, admitted));
+      return Decode(DispatchAndWait(service_, session_, admitted));
     }
     if (HasReachedAwaitedTime(pipeline)) {
       Evaluator(*pipeline.shard, {}).RunSome(pipeline, pipeline.replies);

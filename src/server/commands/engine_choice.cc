@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "service/routing/local_shards.h"
+#include "routing/local_shards.h"
 
 namespace beachdb::service {
 

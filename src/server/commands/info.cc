@@ -14,9 +14,9 @@
 #include "reports/metric_export.h"
 #include "reports/node_stats.h"
 #include "reports/shard_facts.h"
+#include "routing/key_count_poll.h"
 #include "service/call.h"
 #include "service/notify/tracking.h"
-#include "service/routing/key_count_poll.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {

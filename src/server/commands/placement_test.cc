@@ -1,5 +1,5 @@
 // Tests the placement of the commands of the command table in a sharded cluster.
-#include "service/routing/placement.h"
+#include "service/sharded/placement.h"
 
 #include <sstream>
 #include <string>
@@ -32,7 +32,7 @@ Placement Place(const std::string& line, int database) {
 
 TEST(PlacementTest, EveryCommandHasAPlacement) {
   for (const CommandSpec& spec : BuiltinCommands().all())
-    EXPECT_TRUE(HasPlacement(spec)) << "add " << spec.name << " to service/routing/placement.cc";
+    EXPECT_TRUE(HasPlacement(spec)) << "add " << spec.name << " to service/sharded/placement.cc";
 }
 
 TEST(PlacementTest, CommandsThatRunOnAnyNodeDoNotWrite) {

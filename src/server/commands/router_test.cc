@@ -1,7 +1,5 @@
 // Tests the router with the real commands. The test plays the observers. Each shard is a standalone
 // database with a sequencer, and a split gives both children a copy of the parent's keys.
-#include "service/routing/router.h"
-
 #include <algorithm>
 #include <deque>
 #include <map>
@@ -18,7 +16,9 @@
 #include "base/random.h"
 #include "commands/table.h"
 #include "protocol/reply_size.h"
+#include "routing/shard_router.h"
 #include "server_base/standalone_log.h"
+#include "service/dispatch/dispatcher.h"
 #include "service/session/session.h"
 #include "service/write/sequencer.h"
 #include "sim/sim_disk.h"
@@ -48,10 +48,11 @@ class QuietHost final : public Host {
 };
 
 // Database 0 is hashed. The slots of the keys "b" and "f" are in shard 2, and that of "a" is in 3.
-class Node final : private RouterClient {
+class Node {
  public:
   Node() {
     layout_.kinds[0] = cluster::Layout::kHashed;
+    service.routers = &routers;
     CHECK(service.shard().db.Open().ok());
     AddShard(2);
     AddShard(3);
@@ -84,8 +85,7 @@ class Node final : private RouterClient {
       for (std::vector<PipelineRef> answered; answered.empty();)
         CHECK(sequencer.Step(waiting, answered));
     }
-    router.OnComplete(*pipeline);
-    Iterate();
+    Iterate(dispatcher.OnComplete(*pipeline));
   }
   // Seals the shard. The router learns of the children with the next Publish.
   void Split(ShardNumber parent) {
@@ -130,13 +130,14 @@ class Node final : private RouterClient {
   }
 
   // Does what a connection does in one iteration of its reactor.
-  void Iterate() {
-    for (PipelineRef pipeline = router.Advance(); !router.has_ordered_run();
-         pipeline = router.Advance()) {
+  void Iterate(PipelineRef pipeline = nullptr) {
+    if (dispatcher.Expire()) pipeline = dispatcher.Poll();
+    while (!dispatcher.has_ordered_run()) {
       if (pipeline == nullptr || pipeline->done()) pipeline = NextPipeline();
       if (pipeline->done()) break;
-      router.Begin(std::move(pipeline));
+      pipeline = dispatcher.Begin(std::move(pipeline));
     }
+    ReadReplies();
     submitted.insert(submitted.end(), loop_.outgoing.begin(), loop_.outgoing.end());
     loop_.outgoing.clear();
     loop_.EndIteration();
@@ -150,15 +151,15 @@ class Node final : private RouterClient {
     return pipeline;
   }
 
-  void SendReplies(std::string& bytes) override {
+  void ReadReplies() {
+    std::string bytes = out_.TakeAll();
     while (const auto size = protocol::SizeOfFirstReply(bytes, session.dialect)) {
       replies.push_back(bytes.substr(0, *size - 2));
       bytes.erase(0, *size);
     }
     EXPECT_EQ(bytes, "");
+    EXPECT_FALSE(dispatcher.closes_when_answered());
   }
-  bool has_left() const override { return false; }
-  void CloseWhenAnswered() override { FAIL() << "the node is ready"; }
 
   SimDisk files_;
   SimWorld world_{files_, 1, SimWorld::Threads::kInline};
@@ -168,6 +169,7 @@ class Node final : private RouterClient {
 
  public:
   Service service{BuiltinCommands(), settings_, world_, log_, host_, {}};
+  ShardRouters routers{service.memory};
   Session session{service, 1, "client"};
   std::vector<PipelineRef> submitted;
   std::vector<std::string> replies;  // without their final line breaks
@@ -179,10 +181,11 @@ class Node final : private RouterClient {
   // therefore stay alive.
   std::vector<std::shared_ptr<Watch>> watches_;
   std::deque<Words> requests_;
-  RoutingLoop loop_;
+  DispatchLoop loop_;
+  ReplyQueue out_;
 
  public:
-  Router router{service, session, loop_, *this};
+  Dispatcher dispatcher{service, session, loop_, out_};
 };
 
 std::string Bulk(const std::string& value) {
@@ -231,7 +234,7 @@ TEST(RouterTest, RepliesAreThoseOfOneServerWhileShardsSplit) {
     Words expected;
     while (requests.size() < 200) AddRandomRequest(random, model, requests, expected);
     node.Send(requests);
-    for (int splits = 0; node.router.runs() > 0;) {
+    for (int splits = 0; node.dispatcher.runs() > 0;) {
       if (node.submitted.empty() || random.OneIn(4)) node.Publish();
       if (node.submitted.empty()) continue;
       const Pipeline& first = *node.submitted.front();
@@ -283,7 +286,7 @@ TEST(RouterTest, ABlockedCommandKeepsItsTimeoutAndMemoAcrossASplit) {
   EXPECT_TRUE(node.submitted.empty());
   node.Publish();
   EXPECT_EQ(node.submitted.at(0)->wait.wanted.memo, "memo");
-  EXPECT_EQ(node.router.due(), 10 * kSecond);
+  EXPECT_EQ(node.dispatcher.due(), 10 * kSecond);
   node.Pass(4 * kSecond);
   node.submitted[0]->shard->waiters.TakeInterrupted();
   EXPECT_THAT(node.Ask({}), ElementsAre("*-1"));
@@ -329,8 +332,8 @@ TEST(RouterTest, EvalshaFindsAScriptThatAnotherShardHasRun) {
                         {"EVAL", "return 1", "1", "b"},
                         {"EVALSHA", digest, "1", "a"}}),
               ElementsAre(StartsWith("-NOSCRIPT"), ":1", ":1"));
-  EXPECT_FALSE(node.service.script_texts.MissingOn(3, digest));
-  EXPECT_TRUE(node.service.script_texts.MissingOn(6, digest));
+  EXPECT_FALSE(node.routers.script_texts().MissingOn(3, digest));
+  EXPECT_TRUE(node.routers.script_texts().MissingOn(6, digest));
 }
 
 TEST(RouterTest, EvalshaFindsAScriptOfItsOwnPipelineInSlotOrderAndAcrossASplit) {

@@ -7,8 +7,6 @@
 #include "daemon/rdb_sender.h"
 #include "protocol/frame.h"
 #include "service/errors.h"
-#include "service/evaluator.h"
-#include "service/notify/client_tracking.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {
@@ -23,7 +21,7 @@ using service::Pipeline;
 using service::Route;
 
 constexpr int kPipelinesPerIteration = 4;
-constexpr std::size_t kInFlightMax = 128;  // the limit of concurrent unordered requests
+constexpr std::size_t kUnorderedRunsMax = 128;
 constexpr std::uint64_t kLinger = kSecond;
 // The timeouts below control how a connection closes during shutdown. The server answers new
 // requests with TRYAGAIN, until the client has been silent for kStopSilence or until kStopRefusing
@@ -64,9 +62,6 @@ Connection::Connection(service::Service& service, LoopState& loop, std::uint64_t
 Connection::~Connection() {
   if (rdb_) rdb_->Cancel();
   SetPausedUntil(0);
-  router_.reset();
-  for (const InFlight& submitted : in_flight_) submitted.pipeline->Abandon();
-  EndWaits(service::WaitEnd::kTimeout);
 }
 
 // ---- receiving requests -------------------------------------------------------------------------
@@ -79,7 +74,7 @@ void Connection::Receive() {
   const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
     input_ended_ = true;
-    EndWaits(service::WaitEnd::kTimeout);
+    dispatcher_.OnClientLeft();
     if (got.error().code() == Code::kShutDown) return;
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
     service_.logger.Log(LogLevel::kDebug,
@@ -138,15 +133,9 @@ Status Connection::GrowInput() {
 void Connection::LosePeer() {
   if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
   peer_lost_ = true;
-  EndWaits(service::WaitEnd::kTimeout);
+  dispatcher_.OnClientLeft();
+  dispatcher_.AbandonReads();
   std::exchange(out_, {});
-  if (router_) router_->AbandonReads();
-  std::erase_if(in_flight_, [](const InFlight& submitted) {
-    const bool only_reads =
-        submitted.pipeline->route == Route::kRead || submitted.pipeline->route == Route::kScan;
-    if (only_reads) submitted.pipeline->Abandon();
-    return only_reads;
-  });
 }
 
 bool Connection::FillPipeline() {
@@ -179,12 +168,6 @@ bool Connection::FillPipeline() {
 
 // ---- running commands ---------------------------------------------------------------------------
 
-bool Connection::awaits_workers() const {
-  if (router_ && (router_->has_ordered_run() || router_->runs() >= kInFlightMax)) return true;
-  return !in_flight_.empty() &&
-         (!in_flight_.back().pipeline->unordered || in_flight_.size() >= kInFlightMax);
-}
-
 // Returns how many bytes of unsent replies the connection may hold. This limit shrinks as the
 // server's memory budget for clients (client-memory) fills up, so that clients that do not read
 // their replies cannot use all of it.
@@ -196,9 +179,7 @@ std::size_t Connection::Window() {
 
 Connection::Wants Connection::Serve() {
   const Wants wants = ServeRequests();
-  const bool polls = service_.cluster != nullptr && !gone() &&
-                     (!ResubmitAfterTime() || (router_ && router_->polls()));
-  return polls && wants == Wants::kNothing ? Wants::kBarrier : wants;
+  return wants == Wants::kNothing && !gone() && dispatcher_.polls() ? Wants::kBarrier : wants;
 }
 
 Connection::Wants Connection::ServeRequests() {
@@ -207,32 +188,57 @@ Connection::Wants Connection::ServeRequests() {
                          ", which tls-client-ca no longer admits: " + trusted.error().message());
     Drop();
   }
-  if (router_ && !gone()) AdvanceRouter();
+  if (gone()) return Wants::kNothing;
+  if (session_.monitors() && phase_ == Phase::kOpen && !rdb_) SendMonitorLines();
+  // The invalidations for earlier writes precede the reply to a read that has awaited those writes.
+  if (tracks() && !SendInvalidations()) return Wants::kAnotherIteration;
+  if (dispatcher_.polls()) {
+    ForgetMessageGaps();
+    AfterRun(dispatcher_.Poll());
+  }
   if (rdb_) {
     if (phase_ == Phase::kOpen) ContinueRdb();
     return Wants::kNothing;
   }
-  if (session_.monitors() && phase_ == Phase::kOpen) SendMonitorLines();
-  if (tracks() && !SendInvalidations()) return Wants::kAnotherIteration;
-  for (int pipelines = 0; phase_ == Phase::kOpen && !awaits_workers() && !rdb_; ++pipelines) {
+  // Invalidations may have waited for a run that has finished by now.
+  const bool is_done = BeginRuns() && (!tracks() || SendInvalidations());
+  return is_done ? Wants::kNothing : Wants::kAnotherIteration;
+}
+
+bool Connection::BeginRuns() {
+  for (int pipelines = 0; phase_ == Phase::kOpen && !rdb_; ++pipelines) {
+    if (dispatcher_.has_ordered_run() || dispatcher_.runs() >= kUnorderedRunsMax) break;
     const bool full = unsent() > Budget::kSmall && unsent() >= Window();
     if (full && !paused_) service_.metrics.paused.Add();
     paused_ = full;
     if (full) break;
-    if (pipelines == kPipelinesPerIteration) return Wants::kAnotherIteration;
+    if (pipelines == kPipelinesPerIteration) return false;
     if (session_.closing || ((pipeline_ == nullptr || pipeline_->done()) && !FillPipeline())) {
-      if (session_.closing || input_ended_ || closes_when_answered_) {
+      if (session_.closing || input_ended_ || dispatcher_.closes_when_answered()) {
         phase_ = Phase::kClosing;
         session_.activity().closed = 1;
       }
       break;
     }
     if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
-    if (!Dispatch()) return Wants::kBarrier;
-    if (std::exchange(session_.sync.is_requested, false)) StartRdb();
-    Account();
+    if (peer_lost_ && (pipeline_->route == Route::kRead || pipeline_->route == Route::kScan)) {
+      pipeline_->next = pipeline_->commands().size();
+      continue;
+    }
+    if (pipeline_->route == Route::kSession) ForgetMessageGaps();
+    AfterRun(dispatcher_.Begin(std::move(pipeline_)));
   }
-  return Wants::kNothing;
+  return true;
+}
+
+void Connection::OnComplete(const service::PipelineRef& pipeline) {
+  AfterRun(dispatcher_.OnComplete(*pipeline));
+}
+
+void Connection::AfterRun(service::PipelineRef finished) {
+  if (finished != nullptr) pipeline_ = std::move(finished);
+  if (std::exchange(session_.sync.is_requested, false)) StartRdb();
+  Account();
 }
 
 // The deadline of a request starts when it is dispatched, so the pause does not count against it.
@@ -240,7 +246,6 @@ bool Connection::IsPausedByAdmin() {
   const std::uint64_t until = loop_.stopping_since ? 0 : service_.pause.EndFor(*pipeline_);
   SetPausedUntil(until > loop_.now ? until : 0);
   if (paused_until_ == 0) return false;
-  barrier_.reset();
   // Clients that give up during a long pause must not use up max-connections.
   if (input_ended_ || peer_lost_) Drop();
   return true;
@@ -252,68 +257,6 @@ void Connection::SetPausedUntil(std::uint64_t until) {
   session_.activity().paused = was_paused ? 0 : 1;
   if (was_paused) return service_.blocked_clients.Subtract();
   service_.blocked_clients.Add();
-}
-
-bool Connection::Dispatch() {
-  Pipeline& pipeline = *pipeline_;
-  const auto refuse = [&](const Error& why) {
-    RefuseFrom(pipeline, std::exchange(pipeline.next, pipeline.commands().size()), why, why);
-    barrier_.reset();
-    return true;
-  };
-  if (peer_lost_ && (pipeline.route == Route::kRead || pipeline.route == Route::kScan)) {
-    pipeline.next = pipeline.commands().size();
-    barrier_.reset();
-    return true;
-  }
-  if (service_.is_sharded()) [[unlikely]] {
-    DispatchRouted();
-    return true;
-  }
-  if (loop_.stopping_since) return refuse(service::TryAgain("the server is stopping"));
-  LogView& log = pipeline.shard->log;
-  const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads_latest;
-  if (service_.cluster != nullptr && (needs_leader || pipeline.reads_data)) {
-    const Status available = needs_leader ? log.Available() : log.AvailableForStaleReads();
-    if (!available.ok()) {
-      closes_when_answered_ = true;
-      return refuse(available.error());
-    }
-  }
-  if (pipeline.route != Route::kWrite && pipeline.reads_latest) {
-    if (!loop_.barrier && !barrier_) loop_.barrier = log.RequestBarrier();
-    if (!barrier_) barrier_ = {*loop_.barrier, service::Later(loop_.now, pipeline.timeout)};
-    if (!log.HasPassed(barrier_->number)) {
-      if (loop_.now < barrier_->deadline) return false;
-      service_.metrics.deadlines_passed.Add(pipeline.commands().size() - pipeline.next);
-      return refuse(service::TryAgain("the deadline has passed"));
-    }
-    barrier_.reset();
-  }
-  if (pipeline.route == Route::kSession && session_.subscriptions().empty())
-    message_gaps_ = service_.message_gaps;
-  reads_tracked_keys_ = session_.tracking != nullptr && session_.tracking->BeforeRun(pipeline);
-  pipeline.timing = {.sent = loop_.now, .slowest = pipeline.next};
-  if ((pipeline.route == Route::kRead && pipeline.work_class == service::WorkClass::kShort) ||
-      pipeline.route == Route::kSession) {
-    pipeline.timing.taken = pipeline.timing.run = service_.clock.MonotonicNanos();
-    std::string& out = out_.tail();
-    const std::size_t replied = out.size();
-    const bool ran =
-        service::Evaluator(*pipeline.shard, {.session = &session_}).RunSome(pipeline, out);
-    if (pipeline.silent) out.resize(replied);
-    pipeline.Account();
-    if (ran) {
-      session_.NoteAnswered(pipeline, pipeline.timing.run);
-      ++loop_.answered;
-      return true;
-    }
-    if (pipeline.work_class == service::WorkClass::kShort && pipeline.awaited_time_ms == 0)
-      service_.metrics.reads_from_device.Add();
-    pipeline.timing.slowest_nanos = 0;
-  }
-  Submit();
-  return true;
 }
 
 // ---- sending replies ----------------------------------------------------------------------------
@@ -381,6 +324,13 @@ void Connection::Account() {
 
 // ---- timeouts -----------------------------------------------------------------------------------
 
+std::uint64_t Connection::due() const {
+  std::uint64_t due = dispatcher_.due();
+  if (tracks()) due = std::min(due, invalidations_due_);
+  if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
+  return due;
+}
+
 bool Connection::DropIfStalled() {
   const std::uint64_t timeout = service_.settings.stall_timeout;
   const char* why = nullptr;
@@ -405,7 +355,8 @@ bool Connection::DropIfStalled() {
 }
 
 bool Connection::Sweep() {
-  if (AnswerTimedOut() || DropIfStalled() || (router_ && router_->Expire())) return true;
+  const bool must_poll = dispatcher_.Expire();
+  if (DropIfStalled()) return true;
   session_.CloseUnusedScans(loop_.now);
   if (tracks() && SweepTracking()) return true;
   // A closed connection is the only way to tell a Redis client that it has missed messages.
@@ -413,7 +364,7 @@ bool Connection::Sweep() {
       MissesMessages())
     Drop();
   if (paused_until_ != 0 && phase_ == Phase::kOpen && !IsPausedByAdmin()) return true;
-  if (has_pending()) return gone();
+  if (has_pending()) return must_poll || gone();
   const std::uint64_t silence = loop_.now - std::max(received_at_, sent_at_);
   const bool idle =
       needs_input_ && unsent() == 0 && !rdb_ && (pipeline_ == nullptr || pipeline_->done());
@@ -438,7 +389,6 @@ bool Connection::Sweep() {
   }
   if (idle && unparsed() == 0 && silence > kSecond) {
     pipeline_.reset();
-    router_.reset();
     // Free the idle parser's buffers. Assigning `{}` instead would keep their capacity.
     std::exchange(parser_, {});
     in_.shrink_to_fit();

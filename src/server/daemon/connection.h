@@ -2,8 +2,8 @@
 // and sends their replies. The client's first byte decides whether the connection uses RESP or the
 // native protocol.
 //
-// Commands run in order. While a worker thread has one of the connection's pipelines, later
-// requests wait, unless that pipeline is marked as unordered.
+// Commands run in order. While the dispatcher (service/dispatch/dispatcher.h) has one of the
+// connection's pipelines, later requests wait, unless that pipeline is marked as unordered.
 //
 // The connection applies backpressure in two steps. It stops running requests when its unsent
 // replies reach a size limit (see Window), and it stops reading from the socket when enough
@@ -29,11 +29,11 @@
 #include <string>
 #include <vector>
 
-#include "daemon/reply_queue.h"
 #include "daemon/stall_timer.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
-#include "service/routing/router.h"
+#include "service/dispatch/dispatcher.h"
+#include "service/dispatch/reply_queue.h"
 #include "service/session/session.h"
 #include "service/time_units.h"
 
@@ -43,15 +43,8 @@ class RdbSender;
 class RdbTransfer;
 
 // The state that all connections of a reactor share during one event loop iteration.
-struct LoopState {
-  std::uint64_t now = 0;
-  std::optional<std::uint64_t> stopping_since;
-  // The read barrier (see LogView::RequestBarrier) that all reads of this iteration share.
-  std::optional<std::uint64_t> barrier;
-  std::size_t answered = 0;             // the number of pipelines that the reactor ran itself
+struct LoopState : service::DispatchLoop {
   std::uint64_t invalidation_work = 0;  // the work units that encoding invalidations has taken
-  std::vector<service::PipelineRef> outgoing;
-  service::RoutingLoop routing;  // is used only in a sharded cluster
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
   RdbSender* rdb_sender = nullptr;
@@ -60,11 +53,11 @@ struct LoopState {
 // The port on which a client has connected. A Unix socket counts as the main port.
 enum class Port : std::uint8_t { kMain, kRedisCluster };
 
-class Connection final : private service::RouterClient {
+class Connection {
  public:
   Connection(service::Service& service, LoopState& loop, std::uint64_t id,
              std::unique_ptr<net::Stream> stream, Port port);
-  ~Connection() override;
+  ~Connection();
 
   // Reads once from the socket into the input buffer.
   void Receive();
@@ -77,7 +70,7 @@ class Connection final : private service::RouterClient {
   // Queues the invalidations that another connection has redirected to this one.
   void DeliverInvalidations(const std::vector<std::string>& encoded);
   // Ends the waits of the blocking commands that are in progress.
-  void EndWaits(service::WaitEnd why);
+  void EndWaits(service::WaitEnd why) { dispatcher_.EndWaits(why); }
   void Drop() { phase_ = Phase::kGone; }
 
   enum class Wants : std::uint8_t { kNothing, kAnotherIteration, kBarrier };
@@ -104,19 +97,12 @@ class Connection final : private service::RouterClient {
 
  private:
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };
-  // A pipeline that has been handed to a worker thread.
-  struct InFlight {
-    service::PipelineRef pipeline;
-    std::size_t from;  // the index of the first command that has no reply yet
-    std::uint64_t sent;
-    std::uint64_t deadline;
-    // Set while the first command may block: the time at which its wait ends, or kForever.
-    std::optional<std::uint64_t> waits_until = {};
-    // If true, no worker has the pipeline, because it waits for Pipeline::awaited_time_ms.
-    bool awaits_time = false;
-  };
 
   Wants ServeRequests();
+  // Begins a limited number of runs. Returns false if more are possible at once.
+  bool BeginRuns();
+  // Takes back the pipeline of a finished run, unless `finished` is null.
+  void AfterRun(service::PipelineRef finished);
   // Parses buffered requests into pipeline_. Returns false if there is no request to run.
   bool FillPipeline();
   Result<std::size_t> Parse();
@@ -129,24 +115,11 @@ class Connection final : private service::RouterClient {
   // Returns whether CLIENT PAUSE holds pipeline_ back, and updates paused_until_.
   bool IsPausedByAdmin();
   void SetPausedUntil(std::uint64_t until);
-  // Runs pipeline_ on this thread, or submits it to a worker. Returns false if the pipeline must
-  // first wait for its read barrier.
-  bool Dispatch();
-  void Submit();
-  // Submits the pipelines whose awaited time has been logged. Returns false if any still waits.
-  bool ResubmitAfterTime();
-  void EndWait(InFlight& submitted, service::WaitEnd why);
-  // Replies with an error to every command of the pipeline from index `from` on. Writes and
-  // maintenance commands get the error `unknown`, because they may have been applied. All other
-  // commands get the error `why`.
-  void RefuseFrom(const service::Pipeline& pipeline, std::size_t from, const Error& why,
-                  const Error& unknown);
-  bool AnswerTimedOut();
   bool DropIfStalled();
   void Send();
   void Account();
 
-  // connection_pushes.cc defines the next six functions.
+  // connection_pushes.cc defines the next eight functions.
   // Returns whether a message may be queued. It drops a connection that has too many unsent bytes.
   bool AcceptsPush();
   void DropSlowSubscriber();
@@ -156,17 +129,11 @@ class Connection final : private service::RouterClient {
   void WriteInvalidations(const std::vector<std::string>& encoded);
   // Returns true if the connection must be served. REQUIRES: tracking is on.
   bool SweepTracking();
+  // Notes that a connection without subscriptions has missed no message so far.
+  void ForgetMessageGaps();
   // Returns whether the connection has subscriptions, and its node may have missed a message.
   bool MissesMessages() const;
   void SendMonitorLines();
-
-  // connection_routed.cc defines the next three functions.
-  service::Router& router();  // Creates the router if there is none.
-  void DispatchRouted();
-  void AdvanceRouter();  // REQUIRES: there is a router.
-  void SendReplies(std::string& replies) override { out_.Take(replies); }
-  bool has_left() const override { return input_ended_ || peer_lost_; }
-  void CloseWhenAnswered() override { closes_when_answered_ = true; }
 
   // connection_rdb.cc defines the next three functions.
   void StartRdb();
@@ -177,9 +144,8 @@ class Connection final : private service::RouterClient {
   std::size_t Window();
   std::size_t unparsed() const { return in_.size() - parsed_; }
   std::size_t unsent() const { return out_.size(); }
-  bool awaits_workers() const;
   // Returns whether a pipeline has left the connection, and has not come back yet.
-  bool has_pending() const { return !in_flight_.empty() || (router_ && router_->runs() > 0); }
+  bool has_pending() const { return dispatcher_.runs() > 0; }
   bool tracks() const { return session_.tracking != nullptr && phase_ == Phase::kOpen && !rdb_; }
 
   service::Service& service_;
@@ -194,32 +160,22 @@ class Connection final : private service::RouterClient {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
-  // True if this node of a cluster cannot serve the client, which should try another one.
-  bool closes_when_answered_ = false;
   net::Interest interest_;
 
   std::string in_;
   std::size_t parsed_ = 0;
   protocol::RespParser parser_;
-  ReplyQueue out_;
+  service::ReplyQueue out_;
   StallTimer receiving_;
   StallTimer sending_;
 
-  // The pipeline that is being filled or run. It may be null or already finished.
+  // The pipeline that is being filled, or that waits for its next run. It may be null or finished.
   service::PipelineRef pipeline_;
-  struct Barrier {
-    std::uint64_t number;
-    std::uint64_t deadline;
-  };
-  std::optional<Barrier> barrier_;  // the read barrier that pipeline_ is waiting for
-  std::vector<InFlight> in_flight_;
-  std::unique_ptr<service::Router> router_;  // null unless the cluster is sharded
+  service::Dispatcher dispatcher_{service_, session_, loop_, out_};
   std::uint64_t paused_until_ = 0;  // while CLIENT PAUSE holds pipeline_ back, the pause's end
 
   std::uint64_t message_gaps_ = 0;  // Service::message_gaps when the subscriptions began
 
-  // True if invalidations must wait for the replies of the pipeline that is in flight.
-  bool reads_tracked_keys_ = false;
   bool invalidations_need_space_ = false;  // true if they wait for the client to read its replies
   // The time at which invalidations stop waiting for a pipeline that reads no tracked keys.
   std::uint64_t invalidations_due_ = service::kForever;

@@ -76,13 +76,10 @@ bool Connection::SendInvalidations() {
   const std::uint64_t due = std::exchange(invalidations_due_, service::kForever);
   invalidations_need_space_ = false;
   if (!tracking.tracker()->has_pending()) return true;
-  if (router_ && router_->reads_tracked_keys()) return true;
-  if (has_pending()) {
-    if (reads_tracked_keys_) return true;
-    if (loop_.now < due) {
-      invalidations_due_ = std::min(due, loop_.now + kReplyWait);
-      return true;
-    }
+  if (dispatcher_.reads_tracked_keys()) return true;
+  if (dispatcher_.awaits_workers() && loop_.now < due) {
+    invalidations_due_ = std::min(due, loop_.now + kReplyWait);
+    return true;
   }
   // The queue of a client that reads slowly is bounded, so the invalidations can stay in it.
   const service::TrackingOptions& options = tracking.options();
@@ -113,6 +110,10 @@ bool Connection::SweepTracking() {
   if (!service_.FollowsCluster())
     service_.tracking->InvalidateAllFor(*session_.tracking->tracker());
   return invalidations_due_ <= loop_.now;
+}
+
+void Connection::ForgetMessageGaps() {
+  if (session_.subscriptions().empty()) message_gaps_ = service_.message_gaps;
 }
 
 bool Connection::MissesMessages() const {

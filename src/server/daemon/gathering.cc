@@ -29,7 +29,7 @@ bool WantsSync(const service::Pipeline& pipeline) {
 
 }  // namespace
 
-void Gathering::HoldOrRelease(LoopState& loop, std::size_t served) {
+void Gathering::HoldOrRelease(service::DispatchLoop& loop, std::size_t served) {
   work_ += served;
   many_readers_ = many_readers_ || loop.answered >= kManyReaders;
   if (loop.now - period_.began >= kPeriod) EndPeriod(loop.now);

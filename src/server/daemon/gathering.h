@@ -24,7 +24,8 @@
 #include <cstdint>
 #include <vector>
 
-#include "daemon/connection.h"
+#include "service/dispatch/dispatch_context.h"
+#include "service/settings.h"
 
 namespace beachdb::server {
 
@@ -35,7 +36,7 @@ class Gathering {
   // Moves the durable writes out of loop.outgoing and holds them, or releases all held writes into
   // loop.outgoing. The reactor calls this once per iteration, and passes the number of connections
   // that it has served.
-  void HoldOrRelease(LoopState& loop, std::size_t served);
+  void HoldOrRelease(service::DispatchLoop& loop, std::size_t served);
   // Returns how long the reactor may sleep before it must call HoldOrRelease again, in nanoseconds.
   std::uint64_t timeout() const;
   // Returns how long the reactor should sleep before it looks at its sockets, in nanoseconds.

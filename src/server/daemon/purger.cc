@@ -10,8 +10,8 @@
 #include "commands/keys/sweep.h"
 #include "service/keyspace.h"
 #include "service/notify/key_events.h"
-#include "service/ownership.h"
 #include "service/service.h"
+#include "service/sharded/ownership.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
 

@@ -1,4 +1,5 @@
-// Removes the foreign keys that a shard has inherited from its parent (see service/ownership.h).
+// Removes the foreign keys that a shard has inherited from its parent (see
+// service/sharded/ownership.h).
 //
 //  1. Once Shard::may_purge is set, the leader makes one pass over the engine's keys in ascending
 //     order: the hashed databases, the owner records of the bodies, and the expiry index. It sends

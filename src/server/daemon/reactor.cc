@@ -70,7 +70,6 @@ void Reactor::Stop(std::function<void()> then) {
   Post([this, then = std::move(then)] {
     listeners_.clear();
     loop_.stopping_since = sweep_at_ = loop_.now;
-    loop_.routing.is_stopping = true;
     then();
   });
 }
@@ -83,9 +82,8 @@ void Reactor::Run() {
   // every reactor has handled that message.
   while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
     const std::span<const net::Poller::Ready> ready = Wait();
-    loop_.routing.now = loop_.now = service_.clock.MonotonicNanos();
-    loop_.barrier.reset();
-    loop_.answered = loop_.invalidation_work = 0;
+    loop_.now = service_.clock.MonotonicNanos();
+    loop_.invalidation_work = 0;
     for (const std::uint64_t id : for_next_iteration_) Schedule(id);
     Receive(ready);
     if (service_.tracking->NanosUntilDue() == 0) service_.tracking->Maintain();
@@ -196,8 +194,7 @@ void Reactor::ServeAndFlush() {
   // A cluster batches the writes that arrive while earlier ones are replicated.
   if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
   if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
-  if (!loop_.routing.outgoing.empty()) submit_(loop_.routing.outgoing);
-  loop_.routing.EndIteration();
+  loop_.EndIteration();
   for (Connection* connection : scheduled_) {
     connection->scheduled = false;
     if (connection->Flush(*poller_)) {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "protocol/answer.h"
+#include "service/dispatch/dispatch_and_wait.h"
 #include "service/errors.h"
-#include "service/routing/run_routed.h"
 
 namespace beachdb::server {
 
@@ -30,7 +30,7 @@ Answer RoutedScanConnection::Call(const Client::Words& words) {
   pipeline->Add({.spec = service_.commands.Find(words[0]), .database = database_}, words);
   pipeline->Account();
   Result<Answer> answer =
-      protocol::DecodeAnswer(service::RunRouted(service_, session_, std::move(pipeline)));
+      protocol::DecodeAnswer(service::DispatchAndWait(service_, session_, std::move(pipeline)));
   return answer.ok() ? *std::move(answer) : Answer{answer.error()};
 }
 

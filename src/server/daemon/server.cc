@@ -98,6 +98,7 @@ Server::Server(service::Settings& settings, ServerContext context)
       sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr) {
   service_.cluster = node_.get();
   service_.sharding = sharding_.get();
+  service_.routers = &routers_;
   service_.on_hazard = context_.on_hazard;
   shard_.group = node_.get();
   if (!settings.archive.empty())
@@ -263,7 +264,7 @@ void Server::ReplaceAccess(const Access& access) {
 }
 
 void Server::StopThreads(const std::function<void()>& after_clients) {
-  service_.stopping = true;  // Closing scans then submit nothing (see spanning_snapshots.h).
+  service_.stopping = true;  // Closing scans then submit nothing (see shard_snapshots.h).
   if (node_ != nullptr) {
     node_->CancelAdministration();
     sharding_->CancelAdministration();
@@ -289,7 +290,8 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   for (auto& workers : workers_) {
     if (workers) workers->Stop();
   }
-  // The stopped pools remain, because the HTTP server may still submit reads (see run_routed.h).
+  // The stopped pools remain, because the HTTP server may still submit reads (see
+  // dispatch_and_wait.h).
   workers_[static_cast<std::size_t>(service::Route::kWrite)].reset();
   service_.downloads->RemoveAll();
   if (node_ != nullptr) node_->Close();

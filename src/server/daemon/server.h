@@ -32,6 +32,7 @@
 #include "net/tls.h"
 #include "peers/peer_identity.h"
 #include "raft_store/entry.h"
+#include "routing/shard_router.h"
 #include "server_base/slots.h"
 #include "server_base/standalone_log.h"
 #include "service/service.h"
@@ -147,6 +148,7 @@ class Server final : private service::Host {
   const std::unique_ptr<cluster::ClusterNode> node_;  // null on a standalone server
   service::Service service_;
   service::Shard& shard_ = service_.shard();
+  service::ShardRouters routers_{service_.memory};
   const std::unique_ptr<sharding::ShardedNode> sharding_;  // null on a standalone server
   std::unique_ptr<ServerArchive> archive_;                 // null without the option `archive`
   Mutex mu_;

@@ -42,7 +42,7 @@ Status Workers::StartPool(const char* name, std::size_t threads) {
 
 void Workers::Add(std::span<service::PipelineRef> pipelines) {
   // The scans of a closed connection end without the lock, because that may submit pipelines to
-  // this pool (see spanning_snapshots.h).
+  // this pool (see shard_snapshots.h).
   std::vector<std::shared_ptr<service::OpenScans>> scans;
   {
     MutexLock lock(mu_);

@@ -31,8 +31,8 @@
 #include "beachdb/db.h"
 #include "service/limits/work.h"
 #include "service/pipeline.h"
-#include "service/routing/slot_guard.h"
 #include "service/service.h"
+#include "service/sharded/slot_guard.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/write_set.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/try.h"
 #include "service/limits/work.h"
-#include "service/ownership.h"
 #include "service/shard.h"
+#include "service/sharded/ownership.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
 

@@ -122,6 +122,12 @@ class Pipeline {
     return static_cast<std::size_t>(ArgsOf(commands_[After(i) - 1]).back().end() -
                                     ArgsOf(commands_[i]).front().begin());
   }
+  // Returns how long command i may block (see CommandSpec::WaitMs), or nullopt if it never does.
+  std::optional<std::uint64_t> WaitMsAt(std::size_t i) const {
+    const CommandSpec* const spec = commands_[i].spec;
+    if (spec == nullptr || spec->timeout == Timeout::kNone) return std::nullopt;
+    return spec->WaitMs(ArgsOf(commands_[i]));
+  }
   bool done() const { return next == commands_.size(); }
 
   // Marks the pipeline as waiting. The reactor calls this before it submits the pipeline.

@@ -21,23 +21,23 @@
 #include "service/limits/budget.h"
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
-#include "service/routing/led_shards.h"
-#include "service/routing/script_texts.h"
-#include "service/routing/shard_view.h"
 #include "service/session/clients.h"
 #include "service/session/cursors.h"
 #include "service/session/pause.h"
 #include "service/settings.h"
 #include "service/shard.h"
+#include "service/sharded/led_shards.h"
+#include "service/sharded/shard_audit.h"
+#include "service/sharded/shard_view.h"
 #include "service/status/metrics.h"
 #include "service/status/relaxed_atomic.h"
-#include "service/status/shard_audit.h"
 #include "service/status/slow_log.h"
 
 namespace beachdb::service {
 
 class Downloads;
 class Monitors;
+class RouterFactory;
 class Tracking;
 
 std::string_view Version();
@@ -118,7 +118,6 @@ struct Service {
   }
   // Returns the memory limit of the table of SCAN cursors.
   std::uint64_t CursorBytesMax() const { return settings.client_memory / 64; }
-  std::uint64_t ScriptTextBytesMax() const { return settings.client_memory / 64; }
   // Tells a simulation that the node has reached a rare situation, which the tests must cover.
   void NoteHazard(std::string_view name) const {
     if (on_hazard) on_hazard(name);
@@ -132,7 +131,8 @@ struct Service {
   // The cluster that this server belongs to, or null for a standalone server. It is set before any
   // thread uses the service.
   cluster::ClusterControl* cluster = nullptr;
-  cluster::ShardingControl* sharding = nullptr;     // It is null and set like `cluster`.
+  cluster::ShardingControl* sharding = nullptr;  // It is null and set like `cluster`.
+  RouterFactory* routers = nullptr;  // It is set like `cluster`, and used once is_sharded().
   std::function<void(std::string_view)> on_hazard;  // is set like `cluster`, and only by tests
   const Logger logger;
   const std::uint64_t started = clock.MonotonicNanos();
@@ -161,7 +161,6 @@ struct Service {
   const std::unique_ptr<Downloads> downloads;
   Pause pause;
   ScanCursors cursors{environment.Seed(), memory};
-  ScriptTexts script_texts{memory};  // It is used only in a sharded cluster.
   SlowLog slow_log;
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters

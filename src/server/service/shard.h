@@ -73,7 +73,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // The queue of the sequencer, or of the observer. It is set like `group`.
   PipelineQueue* queue = nullptr;
 
-  // The next seven fields concern a sharded cluster (see routing/router.h). The first two are set
+  // The next seven fields concern a sharded cluster (see dispatch/router.h). The first two are set
   // like `group`.
   // An observer has no database. Its queue takes all pipelines, and forwards them to a replica.
   bool is_observer = false;

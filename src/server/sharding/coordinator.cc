@@ -9,7 +9,7 @@
 
 #include "base/try.h"
 #include "replication/messages.h"
-#include "service/routing/shard_view.h"
+#include "service/sharded/shard_view.h"
 #include "service/time_units.h"
 #include "sharding/balancer.h"
 #include "sharding/node_sender.h"

@@ -19,8 +19,8 @@
 #include "replication/forwarding/open_watch.h"
 #include "server_base/condition.h"
 #include "server_base/slots.h"
-#include "service/routing/shard_view.h"
 #include "service/service.h"
+#include "service/sharded/shard_view.h"
 #include "sharding/shard_map.h"
 
 namespace beachdb::cluster {

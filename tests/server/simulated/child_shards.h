@@ -10,7 +10,7 @@
 
 #include "service/evaluator.h"
 #include "service/notify/key_events.h"
-#include "service/routing/shard_view.h"
+#include "service/sharded/shard_view.h"
 #include "tests/server/simulated/sim_server.h"
 
 namespace beachdb::server_test {

@@ -11,7 +11,10 @@ namespace beachdb::server_test {
 namespace {
 
 struct GatheringTest : testing::Test {
-  void SetUp() override { EXPECT_EQ(Write(1), 1u) << "the first for a long time"; }
+  void SetUp() override {
+    loop.now = service::kSecond;
+    EXPECT_EQ(Write(1), 1u) << "the first for a long time";
+  }
 
   // Serve and Write each simulate one event loop iteration, and return the number of pipelines that
   // the reactor submits.
@@ -36,7 +39,7 @@ struct GatheringTest : testing::Test {
 
   service::Settings settings;
   service::Budget budget{settings.client_memory};
-  server::LoopState loop{.now = service::kSecond};
+  service::DispatchLoop loop;
   server::Gathering gathering{settings};
 };
 

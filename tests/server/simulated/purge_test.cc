@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "daemon/purger.h"
-#include "service/ownership.h"
+#include "service/sharded/ownership.h"
 #include "tests/server/simulated/child_shards.h"
 #include "tests/server/simulated/collection_checks.h"
 

@@ -1,6 +1,6 @@
 // Tests the commands that span shards. Their replies must equal those of a standalone server with
 // the same keys, although every shard still stores the keys of all others.
-#include "service/routing/spanning.h"
+#include "routing/spanning.h"
 
 #include <functional>
 #include <sstream>

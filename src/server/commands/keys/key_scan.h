@@ -51,7 +51,7 @@ class KeyScan : public Task {
 
   // Receives a record with the key as the client knows it. It must not yield on the sequencer.
   virtual Result<Step> Visit(Call& call, const types::Record& at) = 0;
-  // Is called in place of Visit for a foreign key (see service/ownership.h), except on the
+  // Is called in place of Visit for a foreign key (see service/sharded/ownership.h), except on the
   // sequencer. A scan can stop there, so that a long run of such keys does not exceed its deadline.
   virtual Step PassForeignKey(Call& /*call*/) { return Step::kNext; }
   // Completes the reply. `next` is the key at which Visit stopped the scan, or nullopt if the scan

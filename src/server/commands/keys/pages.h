@@ -1,5 +1,5 @@
 // Implements BEACH.PAGE, through which a node reads one shard's part of a scan that spans shards
-// (see service/routing/spanning_pages.h). Clients cannot send it. Each form checks the user's
+// (see routing/spanning_pages.h). Clients cannot send it. Each form checks the user's
 // rights like the command that it serves. No form moves a scan, so a request may be repeated.
 // docs/internals/formats/shard-keys.md lists the forms.
 #pragma once

@@ -6,7 +6,7 @@
 #include "commands/keys/body_deleter.h"
 #include "service/call.h"
 #include "service/errors.h"
-#include "service/ownership.h"
+#include "service/sharded/ownership.h"
 
 namespace beachdb::service {
 namespace {

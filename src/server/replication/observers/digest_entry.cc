@@ -7,8 +7,8 @@
 #include "beachdb/write_batch.h"
 #include "protocol/batch_steps.h"
 #include "service/notify/tracking.h"
-#include "service/ownership.h"
 #include "service/shard.h"
+#include "service/sharded/ownership.h"
 
 namespace beachdb::cluster {
 namespace {

@@ -7,16 +7,6 @@
 #include "service/limits/work.h"
 
 namespace beachdb::service {
-namespace {
-
-// Returns whether the command at `index` is a blocking command with a valid timeout.
-bool MayWaitAt(const Pipeline& pipeline, std::size_t index) {
-  const Command& command = pipeline.commands()[index];
-  return command.spec != nullptr && command.spec->timeout != Timeout::kNone &&
-         command.spec->WaitMs(pipeline.ArgsOf(command)).has_value();
-}
-
-}  // namespace
 
 ClientTracking::ClientTracking(Service& service, std::uint64_t connection,
                                std::shared_ptr<ConnectionMemory> memory, bool broadcast)
@@ -76,7 +66,7 @@ bool ClientTracking::VisitReadKeys(const Pipeline& pipeline, std::size_t from, s
 bool ClientTracking::BeforeRun(const Pipeline& pipeline) {
   // A blocking command is the last of its pipeline (see Session::Admit). Invalidations cannot wait
   // for its reply, so AfterRun invalidates the keys that it has read.
-  if (pipeline.tracker == nullptr || MayWaitAt(pipeline, pipeline.next)) return false;
+  if (pipeline.tracker == nullptr || pipeline.WaitMsAt(pipeline.next)) return false;
   return VisitReadKeys(
       pipeline, pipeline.next, pipeline.commands().size(),
       [this](std::string_view key) { service_.tracking->NoteRead(*tracker_, key); });
@@ -86,7 +76,7 @@ void ClientTracking::AfterRun(Pipeline& pipeline, std::size_t from) {
   const std::uint64_t expires_at_ms = std::exchange(pipeline.first_expiry_ms, 0);
   if (pipeline.tracker == nullptr) return;
   Tracking& tracking = *service_.tracking;
-  if (MayWaitAt(pipeline, from)) {
+  if (pipeline.WaitMsAt(from)) {
     VisitReadKeys(pipeline, from, pipeline.next,
                   [&](std::string_view key) { tracking.InvalidateKeyFor(*tracker_, key); });
   } else if (expires_at_ms != 0) {

@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "base/try.h"
 #include "service/call.h"
-#include "service/ownership.h"
+#include "service/sharded/ownership.h"
 #include "service/write/proposal.h"
 
 namespace beachdb::service {

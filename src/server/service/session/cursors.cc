@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "service/errors.h"
-#include "service/routing/spanning_snapshots.h"
 #include "service/service.h"
+#include "service/sharded/shard_snapshots.h"
 
 namespace beachdb::service {
 

@@ -409,6 +409,14 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
                         service_.clients.InfoOf(id_), now - sent, SlowLogSecond(service_));
 }
 
+// Workers such as Celery's exit when a blocking command fails, but they reconnect after a lost
+// connection, which is what they get from a Redis that stops.
+bool Session::CloseInsteadOfFailing(const Pipeline& pipeline) {
+  if (!protocol::IsResp(pipeline.dialect)) return false;
+  closing = true;
+  return true;
+}
+
 void Session::CloseUnusedScans(std::uint64_t now) {
   if (scans_ != nullptr && service_.cluster != nullptr)
     scans_->CloseUnlessOn(service_.shard().db.Current().get());

@@ -44,6 +44,9 @@ class Session {
   // Records in the latency metrics and the slow log that a submitted pipeline has missed its
   // deadline. `from` is the index of its first command without a reply.
   void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
+  // Closes the connection instead of answering a blocking command of the pipeline with an error
+  // that sends the client to another server. Returns false, and does nothing, unless it uses RESP.
+  bool CloseInsteadOfFailing(const Pipeline& pipeline);
   // Returns whether `message` should be delivered to this connection. The connection must still
   // have the subscription, and its user must be allowed to read the message's channel.
   bool Wants(const Subscription& subscription, const Message& message);

@@ -12,7 +12,7 @@
 #include "server_base/time_stamp.h"
 #include "service/errors.h"
 #include "service/notify/tracking.h"
-#include "service/ownership.h"
+#include "service/sharded/ownership.h"
 
 namespace beachdb::service {
 namespace {

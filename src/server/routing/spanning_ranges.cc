@@ -1,0 +1,291 @@
+#include "routing/spanning_ranges.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/try.h"
+#include "protocol/words.h"
+#include "routing/spanning_once.h"
+#include "routing/spanning_pages.h"
+#include "service/errors.h"
+#include "service/scan_arguments.h"
+#include "service/session/cursors.h"
+#include "service/session/session.h"
+#include "service/sharded/shard_snapshots.h"
+
+namespace beachdb::service {
+namespace {
+
+// Returns the slots that the keys of a range can have. That is a single slot if the range has one
+// key, or if all of its keys begin with the same hash tag.
+Coverage CoverageOfRange(const SpanningContext& context, const KeyRange& range) {
+  const std::string_view from = range.from;
+  const std::size_t open = from.find('{');
+  const std::size_t close = from.find('}', open);
+  const bool has_one_tag = close != std::string_view::npos && close > open + 1 &&
+                           KeyRange::OfPrefix(from.substr(0, close + 1)).Contains(range);
+  if (!has_one_tag && range.to != range.from + '\0') return CoverageOfDatabase(context);
+  const cluster::Slot slot = context.view.layout.SlotOf(CommandOf(context).database, from);
+  return {{slot, slot}};
+}
+
+void RequestRecords(std::string_view snapshot, std::string_view database, const KeyRange& range,
+                    ScanOrder order, ShardRequest& request) {
+  request.args[1] = "records";
+  request.args.insert(request.args.end(), {snapshot, database, range.from, range.to});
+  if (order == ScanOrder::kReverse) request.args.emplace_back("rev");
+}
+
+void WriteScalars(const Answer& array, protocol::Reply& reply) {
+  reply.Array(array.items.size());
+  for (const Answer& item : array.items) WriteScalar(item, reply);
+}
+
+class RangeOfShards final : public PagedCommand {
+ public:
+  RangeOfShards(const SpanningContext& context, const RangeQuery& query)
+      : PagedCommand(context),
+        database_(std::to_string(CommandOf(context).database)),
+        order_(query.order) {
+    Begin({query.range, query.order, ShardsOf(context, CoverageOfRange(context, query.range)),
+           query.limit});
+  }
+
+ private:
+  void CompleteRequest(const ShardRoute& /*shard*/, const KeyRange& range,
+                       ShardRequest& request) override {
+    RequestRecords("0", database_, range, order_, request);
+  }
+  // The records of a page have an expiry time, which BEACH.RANGE omits.
+  void WriteItem(const Answer& item, protocol::Reply& reply) override {
+    constexpr std::size_t kExpiryField = 2;
+    const std::size_t mark = reply.mark();
+    std::size_t written = 0;
+    for (std::size_t i = 0; i < item.items.size(); ++i) {
+      if (i == kExpiryField) continue;
+      WriteScalar(item.items[i], reply);
+      ++written;
+    }
+    reply.EncloseSince(mark, written);
+  }
+
+  const std::string database_;
+  const ScanOrder order_;
+};
+
+class OpenOnShards final : public CombiningCommand {
+ public:
+  OpenOnShards(const SpanningContext& context, const RangeQuery& query)
+      : CombiningCommand(context),
+        scans_(context.pipeline.scans),
+        coverage_(CoverageOfRange(context, query.range)),
+        scan_(new OpenScans::Scan{
+            nullptr, std::nullopt, CommandOf(context).database, query.range, query.order,
+            Charge(service_.memory, context.session.memory(), Charge::Kind::kRetained)}) {
+    scan_->shards = std::make_shared<ShardSnapshots>(service_, context.pipeline.login);
+  }
+
+  std::optional<ShardRequest> RequestFor(const ShardRoute& shard) override {
+    if (!Covers(coverage_, shard.slots)) return std::nullopt;
+    return ShardRequest{{"beach.page", "hold"}};
+  }
+
+ private:
+  Status Add(const ShardReply& source, Answer answer) override {
+    if (!answer.integer) return Malformed(source);
+    scan_->shards->parts.push_back(
+        {source.slots, source.served_by, std::to_string(*answer.integer)});
+    return OkStatus();
+  }
+  Result<bool> Combine(protocol::Reply& reply) override {
+    RETURN_IF_ERROR(scan_->charge.Grow(scan_->bytes()));
+    scan_->used = scan_->shards->all_used_at = service_.clock.MonotonicNanos();
+    ASSIGN_OR_RETURN(const std::int64_t number, scans_->Add(std::move(scan_)));
+    reply.Integer(number);
+    return true;
+  }
+
+  const std::shared_ptr<OpenScans> scans_;
+  const Coverage coverage_;
+  std::unique_ptr<OpenScans::Scan> scan_;
+};
+
+// An open scan that a command has taken out of its table. Unless the command puts it back, the scan
+// is closed, because continuing it could silently skip records.
+class TakenScan {
+ public:
+  // Takes the scan whose number is argument 1.
+  static Result<std::unique_ptr<TakenScan>> Of(const SpanningContext& context) {
+    ASSIGN_OR_RETURN(const std::int64_t number, ParseIntegerArgument(ArgumentsOf(context)[1]));
+    std::unique_ptr<OpenScans::Scan> scan = context.pipeline.scans->TakeOut(number);
+    if (scan == nullptr) return NoSuchScan();
+    auto taken = std::make_unique<TakenScan>(context.pipeline.scans, number, std::move(scan));
+    if (taken->scan().shards != nullptr) return taken;
+    return InvalidArgument("no such scan: it began before the cluster was sharded; open it again");
+  }
+  TakenScan(std::shared_ptr<OpenScans> scans, std::int64_t number,
+            std::unique_ptr<OpenScans::Scan> scan)
+      : scans_(std::move(scans)), number_(number), scan_(std::move(scan)) {}
+  TakenScan(const TakenScan&) = delete;
+  TakenScan& operator=(const TakenScan&) = delete;
+  ~TakenScan() {
+    if (scan_ != nullptr) scans_->Close(number_);
+  }
+
+  OpenScans::Scan& scan() const { return *scan_; }
+  void PutBack(std::uint64_t now) {
+    scan_->used = now;
+    scan_->charge.Set(scan_->bytes());
+    scans_->PutBack(number_, std::move(scan_));
+  }
+
+ private:
+  const std::shared_ptr<OpenScans> scans_;
+  const std::int64_t number_;
+  std::unique_ptr<OpenScans::Scan> scan_;
+};
+
+class NextOfShards final : public PagedCommand {
+ public:
+  NextOfShards(const SpanningContext& context, std::unique_ptr<TakenScan> taken, std::int64_t limit)
+      : PagedCommand(context),
+        taken_(std::move(taken)),
+        database_(std::to_string(taken_->scan().database)) {
+    const OpenScans::Scan& scan = taken_->scan();
+    Plan plan{scan.rest, scan.order, {}, limit, OpenScans::PageBytesMax(service_.settings)};
+    for (const ShardSnapshots::Part& part : scan.shards->parts) {
+      if (!scan.exhausted) plan.shards.push_back(part.slots);
+    }
+    Begin(std::move(plan));
+  }
+
+ private:
+  void CompleteRequest(const ShardRoute& shard, const KeyRange& range,
+                       ShardRequest& request) override {
+    const ShardSnapshots::Part& part = *taken_->scan().shards->Find(shard.slots);
+    RequestRecords(part.id, database_, range, taken_->scan().order, request);
+    request.served_by = part.node;
+  }
+  void WriteItem(const Answer& item, protocol::Reply& reply) override { WriteScalars(item, reply); }
+  Status Finish(protocol::Reply& /*reply*/, std::size_t /*mark*/, std::int64_t items,
+                const std::optional<KeyRange>& rest) override {
+    if (items == 0) return OkStatus();  // The empty page ends the scan.
+    OpenScans::Scan& scan = taken_->scan();
+    scan.exhausted = !rest;
+    if (rest) scan.rest = *rest;
+    scan.shards->all_used_at = service_.clock.MonotonicNanos();
+    taken_->PutBack(scan.shards->all_used_at);
+    return OkStatus();
+  }
+
+  const std::unique_ptr<TakenScan> taken_;
+  const std::string database_;
+};
+
+class CloseOnShards final : public SpanningCommand {
+ public:
+  explicit CloseOnShards(bool was_open) : was_open_(was_open) {}
+
+  // Closing the scan has released its snapshots.
+  std::optional<ShardRequest> RequestFor(const ShardRoute& /*shard*/) override {
+    return std::nullopt;
+  }
+  void OnReply(const ShardReply& /*reply*/) override {}
+  Result<bool> EndRound(protocol::Reply& reply) override {
+    reply.Integer(was_open_ ? 1 : 0);
+    return true;
+  }
+
+ private:
+  const bool was_open_;
+};
+
+// Reading a large collection can take longer than scan-timeout, so now and then the command also
+// keeps the snapshots of the other shards alive.
+class StoredOnShard final : public CombiningCommand {
+ public:
+  StoredOnShard(const SpanningContext& context, const OpenScans::Scan& scan)
+      : CombiningCommand(context),
+        args_(ArgumentsOf(context)),
+        snapshots_(scan.shards),
+        database_(std::to_string(scan.database)),
+        slot_(context.view.layout.SlotOf(scan.database, args_[2])) {
+    const std::uint64_t now = service_.clock.MonotonicNanos();
+    keeps_others_ = now - snapshots_->all_used_at > service_.settings.scan_timeout / 4;
+    if (keeps_others_) snapshots_->all_used_at = now;
+  }
+
+  std::optional<ShardRequest> RequestFor(const ShardRoute& shard) override {
+    const ShardSnapshots::Part* const part = snapshots_->Find(shard.slots);
+    if (part == nullptr) return std::nullopt;
+    if (!shard.slots.Contains(slot_)) {
+      if (!keeps_others_) return std::nullopt;
+      return ShardRequest{{"beach.page", "keep", part->id}, part->node};
+    }
+    ShardRequest request{{"beach.page", "stored", part->id, database_}, part->node};
+    request.args.insert(request.args.end(), args_.begin() + 2, args_.end());
+    return request;
+  }
+
+ private:
+  Status Add(const ShardReply& source, Answer answer) override {
+    if (source.slots.Contains(slot_)) answer_ = std::move(answer);
+    return OkStatus();
+  }
+  Result<bool> Combine(protocol::Reply& reply) override {
+    if (!answer_) return InvalidArgument("the key lies outside the range of this scan");
+    answer_->items.empty() ? WriteScalar(*answer_, reply)
+                           : WriteScalars(answer_->items[0], reply.Array(1));
+    return true;
+  }
+
+  const Arguments args_;
+  const std::shared_ptr<ShardSnapshots> snapshots_;
+  const std::string database_;
+  const cluster::Slot slot_;
+  bool keeps_others_ = false;
+  std::optional<Answer> answer_;
+};
+
+}  // namespace
+
+NewSpanning NewSpanningRange(const SpanningContext& context) {
+  ASSIGN_OR_RETURN(const RangeQuery query,
+                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.login.user));
+  return MakeSpanning<RangeOfShards>(context, query);
+}
+
+NewSpanning NewSpanningOpen(const SpanningContext& context) {
+  ASSIGN_OR_RETURN(const RangeQuery query,
+                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.login.user));
+  if (query.limit != INT64_MAX) return SyntaxError();
+  return MakeSpanning<OpenOnShards>(context, query);
+}
+
+NewSpanning NewSpanningNext(const SpanningContext& context) {
+  RETURN_IF_ERROR(ParseIntegerArgument(ArgumentsOf(context)[1]));
+  ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(ArgumentsOf(context)[2]));
+  ASSIGN_OR_RETURN(std::unique_ptr<TakenScan> taken, TakenScan::Of(context));
+  return MakeSpanning<NextOfShards>(context, std::move(taken), limit);
+}
+
+NewSpanning NewSpanningClose(const SpanningContext& context) {
+  ASSIGN_OR_RETURN(const std::int64_t number, ParseIntegerArgument(ArgumentsOf(context)[1]));
+  return MakeSpanning<CloseOnShards>(context.pipeline.scans->Close(number));
+}
+
+NewSpanning NewSpanningStored(const SpanningContext& context) {
+  const Arguments args = ArgumentsOf(context);
+  if (args.size() == 2 && protocol::Is(args[1], "scripts")) return NewAnyShardHas(context);
+  // Every shard has all libraries, so the first one answers.
+  if (args.size() == 2 && protocol::Is(args[1], "libraries"))
+    return std::unique_ptr<SpanningCommand>();
+  if (args.size() != 3 && args.size() != 6) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::unique_ptr<TakenScan> taken, TakenScan::Of(context));
+  NewSpanning stored = MakeSpanning<StoredOnShard>(context, taken->scan());
+  taken->PutBack(context.service.clock.MonotonicNanos());
+  return stored;
+}
+
+}  // namespace beachdb::service

@@ -1,0 +1,78 @@
+// Takes the pipelines of one client to the threads that run them, and queues the replies. Every
+// server uses this one path: a standalone server, a node of a cluster, and a sharded node.
+//
+//   run.h     covers a pipeline's next commands with one deadline, and times a blocking command.
+//   part.h    takes commands through one shard: it awaits the read barrier, and then runs the
+//             commands or submits them.
+//   router.h  is the interface through which a sharded cluster divides a run into several parts.
+//             Without sharding, a run has one part.
+//
+// Invariants:
+//   1. Each command gets one reply, unless its client has left or its connection must close.
+//   2. The next run of a pipeline begins only after all parts of the previous one have ended.
+//   3. A command is submitted again only if its shard has returned it without running it.
+//
+// Thread safety: none. Only the thread that owns the session uses its dispatcher.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <list>
+#include <memory>
+
+#include "service/dispatch/dispatch_context.h"
+#include "service/dispatch/router.h"
+#include "service/dispatch/run.h"
+#include "service/pipeline.h"
+
+namespace beachdb::service {
+
+class Dispatcher {
+ public:
+  // The arguments must outlive the dispatcher. Its destructor abandons the commands in progress.
+  Dispatcher(Service& service, Session& session, DispatchLoop& loop, ReplyQueue& replies)
+      : context_{service, session, loop, replies} {}
+
+  // Each of the next three functions does all that is possible without waiting. If the latest run
+  // finishes, they may return its pipeline, for reuse or, if commands are left, for the next call
+  // of Begin. Otherwise they return null.
+  //
+  // Begins a run for the pipeline's next commands. REQUIRES: !has_ordered_run().
+  PipelineRef Begin(PipelineRef pipeline);
+  // Takes back a pipeline that the loop has submitted, unless it was abandoned in the meantime.
+  PipelineRef OnComplete(const Pipeline& completed);
+  // Continues the runs that do not wait for another thread to complete a pipeline.
+  PipelineRef Poll();
+
+  // Enforces the timeouts, and notices unavailable shards. Returns true if Poll must be called.
+  bool Expire();
+  // Ends the waits of the blocking commands that are in progress.
+  void EndWaits(WaitEnd why);
+  // Notes that the client will send nothing more. No command waits for data from now on.
+  void OnClientLeft();
+  void AbandonReads();
+
+  std::size_t runs() const { return runs_.size(); }
+  bool has_ordered_run() const { return !runs_.empty() && !runs_.back().is_unordered(); }
+  // Returns whether Poll must be called each time that the loop is woken.
+  bool polls() const { return polls_; }
+  // Returns whether a run waits only for other threads to complete its parts.
+  bool awaits_workers() const;
+  std::uint64_t due() const;  // Returns when Expire must be called, or kForever.
+  // Returns whether invalidations must wait, because the reply to a tracked read is not sent yet.
+  bool reads_tracked_keys() const { return context_.reads_tracked_keys; }
+  // Returns whether this node of a cluster cannot serve the client, which should try another one.
+  bool closes_when_answered() const { return context_.closes_when_answered; }
+
+ private:
+  // Advances the run. If it finishes, the function removes it and returns its pipeline.
+  PipelineRef Advance(std::list<Run>::iterator run);
+
+  DispatchContext context_;
+  std::list<Run> runs_;  // Only the last run can be ordered.
+  // Between two runs of a pipeline, its router is kept here if it holds replies of later commands.
+  std::unique_ptr<Router> router_;
+  bool polls_ = false;
+};
+
+}  // namespace beachdb::service

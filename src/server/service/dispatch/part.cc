@@ -1,0 +1,213 @@
+#include "service/dispatch/part.h"
+
+#include <algorithm>
+
+#include "service/errors.h"
+#include "service/evaluator.h"
+#include "service/notify/client_tracking.h"
+#include "service/session/session.h"
+
+namespace beachdb::service {
+
+Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
+  const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads_latest;
+  return needs_leader ? shard.log.Available() : shard.log.AvailableForStaleReads();
+}
+
+bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica) {
+  return pipeline.reads_latest && !(replica.log.ready() && replica.health.writes_work());
+}
+
+Part::Part(DispatchContext& context, PipelineRef pipeline, Target target)
+    : context_(&context),
+      pipeline_(std::move(pipeline)),
+      target_(target),
+      shard_(target == Target::kNode ? 0 : pipeline_->shard->number),
+      from_(pipeline_->next) {}
+
+void Part::AwaitBarrierOf(std::shared_ptr<Shard> other) {
+  const std::uint64_t barrier = context_->loop.BarrierOf(*other);
+  other_barriers_.emplace_back(std::move(other), barrier);
+}
+
+void Part::Advance(Order order) {
+  if (state_ == State::kNew) Start();
+  if (state_ == State::kAwaitsBarrier) {
+    if (IsOutdated()) return End();
+    if (HasPassedBarriers()) Run(order);
+  }
+  if (state_ == State::kAwaitsTime && HasReachedAwaitedTime(*pipeline_)) Submit();
+}
+
+void Part::Start() {
+  state_ = State::kAwaitsBarrier;
+  EndIfUnavailable();
+  const bool has_data = target_ == Target::kOnlyShard || target_ == Target::kReplica;
+  if (!has_ended() && has_data && pipeline_->route != Route::kWrite && pipeline_->reads_latest)
+    barrier_ = context_->loop.BarrierOf(*pipeline_->shard);
+}
+
+// ---- waiting ------------------------------------------------------------------------------------
+
+Status Part::Available() const {
+  const Pipeline& pipeline = *pipeline_;
+  if (target_ == Target::kNode) {
+    if (other_barriers_.empty() || context_->service.FollowsCluster()) return OkStatus();
+    return TryAgain("this node cannot reach the leaders of the shards; use another node");
+  }
+  const bool needs_shard = target_ != Target::kOnlyShard || pipeline.route == Route::kWrite ||
+                           pipeline.reads_latest || pipeline.reads_data;
+  return needs_shard ? AvailableFor(pipeline, *pipeline.shard) : OkStatus();
+}
+
+void Part::EndIfUnavailable() {
+  if (state_ == State::kNew || state_ == State::kEnded) return;
+  if (state_ == State::kAwaitsBarrier && context_->loop.stopping_since) {
+    const Error stopping = TryAgain("the server is stopping");
+    return Refuse(stopping, stopping);
+  }
+  // A worker pool finishes a local read without the cluster.
+  if (state_ == State::kSubmitted && target_ != Target::kObserver &&
+      pipeline_->route != Route::kWrite)
+    return;
+  const Status available = Available();
+  if (target_ == Target::kReplica) {
+    // The next attempt asks the observer.
+    if (!available.ok() || MayMissBarrier(*pipeline_, *pipeline_->shard)) End();
+    return;
+  }
+  if (available.ok()) return;
+  is_unavailable_ = true;
+  const bool has_all_data = target_ == Target::kOnlyShard;
+  if (has_all_data || !context_->service.FollowsCluster()) context_->closes_when_answered = true;
+  Refuse(available.error(),
+         UnknownOutcome(has_all_data ? "this node has lost contact with the cluster's leader"
+                                     : "this node has lost contact with the shard's leader"));
+}
+
+bool Part::IsOutdated() const {
+  if (target_ == Target::kOnlyShard) return barrier_ && context_->service.is_sharded();
+  const Shard& own = *pipeline_->shard;
+  return (barrier_ && (own.sealed || !own.serves_reads)) ||
+         std::ranges::any_of(other_barriers_,
+                             [](const auto& barrier) { return barrier.first->sealed.load(); });
+}
+
+bool Part::HasPassedBarriers() {
+  if (barrier_ && pipeline_->shard->log.HasPassed(*barrier_)) barrier_.reset();
+  // A shard without a leader has no new messages or writes, so a subscriber need not wait for it.
+  std::erase_if(other_barriers_, [this](const auto& barrier) {
+    const LogView& log = barrier.first->log;
+    return log.HasPassed(barrier.second) || (target_ == Target::kNode && !log.Available().ok());
+  });
+  return !barrier_ && other_barriers_.empty();
+}
+
+// ---- running ------------------------------------------------------------------------------------
+
+void Part::Run(Order order) {
+  Pipeline& pipeline = *pipeline_;
+  const DispatchLoop& loop = context_->loop;
+  const std::unique_ptr<ClientTracking>& tracking = context_->session.tracking;
+  if (tracking != nullptr && tracking->BeforeRun(pipeline)) context_->reads_tracked_keys = true;
+  pipeline.timing = {loop.now, loop.now, loop.now, from_};
+  const bool is_quick =
+      pipeline.route == Route::kSession ||
+      (pipeline.route == Route::kRead && pipeline.work_class == WorkClass::kShort);
+  if (is_quick && loop.is_reactor && target_ != Target::kObserver && RunHere(order)) return End();
+  if (pipeline.awaited_time_ms == 0) return Submit();
+  state_ = State::kAwaitsTime;
+}
+
+bool Part::RunHere(Order order) {
+  Pipeline& pipeline = *pipeline_;
+  Service& service = context_->service;
+  pipeline.timing.taken = pipeline.timing.run = service.clock.MonotonicNanos();
+  const bool is_direct = order == Order::kNext && !pipeline.silent;
+  const bool ran = Evaluator(*pipeline.shard, {.session = &context_->session})
+                       .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);
+  if (is_direct) {
+    from_ = pipeline.next;
+  } else {
+    pipeline.Account();
+  }
+  if (ran) {
+    ++context_->loop.answered;
+    return true;
+  }
+  if (target_ != Target::kNode && pipeline.shard->has_stopped_reads()) return true;
+  if (pipeline.work_class == WorkClass::kShort && pipeline.awaited_time_ms == 0)
+    service.metrics.reads_from_device.Add();
+  pipeline.timing.slowest_nanos = 0;
+  return false;
+}
+
+void Part::Submit() {
+  state_ = State::kSubmitted;
+  if (pipeline_->route == Route::kMaintenance)
+    pipeline_->wait.end = context_->client_has_left ? WaitEnd::kTimeout : WaitEnd::kNone;
+  pipeline_->Send();
+  context_->loop.outgoing.push_back(pipeline_);
+}
+
+void Part::OnComplete() {
+  if (state_ != State::kSubmitted) return;
+  if (pipeline_->awaited_time_ms != 0) {
+    state_ = State::kAwaitsTime;
+    return;
+  }
+  if (const auto& tracking = context_->session.tracking) tracking->AfterRun(*pipeline_, from_);
+  End();
+}
+
+// ---- ending -------------------------------------------------------------------------------------
+
+void Part::End() {
+  state_ = State::kEnded;
+  other_barriers_.clear();
+  if (target_ == Target::kOnlyShard) return;
+  // An idle pipeline must not keep a replica alive.
+  pipeline_->SetShard(nullptr);
+  pipeline_->shard = &context_->service.shard();
+}
+
+void Part::Refuse(const Error& why, const Error& unknown) {
+  const bool may_have_run = state_ == State::kSubmitted && !pipeline_->Abandon();
+  if (pipeline_->route == Route::kWrite) EndWait(WaitEnd::kStopping);
+  const Pipeline& pipeline = *pipeline_;
+  const bool sends_away = is_unavailable_ || context_->loop.stopping_since;
+  for (std::size_t i = from_; i < pipeline.commands().size(); i = pipeline.After(i)) {
+    if (sends_away && pipeline.WaitMsAt(i) && context_->session.CloseInsteadOfFailing(pipeline))
+      break;
+    const CommandSpec* const spec = pipeline.commands()[i].spec;
+    const bool is_unknown =
+        may_have_run && spec != nullptr && (spec->writes() || spec->route == Route::kMaintenance);
+    if (is_unknown) context_->service.metrics.writes_unknown.Add();
+    pipeline.Refuse(i, is_unknown ? unknown : why, refusals_);
+  }
+  state_ = State::kEnded;
+  other_barriers_.clear();
+  was_refused_ = true;
+}
+
+void Part::EndWait(WaitEnd why) const {
+  if (state_ == State::kEnded) return;
+  Wait& wait = pipeline_->wait;
+  // BEACH.CLUSTER waits on a maintenance thread, and stops when its client has gone.
+  if (pipeline_->route == Route::kMaintenance && context_->client_has_left) wait.end = why;
+  if (wait.command == Wait::kNoCommand) return;
+  if (state_ != State::kSubmitted) {
+    wait.end = why;
+    return;
+  }
+  pipeline_->shard->waiters.Interrupt(pipeline_, why);
+  context_->service.host.WakeSequencer(*pipeline_->shard);
+}
+
+void Part::Abandon() const {
+  if (state_ != State::kSubmitted) return;
+  pipeline_->Abandon();
+  EndWait(WaitEnd::kTimeout);
+}
+
+}  // namespace beachdb::service

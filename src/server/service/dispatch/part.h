@@ -1,0 +1,111 @@
+// A part is a pipeline on its way through one shard. It is the client's own pipeline, unless a
+// router has copied some of the commands.
+//
+//   State           Meaning                                            Next states
+//   kNew            Advance has not been called.                       all
+//   kAwaitsBarrier  A read on this node waits for its barriers.        all below
+//   kAwaitsTime     A local read waits for Pipeline::awaited_time_ms.  kSubmitted, kEnded
+//   kSubmitted      A worker pool, the sequencer or an observer has    kAwaitsTime, kEnded
+//                   the pipeline.
+//   kEnded          The commands before `to` have replies.             none
+//
+// The commands from `to` on have not run, and become a new part. That is how a time slice ends, and
+// also how a sealed shard or a lost replica returns its commands.
+//
+// Thread safety: none.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "server_base/slots.h"
+#include "service/dispatch/dispatch_context.h"
+#include "service/pipeline.h"
+
+namespace beachdb::service {
+
+// Returns whether the shard can run the pipeline, or the TRYAGAIN error with the cause.
+Status AvailableFor(const Pipeline& pipeline, const Shard& shard);
+// Returns whether a replica, although it follows its leader, may not keep up for this read. That
+// happens on a full or slow disk.
+bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica);
+
+class Part {
+ public:
+  // Says what Pipeline::shard is. Only a sharded cluster has the last three.
+  enum class Target : std::uint8_t {
+    kOnlyShard,  // It has all data of the server.
+    kReplica,    // It is a local replica, which returns the reads that it cannot serve.
+    kObserver,   // It forwards the commands to a replica.
+    kNode,       // It is the root, and the commands touch no data.
+  };
+  // Says whether the pipeline is the client's own, whose replies are next in order.
+  enum class Order : std::uint8_t { kNext, kUnknown };
+
+  // The pipeline must have its final shard, route and flags.
+  Part(DispatchContext& context, PipelineRef pipeline, Target target);
+  // Makes the part wait for a read barrier of another shard too. Call it before Advance.
+  void AwaitBarrierOf(std::shared_ptr<Shard> other);
+
+  // Starts the part, or continues it if its barriers or its time have been reached. With
+  // Order::kNext, the replies that this call produces go directly to the client's queue.
+  void Advance(Order order);
+  void OnComplete();
+  // Ends the part if the server is stopping, or if its shard is unavailable.
+  void EndIfUnavailable();
+  // Answers all commands with `why`, or the writes with `unknown` if they may have run. The
+  // pipeline is abandoned.
+  void Refuse(const Error& why, const Error& unknown);
+  // Ends the wait of a blocking command, or keeps it from beginning.
+  void EndWait(WaitEnd why) const;
+  // Gives the pipeline up, because its replies are not needed.
+  void Abandon() const;
+
+  bool has_ended() const { return state_ == State::kEnded; }
+  // Returns whether the part waits for something that only Advance notices.
+  bool polls() const { return state_ == State::kAwaitsBarrier || state_ == State::kAwaitsTime; }
+  // If it is true, another thread may still own the pipeline, and only its commands may be read.
+  bool was_refused() const { return was_refused_; }
+  const PipelineRef& pipeline() const { return pipeline_; }
+  cluster::ShardNumber shard() const { return shard_; }  // 0 for Target::kNode
+  // The next three functions require has_ended(). replies() answers the commands in [from, to).
+  std::size_t from() const { return from_; }
+  std::size_t to() const { return was_refused_ ? pipeline_->commands().size() : pipeline_->next; }
+  std::string& replies() { return was_refused_ ? refusals_ : pipeline_->replies; }
+
+  // For each command of a router's copy, the index of the client's command that it serves.
+  std::vector<std::size_t> origins;
+
+ private:
+  enum class State : std::uint8_t { kNew, kAwaitsBarrier, kAwaitsTime, kSubmitted, kEnded };
+
+  void Start();
+  Status Available() const;
+  // Returns whether a barrier may never pass, because its shard has split or stopped its reads.
+  bool IsOutdated() const;
+  bool HasPassedBarriers();
+  void Run(Order order);
+  // Runs commands on the reactor. Returns false if a worker must continue.
+  bool RunHere(Order order);
+  void Submit();
+  void End();
+
+  DispatchContext* context_;
+  PipelineRef pipeline_;
+  Target target_;
+  State state_ = State::kNew;
+  bool was_refused_ = false;
+  bool is_unavailable_ = false;
+  cluster::ShardNumber shard_;
+  std::size_t from_;
+  std::optional<std::uint64_t> barrier_;  // of Pipeline::shard
+  std::vector<std::pair<std::shared_ptr<Shard>, std::uint64_t>> other_barriers_;
+  std::string refusals_;
+};
+
+}  // namespace beachdb::service

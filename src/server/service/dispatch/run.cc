@@ -1,0 +1,202 @@
+#include "service/dispatch/run.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "service/errors.h"
+#include "service/session/session.h"
+
+namespace beachdb::service {
+namespace {
+
+Error PassedDeadlineError() { return TryAgain("the deadline has passed"); }
+
+}  // namespace
+
+Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router> router)
+    : context_(context),
+      pipeline_(std::move(pipeline)),
+      is_unordered_(pipeline_->unordered),
+      only_reads_(pipeline_->route == Route::kRead || pipeline_->route == Route::kScan),
+      from_(pipeline_->next),
+      next_(from_),
+      sent_(context.loop.now),
+      deadline_(Later(sent_, pipeline_->timeout)),
+      router_(std::move(router)) {
+  if (const std::optional<std::uint64_t> wait_ms = pipeline_->WaitMsAt(from_)) {
+    blocked_ = Blocked{};
+    waits_until_ = EndOfWait(sent_, *wait_ms);
+    deadline_ = Later(*waits_until_, pipeline_->timeout);
+    context_.session.activity().waits.Add();
+    // A command whose client has left must not wait. It still takes data that is available at once.
+    if (context_.client_has_left) EndWaits(WaitEnd::kTimeout);
+  }
+  if (router_ != nullptr) router_->Begin(*this);
+}
+
+Run::~Run() {
+  for (const Part& part : parts_) part.Abandon();
+  if (waits_until_) context_.session.activity().waits.Subtract();
+}
+
+// ---- parts --------------------------------------------------------------------------------------
+
+bool Run::Advance() {
+  do {
+    if (parts_.empty() && !Divide()) {
+      if (!GiveUpWaitingForView()) return false;
+      break;
+    }
+    bool have_all_ended = true;
+    for (Part& part : parts_) {
+      part.Advance(IsOwnPipeline(part) ? Part::Order::kNext : Part::Order::kUnknown);
+      have_all_ended = have_all_ended && part.has_ended();
+    }
+    if (!have_all_ended) return false;
+    Collect();
+  } while (Continues());
+  Finish();
+  return true;
+}
+
+bool Run::Divide() {
+  if (!context_.service.is_sharded()) {
+    parts_ = {&only_part_.emplace(context_, pipeline_, Part::Target::kOnlyShard), 1};
+  } else if (!DivideAmongShards()) {
+    return false;
+  }
+  if (blocked_ && !parts_.empty()) LendWait(parts_.front());
+  return true;
+}
+
+bool Run::DivideAmongShards() {
+  if (router_ == nullptr) {
+    router_ = context_.service.routers->NewRouter(context_);
+    router_->Begin(*this);
+  }
+  if (context_.loop.now >= deadline_) return false;
+  const std::optional<std::span<Part>> parts = router_->Divide();
+  if (!parts) return false;
+  parts_ = *parts;
+  parts_deadline_ = router_->deadline();
+  return true;
+}
+
+bool Run::GiveUpWaitingForView() {
+  is_late_ = context_.loop.now >= deadline_;
+  if (is_late_) return true;
+  if (!context_.loop.stopping_since) return false;
+  if (!blocked_ || !context_.session.CloseInsteadOfFailing(*pipeline_))
+    router_->GiveUp(TryAgain("the server is stopping"));
+  return true;
+}
+
+bool Run::polls() const {
+  return std::ranges::any_of(parts_, &Part::polls) || std::ranges::all_of(parts_, &Part::has_ended);
+}
+
+bool Run::OnComplete(const Pipeline& completed) {
+  for (Part& part : parts_) {
+    if (part.pipeline().get() != &completed) continue;
+    part.OnComplete();
+    return true;
+  }
+  return false;
+}
+
+void Run::Expire() {
+  const std::uint64_t now = context_.loop.now;
+  if (waits_until_ && context_.loop.stopping_since) EndWaits(WaitEnd::kStopping);
+  if (waits_until_ && *waits_until_ <= now) EndWaits(WaitEnd::kTimeout);
+  for (Part& part : parts_) {
+    if (!part.has_ended() && now >= std::min(deadline_, parts_deadline_)) {
+      is_late_ = now >= deadline_;
+      part.Refuse(PassedDeadlineError(),
+                  UnknownOutcome("its deadline has passed while it was in progress"));
+    }
+    part.EndIfUnavailable();
+  }
+}
+
+// ---- blocking commands --------------------------------------------------------------------------
+
+void Run::LendWait(Part& part) const {
+  Wait& wait = part.pipeline()->wait;
+  wait.Reset(part.pipeline()->next);
+  wait.end = blocked_->end;
+  wait.has_begun = blocked_->has_begun;
+  wait.is_confirmed = blocked_->is_confirmed;
+  wait.wanted.memo = blocked_->memo;
+}
+
+void Run::RecoverWait(Part& part) {
+  if (part.was_refused()) return;
+  Wait& wait = part.pipeline()->wait;
+  blocked_->has_begun = wait.has_begun;
+  blocked_->is_confirmed = wait.is_confirmed;
+  blocked_->memo = wait.wanted.memo;
+  // The client's own pipeline will be used again. The shard of a copy may still read this field.
+  if (IsOwnPipeline(part)) wait.command = Wait::kNoCommand;
+  if (blocked_->end == WaitEnd::kStopping && part.replies().starts_with('-') &&
+      context_.session.CloseInsteadOfFailing(*pipeline_))
+    part.replies().clear();
+}
+
+void Run::EndWaits(WaitEnd why) {
+  if (std::exchange(waits_until_, std::nullopt)) {
+    context_.session.activity().waits.Subtract();
+    deadline_ = std::min(deadline_, Later(context_.loop.now, pipeline_->timeout));
+    blocked_->end = why;
+  }
+  for (const Part& part : parts_) part.EndWait(blocked_ ? blocked_->end : why);
+}
+
+// ---- replies ------------------------------------------------------------------------------------
+
+void Run::Collect() {
+  if (!parts_.empty()) {
+    Part& first = parts_.front();
+    if (blocked_) RecoverWait(first);
+    if (IsOwnPipeline(first)) {
+      is_abandoned_ = first.was_refused();
+      if (is_abandoned_) from_ = first.from();
+      Answer(first.to(), first.replies());
+    }
+  }
+  parts_ = {};
+  parts_deadline_ = kForever;
+  only_part_.reset();
+  if (router_ != nullptr) router_->Collect();
+}
+
+void Run::Answer(std::size_t end, std::string& replies) {
+  next_ = end;
+  if (!is_abandoned_) pipeline_->next = end;
+  if (pipeline_->silent) return replies.clear();
+  if (!replies.empty()) context_.replies.Take(replies);
+}
+
+bool Run::Continues() const {
+  if (router_ != nullptr && router_->has_open_command()) return true;
+  // The check of a password answers no command. The pipeline's next run logs the client in.
+  return next_ == from_ && pipeline_->route != Route::kPassword && context_.service.is_sharded();
+}
+
+void Run::Finish() {
+  Session& session = context_.session;
+  const std::uint64_t now = context_.loop.now;
+  if (is_late_) {
+    context_.service.metrics.deadlines_passed.Add(pipeline_->commands().size() - from_);
+    session.NoteLate(*pipeline_, from_, sent_, now);
+    // The rest of the pipeline shares the deadline.
+    if (router_ != nullptr) router_->GiveUp(PassedDeadlineError());
+  }
+  if (is_abandoned_) return;
+  pipeline_->Account();
+  // Another part may have committed a transaction with SELECT before the deadline.
+  if (!is_late_ || pipeline_->selected)
+    session.NoteAnswered(*pipeline_, std::max(now, pipeline_->timing.run));
+  if (pipeline_->route == Route::kPassword) pipeline_->route = Route::kSession;
+}
+
+}  // namespace beachdb::service

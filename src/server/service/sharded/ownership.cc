@@ -1,0 +1,25 @@
+#include "service/sharded/ownership.h"
+
+#include "server_base/slots.h"
+#include "service/keyspace.h"
+#include "service/shard.h"
+#include "service/write/write_set.h"
+
+namespace beachdb::service {
+
+bool OwnsKeysOf(const Shard& shard, int database) {
+  return !shard.layout || shard.layout->IsHashed(database) ||
+         cluster::SlotsOf(shard.number).Contains(cluster::HomeSlot(database));
+}
+
+// A range of clients' keys never extends beyond one database.
+bool IsForeignRange(const Shard& shard, std::string_view from) {
+  return shard.layout && IsClientKey(from) && !OwnsKeysOf(shard, DatabaseOf(from));
+}
+
+bool IsForeign(const Shard& shard, const Change& change) {
+  if (change.what == Change::What::kDeleteRange) return IsForeignRange(shard, change.key);
+  return change.what < Change::What::kDeleteRange && !shard.Owns(change.key);
+}
+
+}  // namespace beachdb::service
