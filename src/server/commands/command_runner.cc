@@ -33,11 +33,10 @@ Result<Answer> CommandRunner::RunAdmitted(const PipelineRef& admitted) {
   while (!pipeline.done()) {
     RETURN_IF_ERROR(CheckDeadline(service_, deadline_));
     if (service_.is_sharded()) {
-      pipeline.timeout = deadline_ - std::min(deadline_ - 1, service_.clock.MonotonicNanos());
+      pipeline.client.timeout =
+          deadline_ - std::min(deadline_ - 1, service_.clock.MonotonicNanos());
       // The root may have begun the command before its seal.
       pipeline.replies.clear();
-      pipeline.suspension.reset();
-      pipeline.awaited_time_ms = 0;
       return Decode(DispatchAndWait(service_, session_, admitted));
     }
     if (HasReachedAwaitedTime(pipeline)) {

@@ -25,7 +25,7 @@ namespace {
 // Returns the counts that the shards have just sent, and the reported estimates of all others.
 PolledKeyCounts KeyCountsOfShards(const Call& call) {
   PolledKeyCounts counts;
-  if (call.pipeline.key_counts != nullptr) counts = *call.pipeline.key_counts;
+  if (call.pipeline.routing.key_counts != nullptr) counts = *call.pipeline.routing.key_counts;
   if (const auto sharding = ShardingStatusOf(call.service)) {
     for (const ShardFacts& facts : FactsOfShards(*sharding))
       counts.try_emplace(facts.shard->number, facts.databases.begin(), facts.databases.end());
@@ -56,7 +56,7 @@ Result<KeyCount> CountKeysForInfo(const Call& call, const PolledKeyCounts& shard
   const cluster::NodeId self = call.service.cluster->status()->self;
   KeyCount sum;
   for (const ShardRoute& route : view->shards) {
-    if (call.pipeline.on_cluster_port && route.leader != self) continue;
+    if (call.pipeline.client.on_cluster_port && route.leader != self) continue;
     Shard* const replica = route.readable.get();
     ASSIGN_OR_RETURN(const KeyCount part,
                      replica != nullptr
@@ -201,7 +201,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
   if (section == "Cluster") {
     return fmt::format("cluster_enabled:{:d}\r\n", call.in_redis_cluster_mode()) +
            (service.is_sharded() ? fmt::format("sharded:1\r\non_redis_cluster_port:{:d}\r\n",
-                                               call.pipeline.on_cluster_port)
+                                               call.pipeline.client.on_cluster_port)
                                  : "");
   }
   if (section == "Engine") return EngineLines(service, stats);

@@ -35,7 +35,7 @@ Subscription::Kind SubscriptionKindOf(const Call& call) {
 
 // Returns the channels or patterns that the command's arguments name.
 Result<std::vector<Subscription>> SubscriptionsIn(const Call& call) {
-  if (!protocol::IsResp(call.pipeline.dialect))
+  if (!protocol::IsResp(call.pipeline.client.dialect))
     return InvalidArgument(
         "subscriptions are only available over RESP, not over the native protocol");
   std::vector<Subscription> named;

@@ -94,7 +94,7 @@ Status RedisCluster(Call& call) {
   if (subcommand == "keyslot") return ReplyKeySlot(call);
   const auto status = call.service.cluster->status();
   if (subcommand == "myid") return Call::Replied(call.reply.Bytes(RedisNodeId(status->self)));
-  if (call.pipeline.on_cluster_port)
+  if (call.pipeline.client.on_cluster_port)
     return DescribeShardedCluster(call.service, subcommand, call.reply);
   const std::vector<TopologyNode> nodes = TopologyOf(*status);
   if (subcommand == "info")

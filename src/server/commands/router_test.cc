@@ -238,7 +238,7 @@ TEST(RouterTest, RepliesAreThoseOfOneServerWhileShardsSplit) {
       if (node.submitted.empty() || random.OneIn(4)) node.Publish();
       if (node.submitted.empty()) continue;
       const Pipeline& first = *node.submitted.front();
-      const bool is_spanning = first.dialect == protocol::Dialect::kUnframed;
+      const bool is_spanning = first.client.dialect == protocol::Dialect::kUnframed;
       ASSERT_TRUE(in_slot_order || is_spanning || node.submitted.size() == 1);
       if (splits < 4 && !first.shard->sealed && random.OneIn(8)) {
         node.Split(first.shard->number);

@@ -233,7 +233,7 @@ Status Shutdown(Call& call) {
                            call.service.clients.InfoOf(call.pipeline.connection).address);
   call.service.host.AskToStop();
   call.session().closing = true;
-  return protocol::IsResp(call.pipeline.dialect) ? OkStatus() : call.ReplyOk();
+  return protocol::IsResp(call.pipeline.client.dialect) ? OkStatus() : call.ReplyOk();
 }
 
 }  // namespace

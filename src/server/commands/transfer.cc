@@ -91,11 +91,11 @@ Status ReadStored(Call& call) {
   if (call.args.size() == 2 && call.Is(1, "libraries")) return ReplyLibraryTexts(call);
   if (call.args.size() != 3 && call.args.size() != 6) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
-  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
+  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.client.scans->TakeOut(number);
   if (scan == nullptr) return NoSuchScan();
   Status replied = ReplyStoredRecords(call, {*scan->db, *scan->state, scan->database}, 2);
   scan->used = call.service.clock.MonotonicNanos();
-  call.pipeline.scans->PutBack(number, std::move(scan));
+  call.pipeline.client.scans->PutBack(number, std::move(scan));
   return replied;
 }
 

@@ -22,11 +22,11 @@ Answer RoutedScanConnection::Call(const Client::Words& words) {
       std::make_shared<service::Pipeline>(session_.id(), service_.memory, session_.memory());
   pipeline->shard = &service_.shard();
   pipeline->route = service::Route::kScan;
-  pipeline->dialect = protocol::Dialect::kUnframed;
-  pipeline->login = login_;
-  pipeline->scans = scans_;
-  pipeline->reads_data = pipeline->reads_latest = true;
-  pipeline->timeout = service_.settings.deadline;
+  pipeline->client.dialect = protocol::Dialect::kUnframed;
+  pipeline->client.login = login_;
+  pipeline->client.scans = scans_;
+  pipeline->reads.data = pipeline->reads.latest = true;
+  pipeline->client.timeout = service_.settings.deadline;
   pipeline->Add({.spec = service_.commands.Find(words[0]), .database = database_}, words);
   pipeline->Account();
   Result<Answer> answer =

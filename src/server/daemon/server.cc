@@ -355,7 +355,7 @@ service::PipelineQueue* Server::QueueOf(const service::Pipeline& pipeline) {
   using enum service::Route;
   if (pipeline.route == kWrite || pipeline.shard->is_observer) return pipeline.shard->queue;
   const bool is_long_read =
-      pipeline.route == kRead && pipeline.work_class != service::WorkClass::kShort;
+      pipeline.route == kRead && pipeline.evaluation.work_class != service::WorkClass::kShort;
   return &WorkersFor(is_long_read ? kScan : pipeline.route);
 }
 

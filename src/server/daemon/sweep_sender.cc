@@ -28,7 +28,7 @@ void SweepSender::Send(const std::vector<std::string>& words) {
                                       });
   pipeline->SetShard(shard_.shared_from_this());
   pipeline->route = service::Route::kWrite;
-  pipeline->login = {.user = kServer, .generation = service.users.generation()};
+  pipeline->client.login = {.user = kServer, .generation = service.users.generation()};
   // A sweep that a power cut undoes is repeated, so only its events need a sync.
   pipeline->Add({.spec = service.commands.Find(args[0]), .buffered = words[0] != "expired"}, args);
   pipeline->Account();

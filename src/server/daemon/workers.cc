@@ -53,7 +53,8 @@ void Workers::Add(std::span<service::PipelineRef> pipelines) {
     if (waiting_.size() >= purge_at_ || service_.memory.left() == 0) {
       waiting_.RemoveIf([&scans](const service::Pipeline& pipeline) {
         const bool is_abandoned = pipeline.abandoned();
-        if (is_abandoned && pipeline.scans != nullptr) scans.push_back(pipeline.scans);
+        if (is_abandoned && pipeline.client.scans != nullptr)
+          scans.push_back(pipeline.client.scans);
         return is_abandoned;
       });
       purge_at_ = 2 * waiting_.size() + 64;
@@ -109,7 +110,7 @@ void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {
     MutexLock lock(mu_);
     std::deque<service::PipelineRef>& others = waiting_.short_work();
     const bool shares = taken.front()->route == service::Route::kRead &&
-                        taken.front()->work_class == service::WorkClass::kShort;
+                        taken.front()->evaluation.work_class == service::WorkClass::kShort;
     for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
          others.pop_front()) {
       keys += others.front()->lookups();
@@ -130,7 +131,7 @@ void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
   const std::uint64_t now = service_.clock.MonotonicNanos();
   std::size_t planned = 0;
   for (const service::PipelineRef& pipeline : pipelines) {
-    if (pipeline->suspension == nullptr) {
+    if (pipeline->evaluation.suspension == nullptr) {
       pipeline->timing.taken = pipeline->timing.run = now;
       pipeline->timing.slowest_nanos = 0;
     }
@@ -138,9 +139,10 @@ void Workers::RunTogether(std::span<const service::PipelineRef> pipelines) {
       const service::Command& login = pipeline->commands().front();
       const service::Credentials given =
           *service::CredentialsIn(*login.spec, pipeline->ArgsOf(login));
-      pipeline->verified = service::VerifyPassword(service_, given, *pipeline->failed_logins);
+      pipeline->outcome.verified =
+          service::VerifyPassword(service_, given, *pipeline->client.failed_logins);
     } else if (pipeline->route == service::Route::kWrite) {
-      std::exchange(pipeline->cold_read, nullptr)->Fetch(*shard.db.Current());
+      std::exchange(pipeline->evaluation.cold_read, nullptr)->Fetch(*shard.db.Current());
     } else {
       evaluator.RunSome(*pipeline, planned, pipeline->replies);
       pipeline->Account();
@@ -159,10 +161,11 @@ void Workers::RunInPool(CondVar& wakeup) {
     RunTogether(taken);
     for (service::PipelineRef& pipeline : taken) {
       const bool writes = pipeline->route == service::Route::kWrite;
-      if (!writes && pipeline->work_class == service::WorkClass::kShort) continue;
+      if (!writes && pipeline->evaluation.work_class == service::WorkClass::kShort) continue;
       // The next command is expensive or unfinished. Queue the pipeline again, so that other
       // connections get to run first. A write returns to its shard's sequencer after its cold read.
-      Workers* const pool = pipeline->work_class == forwarded_class_ ? forwarded_to_ : this;
+      Workers* const pool =
+          pipeline->evaluation.work_class == forwarded_class_ ? forwarded_to_ : this;
       service::PipelineQueue* const queue = writes ? pipeline->shard->queue : pool;
       // The sequencer may release the pipeline, and with it the queue, before Add has returned.
       const std::shared_ptr<service::Shard> owner = pipeline->shard->shared_from_this();

@@ -25,7 +25,7 @@ TEST(WorkersTest, TheScansOfAnAbandonedPipelineMayUseThePoolWhenTheyEnd) {
   service::OpenScans scans;
   bool have_ended = false;
   auto pipeline = std::make_shared<service::Pipeline>(1, server.service().memory);
-  pipeline->scans.reset(&scans, [&](service::OpenScans* /*ended*/) {
+  pipeline->client.scans.reset(&scans, [&](service::OpenScans* /*ended*/) {
     pool.Add({});
     have_ended = true;
   });

@@ -91,7 +91,7 @@ bool Division::Assign(std::size_t index) {
   const Result<Placement> placement = Place(index);
   if (!placement.ok()) return refuse(placement.error());
   if (placement->kind == kNode) {
-    const bool awaits_shards = pipeline.route == Route::kSession && pipeline.reads_latest;
+    const bool awaits_shards = pipeline.route == Route::kSession && pipeline.reads.latest;
     if (awaits_shards && (view_ == nullptr || std::ranges::any_of(view_->shards, HasSplit)))
       return end_with(Outcome::kAwaitsView);
     assignments_.push_back({index, nullptr, false});
@@ -110,7 +110,7 @@ bool Division::Assign(std::size_t index) {
   const bool is_write =
       pipeline.route == Route::kWrite && (command.spec->route != Route::kRead || blocks);
   const Assignment assignment{index, &route, is_write};
-  if (!OrderAllows(assignment, pipeline.in_slot_order && FollowsAllEarlier(pipeline, index)))
+  if (!OrderAllows(assignment, pipeline.client.in_slot_order && FollowsAllEarlier(pipeline, index)))
     return false;
   if (is_write && !NoteScripts(index, route)) return false;
   assignments_.push_back(assignment);
@@ -120,8 +120,8 @@ bool Division::Assign(std::size_t index) {
 Status Division::CheckLeader(const Command& command, const Placement& placement,
                              const ShardRoute& route) {
   const Service& service = context_.service;
-  if (!pipeline_->on_cluster_port || !options_.may_redirect || service.sharding == nullptr ||
-      !protocol::IsResp(pipeline_->dialect))
+  if (!pipeline_->client.on_cluster_port || !options_.may_redirect || service.sharding == nullptr ||
+      !protocol::IsResp(pipeline_->client.dialect))
     return OkStatus();
   const bool has_hashed_key = placement.kind == Placement::Kind::kSlot && placement.has_key &&
                               view_->layout.IsHashed(command.database);
@@ -148,7 +148,7 @@ bool Division::OrderAllows(const Assignment& next, bool follows_all) {
   const bool several =
       has_several_shards_ || (first_route_ != nullptr && next.route != first_route_);
   const bool writes = has_write_ || next.is_write;
-  const bool keeps_order = keeps_order_ || follows_all || !pipeline_->in_slot_order;
+  const bool keeps_order = keeps_order_ || follows_all || !pipeline_->client.in_slot_order;
   // While many replies are held, only the commands that they wait for may run.
   if (several && ((writes && keeps_order) || held_.bytes() >= Pipeline::kBytesMax)) return false;
   if (first_route_ == nullptr) first_route_ = next.route;
@@ -237,10 +237,10 @@ void Division::CopyInto(std::vector<Part>& parts) {
     if (copy.origins.empty()) continue;
     Pipeline& part = *copy.pipeline;
     part.route = RouteOf(copy.route);
-    part.reads_data = pipeline_->reads_data;
-    part.reads_bodies = pipeline_->reads_bodies;
+    part.reads.data = pipeline_->reads.data;
+    part.reads.bodies = pipeline_->reads.bodies;
     // Even after READONLY, a read sees the earlier writes of its own pipeline.
-    part.reads_latest = pipeline_->reads_latest || pipeline_->route == Route::kWrite;
+    part.reads.latest = pipeline_->reads.latest || pipeline_->route == Route::kWrite;
     part.Account();
     AddPart(parts, std::move(copy.pipeline), copy.route);
     parts.back().origins = std::move(copy.origins);
@@ -273,7 +273,7 @@ Status Division::Copy(std::size_t index, Pipeline& part, std::vector<std::size_t
 }
 
 void Division::AddPart(std::vector<Part>& parts, PipelineRef part, const ShardRoute* route) const {
-  part->served_by = 0;
+  part->routing.served_by = 0;
   parts.push_back(route == nullptr ? PartOnNode(context_, std::move(part), view_)
                                    : PartOnShard(context_, std::move(part), *route));
 }

@@ -16,8 +16,8 @@ namespace {
 // On the cluster port, INFO counts only the shards that this node leads.
 bool CountsRemoteKeys(const Pipeline& pipeline) {
   const Command& command = pipeline.commands()[pipeline.next];
-  return command.spec != nullptr && command.spec->name == "info" && !pipeline.on_cluster_port &&
-         InfoShowsSection(pipeline.ArgsOf(command), "keyspace");
+  return command.spec != nullptr && command.spec->name == "info" &&
+         !pipeline.client.on_cluster_port && InfoShowsSection(pipeline.ArgsOf(command), "keyspace");
 }
 
 }  // namespace
@@ -39,13 +39,13 @@ bool KeyCountPoll::Begin(DispatchContext& context, const Pipeline& pipeline, con
     if (route.readable != nullptr || route.leader == 0 || !route.observer->log.ready()) continue;
     PipelineRef request = NewPartOf(pipeline, context);
     request->route = Route::kScan;
-    request->dialect = protocol::Dialect::kUnframed;
-    request->tracker = nullptr;
+    request->client.dialect = protocol::Dialect::kUnframed;
+    request->client.tracker = nullptr;
     const std::array<std::string_view, 2> args = {"beach.page", "counts"};
     request->AddStored({.spec = context.service.commands.Find(args[0])}, args);
     request->Account();
     parts.push_back(PartOnShard(context, std::move(request), route));
-    deadline_ = context.loop.now + std::min(kTimeout, pipeline.timeout / 2);
+    deadline_ = context.loop.now + std::min(kTimeout, pipeline.client.timeout / 2);
   }
   return is_open();
 }
@@ -59,7 +59,7 @@ void KeyCountPoll::End(std::vector<Part>& parts, Pipeline& pipeline) {
     if (auto databases = cluster::Decode<std::vector<cluster::DatabaseReport>>(*answer->bytes))
       counts->emplace(part.shard(), *std::move(databases));
   }
-  pipeline.key_counts = std::move(counts);
+  pipeline.routing.key_counts = std::move(counts);
 }
 
 }  // namespace beachdb::service

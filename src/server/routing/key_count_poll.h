@@ -30,7 +30,7 @@ class KeyCountPoll {
   bool is_open() const { return deadline_ != kForever; }
   // Returns when the run must refuse the parts that have not ended, or kForever.
   std::uint64_t deadline() const { return deadline_; }
-  // Puts the replies of the shards into Pipeline::key_counts.
+  // Puts the replies of the shards into Pipeline::routing.key_counts.
   void End(std::vector<Part>& parts, Pipeline& pipeline);
 
  private:

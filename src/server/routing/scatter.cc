@@ -34,7 +34,7 @@ std::unique_ptr<Scatter> Scatter::Begin(DispatchContext& context, const Pipeline
     const bool has_keys = placement.kind == Placement::Kind::kKeys;
     const CommandSpec* const spec = pipeline.commands()[i].spec;
     writes = writes || (has_keys && spec->writes());
-    if (i > pipeline.next && (!has_keys || (writes && !pipeline.in_slot_order))) break;
+    if (i > pipeline.next && (!has_keys || (writes && !pipeline.client.in_slot_order))) break;
     auto command = NewSpanningCommand({context.service, context.session, view, pipeline, i});
     if (!command.ok()) {
       context.service.metrics.Of(*spec).failed.Add();
@@ -106,11 +106,11 @@ Status Scatter::AddRequest(const Span& span, const ShardRequest& request, Pipeli
   const Route route = spec->route == Route::kSession ? Route::kWrite : spec->route;
   if (part.commands().empty() || route == Route::kWrite) part.route = route;
   part.AddStored({spec, origin.id, origin.database, origin.buffered}, request.args);
-  part.dialect = protocol::Dialect::kUnframed;
-  part.served_by = request.served_by;
-  part.reads_data = part.reads_data || spec->NeedsBarrier();
-  part.reads_bodies = part.reads_bodies || spec->has(kReadsBodies);
-  part.reads_latest = pipeline_.reads_latest || pipeline_.route == Route::kWrite;
+  part.client.dialect = protocol::Dialect::kUnframed;
+  part.routing.served_by = request.served_by;
+  part.reads.data = part.reads.data || spec->NeedsBarrier();
+  part.reads.bodies = part.reads.bodies || spec->has(kReadsBodies);
+  part.reads.latest = pipeline_.reads.latest || pipeline_.route == Route::kWrite;
   return OkStatus();
 }
 
@@ -123,7 +123,7 @@ void Scatter::Fail(const Span& span, cluster::ShardNumber shard, const Error& wh
 void Scatter::Collect(std::vector<Part>& parts) {
   for (Part& part : parts) {
     std::string_view replies = part.replies();
-    const cluster::NodeId served_by = part.was_refused() ? 0 : part.pipeline()->served_by;
+    const cluster::NodeId served_by = part.was_refused() ? 0 : part.pipeline()->routing.served_by;
     for (std::size_t i = 0; i < part.origins.size(); ++i) {
       Span& span = *std::ranges::find(spans_, part.origins[i], &Span::index);
       if (i >= part.to()) {
@@ -146,7 +146,7 @@ bool Scatter::EndRound(Span& span) {
   const Command& command = pipeline_.commands()[span.index];
   const std::uint64_t bytes_max = context_.service.settings.max_request_size;
   span.is_in_round = false;
-  protocol::Reply reply(span.reply, /*begin=*/0, pipeline_.dialect, bytes_max, nullptr);
+  protocol::Reply reply(span.reply, /*begin=*/0, pipeline_.client.dialect, bytes_max, nullptr);
   if (span.rounds == 1) reply.Begin();
   Result<bool> complete = span.command->EndRound(reply);
   if (complete.ok() && reply.overflowed()) {

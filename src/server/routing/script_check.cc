@@ -18,8 +18,8 @@ Part ScriptCheck::Begin(DispatchContext& context, const Pipeline& pipeline,
   open_ = std::move(text);
   PipelineRef request = NewPartOf(pipeline, context);
   request->route = Route::kWrite;
-  request->dialect = protocol::Dialect::kUnframed;
-  request->tracker = nullptr;
+  request->client.dialect = protocol::Dialect::kUnframed;
+  request->client.tracker = nullptr;
   const std::array<std::string_view, 3> args = {"script", "exists", digest};
   request->AddStored({.spec = context.service.commands.Find(args[0])}, args);
   request->Account();

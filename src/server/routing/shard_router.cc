@@ -100,8 +100,9 @@ class ShardRouter final : public Router {
     if (part.was_refused() || part.origins.empty()) return;
     Pipeline& own = pipeline();
     const Pipeline& copy = *part.pipeline();
-    if (copy.selected && copy.selected->command < part.origins.size())
-      own.selected = {part.origins[copy.selected->command], copy.selected->database};
+    if (copy.outcome.selected && copy.outcome.selected->command < part.origins.size())
+      own.outcome.selected = {part.origins[copy.outcome.selected->command],
+                              copy.outcome.selected->database};
     if (copy.timing.run < own.timing.run) return;
     own.timing = copy.timing;
     own.timing.slowest = part.origins[copy.timing.slowest];
@@ -118,7 +119,7 @@ class ShardRouter final : public Router {
     const Pipeline& copy = *part.pipeline();
     std::string_view replies = part.replies();
     for (std::size_t i = 0; i < part.to(); i = copy.After(i)) {
-      if (const std::optional<std::size_t> size = SizeOfFirstReply(replies, copy.dialect)) {
+      if (const std::optional<std::size_t> size = SizeOfFirstReply(replies, copy.client.dialect)) {
         held_.Put(part.origins[i], std::string(replies.substr(0, *size)));
         replies.remove_prefix(*size);
       } else {

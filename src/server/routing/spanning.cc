@@ -57,14 +57,14 @@ constexpr SpanningRule kSpanningRules[] = {
 Result<std::unique_ptr<SpanningCommand>> NewSpanningCommand(const SpanningContext& context) {
   const Command& command = CommandOf(context);
   // A reload of the users may have logged the client out since its request arrived.
-  RETURN_IF_ERROR(CheckCommandRight(context.pipeline.login.user.get(), *command.spec));
+  RETURN_IF_ERROR(CheckCommandRight(context.pipeline.client.login.user.get(), *command.spec));
   const auto* const rule =
       std::ranges::find(kSpanningRules, command.spec->name, &SpanningRule::name);
   // The only other command with this placement is BEACH.PAGE.
   if (rule == std::end(kSpanningRules)) return PagesAreInternal();
   const bool is_unchanged = rule->unchanged == Unchanged::kInWholeDatabase ||
                             (rule->unchanged == Unchanged::kInWholeDatabaseOnMainPort &&
-                             !context.pipeline.on_cluster_port);
+                             !context.pipeline.client.on_cluster_port);
   if (is_unchanged && !context.view.layout.IsHashed(command.database))
     return std::unique_ptr<SpanningCommand>();
   return rule->make(context);

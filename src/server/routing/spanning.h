@@ -32,7 +32,7 @@ struct ShardRequest {
   // The first argument is the command's name, and keys have the prefix of their database. The
   // router copies the bytes before it calls the spanning command again.
   std::vector<std::string_view> args;
-  // If it is not 0, a read should go to the replica on this node (see Pipeline::served_by).
+  // If it is not 0, a read should go to the replica on this node (see Pipeline::routing.served_by).
   cluster::NodeId served_by = 0;
 };
 

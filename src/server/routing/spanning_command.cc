@@ -53,8 +53,8 @@ Coverage CoverageOfDatabase(const SpanningContext& context) {
 }
 
 Coverage CoverageOfListing(const SpanningContext& context) {
-  return context.pipeline.on_cluster_port ? context.service.led_shards.Current()
-                                          : CoverageOfDatabase(context);
+  return context.pipeline.client.on_cluster_port ? context.service.led_shards.Current()
+                                                 : CoverageOfDatabase(context);
 }
 
 void WriteScalar(const Answer& answer, protocol::Reply& reply) {

@@ -218,7 +218,7 @@ NewSpanning NewSumOverKeys(const SpanningContext& context) {
 
 NewSpanning NewSpanningCount(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const RangeQuery query,
-                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.login.user));
+                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.client.login.user));
   return MakeSpanning<SumOfShards>(context, ShardArguments(context, CoverageOfListing(context)),
                                    query.limit);
 }

@@ -78,12 +78,12 @@ class OpenOnShards final : public CombiningCommand {
  public:
   OpenOnShards(const SpanningContext& context, const RangeQuery& query)
       : CombiningCommand(context),
-        scans_(context.pipeline.scans),
+        scans_(context.pipeline.client.scans),
         coverage_(CoverageOfRange(context, query.range)),
         scan_(new OpenScans::Scan{
             nullptr, std::nullopt, CommandOf(context).database, query.range, query.order,
             Charge(service_.memory, context.session.memory(), Charge::Kind::kRetained)}) {
-    scan_->shards = std::make_shared<ShardSnapshots>(service_, context.pipeline.login);
+    scan_->shards = std::make_shared<ShardSnapshots>(service_, context.pipeline.client.login);
   }
 
   std::optional<ShardRequest> RequestFor(const ShardRoute& shard) override {
@@ -118,9 +118,10 @@ class TakenScan {
   // Takes the scan whose number is argument 1.
   static Result<std::unique_ptr<TakenScan>> Of(const SpanningContext& context) {
     ASSIGN_OR_RETURN(const std::int64_t number, ParseIntegerArgument(ArgumentsOf(context)[1]));
-    std::unique_ptr<OpenScans::Scan> scan = context.pipeline.scans->TakeOut(number);
+    std::unique_ptr<OpenScans::Scan> scan = context.pipeline.client.scans->TakeOut(number);
     if (scan == nullptr) return NoSuchScan();
-    auto taken = std::make_unique<TakenScan>(context.pipeline.scans, number, std::move(scan));
+    auto taken =
+        std::make_unique<TakenScan>(context.pipeline.client.scans, number, std::move(scan));
     if (taken->scan().shards != nullptr) return taken;
     return InvalidArgument("no such scan: it began before the cluster was sharded; open it again");
   }
@@ -252,13 +253,13 @@ class StoredOnShard final : public CombiningCommand {
 
 NewSpanning NewSpanningRange(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const RangeQuery query,
-                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.login.user));
+                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.client.login.user));
   return MakeSpanning<RangeOfShards>(context, query);
 }
 
 NewSpanning NewSpanningOpen(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const RangeQuery query,
-                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.login.user));
+                   ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.client.login.user));
   if (query.limit != INT64_MAX) return SyntaxError();
   return MakeSpanning<OpenOnShards>(context, query);
 }
@@ -272,7 +273,7 @@ NewSpanning NewSpanningNext(const SpanningContext& context) {
 
 NewSpanning NewSpanningClose(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const std::int64_t number, ParseIntegerArgument(ArgumentsOf(context)[1]));
-  return MakeSpanning<CloseOnShards>(context.pipeline.scans->Close(number));
+  return MakeSpanning<CloseOnShards>(context.pipeline.client.scans->Close(number));
 }
 
 NewSpanning NewSpanningStored(const SpanningContext& context) {

@@ -38,7 +38,7 @@ class ScanOfShards final : public KeysOfShards {
       : KeysOfShards(context, query.filter),
         count_(query.count),
         cursor_(ArgumentsOf(context)[1]),
-        on_cluster_port_(context.pipeline.on_cluster_port),
+        on_cluster_port_(context.pipeline.client.on_cluster_port),
         lookup_slot_(CoverageOfDatabase(context).front().first),
         shards_(ShardsOf(context, {cluster::SlotRange()})) {}
 
@@ -114,7 +114,7 @@ NewSpanning NewSpanningScan(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const ScanQuery query, ParseScanQuery(ArgumentsOf(context)));
   auto scan = std::make_unique<ScanOfShards>(context, query);
   if (query.cursor == 0) {
-    scan->BeginAt("", context.pipeline.on_cluster_port
+    scan->BeginAt("", context.pipeline.client.on_cluster_port
                           ? service.led_shards.Recent(service.clock.MonotonicNanos())
                           : Coverage{cluster::SlotRange()});
   } else if (const std::optional<std::string> position = service.cursors.Recall(query.cursor)) {

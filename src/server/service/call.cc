@@ -65,12 +65,14 @@ bool IsExtendedMetadata(const Result<Found>& value) {
 // Tells client-side caching when a key that the command has read expires.
 void NoteExpiryOfRead(const Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   Pipeline& pipeline = call.pipeline;
-  if ((pipeline.tracker == nullptr && !pipeline.is_forwarded()) || !IsCacheable(*call.command.spec))
+  if ((pipeline.client.tracker == nullptr && !pipeline.is_forwarded()) ||
+      !IsCacheable(*call.command.spec))
     return;
-  if (pipeline.tracker != nullptr) {
-    call.service.tracking->NoteExpiry(*pipeline.tracker, key, expires_at_ms);
-  } else if (pipeline.first_expiry_ms == 0 || expires_at_ms < pipeline.first_expiry_ms) {
-    pipeline.first_expiry_ms = expires_at_ms;
+  if (pipeline.client.tracker != nullptr) {
+    call.service.tracking->NoteExpiry(*pipeline.client.tracker, key, expires_at_ms);
+  } else if (pipeline.outcome.first_expiry_ms == 0 ||
+             expires_at_ms < pipeline.outcome.first_expiry_ms) {
+    pipeline.outcome.first_expiry_ms = expires_at_ms;
   }
 }
 
@@ -184,9 +186,9 @@ Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint
     if (const Status fits = CheckKey(database, nested_args[i]); !fits.ok())
       return EnclosedLimit(fits.error());
     RETURN_IF_ERROR(CheckKeyRight(user(), spec, i, nested_args[i]));
-    if (pipeline.tracker != nullptr && IsCacheable(spec)) {
+    if (pipeline.client.tracker != nullptr && IsCacheable(spec)) {
       RETURN_IF_ERROR(Spend(4 * kEntryWork));
-      service.tracking->NoteRead(*pipeline.tracker, StoredKey(database, nested_args[i]));
+      service.tracking->NoteRead(*pipeline.client.tracker, StoredKey(database, nested_args[i]));
     }
     if (PrefixOf(database, nested_args[i]).empty()) continue;
     if (stored_args.empty()) stored_args.assign(nested_args.begin(), nested_args.end());
@@ -235,7 +237,8 @@ Status Call::RunInSlices(std::unique_ptr<Task> task) {
   // pauses regularly to let other connections run, so it cannot hog the thread. Every other command
   // keeps its limit.
   const bool in_pool = !in_turn() && evaluator_.place_.session == nullptr;
-  if (in_pool && (pipeline.route == Route::kScan || pipeline.work_class != WorkClass::kShort))
+  if (in_pool &&
+      (pipeline.route == Route::kScan || pipeline.evaluation.work_class != WorkClass::kShort))
     evaluator_.command_work_end_ = UINT64_MAX;
   ASSIGN_OR_RETURN(const bool done, task->Run(*this));
   if (!done) evaluator_.unfinished_ = std::move(task);
@@ -256,7 +259,7 @@ Status Call::ForEachKey(Result<bool> (*visit)(Call&, std::size_t),
 
 Status Call::RequireUnboundedPool() {
   evaluator_.needs_ = WorkClass::kUnbounded;
-  return pipeline.work_class == WorkClass::kUnbounded
+  return pipeline.evaluation.work_class == WorkClass::kUnbounded
              ? OkStatus()
              : TryAgain("the command must run on another thread");
 }

@@ -100,7 +100,7 @@ class Call {
 
   // Returns whether this client sees the server as a node of Redis Cluster.
   bool in_redis_cluster_mode() const {
-    return pipeline.on_cluster_port || service.in_redis_cluster_mode();
+    return pipeline.client.on_cluster_port || service.in_redis_cluster_mode();
   }
   // Returns the mode that INFO and HELLO report.
   std::string_view redis_mode() const { return in_redis_cluster_mode() ? "cluster" : "standalone"; }
@@ -205,9 +205,9 @@ class Call {
     return !evaluator_.UnlessExpired({{}, expires_at_ms});
   }
   // Returns whether the reply will be discarded, because the command has found an expired key and
-  // must run again (see Pipeline::awaited_time_ms).
+  // must run again (see Pipeline::evaluation.awaited_time_ms).
   bool must_await_time() const { return evaluator_.MustAwaitTime(); }
-  const User& user() const { return *pipeline.login.user; }
+  const User& user() const { return *pipeline.client.login.user; }
   Session& session() const { return *evaluator_.place_.session; }  // REQUIRES: Route::kSession
   WriteSet& writes() const { return *evaluator_.place_.writes; }   // REQUIRES: Route::kWrite
 

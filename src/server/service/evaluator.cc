@@ -28,15 +28,16 @@ bool IsRepeatable(const CommandSpec* spec) {
 
 bool HasReachedAwaitedTime(Pipeline& pipeline) {
   // A shard that has split logs no further time. The read then returns to the router.
-  if (pipeline.shard->has_stopped_reads()) pipeline.awaited_time_ms = 0;
-  if (pipeline.awaited_time_ms == 0) return true;
+  if (pipeline.shard->has_stopped_reads()) pipeline.evaluation.awaited_time_ms = 0;
+  if (pipeline.evaluation.awaited_time_ms == 0) return true;
   LogView& log = pipeline.shard->log;
   // The estimate falls if it came from a wrong system clock, and the leader has corrected it.
-  pipeline.awaited_time_ms = std::min(pipeline.awaited_time_ms, log.EstimatedMs());
-  log.RequestTime(pipeline.awaited_time_ms);
-  if (log.NowMs() < pipeline.awaited_time_ms) return false;
-  pipeline.awaited_time_ms = 0;
-  pipeline.has_awaited_time = true;
+  pipeline.evaluation.awaited_time_ms =
+      std::min(pipeline.evaluation.awaited_time_ms, log.EstimatedMs());
+  log.RequestTime(pipeline.evaluation.awaited_time_ms);
+  if (log.NowMs() < pipeline.evaluation.awaited_time_ms) return false;
+  pipeline.evaluation.awaited_time_ms = 0;
+  pipeline.evaluation.has_awaited_time = true;
   return true;
 }
 
@@ -127,7 +128,8 @@ Result<Found> Evaluator::ValueOf(const KeyLookup& lookup) {
 
 Error Evaluator::NoteMiss(ColdRead read) {
   needs_disk_ = true;
-  if (place_.writes != nullptr) pipeline_->cold_read = std::make_unique<ColdRead>(std::move(read));
+  if (place_.writes != nullptr)
+    pipeline_->evaluation.cold_read = std::make_unique<ColdRead>(std::move(read));
   return TryAgain("a record is not in memory");
 }
 
@@ -143,7 +145,7 @@ Result<Found> Evaluator::ReadRecord(std::string_view key, types::ScanValues valu
   KeyLookup& lookup = records_[latest_record_ ^= 1] = {key};
   // On the sequencer, a refusal must have a single cause, so only one of the two limits applies.
   const bool defers = place_.writes != nullptr && AvoidsDisk();
-  const bool is_bounded = pipeline_->work_class == WorkClass::kShort && !defers;
+  const bool is_bounded = pipeline_->evaluation.work_class == WorkClass::kShort && !defers;
   Load({&lookup, 1}, {.snapshot = snapshot(), .memory_only = AvoidsDisk()},
        is_bounded ? kShortCommandWork : UINT64_MAX, values);
   if (lookup.status.ok() || lookup.status.error().code() != Code::kBusy) return ValueOf(lookup);
@@ -173,7 +175,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned, types::
   } else if (was_refused()) {
     // Keys are looked up in batches that share one limit on loaded bytes. Other keys may have used
     // up that limit, so look this key up again on its own.
-    const bool is_short = pipeline_->work_class == WorkClass::kShort;
+    const bool is_short = pipeline_->evaluation.work_class == WorkClass::kShort;
     if (is_held) std::swap(held_[0], held_[1]);
     LookUp(key, planned, is_short ? kShortCommandWork : UINT64_MAX, values);
     if (was_refused()) return ExceedBudget().error();
@@ -184,7 +186,7 @@ Result<Found> Evaluator::Read(std::string_view key, std::size_t planned, types::
 // Checks the user's permissions for the pipeline's next command again. They were already checked
 // when the request arrived, but the users may have been reloaded since then.
 Status Evaluator::CheckRights(const Pipeline& pipeline) const {
-  const User* const user = pipeline.login.user.get();
+  const User* const user = pipeline.client.login.user.get();
   for (std::size_t i = pipeline.next; i < pipeline.After(pipeline.next); ++i) {
     const Command& command = pipeline.commands()[i];
     if (command.spec == nullptr) continue;
@@ -207,17 +209,17 @@ Status Evaluator::ReplyError() const {
 }
 
 void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark) {
-  pipeline.suspension = std::make_shared<Suspension>(
+  pipeline.evaluation.suspension = std::make_shared<Suspension>(
       Suspension{db_, std::exchange(snapshot_, std::nullopt), std::move(unfinished_), now_ms_,
                  logged_ms_, reply_begin, reply_mark});
-  pipeline.work_class = WorkClass::kLong;
+  pipeline.evaluation.work_class = WorkClass::kLong;
 }
 
 bool Evaluator::MustReturn(const Pipeline& pipeline) const {
   if (!shard_.has_stopped_reads() || place_.writes != nullptr) [[likely]]
     return false;
   const CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
-  if (spec == nullptr || !spec->NeedsBarrier() || !(shard_.layout || pipeline.reads_data))
+  if (spec == nullptr || !spec->NeedsBarrier() || !(shard_.layout || pipeline.reads.data))
     return false;
   service_.NoteHazard("read-meets-seal");
   return true;
@@ -227,20 +229,21 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   INVARIANT(pipeline.shard == &shard_);
   const Command& command = pipeline.commands()[pipeline.next];
   pipeline_ = &pipeline;
-  needs_ = pipeline.work_class;
+  needs_ = pipeline.evaluation.work_class;
   over_budget_ = reply_memory_refused_ = needs_disk_ = blocked_ = false;
   const bool is_short = needs_ == WorkClass::kShort && StartsAsShortWork(pipeline.route);
   command_work_end_ = work_ + (is_short ? kShortCommandWork : LongCommandWork(service_.settings));
-  if (pipeline.login.Refresh(service_.users)) pipeline.rights_changed = true;
+  if (pipeline.client.login.Refresh(service_.users)) pipeline.client.rights_changed = true;
 
-  const std::shared_ptr<Suspension> resumed = std::move(pipeline.suspension);
+  const std::shared_ptr<Suspension> resumed = std::move(pipeline.evaluation.suspension);
   const std::size_t begin = resumed != nullptr ? resumed->reply_begin : out.size();
-  protocol::Reply reply(out, begin, pipeline.dialect, service_.settings.max_request_size, this);
+  protocol::Reply reply(out, begin, pipeline.client.dialect, service_.settings.max_request_size,
+                        this);
   if (resumed == nullptr) reply.Begin();
   const std::size_t mark = resumed != nullptr ? resumed->reply_mark : reply.mark();
   Call call(*this, pipeline, pipeline.next, planned, reply, mark);
   const KeyReads reads_before = key_reads_;
-  Status done = pipeline.rights_changed ? CheckRights(pipeline) : OkStatus();
+  Status done = pipeline.client.rights_changed ? CheckRights(pipeline) : OkStatus();
   if (shard_.layout && done.ok()) [[unlikely]] {
     if (resumed == nullptr) shard_.commands.Add();
     done =
@@ -258,12 +261,12 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   // The check follows the read, because only then is it certain which state the read has seen.
   const bool returns = !shard_.serves_reads && IsRepeatable(command.spec) && MustReturn(pipeline);
   if (returns || MustAwaitTime()) {
-    pipeline.awaited_time_ms = returns ? 0 : now_ms_;
+    pipeline.evaluation.awaited_time_ms = returns ? 0 : now_ms_;
     saw_new_expiry_ = false;
     key_reads_ = reads_before;
     unfinished_.reset();
     out.resize(begin);
-    pipeline.work_class = WorkClass::kShort;
+    pipeline.evaluation.work_class = WorkClass::kShort;
     return false;
   }
   if (unfinished_ != nullptr && !reply.overflowed()) {
@@ -271,17 +274,17 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
     return false;
   }
   unfinished_.reset();
-  if (needs_disk_ || needs_ > pipeline.work_class) {
+  if (needs_disk_ || needs_ > pipeline.evaluation.work_class) {
     key_reads_ = reads_before;  // The command will run again, so discard its hit and miss counts.
     call.Undo();
     out.resize(begin);
-    pipeline.work_class = needs_;
+    pipeline.evaluation.work_class = needs_;
     return false;
   }
   if (blocked_) {
     key_reads_ = reads_before;
     out.resize(begin);
-    pipeline.work_class = WorkClass::kShort;
+    pipeline.evaluation.work_class = WorkClass::kShort;
     return false;
   }
   if (over_budget_) service_.metrics.too_large.Add();
@@ -289,8 +292,8 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   if (!done.ok()) call.Fail(done.error());
   reply.End(command.id);
   NoteTime(pipeline);
-  pipeline.work_class = WorkClass::kShort;
-  pipeline.cold_tries = 0;
+  pipeline.evaluation.work_class = WorkClass::kShort;
+  pipeline.evaluation.cold_tries = 0;
   pipeline.next = pipeline.After(pipeline.next);
   return true;
 }
@@ -313,7 +316,8 @@ void Evaluator::NoteTime(Pipeline& pipeline) {
   timing.slowest = pipeline.next;
   timing.slowest_nanos = nanos;
   if (nanos > service_.settings.slow_request && in_pool &&
-      pipeline.work_class == WorkClass::kShort && command.first_lookup < pipeline.lookups()) {
+      pipeline.evaluation.work_class == WorkClass::kShort &&
+      command.first_lookup < pipeline.lookups()) {
     const auto explained = db_->Explain(pipeline.Lookup(command.first_lookup));
     timing.explanation = "The key was not in memory. Trace of a repeated lookup:\n" +
                          (explained.ok() ? explained->ToString() : explained.error().ToString());
@@ -321,25 +325,25 @@ void Evaluator::NoteTime(Pipeline& pipeline) {
 }
 
 bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& out) {
-  if (pipeline.suspension == nullptr && MustReturn(pipeline)) {
-    pipeline.work_class = WorkClass::kShort;
+  if (pipeline.evaluation.suspension == nullptr && MustReturn(pipeline)) {
+    pipeline.evaluation.work_class = WorkClass::kShort;
     return false;
   }
   const auto has_several_keys = [](const Command& command) {
     return command.looks_up && command.arg_count > 2;
   };
-  const bool is_long = pipeline.work_class != WorkClass::kShort;
+  const bool is_long = pipeline.evaluation.work_class != WorkClass::kShort;
   // A command that starts again for a snapshot would publish its "keymiss" events twice.
-  const bool reports_misses = pipeline.reads_data && (shard_.keyspace_events & kMissEvent) != 0;
+  const bool reports_misses = pipeline.reads.data && (shard_.keyspace_events & kMissEvent) != 0;
   if (estimated_ms_ != 0) {
-    now_ms_ = pipeline.has_awaited_time ? logged_ms_ : estimated_ms_;
+    now_ms_ = pipeline.evaluation.has_awaited_time ? logged_ms_ : estimated_ms_;
     saw_new_expiry_ = false;
   }
-  if (pipeline.suspension != nullptr) {
-    db_ = pipeline.suspension->db;
-    snapshot_ = std::move(pipeline.suspension->snapshot);
-    now_ms_ = pipeline.suspension->now_ms;
-    logged_ms_ = pipeline.suspension->logged_ms;
+  if (pipeline.evaluation.suspension != nullptr) {
+    db_ = pipeline.evaluation.suspension->db;
+    snapshot_ = std::move(pipeline.evaluation.suspension->snapshot);
+    now_ms_ = pipeline.evaluation.suspension->now_ms;
+    logged_ms_ = pipeline.evaluation.suspension->logged_ms;
   } else if (is_long || (pipeline.lookups() > kLookahead &&
                          std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
                                      has_several_keys))) {
@@ -347,7 +351,7 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     // in more than one batch. Otherwise the command's reads could see different states of the
     // database.
     snapshot_ = db_->GetSnapshot();
-  } else if ((pipeline.reads_bodies || reports_misses) && !snapshot_) {
+  } else if ((pipeline.reads.bodies || reports_misses) && !snapshot_) {
     // Metadata and body must come from one state, so drop the keys that were looked up earlier.
     snapshot_ = db_->GetSnapshot();
     held_from_ = kUnplanned;

@@ -73,7 +73,7 @@ struct Suspension {
 };
 
 // Returns whether the pipeline need not wait for the cluster to log a time any longer (see
-// Pipeline::awaited_time_ms). Otherwise it asks for that time.
+// Pipeline::evaluation.awaited_time_ms). Otherwise it asks for that time.
 bool HasReachedAwaitedTime(Pipeline& pipeline);
 
 class Evaluator final : private protocol::ReplyMemory {
@@ -125,7 +125,7 @@ class Evaluator final : private protocol::ReplyMemory {
   //  - It waits for data (see blocked). Its writes, if any, are kept.
   //  - It exceeded its work limit, and must run again with a higher work_class.
   //  - It has found a key that has expired since the cluster last logged its time (see
-  //    Pipeline::awaited_time_ms).
+  //    Pipeline::evaluation.awaited_time_ms).
   //  - It was suspended at the end of its time slice.
   //  - It is a read, and the shard no longer serves reads (see Shard::serves_reads).
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
@@ -165,7 +165,7 @@ class Evaluator final : private protocol::ReplyMemory {
   Status ExceedBudget();
   // Returns whether the running command is a linearizable read that must not use its result.
   bool MustAwaitTime() const {
-    return saw_new_expiry_ && estimated_ms_ != 0 && pipeline_->reads_latest;
+    return saw_new_expiry_ && estimated_ms_ != 0 && pipeline_->reads.latest;
   }
   // Returns whether the pipeline's next command reads data that the shard no longer serves.
   bool MustReturn(const Pipeline& pipeline) const;
@@ -179,7 +179,7 @@ class Evaluator final : private protocol::ReplyMemory {
   // Returns whether reads that Plan does not know must fail instead of waiting for the disk.
   bool AvoidsDisk() const {
     return place_.session != nullptr ||
-           (place_.writes != nullptr && pipeline_->cold_tries < ColdRead::kTriesMax);
+           (place_.writes != nullptr && pipeline_->evaluation.cold_tries < ColdRead::kTriesMax);
   }
   // Makes the running command run again once `read` no longer needs the disk, and returns the error
   // that its handler must pass on.

@@ -180,13 +180,12 @@ void Pipeline::Clear() {
   clear(args_);
   clear(lookups_);
   clear(replies);
-  next = first_expiry_ms = awaited_time_ms = served_by = 0;
-  closed = has_awaited_time = rights_changed = reads_data = reads_latest = reads_bodies = false;
-  cold_tries = 0;
-  work_class = WorkClass::kShort;
-  suspension.reset();
-  verified = nullptr;
-  key_counts = nullptr;
+  next = 0;
+  closed = client.rights_changed = false;
+  reads = {};
+  routing = {};
+  evaluation = {};
+  outcome = {};
   Account();
 }
 
@@ -216,10 +215,10 @@ void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   if (command.watch != nullptr) command.watch->broken = true;
   // A refused BEACH.NEXT may already have advanced its scan past a page that the client will never
   // get. Close the scan, so that the client cannot continue and silently miss those keys.
-  if (scans != nullptr && command.spec != nullptr && command.spec->is(Special::kScanNext)) {
-    scans->Close(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
+  if (client.scans != nullptr && command.spec != nullptr && command.spec->is(Special::kScanNext)) {
+    client.scans->Close(protocol::ParseInteger(ArgsOf(command)[1]).value_or(0));
   }
-  protocol::Reply reply(out, dialect);
+  protocol::Reply reply(out, client.dialect);
   reply.Begin();
   command.spec == nullptr ? reply.Raw(ArgsOf(command)[0]) : reply.Failure(why);
   reply.End(command.id);

@@ -146,33 +146,54 @@ class Pipeline {
   // request that the session has already answered keeps its own reply.
   void Refuse(std::size_t i, const Error& why, std::string& out) const;
 
-  // The session sets the following fields when it adds the pipeline's first command.
+  bool is_forwarded() const { return origin.node != 0; }
+
+  // ---- The session sets these fields while it fills the pipeline. ----
+
   const std::uint64_t connection;
-  Shard* shard = nullptr;  // The commands run on this shard.
-  protocol::Dialect dialect = protocol::Dialect::kResp2;
-  Login login;
-  std::shared_ptr<FailedLogins> failed_logins;  // set only for Route::kPassword
-  std::shared_ptr<OpenScans> scans;
-  std::shared_ptr<Tracker> tracker;  // set if the client caches the replies (see tracking.h)
-  bool no_loop = false;  // If true, the client wants no invalidations for its own writes.
   Route route = Route::kRead;
-  bool silent = false;  // If true, the connection discards the replies (CLIENT REPLY).
-  // If true, the client accepts this pipeline's reply out of order.
-  bool unordered = false;
-  // `reads_data` is true if a command reads the database outside the sequencer. `reads_latest` is
-  // true if it must also see every acknowledged write, which is not so after READONLY.
-  bool reads_data = false;
-  bool reads_latest = false;
-  bool reads_bodies = false;     // true if a command has the flag kReadsBodies
-  bool on_cluster_port = false;  // true if the client has connected to redis-cluster-port
-  bool in_slot_order = false;    // If true, the commands keep their order only within each slot.
-  bool closed = false;           // If true, no more commands may be added.
-  // How long the connection waits for a worker each time it submits the pipeline, in nanoseconds.
-  std::uint64_t timeout = 0;
+  bool closed = false;  // If true, no more commands may be added.
+  // Describes the client and its modes, which are the same for all commands.
+  struct ClientModes {
+    protocol::Dialect dialect = protocol::Dialect::kResp2;
+    Login login;
+    // True if the user's permissions may have changed since the commands were first checked. The
+    // thread that runs the commands refreshes this field and `login`.
+    bool rights_changed = false;
+    std::shared_ptr<FailedLogins> failed_logins;  // set only for Route::kPassword
+    std::shared_ptr<OpenScans> scans;
+    std::shared_ptr<Tracker> tracker;  // set if the client caches the replies (see tracking.h)
+    bool no_loop = false;    // If true, the client wants no invalidations for its own writes.
+    bool silent = false;     // If true, the dispatcher discards the replies (CLIENT REPLY).
+    bool unordered = false;  // If true, the client accepts this pipeline's reply out of order.
+    bool on_cluster_port = false;  // true if the client has connected to redis-cluster-port
+    bool in_slot_order = false;    // If true, the commands keep their order only within each slot.
+    std::uint64_t timeout = 0;     // of each run (see dispatch/run.h), in nanoseconds
+  } client;
+  // Says what the commands read outside the sequencer.
+  struct Reads {
+    bool data = false;    // A command reads the database.
+    bool latest = false;  // It must see every acknowledged write, which is not so after READONLY.
+    bool bodies = false;  // A command has the flag kReadsBodies.
+  } reads;
+
+  // ---- The submitter of the pipeline sets these fields. ----
+
+  Shard* shard = nullptr;  // The commands run on this shard. A router may change it.
   // If it is set, it receives the completed pipeline instead of a reactor, on any thread.
   std::function<void(std::shared_ptr<Pipeline>)> on_complete;
+  Wait wait;
+  // Only a sharded cluster uses these fields.
+  struct Routing {
+    // For a read on an observer, the node that should answer it, or 0 for any. When the read
+    // completes, it names the node that has answered.
+    std::uint64_t served_by = 0;
+    std::shared_ptr<const PolledKeyCounts> key_counts;  // for INFO (see key_count_poll.h), or null
+  } routing;
 
-  // On a cluster's leader, identifies a pipeline that another node has forwarded.
+  // ---- A cluster's sequencer sets these fields when it forwards writes. ----
+
+  // On the leader, identifies a pipeline that another node has forwarded.
   struct Origin {
     std::uint64_t node = 0;
     std::uint64_t process = 0;
@@ -181,46 +202,40 @@ class Pipeline {
     // With NOLOOP, this number marks the pipeline's changes. It differs from all connection IDs.
     std::uint64_t writer = 0;
   } origin;
-  // On a follower, the sequence number of the pipeline's latest forward. Only the sequencer uses
-  // it.
-  std::uint64_t forward_sequence = 0;
-  // For a read on an observer, the node that should answer it, or 0 for any. When the read
-  // completes, it names the node that has answered.
-  std::uint64_t served_by = 0;
-  bool is_forwarded() const { return origin.node != 0; }
+  std::uint64_t forward_sequence = 0;  // on a follower, the number of the latest forward
 
-  // The following fields hold the progress and the results of running the commands.
+  // ---- The thread that runs the commands sets these fields. ----
+
   std::size_t next = 0;  // the index of the first command that has no reply yet
   std::string replies;
-  // How expensive the command at index `next` is known to be.
-  WorkClass work_class = WorkClass::kShort;
-  // The saved state of the command at index `next` while it is paused between two time slices. Null
-  // at all other times.
-  std::shared_ptr<Suspension> suspension;
-  Wait wait;
-  // In a cluster, only a logged time may hide a key from a linearizable read, or the next leader
-  // could bring the key back. A read that finds a key expired since the last entry waits for an
-  // entry with this time, unless it is 0. The pipeline then uses the logged time, and so waits
-  // once.
-  std::uint64_t awaited_time_ms = 0;
-  bool has_awaited_time = false;
-  // The read that the command at index `next` has just missed on the sequencer, and the number of
-  // its misses so far.
-  std::unique_ptr<ColdRead> cold_read;
-  std::uint8_t cold_tries = 0;
-  // True if the user's permissions may have changed since the commands were first checked.
-  bool rights_changed = false;
+  // The state of the command at index `next`, which is valid only on the present shard.
+  struct Evaluation {
+    WorkClass work_class = WorkClass::kShort;  // how expensive the command is known to be
+    // The command's saved state while it is paused between two time slices, and otherwise null.
+    std::shared_ptr<Suspension> suspension;
+    // In a cluster, only a logged time may hide a key from a linearizable read, or the next leader
+    // could bring the key back. A read that finds a key expired since the last entry waits for an
+    // entry with this time, unless it is 0. The pipeline then uses the logged time, and so waits
+    // once.
+    std::uint64_t awaited_time_ms = 0;
+    bool has_awaited_time = false;
+    // The read that the command has just missed on the sequencer, and the number of its misses.
+    std::unique_ptr<ColdRead> cold_read;
+    std::uint8_t cold_tries = 0;
+  } evaluation;
   struct Selection {
     std::size_t command;
     std::uint8_t database;
   };
-  std::optional<Selection> selected;  // the latest SELECT inside a committed transaction
-  // The earliest expiry time of the keys that the commands have read on the cluster's leader, or 0.
-  // It is set only if the commands were forwarded.
-  std::uint64_t first_expiry_ms = 0;
-  // For Route::kPassword, the user whose password was verified, or null if verification failed.
-  UserRef verified;
-  std::shared_ptr<const PolledKeyCounts> key_counts;  // for INFO (see key_count_poll.h), or null
+  // The results that the session needs besides the replies.
+  struct Outcome {
+    std::optional<Selection> selected;  // the latest SELECT inside a committed transaction
+    // The earliest expiry time of the keys that the commands have read on the cluster's leader, or
+    // 0. It is set only if the commands were forwarded.
+    std::uint64_t first_expiry_ms = 0;
+    // For Route::kPassword, the user whose password was verified, or null if verification failed.
+    UserRef verified;
+  } outcome;
   // The data for the latency metrics and the slow log: the pipeline's timestamps, in monotonic
   // nanoseconds, and its slowest command.
   struct Timing {

@@ -138,7 +138,7 @@ void Observer::NoteMembers(const ShardMap::Shard* shard) {
   // A former leader may be cut off from the others, and a removed replica may be deleted already.
   // The new leader itself may have got a read before it knew that the cluster is sharded.
   reader_.RepeatIf([&](const service::Pipeline& read, cluster::NodeId to) {
-    if (is_new_leader && read.served_by != to) return true;
+    if (is_new_leader && read.routing.served_by != to) return true;
     return to != leadership_.leader && !IsLinkedVoter(to);
   });
 }
@@ -177,7 +177,7 @@ cluster::NodeId Observer::ChooseSource() {
 }
 
 cluster::NodeId Observer::ChooseReader(const service::Pipeline& pipeline) const {
-  if (IsLinkedVoter(pipeline.served_by)) return pipeline.served_by;
+  if (IsLinkedVoter(pipeline.routing.served_by)) return pipeline.routing.served_by;
   if (reaches_leader()) return route_.leader;
   return cluster::MayBeStale(pipeline) ? AnyVoter() : 0;
 }

@@ -44,8 +44,8 @@ class ChildShards {
       return;
     }
     service::WriteSet writes(target.watches, target.service.memory);
-    pipeline.work_class = service::WorkClass::kLong;
-    pipeline.cold_tries = service::ColdRead::kTriesMax;
+    pipeline.evaluation.work_class = service::WorkClass::kLong;
+    pipeline.evaluation.cold_tries = service::ColdRead::kTriesMax;
     service::Evaluator evaluator(target, {.writes = &writes}, target.log.NowMs());
     EXPECT_TRUE(evaluator.Run(pipeline, service::Evaluator::kUnplanned, pipeline.replies));
     for (const service::Change& change : writes.changes()) {
@@ -64,8 +64,8 @@ class ChildShards {
     const service::CommandSpec* const spec = service.commands.Find(args[0]);
     pipeline.SetShard(shard(number).shared_from_this());
     pipeline.route = spec->route;
-    pipeline.dialect = dialect;
-    pipeline.login = {.user = admin_, .generation = service.users.generation()};
+    pipeline.client.dialect = dialect;
+    pipeline.client.login = {.user = admin_, .generation = service.users.generation()};
     pipeline.AddStored({.spec = spec, .database = database}, args);
     Run(pipeline);
     return std::move(pipeline.replies);

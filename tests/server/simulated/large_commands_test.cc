@@ -90,8 +90,8 @@ std::string RunWithoutEffort(service::Service& service,
   service::WriteSet turn(service.shard().watches, service.memory);
   service::Pipeline pipeline(session.id(), service.memory);
   session.Admit({{words.begin(), words.end()}}, pipeline);
-  pipeline.work_class = service::WorkClass::kLong;
-  pipeline.cold_tries = service::ColdRead::kTriesMax;
+  pipeline.evaluation.work_class = service::WorkClass::kLong;
+  pipeline.evaluation.cold_tries = service::ColdRead::kTriesMax;
   service::Evaluator evaluator(service.shard(), {.writes = &turn}, service.shard().log.NowMs());
   EXPECT_TRUE(evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies));
   EXPECT_EQ(turn.bytes(), 0u);

@@ -27,7 +27,7 @@ struct SpanningClient {
     for (std::string word; in >> word;) words.push_back(word == "''" ? "" : word);
     service::Pipeline pipeline(session.id(), service.memory);
     session.Admit({{words.begin(), words.end()}}, pipeline);
-    pipeline.on_cluster_port = on_cluster_port;
+    pipeline.client.on_cluster_port = on_cluster_port;
     std::string bytes;
     protocol::Reply reply(bytes, session.dialect);
     if (const Status done = Run(pipeline, reply); !done.ok()) {

@@ -114,16 +114,16 @@ Cost Try(service::Service& service, const std::string& row) {
     service::Pipeline pipeline(session.id(), service.memory);
     session.Admit({{words.begin(), words.end()}}, pipeline);
     // The sequencer then reads from the disk at once, instead of running the command again later.
-    pipeline.cold_tries = service::ColdRead::kTriesMax;
+    pipeline.evaluation.cold_tries = service::ColdRead::kTriesMax;
     service::Evaluator evaluator(
         service.shard(),
         {.session = pipeline.route >= service::Route::kPassword ? &session : nullptr,
          .writes = pipeline.route == service::Route::kWrite ? &turn : nullptr},
         service.shard().log.NowMs());
     const bool finished = evaluator.Run(pipeline, evaluator.Plan(pipeline), pipeline.replies);
-    cost = finished                         ? Cost::kConstant
-           : pipeline.suspension != nullptr ? Cost::kSliced
-                                            : Cost::kLong;
+    cost = finished                                    ? Cost::kConstant
+           : pipeline.evaluation.suspension != nullptr ? Cost::kSliced
+                                                       : Cost::kLong;
     if (cost == Cost::kLong) {
       EXPECT_TRUE(turn.changes().empty() && pipeline.replies.empty());
     }

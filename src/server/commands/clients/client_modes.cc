@@ -18,7 +18,7 @@ Status CheckRespSession(const Call& call) {
   if (call.in_turn())
     return InvalidArgument(
         fmt::format("Command not allowed inside a transaction: 'client|{}'", name));
-  if (protocol::IsResp(call.pipeline.dialect)) return OkStatus();
+  if (protocol::IsResp(call.pipeline.client.dialect)) return OkStatus();
   return InvalidArgument(
       fmt::format("'client|{}' is only available over RESP, not over the native protocol", name));
 }
@@ -33,7 +33,7 @@ Status SetClientReplies(Call& call) {
   } else if (replies != kOff) {
     replies = call.Is(2, "off") ? kOff : kSkipNext;
   }
-  call.pipeline.silent = replies != kOn;
+  call.pipeline.client.silent = replies != kOn;
   return call.ReplyOk();
 }
 

@@ -31,7 +31,7 @@ Status Auth(Call& call) {
         "AUTH <password> called without any password configured for the default user.");
   }
   call.reply.Ok();
-  return call.session().LogIn(call.pipeline.verified);
+  return call.session().LogIn(call.pipeline.outcome.verified);
 }
 
 Status Hello(Call& call) {
@@ -53,7 +53,7 @@ Status Hello(Call& call) {
     }
   }
   if (CredentialsIn(*call.command.spec, call.args))
-    RETURN_IF_ERROR(session.LogIn(call.pipeline.verified));
+    RETURN_IF_ERROR(session.LogIn(call.pipeline.outcome.verified));
   if (!session.logged_in())
     return InvalidArgument(
         "NOAUTH HELLO requires authentication: use HELLO <proto> AUTH <user> <pass>");
@@ -80,7 +80,7 @@ Status Select(Call& call) {
   ASSIGN_OR_RETURN(const std::uint8_t database, call.Database(1));
   call.AfterCommit(
       [&pipeline = call.pipeline, selection = Pipeline::Selection{call.index(), database}] {
-        pipeline.selected = selection;
+        pipeline.outcome.selected = selection;
       });
   return call.ReplyOk();
 }
@@ -92,12 +92,12 @@ Status Quit(Call& call) {
 
 Status ResetSession(Call& call) {
   call.session().Reset();
-  call.pipeline.silent = false;
+  call.pipeline.client.silent = false;
   return Call::Replied(call.reply.Word("RESET"));
 }
 
 Status Monitor(Call& call) {
-  if (!protocol::IsResp(call.pipeline.dialect))
+  if (!protocol::IsResp(call.pipeline.client.dialect))
     return InvalidArgument("MONITOR is only available over RESP, not over the native protocol");
   call.session().SetMonitoring(true);
   return call.ReplyOk();

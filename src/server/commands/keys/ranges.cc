@@ -104,7 +104,7 @@ Status OpenScan(Call& call) {
                                                        : Charge::Kind::kTransient),
       call.service.clock.MonotonicNanos()});
   RETURN_IF_ERROR(scan->charge.Grow(scan->bytes()));
-  ASSIGN_OR_RETURN(const std::int64_t number, call.pipeline.scans->Add(std::move(scan)));
+  ASSIGN_OR_RETURN(const std::int64_t number, call.pipeline.client.scans->Add(std::move(scan)));
   return call.ReplyInteger(number);
 }
 
@@ -116,7 +116,7 @@ class ReadPage final : public KeyScan {
            std::int64_t limit)
       : KeyScan(scan->db, scan->database, {scan->rest}, scan->order, types::ScanValues::kRead,
                 &*scan->state),
-        scans_(call.pipeline.scans),
+        scans_(call.pipeline.client.scans),
         number_(number),
         scan_(std::move(scan)),
         limit_(limit),
@@ -174,12 +174,12 @@ class ReadPage final : public KeyScan {
 Status NextPage(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   ASSIGN_OR_RETURN(const std::int64_t limit, ParsePageSize(call.args[2]));
-  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.scans->TakeOut(number);
+  std::unique_ptr<OpenScans::Scan> scan = call.pipeline.client.scans->TakeOut(number);
   if (scan == nullptr) return NoSuchScan();
   const Status allowed = call.user().Check(Right::kRead, scan->rest);
   if (allowed.ok() && !scan->exhausted)
     return call.RunInSlices(std::make_unique<ReadPage>(call, number, std::move(scan), limit));
-  call.pipeline.scans->Close(number);
+  call.pipeline.client.scans->Close(number);
   call.reply.Array(0);
   return allowed;
 }
@@ -217,7 +217,7 @@ class ReadShardPage final : public KeyScan {
 
 Status CloseScan(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
-  return call.ReplyInteger(call.pipeline.scans->Close(number) ? 1 : 0);
+  return call.ReplyInteger(call.pipeline.client.scans->Close(number) ? 1 : 0);
 }
 
 }  // namespace

@@ -167,7 +167,7 @@ Status ReplConf(Call& call) {
 // sends the file in place of a reply (see daemon/rdb_sender.h).
 Status SendSnapshot(Call& call) {
   Session::Sync& sync = call.session().sync;
-  if (!protocol::IsResp(call.pipeline.dialect))
+  if (!protocol::IsResp(call.pipeline.client.dialect))
     return InvalidArgument("SYNC is only available over RESP, not over the native protocol");
   if (!sync.wants_only_rdb || !sync.accepts_end_mark) return NoReplicas();
   sync.is_requested = true;

@@ -93,9 +93,9 @@ void ClientSide::ReturnWaiting() const {
     if (pipeline->is_forwarded() || !pipeline->Take()) continue;
     DropUnconfirmedMemo(pipeline->wait);
     pipeline->wait.order = 0;
-    pipeline->cold_read.reset();
-    pipeline->cold_tries = 0;
-    pipeline->work_class = service::WorkClass::kShort;
+    pipeline->evaluation.cold_read.reset();
+    pipeline->evaluation.cold_tries = 0;
+    pipeline->evaluation.work_class = service::WorkClass::kShort;
     output_.answered->push_back(std::move(pipeline));
   }
 }

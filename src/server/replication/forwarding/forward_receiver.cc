@@ -22,7 +22,7 @@ ForwardResult RecordOf(const service::Pipeline& pipeline) {
     return command.spec != nullptr && command.spec->is(Special::kSelect);
   };
   ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
-  record.first_expiry_ms = pipeline.first_expiry_ms;
+  record.first_expiry_ms = pipeline.outcome.first_expiry_ms;
   if (pipeline.replies.size() <= kLoggedReplyBytesMax &&
       std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects))
     record.replies = pipeline.replies;
@@ -121,7 +121,7 @@ void ForwardReceiver::OnForward(NodeId from, const Forward& forward) {
   // A shard's replica may be deleted while a pool performs the pipeline's cold read.
   if (context_.shard.layout) pipeline->SetShard(context_.shard.shared_from_this());
   pipeline->route = service::Route::kWrite;
-  pipeline->dialect = forward.dialect;
+  pipeline->client.dialect = forward.dialect;
   const auto watch_of = [&](const Forward::Item& item) { return WatchFor(origin, forward, item); };
   if (!FillPipeline(context_.service, *pipeline, forward, watch_of).ok()) return Reply(*pipeline);
   // A command that may block needs its wait even if the sender has omitted it.

@@ -75,22 +75,22 @@ Status FillPipeline(const service::Service& service, service::Pipeline& pipeline
   pipeline.Account();
 
   // This node checks the rights again, against its own users.
-  service::Login& login = pipeline.login;
+  service::Login& login = pipeline.client.login;
   login.generation = service.users.generation();
   if (forward.by_password) login.user = service.users.Find(forward.user);
   login.by_password = login.user != nullptr;
   if (!forward.by_password) login.certified_name = forward.user;
   if (login.user == nullptr) login.user = service.users.WithoutPassword(login.certified_name);
-  pipeline.rights_changed = true;
+  pipeline.client.rights_changed = true;
   return OkStatus();
 }
 
 ForwardResult ResultOf(const service::Pipeline& pipeline) {
   ForwardResult result{
       {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
-  result.first_expiry_ms = pipeline.first_expiry_ms;
-  if (pipeline.selected)
-    result.selected = {pipeline.selected->command, pipeline.selected->database};
+  result.first_expiry_ms = pipeline.outcome.first_expiry_ms;
+  if (pipeline.outcome.selected)
+    result.selected = {pipeline.outcome.selected->command, pipeline.outcome.selected->database};
   return result;
 }
 

@@ -30,8 +30,8 @@ void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::
 }
 
 Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint64_t term) {
-  const service::Login& login = pipeline->login;
-  Forward forward{id, term, pipeline->dialect,
+  const service::Login& login = pipeline->client.login;
+  Forward forward{id, term, pipeline->client.dialect,
                   login.by_password ? login.user->name : login.certified_name, login.by_password};
   for (std::size_t i = pipeline->next; i < pipeline->commands().size(); ++i) {
     const service::Command& command = pipeline->commands()[i];
@@ -47,14 +47,15 @@ Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint6
   }
   if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)
     forward.wait = {wait.end, wait.has_begun, wait.wanted.memo};
-  forward.no_loop = pipeline->no_loop;
+  forward.no_loop = pipeline->client.no_loop;
   return forward;
 }
 
 void Forwarder::Send(service::PipelineRef pipeline, Leadership to) {
   if (!pipeline->Take()) return;
   pipeline->timing.taken = pipeline->timing.run = context_.Now();
-  if (pipeline->login.Refresh(context_.service.users)) pipeline->rights_changed = true;
+  if (pipeline->client.login.Refresh(context_.service.users))
+    pipeline->client.rights_changed = true;
   // The leader has no way to hear that a watch is lost, so this node refuses its EXEC.
   if (IsLostExec(pipeline->commands()[pipeline->next])) {
     pipeline->Refuse(pipeline->next, service::LostWatchError(), pipeline->replies);
@@ -99,7 +100,7 @@ void Forwarder::Answer(Sent& sent) const {
   service::Pipeline::Timing& timing = sent.pipeline->timing;
   if (sent.blocked != nullptr) timing.sent = timing.taken = timing.run = context_.Now();
   sent.blocked.reset();
-  sent.pipeline->work_class = service::WorkClass::kShort;
+  sent.pipeline->evaluation.work_class = service::WorkClass::kShort;
   sent.pipeline->Account();
   output_.answered->push_back(std::move(sent.pipeline));
 }
@@ -163,9 +164,10 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
                   "its reply does not fit into this node's client-memory");
   } else if (result.replies) {
     pipeline.replies = *result.replies;
-    pipeline.first_expiry_ms = result.first_expiry_ms;
+    pipeline.outcome.first_expiry_ms = result.first_expiry_ms;
     if (result.selected && result.selected->database < service::kDatabases)
-      pipeline.selected = {pipeline.next + result.selected->command, result.selected->database};
+      pipeline.outcome.selected = {pipeline.next + result.selected->command,
+                                   result.selected->database};
     pipeline.next += commands;
   } else {
     sent.recorded_commands = commands;

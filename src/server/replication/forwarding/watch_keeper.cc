@@ -195,7 +195,7 @@ void WatchKeeper::Renew(Kept& kept, const std::shared_ptr<service::Watch>& watch
   service::Pipeline& renewal = *kept.renewal;
   renewal.shard = &context_.shard;
   renewal.route = service::Route::kWrite;
-  renewal.login = next.login;
+  renewal.client.login = next.client.login;
   // In a sharded cluster, the database decides the slot of the keys.
   const auto database = static_cast<std::uint8_t>(service::DatabaseOf(args[1]));
   renewal.AddStored({.spec = service.commands.Find(args[0]), .database = database, .watch = watch},

@@ -48,9 +48,10 @@ void RemoteReadServer::OnRead(NodeId from, const RemoteRead& read) {
   pipeline->origin = {from, read.forward.id.process, read.forward.id.sequence};
   pipeline->SetShard(context_.shard.shared_from_this());
   pipeline->route = read.route;
-  pipeline->dialect = read.forward.dialect;
-  pipeline->reads_latest = read.reads_latest;
-  if (read.route == service::Route::kScan) pipeline->scans = std::make_shared<service::OpenScans>();
+  pipeline->client.dialect = read.forward.dialect;
+  pipeline->reads.latest = read.reads_latest;
+  if (read.route == service::Route::kScan)
+    pipeline->client.scans = std::make_shared<service::OpenScans>();
   pipeline->on_complete = [weak = std::weak_ptr(completed_)](service::PipelineRef completed) {
     if (const auto inbox = weak.lock())
       inbox->Post([&](auto& pipelines) { pipelines.push_back(std::move(completed)); });
@@ -59,8 +60,8 @@ void RemoteReadServer::OnRead(NodeId from, const RemoteRead& read) {
     return Finish(*pipeline, RemoteReadResult::IfNone::kNoMemory);
   for (const service::Command& command : pipeline->commands()) {
     if (command.spec == nullptr || !command.spec->NeedsBarrier()) continue;
-    pipeline->reads_data = true;
-    pipeline->reads_bodies = pipeline->reads_bodies || command.spec->has(service::kReadsBodies);
+    pipeline->reads.data = true;
+    pipeline->reads.bodies = pipeline->reads.bodies || command.spec->has(service::kReadsBodies);
   }
   if (EndIfHopeless(*pipeline)) return;
   if (!read.reads_latest) return Submit(pipeline);
@@ -84,7 +85,7 @@ void RemoteReadServer::OnLinkChange(NodeId node) {
 bool RemoteReadServer::Serves(const service::Pipeline& pipeline) const {
   const service::Shard& shard = context_.shard;
   return shard.serves_reads &&
-         (pipeline.reads_latest ? shard.log.Available() : shard.log.AvailableForStaleReads()).ok();
+         (pipeline.reads.latest ? shard.log.Available() : shard.log.AvailableForStaleReads()).ok();
 }
 
 bool RemoteReadServer::EndIfHopeless(const service::Pipeline& pipeline) {
@@ -110,7 +111,7 @@ void RemoteReadServer::Finish(const service::Pipeline& pipeline, RemoteReadResul
 void RemoteReadServer::Advance(std::vector<OutgoingMessage>& out) {
   for (service::PipelineRef& pipeline : completed_->Take()) {
     if (pipeline->abandoned()) continue;
-    if (pipeline->next == 0 && pipeline->awaited_time_ms != 0) {
+    if (pipeline->next == 0 && pipeline->evaluation.awaited_time_ms != 0) {
       awaits_time_.push_back(std::move(pipeline));
     } else {
       Finish(*pipeline, RemoteReadResult::IfNone::kReturned);

@@ -8,7 +8,8 @@ namespace beachdb::cluster {
 void RemoteReader::Send(service::PipelineRef pipeline, NodeId to) {
   if (!pipeline->Take()) return;
   pipeline->timing.taken = pipeline->timing.run = context_.Now();
-  if (pipeline->login.Refresh(context_.service.users)) pipeline->rights_changed = true;
+  if (pipeline->client.login.Refresh(context_.service.users))
+    pipeline->client.rights_changed = true;
   const PeerMessage read = RemoteRead{ForwardOf(pipeline, {context_.process, ++last_sequence_}, 0),
                                       pipeline->route, !MayBeStale(*pipeline)};
   output_.to_loop.messages.push_back({to, EncodeMessage(read)});
@@ -24,7 +25,7 @@ void RemoteReader::OnResult(NodeId from, const RemoteReadResult& answer) {
       std::min(result.commands, pipeline.commands().size() - pipeline.next);
   if (commands == 0 && answer.if_none == RemoteReadResult::IfNone::kReturned) {
     found->second.is_returned = true;
-    pipeline.served_by = 0;
+    pipeline.routing.served_by = 0;
     return;
   }
 
@@ -34,11 +35,11 @@ void RemoteReader::OnResult(NodeId from, const RemoteReadResult& answer) {
     pipeline.Refuse(pipeline.next++, service::Budget::RefusalError(), pipeline.replies);
   } else {
     pipeline.replies += replies;
-    pipeline.first_expiry_ms = result.first_expiry_ms;
+    pipeline.outcome.first_expiry_ms = result.first_expiry_ms;
     pipeline.next += commands;
   }
-  pipeline.served_by = from;
-  pipeline.work_class = service::WorkClass::kShort;
+  pipeline.routing.served_by = from;
+  pipeline.evaluation.work_class = service::WorkClass::kShort;
   pipeline.timing.run = context_.Now();
   pipeline.Account();
   output_.answered->push_back(std::move(found->second.pipeline));

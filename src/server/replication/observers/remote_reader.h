@@ -20,7 +20,7 @@ namespace beachdb::cluster {
 // Returns whether any replica that has data may answer the read. The reply to a client that caches
 // it must include every write whose invalidation has already passed its node.
 inline bool MayBeStale(const service::Pipeline& pipeline) {
-  return !pipeline.reads_latest && pipeline.tracker == nullptr;
+  return !pipeline.reads.latest && pipeline.client.tracker == nullptr;
 }
 
 class RemoteReader {

@@ -85,7 +85,7 @@ void LogIfDenied(const Call& call, const CommandSpec& spec, DenialContext contex
                  const Error& error) {
   const Pipeline& pipeline = call.pipeline;
   LogIfDenied(call.service, pipeline.is_forwarded() ? 0 : pipeline.connection,
-              pipeline.login.user.get(), &spec, context, error);
+              pipeline.client.login.user.get(), &spec, context, error);
 }
 
 void LogFailedLogin(Service& service, std::uint64_t connection, std::string_view user) {

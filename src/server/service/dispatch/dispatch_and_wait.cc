@@ -39,7 +39,7 @@ std::string DispatchAndWait(Service& service, Session& session, PipelineRef pipe
   pipeline->on_complete = [weak = std::weak_ptr(completed)](PipelineRef part) {
     if (const auto receiver = weak.lock()) receiver->Add(std::move(part));
   };
-  const protocol::Dialect dialect = pipeline->dialect;
+  const protocol::Dialect dialect = pipeline->client.dialect;
   ReplyQueue replies;
   DispatchLoop loop;
   loop.is_reactor = false;

@@ -10,12 +10,12 @@
 namespace beachdb::service {
 
 Status AvailableFor(const Pipeline& pipeline, const Shard& shard) {
-  const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads_latest;
+  const bool needs_leader = pipeline.route == Route::kWrite || pipeline.reads.latest;
   return needs_leader ? shard.log.Available() : shard.log.AvailableForStaleReads();
 }
 
 bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica) {
-  return pipeline.reads_latest && !(replica.log.ready() && replica.health.writes_work());
+  return pipeline.reads.latest && !(replica.log.ready() && replica.health.writes_work());
 }
 
 Part::Part(DispatchContext& context, PipelineRef pipeline, Target target)
@@ -43,7 +43,7 @@ void Part::Start() {
   state_ = State::kAwaitsBarrier;
   EndIfUnavailable();
   const bool has_data = target_ == Target::kOnlyShard || target_ == Target::kReplica;
-  if (!has_ended() && has_data && pipeline_->route != Route::kWrite && pipeline_->reads_latest)
+  if (!has_ended() && has_data && pipeline_->route != Route::kWrite && pipeline_->reads.latest)
     barrier_ = context_->loop.BarrierOf(*pipeline_->shard);
 }
 
@@ -56,7 +56,7 @@ Status Part::Available() const {
     return TryAgain("this node cannot reach the leaders of the shards; use another node");
   }
   const bool needs_shard = target_ != Target::kOnlyShard || pipeline.route == Route::kWrite ||
-                           pipeline.reads_latest || pipeline.reads_data;
+                           pipeline.reads.latest || pipeline.reads.data;
   return needs_shard ? AvailableFor(pipeline, *pipeline.shard) : OkStatus();
 }
 
@@ -113,9 +113,9 @@ void Part::Run(Order order) {
   pipeline.timing = {loop.now, loop.now, loop.now, from_};
   const bool is_quick =
       pipeline.route == Route::kSession ||
-      (pipeline.route == Route::kRead && pipeline.work_class == WorkClass::kShort);
+      (pipeline.route == Route::kRead && pipeline.evaluation.work_class == WorkClass::kShort);
   if (is_quick && loop.is_reactor && target_ != Target::kObserver && RunHere(order)) return End();
-  if (pipeline.awaited_time_ms == 0) return Submit();
+  if (pipeline.evaluation.awaited_time_ms == 0) return Submit();
   state_ = State::kAwaitsTime;
 }
 
@@ -123,7 +123,7 @@ bool Part::RunHere(Order order) {
   Pipeline& pipeline = *pipeline_;
   Service& service = context_->service;
   pipeline.timing.taken = pipeline.timing.run = service.clock.MonotonicNanos();
-  const bool is_direct = order == Order::kNext && !pipeline.silent;
+  const bool is_direct = order == Order::kNext && !pipeline.client.silent;
   const bool ran = Evaluator(*pipeline.shard, {.session = &context_->session})
                        .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);
   if (is_direct) {
@@ -136,7 +136,8 @@ bool Part::RunHere(Order order) {
     return true;
   }
   if (target_ != Target::kNode && pipeline.shard->has_stopped_reads()) return true;
-  if (pipeline.work_class == WorkClass::kShort && pipeline.awaited_time_ms == 0)
+  if (pipeline.evaluation.work_class == WorkClass::kShort &&
+      pipeline.evaluation.awaited_time_ms == 0)
     service.metrics.reads_from_device.Add();
   pipeline.timing.slowest_nanos = 0;
   return false;
@@ -152,7 +153,7 @@ void Part::Submit() {
 
 void Part::OnComplete() {
   if (state_ != State::kSubmitted) return;
-  if (pipeline_->awaited_time_ms != 0) {
+  if (pipeline_->evaluation.awaited_time_ms != 0) {
     state_ = State::kAwaitsTime;
     return;
   }

@@ -4,7 +4,7 @@
 //   State           Meaning                                            Next states
 //   kNew            Advance has not been called.                       all
 //   kAwaitsBarrier  A read on this node waits for its barriers.        all below
-//   kAwaitsTime     A local read waits for Pipeline::awaited_time_ms.  kSubmitted, kEnded
+//   kAwaitsTime     A local read waits for a time to be logged.        kSubmitted, kEnded
 //   kSubmitted      A worker pool, the sequencer or an observer has    kAwaitsTime, kEnded
 //                   the pipeline.
 //   kEnded          The commands before `to` have replies.             none

@@ -16,17 +16,17 @@ Error PassedDeadlineError() { return TryAgain("the deadline has passed"); }
 Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router> router)
     : context_(context),
       pipeline_(std::move(pipeline)),
-      is_unordered_(pipeline_->unordered),
+      is_unordered_(pipeline_->client.unordered),
       only_reads_(pipeline_->route == Route::kRead || pipeline_->route == Route::kScan),
       from_(pipeline_->next),
       next_(from_),
       sent_(context.loop.now),
-      deadline_(Later(sent_, pipeline_->timeout)),
+      deadline_(Later(sent_, pipeline_->client.timeout)),
       router_(std::move(router)) {
   if (const std::optional<std::uint64_t> wait_ms = pipeline_->WaitMsAt(from_)) {
     blocked_ = Blocked{};
     waits_until_ = EndOfWait(sent_, *wait_ms);
-    deadline_ = Later(*waits_until_, pipeline_->timeout);
+    deadline_ = Later(*waits_until_, pipeline_->client.timeout);
     context_.session.activity().waits.Add();
     // A command whose client has left must not wait. It still takes data that is available at once.
     if (context_.client_has_left) EndWaits(WaitEnd::kTimeout);
@@ -145,7 +145,7 @@ void Run::RecoverWait(Part& part) {
 void Run::EndWaits(WaitEnd why) {
   if (std::exchange(waits_until_, std::nullopt)) {
     context_.session.activity().waits.Subtract();
-    deadline_ = std::min(deadline_, Later(context_.loop.now, pipeline_->timeout));
+    deadline_ = std::min(deadline_, Later(context_.loop.now, pipeline_->client.timeout));
     blocked_->end = why;
   }
   for (const Part& part : parts_) part.EndWait(blocked_ ? blocked_->end : why);
@@ -172,7 +172,7 @@ void Run::Collect() {
 void Run::Answer(std::size_t end, std::string& replies) {
   next_ = end;
   if (!is_abandoned_) pipeline_->next = end;
-  if (pipeline_->silent) return replies.clear();
+  if (pipeline_->client.silent) return replies.clear();
   if (!replies.empty()) context_.replies.Take(replies);
 }
 
@@ -194,7 +194,7 @@ void Run::Finish() {
   if (is_abandoned_) return;
   pipeline_->Account();
   // Another part may have committed a transaction with SELECT before the deadline.
-  if (!is_late_ || pipeline_->selected)
+  if (!is_late_ || pipeline_->outcome.selected)
     session.NoteAnswered(*pipeline_, std::max(now, pipeline_->timing.run));
   if (pipeline_->route == Route::kPassword) pipeline_->route = Route::kSession;
 }

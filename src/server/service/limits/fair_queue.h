@@ -18,7 +18,8 @@ namespace beachdb::service {
 class FairQueue {
  public:
   void Push(PipelineRef pipeline) {
-    if (pipeline->work_class == WorkClass::kShort) return short_.push_back(std::move(pipeline));
+    if (pipeline->evaluation.work_class == WorkClass::kShort)
+      return short_.push_back(std::move(pipeline));
     const std::uint64_t connection = pipeline->connection;
     long_.emplace(connection, std::move(pipeline));
   }

@@ -66,15 +66,15 @@ bool ClientTracking::VisitReadKeys(const Pipeline& pipeline, std::size_t from, s
 bool ClientTracking::BeforeRun(const Pipeline& pipeline) {
   // A blocking command is the last of its pipeline (see Session::Admit). Invalidations cannot wait
   // for its reply, so AfterRun invalidates the keys that it has read.
-  if (pipeline.tracker == nullptr || pipeline.WaitMsAt(pipeline.next)) return false;
+  if (pipeline.client.tracker == nullptr || pipeline.WaitMsAt(pipeline.next)) return false;
   return VisitReadKeys(
       pipeline, pipeline.next, pipeline.commands().size(),
       [this](std::string_view key) { service_.tracking->NoteRead(*tracker_, key); });
 }
 
 void ClientTracking::AfterRun(Pipeline& pipeline, std::size_t from) {
-  const std::uint64_t expires_at_ms = std::exchange(pipeline.first_expiry_ms, 0);
-  if (pipeline.tracker == nullptr) return;
+  const std::uint64_t expires_at_ms = std::exchange(pipeline.outcome.first_expiry_ms, 0);
+  if (pipeline.client.tracker == nullptr) return;
   Tracking& tracking = *service_.tracking;
   if (pipeline.WaitMsAt(from)) {
     VisitReadKeys(pipeline, from, pipeline.next,

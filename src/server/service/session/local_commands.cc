@@ -27,12 +27,12 @@ class TransactionRewriter {
         rewritten_(rewritten),
         local_(session.id(), service_.memory, session.memory()) {
     local_.shard = &shard;
-    local_.login = login;
+    local_.client.login = login;
     local_.route = Route::kSession;
     // The reply becomes an element of the reply to EXEC, so it has no frame of its own.
-    local_.dialect =
+    local_.client.dialect =
         protocol::IsResp(session.dialect) ? session.dialect : protocol::Dialect::kUnframed;
-    protocol::Reply(ok_, local_.dialect).Ok();
+    protocol::Reply(ok_, local_.client.dialect).Ok();
   }
 
   Status Rewrite(const Pipeline& queued) {

@@ -4,7 +4,7 @@
 // The connection's node therefore runs them when it receives EXEC, and puts their replies into the
 // transaction in their place. A change to the connection must wait until the transaction has
 // committed. Such a command is replaced with a SELECT of the current database, which also replies
-// OK, and whose commit the leader reports in Pipeline::selected.
+// OK, and whose commit the leader reports in Pipeline::outcome.selected.
 //
 // Thread safety: only the thread that owns the session may call these functions.
 #pragma once

@@ -207,26 +207,27 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   const bool silent = replies != Replies::kOn && !ConfirmsSubscriptions(spec);
   const bool tracked = tracking != nullptr && tracking->tracks_next();
   if (!pipeline.commands().empty()) {
-    return CanJoin(route, pipeline.route) && timeout == pipeline.timeout && !unordered &&
-           pipeline.login.user == login.user && silent == pipeline.silent &&
-           tracked == (pipeline.tracker != nullptr);
+    return CanJoin(route, pipeline.route) && timeout == pipeline.client.timeout && !unordered &&
+           pipeline.client.login.user == login.user && silent == pipeline.client.silent &&
+           tracked == (pipeline.client.tracker != nullptr);
   }
   if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
-  if (pipeline.login.user != login.user || pipeline.login.generation != login.generation ||
-      pipeline.login.by_password != login.by_password)
-    pipeline.login = login;
-  if (route == Route::kPassword) pipeline.failed_logins = failed_logins();
+  if (pipeline.client.login.user != login.user ||
+      pipeline.client.login.generation != login.generation ||
+      pipeline.client.login.by_password != login.by_password)
+    pipeline.client.login = login;
+  if (route == Route::kPassword) pipeline.client.failed_logins = failed_logins();
   pipeline.shard = &service_.shard();
-  pipeline.scans = route == Route::kScan ? scans_ : nullptr;
-  pipeline.tracker = tracked ? tracking->tracker() : nullptr;
-  pipeline.no_loop = tracking != nullptr && tracking->options().no_loop;
-  pipeline.silent = silent;
-  pipeline.on_cluster_port = on_cluster_port;
-  pipeline.in_slot_order = in_slot_order();
-  pipeline.dialect = dialect;
+  pipeline.client.scans = route == Route::kScan ? scans_ : nullptr;
+  pipeline.client.tracker = tracked ? tracking->tracker() : nullptr;
+  pipeline.client.no_loop = tracking != nullptr && tracking->options().no_loop;
+  pipeline.client.silent = silent;
+  pipeline.client.on_cluster_port = on_cluster_port;
+  pipeline.client.in_slot_order = in_slot_order();
+  pipeline.client.dialect = dialect;
   pipeline.route = route;
-  pipeline.timeout = timeout;
-  pipeline.unordered = unordered;
+  pipeline.client.timeout = timeout;
+  pipeline.client.unordered = unordered;
   pipeline.closed = unordered || !IsBatchable(route);
   return true;
 }
@@ -321,10 +322,11 @@ Status Session::PrepareExec(const CommandSpec& exec, Arguments args, Pipeline& p
     }
     monitors.Show(Monitors::Describe(exec, args, Monitors::Keys::kAsSent, database_, address_));
   }
-  // With no other transaction in the pipeline, Pipeline::selected says that this one has committed.
+  // With no other transaction in the pipeline, Pipeline::outcome.selected says that this one has
+  // committed.
   pipeline.closed = true;
-  ASSIGN_OR_RETURN(changes_,
-                   transaction_.ReplaceLocalCommands(*pipeline.shard, *this, pipeline.login));
+  ASSIGN_OR_RETURN(
+      changes_, transaction_.ReplaceLocalCommands(*pipeline.shard, *this, pipeline.client.login));
   return OkStatus();
 }
 
@@ -369,16 +371,16 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
   if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
     SetStaleReads(spec.is(Special::kReadOnly));
   if (spec.NeedsBarrier()) {
-    pipeline.reads_data = true;
-    pipeline.reads_bodies = pipeline.reads_bodies || spec.has(kReadsBodies);
+    pipeline.reads.data = true;
+    pipeline.reads.bodies = pipeline.reads.bodies || spec.has(kReadsBodies);
     // A stale read after WATCH could miss a write that the watch does not report either.
-    pipeline.reads_latest = pipeline.reads_latest || !stale_reads_ || transaction_.is_watching();
+    pipeline.reads.latest = pipeline.reads.latest || !stale_reads_ || transaction_.is_watching();
   }
   // A follower must first catch up, or it would send invalidations for earlier writes.
-  if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads_latest = true;
+  if (!stale_reads_ && StartsTracking(spec, request.args)) pipeline.reads.latest = true;
   // It must also deliver the earlier messages before it takes a new subscriber.
   if (ConfirmsSubscriptions(&spec) && !spec.name.ends_with("unsubscribe"))
-    pipeline.reads_latest = true;
+    pipeline.reads.latest = true;
   if (spec.is(Special::kWatch)) command.watch = transaction_.CurrentWatch(*pipeline.shard);
   if (!spec.is(Special::kExec)) return pipeline.Add(std::move(command), request.args);
   database_undecided_ = database_undecided_ || NextDatabase() != database_;
@@ -386,11 +388,11 @@ void Session::Add(const CommandSpec& spec, const protocol::Request& request, Pip
 }
 
 void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
-  if (changes_ != nullptr && pipeline.selected) {
+  if (changes_ != nullptr && pipeline.outcome.selected) {
     changes_->ApplyLabels(service_.clients);
     SetStaleReads(changes_->stale_reads.value_or(stale_reads_));
   }
-  if (const auto selected = std::exchange(pipeline.selected, std::nullopt);
+  if (const auto selected = std::exchange(pipeline.outcome.selected, std::nullopt);
       selected && selected->command > selected_at_)
     SetDatabase(selected->database);
   activity_->NoteTransaction(transaction_.queued_count());
@@ -412,7 +414,7 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
 // Workers such as Celery's exit when a blocking command fails, but they reconnect after a lost
 // connection, which is what they get from a Redis that stops.
 bool Session::CloseInsteadOfFailing(const Pipeline& pipeline) {
-  if (!protocol::IsResp(pipeline.dialect)) return false;
+  if (!protocol::IsResp(pipeline.client.dialect)) return false;
   closing = true;
   return true;
 }

@@ -22,10 +22,10 @@ ShardSnapshots::~ShardSnapshots() {
     const auto pipeline = std::make_shared<Pipeline>(0, service_.memory);
     pipeline->SetShard(is_local ? route.readable : route.observer);
     pipeline->route = Route::kScan;
-    pipeline->dialect = protocol::Dialect::kUnframed;
-    pipeline->login = login_;
-    pipeline->timeout = service_.settings.deadline;
-    pipeline->served_by = part.node;
+    pipeline->client.dialect = protocol::Dialect::kUnframed;
+    pipeline->client.login = login_;
+    pipeline->client.timeout = service_.settings.deadline;
+    pipeline->routing.served_by = part.node;
     pipeline->on_complete = [](const PipelineRef& /*ended*/) {};
     const std::array<std::string_view, 3> args = {"beach.page", "release", part.id};
     pipeline->Add({.spec = service_.commands.Find(args[0])}, args);

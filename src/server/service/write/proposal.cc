@@ -96,7 +96,7 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
     const bool publishes = std::any_of(own.begin(), own.end(), [](const Change& change) {
       return change.what == Change::What::kPublish;
     });
-    pipeline.cold_read.reset();
+    pipeline.evaluation.cold_read.reset();
     slices.push_back({std::move(taken), from, pipeline.next, publishes});
     return AddServedSlices();
   }
@@ -107,8 +107,9 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
 void Proposal::PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting) {
   if (is_blocked) return Park(std::move(pipeline));
   if (!pipeline->Requeue()) return;
-  if (pipeline->cold_read == nullptr) return waiting.Push(std::move(pipeline));
-  pipeline->cold_tries += pipeline->work_class == WorkClass::kShort ? 1 : ColdRead::kLongWorkTries;
+  if (pipeline->evaluation.cold_read == nullptr) return waiting.Push(std::move(pipeline));
+  pipeline->evaluation.cold_tries +=
+      pipeline->evaluation.work_class == WorkClass::kShort ? 1 : ColdRead::kLongWorkTries;
   service_.metrics.writes_deferred.Add();
   service_.host.Prefetch(std::move(pipeline));
 }
@@ -150,8 +151,8 @@ void Proposal::AddServedSlices() {
 
 std::optional<Proposal::Effect> Proposal::RunNow(Evaluator& evaluator, Pipeline& pipeline,
                                                  std::size_t planned) {
-  pipeline.work_class = WorkClass::kLong;
-  pipeline.cold_tries = ColdRead::kTriesMax;
+  pipeline.evaluation.work_class = WorkClass::kLong;
+  pipeline.evaluation.cold_tries = ColdRead::kTriesMax;
   return RunNext(evaluator, pipeline, planned);
 }
 
