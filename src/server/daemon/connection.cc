@@ -191,18 +191,25 @@ Connection::Wants Connection::ServeRequests() {
   if (gone()) return Wants::kNothing;
   if (session_.monitors() && phase_ == Phase::kOpen && !rdb_) SendMonitorLines();
   // The invalidations for earlier writes precede the reply to a read that has awaited those writes.
-  if (tracks() && !SendInvalidations()) return Wants::kAnotherIteration;
-  if (dispatcher_.polls()) {
-    ForgetMessageGaps();
-    AfterRun(dispatcher_.Poll());
-  }
+  // Other invalidations wait for a run, so each step that can finish one is followed by them too.
+  const auto invalidate = [this] { return !tracks() || SendInvalidations(); };
+  if (!invalidate() || (dispatcher_.polls() && !(ContinueRuns() && invalidate())))
+    return Wants::kAnotherIteration;
   if (rdb_) {
     if (phase_ == Phase::kOpen) ContinueRdb();
     return Wants::kNothing;
   }
-  // Invalidations may have waited for a run that has finished by now.
-  const bool is_done = BeginRuns() && (!tracks() || SendInvalidations());
-  return is_done ? Wants::kNothing : Wants::kAnotherIteration;
+  return BeginRuns() && invalidate() ? Wants::kNothing : Wants::kAnotherIteration;
+}
+
+bool Connection::ContinueRuns() {
+  ForgetMessageGaps();
+  for (int finished = 0; finished < kPipelinesPerIteration; ++finished) {
+    const std::size_t runs = dispatcher_.runs();
+    AfterRun(dispatcher_.Poll());
+    if (dispatcher_.runs() == runs || !dispatcher_.polls()) return true;
+  }
+  return false;
 }
 
 bool Connection::BeginRuns() {
@@ -236,7 +243,9 @@ void Connection::OnComplete(const service::PipelineRef& pipeline) {
 }
 
 void Connection::AfterRun(service::PipelineRef finished) {
-  if (finished != nullptr) pipeline_ = std::move(finished);
+  // An unordered pipeline has one command. It must not replace a pipeline with commands to run.
+  if (finished != nullptr && (pipeline_ == nullptr || !finished->client.unordered))
+    pipeline_ = std::move(finished);
   if (std::exchange(session_.sync.is_requested, false)) StartRdb();
   Account();
 }

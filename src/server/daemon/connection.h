@@ -99,7 +99,9 @@ class Connection {
   enum class Phase : std::uint8_t { kOpen, kClosing, kLingering, kGone };
 
   Wants ServeRequests();
-  // Begins a limited number of runs. Returns false if more are possible at once.
+  // These two functions continue or begin a limited number of runs. They return false if more are
+  // possible at once.
+  bool ContinueRuns();
   bool BeginRuns();
   // Takes back the pipeline of a finished run, unless `finished` is null.
   void AfterRun(service::PipelineRef finished);

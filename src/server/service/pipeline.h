@@ -164,7 +164,7 @@ class Pipeline {
     std::shared_ptr<OpenScans> scans;
     std::shared_ptr<Tracker> tracker;  // set if the client caches the replies (see tracking.h)
     bool no_loop = false;    // If true, the client wants no invalidations for its own writes.
-    bool silent = false;     // If true, the dispatcher discards the replies (CLIENT REPLY).
+    bool silent = false;     // If true, the replies are discarded. CLIENT REPLY may set it.
     bool unordered = false;  // If true, the client accepts this pipeline's reply out of order.
     bool on_cluster_port = false;  // true if the client has connected to redis-cluster-port
     bool in_slot_order = false;    // If true, the commands keep their order only within each slot.
@@ -177,7 +177,7 @@ class Pipeline {
     bool bodies = false;  // A command has the flag kReadsBodies.
   } reads;
 
-  // ---- The submitter of the pipeline sets these fields. ----
+  // ---- The submitter prepares these fields, and the receiving shard may update them. ----
 
   Shard* shard = nullptr;  // The commands run on this shard. A router may change it.
   // If it is set, it receives the completed pipeline instead of a reactor, on any thread.

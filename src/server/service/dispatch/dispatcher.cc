@@ -10,41 +10,41 @@ namespace beachdb::service {
 PipelineRef Dispatcher::Begin(PipelineRef pipeline) {
   // Replies are left over if the connection has dropped the rest of the previous pipeline.
   if (pipeline->next == 0) router_.reset();
-  return Advance(runs_.emplace(runs_.end(), context_, std::move(pipeline), std::move(router_)));
+  const auto run = runs_.emplace(runs_.end(), context_, std::move(pipeline), std::move(router_));
+  return Advance(*run) ? Remove(run) : nullptr;
 }
 
 PipelineRef Dispatcher::OnComplete(const Pipeline& completed) {
   for (auto run = runs_.begin(); run != runs_.end(); ++run) {
-    if (!run->OnComplete(completed)) continue;
-    if (!run->is_unordered()) return Advance(run);
-    Advance(run);
-    break;
+    if (run->OnComplete(completed)) return Advance(*run) ? Remove(run) : nullptr;
   }
   return nullptr;
 }
 
 PipelineRef Dispatcher::Poll() {
-  if (!std::exchange(polls_, false)) return nullptr;
-  for (auto next = runs_.begin(); next != runs_.end();) {
-    const auto run = next++;
+  polls_ = false;
+  for (auto run = runs_.begin(); run != runs_.end(); ++run) {
     if (!run->polls()) continue;
     run->Expire();
-    if (!run->is_unordered()) return Advance(run);
-    Advance(run);
+    if (!Advance(*run)) continue;
+    polls_ = runs_.size() > 1;  // The next call looks at the other runs.
+    return Remove(run);
   }
   return nullptr;
 }
 
-PipelineRef Dispatcher::Advance(std::list<Run>::iterator run) {
-  if (!run->Advance()) {
-    polls_ = polls_ || run->polls();
-    return nullptr;
-  }
+bool Dispatcher::Advance(Run& run) {
+  if (run.Advance()) return true;
+  polls_ = polls_ || run.polls();
+  return false;
+}
+
+PipelineRef Dispatcher::Remove(std::list<Run>::iterator run) {
   if (!run->is_unordered()) router_ = run->TakeRouter();
-  PipelineRef finished = run->TakePipeline();
+  PipelineRef pipeline = run->TakePipeline();
   runs_.erase(run);
   if (runs_.empty() && router_ == nullptr) context_.reads_tracked_keys = false;
-  return finished;
+  return pipeline;
 }
 
 bool Dispatcher::Expire() {

@@ -33,15 +33,15 @@ class Dispatcher {
   Dispatcher(Service& service, Session& session, DispatchLoop& loop, ReplyQueue& replies)
       : context_{service, session, loop, replies} {}
 
-  // Each of the next three functions does all that is possible without waiting. If the latest run
-  // finishes, they may return its pipeline, for reuse or, if commands are left, for the next call
-  // of Begin. Otherwise they return null.
+  // If a run finishes, the next three functions return its pipeline, for reuse or, if commands are
+  // left, for the next call of Begin. Otherwise, and if it was abandoned, they return null.
   //
   // Begins a run for the pipeline's next commands. REQUIRES: !has_ordered_run().
   PipelineRef Begin(PipelineRef pipeline);
   // Takes back a pipeline that the loop has submitted, unless it was abandoned in the meantime.
   PipelineRef OnComplete(const Pipeline& completed);
-  // Continues the runs that do not wait for another thread to complete a pipeline.
+  // Continues the runs that do not wait for another thread. It stops after the first that finishes,
+  // so that the caller can account for its replies.
   PipelineRef Poll();
 
   // Enforces the timeouts, and notices unavailable shards. Returns true if Poll must be called.
@@ -50,6 +50,7 @@ class Dispatcher {
   void EndWaits(WaitEnd why);
   // Notes that the client will send nothing more. No command waits for data from now on.
   void OnClientLeft();
+  // Drops the runs that only read, without replies, because the connection is broken.
   void AbandonReads();
 
   std::size_t runs() const { return runs_.size(); }
@@ -65,8 +66,9 @@ class Dispatcher {
   bool closes_when_answered() const { return context_.closes_when_answered; }
 
  private:
-  // Advances the run. If it finishes, the function removes it and returns its pipeline.
-  PipelineRef Advance(std::list<Run>::iterator run);
+  bool Advance(Run& run);  // Returns true if the run has finished.
+  // Removes a finished run, and returns its pipeline.
+  PipelineRef Remove(std::list<Run>::iterator run);
 
   DispatchContext context_;
   std::list<Run> runs_;  // Only the last run can be ordered.

@@ -30,16 +30,20 @@ void Part::AwaitBarrierOf(std::shared_ptr<Shard> other) {
   other_barriers_.emplace_back(std::move(other), barrier);
 }
 
-void Part::Advance(Order order) {
+void Part::Advance() {
   if (state_ == State::kNew) Start();
   if (state_ == State::kAwaitsBarrier) {
     if (IsOutdated()) return End();
-    if (HasPassedBarriers()) Run(order);
+    if (HasPassedBarriers()) Run();
   }
   if (state_ == State::kAwaitsTime && HasReachedAwaitedTime(*pipeline_)) Submit();
 }
 
 void Part::Start() {
+  if (context_->loop.stopping_since) {
+    const Error stopping = TryAgain("the server is stopping");
+    return Refuse(stopping, stopping);
+  }
   state_ = State::kAwaitsBarrier;
   EndIfUnavailable();
   const bool has_data = target_ == Target::kOnlyShard || target_ == Target::kReplica;
@@ -62,10 +66,6 @@ Status Part::Available() const {
 
 void Part::EndIfUnavailable() {
   if (state_ == State::kNew || state_ == State::kEnded) return;
-  if (state_ == State::kAwaitsBarrier && context_->loop.stopping_since) {
-    const Error stopping = TryAgain("the server is stopping");
-    return Refuse(stopping, stopping);
-  }
   // A worker pool finishes a local read without the cluster.
   if (state_ == State::kSubmitted && target_ != Target::kObserver &&
       pipeline_->route != Route::kWrite)
@@ -105,7 +105,7 @@ bool Part::HasPassedBarriers() {
 
 // ---- running ------------------------------------------------------------------------------------
 
-void Part::Run(Order order) {
+void Part::Run() {
   Pipeline& pipeline = *pipeline_;
   const DispatchLoop& loop = context_->loop;
   const std::unique_ptr<ClientTracking>& tracking = context_->session.tracking;
@@ -114,16 +114,17 @@ void Part::Run(Order order) {
   const bool is_quick =
       pipeline.route == Route::kSession ||
       (pipeline.route == Route::kRead && pipeline.evaluation.work_class == WorkClass::kShort);
-  if (is_quick && loop.is_reactor && target_ != Target::kObserver && RunHere(order)) return End();
+  if (is_quick && loop.is_reactor && target_ != Target::kObserver && RunHere()) return End();
   if (pipeline.evaluation.awaited_time_ms == 0) return Submit();
   state_ = State::kAwaitsTime;
 }
 
-bool Part::RunHere(Order order) {
+bool Part::RunHere() {
   Pipeline& pipeline = *pipeline_;
   Service& service = context_->service;
   pipeline.timing.taken = pipeline.timing.run = service.clock.MonotonicNanos();
-  const bool is_direct = order == Order::kNext && !pipeline.client.silent;
+  // A command of the session may turn the replies off while it runs (CLIENT REPLY).
+  const bool is_direct = is_own_ && pipeline.route == Route::kRead && !pipeline.client.silent;
   const bool ran = Evaluator(*pipeline.shard, {.session = &context_->session})
                        .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);
   if (is_direct) {

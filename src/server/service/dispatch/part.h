@@ -3,7 +3,7 @@
 //
 //   State           Meaning                                            Next states
 //   kNew            Advance has not been called.                       all
-//   kAwaitsBarrier  A read on this node waits for its barriers.        all below
+//   kAwaitsBarrier  The part waits for its read barriers, if any.      all below
 //   kAwaitsTime     A local read waits for a time to be logged.        kSubmitted, kEnded
 //   kSubmitted      A worker pool, the sequencer or an observer has    kAwaitsTime, kEnded
 //                   the pipeline.
@@ -41,22 +41,22 @@ class Part {
   enum class Target : std::uint8_t {
     kOnlyShard,  // It has all data of the server.
     kReplica,    // It is a local replica, which returns the reads that it cannot serve.
-    kObserver,   // It forwards the commands to a replica.
+    kObserver,   // It sends writes to the leader, and reads to a replica.
     kNode,       // It is the root, and the commands touch no data.
   };
-  // Says whether the pipeline is the client's own, whose replies are next in order.
-  enum class Order : std::uint8_t { kNext, kUnknown };
 
   // The pipeline must have its final shard, route and flags.
   Part(DispatchContext& context, PipelineRef pipeline, Target target);
+  // Notes that the pipeline is the client's own, whose replies are next in order.
+  void MarkAsOwn() { is_own_ = true; }
   // Makes the part wait for a read barrier of another shard too. Call it before Advance.
   void AwaitBarrierOf(std::shared_ptr<Shard> other);
 
-  // Starts the part, or continues it if its barriers or its time have been reached. With
-  // Order::kNext, the replies that this call produces go directly to the client's queue.
-  void Advance(Order order);
+  // Starts the part, or continues it if its barriers or its time have been reached. If it runs the
+  // reads of the client's own pipeline, their replies go directly to the client's queue.
+  void Advance();
   void OnComplete();
-  // Ends the part if the server is stopping, or if its shard is unavailable.
+  // Ends the part if its shard is unavailable.
   void EndIfUnavailable();
   // Answers all commands with `why`, or the writes with `unknown` if they may have run. The
   // pipeline is abandoned.
@@ -66,10 +66,11 @@ class Part {
   // Gives the pipeline up, because its replies are not needed.
   void Abandon() const;
 
+  bool is_own() const { return is_own_; }
   bool has_ended() const { return state_ == State::kEnded; }
   // Returns whether the part waits for something that only Advance notices.
   bool polls() const { return state_ == State::kAwaitsBarrier || state_ == State::kAwaitsTime; }
-  // If it is true, another thread may still own the pipeline, and only its commands may be read.
+  // Another thread may still own the pipeline of a refused part, so read only its commands.
   bool was_refused() const { return was_refused_; }
   const PipelineRef& pipeline() const { return pipeline_; }
   cluster::ShardNumber shard() const { return shard_; }  // 0 for Target::kNode
@@ -89,9 +90,9 @@ class Part {
   // Returns whether a barrier may never pass, because its shard has split or stopped its reads.
   bool IsOutdated() const;
   bool HasPassedBarriers();
-  void Run(Order order);
+  void Run();
   // Runs commands on the reactor. Returns false if a worker must continue.
-  bool RunHere(Order order);
+  bool RunHere();
   void Submit();
   void End();
 
@@ -99,6 +100,7 @@ class Part {
   PipelineRef pipeline_;
   Target target_;
   State state_ = State::kNew;
+  bool is_own_ = false;
   bool was_refused_ = false;
   bool is_unavailable_ = false;
   cluster::ShardNumber shard_;

@@ -49,7 +49,7 @@ bool Run::Advance() {
     }
     bool have_all_ended = true;
     for (Part& part : parts_) {
-      part.Advance(IsOwnPipeline(part) ? Part::Order::kNext : Part::Order::kUnknown);
+      part.Advance();
       have_all_ended = have_all_ended && part.has_ended();
     }
     if (!have_all_ended) return false;
@@ -65,7 +65,10 @@ bool Run::Divide() {
   } else if (!DivideAmongShards()) {
     return false;
   }
-  if (blocked_ && !parts_.empty()) LendWait(parts_.front());
+  if (parts_.empty()) return true;
+  Part& first = parts_.front();
+  if (first.pipeline() == pipeline_) first.MarkAsOwn();
+  if (blocked_) LendWait(first);
   return true;
 }
 
@@ -115,6 +118,8 @@ void Run::Expire() {
                   UnknownOutcome("its deadline has passed while it was in progress"));
     }
     part.EndIfUnavailable();
+    // The metrics and the slow log also show the requests that have waited for a lost leader.
+    is_late_ = is_late_ || (part.is_own() && part.was_refused());
   }
 }
 
@@ -136,7 +141,7 @@ void Run::RecoverWait(Part& part) {
   blocked_->is_confirmed = wait.is_confirmed;
   blocked_->memo = wait.wanted.memo;
   // The client's own pipeline will be used again. The shard of a copy may still read this field.
-  if (IsOwnPipeline(part)) wait.command = Wait::kNoCommand;
+  if (part.is_own()) wait.command = Wait::kNoCommand;
   if (blocked_->end == WaitEnd::kStopping && part.replies().starts_with('-') &&
       context_.session.CloseInsteadOfFailing(*pipeline_))
     part.replies().clear();
@@ -157,7 +162,7 @@ void Run::Collect() {
   if (!parts_.empty()) {
     Part& first = parts_.front();
     if (blocked_) RecoverWait(first);
-    if (IsOwnPipeline(first)) {
+    if (first.is_own()) {
       is_abandoned_ = first.was_refused();
       if (is_abandoned_) from_ = first.from();
       Answer(first.to(), first.replies());

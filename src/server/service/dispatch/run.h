@@ -54,7 +54,7 @@ class Run {
 
   // A router uses the next five functions.
   const PipelineRef& pipeline() const { return pipeline_; }
-  std::size_t next() const { return next_; }  // the first command whose reply has not been sent
+  std::size_t next() const { return next_; }  // the first command that Answer has not covered
   bool may_block() const { return blocked_.has_value(); }
   bool has_begun_to_wait() const { return blocked_ && blocked_->has_begun; }
   // Sends the replies of the commands from next() up to `end`, and leaves the string empty.
@@ -69,13 +69,13 @@ class Run {
     std::string memo = {};
   };
 
-  // Creates the parts. Returns false if there are none yet.
+  // Creates the parts. Returns false if the run is late, or must wait for a view of the shards.
   bool Divide();
   bool DivideAmongShards();
   // Ends a run that has no parts if it is late, or if the server is stopping. Returns whether it
   // has done so.
   bool GiveUpWaitingForView();
-  // Passes the results of the parts on, which have all ended.
+  // Sends the replies of the parts. REQUIRES: all parts have ended.
   void Collect();
   // Returns whether the run needs further parts after Collect.
   bool Continues() const;
@@ -83,14 +83,13 @@ class Run {
   // These two functions hand the state of the blocking command to its part, and take it back.
   void LendWait(Part& part) const;
   void RecoverWait(Part& part);
-  bool IsOwnPipeline(const Part& part) const { return part.pipeline() == pipeline_; }
 
   DispatchContext& context_;
   PipelineRef pipeline_;
   const bool is_unordered_;
   const bool only_reads_;
   bool is_late_ = false;       // The run has missed its deadline.
-  bool is_abandoned_ = false;  // The pipeline itself was a part that is refused.
+  bool is_abandoned_ = false;  // The client's own pipeline was refused.
   std::size_t from_;
   std::size_t next_;
   const std::uint64_t sent_;
