@@ -246,6 +246,21 @@ TEST(ArchiverTest, BasesExpireAlthoughNoProcessRunsForThatLong) {
   }
 }
 
+TEST(ArchiverTest, AnIdleServerStoresTheAgesOncePerHour) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
+    site.schedule = {kSecond, 5 * kSecond, 4000 * kSecond};
+    site.StartAll();
+    site.Pass(20);
+    site.Pass(20, Load::kIdle);
+    const std::uint64_t requests = site.bucket.requests();
+    site.Sleep(3700 * kSecond);
+    EXPECT_EQ(site.bucket.requests() - requests, 4u) << "a listing, a read, a creation, a deletion";
+    site.StartAll();
+    site.Sleep(500 * kSecond);
+    EXPECT_EQ(site.Survey().bases.size(), 1u);
+  });
+}
+
 TEST(ArchiverTest, DamagedAgesOnlyDelayThePruning) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     site.schedule = {kSecond, 10 * kSecond, 60 * kSecond};

@@ -115,7 +115,12 @@ void BaseAges::Step(const LogFacts& facts) {
     due_nanos_ = 0;
     return;
   }
-  if (context_.Nanos() < due_nanos_ || !NeedsStoring()) return;
+  // The archive of an idle server does not grow, so the longest pause is enough.
+  const std::uint64_t position = facts.head->last.position;
+  const bool is_idle = loaded_nanos_ && position == exchanged_position_;
+  const std::uint64_t due_nanos =
+      std::max(due_nanos_, is_idle ? exchanged_nanos_ + kAgePauseMaxNanos : 0);
+  if (context_.Nanos() < due_nanos || !NeedsStoring()) return;
   const Status exchanged = Exchange();
   const std::uint64_t now = context_.Nanos();
   if (!exchanged.ok()) {
@@ -128,6 +133,8 @@ void BaseAges::Step(const LogFacts& facts) {
     return;
   }
   has_failed_ = false;
+  exchanged_nanos_ = now;
+  exchanged_position_ = position;
   if (!loaded_nanos_) loaded_nanos_ = now;
   due_nanos_ =
       now + std::min(std::clamp(now - *loaded_nanos_, kAgePauseMinNanos, kAgePauseMaxNanos),

@@ -90,6 +90,9 @@ class BaseAges {
   // When this server first read the ages as the writer. It is unset while another one writes.
   std::optional<std::uint64_t> loaded_nanos_;
   std::uint64_t due_nanos_ = 0;
+  // The time of the latest successful Exchange, and the position of the head at that time.
+  std::uint64_t exchanged_nanos_ = 0;
+  std::uint64_t exchanged_position_ = 0;
   bool has_failed_ = false;
 };
 
