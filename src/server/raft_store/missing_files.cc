@@ -114,11 +114,17 @@ Status CheckDirectoryWithoutNode(FileSystem& fs, const std::string& directory) {
   if (names.empty() || (has(kRestoringName) && !has(kCurrentName))) return OkStatus();
   ASSIGN_OR_RETURN(const std::string found, FindFileOfMember(fs, directory));
   if (!found.empty()) return MissingBeside(JoinPath(directory, kNodeName), found);
+  const std::string engine_file = JoinPath(directory, kEngineName);
+  ASSIGN_OR_RETURN(const auto named, ReadLabelledFile(fs, engine_file, kEngineLabel));
+  if (named) {
+    ASSIGN_OR_RETURN(const std::string engine, EnginePath(fs, directory));
+    ASSIGN_OR_RETURN(const bool exists, fs.Exists(engine));
+    if (!exists) return MissingBeside(engine, engine_file);
+  }
   if (has(kCurrentName) || has(kEngineName)) return OkStatus();
 
   const auto folder = std::ranges::find_if(names, IsEngineFolderName);
-  if (folder != names.end())
-    return MissingBeside(JoinPath(directory, kEngineName), JoinPath(directory, *folder));
+  if (folder != names.end()) return MissingBeside(engine_file, JoinPath(directory, *folder));
   // The engine itself refuses tables and logs without CURRENT. The names that follow
   // are created only after CURRENT.
   const bool has_data = std::ranges::any_of(names, [](const std::string& name) {

@@ -51,6 +51,8 @@ CLUSTER_TEST(MissingFilesTest, ASnapshotSurvivesAStartWithoutItsName) {
   Form(3);
   Crash(1);
   ExpectRefusalUntilReturn(*this, 1, {"/db/ENGINE"}, "/db/ENGINE is missing");
+  Crash(1);
+  ExpectRefusalUntilReturn(*this, 1, AllPathsBut(machine(1).disk(), "ENGINE"), "/db/ENGINE shows");
   ExpectEqualReplicas(*this, 3);
 }
 
