@@ -47,6 +47,39 @@ class ReturningFilesTest : public testing::Test {
     Return(crashed);
   }
 
+  // Returns the names of those `files` that the directory does not hold under a set-aside name.
+  std::vector<std::string> NotSetAside(const Files& files) {
+    const Files aside = Read(".set-aside");
+    std::vector<std::string> names;
+    for (const auto& file : files) {
+      const auto found = aside.find(file.first + ".set-aside");
+      if (found == aside.end() || found->second != file.second) names.push_back(file.first);
+    }
+    return names;
+  }
+  // Writes one key to each of two WAL files, and leaves the database as it was before either.
+  Files MakeTwoMissingLogs() {
+    Files before;
+    Files logs;
+    {
+      Db db = Db::Open("/db", options_).value();
+      before = Read();
+      for (const char* key : {"conch", "cowrie"}) {
+        EXPECT_TRUE(db.Put(key, "spiral").ok());
+        for (const auto& log : Read(".wal")) {
+          if (log.second.find(key) != std::string::npos) logs.insert(log);
+        }
+        EXPECT_TRUE(db.Flush().ok());
+      }
+    }
+    EXPECT_EQ(logs.size(), 2u);
+    TakeAway("");
+    Return(before);
+    TakeAway(".wal");
+    Return({{"000099.wal", ""}});  // The process was preparing its next WAL file.
+    return logs;
+  }
+
   SimDisk disk_;
   SimWorld world_{disk_, 1, SimWorld::Threads::kInline};
   const Options options_{.log = [](LogLevel, std::string_view) {}, .environment = &world_};
@@ -87,6 +120,93 @@ TEST_F(ReturningFilesTest, ALogThatReturnsAfterALaterRecoveryIsSetAside) {
   EXPECT_TRUE(aside.begin()->second == logs.begin()->second);
   ASSERT_TRUE(Db::Open("/db", options_)->Put("whelk", "ribbed").ok());
   EXPECT_TRUE(Read(".wal.set-aside") == aside);
+}
+
+TEST_F(ReturningFilesTest, ALogThatReturnsAfterFurtherWritesIsSetAside) {
+  OpenAndCrash("conch");
+  const Files logs = TakeAway(".wal");
+  ASSERT_TRUE(Db::Open("/db", options_)->Put("whelk", "ribbed").ok());
+  const Files used = {*logs.begin()};
+  Return(used);
+  EXPECT_EQ(*Db::Open("/db", options_)->Get("whelk"), "ribbed");
+  EXPECT_EQ(NotSetAside(used), std::vector<std::string>());
+}
+
+TEST_F(ReturningFilesTest, ALogThatWasReplayedIsRemoved) {
+  OpenAndCrash("conch");
+  const Files logs = Read(".wal");
+  ASSERT_TRUE(Db::Open("/db", options_)->Put("whelk", "ribbed").ok());
+  Return(logs);
+  EXPECT_EQ(*Db::Open("/db", options_)->Get("conch"), "spiral");
+  EXPECT_TRUE(Read(".wal").empty());
+}
+
+TEST_F(ReturningFilesTest, TwoLogsThatReturnAreBothSetAside) {
+  for (const bool writes : {false, true}) {
+    SCOPED_TRACE(writes ? "after a write" : "without a write");
+    const Files logs = MakeTwoMissingLogs();
+    {
+      Db db = Db::Open("/db", options_).value();
+      ASSERT_TRUE(!writes || db.Put("whelk", "ribbed").ok());
+      // The second file then has only seqnos of the database, and none of a flushed table.
+      ASSERT_TRUE(!writes || db.Flush().ok());
+      for (int i = 0; writes && i < 3; ++i) ASSERT_TRUE(db.Put("whelk", "worn").ok());
+    }
+    Return(logs);
+    ASSERT_TRUE(Db::Open("/db", options_).ok());
+    EXPECT_EQ(NotSetAside(logs), std::vector<std::string>());
+    TakeAway("");
+  }
+}
+
+TEST_F(ReturningFilesTest, TheSecondOfTwoLogsIsSetAsideIfItReturnsAlone) {
+  const Files second = {*MakeTwoMissingLogs().rbegin()};
+  ASSERT_TRUE(Db::Open("/db", options_).ok());
+  Return(second);
+  ASSERT_TRUE(Db::Open("/db", options_).ok());
+  EXPECT_EQ(NotSetAside(second), std::vector<std::string>());
+}
+
+TEST_F(ReturningFilesTest, TheIdentityAndTheManifestOfAUsedDatabaseAreSetAside) {
+  OpenAndCrash("conch");
+  Files away = TakeAway("CURRENT");
+  away.merge(TakeAway(".wal"));
+  Files kept = Read("MANIFEST");
+  kept.merge(Read("IDENTITY"));
+  EXPECT_EQ(*Db::Open("/db", options_)->Get("conch"), std::nullopt);
+  ASSERT_EQ(NotSetAside(kept), std::vector<std::string>());
+  TakeAway("");
+  Return(kept);
+  Return(away);
+  EXPECT_EQ(*Db::Open("/db", options_)->Get("conch"), "spiral");
+}
+
+TEST_F(ReturningFilesTest, ADamagedManifestWithEditsIsSetAside) {
+  ASSERT_TRUE(Db::Open("/db", options_)->Put("conch", "spiral").ok());
+  Files kept = Read("MANIFEST");
+  kept.begin()->second[70] ^= 1;
+  kept.merge(Read("IDENTITY"));
+  TakeAway("");
+  Return(kept);
+  ASSERT_TRUE(Db::Open("/db", options_).ok());
+  EXPECT_EQ(NotSetAside(kept), std::vector<std::string>());
+}
+
+TEST_F(ReturningFilesTest, InterruptedCreationsDoNotPileUpFiles) {
+  for (const bool was_used : {false, true}) {
+    ASSERT_TRUE(Db::Open("/db", options_).ok());
+    Files first = Read("MANIFEST");
+    first.merge(Read("IDENTITY"));
+    for (int start = 0; start < 10; ++start) {
+      TakeAway("CURRENT");
+      TakeAway("RESERVE");
+      if (!was_used) TakeAway("EVENTS");
+      ASSERT_TRUE(Db::Open("/db", options_).ok());
+    }
+    EXPECT_EQ(Read(".set-aside").size(), was_used ? 8u : 0u);
+    EXPECT_EQ(NotSetAside(first).empty(), was_used);
+    TakeAway("");
+  }
 }
 
 }  // namespace

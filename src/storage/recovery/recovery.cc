@@ -16,14 +16,17 @@
 #include "manifest/manifest_reader.h"
 #include "recovery/file_owner.h"
 #include "recovery/replay.h"
+#include "recovery/unreplayed_logs.h"
 #include "sstable/table.h"
-#include "wal/log_reader.h"
 #include "wal/log_recovery.h"
 
 namespace beachdb {
 namespace {
 
 constexpr std::uint64_t kIdentitySizeMax = 1024;  // bytes
+constexpr std::string_view kSetAsideSuffix = ".set-aside";
+// At most this many IDENTITY files are set aside, so that repeated crashes do not pile them up.
+constexpr int kSetAsideIdentitiesMax = 4;
 
 std::string PathOf(const EngineContext& context, std::string_view name) {
   return JoinPath(context.directory, name);
@@ -67,9 +70,57 @@ Status RefuseUsedManifest(const EngineContext& context, std::uint64_t number) {
                    "an empty database");
 }
 
+Status WriteIdentity(const EngineContext& context, std::string_view name, std::string_view line) {
+  // FAILPOINT: identity_sync
+  return context.fs.WriteFileSynced(PathOf(context, name), line, "identity_sync");
+}
+
+// Returns whether the directory has something that an interrupted creation does not leave. This is
+// a file that is created after CURRENT, or one of `manifests` with more than an empty snapshot.
+Result<bool> ShowsUse(const EngineContext& context, const std::vector<std::string>& manifests) {
+  for (const std::string_view name : {kEventsName, kReserveName}) {
+    ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(PathOf(context, name)));
+    if (exists) return true;
+  }
+  for (const std::string& name : manifests) {
+    const std::uint64_t number = ParseFileName(name).value_or(ParsedName{}).number;
+    const std::string empty =
+        Manifest::Encode(context.clock, {context.database, number}, {}, number + 1);
+    ASSIGN_OR_RETURN(const std::uint64_t size, context.fs.FileSize(PathOf(context, name)));
+    if (size > empty.size()) return true;
+  }
+  return false;
+}
+
+// Keeps the IDENTITY and the manifests of an earlier database under other names, because its WAL
+// files need them if they return. IDENTITY is copied, because the engine has locked that file.
+Status SetAsideEarlierDatabase(const EngineContext& context, const std::string& identity,
+                               const std::vector<std::string>& manifests) {
+  const std::string name(kIdentityName);
+  std::string suffix(kSetAsideSuffix);
+  for (int next = 2; next <= kSetAsideIdentitiesMax; ++next) {
+    const std::string path = PathOf(context, name + suffix);
+    ASSIGN_OR_RETURN(const bool is_taken, context.fs.Exists(path));
+    if (!is_taken) break;
+    // An earlier call may have crashed after it had made the copy.
+    ASSIGN_OR_RETURN(const std::string copy, context.fs.ReadFile(path, kIdentitySizeMax));
+    if (copy == identity) break;
+    suffix = std::string(kSetAsideSuffix) + "-" + std::to_string(next);
+  }
+  RETURN_IF_ERROR(WriteIdentity(context, name + suffix, identity));
+  for (const std::string& manifest : manifests) {
+    RETURN_IF_ERROR(DisposeOf(context, manifest, manifest + suffix));
+  }
+  context.logger.Warning(context.directory + " held a database whose CURRENT is missing: a new " +
+                         "one is created, and the earlier IDENTITY and MANIFEST now end in " +
+                         suffix);
+  return OkStatus();
+}
+
 // Cleans up after an earlier attempt to create the database crashed before writing CURRENT, by
-// removing the manifests of that attempt. Returns an error if an unrelated file is named IDENTITY,
-// so that the file is not overwritten.
+// removing the manifests of that attempt. If the earlier database may have been used, its files are
+// set aside instead. Returns an error if an unrelated file is named IDENTITY, so that the file is
+// not overwritten.
 Status ClearEarlierTry(EngineContext& context) {
   const std::string path = PathOf(context, kIdentityName);
   ASSIGN_OR_RETURN(const NameKind kind, context.fs.KindOf(path));
@@ -87,19 +138,20 @@ Status ClearEarlierTry(EngineContext& context) {
                                              "name: move it away, or name another directory");
   }
   const auto earlier = DecodeIdentity(*contents);
-  if (!earlier.ok()) return OkStatus();
-  context.database = *earlier;
+  if (earlier.ok()) context.database = *earlier;
   const FileOwner owner(context);
   ASSIGN_OR_RETURN(const std::vector<std::string> names, context.fs.List(context.directory));
   std::vector<std::string> leftovers;
   for (const std::string& name : names) {
     const auto file = ParseFileName(name);
-    if (!file || file->type != FileType::kManifest) continue;
+    if (!earlier.ok() || !file || file->type != FileType::kManifest) continue;
     ASSIGN_OR_RETURN(const bool left, owner.IsOurs(name, *file));
     if (!left) continue;
     RETURN_IF_ERROR(RefuseUsedManifest(context, file->number));
     leftovers.push_back(name);
   }
+  ASSIGN_OR_RETURN(const bool was_used, ShowsUse(context, leftovers));
+  if (was_used) return SetAsideEarlierDatabase(context, *contents, leftovers);
   for (const std::string& name : leftovers) RemoveOrphan(context, name);
   return OkStatus();
 }
@@ -125,9 +177,7 @@ Result<std::unique_ptr<Manifest>> CreateDatabase(EngineContext& context) {
   RETURN_IF_ERROR(CheckCurrentNotLost(context.fs, context.directory));
   RETURN_IF_ERROR(ClearEarlierTry(context));
   context.database = MakeDatabaseId(context.environment.Seed(), context.environment.Seed());
-  // FAILPOINT: identity_sync
-  RETURN_IF_ERROR(context.fs.WriteFileSynced(PathOf(context, kIdentityName),
-                                             EncodeIdentity(context.database), "identity_sync"));
+  RETURN_IF_ERROR(WriteIdentity(context, kIdentityName, EncodeIdentity(context.database)));
   // Manifest::Create writes and syncs the MANIFEST and then CURRENT. It then syncs the directory,
   // which makes the names of both files and of IDENTITY durable.
   ASSIGN_OR_RETURN(auto manifest, Manifest::Create(context.fs, context.clock, context.directory,
@@ -408,22 +458,39 @@ void NoteIngestedTables(EngineContext& context, const Version& version,
   context.ingested.Reset(live, context.logger);
 }
 
-// Sets an obsolete WAL file aside if it starts with the write after `last_seqno`, and returns
-// whether it has done so. Recovery would have replayed such a file, so it was missing at that time.
-Result<bool> SetAsideUnreplayedLog(const EngineContext& context, std::uint64_t number,
-                                   Seqno last_seqno) {
-  const std::string path = PathOf(context, LogName(number));
-  ASSIGN_OR_RETURN(const auto log, LogReader::Open(context.fs, path, {context.database, number}));
-  LogRecord record;
-  ASSIGN_OR_RETURN(const bool has_record, log->Next(record));
-  if (!has_record || record.count == 0 || record.first_seqno != last_seqno + 1) return false;
-  const std::string aside = LogName(number) + ".set-aside";
+Status SetAsideLog(const EngineContext& context, const std::string& name) {
+  const std::string aside = name + std::string(kSetAsideSuffix);
   ASSIGN_OR_RETURN(const bool is_taken, context.fs.Exists(PathOf(context, aside)));
   if (is_taken) return Error(Code::kInvalidArgument, aside + " already exists");
-  RETURN_IF_ERROR(DisposeOf(context, LogName(number), aside));
-  context.logger.Warning(path + " was missing when the database was opened earlier, so the " +
-                         "database lacks its writes: the file is now " + aside);
-  return true;
+  RETURN_IF_ERROR(DisposeOf(context, name, aside));
+  context.logger.Warning(PathOf(context, name) + " was missing when the database was opened " +
+                         "earlier, so the database lacks its writes: the file is now " + aside);
+  return OkStatus();
+}
+
+// Removes obsolete WAL files, but sets those aside that were never replayed.
+void DisposeOfLogs(EngineContext& context, const ManifestState& state,
+                   const std::set<std::uint64_t>& logs) {
+  const auto leave_alone = [&](const std::string& name, const Error& error) {
+    context.logger.Warning(name + " is left alone: " + error.message());
+  };
+  UnreplayedLogs unreplayed(context, state);
+  std::vector<std::string> kept;
+  for (const std::uint64_t number : logs) {
+    const Result<bool> is_kept = unreplayed.Includes(number);
+    if (!is_kept.ok()) {
+      leave_alone(LogName(number), is_kept.error());
+    } else if (*is_kept) {
+      kept.push_back(LogName(number));
+    } else {
+      RemoveOrphan(context, LogName(number));
+    }
+  }
+  // A file may be the only evidence for the next one, so the newest file is renamed first.
+  for (; !kept.empty(); kept.pop_back()) {
+    const Status renamed = SetAsideLog(context, kept.back());
+    if (!renamed.ok()) leave_alone(kept.back(), renamed.error());
+  }
 }
 
 }  // namespace
@@ -446,6 +513,7 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
     return OkStatus();
   }
   const FileOwner owner(context);
+  std::set<std::uint64_t> logs;
   for (const std::string& name : *names) {
     const auto file = ParseFileName(name);
     if (!file) continue;
@@ -460,16 +528,13 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
       context.logger.Info(name + " does not belong to this database: left alone");
       continue;
     }
-    const Result<bool> is_kept =
-        file->type == FileType::kLog
-            ? SetAsideUnreplayedLog(context, file->number, state.last_seqno)
-            : Result<bool>(false);
-    if (!is_kept.ok()) {
-      context.logger.Warning(name + " is left alone: " + is_kept.error().message());
-    } else if (!*is_kept) {
+    if (file->type == FileType::kLog) {
+      logs.insert(file->number);
+    } else {
       RemoveOrphan(context, name);
     }
   }
+  DisposeOfLogs(context, state, logs);
   NoteIngestedTables(context, *state.version, owner.ingested(), *names);
   return OkStatus();
 }
