@@ -248,16 +248,46 @@ TEST(ArchiverTest, BasesExpireAlthoughNoProcessRunsForThatLong) {
 
 TEST(ArchiverTest, AnIdleServerStoresTheAgesOncePerHour) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
+    site.schedule = {kSecond, 5 * kSecond, 11'000 * kSecond};
+    site.StartAll();
+    site.Pass(20);
+    site.Sleep(7200 * kSecond);  // The pauses double until they reach an hour.
+    const std::uint64_t requests = site.bucket.requests();
+    site.Sleep(3600 * kSecond);
+    EXPECT_EQ(site.bucket.requests() - requests, 4u) << "a listing, a read, a creation, a deletion";
+    site.StartAll();
+    site.Sleep(3900 * kSecond);
+    EXPECT_EQ(site.Survey().bases.size(), 1u);
+  });
+}
+
+TEST(ArchiverTest, IdleTimeCountsInAProcessThatRunsForLessThanAnHour) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
+    site.schedule = {kSecond, 5 * kSecond, 700 * kSecond};
+    for (int start = 0; start < 2; ++start) {
+      site.StartAll();
+      site.Pass(20);
+      site.Sleep(500 * kSecond);
+    }
+    EXPECT_GT(site.hazards["pruned_bases"], 0u);
+  });
+}
+
+TEST(ArchiverTest, AStoreThatRefusesDeletionsGetsFewAgeListsAndFewRequests) {
+  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     site.schedule = {kSecond, 5 * kSecond, 4000 * kSecond};
     site.StartAll();
     site.Pass(20);
-    site.Pass(20, Load::kIdle);
+    site.leader().lacks_delete_right = true;
+    site.Pass(20);
+    site.Sleep(400 * kSecond);
     const std::uint64_t requests = site.bucket.requests();
-    site.Sleep(3700 * kSecond);
-    EXPECT_EQ(site.bucket.requests() - requests, 4u) << "a listing, a read, a creation, a deletion";
-    site.StartAll();
-    site.Sleep(500 * kSecond);
-    EXPECT_EQ(site.Survey().bases.size(), 1u);
+    site.Sleep(400 * kSecond);
+    EXPECT_LE(site.bucket.requests() - requests, 6u) << "a listing, four reads and a deletion";
+    EXPECT_EQ(site.bucket.Names(AgesFolder(node.log_id())).size(), 4u);
+    site.leader().lacks_delete_right = false;
+    site.Sleep(800 * kSecond);
+    EXPECT_EQ(site.bucket.Names(AgesFolder(node.log_id())).size(), 1u);
   });
 }
 

@@ -16,8 +16,12 @@ namespace {
 constexpr std::string_view kAgeListLabel = "beachdb-archive-ages";
 constexpr std::size_t kAgeListBytesMax = 64u << 20;
 constexpr std::uint64_t kAgeMsMax = std::uint64_t{1} << 48;  // about 9,000 years
-// The pauses between two lists double, so a restart loses at most half of a process's time.
+// A writer creates no list while this many exist, such as in a store that refuses deletions.
+constexpr std::size_t kAgeListsMax = 4;
+// The pauses between two lists double, so a restart loses at most half of a writer's time, or one
+// minute if that is more.
 constexpr std::uint64_t kAgePauseMinNanos = 10 * kOneSecondNanos;
+constexpr std::uint64_t kIdleAgePauseMinNanos = 60 * kOneSecondNanos;
 constexpr std::uint64_t kAgePauseMaxNanos = 3600 * kOneSecondNanos;
 
 }  // namespace
@@ -73,6 +77,11 @@ Result<StoredAges> ReadStoredAges(const LogCatalog& catalog) {
   return stored;
 }
 
+BaseAges::BaseAges(const WriterContext& context, LogId log)
+    : context_(context),
+      catalog_(context.store, log),
+      backoff_(kAgePauseMinNanos, kAgePauseMaxNanos) {}
+
 void BaseAges::Add(std::uint64_t number, std::uint64_t position) {
   const auto known = bases_.find(number);
   if (known == bases_.end() || known->second.position != position)
@@ -109,18 +118,22 @@ bool BaseAges::NeedsStoring() const {
                      [keep_ms](const auto& base) { return base.second.stored_ms < keep_ms; });
 }
 
+std::uint64_t BaseAges::DueNanos(std::uint64_t position) const {
+  const bool is_idle = loaded_nanos_ && position == exchanged_position_;
+  // The last list is not delayed, because an idle server is silent after it.
+  const bool is_last = NewestOldBase() == bases_.rbegin()->first;
+  return is_idle && !is_last ? std::max(due_nanos_, idle_due_nanos_) : due_nanos_;
+}
+
 void BaseAges::Step(const LogFacts& facts) {
   if (facts.id != catalog_.log() || !facts.makes_bases()) {
     loaded_nanos_.reset();
     due_nanos_ = 0;
+    backoff_.Reset();
     return;
   }
-  // The archive of an idle server does not grow, so the longest pause is enough.
   const std::uint64_t position = facts.head->last.position;
-  const bool is_idle = loaded_nanos_ && position == exchanged_position_;
-  const std::uint64_t due_nanos =
-      std::max(due_nanos_, is_idle ? exchanged_nanos_ + kAgePauseMaxNanos : 0);
-  if (context_.Nanos() < due_nanos || !NeedsStoring()) return;
+  if (!NeedsStoring() || context_.Nanos() < DueNanos(position)) return;
   const Status exchanged = Exchange();
   const std::uint64_t now = context_.Nanos();
   if (!exchanged.ok()) {
@@ -129,20 +142,21 @@ void BaseAges::Step(const LogFacts& facts) {
           "the archive cannot update the ages of its bases, so it may delete old data late: " +
           exchanged.error().message());
     }
-    due_nanos_ = now + kAgePauseMinNanos;
+    due_nanos_ = now + backoff_.Next();
     return;
   }
   has_failed_ = false;
-  exchanged_nanos_ = now;
+  backoff_.Reset();
   exchanged_position_ = position;
   if (!loaded_nanos_) loaded_nanos_ = now;
-  due_nanos_ =
-      now + std::min(std::clamp(now - *loaded_nanos_, kAgePauseMinNanos, kAgePauseMaxNanos),
-                     context_.options.schedule().base_interval_nanos);
+  const std::uint64_t pause =
+      std::clamp(now - *loaded_nanos_, kAgePauseMinNanos, kAgePauseMaxNanos);
+  idle_due_nanos_ = now + std::max(pause, kIdleAgePauseMinNanos);
+  due_nanos_ = now + std::min(pause, context_.options.schedule().base_interval_nanos);
 }
 
 Status BaseAges::Exchange() {
-  ASSIGN_OR_RETURN(const StoredAges stored, ReadStoredAges(catalog_));
+  ASSIGN_OR_RETURN(StoredAges stored, ReadStoredAges(catalog_));
   AgeList list{catalog_.log(), {}};
   for (auto& [number, entry] : bases_) {
     entry.stored_ms = stored.AgeMsOf(number, entry.position);
@@ -154,6 +168,8 @@ Status BaseAges::Exchange() {
   }
   // A new writer has nothing to add yet.
   if (!loaded_nanos_) return OkStatus();
+  for (; stored.objects.size() >= kAgeListsMax; stored.objects.pop_back())
+    RETURN_IF_ERROR(context_.store.Delete(stored.objects.back()));
   const std::string name = AgeListName(catalog_.log(), context_.environment.Seed());
   RETURN_IF_ERROR(context_.store.Create(name, EncodeAgeList(list)));
   for (const std::string& old : stored.objects) RETURN_IF_ERROR(context_.store.Delete(old));

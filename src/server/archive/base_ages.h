@@ -55,8 +55,7 @@ Result<StoredAges> ReadStoredAges(const LogCatalog& catalog);
 // Holds the ages that one server knows. It is not thread-safe.
 class BaseAges {
  public:
-  BaseAges(const WriterContext& context, LogId log)
-      : context_(context), catalog_(context.store, log) {}
+  BaseAges(const WriterContext& context, LogId log);
 
   // Starts to measure a base that exists, unless it is known already.
   void Add(std::uint64_t number, std::uint64_t position);
@@ -66,7 +65,8 @@ class BaseAges {
   std::uint64_t NewestOldBase() const;
 
   // Reads and stores the ages if that is due. Only a writer sends requests, and only until the
-  // archive shows that its bases are old enough. A failure is logged, and tried again later.
+  // archive shows that its bases are old enough. A failure is logged, and tried again after a
+  // pause that doubles.
   void Step(const LogFacts& facts);
 
  private:
@@ -81,6 +81,9 @@ class BaseAges {
   std::uint64_t AgeMsOf(const Entry& entry) const;
   // Returns whether a deletion depends on an age that the archive does not show yet.
   bool NeedsStoring() const;
+  // Returns the monotonic time of the next Exchange, if the head is at `position`.
+  // REQUIRES: a base is known.
+  std::uint64_t DueNanos(std::uint64_t position) const;
   // Adopts the higher ages in the archive, and then replaces its lists by a new one.
   Status Exchange();
 
@@ -90,9 +93,10 @@ class BaseAges {
   // When this server first read the ages as the writer. It is unset while another one writes.
   std::optional<std::uint64_t> loaded_nanos_;
   std::uint64_t due_nanos_ = 0;
-  // The time of the latest successful Exchange, and the position of the head at that time.
-  std::uint64_t exchanged_nanos_ = 0;
+  // The next Exchange waits until this time while the head stays where it was at the latest one.
+  std::uint64_t idle_due_nanos_ = 0;
   std::uint64_t exchanged_position_ = 0;
+  GrowingPause backoff_;
   bool has_failed_ = false;
 };
 

@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 
 #include "archive/base_attempt.h"
-#include "archive/retired_logs.h"
 #include "archive/shard_logs.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -37,6 +36,7 @@ BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
       catalog_(context.store, log),
       upload_(context.store, log, context.environment, context.network),
       ages_(context, log),
+      descendant_ages_(context.network.clock()),
       start_nanos_(context.Nanos()),
       survey_backoff_(kOneSecondNanos, kStoreBackoffMaxNanos),
       base_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos),
@@ -227,8 +227,8 @@ void BaseScheduler::Prune() {
   const auto prune = [&]() -> Status {
     RETURN_IF_ERROR(pruner_->Run());
     const std::uint64_t keep_ms = context_.options.schedule().keep_nanos / 1'000'000;
-    ASSIGN_OR_RETURN(has_ancestors,
-                     PruneAncestors(catalog_, context_.network, context_.WallMs(), keep_ms));
+    ASSIGN_OR_RETURN(has_ancestors, PruneAncestors(catalog_, context_.network, context_.WallMs(),
+                                                   keep_ms, descendant_ages_));
     return OkStatus();
   };
   const Status pruned = prune();

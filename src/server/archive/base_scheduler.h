@@ -12,6 +12,7 @@
 #include "archive/base_upload.h"
 #include "archive/catalog.h"
 #include "archive/pruning.h"
+#include "archive/retired_logs.h"
 #include "archive/survey.h"
 #include "archive/writer_state.h"
 #include "beachdb/result.h"
@@ -43,6 +44,7 @@ class BaseScheduler {
   const LogCatalog catalog_;
   BaseUpload upload_;
   BaseAges ages_;
+  DescendantAges descendant_ages_;
   const std::uint64_t start_nanos_;
 
   std::optional<std::uint64_t> survey_nanos_;  // unset if a survey is needed

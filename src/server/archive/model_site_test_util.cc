@@ -257,6 +257,8 @@ Status ModelSite::Before(SiteNode& one, const StoreRequest& request) {
         << "property 1: " << request.name;
   }
   RETURN_IF_ERROR(CrashIfPlanned(one, Moment::kBefore));
+  if (request.op == StoreOp::kDelete && one.lacks_delete_right)
+    return Error(Code::kInvalidArgument, "access denied");
   if (request.op == StoreOp::kCreate && bucket_bytes_max != 0 && bucket.bytes() >= bucket_bytes_max)
     return Error(Code::kNoSpace, "the bucket is full");
   return OkStatus();

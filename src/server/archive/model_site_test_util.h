@@ -44,6 +44,7 @@ struct SiteNode {
   std::optional<Moment> crash = {};
   std::uint64_t requests_left = 0;
   bool pauses = false;  // While this is true, a request that creates a segment stands still.
+  bool lacks_delete_right = false;
   std::uint64_t calm_since_nanos = 0;
 };
 

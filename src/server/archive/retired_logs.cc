@@ -20,7 +20,9 @@ struct LogExpiry {
     };
     if (std::ranges::none_of(logs, descends)) return false;
     ASSIGN_OR_RETURN(const bool lower, OutlivesParent(cluster::LowerChildOf(shard)));
-    return lower ? OutlivesParent(cluster::UpperChildOf(shard)) : false;
+    // The other child is examined in any case, so that the ages of both grow at the same time.
+    ASSIGN_OR_RETURN(const bool upper, OutlivesParent(cluster::UpperChildOf(shard)));
+    return lower && upper;
   }
 
   // Returns whether the shard's slots can be restored without its parent at all kept times.
@@ -33,11 +35,11 @@ struct LogExpiry {
     if (!oldest.ok() && oldest.error().code() != Code::kCorruption) return oldest.error();
     if (!oldest.ok() || !*oldest || IsInherited(**oldest)) return false;
     const BaseRecord& base = **oldest;
+    const std::uint64_t age_ms = ages.Measure(base, 0);
     if (base.time_ms > now_ms || now_ms - base.time_ms < keep_ms) return false;
-    // The shard's writer has checked the measured age of this base when it pruned the one before.
-    if (base.number > 1) return true;
+    if (age_ms >= keep_ms) return true;
     ASSIGN_OR_RETURN(const StoredAges stored, ReadStoredAges(catalog));
-    return stored.AgeMsOf(base.number, base.position) >= keep_ms;
+    return ages.Measure(base, stored.AgeMsOf(base.number, base.position)) >= keep_ms;
   }
 
   objects::ObjectStore& store;
@@ -45,16 +47,26 @@ struct LogExpiry {
   std::uint64_t timeline;
   std::uint64_t now_ms;
   std::uint64_t keep_ms;
+  DescendantAges& ages;
 };
 
 }  // namespace
 
+std::uint64_t DescendantAges::Measure(const BaseRecord& base, std::uint64_t stored_ms) {
+  const std::uint64_t now_ms = clock_.MonotonicNanos() / 1'000'000;
+  Entry& entry = bases_[base.log];
+  const bool is_known = entry.number == base.number && entry.position == base.position;
+  const std::uint64_t age_ms = is_known ? entry.age_ms + (now_ms - entry.at_ms) : 0;
+  entry = {base.number, base.position, std::max(age_ms, stored_ms), now_ms};
+  return entry.age_ms;
+}
+
 Result<bool> PruneAncestors(const LogCatalog& catalog, net::Network& network, std::uint64_t now_ms,
-                            std::uint64_t keep_ms) {
+                            std::uint64_t keep_ms, DescendantAges& ages) {
   if (!IsLogOfChild(catalog.log())) return false;
   objects::ObjectStore& store = catalog.store();
   ASSIGN_OR_RETURN(const std::vector<LogId> logs, ListLogs(store));
-  const LogExpiry expiry{store, logs, catalog.log().timeline, now_ms, keep_ms};
+  const LogExpiry expiry{store, logs, catalog.log().timeline, now_ms, keep_ms, ages};
   bool remains = false;
   for (LogId log = catalog.log(); IsLogOfChild(log);) {
     log = ParentLogOf(log);

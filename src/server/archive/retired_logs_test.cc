@@ -50,7 +50,8 @@ void CheckCase(RestoreSite& site, std::uint64_t timeline,
   for (int round = 0; round < 3; ++round) {
     for (const auto& [shard, kind] : leaves) {
       const LogCatalog catalog(site.store, LogOfShard(timeline, shard));
-      ASSERT_TRUE(PruneAncestors(catalog, site.network, kNowMs, kKeepMs).ok());
+      DescendantAges ages(site.world.clock());
+      ASSERT_TRUE(PruneAncestors(catalog, site.network, kNowMs, kKeepMs, ages).ok());
     }
   }
   for (const cluster::ShardNumber parent : {1u, 3u}) {
@@ -69,6 +70,30 @@ TEST(RetiredLogsTest, ALogStaysExactlyWhileADescendantLacksAnOldEnoughBase) {
     const auto kind = [n](int place) { return static_cast<OldestBase>(n / place % kKinds); };
     RestoreSite::Run(1, [&](RestoreSite& site) {
       CheckCase(site, n + 1, {{2, kind(1)}, {6, kind(kKinds)}, {7, kind(kKinds * kKinds)}});
+    });
+  }
+}
+
+// Shard 1 has split, and the oldest bases of its children have the given number and no stored age.
+// Only the system clock says that they are old.
+TEST(RetiredLogsTest, WithoutStoredAgesALogStaysUntilThePrunerHasMeasuredThem) {
+  for (const std::uint64_t number : {1u, 2u}) {
+    RestoreSite::Run(1, [&](RestoreSite& site) {
+      AddLog(site.store, LogOfShard(1, 1), OldestBase::kOldEnough);
+      for (const cluster::ShardNumber shard : {2u, 3u}) {
+        const LogId log = LogOfShard(1, shard);
+        AddLog(site.store, log, OldestBase::kNone);
+        const BaseRecord base{log, number, 10,
+                              1,   10,     {{.name = "CURRENT", .size = 1, .folder = {number, 0}}}};
+        ASSERT_TRUE(site.store.Create(BaseName(log, number), EncodeBaseRecord(base)).ok());
+      }
+      const LogCatalog catalog(site.store, LogOfShard(1, 2));
+      DescendantAges ages(site.world.clock());
+      for (const bool stays : {true, true, false}) {
+        ASSERT_TRUE(PruneAncestors(catalog, site.network, kNowMs, kKeepMs, ages).ok());
+        EXPECT_EQ(site.store.Read(BaseName(LogOfShard(1, 1), 1), 1024).value().has_value(), stays);
+        site.world.clock().SleepNanos(kKeepMs * 600'000);
+      }
     });
   }
 }
