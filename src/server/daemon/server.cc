@@ -13,6 +13,7 @@
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
+#include "raft_store/set_aside.h"
 #include "replication/cluster_node.h"
 #include "service/notify/key_events.h"
 #include "service/session/downloads.h"
@@ -165,6 +166,7 @@ Status Server::OpenDatabase() {
       if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart());
       RETURN_IF_ERROR(shard_.db.Open());
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
+      RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
       return service::LoadKeyEventState(shard_);
     }

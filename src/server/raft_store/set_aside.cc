@@ -1,5 +1,6 @@
 #include "raft_store/set_aside.h"
 
+#include <algorithm>
 #include <charconv>
 #include <cstddef>
 #include <utility>
@@ -7,6 +8,7 @@
 
 #include "base/try.h"
 #include "format/file_names.h"
+#include "format/member_files.h"
 #include "raft_store/member_directory.h"
 #include "server_base/data_directory.h"
 
@@ -15,6 +17,7 @@ namespace {
 
 constexpr std::string_view kDamageNoteName = "DAMAGED";
 constexpr std::size_t kDamageNoteBytesMax = 2000;
+constexpr std::string_view kOldEnginePrefix = "old-";
 
 std::string DamageNotePath(const std::string& directory) {
   return JoinPath(RaftDirectory(directory), kDamageNoteName);
@@ -75,6 +78,36 @@ Result<std::uint64_t> SizeOfOldCopies(FileSystem& fs, const std::string& directo
 Status RemoveOldCopies(FileSystem& fs, const std::string& directory) {
   ASSIGN_OR_RETURN(const std::vector<std::string> paths, PathsOfOldCopies(fs, directory));
   for (const std::string& path : paths) RETURN_IF_ERROR(RemoveTree(fs, path));
+  return OkStatus();
+}
+
+bool IsRemovingName(std::string_view name) {
+  return name == kTopRemovingName ||
+         (name.ends_with(kRemovingSuffix) &&
+          IsEngineFolderName(name.substr(0, name.size() - kRemovingSuffix.size())));
+}
+
+bool HasTableOrWal(const std::vector<std::string>& names) {
+  return std::ranges::any_of(names, [](const std::string& name) {
+    const std::optional<ParsedName> file = ParseFileName(name);
+    return file && (file->type == FileType::kTable || file->type == FileType::kLog);
+  });
+}
+
+std::string OldEngineName(std::uint64_t random) {
+  return std::string(kOldEnginePrefix) + EngineFolderName(random);
+}
+
+Status WarnOfOldEngines(FileSystem& fs, const std::string& directory, const Logger& logger) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
+  for (const std::string_view name : names) {
+    if (!name.starts_with(kOldEnginePrefix) ||
+        !IsEngineFolderName(name.substr(kOldEnginePrefix.size())))
+      continue;
+    logger.Warning(JoinPath(directory, name) +
+                   " holds a database that this server does not use; remove it unless you need "
+                   "its keys");
+  }
   return OkStatus();
 }
 

@@ -1,14 +1,17 @@
-// The files with which a node sets its damaged data aside by itself:
+// The files with which a node sets damaged or unexpected data aside:
 //
 //   raft/DAMAGED    says why the previous process could not go on
 //   old-<node ID>/  holds the database and the log that a rejoin has moved aside
+//   old-engine-*/   holds a database that the node does not use, but that may have other keys
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "base/logger.h"
 #include "beachdb/result.h"
 #include "io/file_system.h"
 #include "server_base/ids.h"
@@ -26,5 +29,18 @@ inline std::string OldCopyName(NodeId node) { return "old-" + IdText(node); }
 Result<std::uint64_t> SizeOfOldCopies(FileSystem& fs, const std::string& directory);
 // REQUIRES: no rejoin is unfinished, because it would still need its copy.
 Status RemoveOldCopies(FileSystem& fs, const std::string& directory);
+
+// A database's folder gets this suffix before its files are removed. For the database in the data
+// directory itself, a marker says the same.
+inline constexpr std::string_view kRemovingSuffix = ".removing";
+inline constexpr std::string_view kTopRemovingName = "engine.removing";
+// Returns whether `name` is that marker, or a database's folder with that suffix.
+bool IsRemovingName(std::string_view name);
+
+// Returns whether any of these files of a database may hold keys.
+bool HasTableOrWal(const std::vector<std::string>& names);
+std::string OldEngineName(std::uint64_t random);
+// Logs a warning for each database that is set aside in `directory`.
+Status WarnOfOldEngines(FileSystem& fs, const std::string& directory, const Logger& logger);
 
 }  // namespace beachdb::cluster

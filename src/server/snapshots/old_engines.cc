@@ -1,13 +1,18 @@
 #include "snapshots/old_engines.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <vector>
 
 #include "base/failpoint.h"
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
+#include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
+#include "raft_store/missing_files.h"
+#include "raft_store/set_aside.h"
 #include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
@@ -15,27 +20,25 @@ namespace {
 
 constexpr std::size_t kInspectionMemoryBytes = 8u << 20;
 
-// Returns whether the database at `path` holds nothing that the member lacks.
-Result<bool> IsLeftover(Environment& environment, const std::string& path,
-                        const AppliedState& current, NodeId self) {
+Status SyncEngineNames(FileSystem& fs, const std::string& folder) {
+  // FAILPOINT: engine_move_sync
+  return SyncStep("engine_move_sync", [&] { return fs.SyncDirectory(folder); });
+}
+
+// Returns whether the database at `path` is readable, and holds nothing that the member lacks.
+bool IsLeftover(Environment& environment, const std::string& path, const CurrentEngine& current) {
   const Result<Db> db = Db::OpenReadOnly(path, {.memory_budget = kInspectionMemoryBytes,
                                                 .log_owner = LogOwner::kCaller,
                                                 .log = [](LogLevel, std::string_view) {},
                                                 .environment = &environment});
-  // An interrupted removal leaves a part of a database.
-  if (!db.ok()) {
-    const Code code = db.error().code();
-    if (code == Code::kCorruption || code == Code::kInvalidArgument) return true;
-    return code == Code::kNotSupported ? Result<bool>(false) : db.error();
-  }
+  if (!db.ok()) return false;
   const Result<AppliedState> state = ReadAppliedState(*db);
   if (!state.ok()) return false;
-  // A snapshot that was fetched for this node, but not installed, names it as a member.
-  if (state->members.Find(self) != nullptr && state->position.index > current.position.index)
-    return true;
-  if (state->cluster != 0 && state->cluster == current.cluster) {
-    return state->shard_number() == current.shard_number() &&
-           state->position.index <= current.position.index;
+  if (state->cluster == current.group.cluster) {
+    // A snapshot that was fetched for this node, but not installed, names it as a member.
+    return state->shard_number() == current.group.group &&
+           (state->position.index <= current.applied_index ||
+            state->members.Find(current.node) != nullptr);
   }
   const Result<bool> has_keys = HasUserKeys(*db);
   return has_keys.ok() && !*has_keys && !state->seal;
@@ -46,53 +49,63 @@ Result<bool> IsLeftover(Environment& environment, const std::string& path,
 Status MoveEngineToFolder(Environment& environment, const std::string& directory) {
   FileSystem& fs = environment.file_system();
   ASSIGN_OR_RETURN(std::vector<std::string> names, fs.List(directory));
+  const bool is_being_removed = std::ranges::count(names, kTopRemovingName) > 0;
   std::erase_if(names, [](const std::string& name) { return !IsEngineFile(name); });
-  if (std::ranges::count(names, kCurrentName) > 0) {
+  if (names.empty()) return OkStatus();
+  if (!is_being_removed && HasTableOrWal(names)) {
     const std::string folder = JoinPath(directory, EngineFolderName(environment.Seed()));
-    RETURN_IF_ERROR(fs.CreateDirectory(folder));
+    const std::string partial = folder + std::string(kRemovingSuffix);
+    RETURN_IF_ERROR(fs.CreateDirectory(partial));
     for (const std::string& name : names)
-      RETURN_IF_ERROR(fs.Link(JoinPath(directory, name), JoinPath(folder, name)));
-    for (const std::string& path : {folder, directory}) {
-      // FAILPOINT: engine_move_sync
-      RETURN_IF_ERROR(SyncStep("engine_move_sync", [&] { return fs.SyncDirectory(path); }));
-    }
+      RETURN_IF_ERROR(fs.Link(JoinPath(directory, name), JoinPath(partial, name)));
+    RETURN_IF_ERROR(SyncEngineNames(fs, partial));
+    RETURN_IF_ERROR(fs.Rename(partial, folder));
+    RETURN_IF_ERROR(SyncEngineNames(fs, directory));
   }
-  return RemoveEngineFiles(fs, directory);
+  return RemoveEngine(fs, directory, directory);
+}
+
+Status RemoveOrSetAside(Environment& environment, const std::string& directory,
+                        const std::string& name, const CurrentEngine& current) {
+  FileSystem& fs = environment.file_system();
+  const std::string path = JoinPath(directory, name);
+  if (name.starts_with(kSendFolderPrefix) || IsRemovingName(name)) return RemoveTree(fs, path);
+  if (!IsEngineFolderName(name) || current.path.ends_with("/" + name)) return OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> files, fs.List(path));
+  if (!HasTableOrWal(files) || IsLeftover(environment, path, current))
+    return RemoveEngine(fs, directory, path);
+  const std::string aside = JoinPath(directory, OldEngineName(environment.Seed()));
+  // FAILPOINT: engine_set_aside
+  return Step("engine_set_aside", [&] { return fs.Rename(path, aside); });
 }
 
 }  // namespace
 
 Status RemoveEngine(FileSystem& fs, const std::string& directory, const std::string& path) {
-  return path == directory ? RemoveEngineFiles(fs, directory) : RemoveTree(fs, path);
+  const std::string renamed = path + std::string(kRemovingSuffix);
+  Status marked =
+      path == directory ? CreateMarker(fs, directory, kTopRemovingName) : fs.Rename(path, renamed);
+  // A full disk needs the removal. If a crash then interrupts it, the rest is only set aside.
+  if (!marked.ok() && marked.error().code() != Code::kNoSpace) return marked;
+  if (path != directory) {
+    RETURN_IF_ERROR(SyncEngineNames(fs, directory));
+    return RemoveTree(fs, marked.ok() ? renamed : path);
+  }
+  RETURN_IF_ERROR(RemoveEngineFiles(fs, directory));
+  RETURN_IF_ERROR(SyncEngineNames(fs, directory));
+  return RemoveMarker(fs, directory, kTopRemovingName);
 }
 
-Result<std::vector<std::string>> RemoveOldEngines(Environment& environment,
-                                                  const std::string& directory,
-                                                  const std::string& current,
-                                                  const AppliedState& state, NodeId self) {
-  FileSystem& fs = environment.file_system();
-  const Status moved =
-      current != directory ? MoveEngineToFolder(environment, directory) : OkStatus();
-  // Without free space or hard links, those files stay where they are and do no harm.
-  if (!moved.ok() && moved.error().code() != Code::kNoSpace &&
-      moved.error().code() != Code::kNotSupported)
-    return moved.error();
-  std::vector<std::string> set_aside;
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
+Status RemoveOldEngines(Environment& environment, const std::string& directory,
+                        const CurrentEngine& current) {
+  Status outcome =
+      current.path != directory ? MoveEngineToFolder(environment, directory) : OkStatus();
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, environment.file_system().List(directory));
   for (const std::string& name : names) {
-    const std::string path = JoinPath(directory, name);
-    if (name.starts_with(kSendFolderPrefix)) RETURN_IF_ERROR(RemoveTree(fs, path));
-    if (!IsEngineFolderName(name) || current.ends_with("/" + name)) continue;
-    ASSIGN_OR_RETURN(const bool is_leftover, IsLeftover(environment, path, state, self));
-    if (is_leftover) {
-      RETURN_IF_ERROR(RemoveTree(fs, path));
-      continue;
-    }
-    set_aside.push_back(JoinPath(directory, "old-" + EngineFolderName(environment.Seed())));
-    // FAILPOINT: engine_set_aside
-    RETURN_IF_ERROR(Step("engine_set_aside", [&] { return fs.Rename(path, set_aside.back()); }));
+    const Status done = RemoveOrSetAside(environment, directory, name, current);
+    if (outcome.ok()) outcome = done;
   }
-  return set_aside;
+  return outcome;
 }
 
 }  // namespace beachdb::cluster

@@ -1,8 +1,10 @@
 // Cuts the power while a joining node fetches and installs a snapshot.
 #include "sim/power_cut.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include <gtest/gtest.h>
 
@@ -19,6 +21,7 @@ namespace {
 struct Installation {
   DiskJournal journal;
   std::string folder;
+  ClusterId cluster = 0;
   NodeId member = 0;  // the only one that the snapshot names
   std::size_t joined = 0;
   std::size_t fetched = 0;
@@ -37,6 +40,7 @@ Installation RecordInstallation(const std::function<void(TransferRig&, SimDisk&)
     const Result<FetchedSnapshot> snapshot = rig.Fetch(3);
     ASSERT_TRUE(snapshot.ok()) << snapshot.error().message();
     run.folder = snapshot->folder;
+    run.cluster = snapshot->state.cluster;
     run.member = snapshot->state.members.members.front().id;
     run.fetched = disk.Mark();
     ASSERT_TRUE(served.Replace(run.folder).ok());
@@ -45,6 +49,12 @@ Installation RecordInstallation(const std::function<void(TransferRig&, SimDisk&)
   });
   run.journal = disk.TakeJournal();
   return run;
+}
+
+std::vector<std::string> NamesWith(SimDisk& disk, std::string_view part) {
+  std::vector<std::string> names = *disk.List("/b");
+  std::erase_if(names, [&](const std::string& name) { return name.find(part) == name.npos; });
+  return names;
 }
 
 // Returns what is wrong with the disk after a power cut at `position`, or an empty string.
@@ -58,8 +68,9 @@ std::string ProblemAfterCut(const Installation& run, std::size_t position, const
   ServedDb served(disk, "/b", MemberOptions(world), NoPreparation);
   if (const Status opened = served.Open(); !opened.ok()) return opened.error().message();
   const AppliedState state = *ReadAppliedState(*served.Current());
-  const auto set_aside = RemoveOldEngines(world, "/b", served.path(), state, run.member);
-  if (!set_aside.ok() || !set_aside->empty()) return "old databases cannot be removed";
+  const CurrentEngine current{served.path(), {run.cluster}, run.member, state.position.index};
+  if (!RemoveOldEngines(world, "/b", current).ok() || !NamesWith(disk, "old-").empty())
+    return "old databases cannot be removed";
   if (served.path() == "/b") {
     if (position > run.replaced) return "the installation was lost";
     return HoldsStateAt(*served.Current(), 0) ? "" : "the old state has changed";
@@ -119,7 +130,8 @@ bool ForeignDatabaseSurvivesEveryCut() {
   EXPECT_TRUE(
       ReplaceFileDurably(disk, "/b", kEngineName, EncodeEngineFile(EngineFolderName(7))).ok());
   const std::size_t begin = disk.Mark();
-  EXPECT_EQ(RemoveOldEngines(world, "/b", own, {}, 1)->size(), 1u);
+  EXPECT_TRUE(RemoveOldEngines(world, "/b", {own, {5}, 1}).ok());
+  EXPECT_EQ(NamesWith(disk, "old-").size(), 1u);
   const std::size_t end = disk.Mark();
   const DiskJournal journal = disk.TakeJournal();
   DiskHistory history(journal);
@@ -127,7 +139,7 @@ bool ForeignDatabaseSurvivesEveryCut() {
     history.AdvanceTo(position);
     SimDisk after(history.Cut({DataFate::kLost, NameFate::kSubset}, position));
     SimWorld next(after, 2, SimWorld::Threads::kInline);
-    EXPECT_TRUE(RemoveOldEngines(next, "/b", own, {}, 1).ok());
+    EXPECT_TRUE(RemoveOldEngines(next, "/b", {own, {5}, 1}).ok());
     const auto holds_key = [&](const std::string& name) {
       const Result<Db> db = Db::OpenReadOnly("/b/" + name, MemberOptions(next));
       return name.starts_with("old-engine-") && db.ok() && *db->Get("key") == "value";
@@ -142,6 +154,76 @@ TEST(SnapshotPowerCutTest, AForeignDatabaseIsSetAsideWhole) {
   ASSERT_TRUE(ArmFailpoints("engine_move_sync=skip").ok());
   EXPECT_FALSE(ForeignDatabaseSurvivesEveryCut());
   DisarmFailpoints();
+}
+
+// The directory /b of node 1 of cluster 5 has a second database, at the top or in a subdirectory.
+class UnusedEngineTest : public testing::TestWithParam<bool> {
+ protected:
+  void Create(ClusterId cluster, std::uint64_t index) {
+    ASSERT_TRUE(disk_.CreateDirectory("/b").ok() && disk_.SyncDirectory("/").ok());
+    Db db = *Db::Open(path_, MemberOptions(world_));
+    ASSERT_TRUE(db.Put("key", "value").ok());
+    ASSERT_TRUE(WriteAppliedState(db, {cluster, {index, 1}, 0, {{{1, true, {}}}}}).ok());
+    ASSERT_TRUE(db.Close().ok());
+    ASSERT_TRUE(ReplaceFileDurably(disk_, "/b", kEngineName, EncodeEngineFile(own_)).ok());
+  }
+  Status Clean(Environment& environment) {
+    return RemoveOldEngines(environment, "/b", {"/b/" + own_, {5}, 1, 10});
+  }
+  void ExpectTableIsSetAside() {
+    const std::vector<std::string> aside = NamesWith(disk_, "old-engine-");
+    ASSERT_EQ(aside.size(), 1u);
+    EXPECT_TRUE(std::ranges::any_of(*disk_.List("/b/" + aside[0]), [](const std::string& name) {
+      return name.ends_with(".sst");
+    }));
+  }
+
+  SimDisk disk_;
+  SimWorld world_{disk_, 1, SimWorld::Threads::kInline};
+  const std::string own_ = EngineFolderName(7);
+  const std::string path_ = GetParam() ? "/b" : "/b/" + EngineFolderName(8);
+};
+
+INSTANTIATE_TEST_SUITE_P(AtTheTopOrNot, UnusedEngineTest, testing::Bool());
+
+TEST_P(UnusedEngineTest, AnIncompleteDatabaseIsSetAside) {
+  Create(5, 3);
+  ASSERT_TRUE(disk_.RemoveFile(path_ + "/CURRENT").ok());
+  EXPECT_TRUE(Clean(world_).ok());
+  ExpectTableIsSetAside();
+}
+
+TEST_P(UnusedEngineTest, ANewerDatabaseOfAnotherClusterIsSetAside) {
+  Create(6, 20);
+  EXPECT_TRUE(Clean(world_).ok());
+  ExpectTableIsSetAside();
+}
+
+TEST_P(UnusedEngineTest, ADatabaseWithAnIoErrorIsSetAside) {
+  Create(5, 3);
+  EnvironmentOver<FaultFileSystem> failing(world_);
+  failing.files().Inject({.ops = {FileOp::kRead}, .name = "MANIFEST"});
+  EXPECT_TRUE(Clean(failing).ok());
+  ExpectTableIsSetAside();
+}
+
+TEST_P(UnusedEngineTest, AnInterruptedRemovalIsCompleted) {
+  Create(5, 3);
+  const std::size_t begin = disk_.Mark();
+  ASSERT_TRUE(Clean(world_).ok());
+  const std::size_t end = disk_.Mark();
+  const DiskJournal journal = disk_.TakeJournal();
+  DiskHistory history(journal);
+  for (std::size_t position = begin; position <= end; ++position) {
+    history.AdvanceTo(position);
+    for (const NameFate names : {NameFate::kKept, NameFate::kSubset}) {
+      SimDisk after(history.Cut({DataFate::kLost, names}, position));
+      SimWorld next(after, 2, SimWorld::Threads::kInline);
+      ASSERT_TRUE(Clean(next).ok());
+      EXPECT_EQ(NamesWith(after, "engine"), std::vector<std::string>()) << "cut at " << position;
+      EXPECT_EQ(NamesWith(after, ".sst"), std::vector<std::string>()) << "cut at " << position;
+    }
+  }
 }
 
 TEST(SnapshotPowerCutTest, AFileWhoseSyncFailedIsFetchedAgain) {

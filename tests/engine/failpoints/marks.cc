@@ -38,6 +38,7 @@ constexpr struct {
     {"server/snapshots/download.cc", "fs_.RemoveFile("},         // the file is fetched again
     {"server/raft_store/offline.cc", "fs_.RemoveFile("},         // offline_step_sync follows
     {"server/raft_store/offline.cc", "fs_.Rename("},
+    {"server/snapshots/old_engines.cc", "fs.Rename("},      // engine_move_sync follows
     {"server/archive/timeline_file.cc", "fs.RemoveFile("},  // the file may return
 };
 

@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
+#include "raft_store/set_aside.h"
 #include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {
@@ -103,13 +104,11 @@ Status RaftGroup::OpenFiles(GroupId group, const AppliedState& applied) {
   RETURN_IF_ERROR(RemoveMarker(environment.file_system(), shard.directory, kLogPendingName));
 
   // Only now is it known that the node needs no other database.
-  ASSIGN_OR_RETURN(
-      const std::vector<std::string> set_aside,
-      RemoveOldEngines(environment, shard.directory, shard.db.path(), applied, context_.id));
-  for (const std::string& path : set_aside) {
-    context_.logger.Warning("moved a database that this node does not use to " + path +
-                            "; remove it unless you need its keys");
-  }
+  const Status removed = RemoveOldEngines(
+      environment, shard.directory, {shard.db.path(), group, context_.id, applied.position.index});
+  if (!removed.ok())
+    context_.logger.Warning("cannot remove an unused database: " + removed.error().message());
+  RETURN_IF_ERROR(WarnOfOldEngines(environment.file_system(), shard.directory, context_.logger));
   // The log lacks the applied entry in a new cluster, and after a crash during the installation of
   // a snapshot.
   return log_->TermAt(passed_.index) == passed_.term ? OkStatus() : log_->Reset(passed_);
