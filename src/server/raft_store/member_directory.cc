@@ -104,6 +104,8 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
                                    NodeId node) {
   Environment& environment = *options.environment;
   FileSystem& fs = environment.file_system();
+  const std::string lock = JoinPath(directory, kLockName);
+  ASSIGN_OR_RETURN(const NameKind lock_kind, fs.KindOf(lock));
   ASSIGN_OR_RETURN(Db db, OpenStandalone(directory, options));
   ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db));
   if (has_keys) {
@@ -112,11 +114,16 @@ Result<NodeIdentity> PrepareToJoin(const std::string& directory, const Options& 
                      " holds a database with keys, which joining a cluster would discard: use an "
                      "empty directory, or start a new cluster from this one");
   }
-  // A member's keys may all be in its log or in its shards. With the marker, the state is only that
-  // of an interrupted FoundCluster.
+  // A member's keys may all be in its log or in its shards. An interrupted FoundCluster leaves the
+  // first term and the marker. Older releases leave only the file LOCK, which no member has.
   ASSIGN_OR_RETURN(const AppliedState state, ReadAppliedState(db));
-  ASSIGN_OR_RETURN(const bool is_new, fs.Exists(JoinPath(directory, kLogPendingName)));
+  ASSIGN_OR_RETURN(const bool has_marker, fs.Exists(JoinPath(directory, kLogPendingName)));
+  const bool is_new =
+      state.position.term <= 1 && !state.seal && (has_marker || lock_kind == NameKind::kFile);
   if (state.cluster != 0 && !is_new) {
+    // The next start must not take the lock of this call for evidence.
+    RETURN_IF_ERROR(db.Close());
+    if (lock_kind == NameKind::kNothing) RETURN_IF_ERROR(RemoveMarker(fs, directory, kLockName));
     return Error(Code::kInvalidArgument,
                  directory + " holds the database of a member of the cluster " +
                      IdText(state.cluster) +

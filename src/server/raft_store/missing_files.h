@@ -8,16 +8,19 @@
 // Invariants:
 //   1. A marker is durable before NODE requires the file that the marker stands for.
 //   2. A marker is durably gone before the node votes, or before it creates a replica.
-//   3. A check that fails has changed nothing, so the node starts as before when its files return.
+//   3. The checks change nothing, and a refused start creates no marker.
 //
-// Older builds ignore the markers, and their directories need none.
+// Older builds neither create nor remove the markers. The checks therefore accept their new
+// directories on other evidence, and ignore raft.pending once the node's data shows an election.
 #pragma once
 
 #include <cstdint>
 #include <string>
 #include <string_view>
 
+#include "beachdb/db.h"
 #include "beachdb/result.h"
+#include "io/environment.h"
 #include "io/file_system.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
@@ -36,15 +39,36 @@ Status RemoveMarker(FileSystem& fs, const std::string& directory, std::string_vi
 // the file that makes them usable. The directory need not exist. REQUIRES: it has no file NODE.
 Status CheckDirectoryWithoutNode(FileSystem& fs, const std::string& directory);
 
-// Returns kCorruption if the directory of the replica of `shard` lacks its database or its vote,
-// unless it is known to be new. Opening the two then checks their other files.
-Status CheckMemberFiles(FileSystem& fs, const std::string& directory, const NodeIdentity& identity,
-                        ShardNumber shard);
+// Returns kCorruption if the directory of the replica of `shard` lacks its database, unless the
+// node is known to have had none. Opening the database then checks its other files.
+Status CheckDatabaseExists(Environment& environment, const std::string& directory,
+                           const NodeIdentity& identity, ShardNumber shard);
+
+// Returns whether the directory shows that the node has yet to create its vote. `applied` is the
+// state of its database.
+Result<bool> IsBeforeFirstVote(FileSystem& fs, const std::string& directory,
+                               const NodeIdentity& identity, const AppliedState& applied);
+// Returns kCorruption if the directory lacks its vote, unless IsBeforeFirstVote holds.
+Status CheckVoteExists(FileSystem& fs, const std::string& directory, const NodeIdentity& identity,
+                       ShardNumber shard, const AppliedState& applied);
+
+// Returns kCorruption if the database at `path`, which the first snapshot will replace, has a key
+// that is still valid at `wall_ms`. The database's own clock is 0 until that snapshot.
+Status CheckHasNoOwnKeys(const Db& db, const std::string& path, std::uint64_t wall_ms);
+
+// Returns whether the directory has no vote, no table and no replica.
+Result<bool> HoldsOnlyAnId(FileSystem& fs, const std::string& directory);
 
 // Returns kCorruption if the node may have had replicas, but lacks the file SHARDS. `root` is the
 // state of the database in the data directory.
 Status CheckShardsFileExists(FileSystem& fs, const std::string& directory,
                              const NodeIdentity& identity, const AppliedState& root);
+// Creates the marker if a sharded node has no file SHARDS. REQUIRES: the check above has passed.
+Status MarkShardsFileAsPending(FileSystem& fs, const std::string& directory,
+                               const NodeIdentity& identity);
+// Makes the seal in the root's database durable, which CheckShardsFileExists relies on. Returns
+// false if the database has no seal yet. The node must not create a replica until this succeeds.
+Result<bool> FlushSeal(Db& root);
 
 // Returns kCorruption if the Raft log in `directory` has ever continued a cluster's data.
 Status CheckLogIsUnused(FileSystem& fs, const std::string& directory);

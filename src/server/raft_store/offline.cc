@@ -94,13 +94,14 @@ class StoppedMember {
     const Member* self = old.members.Find(identity.node);
     const Membership members{{{identity.node, true, self ? self->addresses : Addresses()}},
                              version};
-    RETURN_IF_ERROR(WriteAppliedState(
-        db,
-        {identity.cluster, {db.AppliedIndex() + 1, 1}, std::min(old.time_ms, NowMs()), members}));
+    const LogPosition start{db.AppliedIndex() + 1, 1};
+    RETURN_IF_ERROR(
+        WriteAppliedState(db, {identity.cluster, start, std::min(old.time_ms, NowMs()), members}));
     RETURN_IF_ERROR(db.Flush());
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
+    RETURN_IF_ERROR(ReplaceMarkerWithFiles(identity, start));
     return identity;
   }
 
@@ -139,6 +140,7 @@ class StoppedMember {
           "this node is not the only member of its cluster: remove the other members first (beach "
           "cluster remove), or run beach cluster recover if they are lost");
     }
+    if (node_.unfinished == Unfinished::kNone) RETURN_IF_ERROR(PrepareToLeave(report));
     RETURN_IF_ERROR(Begin(Unfinished::kLeave));
     ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
     std::string state_end(kStatePrefix);
@@ -191,6 +193,9 @@ class StoppedMember {
                                 old.cluster, old.replaces};
     RETURN_IF_ERROR(CreateMarker(fs_, directory_, kLogPendingName));
     RETURN_IF_ERROR(WriteNodeIdentity(fs_, directory_, identity));
+    // A server that rejoins by itself creates the files at once.
+    if (confirmed_id == 0 && identity.cluster != 0)
+      RETURN_IF_ERROR(ReplaceMarkerWithFiles(identity, {}));
     return Rejoined{identity, aside};
   }
 
@@ -234,6 +239,38 @@ class StoppedMember {
   Status FinishStep() const {
     // FAILPOINT: offline_step_sync
     return SyncStep("offline_step_sync", [&] { return fs_.SyncDirectory(directory_); });
+  }
+
+  // Creates the files that raft.pending stands for, because an older server would leave that marker
+  // in place. `start` is the position of the database, or zero if the node has none yet.
+  Status ReplaceMarkerWithFiles(const NodeIdentity& identity, LogPosition start) const {
+    const auto create = [&]() -> Status {
+      if (start.index == 0) {
+        Options options = options_;
+        options.create_if_missing = true;
+        ASSIGN_OR_RETURN(Db db, Db::Open(directory_, options));
+        RETURN_IF_ERROR(db.Close());
+      }
+      return CreateRaftFiles(environment_, directory_, {identity.cluster}, start);
+    };
+    Status created = create();
+    if (created.ok()) return RemoveMarker(fs_, directory_, kLogPendingName);
+    // With the marker, the server creates the files once the disk has space.
+    return created.error().code() == Code::kNoSpace ? OkStatus() : created;
+  }
+
+  // Applies the log before NODE names the command, because a repeated command needs no log.
+  Status PrepareToLeave(const MemberReport& report) const {
+    if (report.log_lost) {
+      return Refusal(fmt::format(
+          "the Raft log or the vote is missing, so the database may lack acknowledged writes: put "
+          "{} back, or give up the writes after index {} with beach cluster recover, and then "
+          "repeat this command",
+          RaftDirectory(directory_), report.applied.position.index));
+    }
+    ASSIGN_OR_RETURN(Db db, Db::Open(directory_, options_));
+    RETURN_IF_ERROR(ApplyLog(db));
+    return db.Close();
   }
 
   Status RemoveMemberFiles() const {
@@ -283,10 +320,10 @@ class StoppedMember {
     const LogPosition applied = report.applied.position;
     ASSIGN_OR_RETURN(const std::unique_ptr<RaftLog> log, OpenLog(applied.index));
     ASSIGN_OR_RETURN(const std::optional<std::uint64_t> term, ReadStoredTerm());
-    ASSIGN_OR_RETURN(const bool is_new, fs_.Exists(PathOf(kLogPendingName)));
-    ASSIGN_OR_RETURN(const bool is_restored, fs_.Exists(PathOf(kRestoredFolder)));
+    ASSIGN_OR_RETURN(const bool is_new,
+                     IsBeforeFirstVote(fs_, directory_, node_.identity, report.applied));
     report.term = std::max(report.term, term.value_or(0));
-    report.log_lost = !is_new && !is_restored && term.value_or(0) < applied.term;
+    report.log_lost = !is_new && term.value_or(0) < applied.term;
     if (log == nullptr) return OkStatus();
     if (log->base().index > applied.index) {
       return Error(Code::kCorruption,
@@ -395,12 +432,31 @@ class StoppedMember {
     return SyncStep("offline_link_sync", [&] { return fs_.SyncDirectory(to); });
   }
 
+  // Renames the databases other than the one at `current`, unless they cannot have a key.
+  Status SetOtherDatabasesAside(const std::string& current) const {
+    ASSIGN_OR_RETURN(std::vector<std::string> names, fs_.List(directory_));
+    for (const std::string& name : names) {
+      if (!IsEngineFolderName(name) || current.ends_with("/" + name)) continue;
+      ASSIGN_OR_RETURN(const std::vector<std::string> files, fs_.List(PathOf(name)));
+      RETURN_IF_ERROR(HasTableOrWal(files)
+                          ? fs_.Rename(PathOf(name), PathOf(OldEngineName(environment_.Seed())))
+                          : RemoveTree(fs_, PathOf(name)));
+    }
+    if (current == directory_) return OkStatus();
+    std::erase_if(names, [](const std::string& name) { return !IsEngineFile(name); });
+    if (HasTableOrWal(names)) {
+      RETURN_IF_ERROR(LinkAll(directory_, names, PathOf(OldEngineName(environment_.Seed()))));
+      RETURN_IF_ERROR(FinishStep());
+    }
+    return RemoveEngineFiles(fs_, directory_);
+  }
+
   // Puts the database into the data directory itself, where every build looks for it, and removes
-  // the subdirectories of all databases and snapshots.
+  // the subdirectories of snapshots.
   Status MoveDatabaseToTop() const {
     ASSIGN_OR_RETURN(const std::string path, EnginePath(fs_, directory_));
+    RETURN_IF_ERROR(SetOtherDatabasesAside(path));
     if (path != directory_) {
-      RETURN_IF_ERROR(RemoveEngineFiles(fs_, directory_));
       ASSIGN_OR_RETURN(std::vector<std::string> files, fs_.List(path));
       std::erase_if(files, [](const std::string& name) { return !IsEngineFile(name); });
       RETURN_IF_ERROR(LinkAll(path, files, directory_));
@@ -409,7 +465,9 @@ class StoppedMember {
     }
     ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
     for (const std::string& name : names) {
-      if (IsEngineFolderName(name) || name == kFetchFolder || name.starts_with(kSendFolderPrefix))
+      // The only database folder that is left is the one that has just been linked.
+      if (IsEngineFolderName(name) || IsRemovingName(name) || name == kFetchFolder ||
+          name.starts_with(kSendFolderPrefix))
         RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
     }
     return OkStatus();

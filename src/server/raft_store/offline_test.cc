@@ -1,5 +1,6 @@
 #include "raft_store/offline.h"
 
+#include <algorithm>
 #include <functional>
 #include <optional>
 #include <string>
@@ -8,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/failpoint.h"
+#include "base/try.h"
 #include "format/member_files.h"
 #include "format/text_line.h"
 #include "raft_store/missing_files.h"
@@ -15,6 +17,7 @@
 #include "raft_store/raft_log.h"
 #include "raft_store/replica_directory.h"
 #include "raft_store/set_aside.h"
+#include "raft_store/vote_file.h"
 #include "server_base/data_directory.h"
 #include "server_base/served_db.h"
 #include "sim/sim_disk.h"
@@ -70,6 +73,7 @@ struct Machine {
     EXPECT_TRUE(batch.Put("new", "2").ok());
     const auto log =
         *RaftLog::Open(world, "/d/raft", {identity.cluster}, {.file_bytes = 64u << 10});
+    EXPECT_TRUE((*VoteFile::Open(disk, "/d/raft", {identity.cluster}))->Store({2, 0}).ok());
     EXPECT_TRUE(log->Reset({1, 1}).ok());
     log->Append({2, 2, EntryKind::kMembers, EncodeMembers(members)}, 1);
     log->Append(
@@ -122,8 +126,24 @@ NodeIdentity IdentityOn(Machine& machine) {
   return identity.ok() ? identity->value_or(NodeIdentity()) : NodeIdentity();
 }
 
+// Makes the checks of a starting server.
 Status CheckFilesOn(Machine& machine) {
-  return CheckMemberFiles(machine.disk, "/d", IdentityOn(machine), kRootShard);
+  const NodeIdentity identity = IdentityOn(machine);
+  RETURN_IF_ERROR(CheckDatabaseExists(machine.world, "/d", identity, kRootShard));
+  ServedDb served = machine.Served();
+  RETURN_IF_ERROR(served.Open());
+  ASSIGN_OR_RETURN(const AppliedState state, ReadAppliedState(*served.Current()));
+  RETURN_IF_ERROR(CheckVoteExists(machine.disk, "/d", identity, kRootShard, state));
+  return CheckShardsFileExists(machine.disk, "/d", identity, state);
+}
+
+void RemoveNames(Machine& machine, const Keys& names) {
+  for (const std::string& name : names) ASSERT_TRUE(RemoveTree(machine.disk, "/d/" + name).ok());
+}
+
+void StoreState(Machine& machine, const AppliedState& state) {
+  Db db = *Db::Open("/d", machine.options(LogOwner::kCaller));
+  ASSERT_TRUE(WriteAppliedState(db, state).ok() && db.Flush().ok());
 }
 
 TEST(MemberDirectoryTest, NodeHasTheDocumentedFormatAndDamageIsReported) {
@@ -291,6 +311,7 @@ TEST(MemberDirectoryTest, UnrelatedFilesNamedNodeOrEngineHaveNoEffectAndAreKept)
 TEST(MissingFilesTest, AnInspectionCreatesNeitherAVoteNorALog) {
   Machine m;
   m.MakeMember(true, false);
+  RemoveNames(m, {"raft/VOTE"});
   EXPECT_TRUE(Inspect("/d", m.options())->log_lost);
   EXPECT_TRUE(IsRefused(CheckFilesOn(m), "/d/raft/VOTE is missing"));
   ASSERT_TRUE(RemoveTree(m.disk, "/d/raft").ok() && m.disk.CreateDirectory("/d/raft").ok());
@@ -308,17 +329,194 @@ TEST(MissingFilesTest, NoToolDropsALogWhoseDatabaseIsMissing) {
   EXPECT_TRUE(IsRefused(Withdraw("/d", m.options()), "may hold writes"));
 }
 
+// Leaves only the files that the rejoin of an older release leaves.
+void RemoveDatabaseAndLog(Machine& m) {
+  ASSERT_TRUE(RemoveEngineFiles(m.disk, "/d").ok());
+  RemoveNames(m, {"raft"});
+}
+
 TEST(MissingFilesTest, TheRejoinOfAnOlderReleaseNeedsNoMarker) {
   Machine m;
   m.MakeMember(true, false);
   NodeIdentity identity = Rejoin("/d", m.options())->identity;
-  ASSERT_TRUE(RemoveMarker(m.disk, "/d", kLogPendingName).ok());
+  RemoveDatabaseAndLog(m);
   EXPECT_TRUE(CheckFilesOn(m).ok());
   // The version rises when the node gets its first snapshot.
-  ASSERT_TRUE(RemoveMarker(m.disk, "/d", kLogPendingName).ok());
+  RemoveDatabaseAndLog(m);
   identity.version = kProtocolVersion;
   ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
   EXPECT_TRUE(IsRefused(CheckFilesOn(m), "/d/CURRENT is missing"));
+}
+
+// In a cluster of the first version, a voter that has once rejoined has the same NODE for ever.
+TEST(MissingFilesTest, AnOlderRejoinWithoutEvidenceMustBeRepeated) {
+  for (const bool keeps_copy : {true, false}) {
+    Machine m;
+    const NodeIdentity old = m.MakeMember(true, false);
+    AppliedState state = m.State();
+    state.position = {4, 2};
+    state.members.members.push_back({99, true, {}});
+    state.members.version = keeps_copy ? kFirstVersion : kProtocolVersion;
+    StoreState(m, state);
+    ASSERT_TRUE(Rejoin("/d", m.options()).ok());
+    RemoveDatabaseAndLog(m);
+    if (!keeps_copy) RemoveNames(m, {OldCopyName(old.node)});
+    EXPECT_TRUE(IsRefused(CheckFilesOn(m), "beach cluster rejoin /d"));
+    EXPECT_TRUE(*HoldsOnlyAnId(m.disk, "/d"));
+    EXPECT_EQ(Rejoin("/d", m.options())->identity.replaces, old.node);
+    EXPECT_TRUE(CheckFilesOn(m).ok());
+    EXPECT_FALSE(*HoldsOnlyAnId(m.disk, "/d"));
+  }
+}
+
+TEST(MissingFilesTest, AnInterruptedJoinOfAnOlderReleaseContinuesUnlessItMayHaveVoted) {
+  Machine m;
+  NodeIdentity identity = *PrepareToJoin("/d", m.options());
+  RemoveNames(m, {"raft.pending"});
+  identity.cluster = 5;
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+  ASSERT_TRUE(RaftLog::Open(m.world, "/d/raft", {5}, {.file_bytes = 64u << 10}).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+
+  ASSERT_TRUE(m.disk.CreateDirectory("/d/" + EngineFolderName(7)).ok());
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "VOTE is missing"));
+  RemoveNames(m, {EngineFolderName(7)});
+  identity.newcomer = true;
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "beach cluster rejoin /d"));
+  EXPECT_TRUE(Rejoin("/d", m.options()).ok() && CheckFilesOn(m).ok());
+}
+
+TEST(MissingFilesTest, AnInterruptedFirstStartOfAnOlderReleaseCanBeRecovered) {
+  Machine m;
+  ASSERT_TRUE(InitCluster("/d", m.options(), {}).ok());
+  RemoveNames(m, {"raft.pending"});
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "beach cluster recover /d"));
+  EXPECT_TRUE(Recover("/d", m.options()).ok() && CheckFilesOn(m).ok());
+}
+
+TEST(MissingFilesTest, OnlyAFounderThatNeverBecameAMemberMayJoinAnotherCluster) {
+  Machine m;
+  ASSERT_TRUE(InitCluster("/d", m.options(), {}).ok());
+  RemoveNames(m, {"raft.pending", "NODE", "LOCK"});
+  for (int start = 0; start < 2; ++start)
+    EXPECT_TRUE(IsRefused(PrepareToJoin("/d", m.options()), "database of a member"));
+  ASSERT_TRUE(m.disk.Lock("/d/LOCK").ok());
+  EXPECT_TRUE(PrepareToJoin("/d", m.options()).ok());
+}
+
+// An older server may run after the tool, and leaves a marker in place.
+TEST(MissingFilesTest, NoMarkerOutlivesARecoveryOrARejoinOrCountsAfterAnElection) {
+  Machine m;
+  m.MakeMember(true, false);
+  ASSERT_TRUE(Recover("/d", m.options()).ok());
+  RemoveNames(m, {"raft"});
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "VOTE is missing"));
+
+  ASSERT_TRUE(CreateMarker(m.disk, "/d", kLogPendingName).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+  AppliedState state = m.State();
+  state.position = {state.position.index + 1, 2};
+  state.members.members.push_back({99, true, {}});
+  StoreState(m, state);
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "VOTE is missing"));
+  EXPECT_TRUE(Inspect("/d", m.options())->log_lost);
+
+  ASSERT_TRUE(Rejoin("/d", m.options()).ok());
+  EXPECT_FALSE(m.disk.Has("/d/raft.pending"));
+}
+
+TEST(MissingFilesTest, AKeyThatHasExpiredDoesNotKeepANodeFromJoining) {
+  Machine m;
+  const std::uint64_t now_ms = m.world.clock().WallMicros() / 1000;
+  Db db = *Db::Open("/d", m.options());
+  ASSERT_TRUE(db.SetClockMs([] { return std::uint64_t{0}; }).ok());
+  ASSERT_TRUE(db.PutExpiringMs("expired", "1", now_ms).ok());
+  EXPECT_TRUE(CheckHasNoOwnKeys(db, "/d", now_ms).ok());
+  EXPECT_TRUE(IsRefused(CheckHasNoOwnKeys(db, "/d", now_ms - 1), "holds keys"));
+  ASSERT_TRUE(db.Put("lasting", "2").ok());
+  EXPECT_TRUE(IsRefused(CheckHasNoOwnKeys(db, "/d", now_ms), "holds keys"));
+}
+
+// Returns the root's state in the first part of a restore, whose node is 7.
+AppliedState RestoredRootState() {
+  ShardingSettings settings{.layout = {}};
+  settings.parts.emplace_back();
+  settings.parts[0].shards = {2};
+  settings.parts[0].owner = 7;
+  const Membership members{{{7, true, {}}}, kShardsVersion, 0, settings};
+  const SealRecord seal{.seal = {{}, 2, 3}, .index = 1, .is_retired = true};
+  return {5, {1, 1}, 0, members, std::nullopt, seal};
+}
+
+TEST(MissingFilesTest, ARestoredPartIsNewOnlyWhileItsReplicasCannotHaveRun) {
+  Machine m;
+  AppliedState state = RestoredRootState();
+  StoreState(m, state);
+  const NodeIdentity identity{.node = 7, .cluster = 5, .version = kShardsVersion, .sharded = true};
+  ASSERT_TRUE(WriteNodeIdentity(m.disk, "/d", identity).ok());
+  ASSERT_TRUE(m.disk.CreateDirectory("/d/restored-shards/2").ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+  // An older release may end after each of these steps.
+  ASSERT_TRUE(RaftLog::Open(m.world, "/d/raft", {5}, {.file_bytes = 64u << 10}).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+  ASSERT_TRUE(CreateRaftFiles(m.world, "/d", {5}, {1, 1}).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+
+  ASSERT_TRUE(m.disk.CreateDirectory("/d/shards/2").ok());
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "/d/SHARDS is missing"));
+  RemoveNames(m, {"shards"});
+  // A node whose part has another owner keeps the folder, and may get other replicas.
+  state.position = {2, 2};
+  state.members.sharding.value().parts[0].owner = 8;
+  StoreState(m, state);
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "create the empty file /d/SHARDS.pending"));
+  EXPECT_FALSE(m.disk.Has("/d/SHARDS.pending") || m.disk.Has("/d/raft.pending"));
+  ASSERT_TRUE(MarkShardsFileAsPending(m.disk, "/d", identity).ok());
+  EXPECT_TRUE(CheckFilesOn(m).ok());
+  RemoveNames(m, {"raft"});
+  EXPECT_TRUE(IsRefused(CheckFilesOn(m), "VOTE is missing"));
+}
+
+TEST(MissingFilesTest, TheSealSurvivesAPowerCutOnceItIsFlushed) {
+  Machine m;
+  Db db = *Db::Open("/d", m.options(LogOwner::kCaller));
+  EXPECT_FALSE(*FlushSeal(db));
+  ASSERT_TRUE(WriteAppliedState(db, RestoredRootState()).ok());
+  EXPECT_TRUE(*FlushSeal(db));
+  const std::size_t flushed = m.disk.Mark();
+  ASSERT_TRUE(db.Close().ok());
+  const DiskJournal journal = m.disk.TakeJournal();
+  DiskHistory history(journal);
+  history.AdvanceTo(flushed);
+  EXPECT_TRUE(Machine(history.Cut({}, 1)).State().seal.has_value());
+}
+
+TEST(OfflineTest, LeaveRefusesToDropAMissingLog) {
+  Machine m;
+  m.MakeMember(false, false);
+  RemoveNames(m, {"raft"});
+  EXPECT_TRUE(IsRefused(Leave("/d", m.options()), "beach cluster recover"));
+  EXPECT_NE(IdentityOn(m).node, 0u);
+  ASSERT_TRUE(Recover("/d", m.options()).ok() && Leave("/d", m.options()).ok());
+  EXPECT_EQ(m.KeysIn(), Keys{"old"});
+}
+
+TEST(OfflineTest, LeaveSetsOtherDatabasesAside) {
+  Machine m;
+  ASSERT_TRUE(Db::Open("/d/other", m.options())->Put("other", "3").ok());
+  m.MakeMember(false, true);
+  ASSERT_TRUE(m.disk.Rename("/d/other", "/d/" + EngineFolderName(8)).ok());
+  ASSERT_TRUE(Leave("/d", m.options()).ok());
+  EXPECT_EQ(m.KeysIn(), (Keys{"new", "old"}));
+  std::vector<Keys> kept;
+  const Logger logger([&](LogLevel, std::string_view line) {
+    kept.push_back(m.KeysIn(std::string(line.substr(0, line.find(' ')))));
+  });
+  ASSERT_TRUE(WarnOfOldEngines(m.disk, "/d", logger).ok());
+  std::ranges::sort(kept);
+  EXPECT_EQ(kept, (std::vector<Keys>{{"old", "state"}, {"other"}}));
 }
 
 TEST(OfflineTest, EveryOperationIsRefusedWhileAServerRuns) {
@@ -362,7 +560,7 @@ TEST(OfflineTest, RecoverAppliesTheWholeLogAndSurvivesPowerCuts) {
                   (Membership{{{old.node, true, {"d:1", "d:2"}}}, kProtocolVersion}));
         EXPECT_LT(state.time_ms, Machine::kFutureMs);
         EXPECT_TRUE(CheckFilesOn(m).ok());
-        EXPECT_FALSE(*m.disk.Exists("/d/raft"));
+        EXPECT_EQ(Inspect("/d", m.options())->last, state.position) << "the old log is gone";
       });
 }
 
@@ -413,7 +611,8 @@ TEST(OfflineTest, RejoinMovesTheDataAsideAndSurvivesPowerCuts) {
         EXPECT_EQ(IdentityOn(m).replaces, old.node);
         EXPECT_TRUE(CheckFilesOn(m).ok());
         EXPECT_EQ(m.KeysIn("/d/old-" + IdText(old.node)), (Keys{"old", "state"}));
-        EXPECT_FALSE(*m.disk.Exists("/d/raft"));
+        const MemberReport report = *Inspect("/d", m.options());
+        EXPECT_TRUE(report.log.ok() && report.last.index == 0 && report.term == 0);
         ServedDb served = m.Served();
         ASSERT_TRUE(served.Open().ok());
         EXPECT_EQ(served.Current()->AppliedIndex(), 0u);

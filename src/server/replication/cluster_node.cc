@@ -59,6 +59,7 @@ Result<AppliedState> ClusterNode::OpenMember(NodeIdentity identity) {
   loop_ = std::make_unique<RootLoop>(context(), node_status(), links_, identity, options_.security,
                                      options_.peers);
   RETURN_IF_ERROR(loop_->Open(LendListeners(options_), applied));
+  RETURN_IF_ERROR(MarkShardsFileAsPending(shard.db.fs(), shard.directory, identity));
   if (options_.on_database_open) options_.on_database_open();
   return applied;
 }

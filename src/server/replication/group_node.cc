@@ -24,7 +24,8 @@ void GroupNode::SetContext(NodeContext context) {
 
 Result<AppliedState> GroupNode::OpenDatabase(const NodeIdentity& identity) {
   service::Shard& shard = context_->shard;
-  RETURN_IF_ERROR(CheckMemberFiles(shard.db.fs(), shard.directory, identity, shard.number));
+  Environment& environment = context_->service.environment;
+  RETURN_IF_ERROR(CheckDatabaseExists(environment, shard.directory, identity, shard.number));
   RETURN_IF_ERROR(shard.db.Open());
   ASSIGN_OR_RETURN(AppliedState applied, ReadAppliedState(*shard.db.Current()));
   if (applied.cluster != 0 && applied.cluster != identity.cluster) {
@@ -39,14 +40,12 @@ Result<AppliedState> GroupNode::OpenDatabase(const NodeIdentity& identity) {
                              "directory can open",
                              shard.directory, applied.shard_number()));
   }
-  // The first snapshot replaces the database of a new member.
-  if (applied.cluster != 0) return applied;
-  ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(*shard.db.Current()));
-  if (!has_keys) return applied;
-  return Error(Code::kCorruption,
-               fmt::format("{} holds keys that have not come from this node's cluster: move that "
-                           "database away, or start with an empty directory",
-                           shard.db.path()));
+  RETURN_IF_ERROR(CheckVoteExists(shard.db.fs(), shard.directory, identity, shard.number, applied));
+  if (applied.cluster == 0) {
+    RETURN_IF_ERROR(CheckHasNoOwnKeys(*shard.db.Current(), shard.db.path(),
+                                      environment.clock().WallMicros() / 1000));
+  }
+  return applied;
 }
 
 void GroupNode::CreateSequencer(AppliedState applied) {

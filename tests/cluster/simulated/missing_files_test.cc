@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "raft_store/member_directory.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/support/sample_size.h"
 
@@ -113,6 +114,33 @@ CLUSTER_TEST(MissingFilesTest, AStandaloneDatabaseThatReturnsToANewMemberIsSetAs
   node(late).settings.dir = "/db/" + names.front();
   Start(late);
   EXPECT_EQ(Ask(late, "GET standalone"), "\"1\"");
+}
+
+CLUSTER_TEST(MissingFilesTest, AStandaloneDatabaseWhoseKeysHaveExpiredJoins) {
+  Form(2);
+  const int late = AddNode();
+  node(late).settings.cluster = service::kClusterOff;
+  Start(late);
+  EXPECT_EQ(Ask(late, "SET brief 1 PX 2000"), "OK");
+  Stop(late);
+  Pass(3000);
+  node(late).settings.cluster = service::kClusterJoin;
+  Start(late);
+  AwaitVoters(3);
+}
+
+// An older release leaves such a directory if it ends while it joins.
+CLUSTER_TEST(MissingFilesTest, WithAutoRejoinANodeThatHasOnlyAnUnknownIdJoinsAnew) {
+  Form(2);
+  const int late = AddNode();
+  ASSERT_TRUE(machine(late).disk().CreateDirectory("/db").ok());
+  ASSERT_TRUE(cluster::WriteNodeIdentity(machine(late).disk(), "/db",
+                                         {.node = 7, .cluster = StatusOf(0).cluster})
+                  .ok());
+  node(late).settings.auto_rejoin = 1;
+  Start(late);
+  AwaitVoters(3);
+  EXPECT_NE(StatusOf(late).self, 7u);
 }
 
 std::uint64_t RunMissingFilesSeed(std::uint64_t seed, EventCounts& counts) {

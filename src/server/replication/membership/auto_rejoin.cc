@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/offline.h"
 #include "raft_store/set_aside.h"
 #include "replication/membership/lobby.h"
@@ -16,6 +18,10 @@
 
 namespace beachdb::cluster {
 namespace {
+
+// The node that asks compares this text, so it is a part of the protocol.
+constexpr std::string_view kNotAMemberObstacle =
+    "it is not a member; to add it, start it with an empty directory";
 
 // Returns whether the report was made after the request, and shows a node that holds all writes.
 bool VouchesFor(const NodeReport* report, const RejoinRequest& request) {
@@ -65,10 +71,14 @@ Status RemoveOldCopiesIfTight(service::Shard& shard) {
   return RemoveOldCopies(fs, directory);
 }
 
-Status AwaitGrant(const NodeContext& context, Lobby& lobby, NodeId member, const Error& damage) {
+// Returns true after a grant. Returns false if the node needs none, because it is not a member and
+// has nothing to set aside, as after an interrupted join.
+Result<bool> AwaitGrant(const NodeContext& context, Lobby& lobby, NodeId member,
+                        const Error& damage) {
   service::Shard& shard = context.shard;
   // The lock keeps the offline tools from changing the directory that the grant is meant for.
   ASSIGN_OR_RETURN(const auto lock, LockMemberDirectory(shard.db.fs(), shard.directory));
+  ASSIGN_OR_RETURN(const bool has_only_id, HoldsOnlyAnId(shard.db.fs(), shard.directory));
   RejoinPermit permit(context, member);
   while (!permit.granted()) {
     std::vector<std::string> reasons = {"This node has found damage: " + damage.message(),
@@ -77,10 +87,12 @@ Status AwaitGrant(const NodeContext& context, Lobby& lobby, NodeId member, const
     lobby.Send(permit.request());
     RETURN_IF_ERROR(lobby.Wait(Condition::kDamaged, std::move(reasons)));
     for (const auto& [node, peer] : lobby.peers()) {
-      if (peer.rejoin) permit.OnReply(*peer.rejoin);
+      if (!peer.rejoin) continue;
+      if (has_only_id && peer.rejoin->obstacle == kNotAMemberObstacle) return false;
+      permit.OnReply(*peer.rejoin);
     }
   }
-  return OkStatus();
+  return true;
 }
 
 }  // namespace
@@ -117,7 +129,7 @@ RejoinReply AnswerRejoin(const RaftGroup& group, const PeerTable& peers,
   const std::size_t needed =
       members.sharding ? std::max(members.majority(), members.voters() - 1) : members.majority();
   if (members.Find(request.node) == nullptr) {
-    reply.obstacle = "it is not a member; to add it, start it with an empty directory";
+    reply.obstacle = kNotAMemberObstacle;
   } else if (state.change_pending) {
     reply.obstacle = "the members are changing";
   } else if (intact < needed) {
@@ -171,7 +183,12 @@ Result<NodeIdentity> RejoinWhenGranted(const NodeContext& context, NodeStatus& s
   const std::string& directory = shard.directory;
   Lobby lobby(context, status, options);
   RETURN_IF_ERROR(lobby.Open(old.cluster));
-  RETURN_IF_ERROR(AwaitGrant(context, lobby, old.node, damage));
+  ASSIGN_OR_RETURN(const bool is_granted, AwaitGrant(context, lobby, old.node, damage));
+  if (!is_granted) {
+    ASSIGN_OR_RETURN(const Rejoined renamed, RejoinAs(directory, options.engine, context.id));
+    shard.service.logger.Warning("this node is not a member and has no data, so it joins anew");
+    return renamed.identity;
+  }
   RETURN_IF_ERROR(RemoveOldCopies(shard.db.fs(), directory));
   ASSIGN_OR_RETURN(const Rejoined rejoined, RejoinAs(directory, options.engine, context.id));
   shard.service.logger.Warning(
