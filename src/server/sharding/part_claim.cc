@@ -9,8 +9,8 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/replica_directory.h"
-#include "server_base/data_directory.h"
 
 namespace beachdb::sharding {
 namespace {
@@ -49,7 +49,8 @@ Result<PartClaim> ClaimRestoredPart(const ShardingContext& context,
   const auto owned = std::ranges::find(settings->parts, self, &cluster::RestoredPart::owner);
   if (owned != settings->parts.end()) {
     RETURN_IF_ERROR(ListRestoredReplicas(fs, folder, *owned, directories));
-    RETURN_IF_ERROR(RemoveTree(fs, folder));
+    // The folder is also the evidence that these replicas have never run.
+    RETURN_IF_ERROR(cluster::RemoveMarker(fs, context.service.shard().directory, kRestoredFolder));
     return PartClaim::kSettled;
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));

@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::string_view kBallastSuffix = ".ballast";
 constexpr std::string_view kUnusedSuffix = ".unused";
+constexpr std::string_view kOldInfix = ".old-";
 
 Error DamagedShardsFile(const std::string& directory, std::string_view fault) {
   return {Code::kCorruption,
@@ -81,13 +82,14 @@ std::string ReplicaDirectories::MarkerPathOf(cluster::ShardNumber shard) const {
 }
 
 Status ReplicaDirectories::MarkUnused(cluster::ShardNumber shard) {
+  if (missing_.contains(shard)) return OkStatus();
   return cluster::CreateMarker(fs_, FolderPath(), std::to_string(shard).append(kUnusedSuffix));
 }
 
 // The new name is in the same folder, which may be a volume of its own.
 Status ReplicaDirectories::SetAside(cluster::ShardNumber shard) {
   for (int number = 1;; ++number) {
-    std::string path = fmt::format("{}.old-{}", PathOf(shard), number);
+    std::string path = fmt::format("{}{}{}", PathOf(shard), kOldInfix, number);
     ASSIGN_OR_RETURN(const bool is_taken, fs_.Exists(path));
     if (is_taken) continue;
     // FAILPOINT: shards_set_aside
@@ -124,12 +126,19 @@ Status ReplicaDirectories::Recover() {
     RETURN_IF_ERROR(Release(shard));
     RETURN_IF_ERROR(file_.Holds(shard) ? RemoveTree(fs_, MarkerPathOf(shard)) : Remove(shard));
   }
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(FolderPath()));
+  set_aside_.clear();
+  for (const std::string& name : names) {
+    if (name.find(kOldInfix) != std::string::npos)
+      set_aside_.push_back(JoinPath(FolderPath(), name));
+  }
   return OkStatus();
 }
 
 Status ReplicaDirectories::PrepareToOpen(cluster::ShardNumber shard) {
   ASSIGN_OR_RETURN(const bool is_missing, IsMissingOrEmpty(fs_, PathOf(shard)));
   if (!is_missing) return RemoveTree(fs_, MarkerPathOf(shard));
+  missing_.insert(shard);
   return Error(Code::kCorruption,
                fmt::format("{} is missing or empty; if you have its files, put them back and "
                            "restart the node",
@@ -144,6 +153,7 @@ Result<bool> ReplicaDirectories::Create(cluster::ShardNumber shard, std::uint64_
                                         const Fill& fill) {
   CHECK(MayCreate(shard, generation));
   RETURN_IF_ERROR(Remove(shard));
+  missing_.erase(shard);
   RETURN_IF_ERROR(MarkUnused(shard));
   const Result<bool> filled = fill(PathOf(shard));
   if (!filled.ok() || !*filled) {
@@ -179,6 +189,8 @@ Status ReplicaDirectories::Retire(cluster::ShardNumber shard) {
 Status ReplicaDirectories::Remove(cluster::ShardNumber shard) {
   CHECK(!file_.Holds(shard));
   if (!is_stored_) RETURN_IF_ERROR(Store(file_));
+  // The marker from its creation may have returned together with a directory.
+  if (missing_.contains(shard)) RETURN_IF_ERROR(RemoveTree(fs_, MarkerPathOf(shard)));
   ASSIGN_OR_RETURN(const bool is_unused, fs_.Exists(MarkerPathOf(shard)));
   if (!is_unused) {
     ASSIGN_OR_RETURN(const bool has_no_files, IsMissingOrEmpty(fs_, PathOf(shard)));

@@ -7,7 +7,8 @@
 //    starts only after it is listed, so no member forgets a vote or an entry.
 // 4. A directory is removed only while its marker shards/N.unused exists. The node creates that
 //    marker before it fills or gives up the directory. Any other directory that is not held may
-//    have been absent for a while, and is set aside. A missing directory stays held.
+//    have been absent for a while, and is set aside. A missing directory stays held, and is also
+//    set aside if it has returned when the node gives it up.
 //
 // Any function may be called again after an error. Thread safety: none.
 #pragma once
@@ -15,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,7 +52,7 @@ class ReplicaDirectories {
 
   const ShardsFile& file() const { return file_; }
   std::string PathOf(cluster::ShardNumber shard) const;
-  // Returns the new paths of the directories that have been set aside since the last call.
+  // Returns the paths of the directories that are set aside, each only once.
   std::vector<std::string> TakeSetAside() { return std::exchange(set_aside_, {}); }
   // Prepares a held replica for its start. Returns kCorruption if its directory is missing.
   Status PrepareToOpen(cluster::ShardNumber shard);
@@ -83,6 +85,7 @@ class ReplicaDirectories {
   // It is false while the disk may hold another version of the file, as after a failed write.
   bool is_stored_ = false;
   std::vector<std::string> set_aside_;
+  std::set<cluster::ShardNumber> missing_;  // PrepareToOpen has not found their directories.
 };
 
 }  // namespace beachdb::sharding

@@ -186,13 +186,31 @@ TEST_F(ListedReplicasTest, ADirectoryThatTheNodeHasNotGivenUpIsSetAside) {
   ASSERT_TRUE(disk_.CreateDirectory("/d/shards/2.old-1").ok());
   ASSERT_TRUE(disk_.CreateDirectory("/d/shards/lost+found").ok());
   Node node(disk_);
-  ASSERT_TRUE(node.directories.Recover().ok());
-  EXPECT_THAT(node.directories.TakeSetAside(),
-              ElementsAre("/d/shards/2.old-2", "/d/shards/3.old-1"));
-  ASSERT_TRUE(node.directories.Recover().ok());
-  EXPECT_THAT(node.directories.TakeSetAside(), IsEmpty());
+  for (int start = 0; start < 2; ++start) {
+    ASSERT_TRUE(node.directories.Recover().ok());
+    EXPECT_THAT(node.directories.TakeSetAside(),
+                ElementsAre("/d/shards/2.old-1", "/d/shards/2.old-2", "/d/shards/3.old-1"));
+    EXPECT_THAT(node.directories.TakeSetAside(), IsEmpty());
+  }
   EXPECT_THAT(*disk_.List("/d/shards"), ElementsAre("2.old-1", "2.old-2", "3.old-1", "lost+found"));
   EXPECT_EQ(disk_.Contents("/d/shards/2.old-2/log"), DataOf(2, 3));
+}
+
+TEST_F(ListedReplicasTest, ADirectoryThatReturnsToARunningNodeIsSetAside) {
+  ASSERT_TRUE(disk_.WriteFileSynced("/d/shards/3.unused", "").ok());
+  ASSERT_TRUE(disk_.Rename("/d/shards", "/d/volume").ok());
+  Node node(disk_);
+  ASSERT_TRUE(node.directories.Recover().ok());
+  ASSERT_FALSE(node.directories.PrepareToOpen(2).ok() || node.directories.PrepareToOpen(3).ok());
+  ASSERT_TRUE(RemoveTree(disk_, "/d/shards").ok() && disk_.Rename("/d/volume", "/d/shards").ok());
+  ASSERT_TRUE(node.directories.MarkDeleted(2).ok() && node.directories.Retire(3).ok());
+  EXPECT_FALSE(disk_.Has("/d/shards/2.unused"));
+  ASSERT_TRUE(node.directories.Remove(2).ok() && node.directories.Remove(3).ok());
+  EXPECT_THAT(*disk_.List("/d/shards"), ElementsAre("2.old-1", "3.old-1"));
+  // The next generation is removed as usual.
+  ASSERT_TRUE(node.Create(2, 4).ok() && node.directories.MarkDeleted(2).ok());
+  ASSERT_TRUE(node.directories.Remove(2).ok());
+  EXPECT_THAT(*disk_.List("/d/shards"), ElementsAre("2.old-1", "3.old-1"));
 }
 
 TEST_F(ListedReplicasTest, ARemovedDirectoryDoesNotOutliveItsMarker) {

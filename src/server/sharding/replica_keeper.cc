@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "raft_store/missing_files.h"
 #include "raft_store/replica_directory.h"
 #include "service/time_units.h"
 
@@ -106,9 +107,7 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
   }
   for (const std::string& path : directories_.TakeSetAside()) {
     context_.service.logger.Warning(
-        fmt::format("moved a replica that this node does not hold to {}; remove it once its shard "
-                    "is healthy",
-                    path));
+        path + " holds a replica that this node does not use; remove it once its shard is healthy");
   }
   const std::uint64_t now = context_.Now();
   std::erase_if(failures_, [now](const auto& failure) {
@@ -339,7 +338,10 @@ void ReplicaKeeper::ServeRequests(const Requests& requests) {
 Status ReplicaKeeper::CreateEmptyNow(ShardNumber shard, std::uint64_t generation) {
   // A node is a member at most once, so the shard has removed the older generation.
   if (directories_.file().Holds(shard)) RETURN_IF_ERROR(DeleteNow(shard));
-  if (closing_.contains(shard)) return OkStatus();  // A later message repeats the request.
+  ASSIGN_OR_RETURN(const bool is_sealed,
+                   cluster::FlushSeal(*context_.service.shard().db.Current()));
+  // A later message repeats the request.
+  if (!is_sealed || closing_.contains(shard)) return OkStatus();
   RETURN_IF_ERROR(
       directories_.Create(shard, generation, [&](const std::string& /*path*/) -> Result<bool> {
         RETURN_IF_ERROR(OpenDirectory(shard, generation, /*is_new=*/true));
