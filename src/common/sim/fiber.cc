@@ -6,6 +6,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <csignal>
 #include <cstddef>
 #include <utility>
@@ -74,8 +75,10 @@ Fiber::~Fiber() {
 }
 
 void Fiber::SwitchTo(Fiber& next) {
+  const int own_errno = errno;  // The wait for a new fiber's thread may set it.
   next.resumed_.store(true, std::memory_order_release);
   Jump(next);
+  errno = own_errno;
   CHECK(resumed_.exchange(false, std::memory_order_acquire));
 }
 
