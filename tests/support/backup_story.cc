@@ -158,6 +158,10 @@ class Story {
     if (Db::Open(kRestored, StoryOptions(world)).ok()) {
       return "half a restore can be opened: there is " + names->front();
     }
+    // Without the marker, no later restore may clear the directory.
+    const auto marker = fs.Exists(JoinPath(kRestored, kRestoringName));
+    if (!marker.ok() || !*marker)
+      return "half a restore lacks its marker: there is " + names->front();
     ++report_.half_restores;
     return {};
   }
