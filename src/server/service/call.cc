@@ -151,7 +151,8 @@ void Call::Fail(const Error& error) {
               error);
   // If the failed command is a WATCH, the client may already have sent the EXEC that relies on it.
   // Mark the watch as broken, so that the EXEC aborts instead of running with unwatched keys.
-  if (command.watch != nullptr) command.watch->broken = true;
+  // A failed EXEC leaves it intact, because it runs again if its turn fails to commit.
+  if (command.watch != nullptr && command.spec->is(Special::kWatch)) command.watch->broken = true;
   Undo();
   reply.Failure(error);
 }

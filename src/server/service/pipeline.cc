@@ -212,7 +212,8 @@ void Pipeline::Refuse(std::size_t i, const Error& why, std::string& out) const {
   const Command& command = commands_[i];
   // If the refused command is a WATCH, the client may already have sent the EXEC that relies on it.
   // Mark the watch as broken, so that the EXEC aborts instead of running with unwatched keys.
-  if (command.watch != nullptr) command.watch->broken = true;
+  // A refused EXEC leaves it intact, because it runs again if its turn fails to commit.
+  if (command.watch != nullptr && command.spec->is(Special::kWatch)) command.watch->broken = true;
   // A refused BEACH.NEXT may already have advanced its scan past a page that the client will never
   // get. Close the scan, so that the client cannot continue and silently miss those keys.
   if (client.scans != nullptr && command.spec != nullptr && command.spec->is(Special::kScanNext)) {

@@ -155,7 +155,6 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
   const std::size_t commands =
       std::min(result.commands, pipeline.commands().size() - pipeline.next);
   if (commands == 0) {
-    if (const auto& watch = pipeline.commands()[pipeline.next].watch) watch->broken = true;
     pipeline.Refuse(pipeline.next, service::Budget::RefusalError(), pipeline.replies);
     pipeline.next = pipeline.After(pipeline.next);
   } else if (result.replies && result.replies->size() > service::Budget::kSmall &&
