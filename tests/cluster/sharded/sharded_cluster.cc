@@ -318,6 +318,9 @@ std::string ShardedCluster::FindUnsettled(ShardNumber shard,
   if (!leader) return "it has no leader";
   const std::optional<cluster::ReplicaReport> lead = ReportOf(*leader, shard);
   if (!lead || !lead->members_are_settled) return "its leader is changing the members";
+  // MembersOf reads the status, which the leader publishes only periodically.
+  if (StatusOf(*leader, shard).members.size() != lead->members.size())
+    return "its leader has not published the members";
   for (const cluster::ShardMember& member : lead->members) {
     if (!member.voter) return fmt::format("node {} is a learner", NameOf(member.node));
     const std::optional<int> i = NodeWithId(member.node);
