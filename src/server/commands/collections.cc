@@ -14,6 +14,38 @@ Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
   return collection.is_stored() ? OkStatus() : call.Notify(kGenericEvent, "del", collection.name());
 }
 
+Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
+                                     const char* message) {
+  const std::optional<std::int64_t> number = protocol::ParseInteger(call.args[i]);
+  if (!number || *number < min) return InvalidArgument(message);
+  return static_cast<std::uint64_t>(*number);
+}
+
+Result<std::int64_t> ParseSignedCount(const Call& call, std::size_t i) {
+  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(i));
+  if (count != INT64_MIN) return count;
+  return InvalidArgument(
+      "value is out of range, value must between -9223372036854775807 and 9223372036854775807");
+}
+
+Result<MultiPop> ParseMultiPop(const Call& call, std::string_view front, std::string_view back) {
+  const bool is_blocking = call.command.spec->timeout != Timeout::kNone;
+  const std::size_t first_key = is_blocking ? 3 : 2;
+  ASSIGN_OR_RETURN(const std::uint64_t keys,
+                   IntegerAtLeast(call, first_key - 1, 1, "numkeys should be greater than 0"));
+  if (keys >= call.args.size() - first_key) return SyntaxError();
+  OptionParser options(call.args, first_key + keys);
+  MultiPop pop{.from_front = options.TakeFlag(front)};
+  if (!pop.from_front && !options.TakeFlag(back)) return SyntaxError();
+  if (options.TakeValue("count")) {
+    ASSIGN_OR_RETURN(pop.count,
+                     IntegerAtLeast(call, options.index(), 1, "count should be greater than 0"));
+  }
+  if (!options.done()) return SyntaxError();
+  if (is_blocking) RETURN_IF_ERROR(ParseTimeoutSeconds(call.args[1]));
+  return pop;
+}
+
 Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
                                                  std::string_view names_only_flag) {
   MemberScanOptions parsed;

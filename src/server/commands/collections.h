@@ -17,6 +17,19 @@ namespace beachdb::service {
 Status NotifyChange(Call& call, EventClass event_class, std::string_view event,
                     const types::Collection& collection);
 
+// Parses argument i as an integer of at least `min`. Any other argument gives the error `message`.
+Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
+                                     const char* message);
+// Parses argument i as an integer that can be negated, such as the count of LREM or SRANDMEMBER.
+Result<std::int64_t> ParseSignedCount(const Call& call, std::size_t i);
+
+struct MultiPop {
+  bool from_front = false;
+  std::uint64_t count = 1;
+};
+// Parses LMPOP, ZMPOP or their blocking forms. `front` and `back` are the keywords of the two ends.
+Result<MultiPop> ParseMultiPop(const Call& call, std::string_view front, std::string_view back);
+
 // The options of HSCAN, SSCAN and ZSCAN.
 struct MemberScanOptions {
   std::optional<std::string_view> pattern;

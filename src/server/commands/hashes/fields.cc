@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/hashes/hash_steps.h"
 #include "commands/hashes/member_replies.h"
 #include "commands/table.h"
@@ -175,7 +176,7 @@ Status HRandField(Call& call) {
     ASSIGN_OR_RETURN(Hash hash, OpenHash(call));
     return ReplyRandomName(call, hash);
   }
-  ASSIGN_OR_RETURN(const std::int64_t count, ParseSampleCount(call, 2));
+  ASSIGN_OR_RETURN(const std::int64_t count, ParseSignedCount(call, 2));
   const bool with_values = call.Is(3, "withvalues");
   if (call.args.size() != (with_values ? 4 : 3)) return SyntaxError();
   if (with_values && (count < -INT64_MAX / 2 || count > INT64_MAX / 2))

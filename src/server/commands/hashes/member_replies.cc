@@ -82,13 +82,6 @@ Status ScanMemberTable(Call& call, types::Type type) {
   return ReplyPageOf(call, types::MemberTable(std::move(collection)), cursor);
 }
 
-Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(i));
-  if (count != INT64_MIN) return count;
-  return InvalidArgument(
-      fmt::format("value is out of range, value must between {} and {}", -INT64_MAX, INT64_MAX));
-}
-
 Status ReplyRandomName(Call& call, const types::MemberTable& table) {
   return ReplyRandomNameOf(call, table);
 }

@@ -15,8 +15,6 @@ enum class MemberReply : std::uint8_t { kNames, kNamesAndValues };
 // Runs HSCAN or SSCAN, depending on `type`.
 Status ScanMemberTable(Call& call, types::Type type);
 
-// Parses the count of HRANDFIELD or SRANDMEMBER in argument i.
-Result<std::int64_t> ParseSampleCount(const Call& call, std::size_t i);
 // Replies with the name of one random member, or with a null if the table is empty.
 Status ReplyRandomName(Call& call, const types::MemberTable& table);
 Status ReplyRandomName(Call& call, types::Hash& hash);

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/lists/list_commands.h"
 #include "commands/option_parser.h"
 #include "service/errors.h"
@@ -121,20 +122,8 @@ Status BLPop(Call& call) { return BlockingPop(call, ListEnd::kLeft); }
 Status BRPop(Call& call) { return BlockingPop(call, ListEnd::kRight); }
 
 Status LMPop(Call& call) {
-  const std::size_t first_key = IsBlocking(call) ? 3 : 2;
-  ASSIGN_OR_RETURN(const std::uint64_t keys,
-                   IntegerAtLeast(call, first_key - 1, 1, "numkeys should be greater than 0"));
-  if (keys >= call.args.size() - first_key) return SyntaxError();
-  ASSIGN_OR_RETURN(const ListEnd end, ParseEnd(call, first_key + keys));
-  std::uint64_t count = 1;
-  OptionParser options(call.args, first_key + keys + 1);
-  if (options.TakeValue("count")) {
-    ASSIGN_OR_RETURN(count,
-                     IntegerAtLeast(call, options.index(), 1, "count should be greater than 0"));
-  }
-  if (!options.done()) return SyntaxError();
-  if (IsBlocking(call)) RETURN_IF_ERROR(ParseTimeoutSeconds(call.args[1]));
-  return PopFromFirstList(call, end, count);
+  ASSIGN_OR_RETURN(const MultiPop pop, ParseMultiPop(call, "left", "right"));
+  return PopFromFirstList(call, pop.from_front ? ListEnd::kLeft : ListEnd::kRight, pop.count);
 }
 
 Status LMove(Call& call) {

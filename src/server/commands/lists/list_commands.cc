@@ -26,11 +26,4 @@ Status WriteElements(Call& call, const types::List& list, types::ListRange range
   });
 }
 
-Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
-                                     const char* message) {
-  const std::optional<std::int64_t> number = protocol::ParseInteger(call.args[i]);
-  if (!number || *number < min) return InvalidArgument(message);
-  return static_cast<std::uint64_t>(*number);
-}
-
 }  // namespace beachdb::service::lists

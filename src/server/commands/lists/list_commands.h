@@ -17,9 +17,6 @@ Status SaveList(Call& call, types::List& list, std::string_view event);
 // Appends the elements of `range` to the reply, starting at its end `from`.
 Status WriteElements(Call& call, const types::List& list, types::ListRange range,
                      types::ListEnd from);
-// Parses argument i as an integer of at least `min`. Any other argument gives the error `message`.
-Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
-                                     const char* message);
 
 // ends.cc
 Status LPush(Call& call);

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/lists/list_commands.h"
 #include "commands/option_parser.h"
 #include "service/errors.h"
@@ -18,13 +19,6 @@ types::ListEnd StartOf(std::int64_t count) {
 std::uint64_t MagnitudeOf(std::int64_t count) {
   return static_cast<std::uint64_t>(count < 0 ? -count : count);
 }
-Result<std::int64_t> ParseSignedCount(const Call& call, std::size_t i) {
-  ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(i));
-  if (count != INT64_MIN) return count;
-  return InvalidArgument(
-      "value is out of range, value must between -9223372036854775807 and 9223372036854775807");
-}
-
 std::uint64_t UnlimitedIfZero(std::uint64_t limit) { return limit == 0 ? UINT64_MAX : limit; }
 
 struct PositionOptions {

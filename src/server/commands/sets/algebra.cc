@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/set_algebra.h"
@@ -64,20 +65,18 @@ Status SUnionStore(Call& call) { return StoreResult(call, Operation::kUnion); }
 Status SDiffStore(Call& call) { return StoreResult(call, Operation::kDifference); }
 
 Status SInterCard(Call& call) {
-  const std::optional<std::int64_t> keys = protocol::ParseInteger(call.args[1]);
-  if (!keys || *keys < 1) return InvalidArgument("numkeys should be greater than 0");
-  if (std::cmp_greater(*keys, call.args.size() - 2))
+  ASSIGN_OR_RETURN(const std::uint64_t keys,
+                   IntegerAtLeast(call, 1, 1, "numkeys should be greater than 0"));
+  if (keys > call.args.size() - 2)
     return InvalidArgument("Number of keys can't be greater than number of args");
-  const std::size_t end = 2 + static_cast<std::size_t>(*keys);
-  std::int64_t limit = 0;  // 0 means no limit
+  const std::size_t end = 2 + keys;
+  std::uint64_t limit = 0;  // 0 means no limit
   for (OptionParser options(call.args, end); !options.done();) {
     if (!options.TakeValue("limit")) return SyntaxError();
-    limit = protocol::ParseInteger(options.value()).value_or(-1);
-    if (limit < 0) return InvalidArgument("LIMIT can't be negative");
+    ASSIGN_OR_RETURN(limit, IntegerAtLeast(call, options.index(), 0, "LIMIT can't be negative"));
   }
   ASSIGN_OR_RETURN(Expression expression, OpenOperands(call, Operation::kIntersection, 2, end));
-  ASSIGN_OR_RETURN(const std::uint64_t count,
-                   algebra::CountIntersection(call, expression, static_cast<std::uint64_t>(limit)));
+  ASSIGN_OR_RETURN(const std::uint64_t count, algebra::CountIntersection(call, expression, limit));
   return call.ReplyInteger(static_cast<std::int64_t>(count));
 }
 

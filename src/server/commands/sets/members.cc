@@ -126,10 +126,10 @@ Status SPop(Call& call) {
     RETURN_IF_ERROR(set.RemoveExisting(member));
     return SaveSet(call, set, "spop");
   }
-  const std::optional<std::int64_t> wanted = protocol::ParseInteger(call.args[2]);
-  if (!wanted || *wanted < 0) return InvalidArgument("value is out of range, must be positive");
+  ASSIGN_OR_RETURN(const std::uint64_t wanted,
+                   IntegerAtLeast(call, 2, 0, "value is out of range, must be positive"));
   ASSIGN_OR_RETURN(types::Set set, OpenSet(call, 1));
-  const std::uint64_t count = std::min(static_cast<std::uint64_t>(*wanted), set.size());
+  const std::uint64_t count = std::min(wanted, set.size());
   if (count == 0) return Call::Replied(call.reply.Set(0));
   if (set.collection().has_body())
     RETURN_IF_ERROR(CheckCost(call, {.reads = count, .writes = count < set.size() ? count : 0}));
@@ -148,7 +148,7 @@ Status SRandMember(Call& call) {
     ASSIGN_OR_RETURN(const types::Set set, OpenSet(call, 1));
     return ReplyRandomName(call, set);
   }
-  ASSIGN_OR_RETURN(const std::int64_t count, ParseSampleCount(call, 2));
+  ASSIGN_OR_RETURN(const std::int64_t count, ParseSignedCount(call, 2));
   ASSIGN_OR_RETURN(const types::Set set, OpenSet(call, 1));
   return ReplySample(call, set, count, MemberReply::kNames);
 }

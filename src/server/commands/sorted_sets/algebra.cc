@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/set_algebra.h"

@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "base/try.h"
-#include "commands/option_parser.h"
+#include "commands/collections.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
@@ -74,22 +74,9 @@ Status BZPopMin(Call& call) { return PopOrBlock(call, ScanOrder::kForward); }
 Status BZPopMax(Call& call) { return PopOrBlock(call, ScanOrder::kReverse); }
 
 Status ZMPop(Call& call) {
-  const bool is_blocking = call.command.spec->timeout != Timeout::kNone;
-  const std::size_t first_key = is_blocking ? 3 : 2;
-  ASSIGN_OR_RETURN(const std::uint64_t keys,
-                   IntegerAtLeast(call, first_key - 1, 1, "numkeys should be greater than 0"));
-  if (keys >= call.args.size() - first_key) return SyntaxError();
-  OptionParser options(call.args, first_key + keys);
-  const bool pops_lowest = options.TakeFlag("min");
-  if (!pops_lowest && !options.TakeFlag("max")) return SyntaxError();
-  std::uint64_t count = 1;
-  if (options.TakeValue("count")) {
-    ASSIGN_OR_RETURN(count,
-                     IntegerAtLeast(call, options.index(), 1, "count should be greater than 0"));
-  }
-  if (!options.done()) return SyntaxError();
-  if (is_blocking) RETURN_IF_ERROR(ParseTimeoutSeconds(call.args[1]));
-  return PopFromFirstKey(call, pops_lowest ? ScanOrder::kForward : ScanOrder::kReverse, count);
+  ASSIGN_OR_RETURN(const MultiPop pop, ParseMultiPop(call, "min", "max"));
+  return PopFromFirstKey(call, pop.from_front ? ScanOrder::kForward : ScanOrder::kReverse,
+                         pop.count);
 }
 
 }  // namespace beachdb::service::sorted_sets

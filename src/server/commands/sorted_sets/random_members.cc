@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "commands/collections.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "service/errors.h"
 
@@ -82,11 +83,7 @@ Status ReplyOneRandomMember(Call& call) {
 
 Status ZRandMember(Call& call) {
   if (call.args.size() == 2) return ReplyOneRandomMember(call);
-  ASSIGN_OR_RETURN(const std::int64_t signed_count, call.Integer(2));
-  if (signed_count == INT64_MIN) {
-    return InvalidArgument(
-        "value is out of range, value must between -9223372036854775807 and 9223372036854775807");
-  }
+  ASSIGN_OR_RETURN(const std::int64_t signed_count, ParseSignedCount(call, 2));
   auto count = static_cast<std::uint64_t>(std::max(signed_count, -signed_count));
   Listing listing = Listing::kNames;
   if (call.args.size() > 3) {

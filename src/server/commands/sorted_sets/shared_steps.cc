@@ -62,11 +62,4 @@ Status SaveAndNotify(Call& call, types::SortedSet& set, std::string_view event) 
   return NotifyChange(call, kSortedSetEvent, event, set.collection());
 }
 
-Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
-                                     const char* message) {
-  const std::optional<std::int64_t> number = protocol::ParseInteger(call.args[i]);
-  if (!number || *number < min) return InvalidArgument(message);
-  return static_cast<std::uint64_t>(*number);
-}
-
 }  // namespace beachdb::service::sorted_sets

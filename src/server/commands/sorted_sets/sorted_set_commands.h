@@ -79,8 +79,5 @@ Status CheckCostOfRemoving(Call& call, const types::SortedSet& set, std::uint64_
 Status CleanUp(Call& call, types::Collection& collection);
 // Saves a changed set, and publishes the event.
 Status SaveAndNotify(Call& call, types::SortedSet& set, std::string_view event);
-// Parses argument i. Returns the error `message` unless it is an integer of at least `min`.
-Result<std::uint64_t> IntegerAtLeast(const Call& call, std::size_t i, std::int64_t min,
-                                     const char* message);
 
 }  // namespace beachdb::service::sorted_sets
