@@ -18,7 +18,7 @@ const std::vector<CommandRow>& AllCommandRows() {
       for (const CommandRow& row : part()) all.push_back(row);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,
-                            SortedSetCommands, GeoCommands, StreamCommands}) {
+                            SortCommands, SortedSetCommands, GeoCommands, StreamCommands}) {
       for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
     }
     return all;

@@ -67,11 +67,12 @@ std::span<const CommandRow> FollowCommands();
 std::span<const CommandRow> ClusterAdminCommands();
 std::span<const CommandRow> RedisClusterCommands();
 
-// Each subfolder implements one family of commands.
+// Each function below returns one family of commands, which may fill a subfolder.
 std::span<const CommandRow> HashCommands();
 std::span<const CommandRow> FieldExpiryCommands();
 std::span<const CommandRow> SetCommands();
 std::span<const CommandRow> ListCommands();
+std::span<const CommandRow> SortCommands();
 std::span<const CommandRow> SortedSetCommands();
 std::span<const CommandRow> GeoCommands();
 std::span<const CommandRow> StreamCommands();

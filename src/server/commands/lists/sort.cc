@@ -14,15 +14,17 @@
 #include "base/try.h"
 #include "commands/destination.h"
 #include "commands/hashes/hash_steps.h"
-#include "commands/lists/list_commands.h"
 #include "commands/lists/sort_options.h"
 #include "commands/strings/string_reader.h"
+#include "commands/table.h"
+#include "service/call.h"
 #include "service/errors.h"
 #include "types/hash/hash.h"
+#include "types/list/list.h"
 #include "types/set/set.h"
 #include "types/sorted_set/sorted_set.h"
 
-namespace beachdb::service::lists {
+namespace beachdb::service {
 namespace {
 
 using OptionalText = std::optional<std::string>;
@@ -222,10 +224,9 @@ Status StoreSorted(Call& call, const SortOptions& options, const std::vector<Sor
   types::List list({call.records(), key, types::Type::kList});
   RETURN_IF_ERROR(list.Push(types::ListEnd::kRight,
                             std::vector<std::string_view>(values.begin(), values.end())));
-  return SaveList(call, list, "sortstore");
+  RETURN_IF_ERROR(list.Save());
+  return call.Notify(kListEvent, "sortstore", key);
 }
-
-}  // namespace
 
 Status Sort(Call& call) {
   ASSIGN_OR_RETURN(SortOptions options, ParseSortOptions(call.command.spec->name, call.args));
@@ -251,4 +252,19 @@ Status Sort(Call& call) {
   });
 }
 
-}  // namespace beachdb::service::lists
+}  // namespace
+
+std::span<const CommandRow> SortCommands() {
+  using enum Route;
+  constexpr const char* kSortCost =
+      "O(n log n) for n elements, and one lookup per element and pattern";
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"sort", -2, kWrite, kOneKey, Sort, "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA] [STORE destination]", kKeepsSource}, {"generic", kDocWrites | kDocDangerous, "Sorts a list, set or sorted set, and returns or stores the result.", kSortCost, kReadsValue}},
+      {{"sort_ro", -2, kRead, kOneKey, Sort, "key [BY pattern] [LIMIT offset count] [GET pattern ...] [ASC|DESC] [ALPHA]", kReadsBodies}, {"generic", kDocReads | kDocDangerous, "Works like SORT without STORE.", kSortCost, kReadsValue}},
+  };
+  // clang-format on
+  return kCommands;
+}
+
+}  // namespace beachdb::service
