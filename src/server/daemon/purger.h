@@ -4,7 +4,7 @@
 //  1. Once Shard::may_purge is set, the leader makes one pass over the engine's keys in ascending
 //     order: the hashed databases, the owner records of the bodies, and the expiry index. It sends
 //     one small step at a time to the sequencer, where clients' writes run in between. Each step
-//     stores its position, so any leader can continue (see commands/keys/purge.h).
+//     stores its position, so any leader can continue (see commands/keys/sweep.cc).
 //  2. Each replica that sees the end of the pass compacts its tables, a few at a time.
 //  3. The replica then sets Shard::is_purged.
 //

@@ -1,6 +1,6 @@
 // Finds the work that no client's command does, and sends it to a shard's sequencer as BEACH.SWEEP:
 //   - It deletes the bodies of collections whose metadata records have expired or were overwritten.
-//   - It runs the cleanups that collections have scheduled (commands/keys/cleanup.h).
+//   - It runs the cleanups that collections have scheduled (commands/keys/sweep.cc).
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //
 // The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does

@@ -59,7 +59,7 @@ class Collection {
   // Stores a copy with its own body under `name`, whose former value the caller has removed.
   Status CopyTo(std::string_view name) const;
 
-  // Asks the sweeper to call CleanUp (commands/keys/cleanup.h) for this collection at `due_ms`, or
+  // Asks the sweeper to call CleanUp (commands/keys/sweep.cc) for this collection at `due_ms`, or
   // at once if that is 0. Each request leads to one call, so make one only if no earlier request
   // will do. REQUIRES: the collection has a body and an extension.
   Status ScheduleCleanup(std::uint64_t due_ms) const;

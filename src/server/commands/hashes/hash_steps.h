@@ -31,7 +31,7 @@ Result<bool> ReplyField(Call& call, const types::Hash& hash, std::string_view fi
 Result<std::uint64_t> NextFieldExpiry(Call& call, std::string_view key, const Value& value);
 // Lets the fields of a scanned key expire again, if it is a hash whose TTLs are held.
 Status ReleaseFieldTtls(Call& call, const types::Record& record);
-// Runs one step of the cleanup that deletes expired fields (see commands/keys/cleanup.h).
+// Runs one step of the cleanup that deletes expired fields (see commands/keys/sweep.cc).
 Status CleanUpHash(Call& call, const types::Collection& collection);
 
 }  // namespace beachdb::service

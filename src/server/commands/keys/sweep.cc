@@ -2,17 +2,66 @@
 // state again, so it is safe at any time and on any leader.
 #include "commands/keys/sweep.h"
 
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
 #include "base/try.h"
-#include "commands/keys/body_deleter.h"
-#include "commands/keys/cleanup.h"
-#include "commands/keys/purge.h"
+#include "beachdb/result.h"
+#include "commands/hashes/hash_steps.h"
+#include "commands/sorted_sets/sorted_set_commands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/notify/key_events.h"
+#include "service/sharded/ownership.h"
+#include "types/body_keys.h"
+#include "types/stream/stream_group.h"
 
 namespace beachdb::service {
 namespace {
+
+// ---- unreachable bodies -------------------------------------------------------------------------
+
+// Deletes bodies of collections during a pass over the owner records. The caller reports each owner
+// record in ascending order. IDs are never used twice, so neighbours share one range delete.
+class BodyDeleter {
+ public:
+  explicit BodyDeleter(Call& call) : call_(call) {}
+
+  static Result<std::uint64_t> IdOfOwner(const types::Record& owner) {
+    if (const std::optional<std::uint64_t> id = types::IdOf(owner.key)) return *id;
+    return Error(Code::kCorruption, "the key of an owner record is malformed");
+  }
+
+  // Reports a body that stays.
+  Status Keep() {
+    return call_.records().DeleteRange(types::BodyKey(std::exchange(run_begin_, run_end_)),
+                                       types::BodyKey(run_end_));
+  }
+  Status Delete(std::uint64_t id) {
+    if (run_begin_ == run_end_) run_begin_ = id;
+    run_end_ = id + 1;
+    ++deleted_;
+    return call_.records().Delete(types::OwnerKey(id));
+  }
+  // The caller must call this after the last owner record.
+  Status Finish() {
+    RETURN_IF_ERROR(Keep());
+    call_.AfterCommit(
+        [&metrics = call_.service.metrics, count = deleted_] { metrics.bodies_swept.Add(count); });
+    return OkStatus();
+  }
+
+  std::uint64_t deleted() const { return deleted_; }
+
+ private:
+  Call& call_;
+  std::uint64_t run_begin_ = 0;
+  std::uint64_t run_end_ = 0;
+  std::uint64_t deleted_ = 0;
+};
 
 // Returns whether the metadata that the owner record names still has this body.
 Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
@@ -47,6 +96,96 @@ Status SweepBodies(Call& call, std::uint64_t first_id) {
                                       ScanOrder::kForward, visit));
   return bodies.Finish();
 }
+
+// ---- the work that collections ask for with Collection::ScheduleCleanup -------------------------
+
+// Runs one step, which should stay below kShortCommandWork. A step saves the collection if it has
+// changed it, and schedules the next step if work remains. It may find nothing to do.
+Status CleanUp(Call& call, types::Collection& collection) {
+  switch (collection.metadata.type) {
+    case types::Type::kHash:
+      return CleanUpHash(call, collection);
+
+    case types::Type::kSortedSet:
+      return sorted_sets::CleanUp(call, collection);
+
+    case types::Type::kStream: {
+      ASSIGN_OR_RETURN(types::Stream stream, types::Stream::Open(collection));
+      return types::StreamGroup::CleanUp(stream);
+    }
+
+    default:
+      return OkStatus();
+  }
+}
+
+// Deletes the request for the body `id` at `due_ms`, and runs one step of its collection's cleanup.
+// Does nothing if the request does not exist or is not due.
+Status RunCleanup(Call& call, std::uint64_t due_ms, std::uint64_t id) {
+  if (due_ms != 0 && !call.HasExpired(due_ms)) return OkStatus();
+  const std::string request = types::CleanupKey(due_ms, id);
+  std::string name;
+  ASSIGN_OR_RETURN(const bool is_requested, call.records().Get(request, name));
+  if (!is_requested) return OkStatus();
+  RETURN_IF_ERROR(call.Delete(request));
+  ASSIGN_OR_RETURN(const bool has_owner, call.records().Get(types::OwnerKey(id), name));
+  if (!has_owner || !call.shard().Owns(name)) return OkStatus();
+  ASSIGN_OR_RETURN(const Found value, call.InspectKey(name));
+  if (!value || !value->is_metadata) return OkStatus();
+  ASSIGN_OR_RETURN(
+      types::Collection collection,
+      types::Collection::Open(call.records(), {name, value->bytes, value->expires_at_ms}));
+  return collection.metadata.id == id ? CleanUp(call, collection) : OkStatus();
+}
+
+// ---- the purge of a shard's foreign keys, which daemon/purger.h finds ---------------------------
+
+Status PurgeWholeDatabases(Call& call) {
+  for (int database = 0; database < kDatabases; ++database) {
+    if (OwnsKeysOf(call.shard(), database)) continue;
+    for (const KeyRange& range : StoredRanges(database, {}))
+      RETURN_IF_ERROR(call.records().DeleteRange(range.from, range.to));
+  }
+  return OkStatus();
+}
+
+// The owner records sort after all keys of clients, so the metadata of these bodies is gone.
+Status PurgeBodies(Call& call, KeyRange step) {
+  step.NarrowTo(KeyRange::OfPrefix(types::kOwnerPrefix));
+  BodyDeleter bodies(call);
+  RETURN_IF_ERROR(call.records().Scan(
+      step.from, step.to, ScanOrder::kForward, [&](const types::Record& owner) -> Result<bool> {
+        ASSIGN_OR_RETURN(const std::uint64_t id, BodyDeleter::IdOfOwner(owner));
+        RETURN_IF_ERROR(call.shard().Owns(owner.value) ? bodies.Keep() : bodies.Delete(id));
+        return true;
+      }));
+  return bodies.Finish();
+}
+
+// Runs BEACH.SWEEP PURGE from to [key ...], which moves the position of the purge from the engine
+// key `from` to `to`. It deletes the given keys, and the foreign bodies and index records in that
+// range. The first step also deletes the foreign whole databases. The command does nothing unless
+// `from` is the stored position, so a repeated or outdated step is harmless.
+Status PurgeStep(Call& call) {
+  if (!call.shard().layout)
+    return InvalidArgument("only a shard that has come from a split has foreign keys to purge");
+  const KeyRange step{std::string(call.args[2]), std::string(call.args[3])};
+  if (step.from >= step.to || step.to > kPurgeEnd) return SyntaxError();
+  ASSIGN_OR_RETURN(const Found position, call.Find(kPurgeKey));
+  if ((position ? position->bytes : "") != step.from) return OkStatus();
+
+  if (step.from.empty()) RETURN_IF_ERROR(PurgeWholeDatabases(call));
+  for (const std::string_view key : call.args.subspan(4)) {
+    if (key.empty() || key.size() > kMaxKeySize || call.shard().Owns(key))
+      return InvalidArgument("expected foreign keys as the engine stores them");
+    RETURN_IF_ERROR(call.Write({.what = Change::What::kDelete, .key = key, .is_cleanup = true}));
+  }
+  RETURN_IF_ERROR(PurgeBodies(call, step));
+  RETURN_IF_ERROR(PurgeExpiryIndex(call, step));
+  return call.Write({.key = kPurgeKey, .value = step.to, .is_cleanup = true});
+}
+
+// ---- the command --------------------------------------------------------------------------------
 
 Status Sweep(Call& call) {
   call.reply.Ok();
