@@ -1,6 +1,7 @@
 // Implements the BEACH.* commands that inspect and maintain the storage engine of a running server.
 // None of these commands writes a key.
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,10 +15,10 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/backup.h"
-#include "commands/engine_choice.h"
 #include "commands/shard_admin.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
+#include "routing/local_shards.h"
 #include "server_base/stats_report.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -31,6 +32,49 @@ namespace beachdb::service {
 namespace {
 
 constexpr std::int64_t kFilePieceMax = 1 << 20;  // the most bytes that one BEACH.FILES returns
+
+// Chooses the engines that a command such as BEACH.COMPACT works on. Like on any other server, it
+// concerns only the node that receives it. A sharded node has one engine for each of its replicas,
+// and the last two arguments, SHARD and a number, choose one of them.
+class EngineChoice {
+ public:
+  static Result<EngineChoice> Of(const Call& call) {
+    const std::size_t count = call.args.size();
+    if (!call.service.is_sharded())
+      return EngineChoice(call.service, call.args, call.shard().shared_from_this());
+    if (count < 3 || !call.Is(count - 2, "shard")) return EngineChoice(call.service, call.args, {});
+    ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(count - 1));
+    ASSIGN_OR_RETURN(std::shared_ptr<Shard> shard, LocalShard(call.service, number));
+    return EngineChoice(call.service, call.args.first(count - 2), std::move(shard));
+  }
+
+  // Returns the command's arguments without the choice.
+  Arguments args() const { return args_; }
+  // Returns the only chosen shard, or null if the command concerns all engines of a sharded node.
+  Shard* single() const { return single_.get(); }
+  // Visits the chosen shards, and stops at the first error. It omits a replica that has left the
+  // node in the meantime.
+  Status ForEach(const std::function<Status(Shard&)>& visit) const {
+    if (single_ != nullptr) return visit(*single_);
+    for (const cluster::ShardNumber number : LocalShardNumbers(*service_)) {
+      const Result<std::shared_ptr<Shard>> shard = LocalShard(*service_, number);
+      if (shard.ok()) RETURN_IF_ERROR(visit(**shard).WithContext(LabelOf(**shard)));
+    }
+    return OkStatus();
+  }
+  // Returns the words that begin a message about `shard`. They are empty for a single shard.
+  std::string LabelOf(const Shard& shard) const {
+    return single_ != nullptr ? "" : fmt::format("shard {}: ", shard.number);
+  }
+
+ private:
+  EngineChoice(const Service& service, Arguments args, std::shared_ptr<Shard> single)
+      : service_(&service), args_(args), single_(std::move(single)) {}
+
+  const Service* service_;
+  Arguments args_;
+  std::shared_ptr<Shard> single_;
+};
 
 // Checks that argument i is the last argument and a valid key, and returns the key with its
 // database prefix. The server normally does this for the key positions listed in the command table,
