@@ -10,7 +10,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "commands/clients/client_modes.h"
+#include "commands/clients/client.h"
 #include "commands/option_parser.h"
 #include "service/errors.h"
 #include "service/notify/client_tracking.h"
