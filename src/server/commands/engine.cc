@@ -15,7 +15,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/backup.h"
-#include "commands/shard_admin.h"
+#include "commands/cluster_admin.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "routing/local_shards.h"
