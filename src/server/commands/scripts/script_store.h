@@ -9,7 +9,7 @@
 // A digest is 40 hexadecimal digits. The text has a record of its own, so that EVALSHA of a
 // compiled script does not read it. The slots form a ring: when EVAL reuses one, it deletes the
 // slot's script unless SCRIPT LOAD has stored that too. It passes over the slots of recently used
-// scripts (see recent_scripts.h).
+// scripts (see RecentScripts in script_runtime.h).
 //
 // All functions require a command that runs on the sequencer.
 #pragma once
