@@ -2,8 +2,11 @@
 
 #include <string>
 
+#include <fmt/format.h>
+
 #include "base/try.h"
 #include "service/command_docs.h"
+#include "service/errors.h"
 
 namespace beachdb::service {
 
@@ -12,6 +15,12 @@ Result<std::string_view> CheckSubcommand(const Call& call) {
                    ResolveSubcommand(*call.command.spec, call.args));
   if ((doc->flags & kDocAdmin) != 0) RETURN_IF_ERROR(call.CheckAdmin());
   return doc->name;
+}
+
+Error WrongSubcommandOptions(const Call& call) {
+  return InvalidArgument(
+      fmt::format("unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
+                  call.args[1], InCapitals(call.command.spec->name)));
 }
 
 Status ReplyHelp(Call& call) {

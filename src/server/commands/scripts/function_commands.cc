@@ -27,12 +27,6 @@
 namespace beachdb::service {
 namespace {
 
-Error TooManyArguments(const Call& call) {
-  return InvalidArgument(
-      fmt::format("unknown subcommand or wrong number of arguments for '{}'. Try FUNCTION HELP.",
-                  call.args[1]));
-}
-
 Result<const scripts::Library*> CompileLibraryText(Call& call, ScriptCall& lua,
                                                    std::string_view text) {
   RETURN_IF_ERROR(scripts::CheckSourceSize(text));
@@ -89,7 +83,7 @@ Status FlushLibraries(Call& call) {
 }
 
 Status FunctionFlush(Call& call) {
-  if (call.args.size() > 3) return TooManyArguments(call);
+  if (call.args.size() > 3) return WrongSubcommandOptions(call);
   if (call.args.size() == 3 && !call.Is(2, "sync") && !call.Is(2, "async"))
     return InvalidArgument("FUNCTION FLUSH only supports SYNC|ASYNC option");
   RETURN_IF_ERROR(FlushLibraries(call));
@@ -124,7 +118,7 @@ Status VisitPayload(Call& call,
 }
 
 Status FunctionRestore(Call& call) {
-  if (call.args.size() > 4) return TooManyArguments(call);
+  if (call.args.size() > 4) return WrongSubcommandOptions(call);
   if (call.Is(3, "flush")) {
     RETURN_IF_ERROR(FlushLibraries(call));
   } else if (call.Is(3, "replace")) {

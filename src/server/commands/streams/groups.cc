@@ -29,7 +29,7 @@ Result<GroupOptions> ParseGroupOptions(const Call& call) {
       parsed.entries_read =
           read == -1 ? std::nullopt : std::optional(static_cast<std::uint64_t>(read));
     } else {
-      return WrongSubcommandOptions(call, "XGROUP");
+      return WrongSubcommandOptions(call);
     }
   }
   return parsed;
@@ -42,7 +42,7 @@ std::optional<std::uint64_t> EntriesRead(const types::Stream& stream, const Grou
 }
 
 Status CreateGroup(Call& call, types::Stream& stream, const GroupOptions& options) {
-  if (call.args.size() > 8) return WrongSubcommandOptions(call, "XGROUP");
+  if (call.args.size() > 8) return WrongSubcommandOptions(call);
   types::StreamId id = stream.last_id();
   if (call.args[4] != "$") {
     ASSIGN_OR_RETURN(id, ParseStreamId(call.args[4]));
@@ -59,7 +59,7 @@ Status CreateGroup(Call& call, types::Stream& stream, const GroupOptions& option
 
 Status SetGroupId(Call& call, types::Stream& stream, const GroupOptions& options) {
   ASSIGN_OR_RETURN(types::StreamGroup group, OpenGroupToManage(stream, call.args[3]));
-  if (call.args.size() > 7) return WrongSubcommandOptions(call, "XGROUP");
+  if (call.args.size() > 7) return WrongSubcommandOptions(call);
   group.last_delivered = stream.last_id();
   if (call.args[4] != "$") {
     ASSIGN_OR_RETURN(group.last_delivered, ParseStreamBound(call.args[4]));

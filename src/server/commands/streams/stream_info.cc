@@ -96,7 +96,7 @@ Status WriteFullGroup(Call& call, const types::StreamGroup& group, std::uint64_t
 Status ReplyFullStreamInfo(Call& call, types::Stream& stream) {
   const bool has_count = call.args.size() == 6 && call.Is(4, "count");
   if (!call.Is(3, "full") || (call.args.size() != 4 && !has_count))
-    return WrongSubcommandOptions(call, "XINFO");
+    return WrongSubcommandOptions(call);
   std::uint64_t count = 10;
   if (has_count) {
     ASSIGN_OR_RETURN(const std::int64_t wanted, call.Integer(5));

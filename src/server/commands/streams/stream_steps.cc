@@ -90,12 +90,6 @@ bool TakeReferencePolicy(OptionParser& options, std::optional<types::ReferencePo
   return policy.has_value();
 }
 
-Error WrongSubcommandOptions(const Call& call, std::string_view command_in_capitals) {
-  return InvalidArgument(
-      fmt::format("unknown subcommand or wrong number of arguments for '{}'. Try {} HELP.",
-                  call.args[1], command_in_capitals));
-}
-
 Result<types::Stream> OpenStream(Call& call, std::size_t i) {
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(i, types::Type::kStream));
   return types::Stream::Open(std::move(collection));

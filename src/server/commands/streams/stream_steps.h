@@ -28,8 +28,6 @@ Result<std::int64_t> ParseIntegerOr(std::string_view text, std::string_view erro
 bool TakeReferencePolicy(OptionParser& options, std::optional<types::ReferencePolicy>& policy);
 // Returns the start of an argument for an error message, which must not grow with the request.
 std::string_view NameInError(std::string_view name);
-// Returns the error for a subcommand of XGROUP or XINFO that has wrong options.
-Error WrongSubcommandOptions(const Call& call, std::string_view command_in_capitals);
 
 // Returns the stream under the key in argument i, which is not stored if the key does not exist.
 Result<types::Stream> OpenStream(Call& call, std::size_t i);
