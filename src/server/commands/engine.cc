@@ -90,29 +90,19 @@ Status ReplyReport(Call& call, const Report& report) {
   return Call::Replied(call.reply.Text(call.Is(1, "json") ? report.ToJson() : report.ToString()));
 }
 
-// Returns the metadata under `key` at the snapshot, or nullopt if the key holds no collection.
-Result<std::optional<types::Metadata>> MetadataAt(const Db& db, const Snapshot& state,
-                                                  std::string_view key) {
-  KeyLookup lookup{key};
-  db.LookupKeys({&lookup, 1}, {.snapshot = &state});
-  RETURN_IF_ERROR(lookup.status);
-  if (!lookup.marked()) return std::optional<types::Metadata>();
-  ASSIGN_OR_RETURN(types::Metadata metadata, types::DecodeMetadata(lookup.value->view()));
-  return std::optional(std::move(metadata));
-}
-
 Status ExplainKey(Call& call, std::string_view key) {
   const Snapshot state = call.db()->GetSnapshot();
   ASSIGN_OR_RETURN(GetExplanation explanation, call.db()->Explain(key, {.snapshot = &state}));
   if (!explanation.value) return ReplyReport(call, explanation);
-  ASSIGN_OR_RETURN(const std::optional<types::Metadata> metadata,
-                   MetadataAt(*call.db(), state, key));
-  if (!metadata) return ReplyReport(call, explanation);
+  types::SnapshotRecords records(*call.db(), state);
+  ASSIGN_OR_RETURN(const std::optional<types::Collection> stored, records.Open(key));
+  if (!stored) return ReplyReport(call, explanation);
   if (!call.Is(1, "json"))
     return Call::Replied(
-        call.reply.Text(explanation.ToString() + types::CollectionLine(*metadata)));
+        call.reply.Text(explanation.ToString() + types::CollectionLine(stored->metadata)));
   explanation.value.reset();
-  return Call::Replied(call.reply.Text(types::WithCollection(explanation.ToJson(), *metadata)));
+  return Call::Replied(
+      call.reply.Text(types::WithCollection(explanation.ToJson(), stored->metadata)));
 }
 
 Status Explain(Call& call) {
@@ -137,14 +127,15 @@ Status History(Call& call) {
   ASSIGN_OR_RETURN(std::vector<KeyVersion> versions, call.db()->History(call.args[1]));
   // Hide versions that are in the memtable but not yet synced, because they may still be lost.
   std::erase_if(versions, [&](const KeyVersion& version) { return version.seqno > state.seqno(); });
-  std::optional<types::Metadata> metadata;
+  types::SnapshotRecords records(*call.db(), state);
+  std::optional<types::Collection> stored;
   if (!versions.empty() && versions.front().kind == VersionKind::kPutMarked) {
-    ASSIGN_OR_RETURN(metadata, MetadataAt(*call.db(), state, call.args[1]));
+    ASSIGN_OR_RETURN(stored, records.Open(call.args[1]));
   }
   call.reply.Array(versions.size());
   for (const KeyVersion& version : versions) {
-    const bool is_current_metadata = metadata && &version == versions.data();
-    call.reply.Bytes(is_current_metadata ? types::WithCollection(version.ToJson(), *metadata)
+    const bool is_current_metadata = stored && &version == versions.data();
+    call.reply.Bytes(is_current_metadata ? types::WithCollection(version.ToJson(), stored->metadata)
                                          : version.ToJson());
   }
   return OkStatus();

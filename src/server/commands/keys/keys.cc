@@ -8,6 +8,7 @@
 #include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/strings/string_editor.h"
+#include "commands/strings/string_reader.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -34,10 +35,6 @@ Status Exists(Call& call) {
       [](Call& exists, std::int64_t count) { return exists.ReplyInteger(count); });
 }
 
-Result<types::Collection> OpenAny(Call& call, std::string_view key, const Value& metadata) {
-  return types::Collection::Open(call.records(), {key, metadata.bytes, metadata.expires_at_ms});
-}
-
 Status TypeOf(Call& call) {
   ASSIGN_OR_RETURN(const Found value, call.Inspect(1));
   if (!value || !value->is_metadata)
@@ -59,7 +56,8 @@ Result<bool> Transfer(Call& call, std::string_view target, bool replaces, Source
   ASSIGN_OR_RETURN(const Found value, call.GetAny(1));
   if (!value) return false;
   if (value->is_metadata) {
-    ASSIGN_OR_RETURN(types::Collection collection, OpenAny(call, call.args[1], *value));
+    ASSIGN_OR_RETURN(types::Collection collection,
+                     types::Collection::Open(call.records(), RecordOf(call.args[1], *value)));
     RETURN_IF_ERROR(source == Source::kKeep ? CopyCollection(call, collection, target)
                                             : collection.MoveTo(target));
     return true;
@@ -201,7 +199,8 @@ Status Memory(Call& call) {
   if (!value) return call.ReplyValue({});
   std::uint64_t body_bytes = 0;
   if (value->is_metadata) {
-    ASSIGN_OR_RETURN(const types::Collection collection, OpenAny(call, call.args[2], *value));
+    ASSIGN_OR_RETURN(const types::Collection collection,
+                     types::Collection::Open(call.records(), RecordOf(call.args[2], *value)));
     ASSIGN_OR_RETURN(body_bytes, types::EstimateBodySize(collection));
   }
   return call.ReplyInteger(

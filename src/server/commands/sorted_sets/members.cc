@@ -7,6 +7,7 @@
 #include "commands/option_parser.h"
 #include "commands/sorted_sets/scores.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
+#include "protocol/double_text.h"
 #include "service/errors.h"
 
 namespace beachdb::service::sorted_sets {
@@ -71,7 +72,8 @@ Status AddOrUpdate(types::SortedSet& set, const AddOptions& options, std::string
 }
 
 Status ReplyScore(Call& call, std::optional<double> score) {
-  return Call::Replied(score ? call.reply.Double(ScoreText(*score).view()) : call.reply.Null());
+  return Call::Replied(score ? call.reply.Double(protocol::DoubleText(*score).view())
+                             : call.reply.Null());
 }
 
 Result<double> ScoreArgument(const Call& call, std::size_t i) {
@@ -120,11 +122,7 @@ Status ReplyRank(Call& call, ScanOrder order) {
 
 Status ZAdd(Call& call) { return AddMembers(call, {}); }
 
-Status ZIncrBy(Call& call) {
-  AddOptions options;
-  options.increments = true;
-  return AddMembers(call, options);
-}
+Status ZIncrBy(Call& call) { return AddMembers(call, {.increments = true}); }
 
 Status ZRem(Call& call) {
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
@@ -171,7 +169,7 @@ Status ZScan(Call& call) {
       if (!matches) return true;
     }
     call.reply.Bytes(member);
-    if (!options.names_only) call.reply.Bytes(ScoreText(score).view());
+    if (!options.names_only) call.reply.Bytes(protocol::DoubleText(score).view());
     values += options.names_only ? 1 : 2;
     return true;
   };

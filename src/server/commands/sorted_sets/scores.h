@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "protocol/double_text.h"
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::service::sorted_sets {
@@ -21,7 +20,5 @@ struct NameRange {
 };
 // Parses the bounds of ZRANGEBYLEX, such as "[a", "(b", "-" or "+".
 Result<NameRange> ParseNameRange(std::string_view min, std::string_view max);
-
-using ScoreText = protocol::DoubleText;
 
 }  // namespace beachdb::service::sorted_sets

@@ -5,8 +5,8 @@
 #include "base/try.h"
 #include "commands/collections.h"
 #include "commands/destination.h"
-#include "commands/sorted_sets/scores.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
+#include "protocol/double_text.h"
 #include "service/errors.h"
 #include "service/limits/write_limit.h"
 
@@ -19,7 +19,7 @@ Listing ListingWithScores(const Call& call) {
 bool ReplyMember(Call& call, Listing listing, std::string_view member, double score) {
   if (listing == Listing::kPairs) call.reply.Array(2);
   call.reply.Bytes(member);
-  if (listing != Listing::kNames) call.reply.Double(ScoreText(score).view());
+  if (listing != Listing::kNames) call.reply.Double(protocol::DoubleText(score).view());
   return !call.reply.overflowed();
 }
 

@@ -77,12 +77,6 @@ class Claimer {
   std::uint64_t claimed_ = 0;
 };
 
-// Removes the pending entry, if there is one, of an ID that the stream no longer contains.
-Status DropPending(types::StreamGroup& group, types::StreamId id) {
-  const Result<bool> removed = group.Acknowledge(id);
-  return removed.ok() ? OkStatus() : removed.error();
-}
-
 // Parses the options of XCLAIM, which start at argument `first`.
 Status ParseClaimOptions(const Call& call, std::size_t first, ClaimOptions& parsed) {
   const std::int64_t now_ms = call.now_ms();
@@ -135,7 +129,7 @@ Status XClaim(Call& call) {
     ASSIGN_OR_RETURN(const types::StreamId id, ParseStreamId(call.args[i]));
     ASSIGN_OR_RETURN(const bool exists, stream.Contains(id));
     if (!exists) {
-      RETURN_IF_ERROR(DropPending(group, id));
+      RETURN_IF_ERROR(group.Acknowledge(id));
       continue;
     }
     ASSIGN_OR_RETURN(const std::optional<types::PendingEntry> pending, group.FindPending(id));
@@ -184,7 +178,7 @@ Status XAutoClaim(Call& call) {
         if (!exists) {
           RETURN_IF_ERROR(call.records().Hold(2 * sizeof entry.id));
           dropped.push_back(entry.id);
-          RETURN_IF_ERROR(DropPending(group, entry.id));
+          RETURN_IF_ERROR(group.Acknowledge(entry.id));
         } else if (claimer.IsIdleEnough(entry)) {
           RETURN_IF_ERROR(claimer.Claim(entry));
         }

@@ -82,8 +82,7 @@ Status DestroyGroup(Call& call, types::Stream& stream) {
 Status CreateConsumer(Call& call, types::Stream& stream) {
   ASSIGN_OR_RETURN(types::StreamGroup group, OpenGroupToManage(stream, call.args[3]));
   const std::uint64_t consumers = group.consumer_count();
-  const auto consumer = OpenConsumer(call, call.args[2], group, call.args[4]);
-  if (!consumer.ok()) return consumer.error();
+  RETURN_IF_ERROR(OpenConsumer(call, call.args[2], group, call.args[4]));
   RETURN_IF_ERROR(group.Save());
   return Call::Replied(WriteUnsigned(call.reply, group.consumer_count() - consumers));
 }
