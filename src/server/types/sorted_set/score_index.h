@@ -94,7 +94,6 @@ class ScoreIndex {
   // Returns a key that is greater than all keys of the index, and close to the highest.
   std::string UpperBound() const;
 
-  // These functions are in score_index_edit.cc.
   Status AddToBucket(std::string_view key);
   Status SplitBucket();
   // Removes `count` keys from the bucket at the tree's cursor.
