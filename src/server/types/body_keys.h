@@ -39,6 +39,11 @@ inline constexpr std::size_t kPartPrefixSize = kBodyPrefix.size() + sizeof(std::
 inline void AppendBigEndian(std::string& out, std::uint64_t number) {
   PutFixed64(out, __builtin_bswap64(number));
 }
+inline std::string BigEndian(std::uint64_t number) {
+  std::string bytes;
+  AppendBigEndian(bytes, number);
+  return bytes;
+}
 // REQUIRES: `bytes` has at least eight bytes.
 inline std::uint64_t ReadBigEndian(std::string_view bytes) {
   return __builtin_bswap64(LoadFixed64(bytes.data()));

@@ -25,9 +25,7 @@ Status Collection::AddBody() {
   metadata.id = (has_last ? ReadBigEndian(last) : 0) + 1;
   metadata.seed = records_->random().Next();
   metadata.records_written = 0;
-  last.clear();
-  AppendBigEndian(last, metadata.id);
-  RETURN_IF_ERROR(records_->Put({kLastIdKey, last}));
+  RETURN_IF_ERROR(records_->Put({kLastIdKey, BigEndian(metadata.id)}));
   return records_->Put({OwnerKey(metadata.id), name_});
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/coding.h"
 #include "beachdb/result.h"
 
 namespace beachdb::types {
@@ -55,5 +56,16 @@ bool HasExtensions(std::string_view bytes);
 // Returns false if the encoded metadata certainly does not have the body `id`. Metadata that cannot
 // be decoded may have any body.
 bool MayHaveBody(std::string_view bytes, std::uint64_t id);
+
+// Takes one string off the front of a packed payload. It works like GetLengthPrefixed, with an
+// inline path for a size of one byte.
+inline bool GetPackedString(std::string_view& in, std::string_view& bytes) {
+  if (in.empty()) return false;
+  const std::size_t size = static_cast<unsigned char>(in.front());
+  if (size >= 0x80 || size >= in.size()) return GetLengthPrefixed(in, bytes);
+  bytes = {in.data() + 1, size};
+  in.remove_prefix(1 + size);
+  return true;
+}
 
 }  // namespace beachdb::types

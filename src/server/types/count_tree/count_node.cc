@@ -89,10 +89,7 @@ void CountNode::EncodeCounts(std::string& out) const {
   char buffer[kMaxChildren * kMaxVarintSize];
   char* end = StoreVarint64(buffer, omitted_);
   for (std::size_t i = 0, size = size_, omitted = omitted_; i < size; ++i) {
-    if (i == omitted) continue;
-    std::uint64_t rest = count(i);
-    for (; rest >= 0x80; rest >>= 7) *end++ = static_cast<char>(rest | 0x80);
-    *end++ = static_cast<char>(rest);
+    if (i != omitted) end = StoreVarint64(end, count(i));
   }
   out.append(buffer, static_cast<std::size_t>(end - buffer));
 }

@@ -10,12 +10,6 @@ namespace {
 
 constexpr std::size_t kFieldTtlSize = 2 * sizeof(std::uint64_t);
 
-std::string LabelOfTime(std::uint64_t ms) {
-  std::string label;
-  AppendBigEndian(label, ms);
-  return label;
-}
-
 std::string TtlKeyByName(const Collection& collection, std::string_view name) {
   std::string key = MemberKey(collection, name);
   key[kPartPrefixSize - 1] = static_cast<char>(Part::kFieldTtls);
@@ -115,7 +109,7 @@ Result<FieldTtls::Census> FieldTtls::CensusAt(Collection& collection, std::uint6
   if (now_ms >= summary_.latest_ms) return Census{summary_.count, summary_.latest_ms};
   RETURN_IF_ERROR(OpenTree(collection));
   CountTree& tree = state_->tree;
-  RETURN_IF_ERROR(tree.SeekLabel(LabelOfTime(now_ms)));
+  RETURN_IF_ERROR(tree.SeekLabel(BigEndian(now_ms)));
   Census census{.expired = tree.rank() + tree.count()};
   ASSIGN_OR_RETURN(census.last_expiry_ms, TimeOfLeaf(collection));
   RETURN_IF_ERROR(tree.SeekRank(census.expired));
@@ -132,7 +126,7 @@ Status FieldTtls::CountIn(std::uint64_t ms) {
   CountTree& tree = state_->tree;
   if (summary_.count++ == 0 || ms < summary_.earliest_ms) SetEarliest(ms);
   summary_.latest_ms = std::max(summary_.latest_ms, ms);
-  const std::string label = LabelOfTime(ms);
+  const std::string label = BigEndian(ms);
   if (tree.empty()) return tree.InsertAfter(label, 1);
   RETURN_IF_ERROR(tree.SeekLabel(label));
   if (tree.label() == label) return tree.SetCount(tree.count() + 1);
@@ -141,7 +135,7 @@ Status FieldTtls::CountIn(std::uint64_t ms) {
 
 Status FieldTtls::CountOut(const Collection& collection, std::uint64_t ms, std::uint64_t count) {
   CountTree& tree = state_->tree;
-  const std::string label = LabelOfTime(ms);
+  const std::string label = BigEndian(ms);
   RETURN_IF_ERROR(tree.SeekLabel(label));
   if (tree.label() != label || tree.count() < count)
     return collection.Damaged("its count tree lacks the TTL of a field");
@@ -241,7 +235,7 @@ Status FieldTtls::Check(Collection& collection) {
         ASSIGN_OR_RETURN(const FieldTtl ttl,
                          DecodeFieldTtl(collection, record.key.substr(kPartPrefixSize)));
         RETURN_IF_ERROR(tree.SeekRank(rank));
-        if (tree.label() != LabelOfTime(ttl.expires_at_ms))
+        if (tree.label() != BigEndian(ttl.expires_at_ms))
           return collection.Damaged("a leaf of its count tree has a wrong time or count");
         const bool is_wrong_first = rank == 0 && (ttl.expires_at_ms != summary_.earliest_ms ||
                                                   ttl.number <= summary_.reclaimed_number);

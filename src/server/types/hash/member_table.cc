@@ -15,16 +15,6 @@ namespace {
 // The work of passing one packed member (see Records::Spend).
 constexpr std::uint64_t kPackedMemberWork = 4;
 
-// Works like GetLengthPrefixed, with an inline path for a size of one byte.
-inline bool GetPackedString(std::string_view& in, std::string_view& bytes) {
-  if (in.empty()) return false;
-  const std::size_t size = static_cast<unsigned char>(in.front());
-  if (size >= 0x80 || size >= in.size()) return GetLengthPrefixed(in, bytes);
-  bytes = {in.data() + 1, size};
-  in.remove_prefix(1 + size);
-  return true;
-}
-
 // One random choice costs about as much as passing this many members.
 constexpr std::uint64_t kMembersPerSeek = 16;
 constexpr std::uint64_t kLongNamesPerSeek = 2;

@@ -8,15 +8,6 @@
 #include "base/try.h"
 
 namespace beachdb::types {
-namespace {
-
-std::string LabelOfRun(std::uint64_t number) {
-  std::string label;
-  AppendBigEndian(label, number);
-  return label;
-}
-
-}  // namespace
 
 Status ListRuns::Load() {
   std::string_view payload = collection_.metadata.payload;
@@ -58,7 +49,7 @@ Status ListRuns::Store() {
 Status ListRuns::CreateTree() {
   if (tree_) return OkStatus();
   ASSIGN_OR_RETURN(tree_, CountTree::Open(collection_, {}, CountTree::Labels::kUnordered));
-  return tree_->InsertAfter(LabelOfRun(low_), size());
+  return tree_->InsertAfter(BigEndian(low_), size());
 }
 
 Result<ListRuns::Run> ListRuns::Seek(std::uint64_t index) {
@@ -73,7 +64,7 @@ Result<ListRuns::Run> ListRuns::Seek(std::uint64_t index) {
 }
 
 Status ListRuns::Change(Run old, Run run) {
-  if (run.number != old.number) RETURN_IF_ERROR(tree_->SetLabel(LabelOfRun(run.number)));
+  if (run.number != old.number) RETURN_IF_ERROR(tree_->SetLabel(BigEndian(run.number)));
   return tree_->SetCount(run.count);
 }
 
@@ -122,7 +113,7 @@ Result<ListRuns::Run> ListRuns::Push(ListEnd end, std::uint64_t count) {
   if (outer.is_pushed()) {
     RETURN_IF_ERROR(Change(outer, {std::min(outer.number, added.number), outer.count + count}));
   } else {
-    const std::string label = LabelOfRun(added.number);
+    const std::string label = BigEndian(added.number);
     RETURN_IF_ERROR(is_left ? tree_->InsertBefore(label, count) : tree_->InsertAfter(label, count));
   }
   return added;
@@ -139,9 +130,9 @@ Result<std::uint64_t> ListRuns::Insert(std::uint64_t index) {
     return number;
   }
   if (kept < before.count) RETURN_IF_ERROR(tree_->SetCount(kept));
-  RETURN_IF_ERROR(tree_->InsertAfter(LabelOfRun(number), 1));
+  RETURN_IF_ERROR(tree_->InsertAfter(BigEndian(number), 1));
   if (kept < before.count)
-    RETURN_IF_ERROR(tree_->InsertAfter(LabelOfRun(before.number + kept), before.count - kept));
+    RETURN_IF_ERROR(tree_->InsertAfter(BigEndian(before.number + kept), before.count - kept));
   return number;
 }
 
@@ -153,7 +144,7 @@ Result<std::uint64_t> ListRuns::EraseStart(ListRange range) {
   if (erased == run.count) return tree_->EraseLeaves(range.count);
   RETURN_IF_ERROR(Change(run, left.count > 0 ? left : right));
   if (left.count > 0 && right.count > 0)
-    RETURN_IF_ERROR(tree_->InsertAfter(LabelOfRun(right.number), right.count));
+    RETURN_IF_ERROR(tree_->InsertAfter(BigEndian(right.number), right.count));
   return erased;
 }
 

@@ -13,20 +13,10 @@ Error Mismatch(const Collection& list) {
   return list.Damaged("its packed elements do not match its count");
 }
 
-// Takes one element off the front of `rest`. Returns false if there is none.
-bool Take(std::string_view& rest, std::string_view& element) {
-  if (rest.empty()) return false;
-  const std::size_t size = static_cast<unsigned char>(rest.front());
-  if (size >= 0x80 || size >= rest.size()) return GetLengthPrefixed(rest, element);
-  element = {rest.data() + 1, size};
-  rest.remove_prefix(1 + size);
-  return true;
-}
-
 // Takes `count` elements off the front of `rest`. Returns false if there are fewer.
 bool Skip(std::string_view& rest, std::uint64_t count) {
   for (std::string_view element; count > 0; --count) {
-    if (!Take(rest, element)) return false;
+    if (!GetPackedString(rest, element)) return false;
   }
   return true;
 }
@@ -46,7 +36,7 @@ Result<std::vector<std::string_view>> Split(const Collection& list) {
   RETURN_IF_ERROR(list.records().Hold(list.metadata.count * sizeof(std::string_view)));
   std::vector<std::string_view> elements(list.metadata.count);
   for (std::string_view& element : elements) {
-    if (!Take(rest, element)) return Mismatch(list);
+    if (!GetPackedString(rest, element)) return Mismatch(list);
   }
   if (!rest.empty()) return Mismatch(list);
   return elements;
@@ -64,7 +54,7 @@ Status Visit(const Collection& list, ListRange range, ListEnd from, const ListVi
   std::string_view rest = list.metadata.payload;
   if (!Skip(rest, range.first)) return Mismatch(list);
   for (std::string_view element; range.count > 0; --range.count) {
-    if (!Take(rest, element)) return Mismatch(list);
+    if (!GetPackedString(rest, element)) return Mismatch(list);
     ASSIGN_OR_RETURN(const bool wants_more, visit(element));
     if (!wants_more) break;
   }

@@ -19,12 +19,7 @@ Result<std::optional<std::string_view>> FindPackedKey(const Collection& collecti
       std::min<std::uint64_t>(collection.metadata.count, in.size()) * kWorkPerKey + in.size() / 8));
   std::uint64_t count = 0;
   for (std::string_view key; !in.empty(); ++count) {
-    if (const auto size = static_cast<unsigned char>(in.front()); size < 0x80 && size < in.size()) {
-      key = {in.data() + 1, size};
-      in.remove_prefix(1u + size);
-    } else if (!GetLengthPrefixed(in, key)) {
-      return collection.Damaged("a packed member is truncated");
-    }
+    if (!GetPackedString(in, key)) return collection.Damaged("a packed member is truncated");
     if (key.size() < kScoreSize) return collection.Damaged("a packed member has no score");
     if (is_wanted(key)) return std::optional(key);
   }

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/coding.h"
 #include "base/try.h"
 #include "types/member_records.h"
 
@@ -29,9 +30,7 @@ std::string EndOfZone(const std::string& stem) {
 
 // Returns the number at `offset`, as if zeros followed the key.
 std::uint64_t LabelWordAt(std::string_view key, std::size_t offset) {
-  std::array<char, kLabelWordSize> word = {};
-  if (offset < key.size()) key.copy(word.data(), word.size(), offset);
-  return ReadBigEndian({word.data(), word.size()});
+  return offset < key.size() ? KeyPrefix64(key.substr(offset)) : 0;
 }
 
 }  // namespace
