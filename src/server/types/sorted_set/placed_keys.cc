@@ -104,26 +104,6 @@ Result<int> PlacedKeys::Compare(std::string_view key, std::string_view member) {
   return order;
 }
 
-Result<std::string> PlacedKeys::FirstKey(std::string_view from, std::string_view to,
-                                         ScanOrder order) const {
-  std::string first;
-  RETURN_IF_ERROR(index_.VisitKeys(from, to, order, [&](std::string_view key) {
-    first = key;
-    return false;
-  }));
-  return first;
-}
-
-Result<std::string> PlacedKeys::KeyAt(std::uint64_t rank) {
-  std::string found;
-  RETURN_IF_ERROR(
-      index_.VisitRanks({rank, rank + 1}, ScanOrder::kForward, [&](std::string_view key) {
-        found = key;
-        return false;
-      }));
-  return found;
-}
-
 Result<RankRange> PlacedKeys::RanksOfZone(const std::string& stem) {
   RankRange ranks;
   ASSIGN_OR_RETURN(ranks.begin, index_.CountBelow(BeginOfZone(stem)));
@@ -138,13 +118,13 @@ Result<PlacedKeys::Gap> PlacedKeys::FindGap(const std::string& stem, std::string
   const std::string guess =
       IsLongName(collection_, member) ? end : SortKey(ReadBigEndian(stem), member);
   Gap gap;
-  ASSIGN_OR_RETURN(gap.upper, FirstKey(guess, end, ScanOrder::kForward));
+  ASSIGN_OR_RETURN(gap.upper, index_.FirstKey(guess, end, ScanOrder::kForward));
   ASSIGN_OR_RETURN(const int above,
                    gap.upper.empty() ? Result<int>(1) : Compare(gap.upper, member));
   if (above < 0) return SearchGap(stem, member);
   gap.is_taken = above == 0;
   if (gap.is_taken) return gap;
-  ASSIGN_OR_RETURN(gap.lower, FirstKey(BeginOfZone(stem), guess, ScanOrder::kReverse));
+  ASSIGN_OR_RETURN(gap.lower, index_.FirstKey(BeginOfZone(stem), guess, ScanOrder::kReverse));
   ASSIGN_OR_RETURN(const int below,
                    gap.lower.empty() ? Result<int>(-1) : Compare(gap.lower, member));
   if (below > 0) return SearchGap(stem, member);
@@ -158,7 +138,7 @@ Result<PlacedKeys::Gap> PlacedKeys::SearchGap(const std::string& stem, std::stri
   Gap gap;
   while (ranks.size() > 0 && !gap.is_taken) {
     const std::uint64_t middle = ranks.begin + ranks.size() / 2;
-    ASSIGN_OR_RETURN(std::string key, KeyAt(middle));
+    ASSIGN_OR_RETURN(std::string key, index_.KeyAt(middle));
     ASSIGN_OR_RETURN(const int order, Compare(key, member));
     if (order < 0) {
       ranks.begin = middle + 1;
@@ -232,10 +212,10 @@ Status PlacedKeys::InsertWithNeighbors(const std::string& stem, const Gap& gap,
                              std::min(rank + reach, zone.end)};
     Gap around;
     if (ranks.begin > zone.begin) {
-      ASSIGN_OR_RETURN(around.lower, KeyAt(ranks.begin - 1));
+      ASSIGN_OR_RETURN(around.lower, index_.KeyAt(ranks.begin - 1));
     }
     if (ranks.end < zone.end) {
-      ASSIGN_OR_RETURN(around.upper, KeyAt(ranks.end));
+      ASSIGN_OR_RETURN(around.upper, index_.KeyAt(ranks.end));
     }
     if (const std::optional<Labels> labels = Labels::Within(stem, around, ranks.size() + 1))
       return Relabel(ranks, *labels, rank, reference);

@@ -62,8 +62,6 @@ class PlacedKeys {
   Result<std::string_view> ReferenceOf(std::string_view key);
   // Returns a number below, equal to or above 0, as the key's member sorts relative to `member`.
   Result<int> Compare(std::string_view key, std::string_view member);
-  Result<std::string> FirstKey(std::string_view from, std::string_view to, ScanOrder order) const;
-  Result<std::string> KeyAt(std::uint64_t rank);
   Result<RankRange> RanksOfZone(const std::string& stem);
   Result<Gap> FindGap(const std::string& stem, std::string_view member);
   Result<Gap> SearchGap(const std::string& stem, std::string_view member);

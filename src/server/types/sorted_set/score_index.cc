@@ -161,6 +161,25 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
   return collection_.Damaged("it has fewer sort keys than its metadata counts");
 }
 
+Result<std::string> ScoreIndex::FirstKey(std::string_view from, std::string_view to,
+                                         ScanOrder order) const {
+  std::string first;
+  RETURN_IF_ERROR(VisitKeys(from, to, order, [&](std::string_view key) {
+    first = key;
+    return false;
+  }));
+  return first;
+}
+
+Result<std::string> ScoreIndex::KeyAt(std::uint64_t rank) {
+  std::string found;
+  RETURN_IF_ERROR(VisitRanks({rank, rank + 1}, ScanOrder::kForward, [&](std::string_view key) {
+    found = key;
+    return false;
+  }));
+  return found;
+}
+
 Status ScoreIndex::ReadValue(std::string_view key, std::string& value) const {
   ASSIGN_OR_RETURN(const bool exists, collection_.records().Get(RecordKey(key), value));
   return exists ? OkStatus() : collection_.Damaged("a sort key is missing");
@@ -275,26 +294,17 @@ Status ScoreIndex::SetLowest(std::string_view key) {
 
 Status ScoreIndex::FindLowest() {
   RETURN_IF_ERROR(tree().SeekFirst());
-  std::string lowest;
-  RETURN_IF_ERROR(VisitKeys(tree().label(), kEndOfSortKeys, ScanOrder::kForward,
-                            [&](std::string_view key) -> Result<bool> {
-                              lowest = EdgeOf(key);
-                              return false;
-                            }));
+  ASSIGN_OR_RETURN(const std::string lowest,
+                   FirstKey(tree().label(), kEndOfSortKeys, ScanOrder::kForward));
   if (lowest.empty()) return collection_.Damaged("it has fewer sort keys than its metadata counts");
   return SetLowest(lowest);
 }
 
 Status ScoreIndex::FindHighest(std::uint64_t count, ScanOrder order) {
-  std::string highest;
-  const SortKeyVisitor take = [&](std::string_view key) -> Result<bool> {
-    highest = EdgeOf(key);
-    return false;
-  };
   const std::uint64_t size = collection_.metadata.count;
   const bool has_left_bucket = order == ScanOrder::kForward;
-  RETURN_IF_ERROR(has_left_bucket ? VisitRanks({size - 1, size}, order, take)
-                                  : VisitKeys({}, kEndOfSortKeys, order, take));
+  ASSIGN_OR_RETURN(const std::string highest,
+                   has_left_bucket ? KeyAt(size - 1) : FirstKey({}, kEndOfSortKeys, order));
   if (highest.empty())
     return collection_.Damaged("it has fewer sort keys than its metadata counts");
   SetHighest(highest, has_left_bucket ? kManyTopRemovals : count);
@@ -372,16 +382,8 @@ Status ScoreIndex::EraseRanks(RankRange ranks, ScanOrder order, const SortKeyVis
 Result<ScoreIndex::CodeRange> ScoreIndex::EraseAsRange(RankRange ranks) {
   RETURN_IF_ERROR(OpenTree());
   lookahead().Clear();
-  std::string first;
-  std::string last;
-  const auto read = [this](std::uint64_t rank, std::string& out) {
-    return VisitRanks({rank, rank + 1}, ScanOrder::kForward, [&out](std::string_view key) {
-      out = key;
-      return false;
-    });
-  };
-  RETURN_IF_ERROR(read(ranks.begin, first));
-  RETURN_IF_ERROR(read(ranks.end - 1, last));
+  ASSIGN_OR_RETURN(const std::string first, KeyAt(ranks.begin));
+  ASSIGN_OR_RETURN(const std::string last, KeyAt(ranks.end - 1));
   // The last key is deleted separately, because a key of the maximum size has no valid successor.
   RETURN_IF_ERROR(collection_.records().DeleteRange(RecordKey(first), RecordKey(last)));
   RETURN_IF_ERROR(collection_.records().Delete(RecordKey(last)));

@@ -56,6 +56,10 @@ class ScoreIndex {
   // REQUIRES: `ranks` is not empty, and is within the index.
   Status VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit);
 
+  // Returns the first key that VisitKeys would visit, or an empty string if there is none.
+  Result<std::string> FirstKey(std::string_view from, std::string_view to, ScanOrder order) const;
+  // Returns the key with this rank. REQUIRES: the rank is within the index.
+  Result<std::string> KeyAt(std::uint64_t rank);
   // Copies the value that Insert has stored with a placed key. REQUIRES: `key` is present.
   Status ReadValue(std::string_view key, std::string& value) const;
 
