@@ -12,7 +12,7 @@
 
 namespace beachdb::types {
 
-class MemoryRecords final : public Records {
+class MemoryRecords : public Records {
  public:
   struct Stored {
     std::string value;

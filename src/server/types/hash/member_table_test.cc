@@ -19,23 +19,16 @@ namespace {
 using Pairs = std::map<std::string, std::string>;
 
 // Counts the tombstones that scans would pass in an engine that never compacts.
-class TombstoneRecords final : public Records {
+class TombstoneRecords final : public MemoryRecords {
  public:
-  explicit TombstoneRecords(std::uint64_t seed, InlineLimits limits = {}) : memory(seed, limits) {}
+  using MemoryRecords::MemoryRecords;
 
-  MemberTable Open(Type type) {
-    const auto found = memory.all.find("t");
-    if (found == memory.all.end()) return MemberTable(Collection(*this, "t", type));
-    return MemberTable(Collection::Open(*this, {"t", found->second.value}).value());
-  }
+  MemberTable Open(Type type) { return MemberTable(MemoryRecords::Open("t", type).value()); }
 
-  Result<bool> Get(std::string_view key, std::string& value) override {
-    return memory.Get(key, value);
-  }
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
               const RecordVisitor& visit) override {
     std::string end(to);
-    Status status = memory.Scan(from, to, order, [&](const Record& record) {
+    Status status = MemoryRecords::Scan(from, to, order, [&](const Record& record) {
       Result<bool> wants_more = visit(record);
       if (wants_more.ok() && !wants_more.value()) end = record.key;
       return wants_more;
@@ -46,21 +39,13 @@ class TombstoneRecords final : public Records {
   }
   Status Put(const Record& record) override {
     tombstones_.erase(std::string(record.key));
-    return memory.Put(record);
+    return MemoryRecords::Put(record);
   }
   Status Delete(std::string_view key) override {
     tombstones_.emplace(key);
-    return memory.Delete(key);
+    return MemoryRecords::Delete(key);
   }
-  Status DeleteRange(std::string_view from, std::string_view to) override {
-    return memory.DeleteRange(from, to);
-  }
-  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
-  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
-  Random& random() override { return memory.random(); }
-  InlineLimits inline_limits() const override { return memory.limits; }
 
-  MemoryRecords memory;
   std::uint64_t passed = 0;
 
  private:
@@ -134,7 +119,7 @@ void RunTableModel(std::uint64_t seed, Type type, InlineLimits limits) {
     if (step % 20 == 0) ExpectTableHolds(records.Open(type), want);
   }
   ASSERT_TRUE(records.Open(type).Clear().ok());
-  EXPECT_EQ(records.memory.all.size(), records.memory.all.count(kLastIdKey));
+  EXPECT_EQ(records.all.size(), records.all.count(kLastIdKey));
 }
 
 TEST(MemberTableTest, HashesAndSetsBehaveLikeAMap) {
@@ -209,10 +194,10 @@ TEST(MemberTableTest, RandomMembersAreNearlyUniformAndCheap) {
   constexpr int kMembers = 40, kDrawsPerMember = 100;
   TombstoneRecords records(1, {0, 0});
   const MemberTable set = FilledTable(records, Type::kSet, kMembers);
-  records.memory.accesses = 0;
+  records.accesses = 0;
   std::map<std::string, int> draws;
   for (int i = 0; i < kMembers * kDrawsPerMember; ++i) ++draws[set.Sample(1).value().at(0).name];
-  EXPECT_LT(records.memory.accesses / (kMembers * kDrawsPerMember), 8u);
+  EXPECT_LT(records.accesses / (kMembers * kDrawsPerMember), 8u);
   for (const std::string& name : NamesOf(set)) {
     EXPECT_GT(draws[name], kDrawsPerMember / 2) << name;
     EXPECT_LT(draws[name], kDrawsPerMember * 3 / 2) << name;

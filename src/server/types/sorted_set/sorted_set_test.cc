@@ -302,12 +302,14 @@ TEST(SortedSetTest, MembersThatShareTheCutKeyInTheHeadHaveTheirOwnRanks) {
 }
 
 // Counts the deleted records that the scans of an LSM-tree would have to pass.
-class TombstoneCounter final : public Records {
+class TombstoneCounter final : public MemoryRecords {
  public:
+  TombstoneCounter() : MemoryRecords(1, {0, 0}) {}
+
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
               const RecordVisitor& visit) override {
     std::string bounds[] = {std::string(from), std::string(to)};
-    RETURN_IF_ERROR(memory.Scan(from, to, order, [&](const Record& record) -> Result<bool> {
+    RETURN_IF_ERROR(MemoryRecords::Scan(from, to, order, [&](const Record& record) -> Result<bool> {
       ASSIGN_OR_RETURN(const bool wants_more, visit(record));
       if (!wants_more) bounds[order == ScanOrder::kForward ? 1 : 0] = record.key;
       return wants_more;
@@ -317,19 +319,9 @@ class TombstoneCounter final : public Records {
   }
   Status Delete(std::string_view key) override {
     deleted_.emplace(key);
-    return memory.Delete(key);
+    return MemoryRecords::Delete(key);
   }
-  Result<bool> Get(std::string_view key, std::string& out) override { return memory.Get(key, out); }
-  Status Put(const Record& record) override { return memory.Put(record); }
-  Status DeleteRange(std::string_view from, std::string_view to) override {
-    return memory.DeleteRange(from, to);
-  }
-  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
-  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
-  Random& random() override { return memory.random(); }
-  InlineLimits inline_limits() const override { return {0, 0}; }
 
-  MemoryRecords memory{1};
   std::ptrdiff_t passed = 0;
 
  private:

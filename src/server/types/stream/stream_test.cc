@@ -19,54 +19,42 @@ namespace {
 
 // Holds one stream, and measures the tombstones at the start of forward scans in an engine that
 // never compacts. It allows no extensions; stream_removal_test.cc covers those.
-class StreamRecords final : public Records {
+class StreamRecords final : public MemoryRecords {
  public:
-  Collection OpenCollection() {
-    const auto found = memory.all.find("s");
-    if (found == memory.all.end()) return {*this, "s", Type::kStream};
-    return Collection::Open(*this, {"s", found->second.value}).value();
-  }
+  StreamRecords() : MemoryRecords(1) {}
+
+  Collection OpenCollection() { return MemoryRecords::Open("s", Type::kStream).value(); }
   Stream Open() { return Stream::Open(OpenCollection()).value(); }
 
-  Result<bool> Get(std::string_view key, std::string& value) override {
-    return memory.Get(key, value);
-  }
   Status Scan(std::string_view from, std::string_view to, ScanOrder order,
               const RecordVisitor& visit) override {
-    ++scans;
     if (order == ScanOrder::kForward) {
-      const auto first = memory.all.lower_bound(from);
+      const auto first = all.lower_bound(from);
       const std::string_view end =
-          first == memory.all.end() ? to : std::min<std::string_view>(to, first->first);
+          first == all.end() ? to : std::min<std::string_view>(to, first->first);
       tombstones_passed_max =
           std::max(tombstones_passed_max,
                    std::distance(tombstones_.lower_bound(from), tombstones_.lower_bound(end)));
     }
-    return memory.Scan(from, to, order, visit);
+    return MemoryRecords::Scan(from, to, order, visit);
   }
   Status Put(const Record& record) override {
     ++writes;
-    return memory.Put(record);
+    return MemoryRecords::Put(record);
   }
   Status Delete(std::string_view key) override {
     ++writes;
     tombstones_.emplace(key);
-    return memory.Delete(key);
+    return MemoryRecords::Delete(key);
   }
   Status DeleteRange(std::string_view from, std::string_view to) override {
     ++writes;
-    for (auto at = memory.all.lower_bound(from); at != memory.all.lower_bound(to); ++at)
+    for (auto at = all.lower_bound(from); at != all.lower_bound(to); ++at)
       tombstones_.insert(at->first);
-    return memory.DeleteRange(from, to);
+    return MemoryRecords::DeleteRange(from, to);
   }
-  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
-  Status Hold(std::size_t /*bytes*/) override { return OkStatus(); }
-  Random& random() override { return memory.random(); }
-  InlineLimits inline_limits() const override { return {}; }
   bool may_extend() const override { return false; }
 
-  MemoryRecords memory{1};
-  std::uint64_t scans = 0;
   std::uint64_t writes = 0;
   std::ptrdiff_t tombstones_passed_max = 0;
 
@@ -329,25 +317,25 @@ TEST(StreamTest, CheckFindsEachMissingMalformedOrStrayRecord) {
   }
   ASSERT_TRUE(group.Save().ok());
   ASSERT_TRUE(CheckStream(records.OpenCollection()).ok());
-  const auto intact = records.memory.all;
+  const auto intact = records.all;
   const auto expect_damage = [&](const char* damage) {
     const Status checked = CheckStream(records.OpenCollection());
     EXPECT_TRUE(!checked.ok() && checked.error().code() == Code::kCorruption) << damage;
-    records.memory.all = intact;
+    records.all = intact;
   };
   for (const auto& [key, stored] : intact) {
     SCOPED_TRACE(testing::PrintToString(key));
     if (!stored.is_metadata && !key.starts_with(kBodyPrefix)) continue;
-    records.memory.all[key].value += '\xff';
+    records.all[key].value += '\xff';
     expect_damage("a longer value");
     if (!stored.value.empty()) {
-      records.memory.all[key].value.pop_back();
+      records.all[key].value.pop_back();
       expect_damage("a shorter value");
     }
     if (stored.is_metadata) continue;
-    records.memory.all.erase(key);
+    records.all.erase(key);
     expect_damage("a missing record");
-    records.memory.all[key + "x"] = stored;
+    records.all[key + "x"] = stored;
     expect_damage("a stray record");
   }
 }
