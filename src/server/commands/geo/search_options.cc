@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "commands/geo/geo_commands.h"
 #include "commands/option_parser.h"
 #include "commands/sorted_sets/scores.h"
 #include "service/errors.h"
@@ -151,6 +150,24 @@ class SearchParser {
 };
 
 }  // namespace
+
+Result<Position> ParsePosition(const Call& call, std::size_t i) {
+  const std::optional<double> longitude = sorted_sets::ParseScore(call.args[i]);
+  const std::optional<double> latitude = sorted_sets::ParseScore(call.args[i + 1]);
+  if (!longitude || !latitude) return InvalidArgument("value is not a valid float");
+  const Position position{*longitude, *latitude};
+  if (IsOnMap(position)) return position;
+  return InvalidArgument(
+      fmt::format("invalid longitude,latitude pair {:f},{:f}", *longitude, *latitude));
+}
+
+Result<double> ParseUnit(const Call& call, std::size_t i) {
+  if (call.Is(i, "m")) return 1.0;
+  if (call.Is(i, "km")) return 1000.0;
+  if (call.Is(i, "ft")) return 0.3048;
+  if (call.Is(i, "mi")) return 1609.34;
+  return InvalidArgument("unsupported unit provided. please use M, KM, FT, MI");
+}
 
 Result<SearchOptions> ParseSearchOptions(const Call& call, const types::SortedSet& set) {
   return SearchParser(call, set).Parse();

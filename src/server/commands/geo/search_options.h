@@ -1,4 +1,4 @@
-// Parses the arguments of GEOSEARCH, GEOSEARCHSTORE and all forms of GEORADIUS.
+// Parses positions, and the arguments of GEOSEARCH, GEOSEARCHSTORE and all forms of GEORADIUS.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,11 @@
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::service::geo {
+
+// Parses the longitude in argument i, and the latitude after it.
+Result<Position> ParsePosition(const Call& call, std::size_t i);
+// Returns the number of meters in the unit that argument i names.
+Result<double> ParseUnit(const Call& call, std::size_t i);
 
 struct SearchOptions {
   enum class Order : std::uint8_t { kAsFound, kNearestFirst, kFarthestFirst };
