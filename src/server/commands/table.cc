@@ -14,7 +14,8 @@ const std::vector<CommandRow>& AllCommandRows() {
           ConnectionCommands,    ClientCommands,       ServerCommands,      InfoCommands,
           IntrospectionCommands, SlowLogCommands,      EngineCommands,      SweepCommands,
           ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,      BitCommands,
-          FollowCommands,        RdbCommands,          AclCommands,         DownloadCommands}) {
+          SubsequenceCommands,   HyperLogLogCommands,  FollowCommands,      RdbCommands,
+          AclCommands,           DownloadCommands}) {
       for (const CommandRow& row : part()) all.push_back(row);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,

@@ -78,5 +78,7 @@ std::span<const CommandRow> GeoCommands();
 std::span<const CommandRow> StreamCommands();
 std::span<const CommandRow> ScriptCommands();
 std::span<const CommandRow> BitCommands();
+std::span<const CommandRow> SubsequenceCommands();
+std::span<const CommandRow> HyperLogLogCommands();
 
 }  // namespace beachdb::service

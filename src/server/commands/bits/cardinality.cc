@@ -3,12 +3,13 @@
 #include <string>
 
 #include "base/try.h"
-#include "commands/bits/handlers.h"
 #include "commands/bits/hyperloglog.h"
 #include "commands/strings/string_editor.h"
 #include "commands/strings/string_reader.h"
+#include "commands/table.h"
+#include "service/call.h"
 
-namespace beachdb::service::bits {
+namespace beachdb::service {
 namespace {
 
 // The cost of decoding, encoding or counting all registers.
@@ -40,8 +41,6 @@ Status AddElementsToDense(Call& call, const Value& old) {
   call.reply.Integer(changed != nullptr ? 1 : 0);
   return changed != nullptr ? StoreSketch(call, {*changed, old.expires_at_ms}) : OkStatus();
 }
-
-}  // namespace
 
 Status PfAdd(Call& call) {
   StringReader reader(call);
@@ -91,4 +90,18 @@ Status PfMerge(Call& call) {
   return StoreSketch(call, {sketch.Encode(), expires_at_ms});
 }
 
-}  // namespace beachdb::service::bits
+}  // namespace
+
+std::span<const CommandRow> HyperLogLogCommands() {
+  using enum Route;
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"pfadd", -2, kWrite, kOneKey, PfAdd, "key [element ...]"}, {"hyperloglog", kFastWrite, "Adds elements to a HyperLogLog.", "O(m) for m elements; a change rewrites up to 12 KiB", kInsertsValue}},
+      {{"pfcount", -2, kRead, kAllKeys, PfCount, "key [key ...]"}, {"hyperloglog", kDocReads, "Estimates the number of distinct elements in the union of HyperLogLogs.", "O(k) for k keys of up to 12 KiB", kReadsValue}},
+      {{"pfmerge", -2, kWrite, kAllKeys, PfMerge, "destination [source ...]", kWritesFirstKey}, {"hyperloglog", kDocWrites, "Adds the elements of HyperLogLogs to another one.", "O(k) for k keys of up to 12 KiB", "RW access insert", kReadsValue}},
+  };
+  // clang-format on
+  return kCommands;
+}
+
+}  // namespace beachdb::service

@@ -9,12 +9,13 @@
 #include <vector>
 
 #include "base/try.h"
-#include "commands/bits/handlers.h"
 #include "commands/option_parser.h"
 #include "commands/strings/string_reader.h"
+#include "commands/table.h"
+#include "service/call.h"
 #include "service/errors.h"
 
-namespace beachdb::service::bits {
+namespace beachdb::service {
 namespace {
 
 struct LcsOptions {
@@ -147,8 +148,6 @@ Result<std::string> CopyLcsOperand(Call& call, std::size_t i) {
   return std::string(value->bytes);
 }
 
-}  // namespace
-
 Status Lcs(Call& call) {
   ASSIGN_OR_RETURN(const std::string a, CopyLcsOperand(call, 1));
   ASSIGN_OR_RETURN(const std::string b, CopyLcsOperand(call, 2));
@@ -166,4 +165,16 @@ Status Lcs(Call& call) {
   return call.ReplyValue(Value{common});
 }
 
-}  // namespace beachdb::service::bits
+}  // namespace
+
+std::span<const CommandRow> SubsequenceCommands() {
+  using enum Route;
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"lcs", -3, kRead, kTwoKeys, Lcs, "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]"}, {"string", kDocReads, "Finds the longest common subsequence of two values.", "O(a * b / 64) for values of a and b bytes", kReadsValue}},
+  };
+  // clang-format on
+  return kCommands;
+}
+
+}  // namespace beachdb::service

@@ -10,7 +10,7 @@
 #include "base/try.h"
 #include "service/errors.h"
 
-namespace beachdb::service::bits {
+namespace beachdb::service {
 namespace {
 
 constexpr std::string_view kHllMagic = "HYLL";
@@ -206,4 +206,4 @@ std::string HyperLogLog::Encode() const {
   return out;
 }
 
-}  // namespace beachdb::service::bits
+}  // namespace beachdb::service

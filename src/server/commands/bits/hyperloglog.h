@@ -26,7 +26,7 @@
 
 #include "beachdb/result.h"
 
-namespace beachdb::service::bits {
+namespace beachdb::service {
 
 class HyperLogLog {
  public:
@@ -66,4 +66,4 @@ class HyperLogLog {
   bool is_dense_ = false;
 };
 
-}  // namespace beachdb::service::bits
+}  // namespace beachdb::service
