@@ -1,5 +1,4 @@
-#include "commands/keys/random_key.h"
-
+// Implements RANDOMKEY.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -9,6 +8,8 @@
 #include "base/random.h"
 #include "base/try.h"
 #include "commands/keys/key_scan.h"
+#include "commands/table.h"
+#include "service/call.h"
 #include "service/expired_hashes.h"
 
 namespace beachdb::service {
@@ -127,8 +128,6 @@ Status ReplyRandomKey(Call& call, Open open) {
   return Call::Replied(chosen ? call.reply.Bytes(*chosen) : call.reply.Null());
 }
 
-}  // namespace
-
 Status RandomKey(Call& call) {
   if (call.in_turn()) {
     return ReplyRandomKey(call, [&](const KeyRange& range, ScanOrder order) {
@@ -140,6 +139,18 @@ Status RandomKey(Call& call) {
     return KeyIterator(*call.db(), state, call.command.database, range, order,
                        types::ScanValues::kSkip, call.work());
   });
+}
+
+}  // namespace
+
+std::span<const CommandRow> RandomKeyCommands() {
+  using enum Route;
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"randomkey", 1, kScan, kNoKey, RandomKey, "", kReadsAllKeys | kInMulti}, {"generic", kDocReads, "Picks one of the keys at random.", "Up to 256 seeks for each branching point of the key's prefix"}},
+  };
+  // clang-format on
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -11,7 +11,6 @@
 #include "commands/collections.h"
 #include "commands/keys/key_scan.h"
 #include "commands/keys/pages.h"
-#include "commands/keys/random_key.h"
 #include "commands/sliced_glob.h"
 #include "commands/table.h"
 #include "service/call.h"
@@ -224,7 +223,6 @@ std::span<const CommandRow> ScanCommands() {
       {{"keys", 2, kScan, kNoKey, Keys, "pattern", kInMulti}, {"generic", kDocReads | kDocDangerous, "Lists the keys that match a pattern, in order.", "O(n) for n keys that start with the pattern's literal prefix"}},
       {{"scan", -2, kScan, kNoKey, Scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]", kInMulti}, {"generic", kDocReads, "Lists keys in order, one page at a time.", "O(count)"}},
       {{"dbsize", 1, kScan, kNoKey, DbSize, "", kReadsAllKeys | kInMulti}, {"generic", kFastRead, "Counts the keys of the database, or estimates their number.", "O(n) for n keys, up to a million"}},
-      {{"randomkey", 1, kScan, kNoKey, RandomKey, "", kReadsAllKeys | kInMulti}, {"generic", kDocReads, "Picks one of the keys at random.", "Up to 256 seeks for each branching point of the key's prefix"}},
   };
   // clang-format on
   return kCommands;

@@ -1,5 +1,4 @@
-#include "commands/scripts/function_commands.h"
-
+// Implements FCALL, FCALL_RO and FUNCTION.
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -16,11 +15,13 @@
 #include "commands/scripts/library_store.h"
 #include "commands/scripts/script_call.h"
 #include "commands/subcommands.h"
+#include "commands/table.h"
 #include "protocol/words.h"
 #include "rdb/libraries.h"
 #include "rdb/writer.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/auth/login.h"
+#include "service/call.h"
 #include "service/errors.h"
 #include "service/limits/work.h"
 
@@ -223,8 +224,6 @@ Result<StoredFunction> RequireFunction(Call& call, std::string_view name) {
   return *std::move(function);
 }
 
-}  // namespace
-
 Status CallFunction(Call& call) {
   ASSIGN_OR_RETURN(const StoredFunction function, RequireFunction(call, call.args[1]));
   const std::optional<std::int64_t> key_count = protocol::ParseInteger(call.args[2]);
@@ -255,6 +254,24 @@ Status RunFunctionCommand(Call& call) {
   if (subcommand == "help") return ReplyHelp(call);
   return Call::Replied(
       call.reply.Failure(Code::kInvalidArgument, "NOTBUSY No scripts in execution right now."));
+}
+
+}  // namespace
+
+std::span<const CommandRow> FunctionCommands() {
+  using enum Route;
+  constexpr KeySpec kKeys{3, KeySpec::kCounted};
+  constexpr const char* kByName = "function numkeys [key ...] [arg ...]";
+  constexpr const char* kFunctionCost =
+      "The cost of the library's top level and of the function, within script-time";
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting}, {"scripting", 0, "Runs a function of a library atomically.", kFunctionCost, kExchangesValue}},
+      {{"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a function that has the flag no-writes.", kFunctionCost, kReadsValue}},
+      {{"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"}, {"scripting", 0, "Manages the libraries of functions.", "Depends on the subcommand"}},
+  };
+  // clang-format on
+  return kCommands;
 }
 
 }  // namespace beachdb::service

@@ -1,17 +1,14 @@
-// Implements EVAL, EVALSHA, their read-only forms and SCRIPT, and lists the commands of this
-// folder.
-#include "commands/table.h"
-
+// Implements EVAL, EVALSHA, their read-only forms and SCRIPT.
 #include <cstdint>
 #include <optional>
 #include <string_view>
 
 #include "base/try.h"
-#include "commands/scripts/function_commands.h"
 #include "commands/scripts/script_call.h"
 #include "commands/scripts/script_runtime.h"
 #include "commands/scripts/script_store.h"
 #include "commands/subcommands.h"
+#include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
 
@@ -121,10 +118,7 @@ std::span<const CommandRow> ScriptCommands() {
   constexpr KeySpec kKeys{3, KeySpec::kCounted};
   constexpr const char* kByText = "script numkeys [key ...] [arg ...]";
   constexpr const char* kByDigest = "sha1 numkeys [key ...] [arg ...]";
-  constexpr const char* kByName = "function numkeys [key ...] [arg ...]";
   constexpr const char* kCost = "The cost of the script, within script-time";
-  constexpr const char* kFunctionCost =
-      "The cost of the library's top level and of the function, within script-time";
   // clang-format off
   static constexpr CommandRow kCommands[] = {
       {{"eval", -3, kWrite, kKeys, Eval, kByText, kScripting}, {"scripting", 0, "Runs a Lua script atomically.", kCost, kExchangesValue}},
@@ -132,9 +126,6 @@ std::span<const CommandRow> ScriptCommands() {
       {{"eval_ro", -3, kWrite, kKeys, Eval, kByText, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a Lua script that may not write.", kCost, kReadsValue}},
       {{"evalsha_ro", -3, kWrite, kKeys, EvalSha, kByDigest, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a stored script that may not write.", kCost, kReadsValue}},
       {{"script", -2, kWrite, kNoKey, RunScriptCommand, "subcommand [argument ...]", kScripting}, {"scripting", 0, "Manages the stored scripts.", "Depends on the subcommand"}},
-      {{"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting}, {"scripting", 0, "Runs a function of a library atomically.", kFunctionCost, kExchangesValue}},
-      {{"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a function that has the flag no-writes.", kFunctionCost, kReadsValue}},
-      {{"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"}, {"scripting", 0, "Manages the libraries of functions.", "Depends on the subcommand"}},
   };
   // clang-format on
   return kCommands;
