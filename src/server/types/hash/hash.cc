@@ -112,20 +112,9 @@ Result<std::uint64_t> Hash::Scan(std::uint64_t cursor, std::uint64_t count,
                      });
 }
 
-Status Hash::MoveToBody() {
-  const MemberTable packed(collection());
-  Collection& stored = table_.mutable_collection();
-  stored.metadata.payload.clear();
-  stored.metadata.count = 0;
-  RETURN_IF_ERROR(stored.AddBody());
-  return packed.VisitPairs([this](std::string_view name, std::string_view value) -> Result<bool> {
-    RETURN_IF_ERROR(table_.PutNew(name, value));
-    return true;
-  });
-}
-
 Status Hash::SetExpiry(std::string_view name, FieldTtl old, std::uint64_t expires_at_ms) {
-  if (expires_at_ms != 0 && !collection().has_body()) RETURN_IF_ERROR(MoveToBody());
+  if (expires_at_ms != 0 && !collection().has_body())
+    RETURN_IF_ERROR(table_.MoveToBody(table_.size()));
   return ttls_.Replace(table_.mutable_collection(), name, old, expires_at_ms);
 }
 
@@ -174,11 +163,6 @@ Status Hash::Check() {
   if (ttls().count == 0) return table_.Check();
   RETURN_IF_ERROR(CheckMembers(collection()));
   return ttls_.Check(table_.mutable_collection());
-}
-
-Status CheckHash(const Collection& collection) {
-  ASSIGN_OR_RETURN(Hash hash, Hash::Open(collection));
-  return hash.Check();
 }
 
 // ---- random choices -----------------------------------------------------------------------------
@@ -245,6 +229,11 @@ Status Hash::SampleWithRepeats(std::uint64_t count, const MemberVisitor& visit) 
     ASSIGN_OR_RETURN(wants_more, visit(field.name, field.value));
   }
   return OkStatus();
+}
+
+Status CheckHash(const Collection& collection) {
+  ASSIGN_OR_RETURN(Hash hash, Hash::Open(collection));
+  return hash.Check();
 }
 
 }  // namespace beachdb::types

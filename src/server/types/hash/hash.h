@@ -89,7 +89,6 @@ class Hash {
   }
   Result<bool> IsExpiredField(std::string_view name) const;
   Result<FieldTtls::Census> TakeCensus();
-  Status MoveToBody();
   // REQUIRES: count <= size, and `size` is the result of Count.
   Result<std::vector<Member>> SampleInOnePass(std::uint64_t count, std::uint64_t size);
 

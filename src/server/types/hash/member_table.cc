@@ -183,7 +183,7 @@ Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_vi
   if (!collection_.records().inline_limits().Allow(size(),
                                                    payload.size() - (end - begin) + bytes)) {
     payload.erase(begin, end - begin);
-    RETURN_IF_ERROR(MoveToBody());
+    RETURN_IF_ERROR(MoveToBody(size() - 1));
     return PutMember(collection_, name, value);
   }
   payload.replace(begin, end - begin, bytes, '\0');
@@ -192,10 +192,10 @@ Status MemberTable::PutPacked(std::size_t begin, std::size_t end, std::string_vi
   return OkStatus();
 }
 
-Status MemberTable::MoveToBody() {
+Status MemberTable::MoveToBody(std::uint64_t packed_count) {
   Collection packed(collection_.records(), collection_.name(), collection_.metadata.type);
   packed.metadata.payload = std::exchange(collection_.metadata.payload, {});
-  packed.metadata.count = size() - 1;  // The caller stores the remaining member.
+  packed.metadata.count = packed_count;
   RETURN_IF_ERROR(collection_.AddBody());
   return MemberTable(std::move(packed))
       .VisitPairs([&](std::string_view name, std::string_view value) -> Result<bool> {

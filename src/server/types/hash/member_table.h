@@ -58,6 +58,9 @@ class MemberTable {
   Result<bool> Remove(std::string_view name);
   // Works like Remove, but saves a lookup. REQUIRES: the member exists.
   Status RemoveExisting(std::string_view name);
+  // Moves the `packed_count` members of the payload to a new body, and leaves size() unchanged.
+  // REQUIRES: the table has no body.
+  Status MoveToBody(std::uint64_t packed_count);
   // Writes the metadata, or removes the collection if it is empty.
   Status Save();
   // Removes the whole collection. No Save is needed.
@@ -87,7 +90,6 @@ class MemberTable {
   // result would be too large. The metadata must already count the member.
   Status PutPacked(std::size_t begin, std::size_t end, std::string_view name,
                    std::string_view value);
-  Status MoveToBody();
   Status CheckPacked() const;
 
   Collection collection_;
