@@ -12,7 +12,6 @@
 #include <fmt/ranges.h>
 
 #include "base/json_object.h"
-#include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/backup.h"
 #include "commands/cluster_admin.h"
@@ -25,7 +24,6 @@
 #include "service/scan_arguments.h"
 #include "types/checker.h"
 #include "types/description.h"
-#include "types/metadata.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::service {

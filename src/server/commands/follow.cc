@@ -7,7 +7,6 @@
 // write.
 #include <optional>
 #include <string>
-#include <vector>
 
 #include <fmt/format.h>
 

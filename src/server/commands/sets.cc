@@ -13,7 +13,6 @@
 #include "commands/option_parser.h"
 #include "commands/set_algebra.h"
 #include "commands/table.h"
-#include "protocol/words.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/limits/write_limit.h"

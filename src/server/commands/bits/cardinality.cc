@@ -1,5 +1,4 @@
 // Implements PFADD, PFCOUNT and PFMERGE on the strings that hyperloglog.h describes.
-#include <optional>
 #include <string>
 
 #include "base/try.h"

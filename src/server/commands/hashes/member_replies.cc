@@ -4,12 +4,9 @@
 #include <utility>
 #include <vector>
 
-#include <fmt/format.h>
-
 #include "base/try.h"
 #include "commands/collections.h"
 #include "commands/hashes/hash_steps.h"
-#include "service/errors.h"
 
 namespace beachdb::service {
 namespace {

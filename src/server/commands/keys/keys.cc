@@ -1,6 +1,5 @@
 // Implements the commands that work on keys regardless of their values, such as DEL, RENAME and
 // COPY.
-#include <algorithm>
 #include <string>
 
 #include "base/strings.h"

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <optional>
 #include <unordered_map>
-#include <utility>
 
 #include "base/try.h"
 #include "commands/collections.h"

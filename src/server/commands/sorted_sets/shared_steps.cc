@@ -1,5 +1,4 @@
 // The steps that several sorted set commands share.
-#include <optional>
 #include <string>
 
 #include "base/try.h"
@@ -7,7 +6,6 @@
 #include "commands/destination.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "protocol/double_text.h"
-#include "service/errors.h"
 #include "service/limits/write_limit.h"
 
 namespace beachdb::service::sorted_sets {

@@ -1,7 +1,6 @@
 // XCLAIM and XAUTOCLAIM, which transfer pending entries to another consumer.
 #include <algorithm>
 #include <optional>
-#include <string>
 #include <utility>
 #include <vector>
 

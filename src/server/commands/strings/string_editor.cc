@@ -1,7 +1,6 @@
 #include "commands/strings/string_editor.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/try.h"
 #include "commands/strings/string_reader.h"

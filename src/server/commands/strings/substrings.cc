@@ -2,7 +2,6 @@
 #include "commands/strings/substrings.h"
 
 #include <algorithm>
-#include <string>
 
 #include "base/try.h"
 #include "commands/strings/string_editor.h"

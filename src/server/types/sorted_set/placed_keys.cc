@@ -1,7 +1,6 @@
 #include "types/sorted_set/placed_keys.h"
 
 #include <algorithm>
-#include <array>
 #include <cstddef>
 #include <optional>
 #include <utility>

@@ -1,7 +1,6 @@
 #include "types/sorted_set/sorted_set.h"
 
 #include <algorithm>
-#include <utility>
 #include <vector>
 
 #include "base/try.h"
