@@ -141,17 +141,20 @@ Status Move(Call& call, ListEnd from, ListEnd to) {
   return SaveList(call, source, PopEvent(from));
 }
 
+// Runs LMPOP and BLMPOP.
 Status LMPop(Call& call) {
   ASSIGN_OR_RETURN(const MultiPop pop, ParseMultiPop(call, "left", "right"));
   return PopFromFirstList(call, pop.from_front ? ListEnd::kLeft : ListEnd::kRight, pop.count);
 }
 
+// Runs LMOVE and BLMOVE.
 Status LMove(Call& call) {
   ASSIGN_OR_RETURN(const ListEnd from, ParseEnd(call, 3));
   ASSIGN_OR_RETURN(const ListEnd to, ParseEnd(call, 4));
   return Move(call, from, to);
 }
 
+// Runs RPOPLPUSH and BRPOPLPUSH.
 Status RPopLPush(Call& call) { return Move(call, ListEnd::kRight, ListEnd::kLeft); }
 
 // ---- access by index ----------------------------------------------------------------------------
