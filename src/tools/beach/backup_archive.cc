@@ -11,9 +11,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "archive/restore/part_directory.h"
 #include "archive/restore/removal.h"
 #include "archive/restore/restore.h"
-#include "archive/restore/sharded_restore.h"
 #include "archive/restore/time_text.h"
 #include "archive/restore/verify.h"
 #include "base/json_object.h"

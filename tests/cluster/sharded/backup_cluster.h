@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "archive/restore/sharded_restore.h"
+#include "archive/restore/part_directory.h"
 #include "sim/sim_store.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 

@@ -28,9 +28,9 @@ constexpr std::uint64_t kPlanHashMask = 0xffff'ffff;
 
 Error RefusedPart(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }
 
-Status CheckPartChoice(const ShardedState& state, const PartChoice& choice) {
+Status CheckPartChoice(const TimelinePlan& plan, const PartChoice& choice) {
   std::size_t slots = 0;
-  for (const auto& [shard, weight] : state.weights) {
+  for (const auto& [shard, one] : plan.shards) {
     if (!cluster::IsShardNumber(shard) || shard == cluster::kRootShard)
       return Error(Code::kCorruption,
                    fmt::format("the backup names the impossible shard {}", shard));
@@ -38,12 +38,12 @@ Status CheckPartChoice(const ShardedState& state, const PartChoice& choice) {
   }
   if (slots != cluster::kSlots)
     return Error(Code::kCorruption, "the shards of the backup do not cover each slot once");
-  const std::size_t count_max = std::min(state.weights.size(), cluster::kShardedNodesMax);
+  const std::size_t count_max = std::min(plan.shards.size(), cluster::kShardedNodesMax);
   if (choice.number == 0 || choice.number > choice.count || choice.count > count_max) {
     return RefusedPart(fmt::format(
         "there is no part {}/{}, because this state has {} shards: restore at most {} parts, and "
         "let further nodes join with empty directories",
-        choice.number, choice.count, state.weights.size(), count_max));
+        choice.number, choice.count, plan.shards.size(), count_max));
   }
   if ((choice.number == 1) == !choice.cluster) return OkStatus();
   return RefusedPart(choice.cluster
@@ -54,9 +54,12 @@ Status CheckPartChoice(const ShardedState& state, const PartChoice& choice) {
 }
 
 // Gives each shard, from the heaviest to the lightest, to the part that is lightest so far.
-std::vector<cluster::RestoredPart> DivideShards(const ShardedState& state, std::size_t count) {
-  std::vector<std::pair<ShardNumber, std::uint64_t>> shards(state.weights.begin(),
-                                                            state.weights.end());
+std::vector<cluster::RestoredPart> DivideShards(const TimelinePlan& plan, std::size_t count) {
+  std::vector<std::pair<ShardNumber, std::uint64_t>> shards;
+  shards.reserve(plan.shards.size());
+  // A running cluster can add bases between two parts, so only a backup's sizes serve as weights.
+  for (const auto& [shard, one] : plan.shards)
+    shards.emplace_back(shard, plan.backup ? one.base.bytes : cluster::SlotsOf(shard).size());
   std::ranges::stable_sort(shards,
                            [](const auto& a, const auto& b) { return a.second > b.second; });
   std::vector<cluster::RestoredPart> parts(count);
@@ -116,37 +119,43 @@ Status CreateRootDatabase(const std::string& folder, Options options,
 
 }  // namespace
 
-Result<RestoredNode> RestorePart(const ShardedState& state, const PartChoice& choice,
-                                 const std::string& directory, const Options& options,
-                                 const ShardFiller& fill) {
-  Environment& environment = *options.environment;
+Result<PartReport> RestorePartFromArchive(objects::ObjectStore& store, const TimelinePlan& plan,
+                                          const PartChoice& choice, const std::string& directory,
+                                          const RestoreOptions& options) {
+  Environment& environment = *options.database.environment;
   FileSystem& fs = environment.file_system();
-  RETURN_IF_ERROR(CheckPartChoice(state, choice));
-  const cluster::ShardingSettings settings{.layout = state.layout,
-                                           .replicas = state.replicas,
-                                           .parts = DivideShards(state, choice.count)};
+  RETURN_IF_ERROR(CheckPartChoice(plan, choice));
+  const cluster::ShardingSettings settings{
+      .layout = *plan.layout, .replicas = plan.replicas, .parts = DivideShards(plan, choice.count)};
   RestoredNode node{.node = cluster::RandomId(environment),
                     .shards = settings.parts[choice.number - 1].shards};
   ASSIGN_OR_RETURN(
       node.cluster,
-      ChooseClusterId(choice, Hash64(cluster::Encode(state.fingerprint, settings)), environment));
+      ChooseClusterId(choice, Hash64(cluster::Encode(plan.Fingerprint(), settings)), environment));
 
   RestoreTarget target(fs, directory);
   RETURN_IF_ERROR(target.Begin(0));
   const std::string replicas = JoinPath(directory, kRestoredFolder);
   RETURN_IF_ERROR(fs.CreateDirectory(replicas));
+  RestoreReport total;
   for (const ShardNumber shard : node.shards) {
     const std::string folder = JoinPath(replicas, std::to_string(shard));
     const std::string context = fmt::format("shard {}: ", shard);
-    RETURN_IF_ERROR(fill(shard, folder).WithContext(context));
+    ASSIGN_OR_RETURN(
+        const RestoreReport done,
+        RestoreFromArchive(store, plan.shards.at(shard), folder, options).WithContext(context));
+    total.time_ms = std::max(total.time_ms, done.time_ms);
+    total.batches += done.batches;
+    total.bytes += done.bytes;
+    for (const std::string& warning : done.warnings) total.warnings.push_back(context + warning);
     RETURN_IF_ERROR(cluster::MakeRestoredDirectory({folder, node.cluster, node.node, shard},
-                                                   state.layout, options)
+                                                   *plan.layout, options.database)
                         .WithContext(context));
   }
   std::optional<cluster::AppliedState> root;
   if (choice.number == 1)
     root = StateOfRestoredRoot(node, settings, environment.clock().WallMicros() / 1000);
-  RETURN_IF_ERROR(CreateRootDatabase(target.work(), options, root));
+  RETURN_IF_ERROR(CreateRootDatabase(target.work(), options.database, root));
   // NODE comes before the database, which would otherwise pass for an empty standalone one.
   RETURN_IF_ERROR(cluster::WriteNodeIdentity(fs, directory,
                                              {.node = node.node,
@@ -154,7 +163,7 @@ Result<RestoredNode> RestorePart(const ShardedState& state, const PartChoice& ch
                                               .version = cluster::kShardsVersion,
                                               .sharded = true}));
   RETURN_IF_ERROR(target.Publish());
-  return node;
+  return PartReport{std::move(node), std::move(total)};
 }
 
 }  // namespace beachdb::archive

@@ -9,27 +9,18 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "beachdb/options.h"
+#include "archive/restore/restore.h"
+#include "archive/restore/timeline_plan.h"
 #include "beachdb/result.h"
+#include "objects/object_store.h"
 #include "server_base/ids.h"
 #include "server_base/slots.h"
 
 namespace beachdb::archive {
-
-// Describes the whole state. It must be the same for all parts.
-struct ShardedState {
-  cluster::Layout layout;
-  std::uint32_t replicas = 3;  // see ShardingSettings
-  // The shards cover each slot once. The parts get similar sums of their weights, such as sizes.
-  std::map<cluster::ShardNumber, std::uint64_t> weights = {};
-  std::uint64_t fingerprint = 0;  // tells this state from others with the same shards
-};
 
 // The operator's choice, as in `--part 2/6 --cluster-id ID`.
 struct PartChoice {
@@ -44,16 +35,17 @@ struct RestoredNode {
   std::vector<cluster::ShardNumber> shards = {};
 };
 
-// Creates a closed and durable database with all keys of the shard in `folder`, which does not
-// exist. The database may also have other keys, and the state of a cluster.
-using ShardFiller = std::function<Status(cluster::ShardNumber shard, const std::string& folder)>;
+struct PartReport {
+  RestoredNode node;
+  RestoreReport total;  // has the sums and the latest time of the shards, but no position
+};
 
 // Restores a part into `directory`, which is durable when the call returns. Returns
 // kInvalidArgument, with the remedy, if the choice does not fit the state or the directory is in
-// use. After any error, the call may be repeated. `options` are those of a database, and must name
-// an environment.
-Result<RestoredNode> RestorePart(const ShardedState& state, const PartChoice& choice,
-                                 const std::string& directory, const Options& options,
-                                 const ShardFiller& fill);
+// use. The other errors are those of RestoreFromArchive. After any error, the call may be repeated.
+// REQUIRES: plan.is_sharded().
+Result<PartReport> RestorePartFromArchive(objects::ObjectStore& store, const TimelinePlan& plan,
+                                          const PartChoice& choice, const std::string& directory,
+                                          const RestoreOptions& options);
 
 }  // namespace beachdb::archive
