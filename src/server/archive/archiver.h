@@ -16,10 +16,13 @@
 // status while it lasts, and logs its end.
 #pragma once
 
-#include <memory>
+#include <cstdint>
+#include <optional>
+#include <string>
 
 #include "archive/archiver_options.h"
 #include "archive/log_source.h"
+#include "archive/writer_state.h"
 #include "base/logger.h"
 #include "beachdb/result.h"
 #include "io/environment.h"
@@ -53,8 +56,17 @@ class Archiver final : public ArchiveView {
   ArchiveStatus status() const override;
 
  private:
-  struct Parts;
-  std::unique_ptr<Parts> parts_;
+  // Waits until the writes so far can be restored, and returns false if that takes too long.
+  Result<bool> Drain();
+  void EndSteps();
+
+  const ArchiverOptions options_;
+  const std::string url_;
+  ArchiverThreads own_threads_;
+  WriterState state_;
+  const WriterContext context_;
+  bool runs_ = false;
+  std::optional<std::uint64_t> deadline_nanos_;  // of the last uploads
 };
 
 }  // namespace beachdb::archive
