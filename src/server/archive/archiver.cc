@@ -1,10 +1,10 @@
 #include "archive/archiver.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <utility>
 
 #include "archive/base_scheduler.h"
-#include "archive/lag_watch.h"
 #include "archive/segment_writer.h"
 #include "base/check.h"
 #include "base/try.h"
@@ -14,11 +14,58 @@ namespace {
 
 constexpr std::uint64_t kArchiverStopNanos = 3 * kOneSecondNanos;
 constexpr std::uint64_t kArchiverStopPollNanos = kOneSecondNanos / 100;
+constexpr std::uint64_t kLagStaleNanos = 2 * kOneSecondNanos;
+constexpr std::uint64_t kLagStartPollNanos = kOneSecondNanos / 10;
+constexpr std::size_t kLagReadBytes = 16u << 10;
 
 // Returns whether the batches up to `position` are known to hold no write that is not archived.
 bool HasNoLagUpTo(const LagFacts& lag, std::uint64_t position) {
   if (lag.oldest) return lag.oldest->position > position;
   return lag.scanned && lag.scanned->position >= position;
+}
+
+// Reads on from `lag.scanned` until it finds a write, or reaches the latest batch.
+Status ScanForWrite(const WriterContext& context, LagFacts& lag) {
+  ASSIGN_OR_RETURN(const Point latest, context.source.Latest());
+  if (!lag.scanned) lag.scanned = latest;
+  while (!lag.oldest && lag.scanned->position < latest.position && !context.state.exits()) {
+    ASSIGN_OR_RETURN(const SourceRead read, context.source.Read(*lag.scanned, kLagReadBytes));
+    if (read.outcome != SourceRead::Outcome::kRead) {
+      lag.scanned = latest;
+      break;
+    }
+    if (read.last.position <= lag.scanned->position) break;
+    lag.scanned = read.last;
+    if (read.batches.empty()) continue;
+    const TimedBatch& first = read.batches.front();
+    lag.oldest = WriteMark{first.position, first.time_ms != 0 ? first.time_ms : context.WallMs()};
+  }
+  return OkStatus();
+}
+
+// Finds the oldest write that is not archived, at times when the thread of the segments cannot: it
+// waits for the store, does not know the head, or lacks the batches after the head.
+// Updates LagFacts unless they are recent. The first call starts the watch at the latest batch.
+Status LookForLag(const WriterContext& context) {
+  LagFacts lag = context.state.facts().lag;
+  const bool is_fresh =
+      lag.scanned && lag.set_nanos != 0 && context.Nanos() - lag.set_nanos < kLagStaleNanos;
+  if (lag.oldest || is_fresh || !context.source.identity()) return OkStatus();
+  RETURN_IF_ERROR(ScanForWrite(context, lag));
+  context.state.Update([&](WriterFacts& facts) {
+    if (facts.lag.set_nanos == lag.set_nanos) facts.lag = lag;
+  });
+  return OkStatus();
+}
+
+// Returns the step that looks for a write once a second. It sends no requests, and does not
+// read the source as long as the thread of the segments keeps LagFacts up to date.
+StepPool::Step LagWatchStep(const WriterContext& context) {
+  return [&context] {
+    context.state.Report(WriterTask::kLag, LookForLag(context));
+    const LagFacts lag = context.state.facts().lag;
+    return context.Nanos() + (lag.scanned || lag.oldest ? kOneSecondNanos : kLagStartPollNanos);
+  };
 }
 
 }  // namespace
