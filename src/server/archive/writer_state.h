@@ -12,7 +12,6 @@
 #include <string>
 
 #include "archive/archiver_options.h"
-#include "archive/archiver_threads.h"
 #include "archive/log_source.h"
 #include "archive/segment.h"
 #include "archive/segment_packer.h"

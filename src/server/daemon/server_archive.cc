@@ -9,7 +9,7 @@
 
 #include "archive/admission.h"
 #include "archive/archiver.h"
-#include "archive/archiver_threads.h"
+#include "archive/archiver_options.h"
 #include "archive/feed_source.h"
 #include "base/try.h"
 #include "format/file_names.h"
