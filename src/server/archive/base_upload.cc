@@ -1,12 +1,14 @@
 #include "archive/base_upload.h"
 
 #include <algorithm>
+#include <deque>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "archive/piece_sender.h"
 #include "base/crc32c.h"
+#include "base/mutex.h"
 #include "base/strings.h"
 #include "base/try.h"
 
@@ -39,6 +41,104 @@ Result<bool> BeginsLikeStored(CheckpointFiles& files, const BaseFile& stored) {
 
 }  // namespace
 
+// Creates objects on a few threads, so that the latency of the store does not limit an upload.
+//
+// Thread safety: only one thread may call the methods.
+//
+// Errors: the first failure is kept, and all later calls return it.
+class PieceSender {
+ public:
+  PieceSender(objects::ObjectStore& store, net::Network& network)
+      : store_(store), network_(network) {}
+  // Waits for the pieces that are in flight.
+  ~PieceSender() {
+    MutexLock lock(mu_);
+    ends_ = true;
+    changed_.NotifyAll();
+  }
+
+  PieceSender(const PieceSender&) = delete;
+  PieceSender& operator=(const PieceSender&) = delete;
+
+  // Waits until fewer than kPiecesInFlight pieces are in flight, and then starts to send this one.
+  // REQUIRES: no other writer uses the name, so that an existing object is this piece.
+  Status Send(std::string name, std::string bytes) EXCLUDES(mu_) {
+    if (threads_.size() < BaseUpload::kPiecesInFlight) {
+      ASSIGN_OR_RETURN(std::unique_ptr<net::Thread> thread,
+                       network_.Start("archive-piece", [this] { Run(); }));
+      threads_.push_back(std::move(thread));
+    }
+    MutexLock lock(mu_);
+    while (status_.ok() && in_flight_ == BaseUpload::kPiecesInFlight) network_.Wait(mu_, changed_);
+    if (!status_.ok()) return status_;
+    queue_.push_back({std::move(name), std::move(bytes)});
+    ++in_flight_;
+    changed_.NotifyAll();
+    return OkStatus();
+  }
+
+  // Waits until no piece is in flight.
+  Status Finish() EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    while (in_flight_ > 0) network_.Wait(mu_, changed_);
+    return status_;
+  }
+
+  // Returns the size of the pieces that the store has confirmed.
+  std::uint64_t confirmed_bytes() const EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return confirmed_bytes_;
+  }
+
+ private:
+  struct Piece {
+    std::string name;
+    std::string bytes;
+  };
+
+  void Run() EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    while (!ends_) {
+      if (queue_.empty()) {
+        network_.Wait(mu_, changed_);
+      } else {
+        SendFirst();
+      }
+    }
+  }
+
+  // Takes the first piece of the queue and sends it. It releases the lock meanwhile.
+  void SendFirst() REQUIRES(mu_) {
+    const Piece piece = std::move(queue_.front());
+    queue_.pop_front();
+    Result<objects::Creation> created = objects::Creation::kCreated;
+    {
+      MutexUnlock unlock(mu_);
+      created = store_.Create(piece.name, piece.bytes);
+    }
+    if (created.ok()) {
+      confirmed_bytes_ += piece.bytes.size();
+    } else if (status_.ok()) {
+      status_ = created.error();
+    }
+    --in_flight_;
+    changed_.NotifyAll();
+  }
+
+  objects::ObjectStore& store_;
+  net::Network& network_;
+
+  mutable Mutex mu_;
+  CondVar changed_;
+  std::deque<Piece> queue_ GUARDED_BY(mu_);
+  std::size_t in_flight_ GUARDED_BY(mu_) = 0;  // includes the queue
+  std::uint64_t confirmed_bytes_ GUARDED_BY(mu_) = 0;
+  Status status_ GUARDED_BY(mu_);
+  bool ends_ GUARDED_BY(mu_) = false;
+
+  std::vector<std::unique_ptr<net::Thread>> threads_;  // last, so that they are joined first
+};
+
 BaseUpload::BaseUpload(objects::ObjectStore& store, LogId log, Environment& environment,
                        net::Network& network)
     : catalog_(store, log), environment_(environment), network_(network) {}
@@ -50,7 +150,7 @@ Status BaseUpload::Upload(CheckpointFiles& files, const Observer& observer) {
   RETURN_IF_ERROR(ReadPrevious());
   std::erase_if(sent_, [&](const auto& entry) { return !summary.tables.contains(entry.first); });
 
-  PieceSender sender(catalog_.store(), network_, kPiecesInFlight);
+  PieceSender sender(catalog_.store(), network_);
   const Status read = UploadFiles(files, summary, sender, observer);
   const Status sent = sender.Finish();
   progress_.uploaded_bytes = sender.confirmed_bytes();
