@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "archive/checkpoint_files.h"
+#include "base/strings.h"
 #include "base/try.h"
 #include "server_base/data_directory.h"
 
@@ -14,8 +15,63 @@ namespace beachdb::archive {
 namespace {
 
 constexpr std::uint64_t kBaseStallNanos = 120 * kOneSecondNanos;
+constexpr std::uint64_t kGuardPollNanos = kOneSecondNanos / 5;
+
+void RemoveBaseCheckpoint(const WriterContext& context) {
+  const Status removed =
+      RemoveTree(context.environment.file_system(), context.options.checkpoint_folder);
+  if (!removed.ok())
+    context.logger.Warning("removing the archive's checkpoint: " + removed.error().message());
+}
 
 }  // namespace
+
+Status CheckpointGuard::Start() {
+  FileSystem& fs = context_.environment.file_system();
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes,
+                   fs.FreeSpace(context_.options.checkpoint_folder));
+  free_bytes_min_ = FreeBytesMinForCheckpoint(free_bytes);
+  ASSIGN_OR_RETURN(timer_, context_.network.NewPoller());
+  ASSIGN_OR_RETURN(thread_, context_.network.Start("archive-space", [this] { Run(); }));
+  return OkStatus();
+}
+
+void CheckpointGuard::Stop() {
+  stops_ = true;
+  if (thread_ != nullptr) timer_->Wake();
+  thread_.reset();
+}
+
+Status CheckpointGuard::outcome() const {
+  MutexLock lock(mu_);
+  return outcome_;
+}
+
+Status CheckpointGuard::CheckSpace() const {
+  FileSystem& fs = context_.environment.file_system();
+  ASSIGN_OR_RETURN(const std::uint64_t free_bytes,
+                   fs.FreeSpace(context_.options.checkpoint_folder));
+  if (free_bytes >= free_bytes_min_) return OkStatus();
+  return Error(Code::kNoSpace,
+               fmt::format("the checkpoint was dropped, because only {} of disk space was left: "
+                           "enlarge the disk, or use a faster store",
+                           FormatBytes(free_bytes)));
+}
+
+void CheckpointGuard::Run() {
+  Status space;
+  while (space.ok()) {
+    timer_->AwaitWake(kGuardPollNanos);
+    if (stops_) return;
+    space = CheckSpace();
+  }
+  {
+    MutexLock lock(mu_);
+    outcome_ = space;
+  }
+  RemoveBaseCheckpoint(context_);
+  context_.state.Wake(WriterThread::kBases);
+}
 
 Result<BaseRecord> BaseAttempt::Run() {
   FileSystem& fs = context_.environment.file_system();
@@ -25,8 +81,7 @@ Result<BaseRecord> BaseAttempt::Run() {
   guard_.Stop();
   // The upload may have failed only because its files were gone.
   if (const Status kept = guard_.outcome(); !base.ok() && !kept.ok()) base = kept.error();
-  if (const Status removed = RemoveTree(fs, context_.options.checkpoint_folder); !removed.ok())
-    context_.logger.Warning("removing the archive's checkpoint: " + removed.error().message());
+  RemoveBaseCheckpoint(context_);
   context_.state.Update([](WriterFacts& facts) {
     facts.uploads_base = false;
     facts.log.wanted_position = 0;

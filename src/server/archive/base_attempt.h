@@ -4,21 +4,58 @@
 // A checkpoint keeps the tables that compactions replace. The attempt therefore ends when free
 // space runs low, or when it has made no progress for two minutes. Until then, it retries the
 // failures of the store.
-//
-// Thread safety: only the thread of the bases may use the class.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 
 #include "archive/base_upload.h"
 #include "archive/catalog.h"
-#include "archive/checkpoint_guard.h"
 #include "archive/writer_state.h"
+#include "base/mutex.h"
 #include "beachdb/result.h"
+#include "net/network.h"
 
 namespace beachdb::archive {
 
+// Removes the checkpoint of a base when the disk runs low on space. A checkpoint keeps the tables
+// that compactions replace. The guard has its own thread, because a request to a slow store or to a
+// hanging mount can block the upload for any time.
+//
+// Thread safety: any thread may call outcome(). Only the owner calls the other methods.
+class CheckpointGuard {
+ public:
+  explicit CheckpointGuard(const WriterContext& context) : context_(context) {}
+  ~CheckpointGuard() { Stop(); }
+  CheckpointGuard(const CheckpointGuard&) = delete;
+  CheckpointGuard& operator=(const CheckpointGuard&) = delete;
+
+  // Starts to watch the free space. REQUIRES: the checkpoint exists, and this is the first call.
+  Status Start();
+  // Ends the thread, after which the guard removes nothing. It may be called without Start.
+  void Stop();
+
+  // Returns OK while the checkpoint is complete. Before the guard removes the first file, the
+  // result becomes kNoSpace, or the error that has prevented it from reading the free space.
+  Status outcome() const EXCLUDES(mu_);
+
+ private:
+  void Run() EXCLUDES(mu_);
+  Status CheckSpace() const;
+
+  const WriterContext& context_;
+  std::uint64_t free_bytes_min_ = 0;
+  std::atomic<bool> stops_{false};
+  std::unique_ptr<net::Poller> timer_;
+  std::unique_ptr<net::Thread> thread_;
+
+  mutable Mutex mu_;
+  Status outcome_ GUARDED_BY(mu_);
+};
+
+// Thread safety: only the thread of the bases may use the class.
 class BaseAttempt {
  public:
   // `upload` outlives the attempt, so that the next one can reuse the uploaded tables.
