@@ -59,11 +59,8 @@ Result<std::uint64_t> RecordShardedBackup(objects::ObjectStore& store, LogId log
   }
   const LogCatalog catalog(store, log);
   ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog.ListBases());
-  const BaseRecord record{.log = log,
-                          .number = numbers.usable.empty() ? 1 : numbers.usable.back() + 1,
-                          .time_ms = time_ms,
-                          .files = {},
-                          .sharded = list};
+  const BaseRecord record{
+      .log = log, .number = numbers.newest() + 1, .time_ms = time_ms, .files = {}, .sharded = list};
   ASSIGN_OR_RETURN(const objects::Creation creation,
                    store.Create(BaseName(log, record.number), EncodeBaseRecord(record)));
   if (creation == objects::Creation::kCreated) return record.number;

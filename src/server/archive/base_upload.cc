@@ -184,7 +184,7 @@ Status BaseUpload::DeleteUselessPieces() {
 Status BaseUpload::ReadPrevious() {
   previous_.reset();
   ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog_.ListBases());
-  const std::uint64_t newest = numbers.usable.empty() ? 0 : numbers.usable.back();
+  const std::uint64_t newest = numbers.newest();
   // Once a base has this number, pruning may delete the pieces that it does not list.
   if (folder_.number != newest + 1) sent_.clear();
   folder_ = {newest + 1, environment_.Seed()};
@@ -294,8 +294,7 @@ Result<BaseRecord> BaseUpload::Record(const BasePlace& place) {
   unrecorded_.clear();
   // The condition alone is not enough, because the name is free again once it has been pruned.
   ASSIGN_OR_RETURN(const BaseNumbers numbers, catalog_.ListBases());
-  const std::uint64_t newest = numbers.usable.empty() ? 0 : numbers.usable.back();
-  if (newest + 1 == record.number) {
+  if (numbers.newest() + 1 == record.number) {
     ASSIGN_OR_RETURN(
         const objects::Creation creation,
         catalog_.store().Create(BaseName(record.log, record.number), EncodeBaseRecord(record)));

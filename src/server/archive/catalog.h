@@ -55,6 +55,9 @@ Result<std::set<LogId>> FindAllLogs(objects::ObjectStore& store);
 
 // The numbers of the records of a log's bases, in ascending order.
 struct BaseNumbers {
+  // Returns 0 if there is no base.
+  std::uint64_t newest() const { return usable.empty() ? 0 : usable.back(); }
+
   std::vector<std::uint64_t> usable;   // the consecutive numbers that end with the newest one
   std::vector<std::uint64_t> ignored;  // the numbers before a missing number
 };

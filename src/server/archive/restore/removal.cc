@@ -221,7 +221,7 @@ Result<Removal> RemoveOldBackups(objects::ObjectStore& store, LogId log, std::ui
   for (const auto& [shard, first] : backups.first_of_shards) {
     const LogCatalog of_shard(store, LogOfShard(log.timeline, shard));
     ASSIGN_OR_RETURN(const BaseNumbers own, of_shard.ListBases());
-    const std::uint64_t newest = std::max(first, own.usable.empty() ? 0 : own.usable.back());
+    const std::uint64_t newest = std::max(first, own.newest());
     ASSIGN_OR_RETURN(shards.emplace_back(), ReadKeptBases(of_shard, first, newest));
   }
   ASSIGN_OR_RETURN(const std::vector<LogId> outdated, FindOutdatedShards(store, backups));
