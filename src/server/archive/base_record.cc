@@ -81,8 +81,7 @@ std::uint64_t BaseRecord::bytes() const {
 }
 
 const BaseFile* BaseRecord::Find(std::string_view name) const {
-  const auto found = std::partition_point(files.begin(), files.end(),
-                                          [&](const BaseFile& file) { return file.name < name; });
+  const auto found = std::ranges::lower_bound(files, name, {}, &BaseFile::name);
   return found != files.end() && found->name == name ? &*found : nullptr;
 }
 

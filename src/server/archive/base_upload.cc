@@ -17,8 +17,7 @@ namespace {
 
 Result<std::vector<CheckpointFile>> ListFilesToUpload(CheckpointFiles& files) {
   ASSIGN_OR_RETURN(std::vector<CheckpointFile> listed, files.List());
-  std::sort(listed.begin(), listed.end(),
-            [](const CheckpointFile& a, const CheckpointFile& b) { return a.name < b.name; });
+  std::ranges::sort(listed, {}, &CheckpointFile::name);
   for (std::size_t i = 0; i < listed.size(); ++i) {
     const CheckpointFile& file = listed[i];
     if (!IsBaseFileName(file.name) || file.size > kBaseFileBytesMax ||

@@ -24,8 +24,7 @@ template <typename Object>
 Result<std::optional<Object>> NoteIfDamaged(Result<std::optional<Object>> read, std::string name,
                                             LogSurvey& survey) {
   if (read.ok() || read.error().code() != Code::kCorruption) return read;
-  const auto is_same = [&](const ObjectProblem& problem) { return problem.object == name; };
-  if (std::none_of(survey.problems.begin(), survey.problems.end(), is_same))
+  if (std::ranges::count(survey.problems, name, &ObjectProblem::object) == 0)
     survey.problems.push_back({std::move(name), read.error().message()});
   return std::optional<Object>();
 }

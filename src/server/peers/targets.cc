@@ -24,8 +24,7 @@ void Targets::Set(std::vector<Transport::Target> targets) {
     return std::find(targets.begin(), targets.end(), state.target) == targets.end();
   });
   for (Transport::Target& target : targets) {
-    const auto is_same = [&](const State& state) { return state.target == target; };
-    if (std::any_of(states_.begin(), states_.end(), is_same)) continue;
+    if (std::ranges::count(states_, target, &State::target) > 0) continue;
     const Result<net::Address> address = net::Address::Parse(target.address, 0);
     const bool is_name =
         target.node == 0 && address.ok() && address->path.empty() && !address->IsNumeric();

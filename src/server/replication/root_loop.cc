@@ -281,9 +281,8 @@ void RootLoop::UpdateTargets() {
       targets.push_back({0, std::move(address)});
   }
   for (const std::string& seed : seeds_) {
-    const auto has_seed = [&](const Transport::Target& target) { return target.address == seed; };
     if (needs_seeds && seed != context_.addresses.peer &&
-        std::none_of(targets.begin(), targets.end(), has_seed))
+        std::ranges::count(targets, seed, &Transport::Target::address) == 0)
       targets.push_back({0, seed});
   }
   if (targets != targets_) transport_->SetTargets(targets_ = std::move(targets));

@@ -99,8 +99,7 @@ Status Download::PrepareFolder() {
   RETURN_IF_ERROR(fs_.CreateDirectory(path_));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(path_));
   for (const std::string& name : names) {
-    const auto listed = std::partition_point(files.begin(), files.end(),
-                                             [&](const auto& file) { return file.name < name; });
+    const auto listed = std::ranges::lower_bound(files, name, {}, &SnapshotListing::Item::name);
     const std::string path = JoinPath(path_, name);
     if (listed != files.end() && listed->name == name) {
       ASSIGN_OR_RETURN(const std::uint64_t size, fs_.FileSize(path));

@@ -245,8 +245,7 @@ std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const R
 
 const RestorableRange& RangeOfBase(const LogSurvey& survey, const BaseSummary& base) {
   const auto range =
-      std::partition_point(survey.ranges.begin(), survey.ranges.end(),
-                           [&](const RestorableRange& one) { return one.last_base < base.number; });
+      std::ranges::lower_bound(survey.ranges, base.number, {}, &RestorableRange::last_base);
   CHECK(range != survey.ranges.end());
   return *range;
 }

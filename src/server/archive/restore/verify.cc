@@ -45,18 +45,14 @@ TimeSpan TimesBeforePosition(const LogSurvey& log, const RestorableRange& range,
 // Returns the times that are restored from one base.
 TimeSpan TimesOfBase(const LogSurvey& log, const BaseSummary& base) {
   const RestorableRange& range = RangeOfBase(log, base);
-  const auto next =
-      std::partition_point(log.bases.begin(), log.bases.end(),
-                           [&](const BaseSummary& one) { return one.number <= base.number; });
+  const auto next = std::ranges::upper_bound(log.bases, base.number, {}, &BaseSummary::number);
   if (base.number == range.last_base) return {base.time_ms, LastTimeOfRange(range)};
   return {base.time_ms, std::max(next->time_ms, base.time_ms + 1) - 1};
 }
 
 // Returns the times that are lost with the record `number`, unless an earlier base leads to them.
 std::optional<TimeSpan> TimesOfLostRecord(const LogSurvey& log, std::uint64_t number) {
-  const auto next =
-      std::partition_point(log.bases.begin(), log.bases.end(),
-                           [&](const BaseSummary& one) { return one.number < number; });
+  const auto next = std::ranges::lower_bound(log.bases, number, {}, &BaseSummary::number);
   TimeSpan span{log.description.created_ms,
                 next == log.bases.end() ? TimeSpan::kNoEnd : next->time_ms - 1};
   if (next != log.bases.begin()) {
