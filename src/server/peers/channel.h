@@ -36,4 +36,14 @@ class Channel {
   virtual void Cancel() = 0;
 };
 
+namespace peers {
+
+class FrameStream;
+
+// Creates the Channel for a connection whose handshake has succeeded.
+// The channel has its own poller, so any thread may use it. REQUIRES: no poller watches `frames`.
+Result<std::unique_ptr<Channel>> NewChannel(net::Network& network,
+                                            std::unique_ptr<FrameStream> frames, PeerIdentity peer);
+
+}  // namespace peers
 }  // namespace beachdb::cluster

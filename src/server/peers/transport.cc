@@ -11,7 +11,6 @@
 #include "peers/connector.h"
 #include "peers/link.h"
 #include "peers/problem_log.h"
-#include "peers/stream_channel.h"
 #include "peers/targets.h"
 #include "peers/wire.h"
 
