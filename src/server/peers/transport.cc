@@ -15,11 +15,13 @@
 #include "peers/wire.h"
 
 namespace beachdb::cluster {
+namespace {
 
-class Transport::Impl {
+class PollingTransport final : public Transport {
  public:
-  Impl(net::Network& network, std::shared_ptr<net::Poller> poller, PeerIdentity self,
-       PeerSecurity security, std::uint64_t seed, const Logger& logger, PeerHandler& handler)
+  PollingTransport(net::Network& network, std::shared_ptr<net::Poller> poller, PeerIdentity self,
+                   PeerSecurity security, std::uint64_t seed, const Logger& logger,
+                   PeerHandler& handler)
       : network_(network),
         logger_(logger),
         handler_(handler),
@@ -32,23 +34,59 @@ class Transport::Impl {
         targets_(self_, links_, problems_, seed),
         admission_(*poller_, self_, security_, links_, targets_, problems_) {}
 
-  net::Poller& poller() { return *poller_; }
-  peers::Targets& targets() { return targets_; }
   peers::Admission& admission() { return admission_; }
-  peers::Link* LinkTo(NodeId node) const { return peers::FindOpen(links_, node); }
 
-  void JoinCluster(ClusterId cluster) {
+  void JoinCluster(ClusterId cluster) override {
     if (cluster == self_.group.cluster) return;
     CHECK(self_.group.cluster == 0);
     self_.group.cluster = cluster;
     for (const auto& [node, link] : links_) link->AnnounceCluster();
   }
 
-  void Flush() {
+  void SetTargets(std::vector<Target> targets) override { targets_.Set(std::move(targets)); }
+
+  void Ban(std::vector<NodeId> nodes) override {
+    for (const NodeId node : nodes) {
+      if (peers::Link* const link = LinkTo(node)) link->Close(peers::BanError(node));
+    }
+    admission_.Ban(std::move(nodes));
+  }
+
+  const PeerIdentity* IdentityOf(NodeId peer) const override {
+    const peers::Link* const link = LinkTo(peer);
+    return link != nullptr ? &link->peer() : nullptr;
+  }
+
+  std::string ErrorOf(const std::string& address) const override {
+    return targets_.ErrorOf(address);
+  }
+
+  bool HasTried(const std::string& address) const override { return targets_.HasTried(address); }
+
+  std::string WhyUnanswered(const std::string& address) const override {
+    return targets_.WhyUnanswered(address);
+  }
+
+  bool IsAtTarget(NodeId peer) const override { return targets_.IsAtTarget(peer); }
+
+  std::size_t Queued(NodeId peer) const override {
+    const peers::Link* const link = LinkTo(peer);
+    return link != nullptr ? link->queued() : 0;
+  }
+
+  bool Send(NodeId to, Priority priority, std::string message) override {
+    CHECK(message.size() <= kMessageMax);
+    peers::Link* const link = LinkTo(to);
+    if (link == nullptr) return false;
+    link->Send(priority, std::move(message));
+    return link->is_open();
+  }
+
+  void Flush() override {
     for (const auto& [node, link] : links_) link->Flush(*poller_);
   }
 
-  void Poll(std::uint64_t nanos) {
+  void Poll(std::uint64_t nanos) override {
     ReadClock(0);
     Flush();
     // The owner may have to act on a lost link, so it is not kept waiting.
@@ -68,11 +106,15 @@ class Transport::Impl {
     RemoveClosedLinks();
   }
 
+  void Wake() override { poller_->Wake(); }
+
  private:
   static constexpr std::uint64_t kTimerNanos = 100'000'000;
   // A gap between two calls of Poll counts as polled time only up to this length. Short gaps must
   // count, or a busy owner that never waits would never notice a silent peer.
   static constexpr std::uint64_t kGapNanosMax = 100'000'000;
+
+  peers::Link* LinkTo(NodeId node) const { return peers::FindOpen(links_, node); }
 
   void ReadClock(std::uint64_t waited_nanos) {
     const std::uint64_t real = network_.clock().MonotonicNanos();
@@ -154,6 +196,8 @@ class Transport::Impl {
   peers::Admission admission_;
 };
 
+}  // namespace
+
 Result<std::unique_ptr<Transport>> Transport::Start(
     net::Network& network, std::vector<std::unique_ptr<net::Listener>> listeners, PeerIdentity self,
     PeerSecurity security, std::uint64_t seed, const Logger& logger, PeerHandler& handler) {
@@ -162,65 +206,10 @@ Result<std::unique_ptr<Transport>> Transport::Start(
     return Error(Code::kInvalidArgument, "TLS between peers needs a server and a client context");
   }
   ASSIGN_OR_RETURN(auto poller, network.NewPoller());
-  auto impl = std::make_unique<Impl>(network, std::move(poller), std::move(self),
-                                     std::move(security), seed, logger, handler);
+  auto impl = std::make_unique<PollingTransport>(network, std::move(poller), std::move(self),
+                                                 std::move(security), seed, logger, handler);
   for (auto& listener : listeners) RETURN_IF_ERROR(impl->admission().Listen(std::move(listener)));
-  return std::unique_ptr<Transport>(new Transport(std::move(impl)));
+  return std::unique_ptr<Transport>(std::move(impl));
 }
-
-Transport::Transport(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
-
-Transport::~Transport() = default;
-
-void Transport::JoinCluster(ClusterId cluster) { impl_->JoinCluster(cluster); }
-
-void Transport::SetTargets(std::vector<Target> targets) {
-  impl_->targets().Set(std::move(targets));
-}
-
-void Transport::Ban(std::vector<NodeId> nodes) {
-  for (const NodeId node : nodes) {
-    if (peers::Link* const link = impl_->LinkTo(node)) link->Close(peers::BanError(node));
-  }
-  impl_->admission().Ban(std::move(nodes));
-}
-
-const PeerIdentity* Transport::IdentityOf(NodeId peer) const {
-  const peers::Link* const link = impl_->LinkTo(peer);
-  return link != nullptr ? &link->peer() : nullptr;
-}
-
-std::string Transport::ErrorOf(const std::string& address) const {
-  return impl_->targets().ErrorOf(address);
-}
-
-bool Transport::HasTried(const std::string& address) const {
-  return impl_->targets().HasTried(address);
-}
-
-std::string Transport::WhyUnanswered(const std::string& address) const {
-  return impl_->targets().WhyUnanswered(address);
-}
-
-bool Transport::IsAtTarget(NodeId peer) const { return impl_->targets().IsAtTarget(peer); }
-
-std::size_t Transport::Queued(NodeId peer) const {
-  const peers::Link* const link = impl_->LinkTo(peer);
-  return link != nullptr ? link->queued() : 0;
-}
-
-bool Transport::Send(NodeId to, Priority priority, std::string message) {
-  CHECK(message.size() <= kMessageMax);
-  peers::Link* const link = impl_->LinkTo(to);
-  if (link == nullptr) return false;
-  link->Send(priority, std::move(message));
-  return link->is_open();
-}
-
-void Transport::Flush() { impl_->Flush(); }
-
-void Transport::Poll(std::uint64_t nanos) { impl_->Poll(nanos); }
-
-void Transport::Wake() { impl_->poller().Wake(); }
 
 }  // namespace beachdb::cluster

@@ -39,7 +39,7 @@ class PeerHandler {
   virtual void OnChannel(std::unique_ptr<Channel> channel) = 0;
 };
 
-class Transport final : public GroupLinks {
+class Transport : public GroupLinks {
  public:
   static constexpr std::size_t kMessageMax = std::size_t{1200} << 20;
   // A link is closed if more than this many bytes would be queued on it.
@@ -59,55 +59,47 @@ class Transport final : public GroupLinks {
       net::Network& network, std::vector<std::unique_ptr<net::Listener>> listeners,
       PeerIdentity self, PeerSecurity security, std::uint64_t seed, const Logger& logger,
       PeerHandler& handler);
-  ~Transport() override;
 
   // Sets the cluster of a node that had none. Until then, the node accepts peers of any cluster.
   // Afterwards it closes the links to other clusters. Every node accepts a peer without a cluster.
-  void JoinCluster(ClusterId cluster);
+  virtual void JoinCluster(ClusterId cluster) = 0;
 
   // Replaces the targets. The transport keeps trying to connect to each target that has no link,
   // and resolves its name at each attempt. Links to other nodes stay open.
-  void SetTargets(std::vector<Target> targets);
+  virtual void SetTargets(std::vector<Target> targets) = 0;
   // Closes the links to these nodes, and refuses their connections. Replaces any earlier list.
-  void Ban(std::vector<NodeId> nodes);
+  virtual void Ban(std::vector<NodeId> nodes) = 0;
 
   // Returns the identity of a linked peer, or nullptr if there is no link. Its cluster changes from
   // 0 when the peer joins one. The pointer is valid until the next Poll or call of the handler.
-  const PeerIdentity* IdentityOf(NodeId peer) const override;
+  const PeerIdentity* IdentityOf(NodeId peer) const override = 0;
   // Returns why the latest attempt to link to the target at `address` has failed, as text for an
   // operator, or an empty string if it has not failed. A name with several IP addresses has failed
   // if none of them leads to another node that has a cluster.
-  std::string ErrorOf(const std::string& address) const override;
+  std::string ErrorOf(const std::string& address) const override = 0;
   // Returns whether each IP address of the target at `address` has answered or failed at least
   // once.
-  bool HasTried(const std::string& address) const;
+  virtual bool HasTried(const std::string& address) const = 0;
   // Returns an empty string if every IP address of the target at `address` leads to this node or to
   // a linked one, or if a linked node advertises `address`. Otherwise it returns the reason.
-  std::string WhyUnanswered(const std::string& address) const;
+  virtual std::string WhyUnanswered(const std::string& address) const = 0;
   // Returns whether the linked process of `peer` is at the address of a target. A node without a
   // cluster knows that only from dialling the address, whatever a peer that dials in advertises.
-  bool IsAtTarget(NodeId peer) const;
+  virtual bool IsAtTarget(NodeId peer) const = 0;
   // Returns the size of the messages to `peer` that the socket has not taken yet.
-  std::size_t Queued(NodeId peer) const override;
+  std::size_t Queued(NodeId peer) const override = 0;
 
   // Queues a message. Returns false, and drops the message, if there is no link.
   // REQUIRES: the message has at most kMessageMax bytes.
-  bool Send(NodeId to, Priority priority, std::string message) override;
+  bool Send(NodeId to, Priority priority, std::string message) override = 0;
   // Writes the queued messages, with one system call per link if they are small. It never calls
   // the handler.
-  void Flush() override;
+  void Flush() override = 0;
 
   // Flushes, waits up to `nanos` for input or for Wake, and passes what has arrived to the handler.
   // It returns after 100 ms at the latest, because the transport has timers of its own.
-  void Poll(std::uint64_t nanos);
-  void Wake();
-
- private:
-  class Impl;
-
-  explicit Transport(std::unique_ptr<Impl> impl);
-
-  const std::unique_ptr<Impl> impl_;
+  virtual void Poll(std::uint64_t nanos) = 0;
+  virtual void Wake() = 0;
 };
 
 }  // namespace beachdb::cluster
