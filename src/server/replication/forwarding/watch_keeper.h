@@ -27,7 +27,6 @@
 #include <vector>
 
 #include "replication/forwarding/forwarder.h"
-#include "replication/forwarding/key_history.h"
 #include "replication/forwarding/open_watch.h"
 #include "replication/node_context.h"
 #include "service/write/watches.h"
