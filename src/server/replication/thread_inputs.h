@@ -12,7 +12,7 @@
 #include "beachdb/db.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/entry.h"
-#include "replication/shards/link_event.h"
+#include "replication/shards/shard_frame.h"
 #include "server_base/cluster_control.h"
 #include "server_base/shard_status.h"
 #include "service/limits/budget.h"

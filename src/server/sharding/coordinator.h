@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replication/shards/link_event.h"
+#include "replication/shards/shard_frame.h"
 #include "sharding/backup_desk.h"
 #include "sharding/leader_duties.h"
 #include "sharding/loop_thread.h"

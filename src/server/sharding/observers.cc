@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/shards/link_event.h"
+#include "replication/shards/shard_frame.h"
 #include "replication/shards/shared_links.h"
 #include "sharding/observer.h"
 #include "sharding/observer_port.h"

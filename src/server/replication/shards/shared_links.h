@@ -25,7 +25,6 @@
 
 #include "base/mutex.h"
 #include "peers/group_links.h"
-#include "replication/shards/link_event.h"
 #include "replication/shards/shard_frame.h"
 #include "server_base/ids.h"
 #include "server_base/slots.h"
