@@ -37,9 +37,12 @@ class DigestFeed {
   void OnObserve(NodeId from, const Observe& request);
   void OnLinkChange(NodeId node) { subscribers_.erase(node); }
   // Appends the digests that are due to `out`. Returns an error if the log cannot be read.
+  // The loop calls this at the end of each iteration, and at least ten times per second. The
+  // digests must keep their order.
   Status Advance(std::vector<OutgoingMessage>& out);
 
-  // See ObserverService::IndexNeeded.
+  // Returns the index that this replica had applied a minute ago. The log should keep the entries
+  // after it, so that the observers of another replica can continue here.
   std::uint64_t IndexNeeded() const { return history_.front(); }
 
  private:

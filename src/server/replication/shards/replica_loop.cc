@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <utility>
+#include <variant>
 
 #include "base/try.h"
 #include "replication/health/watchdog.h"
@@ -21,7 +22,8 @@ Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& securi
       raft_, RaftLoop::Open({context_, *this, status_, identity_, links_, peers_, self, security},
                             applied));
   links_.SetMembers(raft_->group().members());
-  observers_.emplace(context_, raft_->group().log());
+  feed_.emplace(context_, raft_->group().log());
+  reads_.emplace(context_);
   context_.shared.loop_inbox.SetWake([this] { poller_->Wake(); });
   raft_->Refresh();
   return OkStatus();
@@ -41,7 +43,9 @@ void ReplicaLoop::Run() {
     for (LinkEvent& event : input.link_events) OnEvent(event);
     raft_->Iterate(input);
     if (shared.failed) return;
-    std::vector<OutgoingMessage> messages = observers_->Advance();
+    std::vector<OutgoingMessage> messages;
+    reads_->Advance(messages);
+    if (const Status fed = feed_->Advance(messages); !fed.ok()) context_.Fail(fed.error());
     SendToObservers(context_, messages);  // This also flushes the messages to the other replicas.
   }
 }
@@ -52,7 +56,8 @@ void ReplicaLoop::OnEvent(LinkEvent& event) {
   if (context_.shared.failed) return;
   if (event.what == LinkEvent::What::kFrame) return OnFrame(event);
   if (event.what == LinkEvent::What::kChannel) return raft_->OnChannel(std::move(event.channel));
-  observers_->OnLinkChange(event.node);
+  feed_->OnLinkChange(event.node);
+  reads_->OnLinkChange(event.node);
   if (event.node != context_.id) OnLinkChange(event);
 }
 
@@ -73,7 +78,7 @@ void ReplicaLoop::OnFrame(const LinkEvent& frame) {
   if (!is_from_observer && !Admit(frame)) return;
   const std::optional<PeerMessage> message = DecodeMessage(frame.bytes);
   if (message && !is_from_observer) return raft_->Handle(frame.node, *message);
-  if (!message || !observers_->OnMessage(frame.node, *message))
+  if (!message || !OnObserverMessage(frame.node, *message))
     context_.logger.Warning("ignoring a malformed message from node " + IdText(frame.node));
 }
 
@@ -93,6 +98,19 @@ bool ReplicaLoop::Admit(const LinkEvent& frame) {
   // A new replica has missed the reports so far, and needs one to take over the shard's time.
   if (GetsReports(frame.node)) raft_->SendReport(frame.node);
   return !context_.shared.failed;
+}
+
+bool ReplicaLoop::OnObserverMessage(NodeId from, const PeerMessage& message) {
+  if (const auto* observe = std::get_if<Observe>(&message)) {
+    feed_->OnObserve(from, *observe);
+  } else if (const auto* read = std::get_if<RemoteRead>(&message)) {
+    reads_->OnRead(from, *read);
+  } else if (const auto* ended = std::get_if<EndReads>(&message)) {
+    reads_->OnEndReads(from, *ended);
+  } else {
+    return false;
+  }
+  return true;
 }
 
 void ReplicaLoop::OnInput(LoopInput& input) {
@@ -119,9 +137,7 @@ std::vector<NodeId> ReplicaLoop::ReportReceivers() const {
   return nodes;
 }
 
-void ReplicaLoop::DoPeriodicWork() {
-  raft_->retention().KeepForObservers(observers_->IndexNeeded());
-}
+void ReplicaLoop::DoPeriodicWork() { raft_->retention().KeepForObservers(feed_->IndexNeeded()); }
 
 void ReplicaLoop::Publish() {
   using State = ReplicaReport::State;

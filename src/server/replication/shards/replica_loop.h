@@ -1,12 +1,13 @@
 // The thread of a shard's replica. It runs raft_loop.h on the events of the shared links, keeps the
-// generations of the members apart, and serves the shard's observers.
+// generations of the members apart, and serves the shard's observers (see sharding/observer.h).
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <vector>
 
-#include "replication/observers/observer_service.h"
+#include "replication/observers/digest_feed.h"
+#include "replication/observers/remote_read_server.h"
 #include "replication/raft/raft_loop.h"
 #include "replication/shards/generations.h"
 #include "replication/shards/replica_links.h"
@@ -30,6 +31,9 @@ class ReplicaLoop final : private RaftLoop::Owner {
   void OnFrame(const LinkEvent& frame);
   // Returns false if the frame of another replica must be dropped.
   bool Admit(const LinkEvent& frame);
+  // Handles a message of the observer on the node `from`, which may be this node or no member.
+  // Returns false if the message is of another kind.
+  bool OnObserverMessage(NodeId from, const PeerMessage& message);
   bool GetsReports(NodeId node) const;
 
   void OnInput(LoopInput& input) override;
@@ -46,7 +50,8 @@ class ReplicaLoop final : private RaftLoop::Owner {
   PeerTable peers_{context_, links_};
   std::unique_ptr<net::Poller> poller_;
   std::unique_ptr<RaftLoop> raft_;
-  std::optional<ObserverService> observers_;
+  std::optional<DigestFeed> feed_;
+  std::optional<RemoteReadServer> reads_;
 };
 
 }  // namespace beachdb::cluster
