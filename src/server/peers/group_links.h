@@ -1,5 +1,5 @@
 // The part of a node's links that a Raft group uses. transport.h states the guarantees. The
-// transport implements it for the root, and replication/shards/replica_links.h for a shard.
+// transport implements it for the root, and replication/shards/replica_loop.h for a shard.
 //
 // Thread safety: only the group's Raft loop calls the functions, and none of them blocks.
 #pragma once
