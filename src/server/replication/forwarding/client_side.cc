@@ -18,11 +18,6 @@ void DropUnconfirmedMemo(service::Wait& wait) {
 
 }  // namespace
 
-void RefuseRest(service::Pipeline& pipeline, const Error& why) {
-  for (; !pipeline.done(); pipeline.next = pipeline.After(pipeline.next))
-    pipeline.Refuse(pipeline.next, why, pipeline.replies);
-}
-
 bool ClientSide::NeedsKeys() const {
   return !watches_.empty() || context_.service.tracking->IsInUse();
 }

@@ -14,9 +14,6 @@
 
 namespace beachdb::cluster {
 
-// Answers all commands from `pipeline.next` on with the error `why`.
-void RefuseRest(service::Pipeline& pipeline, const Error& why);
-
 class ClientSide {
  public:
   ClientSide(const NodeContext& context, StepOutput& output) : context_(context), output_(output) {}

@@ -188,7 +188,9 @@ void ReplicatedSequencer::RefuseWaiting() const {
   while (!output_.waiting->empty()) {
     service::PipelineRef pipeline = output_.waiting->Pop();
     if (pipeline->is_forwarded() || !pipeline->Take()) continue;
-    RefuseRest(*pipeline, service::TryAgain("this node does not lead the shard"));
+    const Error why = service::TryAgain("this node does not lead the shard");
+    for (; !pipeline->done(); pipeline->next = pipeline->After(pipeline->next))
+      pipeline->Refuse(pipeline->next, why, pipeline->replies);
     output_.answered->push_back(std::move(pipeline));
   }
 }
