@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "replication/membership/admin_calls.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 #include "sharding/node_sender.h"
@@ -23,21 +24,13 @@ namespace {
 
 using cluster::IdText;
 using cluster::NodeId;
+using cluster::ResolveMember;
 using service::InvalidArgument;
 
 constexpr std::uint64_t kAdminPollInterval = 50 * service::kMillisecond;
 constexpr std::string_view kContinuesByItself = "the request continues by itself";
 constexpr std::string_view kRepeatRequest =
     "the request may still take effect, and can be repeated";
-
-bool NamesMember(const std::string& name, const cluster::Member& member) {
-  return name == member.addresses.peer || name == member.addresses.client ||
-         (name.size() >= 4 && IdText(member.id).starts_with(name));
-}
-
-void AddOnce(std::vector<NodeId>& nodes, NodeId node) {
-  if (std::ranges::count(nodes, node) == 0) nodes.push_back(node);
-}
 
 // Returns why the shard can take no step, or an empty string.
 std::string ObstacleIn(const ShardMap& map, cluster::ShardNumber number) {
@@ -133,17 +126,6 @@ Status ShardAdmin::ChangeSettings(const std::function<Status(cluster::ShardingSe
   });
 }
 
-Result<NodeId> ShardAdmin::Resolve(const std::string& name) const {
-  std::vector<NodeId> found;
-  for (const cluster::Member& member : context_.root.members().members) {
-    if (NamesMember(name, member)) found.push_back(member.id);
-  }
-  if (found.size() == 1) return found.front();
-  return InvalidArgument(fmt::format(
-      "'{}' names {}; use an ID, or at least its first four digits, from: beach cluster status",
-      EscapeBytes(name), found.empty() ? "no member" : "several members"));
-}
-
 // ---- turning sharding on ------------------------------------------------------------------------
 
 Status ShardAdmin::CheckBeforeSharding() const {
@@ -220,8 +202,8 @@ Result<std::string> ShardAdmin::Split() {
 }
 
 Result<std::string> ShardAdmin::Move() {
-  ASSIGN_OR_RETURN(const NodeId from, Resolve(request_.from));
-  ASSIGN_OR_RETURN(const NodeId to, Resolve(request_.to));
+  ASSIGN_OR_RETURN(const NodeId from, ResolveMember(context_.root.members(), request_.from));
+  ASSIGN_OR_RETURN(const NodeId to, ResolveMember(context_.root.members(), request_.to));
   if (from == to) return InvalidArgument("a move needs two different members");
   const std::shared_ptr<const ShardMap> first = hooks_.map();
   // A repeated request finds the new replica as a surplus member, or finds the move complete.
@@ -300,7 +282,9 @@ Result<std::string> ShardAdmin::Transfer() {
                                      .is_abandoned = request_.is_abandoned});
   };
   if (request_.shard == cluster::kRootShard) return transfer_root();
-  ASSIGN_OR_RETURN(const NodeId to, request_.to.empty() ? NodeId{0} : Resolve(request_.to));
+  ASSIGN_OR_RETURN(const NodeId to, request_.to.empty()
+                                        ? NodeId{0}
+                                        : ResolveMember(context_.root.members(), request_.to));
   ASSIGN_OR_RETURN(const std::vector<cluster::ShardNumber> shards, TransferShards(to));
   std::vector<std::string> groups;
   if (request_.shard == 0) {
@@ -345,14 +329,14 @@ Status ShardAdmin::Ban(NodeId node) {
         IdText(node)));
   }
   return ChangeSettings([node](cluster::ShardingSettings& settings) {
-    AddOnce(settings.banned, node);
+    if (std::ranges::count(settings.banned, node) == 0) settings.banned.push_back(node);
     return OkStatus();
   });
 }
 
 // The root's leader does the rest (see root_duties.h).
 Result<std::string> ShardAdmin::Remove() {
-  ASSIGN_OR_RETURN(const NodeId node, Resolve(request_.from));
+  ASSIGN_OR_RETURN(const NodeId node, ResolveMember(context_.root.members(), request_.from));
   RETURN_IF_ERROR(request_.force ? Ban(node) : Drain(node));
   RETURN_IF_ERROR(Await(kContinuesByItself, [&]() -> Result<Progress> {
     const std::shared_ptr<const cluster::ClusterStatus> status = context_.root.status();

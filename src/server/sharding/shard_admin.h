@@ -49,7 +49,6 @@ class ShardAdmin {
   Result<Progress> Follow(const ShardMap& map, const Result<Guidance>& guidance);
   // Waits until the root's settings are ones that `change` leaves as they are.
   Status ChangeSettings(const std::function<Status(cluster::ShardingSettings&)>& change);
-  Result<cluster::NodeId> Resolve(const std::string& name) const;
 
   Status CheckBeforeSharding() const;
   Result<std::string> Shard();

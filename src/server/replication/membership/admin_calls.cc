@@ -25,9 +25,9 @@ bool IsPrefixOfId(const std::string& name, NodeId node) {
 
 }  // namespace
 
-Result<NodeId> AdminCalls::Resolve(const std::string& name) const {
+Result<NodeId> ResolveMember(const Membership& members, const std::string& name) {
   std::vector<NodeId> found;
-  for (const Member& member : group_.members().members) {
+  for (const Member& member : members.members) {
     if (HasAddress(member, name) || IsPrefixOfId(name, member.id)) found.push_back(member.id);
   }
   if (found.size() == 1) return found.front();
@@ -41,7 +41,7 @@ Result<NodeId> AdminCalls::ResolveLostMember(const std::string& name) const {
   std::vector<NodeId> silent;
   NodeId live = 0;
   for (const Member& member : members) {
-    if (IsPrefixOfId(name, member.id)) return Resolve(name);
+    if (IsPrefixOfId(name, member.id)) return ResolveMember(group_.members(), name);
     if (!HasAddress(member, name)) continue;
     if (peers_.IsLive(member.id)) {
       live = member.id;
@@ -51,7 +51,7 @@ Result<NodeId> AdminCalls::ResolveLostMember(const std::string& name) const {
   }
   // A new node may share the address of the member that it replaces.
   if (silent.size() == 1) return silent.front();
-  if (!silent.empty()) return Resolve(name);
+  if (!silent.empty()) return ResolveMember(group_.members(), name);
   if (live != 0) {
     return service::InvalidArgument(fmt::format(
         "there is nothing to replace at {}: the only member at that address, node {}, is alive, "
@@ -96,7 +96,7 @@ Status AdminCalls::Prepare(Open& open) const {
     ASSIGN_OR_RETURN(open.node, ResolveLostMember(request.target));
   } else if (request.what != AdminWhat::kCompare && request.what != AdminWhat::kStepTime &&
              (request.what != AdminWhat::kTransfer || !request.target.empty())) {
-    ASSIGN_OR_RETURN(open.node, Resolve(request.target));
+    ASSIGN_OR_RETURN(open.node, ResolveMember(group_.members(), request.target));
   }
   return OkStatus();
 }

@@ -17,6 +17,9 @@
 
 namespace beachdb::cluster {
 
+// Returns the one member that an operator has named by an address or by a prefix of its ID.
+Result<NodeId> ResolveMember(const Membership& members, const std::string& name);
+
 class AdminCalls {
  public:
   AdminCalls(const NodeContext& context, GroupLinks& links, RaftGroup& group, PeerTable& peers,
@@ -48,7 +51,6 @@ class AdminCalls {
   // The result of a request, or nullopt while it goes on.
   using Outcome = std::optional<Result<std::string>>;
 
-  Result<NodeId> Resolve(const std::string& name) const;
   // Returns the node that a request to replace `name` concerns. An address names only a silent
   // member, and an ID may also name a former member.
   Result<NodeId> ResolveLostMember(const std::string& name) const;
