@@ -2,18 +2,12 @@
 
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "replication/shards/shard_changes.h"
 #include "server_base/data_directory.h"
 #include "service/time_units.h"
 #include "sharding/backup_job.h"
 
 namespace beachdb::sharding {
-
-std::uint64_t SizeOfDatabase(const Db& db) {
-  const Stats stats = db.GetStats();
-  std::uint64_t bytes = stats.memtable_bytes + db.GetValueStats().bytes;
-  for (const LevelStats& level : stats.levels) bytes += level.bytes;
-  return bytes;
-}
 
 OpenReplica::~OpenReplica() { Stop(); }
 
@@ -63,7 +57,7 @@ cluster::ReplicaReport OpenReplica::Report() const {
 
 void OpenReplica::Measure(std::uint64_t now) {
   const std::shared_ptr<Db> db = shard().db.Current();
-  bytes_ = SizeOfDatabase(*db);
+  bytes_ = cluster::SizeOfDatabase(*db);
   measured_seqno_ = db->GetSnapshot().seqno();
   if (const std::uint64_t elapsed_ms = (now - measured_at_) / service::kMillisecond;
       elapsed_ms >= 500) {

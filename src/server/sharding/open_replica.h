@@ -16,9 +16,6 @@
 
 namespace beachdb::sharding {
 
-// Returns the size of the database's tables and memtables.
-std::uint64_t SizeOfDatabase(const Db& db);
-
 class OpenReplica {
  public:
   explicit OpenReplica(std::unique_ptr<cluster::Replica> replica) : replica_(std::move(replica)) {}

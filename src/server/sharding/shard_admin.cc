@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "replication/membership/admin_calls.h"
+#include "replication/shards/shard_changes.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 #include "sharding/node_sender.h"
@@ -144,7 +145,7 @@ Status ShardAdmin::CheckBeforeSharding() const {
         cluster::kShardsVersion, status->version));
   }
   const std::shared_ptr<Db> db = context_.service.shard().db.Current();
-  const std::uint64_t bytes = SizeOfDatabase(*db);
+  const std::uint64_t bytes = cluster::SizeOfDatabase(*db);
   for (const cluster::MemberStatus& member : status->members)
     RETURN_IF_ERROR(CheckMemberCanShard(member, bytes));
   KeyLookup record{types::kFollowKey};

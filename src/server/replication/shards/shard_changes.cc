@@ -9,16 +9,13 @@
 #include "service/errors.h"
 
 namespace beachdb::cluster {
-namespace {
 
-std::uint64_t DatabaseBytes(const Db& db) {
+std::uint64_t SizeOfDatabase(const Db& db) {
   const Stats stats = db.GetStats();
   std::uint64_t bytes = stats.memtable_bytes + db.GetValueStats().bytes;
   for (const LevelStats& level : stats.levels) bytes += level.bytes;
   return bytes;
 }
-
-}  // namespace
 
 bool ShardChanges::AreAllLiveVoters() const {
   return std::ranges::all_of(group_.members().members, [this](const Member& member) {
@@ -30,7 +27,7 @@ void ShardChanges::RequestSeal(const Layout& layout) {
   const ShardNumber shard = context_.shard.number;
   if (std::exchange(seal_term_, group_.state().term) != group_.state().term) {
     seal_ = {layout, LowerChildOf(shard), UpperChildOf(shard),
-             DatabaseBytes(*context_.shard.db.Current())};
+             SizeOfDatabase(*context_.shard.db.Current())};
     group_.FreezeMembers();
     context_.logger.Info(
         fmt::format("splitting into the shards {} and {}", seal_.lower, seal_.upper));

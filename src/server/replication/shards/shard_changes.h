@@ -16,6 +16,9 @@
 
 namespace beachdb::cluster {
 
+// Returns the size of the database's tables and memtables.
+std::uint64_t SizeOfDatabase(const Db& db);
+
 class ShardChanges {
  public:
   ShardChanges(const NodeContext& context, RaftGroup& group, const PeerTable& peers,
