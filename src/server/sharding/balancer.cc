@@ -1,30 +1,370 @@
 #include "sharding/balancer.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <functional>
+#include <set>
+#include <tuple>
+#include <utility>
 
-#include "sharding/balancer_round.h"
 #include "sharding/balancer_survey.h"
 
 namespace beachdb::sharding {
 namespace {
 
+using cluster::NodeId;
+using cluster::ReplicaReport;
+using cluster::ShardMember;
+using cluster::ShardNumber;
+using cluster::ShardStep;
+
+// For each move in progress, the node that gives up its replica.
+using MoveSources = std::map<ShardNumber, NodeId>;
+
 // A step that the map does not show after this time was lost or refused. Even if it arrives later,
 // it cannot take effect in addition to another change of the members, because it names a revision.
 constexpr std::uint64_t kStepTimeoutNanos = 5'000'000'000;
 
+// Rule 3 waits this long for a silent voter to return, and for an operator to finish a move.
+constexpr std::uint64_t kRemovalDelayNanos = 5'000'000'000;
+
+// One round of the balancer's rules (see balancer.h).
+//
+// The rules come to rest, because each optional step improves the first of these that it changes:
+// the number of shards, the number of zones of a shard, the number of cramped nodes, the sum of the
+// squared loads of the nodes, and the sum of their squared numbers of leaderships.
+class BalancerRound {
+ public:
+  using Shard = ShardMap::Shard;
+  using Move = Survey::Move;
+  using enum ShardStep::What;
+
+  // `started` are the steps that the map does not show yet. The moves that the round begins are
+  // added to `sources`.
+  BalancerRound(const Survey& survey, const std::vector<ShardStep>& started, MoveSources& sources)
+      : survey_(survey), map_(survey.map()), sources_(sources) {
+    for (const auto& [number, shard] : map_.shards()) NoteState(shard);
+    for (const ShardStep& step : started) NoteStep(*map_.FindShard(step.shard), step);
+  }
+
+  // Returns the steps to start.
+  std::vector<ShardStep> Run() && {
+    // The shards that are closest to losing their quorum get the free nodes first.
+    std::vector<const Shard*> shards = survey_.leaves();
+    std::ranges::stable_sort(shards, {},
+                             [this](const Shard* shard) { return survey_.WorkingCount(*shard); });
+    for (const Shard* shard : shards) Repair(*shard);
+    if (!map_.settings().balances) return std::move(steps_);
+
+    for (const Shard* shard : shards) {
+      if (!IsFree(*shard) || !survey_.IsSound(*shard)) continue;
+      StartBestOf(survey_.IsPurged(*shard) ? MovesToNewZones(*shard) : Separations(*shard));
+    }
+    Split();
+    EvenOutLoads(Reach::kTowardsMean);
+    // A move between two nodes on the same side of the mean may have to be undone, so it waits
+    // until all sizes are known and nothing else moves.
+    if (busy_.empty() && changing_.empty() && reserved_.empty() &&
+        std::ranges::all_of(shards, [this](const Shard* shard) { return !IsPurging(*shard); }))
+      EvenOutLoads(Reach::kAnyPair);
+    EvenOutLeaders();
+    return std::move(steps_);
+  }
+
+ private:
+  enum class Reach : std::uint8_t { kTowardsMean, kAnyPair };
+
+  bool IsFree(const Shard& shard) const { return !changing_.contains(shard.number); }
+  bool IsBusy(NodeId node) const { return busy_.contains(node); }
+  bool IsPurging(const Shard& shard) const { return shard.leader != 0 && !survey_.IsPurged(shard); }
+  NodeId SourceOf(const Shard& shard) const {
+    const auto found = sources_.find(shard.number);
+    return found == sources_.end() ? 0 : found->second;
+  }
+
+  // Counts the shard as it will be when its current change is complete.
+  void NoteState(const Shard& shard) {
+    if (shard.is_sealed) {
+      if (map_.now() - shard.sealed_since >= Survey::kStalledNanos) return;
+      for (const ShardMember& member : shard.members) busy_.insert(member.node);
+      return;
+    }
+    ++leaderships_[shard.leader];
+    const bool is_moving = shard.members.size() > survey_.replicas_wanted();
+    for (const ShardMember& member : shard.members) {
+      if (survey_.IsUsable(shard, member) && !(is_moving && member.node == SourceOf(shard))) {
+        loads_[member.node] += survey_.WeightOf(shard);
+        shards_of_[member.node].push_back(&shard);
+      }
+      const ReplicaReport* replica = map_.ReportOf(shard, member);
+      const bool is_fetching = member.voter
+                                   ? replica != nullptr && replica->snapshot_bytes > 0
+                                   : map_.now() - shard.progress_at < Survey::kStalledNanos;
+      if (is_fetching && survey_.IsLive(member.node)) busy_.insert({member.node, shard.leader});
+    }
+  }
+
+  void NoteStep(const Shard& shard, const ShardStep& step) {
+    changing_.insert(shard.number);
+    switch (step.what) {
+      case kAdd:
+        busy_.insert({step.node, shard.leader});
+        loads_[step.node] += survey_.WeightOf(shard);
+        Unload(shard, SourceOf(shard));
+        break;
+      case kRemove:
+        Unload(shard, step.node);
+        break;
+      case kTransfer:
+        --leaderships_[shard.leader];
+        ++leaderships_[step.node];
+        transferring_.insert({shard.leader, step.node});
+        break;
+      case kSplit:
+        for (const ShardMember& member : shard.members) busy_.insert(member.node);
+        ++splits_;
+        break;
+    }
+  }
+
+  void Unload(const Shard& shard, NodeId node) {
+    if (std::erase(shards_of_[node], &shard) > 0) loads_[node] -= survey_.WeightOf(shard);
+  }
+
+  void Start(ShardStep::What what, const Shard& shard, NodeId node) {
+    steps_.push_back(
+        {.what = what, .shard = shard.number, .node = node, .revision = shard.revision});
+    NoteStep(shard, steps_.back());
+  }
+
+  void StartMove(const Move& move) {
+    if (move.from != 0) sources_[move.shard->number] = move.from;
+    Start(kAdd, *move.shard, move.to);
+  }
+
+  // Starts one of the moves of a shard: that from the fullest node to the emptiest. If that node is
+  // busy, one that is about as empty will do.
+  void StartBestOf(std::vector<Move> moves) {
+    if (moves.empty()) return;
+    const Shard& shard = *moves.front().shard;
+    reserved_.insert(shard.number);
+    if (IsBusy(shard.leader)) return;
+    std::ranges::stable_sort(moves, {}, [this](const Move& move) {
+      return std::pair(loads_[move.to], UINT64_MAX - loads_[move.from]);
+    });
+    const std::uint64_t load_limit = loads_[moves.front().to] + survey_.WeightOf(shard);
+    for (const Move& move : moves) {
+      if (!IsBusy(move.to) && loads_[move.to] <= load_limit) return StartMove(move);
+    }
+  }
+
+  // Applies rules 1 to 3. A surplus goes before an addition, so that a shard has at most one voter
+  // too many.
+  void Repair(const Shard& shard) {
+    if (!IsFree(shard) || !survey_.MayChange(shard)) return;
+    for (const ShardMember& member : shard.members) {
+      const bool is_hopeless = member.voter ? survey_.IsLost(shard, member)
+                                            : !survey_.IsUsable(shard, member) ||
+                                                  map_.now() - shard.progress_at >=
+                                                      survey_.options().replace_after_nanos;
+      if (is_hopeless && (!member.voter || survey_.KeepsQuorumWithout(shard, member.node)))
+        return Start(kRemove, shard, member.node);
+    }
+    if (!survey_.IsSettled(shard)) return;
+    if (shard.members.size() > survey_.replicas_wanted()) {
+      if (const std::optional<NodeId> surplus = SurplusVoterOf(shard))
+        Start(kRemove, shard, *surplus);
+    } else if (survey_.UsableCount(shard) < survey_.replicas_wanted()) {
+      const std::vector<Move> moves = MovesToNewZones(shard, 0);
+      StartBestOf(moves.empty() ? MovesOf(shard, 0, 0) : moves);
+    }
+  }
+
+  // Returns whether the voter does not work, and is not expected to recover by itself. A voter that
+  // fetches a snapshot, or has missed an election, is cheaper to wait for than to replace.
+  bool IsFailing(const Shard& shard, const ShardMember& member) const {
+    if (survey_.IsWorking(shard, member)) return false;
+    const ReplicaReport* replica = map_.ReportOf(shard, member);
+    return !survey_.IsLive(member.node) ||
+           (replica != nullptr &&
+            cluster::VerdictOf(replica->condition) == cluster::Verdict::kStuck) ||
+           map_.now() - shard.members_since >= survey_.options().replace_after_nanos;
+  }
+
+  // Returns the voter to remove, or nullopt if the shard should wait.
+  std::optional<NodeId> SurplusVoterOf(const Shard& shard) {
+    const auto dispensability = [&](const ShardMember& member) {
+      return std::tuple(IsFailing(shard, member), !survey_.IsUsable(shard, member),
+                        survey_.ZonesAfter(shard, member.node, 0), member.node == SourceOf(shard),
+                        member != shard.members.back(), survey_.IsCramped(shard, member.node),
+                        loads_[member.node]);
+    };
+    const ShardMember& member = *std::ranges::max_element(shard.members, {}, dispensability);
+    if (!survey_.KeepsQuorumWithout(shard, member.node)) return std::nullopt;
+    if (survey_.IsWorking(shard, member) && survey_.WorkingCount(shard) < shard.members.size())
+      return std::nullopt;
+    if (!survey_.IsUsable(shard, member)) return member.node;
+    if (!survey_.IsLive(member.node) && survey_.SilentNanos(member.node) < kRemovalDelayNanos)
+      return std::nullopt;
+    if (member.node != SourceOf(shard) && map_.now() - shard.members_since < kRemovalDelayNanos)
+      return std::nullopt;
+    return member.node;
+  }
+
+  // Returns the possible moves away from `from` that leave the shard in at least `zones` zones. If
+  // `from` is 0, the moves only add a replica.
+  std::vector<Move> MovesOf(const Shard& shard, NodeId from, std::size_t zones) const {
+    std::vector<Move> moves;
+    for (const NodeId to : survey_.staying_nodes()) {
+      if (survey_.CanAdd(shard, to) && survey_.ZonesAfter(shard, from, to) >= zones)
+        moves.push_back({&shard, from, to});
+    }
+    return moves;
+  }
+
+  std::vector<Move> MovesToNewZones(const Shard& shard, NodeId from) const {
+    return MovesOf(shard, from, survey_.ZonesAfter(shard, 0, 0) + 1);
+  }
+
+  std::vector<Move> MovesToNewZones(const Shard& shard) const {
+    std::vector<Move> moves;
+    const std::size_t zones = survey_.ZonesAfter(shard, 0, 0);
+    const auto is_in_new_zone = [&](NodeId node) {
+      return std::ranges::none_of(shard.members, [&](const ShardMember& member) {
+        return survey_.ZoneOf(member.node) == survey_.ZoneOf(node);
+      });
+    };
+    if (zones == shard.members.size() ||
+        std::ranges::none_of(survey_.staying_nodes(), is_in_new_zone))
+      return moves;
+    for (const ShardMember& member : shard.members) {
+      for (const Move& move : MovesToNewZones(shard, member.node)) moves.push_back(move);
+    }
+    return moves;
+  }
+
+  // Only one of two siblings moves at a time, because both would otherwise leave the same node.
+  std::vector<Move> Separations(const Shard& shard) const {
+    const Shard* sibling = survey_.SiblingOf(shard);
+    if (sibling == nullptr || !IsFree(*sibling) ||
+        sibling->members.size() > survey_.replicas_wanted())
+      return {};
+    return survey_.SeparationsOf(shard);
+  }
+
+  // Applies rule 4.
+  void Split() {
+    for (const Shard* shard : survey_.ShardsToSplit()) {
+      if (survey_.leaves().size() + splits_ >= cluster::kShardsMax) return;
+      if (!IsFree(*shard) || !survey_.IsSound(*shard) || !survey_.IsPurged(*shard) ||
+          (splits_ >= survey_.MissingShards() && !survey_.IsTooLarge(*shard)) ||
+          !survey_.CheckSplitLimits(*shard).ok())
+        continue;
+      reserved_.insert(shard->number);
+      if (std::ranges::none_of(shard->members,
+                               [this](const ShardMember& member) { return IsBusy(member.node); }))
+        Start(kSplit, *shard, 0);
+    }
+  }
+
+  // Applies rule 5.
+  void EvenOutLoads(Reach reach) {
+    std::vector<NodeId> nodes;
+    std::uint64_t total = 0;
+    for (const NodeId node : survey_.staying_nodes()) {
+      if (!survey_.AcceptsReplicas(node)) continue;
+      nodes.push_back(node);
+      total += loads_[node];
+    }
+    if (nodes.empty()) return;
+    const std::optional<std::uint64_t> mean =
+        reach == Reach::kTowardsMean ? std::optional(total / nodes.size()) : std::nullopt;
+    std::ranges::stable_sort(nodes, {}, [this](NodeId node) { return loads_[node]; });
+    for (const NodeId to : nodes) {
+      std::optional<Move> move;
+      std::vector<NodeId> fullest_first = nodes;
+      std::ranges::stable_sort(fullest_first, std::greater(),
+                               [this](NodeId node) { return loads_[node]; });
+      for (const NodeId from : fullest_first) {
+        if (move || IsBusy(to) || loads_[from] <= loads_[to]) break;
+        move = BestMove(from, to, mean);
+      }
+      if (move) StartMove(*move);
+    }
+  }
+
+  // Returns the move that leaves the smallest gap between the two nodes. With `mean`, the move must
+  // also take both of them closer to it.
+  std::optional<Move> BestMove(NodeId from, NodeId to, std::optional<std::uint64_t> mean) {
+    const std::uint64_t high = loads_[from];
+    const std::uint64_t low = loads_[to];
+    std::optional<Move> best;
+    std::uint64_t best_peak = UINT64_MAX;
+    // Sizes change with every compaction, so a move must gain a twentieth to be worth its cost.
+    const std::uint64_t load_limit = high - high / 20;
+    if (low >= load_limit) return best;
+    for (const Shard* shard : shards_of_[from]) {
+      const std::uint64_t weight = survey_.WeightOf(*shard);
+      if (low + weight > load_limit) continue;
+      const std::uint64_t peak = std::max(high - weight, low + weight);
+      if (peak >= best_peak || (mean && (low + weight / 2 > *mean || high - weight / 2 < *mean)))
+        continue;
+      if (!IsFree(*shard) || reserved_.contains(shard->number) || IsBusy(shard->leader) ||
+          !survey_.CanAdd(*shard, to) || !survey_.IsSound(*shard) || !survey_.IsPurged(*shard) ||
+          survey_.ZonesAfter(*shard, from, to) < survey_.ZonesAfter(*shard, 0, 0))
+        continue;
+      best = Move{shard, from, to};
+      best_peak = peak;
+    }
+    return best;
+  }
+
+  // Applies rule 6. A node takes part in one transfer at a time.
+  void EvenOutLeaders() {
+    for (const Shard* shard : survey_.leaves()) {
+      if (!IsFree(*shard) || !survey_.IsSettled(*shard) || transferring_.contains(shard->leader) ||
+          shard->members.size() > survey_.replicas_wanted())
+        continue;
+      NodeId best = shard->leader;
+      for (const ShardMember& member : shard->members) {
+        if (leaderships_[member.node] < leaderships_[best] && survey_.IsUsable(*shard, member) &&
+            survey_.IsWorking(*shard, member) &&
+            map_.ReportOf(*shard, member)->condition == cluster::Condition::kFit)
+          best = member.node;
+      }
+      if (leaderships_[best] + 2 <= leaderships_[shard->leader] && !transferring_.contains(best))
+        Start(kTransfer, *shard, best);
+    }
+  }
+
+  const Survey& survey_;
+  const ShardMap& map_;
+  MoveSources& sources_;
+  std::vector<ShardStep> steps_;
+
+  // These fields describe the cluster as it will be after the steps that have started.
+  std::map<NodeId, std::uint64_t> loads_;
+  std::map<NodeId, std::vector<const Shard*>> shards_of_;
+  std::map<NodeId, int> leaderships_;
+  std::size_t splits_ = 0;
+  std::set<ShardNumber> changing_;  // These shards have a step that the map does not show yet.
+  std::set<ShardNumber> reserved_;  // An earlier rule needs these shards, so rule 5 leaves them.
+  std::set<NodeId> busy_;           // These nodes take part in a snapshot or a split.
+  std::set<NodeId> transferring_;
+};
+
 }  // namespace
 
 bool Balancer::IsShown(const ShardMap& map, const Started& started) {
-  const cluster::ShardStep& step = started.step;
+  const ShardStep& step = started.step;
   const ShardMap::Shard* shard = map.FindShard(step.shard);
   if (shard == nullptr || shard->is_sealed || shard->revision != step.revision) return true;
   const bool moves_leadership =
-      step.what == cluster::ShardStep::What::kTransfer || step.node == started.leader;
+      step.what == ShardStep::What::kTransfer || step.node == started.leader;
   return moves_leadership && shard->leader != 0 && shard->leader != started.leader;
 }
 
-std::vector<cluster::ShardStep> Balancer::NextSteps(const ShardMap& map,
-                                                    const BalancerOptions& options) {
+std::vector<ShardStep> Balancer::NextSteps(const ShardMap& map, const BalancerOptions& options) {
   const Survey survey(map, options);
   std::erase_if(started_, [&](const auto& entry) {
     return IsShown(map, entry.second) || map.now() - entry.second.at >= kStepTimeoutNanos;
@@ -34,19 +374,19 @@ std::vector<cluster::ShardStep> Balancer::NextSteps(const ShardMap& map,
     return shard == nullptr || shard->Find(entry.second) == nullptr ||
            (shard->members.size() <= survey.replicas_wanted() && !started_.contains(entry.first));
   });
-  std::vector<cluster::ShardStep> started;
+  std::vector<ShardStep> started;
   started.reserve(started_.size());
   for (const auto& [number, entry] : started_) started.push_back(entry.step);
 
-  std::vector<cluster::ShardStep> steps = RunBalancerRound(survey, started, sources_);
-  for (const cluster::ShardStep& step : steps)
+  std::vector<ShardStep> steps = BalancerRound(survey, started, sources_).Run();
+  for (const ShardStep& step : steps)
     started_[step.shard] = {step, map.now(), map.FindShard(step.shard)->leader};
   return steps;
 }
 
-std::vector<cluster::ShardNumber> ShardsWhosePurgeWaits(const ShardMap& map,
-                                                        const BalancerOptions& options) {
-  std::vector<cluster::ShardNumber> waiting;
+std::vector<ShardNumber> ShardsWhosePurgeWaits(const ShardMap& map,
+                                               const BalancerOptions& options) {
+  std::vector<ShardNumber> waiting;
   if (!map.settings().balances) return waiting;
   const Survey survey(map, options);
   const auto is_being_separated = [&](const ShardMap::Shard& shard) {

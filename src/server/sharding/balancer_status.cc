@@ -9,7 +9,6 @@
 #include <fmt/ranges.h>
 
 #include "sharding/balancer.h"
-#include "sharding/balancer_round.h"
 #include "sharding/balancer_survey.h"
 
 namespace beachdb::sharding {
@@ -210,8 +209,7 @@ bool IsBalanced(const Survey& survey) {
       if (survey.IsLive(member.node) && !survey.IsWorking(shard, member)) return false;
     }
   }
-  MoveSources sources;
-  return RunBalancerRound(survey, {}, sources).empty();
+  return Balancer().NextSteps(map, survey.options()).empty();
 }
 
 }  // namespace
