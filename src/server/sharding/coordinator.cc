@@ -128,15 +128,7 @@ Coordinator::Coordinator(const ShardingContext& context, const ShardsFile& file)
 }
 
 Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {
-  observers_.emplace(ObserverContext{
-      .service = context_.service,
-      .network = context_.network,
-      .ttl_clock = context_.ttl_clock != nullptr ? *context_.ttl_clock : context_.service.clock,
-      .links = links_,
-      .self = map_.self(),
-      .sink = context_.sink,
-      .wake = [this] { thread_.Notify(); },
-      .wake_readers = context_.wake_readers});
+  observers_.emplace(context_, map_.self(), [this] { thread_.Notify(); });
   observers_->Begin(layout_, root_seal_index, context_.root.TakeOpenWatches());
   // A node that has served the root stays ready while the root's children elect their leaders.
   is_ready_ = root_seal_index && context_.root.ready();

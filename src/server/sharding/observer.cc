@@ -13,20 +13,21 @@
 
 namespace beachdb::sharding {
 
-Observer::Observer(const ObserverContext& context, const std::shared_ptr<ObserverInbox>& inbox,
+Observer::Observer(const ShardingContext& context, cluster::NodeId self,
+                   const std::shared_ptr<ObserverInbox>& inbox,
                    const std::set<cluster::NodeId>& linked, const cluster::Layout& layout,
                    cluster::ShardNumber number, const Succession& parent)
-    : links_(context.links),
+    : links_(context.root.links()),
       linked_(linked),
-      port_(std::make_shared<ObserverPort>(context.ttl_clock, inbox)),
+      port_(std::make_shared<ObserverPort>(context.TtlClock(), inbox)),
       route_{number, cluster::SlotsOf(number),
              ObserverPort::CreateShard(port_, context.service, number, layout, context.sink)},
       context_{.service = context.service,
                .shard = *route_.observer,
                .network = context.network,
-               .ttl_clock = context.ttl_clock,
+               .ttl_clock = context.TtlClock(),
                .shared = port_->shared(),
-               .id = context.self,
+               .id = self,
                .process = context.service.environment.Seed(),
                .addresses = {},
                .callbacks = {.wake_sequencer = {},

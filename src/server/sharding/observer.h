@@ -36,9 +36,9 @@ class Observer {
  public:
   // `linked` has the nodes that this node reaches, including itself, and must outlive the observer.
   // `number` is one of the two children in `parent`.
-  Observer(const ObserverContext& context, const std::shared_ptr<ObserverInbox>& inbox,
-           const std::set<cluster::NodeId>& linked, const cluster::Layout& layout,
-           cluster::ShardNumber number, const Succession& parent);
+  Observer(const ShardingContext& context, cluster::NodeId self,
+           const std::shared_ptr<ObserverInbox>& inbox, const std::set<cluster::NodeId>& linked,
+           const cluster::Layout& layout, cluster::ShardNumber number, const Succession& parent);
   ~Observer();
 
   const service::ShardRoute& route() const { return route_; }

@@ -3,18 +3,16 @@
 #include <algorithm>
 #include <utility>
 
-#include "replication/shards/shard_frame.h"
 #include "replication/shards/shared_links.h"
 #include "sharding/observer.h"
 #include "sharding/observer_port.h"
 
 namespace beachdb::sharding {
 
-Observers::Observers(ObserverContext context)
-    : context_(std::move(context)),
-      inbox_(std::make_shared<ObserverInbox>()),
-      linked_{context_.self} {
-  inbox_->SetWake(context_.wake);
+Observers::Observers(const ShardingContext& context, cluster::NodeId self,
+                     std::function<void()> wake)
+    : context_(context), self_(self), inbox_(std::make_shared<ObserverInbox>()), linked_{self} {
+  inbox_->SetWake(std::move(wake));
 }
 
 Observers::~Observers() {
@@ -32,7 +30,7 @@ void Observers::Begin(const cluster::Layout& layout, std::optional<std::uint64_t
 void Observers::AddChildren(const Succession& parent) {
   for (const cluster::ShardNumber shard : {parent.lower, parent.upper}) {
     observers_[shard] =
-        std::make_unique<Observer>(context_, inbox_, linked_, layout_, shard, parent);
+        std::make_unique<Observer>(context_, self_, inbox_, linked_, layout_, shard, parent);
     active_.insert(shard);
   }
   has_changed_ = true;
@@ -100,7 +98,7 @@ bool Observers::Step(std::vector<service::PipelineRef>& answered) {
     has_changed_ = observer.TakeChange() || has_changed_;
     if (observer.is_finished()) observers_.erase(shard);
   }
-  context_.links.Flush();
+  context_.root.links().Flush();
   return !inbox_->PrepareToSleep();
 }
 

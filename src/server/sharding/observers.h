@@ -14,36 +14,18 @@
 #include <set>
 #include <vector>
 
-#include "base/logger.h"
-#include "net/network.h"
 #include "replication/forwarding/open_watch.h"
+#include "replication/shards/shard_frame.h"
 #include "server_base/condition.h"
 #include "server_base/slots.h"
-#include "service/service.h"
 #include "service/sharded/shard_view.h"
 #include "sharding/shard_map.h"
-
-namespace beachdb::cluster {
-struct LinkEvent;
-class SharedLinks;
-}  // namespace beachdb::cluster
+#include "sharding/sharding_context.h"
 
 namespace beachdb::sharding {
 
 class Observer;
 struct ObserverInbox;
-
-// The dependencies of all observers of a node. The two functions are thread-safe, and do not block.
-struct ObserverContext {
-  service::Service& service;
-  net::Network& network;
-  Clock& ttl_clock;  // see NodeOptions::ttl_clock
-  cluster::SharedLinks& links;
-  cluster::NodeId self = 0;
-  Logger::Sink sink;
-  std::function<void()> wake;          // makes the coordinator's thread call Step
-  std::function<void()> wake_readers;  // see NodeCallbacks
-};
 
 // A replica on this node that is a voter. It may be sealed.
 struct LocalReplica {
@@ -71,7 +53,8 @@ struct Succession {
 
 class Observers {
  public:
-  explicit Observers(ObserverContext context);
+  // Any thread may call `wake`, which must make the coordinator call Step soon.
+  Observers(const ShardingContext& context, cluster::NodeId self, std::function<void()> wake);
   ~Observers();
 
   // Starts to observe the children of the root. If this node has just applied the root's seal,
@@ -107,7 +90,8 @@ class Observers {
   // Adds the observers of the children, if `parent` has just seen its seal.
   void FollowSeal(Observer& parent);
 
-  const ObserverContext context_;
+  const ShardingContext& context_;
+  const cluster::NodeId self_;
   const std::shared_ptr<ObserverInbox> inbox_;
   cluster::Layout layout_;
   std::set<cluster::NodeId> linked_;  // includes this node

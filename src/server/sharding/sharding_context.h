@@ -39,6 +39,7 @@ class ReplicaThreads {
 // All functions are thread-safe.
 struct ShardingContext {
   std::uint64_t Now() const { return service.clock.MonotonicNanos(); }
+  Clock& TtlClock() const { return ttl_clock != nullptr ? *ttl_clock : service.clock; }
   // Returns for how long a leader may be missing before that counts (see NodeContext::StallNanos).
   std::uint64_t StallNanos() const {
     return std::max(3 * service::kSecond, 10 * service.settings.election_timeout);
