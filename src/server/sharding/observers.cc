@@ -5,7 +5,6 @@
 
 #include "replication/shards/shared_links.h"
 #include "sharding/observer.h"
-#include "sharding/observer_port.h"
 
 namespace beachdb::sharding {
 
