@@ -84,14 +84,6 @@ Connector::~Connector() {
   for (const auto& thread : threads_) thread->Detach();
 }
 
-Status Connector::Connect(std::uint64_t id, net::Address address, std::string ip) {
-  return Start({id, std::move(address), std::move(ip)});
-}
-
-Status Connector::LookUp(std::uint64_t id, net::Address address) {
-  return Start({.id = id, .address = std::move(address), .is_lookup = true});
-}
-
 Status Connector::Start(Request request) {
   if (attempts_ == threads_.size() && threads_.size() < kThreadsMax) {
     ASSIGN_OR_RETURN(auto thread,

@@ -20,11 +20,18 @@ class Connector {
  public:
   static constexpr std::size_t kThreadsMax = 32;
 
+  struct Request {
+    std::uint64_t id;
+    net::Address address;
+    std::string ip = {};     // if not empty, is dialled in place of the address's host
+    bool is_lookup = false;  // only resolves the host
+  };
+
   struct Outcome {
     std::uint64_t id;
     net::Address address;
-    Result<std::unique_ptr<net::Stream>> stream;  // null after a successful LookUp
-    std::vector<std::string> ips = {};            // the result of LookUp
+    Result<std::unique_ptr<net::Stream>> stream;  // null after a successful lookup
+    std::vector<std::string> ips = {};            // the result of a lookup
   };
 
   // The connector wakes `poller` whenever an attempt ends.
@@ -32,22 +39,12 @@ class Connector {
   // Does not wait for attempts in progress, because a name lookup cannot be interrupted.
   ~Connector();
 
-  // Both calls start an attempt, whose outcome TakeOutcomes returns later under `id`. If `ip` is
-  // not empty, Connect dials it in place of the address's host.
-  Status Connect(std::uint64_t id, net::Address address, std::string ip);
-  Status LookUp(std::uint64_t id, net::Address address);
+  // Starts an attempt, whose outcome TakeOutcomes returns later under the request's ID.
+  Status Start(Request request);
   std::vector<Outcome> TakeOutcomes();
 
  private:
   class Shared;
-  struct Request {
-    std::uint64_t id;
-    net::Address address;
-    std::string ip = {};
-    bool is_lookup = false;
-  };
-
-  Status Start(Request request);
 
   net::Network& network_;
   const std::shared_ptr<Shared> shared_;

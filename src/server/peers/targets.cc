@@ -93,8 +93,8 @@ bool Targets::IsAtTarget(NodeId node) const {
 
 Status Targets::StartAttempt(Connector& connector, const State& state) {
   ASSIGN_OR_RETURN(const net::Address address, net::Address::Parse(state.target.address, 0));
-  return state.is_name ? connector.LookUp(state.number, address)
-                       : connector.Connect(state.number, address, state.ip);
+  return connector.Start(
+      {.id = state.number, .address = address, .ip = state.ip, .is_lookup = state.is_name});
 }
 
 std::uint64_t Targets::Dial(Connector& connector, std::uint64_t now) {
