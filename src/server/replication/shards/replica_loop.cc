@@ -6,7 +6,6 @@
 
 #include "base/try.h"
 #include "replication/health/watchdog.h"
-#include "replication/observers/observer_frames.h"
 
 namespace beachdb::cluster {
 
@@ -46,7 +45,8 @@ void ReplicaLoop::Run() {
     std::vector<OutgoingMessage> messages;
     reads_->Advance(messages);
     if (const Status fed = feed_->Advance(messages); !fed.ok()) context_.Fail(fed.error());
-    SendToObservers(context_, messages);  // This also flushes the messages to the other replicas.
+    // This also flushes the messages to the other replicas.
+    context_.links->SendToObservers(context_.shard.number, messages);
   }
 }
 
@@ -114,7 +114,8 @@ bool ReplicaLoop::OnObserverMessage(NodeId from, const PeerMessage& message) {
 }
 
 void ReplicaLoop::OnInput(LoopInput& input) {
-  if (!input.messages.empty()) SendToObservers(context_, input.messages);
+  if (!input.messages.empty())
+    context_.links->SendToObservers(context_.shard.number, input.messages);
   for (const ShardStep& step : input.steps) raft_->shard_changes().OnStep(step);
   if (!input.campaign) return;
   raft_->group().core().CampaignIfLeaderless();

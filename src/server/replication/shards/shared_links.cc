@@ -151,6 +151,15 @@ void SharedLinks::Flush() {
   if (needs_flush_.exchange(false)) wake_();
 }
 
+void SharedLinks::SendToObservers(ShardNumber shard, std::vector<OutgoingMessage>& messages) {
+  for (OutgoingMessage& message : messages) {
+    const ShardFrame frame{.to = ShardFrame::To::kObserver, .shard = shard, .bytes = message.bytes};
+    Send(message.to, Priority::kBulk, frame, std::move(message.charge));
+  }
+  messages.clear();
+  Flush();
+}
+
 std::size_t SharedLinks::Queued(NodeId node, ShardNumber shard) const {
   MutexLock lock(mu_);
   const auto link = links_.find(node);

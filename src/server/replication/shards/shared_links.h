@@ -26,6 +26,7 @@
 #include "base/mutex.h"
 #include "peers/group_links.h"
 #include "replication/shards/shard_frame.h"
+#include "replication/thread_inputs.h"
 #include "server_base/ids.h"
 #include "server_base/slots.h"
 
@@ -66,6 +67,8 @@ class SharedLinks {
             std::shared_ptr<void> held = nullptr) EXCLUDES(mu_);
   // Wakes the root's Raft loop if frames were queued since the last call.
   void Flush();
+  // Sends a replica's messages in their order, flushes the links, and clears `messages`.
+  void SendToObservers(ShardNumber shard, std::vector<OutgoingMessage>& messages) EXCLUDES(mu_);
   // Returns the size of the shard's bulk frames to `node` that the socket has not taken yet.
   std::size_t Queued(NodeId node, ShardNumber shard) const EXCLUDES(mu_);
   // Returns the identity with which the root links to its peers.
