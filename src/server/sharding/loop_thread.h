@@ -2,7 +2,6 @@
 // for comes. Thread safety: any thread may call Post and Notify, also before Start and after Stop.
 #pragma once
 
-#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>

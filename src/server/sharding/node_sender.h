@@ -1,7 +1,6 @@
 // Sends NodeMessages over the shared links. The caller flushes the links afterwards.
 #pragma once
 
-#include <string>
 #include <string_view>
 
 #include "replication/shards/shared_links.h"

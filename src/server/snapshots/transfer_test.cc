@@ -1,7 +1,6 @@
 #include "snapshots/transfer.h"
 
 #include <string>
-#include <vector>
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,6 @@
 #include "replication/forwarding/forward_receiver.h"
 
 #include <algorithm>
-#include <string>
 #include <string_view>
 #include <utility>
 

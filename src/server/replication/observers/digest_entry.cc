@@ -1,8 +1,5 @@
 #include "replication/observers/digest_entry.h"
 
-#include <string>
-#include <vector>
-
 #include "base/try.h"
 #include "beachdb/write_batch.h"
 #include "protocol/batch_steps.h"

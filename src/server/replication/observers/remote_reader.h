@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <vector>
 
 #include "replication/forwarding/forwarder.h"
 #include "replication/messages.h"

@@ -5,7 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "base/try.h"
 #include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {

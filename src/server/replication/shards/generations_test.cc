@@ -1,6 +1,5 @@
 #include "replication/shards/generations.h"
 
-#include <cstdint>
 #include <string>
 
 #include <gtest/gtest.h>

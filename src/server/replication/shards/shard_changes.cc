@@ -1,7 +1,6 @@
 #include "replication/shards/shard_changes.h"
 
 #include <algorithm>
-#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
