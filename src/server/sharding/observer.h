@@ -12,7 +12,7 @@
 //      therefore see every write whose invalidation has passed.
 //   3. At the seal, every pipeline that has not run returns to its connection, and no other one.
 //
-// Thread safety: none. Other threads use the observer's service::Shard (see observer_port.h).
+// Thread safety: none. Other threads use the observer's service::Shard (see ObserverPort).
 #pragma once
 
 #include <cstdint>

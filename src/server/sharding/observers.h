@@ -53,7 +53,7 @@ struct Succession {
 
 class Observers {
  public:
-  // Any thread may call `wake`, which must make the coordinator call Step soon.
+  // `wake` makes the coordinator's thread call Step. It is thread-safe, and does not block.
   Observers(const ShardingContext& context, cluster::NodeId self, std::function<void()> wake);
   ~Observers();
 
