@@ -102,7 +102,8 @@ void Session::Reset() {
   replies = Replies::kOn;
   sync = {};
   transaction_.Reset();
-  authenticator_.LogOut();
+  login_.by_password = false;  // A client with a certificate falls back to the user that it names.
+  login_.Invalidate();
   scans_.reset();
   service_.downloads->End(id_);
   if (dialect == protocol::Dialect::kResp3) dialect = protocol::Dialect::kResp2;
@@ -117,22 +118,36 @@ void Session::Reset() {
 // ---- users --------------------------------------------------------------------------------------
 
 const UserRef& Session::CurrentUser() {
-  if (authenticator_.Refresh()) transaction_.NoteUser(authenticator_.user());
-  return authenticator_.user();
+  if (login_.Refresh(service_.users)) [[unlikely]] {
+    service_.clients.Update(
+        id_, [this](ClientInfo& info) { info.user = login_.user ? login_.user->name : ""; });
+    transaction_.NoteUser(login_.user);
+  }
+  return login_.user;
 }
 
 void Session::SetCertifiedName(std::string name) {
-  authenticator_.SetCertifiedName(std::move(name));
+  login_.certified_name = std::move(name);
+  login_.Invalidate();
   CurrentUser();
 }
 
 Status Session::LogIn(UserRef user) {
-  if (Status status = authenticator_.LogIn(std::move(user)); !status.ok()) {
+  if (user == nullptr) {
     closing = failed_logins()->too_many();
-    return status;
+    return InvalidArgument("WRONGPASS invalid username-password pair or user is disabled.");
   }
+  login_.user = std::move(user);
+  login_.by_password = true;
+  login_.Invalidate();
   CurrentUser();
   return OkStatus();
+}
+
+const std::shared_ptr<FailedLogins>& Session::failed_logins() {
+  if (failed_logins_ == nullptr)
+    failed_logins_ = std::make_shared<FailedLogins>(FailedLogins{address_, id_});
+  return failed_logins_;
 }
 
 // ---- requests -----------------------------------------------------------------------------------
@@ -202,20 +217,19 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   std::uint64_t timeout = request.deadline_ms != 0 ? request.deadline_ms * kMillisecond : deadline;
   if (timeout == 0)
     timeout = route == Route::kMaintenance ? kForever : std::uint64_t{service_.settings.deadline};
-  const Login& login = authenticator_.login();
   const bool unordered = request.unordered && !ChangesSession(route) && !transaction_.active();
   const bool silent = replies != Replies::kOn && !ConfirmsSubscriptions(spec);
   const bool tracked = tracking != nullptr && tracking->tracks_next();
   if (!pipeline.commands().empty()) {
     return CanJoin(route, pipeline.route) && timeout == pipeline.client.timeout && !unordered &&
-           pipeline.client.login.user == login.user && silent == pipeline.client.silent &&
+           pipeline.client.login.user == login_.user && silent == pipeline.client.silent &&
            tracked == (pipeline.client.tracker != nullptr);
   }
   if (route == Route::kScan && scans_ == nullptr) scans_ = std::make_shared<OpenScans>();
-  if (pipeline.client.login.user != login.user ||
-      pipeline.client.login.generation != login.generation ||
-      pipeline.client.login.by_password != login.by_password)
-    pipeline.client.login = login;
+  if (pipeline.client.login.user != login_.user ||
+      pipeline.client.login.generation != login_.generation ||
+      pipeline.client.login.by_password != login_.by_password)
+    pipeline.client.login = login_;
   if (route == Route::kPassword) pipeline.client.failed_logins = failed_logins();
   pipeline.shard = &service_.shard();
   pipeline.client.scans = route == Route::kScan ? scans_ : nullptr;
@@ -338,7 +352,7 @@ void Session::SetMonitoring(bool on) {
 
 void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
   reply.Failure(why);
-  LogIfDenied(service_, id_, authenticator_.user().get(), spec,
+  LogIfDenied(service_, id_, login_.user.get(), spec,
               transaction_.active() ? DenialContext::kMulti : DenialContext::kTopLevel, why);
   if (!transaction_.active()) return;
   spec != nullptr && spec->is(Special::kExec) ? transaction_.Reset() : transaction_.Fail();
@@ -358,7 +372,7 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
   } else if (spec.is(Special::kPing)) {
     reply.Array(2).Bytes("pong").Bytes(args.size() > 1 ? args[1] : "");
   } else if (spec.is(Special::kMulti)) {
-    transaction_.Begin(authenticator_.user());
+    transaction_.Begin(login_.user);
     reply.Ok();
   } else {  // The command is DISCARD or UNWATCH.
     transaction_.Reset();
@@ -453,7 +467,7 @@ void Session::Unsubscribe(const Subscription& subscription) {
 
 bool Session::Wants(const Subscription& subscription, const Message& message) {
   return subscriptions_.contains(subscription) && logged_in() &&
-         authenticator_.user()->May(Right::kRead, message.channel) &&
+         login_.user->May(Right::kRead, message.channel) &&
          !(on_cluster_port &&
            service_.led_shards.IsEventOfOtherNode(message.channel, message.text));
 }

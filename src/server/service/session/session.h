@@ -18,7 +18,7 @@
 
 #include "protocol/reply.h"
 #include "protocol/request.h"
-#include "service/auth/authenticator.h"
+#include "service/auth/login.h"
 #include "service/pipeline.h"
 #include "service/service.h"
 #include "service/session/transaction_state.h"
@@ -60,12 +60,14 @@ class Session {
   // Logs in as `user`, which is the result of VerifyPassword. Returns WRONGPASS if `user` is
   // nullptr, and sets `closing` after too many failures.
   Status LogIn(UserRef user);
-  const std::shared_ptr<FailedLogins>& failed_logins() { return authenticator_.failed_logins(); }
+  // Returns the counter of failed logins. It is allocated on first use, and is shared with the
+  // thread that verifies passwords.
+  const std::shared_ptr<FailedLogins>& failed_logins();
   const std::shared_ptr<ConnectionMemory>& memory() const { return memory_; }
   bool logged_in() { return CurrentUser() != nullptr; }
   // Returns the current user, or nullptr if the client is not authenticated.
   const User* user() { return CurrentUser().get(); }
-  const Login& login() const { return authenticator_.login(); }
+  const Login& login() const { return login_; }
   // Restores the state of a new connection, as the RESET command requires.
   void Reset();
 
@@ -157,7 +159,8 @@ class Session {
   // earlier in the pipeline also contains a SELECT, this later one takes precedence.
   std::size_t selected_at_ = 0;
 
-  Authenticator authenticator_{service_, id_};
+  Login login_;  // as of the latest call of CurrentUser
+  std::shared_ptr<FailedLogins> failed_logins_;
   TransactionState transaction_{service_, memory_};
   // The changes that the transaction in the current pipeline makes if it commits, or null.
   std::unique_ptr<ConnectionChanges> changes_;
