@@ -13,6 +13,7 @@
 #include "service/limits/write_limit.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/monitors.h"
+#include "service/scan_arguments.h"
 #include "service/write/follow_guard.h"
 #include "types/string/string.h"
 
@@ -285,15 +286,11 @@ void Call::OnRollback(std::function<void()> undo) const {
 }
 
 Result<std::int64_t> Call::Integer(std::size_t i) const {
-  if (i >= args.size()) return SyntaxError();
-  if (const auto number = protocol::ParseInteger(args[i])) return *number;
-  return InvalidArgument("value is not an integer or out of range");
+  return i < args.size() ? ParseIntegerArgument(args[i]) : SyntaxError();
 }
 
 Result<std::uint8_t> Call::Database(std::size_t i) const {
-  ASSIGN_OR_RETURN(const std::int64_t number, Integer(i));
-  if (number < 0 || number >= kDatabases) return InvalidArgument("DB index is out of range");
-  return static_cast<std::uint8_t>(number);
+  return i < args.size() ? ParseDatabase(args[i]) : SyntaxError();
 }
 
 Error Call::NoSubcommand() const {

@@ -65,6 +65,12 @@ Result<std::int64_t> ParseIntegerArgument(std::string_view text) {
   return InvalidArgument("value is not an integer or out of range");
 }
 
+Result<std::uint8_t> ParseDatabase(std::string_view text) {
+  ASSIGN_OR_RETURN(const std::int64_t number, ParseIntegerArgument(text));
+  if (number < 0 || number >= kDatabases) return InvalidArgument("DB index is out of range");
+  return static_cast<std::uint8_t>(number);
+}
+
 Result<std::int64_t> ParsePageSize(std::string_view text) {
   ASSIGN_OR_RETURN(const std::int64_t size, ParseIntegerArgument(text));
   if (size < 1) return InvalidArgument("the page size must be at least 1");

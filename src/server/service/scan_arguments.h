@@ -40,6 +40,8 @@ struct ScanQuery {
 Result<ScanQuery> ParseScanQuery(Arguments args);
 
 Result<std::int64_t> ParseIntegerArgument(std::string_view text);
+// Parses the number of a logical database.
+Result<std::uint8_t> ParseDatabase(std::string_view text);
 // Parses the number of records that BEACH.NEXT asks for.
 Result<std::int64_t> ParsePageSize(std::string_view text);
 

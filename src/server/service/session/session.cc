@@ -12,20 +12,13 @@
 #include "service/notify/client_tracking.h"
 #include "service/notify/key_events.h"
 #include "service/notify/monitors.h"
+#include "service/scan_arguments.h"
 #include "service/session/downloads.h"
 #include "service/time_units.h"
 #include "service/write/watches.h"
 
 namespace beachdb::service {
 namespace {
-
-// Parses the argument of a SELECT, and returns the database number.
-Result<std::uint8_t> SelectedBy(Arguments args) {
-  const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
-  if (!number) return InvalidArgument("value is not an integer or out of range");
-  if (*number < 0 || *number >= kDatabases) return InvalidArgument("DB index is out of range");
-  return static_cast<std::uint8_t>(*number);
-}
 
 Error NoSuchCommand(Arguments args) {
   constexpr std::size_t kShown = 128;  // bytes
@@ -173,7 +166,7 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
     RETURN_IF_ERROR(CheckKeyRight(*user, *spec, i, args[i]));
   }
   if (transaction_.active()) return transaction_.Check(*spec, args);
-  if (spec->is(Special::kSelect)) RETURN_IF_ERROR(SelectedBy(args));
+  if (spec->is(Special::kSelect)) RETURN_IF_ERROR(ParseDatabase(args[1]));
   if (spec->is(Special::kExec)) return InvalidArgument("EXEC without MULTI");
   if (spec->is(Special::kDiscard)) return InvalidArgument("DISCARD without MULTI");
   return OkStatus();
@@ -362,10 +355,11 @@ void Session::AnswerHere(const CommandSpec& spec, Arguments args, std::size_t in
                          protocol::Reply& reply) {
   if (transaction_.Queues(spec)) {
     transaction_.Queue(spec, args, NextDatabase());
-    if (spec.is(Special::kSelect) && SelectedBy(args).ok()) transaction_.Select(*SelectedBy(args));
+    if (spec.is(Special::kSelect) && ParseDatabase(args[1]).ok())
+      transaction_.Select(*ParseDatabase(args[1]));
     reply.Word("QUEUED");
   } else if (spec.is(Special::kSelect)) {
-    SetDatabase(*SelectedBy(args));
+    SetDatabase(*ParseDatabase(args[1]));
     database_undecided_ = false;
     selected_at_ = index;
     reply.Ok();
