@@ -83,7 +83,7 @@ void ShowScriptCommand(const Call& script, const CommandSpec& spec, Arguments ar
   constexpr std::size_t kHookBytes = 256;
   Service& service = script.service;
   if (service.memory.left() < service.settings.client_memory / 4 * 3) return;
-  std::string text = Monitors::Describe(spec, args, Monitors::Keys::kAsSent, database, "lua");
+  std::string text = Monitors::Describe(spec, args, KeyForm::kAsSent, database, "lua");
   auto charge = std::make_shared<Charge>(service.memory);
   charge->Set(kHookBytes + text.size());
   script.AfterCommit([&service, text = std::move(text), charge = std::move(charge)] {

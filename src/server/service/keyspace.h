@@ -29,6 +29,9 @@ namespace beachdb::service {
 inline constexpr int kDatabases = 16;
 inline constexpr std::string_view kReservedPrefix = "\xff\xff";
 
+// Says whether the keys in a command's arguments have the prefix of their database.
+enum class KeyForm : std::uint8_t { kAsSent, kAsStored };
+
 // Returns the prefix that is stored before `key`. It is empty for the non-empty keys of database 0.
 std::string_view PrefixOf(int database, std::string_view key);
 inline std::string StoredKey(int database, std::string_view key) {

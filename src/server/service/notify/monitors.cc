@@ -48,7 +48,7 @@ void Monitors::Remove(std::uint64_t connection) {
   count_ = buffers_.size();
 }
 
-std::string Monitors::Describe(const CommandSpec& spec, Arguments args, Keys keys, int database,
+std::string Monitors::Describe(const CommandSpec& spec, Arguments args, KeyForm form, int database,
                                std::string_view source) {
   constexpr std::size_t kShownBytesMax = 16u << 10;
   // As in Redis, administrative commands are not shown. CONFIG SET, for one, may carry a secret.
@@ -57,7 +57,7 @@ std::string Monitors::Describe(const CommandSpec& spec, Arguments args, Keys key
   if (spec.has(kAdmin) || (subcommand != nullptr && (subcommand->flags & kDocAdmin) != 0))
     return {};
   std::string text = fmt::format("[{} {}]", database, source);
-  const KeyIndexes stored = keys == Keys::kAsStored ? spec.KeysOf(args) : KeyIndexes();
+  const KeyIndexes stored = form == KeyForm::kAsStored ? spec.KeysOf(args) : KeyIndexes();
   for (std::size_t i = 0, key = stored.Front(); i < args.size(); ++i) {
     if (text.size() >= kShownBytesMax)
       return text + fmt::format(" \"... ({} more arguments)\"", args.size() - i);

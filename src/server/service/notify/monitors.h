@@ -14,6 +14,7 @@
 
 #include "base/mutex.h"
 #include "service/command_spec.h"
+#include "service/keyspace.h"
 #include "service/limits/budget.h"
 #include "service/service.h"
 
@@ -21,9 +22,6 @@ namespace beachdb::service {
 
 class Monitors {
  public:
-  // Says whether the keys among a command's arguments have the prefix of their database.
-  enum class Keys : std::uint8_t { kAsSent, kAsStored };
-
   explicit Monitors(Service& service) : service_(service) {}
 
   void Add(std::uint64_t connection) EXCLUDES(mu_);
@@ -32,7 +30,7 @@ class Monitors {
 
   // Returns the text that describes a command, without the time. It omits passwords, and shortens
   // very long commands. Returns an empty string for a command that monitors must not see.
-  static std::string Describe(const CommandSpec& spec, Arguments args, Keys keys, int database,
+  static std::string Describe(const CommandSpec& spec, Arguments args, KeyForm form, int database,
                               std::string_view source);
   // Adds a result of Describe, with the current time, to the buffer of every monitor.
   void Show(std::string_view description) EXCLUDES(mu_);

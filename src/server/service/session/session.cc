@@ -291,7 +291,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   } else {
     Add(*spec, request, pipeline);
   }
-  if (is_shown && !needs_preparation) ShowToMonitors(*spec, args, pipeline, index);
+  if (is_shown && !needs_preparation) ShowToMonitors(*spec, args, pipeline, index + 1);
   if (is_audited) service_.shard_audit.Note({*spec, args, database_, pipeline, index, address_});
   if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
   pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
@@ -308,10 +308,10 @@ void Session::AdvanceModes(const CommandSpec* spec, Pipeline& pipeline) {
 }
 
 void Session::ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
-                             std::size_t index) {
-  using enum Monitors::Keys;
+                             std::size_t from) {
+  using enum KeyForm;
   Monitors& monitors = *service_.monitors;
-  for (std::size_t i = index + 1; i < pipeline.After(index); ++i) {
+  for (std::size_t i = from; i < pipeline.commands().size(); ++i) {
     const Command& member = pipeline.commands()[i];
     monitors.Show(Monitors::Describe(*member.spec, pipeline.ArgsOf(member), kAsStored,
                                      member.database, address_));
@@ -321,14 +321,7 @@ void Session::ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipe
 
 Status Session::PrepareExec(const CommandSpec& exec, Arguments args, Pipeline& pipeline) {
   // Show the commands now, while they are still those that the client has sent.
-  if (Monitors& monitors = *service_.monitors; !monitors.empty()) {
-    const Pipeline& queued = transaction_.queued();
-    for (const Command& member : queued.commands()) {
-      monitors.Show(Monitors::Describe(*member.spec, queued.ArgsOf(member),
-                                       Monitors::Keys::kAsStored, member.database, address_));
-    }
-    monitors.Show(Monitors::Describe(exec, args, Monitors::Keys::kAsSent, database_, address_));
-  }
+  if (!service_.monitors->empty()) ShowToMonitors(exec, args, transaction_.queued(), 0);
   // With no other transaction in the pipeline, Pipeline::outcome.selected says that this one has
   // committed.
   pipeline.closed = true;

@@ -131,9 +131,9 @@ class Session {
   // Ends the modes that last for one command, after that command was added to the pipeline.
   void AdvanceModes(const CommandSpec* spec, Pipeline& pipeline);
   // Shows an accepted command to the monitors. For EXEC, it first shows the transaction's commands,
-  // which follow the EXEC at `index` in the pipeline.
+  // which are those of `pipeline` from index `from` on.
   void ShowToMonitors(const CommandSpec& spec, Arguments args, const Pipeline& pipeline,
-                      std::size_t index);
+                      std::size_t from);
   // Answers the commands of the transaction that concern this node, before `exec` is added to the
   // pipeline. REQUIRES: the pipeline is empty.
   Status PrepareExec(const CommandSpec& exec, Arguments args, Pipeline& pipeline);

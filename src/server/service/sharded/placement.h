@@ -9,6 +9,7 @@
 #include "beachdb/result.h"
 #include "server_base/slots.h"
 #include "service/command_spec.h"
+#include "service/keyspace.h"
 
 namespace beachdb::service {
 
@@ -32,9 +33,6 @@ struct Placement {
   // may run in any slot as a part of a transaction or a script.
   bool has_key = false;
 };
-
-// Says whether the keys in a command's arguments have the prefix of their database.
-enum class KeyForm : std::uint8_t { kAsSent, kAsStored };
 
 // Returns the placement of one command that runs in `database`. It does not know the keys that a
 // script or SORT finds while it runs. REQUIRES: `args` fits the arity of `spec`.
