@@ -95,6 +95,11 @@ class Call {
   // Registers `undo` to run if the command is rolled back. Does nothing unless the command is
   // running on the sequencer's thread.
   void OnRollback(std::function<void()> undo) const;
+  // Sets a flag of the shard, and restores its old value if the command is rolled back.
+  void SetFlag(RelaxedAtomic& flag, std::uint64_t value) const {
+    OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
+    flag = value;
+  }
   std::size_t index() const { return index_; }  // the command's position in its pipeline
   bool in_turn() const { return evaluator_.place_.writes != nullptr; }
 

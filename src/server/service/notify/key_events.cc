@@ -54,19 +54,13 @@ Result<std::uint64_t> IndexedExpiry(Call& call, std::string_view key) {
   return found && time.size() == sizeof(std::uint64_t) ? types::ReadBigEndian(time) : 0;
 }
 
-void SetHasExpiryIndex(Call& call, std::uint64_t value) {
-  RelaxedAtomic& flag = call.shard().has_expiry_index;
-  call.OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
-  flag = value;
-}
-
 // Makes the index say that `key` expires at `expires_at_ms`, or never if that is 0.
 Status Reindex(Call& call, std::string_view key, std::uint64_t expires_at_ms) {
   if (key.size() > kMaxKeySize - kExpiryByKeyPrefix.size()) return OkStatus();
   types::Records& records = call.records();
   if (call.shard().has_expiry_index == 0) {
     if (expires_at_ms == 0) return OkStatus();
-    SetHasExpiryIndex(call, 1);
+    call.SetFlag(call.shard().has_expiry_index, 1);
     RETURN_IF_ERROR(records.Put({kExpiryIndexStateKey, ""}));
   }
   ASSIGN_OR_RETURN(const std::uint64_t indexed, IndexedExpiry(call, key));
@@ -182,13 +176,13 @@ Status PurgeExpiryIndex(Call& call, KeyRange range) {
 
 Status FinishExpiryIndex(Call& call) {
   if (!WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
-  SetHasExpiryIndex(call, 1);
+  call.SetFlag(call.shard().has_expiry_index, 1);
   return call.records().Put({kExpiryIndexStateKey, "1"});
 }
 
 Status DropExpiryIndex(Call& call) {
   if (WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
-  SetHasExpiryIndex(call, 0);
+  call.SetFlag(call.shard().has_expiry_index, 0);
   RETURN_IF_ERROR(call.Delete(kExpiryIndexStateKey));
   return call.records().DeleteRange(kByTimePrefix, kExpiryIndexEnd);
 }

@@ -25,12 +25,6 @@ bool IsRefusedDuringMigration(const CommandSpec& spec, Arguments args) {
          spec.name != "beach.follow";
 }
 
-void SetIsFollowing(Call& call, std::uint64_t value) {
-  RelaxedAtomic& flag = call.shard().is_following;
-  call.OnRollback([&flag, before = std::uint64_t{flag}] { flag = before; });
-  flag = value;
-}
-
 }  // namespace
 
 Status CheckDuringMigration(const Call& call) {
@@ -53,8 +47,8 @@ Status CheckDuringMigration(const Call& call) {
   return OkStatus();
 }
 
-void BeginMigration(Call& call) { SetIsFollowing(call, 1); }
-void EndMigration(Call& call) { SetIsFollowing(call, 0); }
+void BeginMigration(Call& call) { call.SetFlag(call.shard().is_following, 1); }
+void EndMigration(Call& call) { call.SetFlag(call.shard().is_following, 0); }
 
 Status LoadFollowState(Shard& shard) {
   const std::shared_ptr<Db> db = shard.db.Current();
