@@ -104,8 +104,8 @@ Call::Call(Evaluator& evaluator, Pipeline& source_pipeline, std::size_t index, s
       index_(index),
       planned_(planned),
       reply_mark_(reply_mark),
-      write_set_mark_(evaluator.place_.writes != nullptr ? writes().mark() : WriteSet::Mark()),
-      write_set_bytes_at_start_(evaluator.place_.writes != nullptr ? writes().bytes() : 0) {}
+      write_set_mark_(in_turn() ? writes().mark() : WriteSet::Mark()),
+      write_set_bytes_at_start_(in_turn() ? writes().bytes() : 0) {}
 
 Call::Call(Call& outer, const Command& nested_command, Arguments nested_args,
            protocol::Reply& nested_reply)
@@ -392,7 +392,7 @@ Result<Found> Call::LookUp(std::size_t i, types::ScanValues values) {
       return TryAgain("the command must read from a snapshot");
     }
     CountRead(*value);
-    if (value.ok() && *value && (*value)->expires_at_ms != 0)
+    if (*value && (*value)->expires_at_ms != 0)
       NoteExpiryOfRead(*this, args[i], (*value)->expires_at_ms);
     if (!*value) {
       if (Status told = Notify(kMissEvent, "keymiss", args[i]); !told.ok()) value = told.error();

@@ -73,11 +73,9 @@ bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
 void Evaluator::Load(std::span<KeyLookup> lookups, const LookupOptions& options,
                      std::uint64_t load_bytes_max, types::ScanValues values) {
   const std::uint64_t now_ms = logged_ms_ != 0 ? logged_ms_ : now_ms_;
-  const std::uint64_t loaded = values == types::ScanValues::kRead
-                                   ? db_->LookupBounded(lookups, options, load_bytes_max, now_ms)
-                                   : db_->LookupKeys(lookups, options, load_bytes_max, now_ms);
-  bytes_loaded_ += loaded;
-  work_ += loaded;
+  work_ += values == types::ScanValues::kRead
+               ? db_->LookupBounded(lookups, options, load_bytes_max, now_ms)
+               : db_->LookupKeys(lookups, options, load_bytes_max, now_ms);
 }
 
 // The answer covers the whole batch, so an unsuitable batch is replaced at a command's first key.

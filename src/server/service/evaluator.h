@@ -231,7 +231,6 @@ class Evaluator final : private protocol::ReplyMemory {
   KeyReads key_reads_;
   std::uint64_t work_ = 0;
   std::uint64_t slice_work_end_ = kSliceWork;
-  std::uint64_t bytes_loaded_ = 0;
   bool saw_new_expiry_ = false;
 
   // The remaining fields describe the running command.
