@@ -14,7 +14,7 @@
 #include "base/try.h"
 #include "daemon/archive_config.h"
 #include "daemon/cluster_config.h"
-#include "service/auth/password_file.h"
+#include "service/auth/users.h"
 #include "service/errors.h"
 
 namespace beachdb::server {

@@ -10,7 +10,7 @@
 
 #include "base/try.h"
 #include "io/read_only_file.h"
-#include "service/auth/password_file.h"
+#include "service/auth/users.h"
 #include "service/keyspace.h"
 #include "tools/beach/load_target.h"
 

@@ -12,6 +12,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "server_base/codec.h"
+#include "service/errors.h"
 #include "text/encodings.h"
 
 namespace beachdb::service {
@@ -108,6 +109,24 @@ Result<std::string> GeneratePassword(std::size_t digits) {
       1)
     return Error(Code::kIoError, "cannot generate a password: no random bytes are available");
   return HexEncode(bytes).substr(0, digits);
+}
+
+Result<std::string> ReadPasswordFile(FileSystem& fs, const std::string& path) {
+  constexpr std::uint64_t kFileBytesMax = 4096;
+  constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
+  const Result<std::string> contents = fs.ReadFile(path, kFileBytesMax);
+  if (!contents.ok()) return InvalidArgument(contents.error().message());
+  std::string_view password = *contents;
+  if (password.starts_with(kByteOrderMark)) password.remove_prefix(kByteOrderMark.size());
+  while (password.ends_with('\n') || password.ends_with('\r')) password.remove_suffix(1);
+  if (password.empty()) return InvalidArgument(path + " is empty: write the password into it");
+  if (password.find('\0') != std::string_view::npos)
+    return InvalidArgument(path + " is UTF-16 or is not a text file: save it as UTF-8");
+  if (password.find_first_of("\r\n") != std::string_view::npos)
+    return InvalidArgument(path + " has several lines: it must hold only the password");
+  if (CheckPasswordHash(password).ok())
+    return InvalidArgument(path + " holds a hash: it must hold the password itself");
+  return std::string(password);
 }
 
 void Users::Replace(const std::vector<User>& users) {

@@ -16,6 +16,7 @@
 
 #include "base/mutex.h"
 #include "beachdb/result.h"
+#include "io/file_system.h"
 #include "service/keyspace.h"
 #include "service/status/relaxed_atomic.h"
 
@@ -49,6 +50,13 @@ Result<std::string> HashPassword(std::string_view password, int cost = kPassword
 Status CheckPasswordHash(std::string_view hash);
 // Returns `digits` hexadecimal digits from a cryptographically secure source.
 Result<std::string> GeneratePassword(std::size_t digits);
+// Reads a password from a file, such as a secret of Kubernetes or Compose. beachd and beach share
+// these rules, so that both find the same password in one file.
+//
+// Returns the file's only line, without a UTF-8 byte order mark and without line endings. Spaces
+// belong to the password. Returns kInvalidArgument if the file is unreadable, empty, larger than
+// 4 KiB or not one line of text. The message never quotes the file's contents.
+Result<std::string> ReadPasswordFile(FileSystem& fs, const std::string& path);
 
 class Users {
  public:
