@@ -183,7 +183,7 @@ Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view 
   return request;
 }
 
-// Carries out COMPARE or STEP-TIME for one shard of a sharded cluster (see spanning_admin.h).
+// Carries out COMPARE or STEP-TIME for one shard of a sharded cluster (see spanning_admin.cc).
 Result<std::string> AdministerOwnShard(const Call& call, cluster::AdminRequest request) {
   const Shard& shard = call.shard();
   request.is_abandoned = [&shard, has_left = request.is_abandoned] {

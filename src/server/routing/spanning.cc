@@ -3,10 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
-#include "routing/spanning_admin.h"
-#include "routing/spanning_once.h"
-#include "routing/spanning_ranges.h"
-#include "routing/spanning_scan.h"
+#include "routing/spanning_factories.h"
 #include "service/errors.h"
 
 namespace beachdb::service {

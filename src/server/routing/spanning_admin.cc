@@ -1,5 +1,5 @@
-#include "routing/spanning_admin.h"
-
+// Runs BEACH.CLUSTER COMPARE and STEP-TIME in a sharded cluster. Each shard has its own replicas
+// and its own time, so one replica of each carries out the request for its Raft group.
 #include <algorithm>
 #include <map>
 #include <string>
@@ -11,6 +11,7 @@
 
 #include "protocol/answer.h"
 #include "protocol/words.h"
+#include "routing/spanning_factories.h"
 #include "service/errors.h"
 
 namespace beachdb::service {

@@ -1,5 +1,5 @@
-#include "routing/spanning_once.h"
-
+// The spanning commands that need one round. Each shard gets the client's command, or the part of
+// it that has the shard's keys.
 #include <algorithm>
 #include <span>
 #include <string>
@@ -8,6 +8,7 @@
 #include "base/random.h"
 #include "base/try.h"
 #include "protocol/words.h"
+#include "routing/spanning_factories.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/keyspace.h"

@@ -1,12 +1,15 @@
-#include "routing/spanning_ranges.h"
-
+// Runs the BEACH.* commands that read ranges in a sharded cluster.
+//
+// BEACH.RANGE reads each page from the present state of its shard. BEACH.OPEN holds a snapshot on
+// one replica of each shard, and keeps the position in the connection's OpenScans. It does so for a
+// whole database too, because that shard's replica may be on another node.
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/try.h"
 #include "protocol/words.h"
-#include "routing/spanning_once.h"
+#include "routing/spanning_factories.h"
 #include "routing/spanning_pages.h"
 #include "service/errors.h"
 #include "service/scan_arguments.h"

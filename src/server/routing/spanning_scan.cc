@@ -1,10 +1,12 @@
-#include "routing/spanning_scan.h"
-
+// Runs KEYS and SCAN over several shards. A cursor stands for a key, as on a single server, so it
+// stays valid on every node and across splits. On redis-cluster-port it also holds the slots that
+// the scan covers (see led_shards.h).
 #include <string>
 #include <utility>
 
 #include "base/try.h"
 #include "routing/spanning_cursor.h"
+#include "routing/spanning_factories.h"
 #include "routing/spanning_pages.h"
 #include "service/scan_arguments.h"
 #include "service/session/cursors.h"
