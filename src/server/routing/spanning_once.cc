@@ -18,8 +18,21 @@ namespace beachdb::service {
 namespace {
 
 // Builds each shard's request from the client's command.
-class ShardArguments {
+class OneRoundCommand : public CombiningCommand {
  public:
+  std::optional<ShardRequest> RequestFor(const ShardRoute& shard) final {
+    if (!Covers(coverage_, shard.slots)) return std::nullopt;
+    if (keys_.empty()) return ShardRequest{{args_.begin(), args_.end()}};
+    ShardRequest request{{args_[0]}};
+    for (const Key& key : KeysIn(shard.slots)) {
+      for (const std::string_view arg : args_.subspan(key.index, step_))
+        request.args.push_back(arg);
+    }
+    if (request.args.size() == 1) return std::nullopt;
+    return request;
+  }
+
+ protected:
   struct Key {
     cluster::Slot slot = 0;
     std::uint32_t index = 0;  // in the client's arguments
@@ -29,9 +42,9 @@ class ShardArguments {
 
   // Gives the whole command to each shard that has slots of `coverage`. A command with keys is
   // divided instead, and the keys of one slot keep their order.
-  explicit ShardArguments(const SpanningContext& context,
-                          Coverage coverage = {cluster::SlotRange()})
-      : args_(ArgumentsOf(context)), coverage_(std::move(coverage)) {
+  explicit OneRoundCommand(const SpanningContext& context,
+                           Coverage coverage = {cluster::SlotRange()})
+      : CombiningCommand(context), args_(ArgumentsOf(context)), coverage_(std::move(coverage)) {
     const KeyIndexes keys = CommandOf(context).spec->KeysOf(args_);
     step_ = keys.step;
     for (std::size_t i = keys.Front(); i != 0; i = keys.After(i))
@@ -44,18 +57,6 @@ class ShardArguments {
             std::ranges::upper_bound(keys_, slots.last, {}, &Key::slot)};
   }
 
-  std::optional<ShardRequest> RequestFor(cluster::SlotRange slots) const {
-    if (!Covers(coverage_, slots)) return std::nullopt;
-    if (keys_.empty()) return ShardRequest{{args_.begin(), args_.end()}};
-    ShardRequest request{{args_[0]}};
-    for (const Key& key : KeysIn(slots)) {
-      for (const std::string_view arg : args_.subspan(key.index, step_))
-        request.args.push_back(arg);
-    }
-    if (request.args.size() == 1) return std::nullopt;
-    return request;
-  }
-
  private:
   Arguments args_;
   Coverage coverage_;
@@ -63,24 +64,11 @@ class ShardArguments {
   std::vector<Key> keys_;
 };
 
-class OneRoundCommand : public CombiningCommand {
- public:
-  std::optional<ShardRequest> RequestFor(const ShardRoute& shard) final {
-    return arguments_.RequestFor(shard.slots);
-  }
-
- protected:
-  OneRoundCommand(const SpanningContext& context, ShardArguments arguments)
-      : CombiningCommand(context), arguments_(std::move(arguments)) {}
-
-  const ShardArguments arguments_;
-};
-
 class SumOfShards final : public OneRoundCommand {
  public:
-  SumOfShards(const SpanningContext& context, ShardArguments arguments,
-              std::int64_t sum_max = INT64_MAX)
-      : OneRoundCommand(context, std::move(arguments)), sum_max_(sum_max) {}
+  explicit SumOfShards(const SpanningContext& context, std::int64_t sum_max = INT64_MAX,
+                       Coverage coverage = {cluster::SlotRange()})
+      : OneRoundCommand(context, std::move(coverage)), sum_max_(sum_max) {}
 
  private:
   Status Add(const ShardReply& source, Answer answer) override {
@@ -103,7 +91,7 @@ class SameOnShards final : public OneRoundCommand {
   // With kAny, a shard may reject the request because it lacks the script or library.
   enum class Needed : std::uint8_t { kAll, kAny };
   SameOnShards(const SpanningContext& context, Needed needed)
-      : OneRoundCommand(context, ShardArguments(context)), needed_(needed) {}
+      : OneRoundCommand(context), needed_(needed) {}
 
  private:
   bool Tolerates(const Error& error) const override {
@@ -128,12 +116,11 @@ class SameOnShards final : public OneRoundCommand {
 class ValuesOfShards final : public OneRoundCommand {
  public:
   explicit ValuesOfShards(const SpanningContext& context)
-      : OneRoundCommand(context, ShardArguments(context)),
-        values_(ArgumentsOf(context).size() - 1) {}
+      : OneRoundCommand(context), values_(ArgumentsOf(context).size() - 1) {}
 
  private:
   Status Add(const ShardReply& source, Answer answer) override {
-    const std::span<const ShardArguments::Key> keys = arguments_.KeysIn(source.slots);
+    const std::span<const Key> keys = KeysIn(source.slots);
     if (answer.items.size() != keys.size()) return Malformed(source);
     RETURN_IF_ERROR(charge_.Grow(source.bytes.size() + keys.size() * sizeof values_[0]));
     for (std::size_t i = 0; i < keys.size(); ++i)
@@ -156,8 +143,7 @@ class ValuesOfShards final : public OneRoundCommand {
 class ScriptsOnAllShards final : public OneRoundCommand {
  public:
   explicit ScriptsOnAllShards(const SpanningContext& context)
-      : OneRoundCommand(context, ShardArguments(context)),
-        exists_(ArgumentsOf(context).size() - 2, true) {}
+      : OneRoundCommand(context), exists_(ArgumentsOf(context).size() - 2, true) {}
 
  private:
   Status Add(const ShardReply& source, Answer answer) override {
@@ -179,7 +165,7 @@ class ScriptsOnAllShards final : public OneRoundCommand {
 class RandomKeyOfShards final : public OneRoundCommand {
  public:
   explicit RandomKeyOfShards(const SpanningContext& context)
-      : OneRoundCommand(context, ShardArguments(context)), random_(service_.environment.Seed()) {}
+      : OneRoundCommand(context), random_(service_.environment.Seed()) {}
 
  private:
   Status Add(const ShardReply& source, Answer answer) override {
@@ -214,18 +200,17 @@ NewSpanning NewSpanningMSet(const SpanningContext& context) {
 }
 
 NewSpanning NewSumOverKeys(const SpanningContext& context) {
-  return MakeSpanning<SumOfShards>(context, ShardArguments(context));
+  return MakeSpanning<SumOfShards>(context);
 }
 
 NewSpanning NewSpanningCount(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const RangeQuery query,
                    ParseRangeQuery(ArgumentsOf(context), 1, *context.pipeline.client.login.user));
-  return MakeSpanning<SumOfShards>(context, ShardArguments(context, CoverageOfListing(context)),
-                                   query.limit);
+  return MakeSpanning<SumOfShards>(context, query.limit, CoverageOfListing(context));
 }
 
 NewSpanning NewAnyShardHas(const SpanningContext& context) {
-  return MakeSpanning<SumOfShards>(context, ShardArguments(context), 1);
+  return MakeSpanning<SumOfShards>(context, 1);
 }
 
 NewSpanning NewSpanningRandomKey(const SpanningContext& context) {
