@@ -37,14 +37,8 @@ bool KeyCountPoll::Begin(DispatchContext& context, const Pipeline& pipeline, con
   if (std::exchange(has_begun_, true) || !CountsRemoteKeys(pipeline)) return false;
   for (const ShardRoute& route : view.shards) {
     if (route.readable != nullptr || route.leader == 0 || !route.observer->log.ready()) continue;
-    PipelineRef request = NewPartOf(pipeline, context);
-    request->route = Route::kScan;
-    request->client.dialect = protocol::Dialect::kUnframed;
-    request->client.tracker = nullptr;
     const std::array<std::string_view, 2> args = {"beach.page", "counts"};
-    request->AddStored({.spec = context.service.commands.Find(args[0])}, args);
-    request->Account();
-    parts.push_back(PartOnShard(context, std::move(request), route));
+    parts.push_back(QuestionToShard(context, pipeline, route, Route::kScan, args));
     deadline_ = context.loop.now + std::min(kTimeout, pipeline.client.timeout / 2);
   }
   return is_open();

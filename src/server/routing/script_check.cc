@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "protocol/answer.h"
-#include "service/service.h"
 
 namespace beachdb::service {
 
@@ -16,14 +15,8 @@ bool ScriptCheck::IsConfirmed(const Text& text) const {
 Part ScriptCheck::Begin(DispatchContext& context, const Pipeline& pipeline,
                         const ShardRoute& source, std::string_view digest, Text text) {
   open_ = std::move(text);
-  PipelineRef request = NewPartOf(pipeline, context);
-  request->route = Route::kWrite;
-  request->client.dialect = protocol::Dialect::kUnframed;
-  request->client.tracker = nullptr;
   const std::array<std::string_view, 3> args = {"script", "exists", digest};
-  request->AddStored({.spec = context.service.commands.Find(args[0])}, args);
-  request->Account();
-  return PartOnShard(context, std::move(request), source);
+  return QuestionToShard(context, pipeline, source, Route::kWrite, args);
 }
 
 void ScriptCheck::End(ScriptTexts& texts, Part& part) {

@@ -46,6 +46,17 @@ Part PartOnShard(DispatchContext& context, PipelineRef pipeline, const ShardRout
   return part;
 }
 
+Part QuestionToShard(DispatchContext& context, const Pipeline& parent, const ShardRoute& shard,
+                     Route route, Arguments args) {
+  PipelineRef request = NewPartOf(parent, context);
+  request->route = route;
+  request->client.dialect = protocol::Dialect::kUnframed;
+  request->client.tracker = nullptr;
+  request->AddStored({.spec = context.service.commands.Find(args[0])}, args);
+  request->Account();
+  return PartOnShard(context, std::move(request), shard);
+}
+
 Part PartOnNode(DispatchContext& context, PipelineRef pipeline, const ShardView* view) {
   pipeline->evaluation = {};
   pipeline->shard = &context.service.shard();

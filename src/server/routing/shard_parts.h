@@ -14,6 +14,9 @@ PipelineRef NewPartOf(const Pipeline& parent, const DispatchContext& context);
 
 // Returns a part for a shard. The pipeline must have its final route and flags.
 Part PartOnShard(DispatchContext& context, PipelineRef pipeline, const ShardRoute& route);
+// Returns a part with a request of the router's own, whose reply has Dialect::kUnframed.
+Part QuestionToShard(DispatchContext& context, const Pipeline& parent, const ShardRoute& shard,
+                     Route route, Arguments args);
 // Returns a part that touches no data. If it must read the latest state, as SUBSCRIBE does, it
 // first waits until this node has caught up with every available shard of the view.
 Part PartOnNode(DispatchContext& context, PipelineRef pipeline, const ShardView* view);
