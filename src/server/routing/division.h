@@ -17,7 +17,6 @@
 #include <vector>
 
 #include "routing/held_replies.h"
-#include "routing/script_check.h"
 #include "routing/script_texts.h"
 #include "routing/shard_parts.h"
 #include "server_base/shard_status.h"

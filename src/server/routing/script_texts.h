@@ -1,6 +1,6 @@
 // Remembers the latest texts of EVAL on this node. Each shard stores its own scripts, but a client
 // that has sent a text once expects EVALSHA to find it for every key. The router therefore turns
-// EVALSHA into EVAL until the shard has run the text (see also script_check.h).
+// EVALSHA into EVAL until the shard has run the text (see also ScriptCheck).
 //
 // Thread safety: thread-safe.
 #pragma once
@@ -13,8 +13,10 @@
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <vector>
 
 #include "base/mutex.h"
+#include "routing/shard_parts.h"
 #include "server_base/slots.h"
 #include "service/limits/budget.h"
 
@@ -59,6 +61,30 @@ class ScriptTexts {
   Index by_text_ GUARDED_BY(mu_);
   Index by_digest_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
+};
+
+// Finds out whether a text that this node remembers (see ScriptTexts) is still stored. A client
+// may have sent SCRIPT FLUSH to another node, and EVALSHA must not bring a flushed script back.
+// Before a run turns EVALSHA into EVAL, it therefore sends SCRIPT EXISTS to the shard that has
+// stored the text last. That costs one request for each script and shard.
+//
+// Thread safety: none. Each run has one object.
+class ScriptCheck {
+ public:
+  using Text = std::shared_ptr<const std::string>;
+
+  bool IsConfirmed(const Text& text) const;
+  // Returns the part that asks `source` for the script. It must be the only part of the run.
+  Part Begin(DispatchContext& context, const Pipeline& pipeline, const ShardRoute& source,
+             std::string_view digest, Text text);
+  bool is_open() const { return open_ != nullptr; }
+  // Takes the result of that part. Unless the shard has confirmed the script or has returned the
+  // request, the node forgets the text. The client then gets NOSCRIPT, and sends the text again.
+  void End(ScriptTexts& texts, Part& part);
+
+ private:
+  Text open_;
+  std::vector<Text> confirmed_;
 };
 
 }  // namespace beachdb::service

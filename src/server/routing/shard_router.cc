@@ -10,7 +10,7 @@
 #include "routing/held_replies.h"
 #include "routing/key_count_poll.h"
 #include "routing/scatter.h"
-#include "routing/script_check.h"
+#include "routing/script_texts.h"
 #include "routing/shard_parts.h"
 #include "service/dispatch/run.h"
 #include "service/session/session.h"
