@@ -44,14 +44,9 @@ class HeldReplies {
   std::string Take(std::size_t command) {
     std::string reply = std::exchange(replies_[command], {});
     bytes_ -= reply.size();
-    charge_.Set(charge_.bytes() - reply.size());
-    if (--count_ == 0) Clear();
+    if (--count_ == 0) std::exchange(replies_, {});
+    charge_.Set(bytes_ + replies_.capacity() * sizeof(std::string));
     return reply;
-  }
-  void Clear() {
-    std::exchange(replies_, {});
-    count_ = bytes_ = 0;
-    charge_.Set(0);
   }
 
  private:
