@@ -14,7 +14,6 @@
 #include "reports/cluster_report.h"
 #include "reports/node_stats.h"
 #include "reports/shard_facts.h"
-#include "reports/shard_metrics.h"
 #include "service/time_units.h"
 #include "service/write/follow_guard.h"
 
