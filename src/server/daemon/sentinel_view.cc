@@ -69,13 +69,6 @@ std::size_t SentinelView::OtherSentinels() const {
                        [this](const TopologyNode& node) { return IsOtherSentinel(node); });
 }
 
-std::size_t SentinelView::Quorum() const {
-  const std::size_t voters =
-      std::count_if(status_->members.begin(), status_->members.end(),
-                    [](const cluster::MemberStatus& member) { return member.member.voter; });
-  return voters / 2 + 1;
-}
-
 void SentinelView::WriteMaster(protocol::Reply& reply) const {
   WriteInstance(name(), nodes_.front(), nodes_.front().client,
                 {{"flags", "master"},
@@ -85,7 +78,7 @@ void SentinelView::WriteMaster(protocol::Reply& reply) const {
                  {"config-epoch", std::to_string(status_->term)},
                  {"num-slaves", "0"},
                  {"num-other-sentinels", std::to_string(OtherSentinels())},
-                 {"quorum", std::to_string(Quorum())},
+                 {"quorum", std::to_string(status_->majority())},
                  {"failover-timeout",
                   std::to_string(service_.settings.election_timeout / service::kMillisecond)},
                  {"parallel-syncs", "1"}},
@@ -107,16 +100,14 @@ void SentinelView::WriteSentinels(protocol::Reply& reply) const {
 
 // The Raft voters carry out a failover, so they count as the Sentinels of the quorum.
 void SentinelView::WriteQuorumCheck(protocol::Reply& reply) const {
-  const std::size_t usable = std::count_if(
-      status_->members.begin(), status_->members.end(),
-      [](const cluster::MemberStatus& member) { return member.member.voter && member.live; });
-  if (usable >= Quorum()) {
+  const std::size_t usable = status_->live_voters();
+  if (usable >= status_->majority()) {
     reply.Word(fmt::format(
         "OK {} usable Sentinels. Quorum and failover authorization can be reached", usable));
   } else {
     reply.Raw(fmt::format(
         "-NOQUORUM {} usable Sentinels. A failover needs {}; see BEACH.CLUSTER STATUS\r\n", usable,
-        Quorum()));
+        status_->majority()));
   }
 }
 

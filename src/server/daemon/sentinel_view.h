@@ -38,7 +38,6 @@ class SentinelView {
   const std::string& name() const { return service_.settings.sentinel_master_name; }
   bool IsOtherSentinel(const service::TopologyNode& node) const;
   std::size_t OtherSentinels() const;
-  std::size_t Quorum() const;
   void WriteMaster(protocol::Reply& reply) const;
   void WriteSentinels(protocol::Reply& reply) const;
   void WriteQuorumCheck(protocol::Reply& reply) const;

@@ -25,12 +25,7 @@ constexpr std::uint64_t kVoterLagMax = 10'000;  // log entries
 class ClusterDiagnoser {
  public:
   ClusterDiagnoser(const ClusterStatus& status, const cluster::ShardingStatus* sharding)
-      : status_(status), sharding_(sharding) {
-    for (const MemberStatus& member : status.members) {
-      voters_ += member.member.voter ? 1 : 0;
-      live_voters_ += member.member.voter && member.live ? 1 : 0;
-    }
-  }
+      : status_(status), sharding_(sharding) {}
 
   ClusterDiagnosis Run() && {
     if (CheckOwnLog()) return {std::move(problems_), false};
@@ -59,7 +54,6 @@ class ClusterDiagnoser {
   void Add(fmt::format_string<Args...> format, Args&&... args) {
     problems_.push_back(fmt::format(format, std::forward<Args>(args)...));
   }
-  std::size_t majority() const { return voters_ / 2 + 1; }
   static std::string Subject(const MemberStatus& member) {
     return fmt::format("Member {} ({})", IdText(member.member.id),
                        EscapePeerText(AddressesOf(member).peer));
@@ -109,26 +103,26 @@ class ClusterDiagnoser {
           "The root group has no leader: this node reaches {} of its {} voters, and a quorum needs "
           "{}. Shards that have a leader still serve clients, but balancing and joining wait. If "
           "this lasts, start the missing members or repair the network.",
-          live_voters_, voters_, majority());
+          live_voters_, voters_, status_.majority());
     }
     // A follower may have lost only its links to the other followers, so a known leader counts for
     // more than the number of live voters.
-    if (status_.leader == 0 && live_voters_ < majority()) {
+    if (status_.leader == 0 && live_voters_ < status_.majority()) {
       Add("There is no quorum: this node reaches {} of {} voters and needs {}, so it cannot serve "
           "reads or writes. Start the missing members or repair the network. Only if the majority "
           "is lost for good, stop the survivors and run `beach cluster recover DIR` on the most "
           "recent one, which can lose acknowledged writes.",
-          live_voters_, voters_, majority());
+          live_voters_, voters_, status_.majority());
     } else if (status_.leader == 0) {
       Add("There is no leader, although this node reaches {} of {} voters. Requests wait for an "
           "election, which normally takes less than a second. If this lasts, check the disks and "
           "the links between the other members, or raise election-timeout.",
           live_voters_, voters_);
-    } else if (live_voters_ <= majority() && live_voters_ < voters_) {
+    } else if (live_voters_ <= status_.majority() && live_voters_ < voters_) {
       Add("The cluster cannot tolerate another failure: this node reaches {} of {} voters, and a "
           "quorum needs {}. Do not stop another member until the missing ones are back or "
           "replaced.",
-          live_voters_, voters_, majority());
+          live_voters_, voters_, status_.majority());
     }
   }
 
@@ -286,8 +280,8 @@ class ClusterDiagnoser {
 
   const ClusterStatus& status_;
   const cluster::ShardingStatus* const sharding_;
-  std::size_t voters_ = 0;
-  std::size_t live_voters_ = 0;
+  const std::size_t voters_ = status_.voters();
+  const std::size_t live_voters_ = status_.live_voters();
   std::vector<std::string> problems_;
 };
 

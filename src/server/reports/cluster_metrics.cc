@@ -44,12 +44,6 @@ void CollectShardingMetrics(const cluster::ShardingStatus& status,
 void CollectClusterMetrics(const cluster::ClusterStatus& status,
                            const cluster::ShardingStatus* sharding,
                            std::vector<ExportedMetric>& all) {
-  std::uint64_t voters = 0;
-  std::uint64_t live_voters = 0;
-  for (const cluster::MemberStatus& member : status.members) {
-    voters += member.member.voter ? 1 : 0;
-    live_voters += member.member.voter && member.live ? 1 : 0;
-  }
   const cluster::ClusterCounters& counters = status.counters;
   const auto add = [&](const char* name, const char* metric, auto value, const char* help) {
     all.push_back({"Replication", name, metric, static_cast<double>(value), help});
@@ -68,9 +62,9 @@ void CollectClusterMetrics(const cluster::ClusterStatus& status,
   add("raft_clock_lead_seconds", "raft_clock_lead_seconds",
       static_cast<double>(status.clock_lead_ms) / 1000,
       "How far the cluster's time is ahead of the voters' system clocks. Negative if it is behind.");
-  add("raft_voters", "raft_voters", voters,
+  add("raft_voters", "raft_voters", status.voters(),
       "Number of voting members of the cluster.");
-  add("raft_live_voters", "raft_live_voters", live_voters,
+  add("raft_live_voters", "raft_live_voters", status.live_voters(),
       "Number of voters that this node has heard from within the last second, including itself.");
   add("raft_commit_index", "raft_commit_index", status.commit_index,
       "Index of the last log entry that this node knows to be committed.");

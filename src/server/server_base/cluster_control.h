@@ -2,6 +2,7 @@
 // and change it. Thread safety: thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -106,6 +107,14 @@ struct LeaderChange {
 
 // One node's view of the cluster. It is available without a quorum.
 struct ClusterStatus {
+  std::size_t voters() const {
+    return std::ranges::count_if(members, [](const auto& m) { return m.member.voter; });
+  }
+  std::size_t live_voters() const {
+    return std::ranges::count_if(members, [](const auto& m) { return m.member.voter && m.live; });
+  }
+  std::size_t majority() const { return voters() / 2 + 1; }
+
   ClusterId cluster = 0;
   std::uint32_t version = kFirstVersion;  // see Membership::version
   NodeId self = 0;
