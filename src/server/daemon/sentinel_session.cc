@@ -67,7 +67,7 @@ Status SentinelSession::Dispatch(Arguments args, std::string& out) {
     return args.size() < 2 ? WrongArity(command) : view_.AnswerSentinel(args, reply);
   if (command == "client") return args.size() < 2 ? WrongArity(command) : RunClient(args, reply);
   if (command == "info") {
-    reply.Text(view_.InfoText(args.subspan(1)));
+    reply.Text(view_.InfoText(args));
     return OkStatus();
   }
   if (command == "role") {

@@ -9,6 +9,7 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "routing/key_count_poll.h"
 #include "service/errors.h"
 #include "service/time_units.h"
 
@@ -144,16 +145,9 @@ Status SentinelView::AnswerSentinel(protocol::Arguments args, protocol::Reply& r
   return OkStatus();
 }
 
-std::string SentinelView::InfoText(protocol::Arguments sections) const {
-  const auto wants = [sections](std::string_view section) {
-    return sections.empty() ||
-           std::any_of(sections.begin(), sections.end(), [section](std::string_view word) {
-             return protocol::Is(word, section) || protocol::Is(word, "all") ||
-                    protocol::Is(word, "default") || protocol::Is(word, "everything");
-           });
-  };
+std::string SentinelView::InfoText(protocol::Arguments args) const {
   std::string text;
-  if (wants("server")) {
+  if (service::InfoShowsSection(args, "server")) {
     text = fmt::format(
         "# Server\r\nredis_version:{}\r\nredis_mode:sentinel\r\nserver_name:beachdb\r\n"
         "beachdb_version:{}\r\nrun_id:{}\r\ntcp_port:{}\r\nuptime_in_seconds:{}\r\n",
@@ -161,7 +155,7 @@ std::string SentinelView::InfoText(protocol::Arguments sections) const {
         service_.settings.sentinel_port % service::kPortOff,
         (service_.clock.MonotonicNanos() - service_.started) / service::kSecond);
   }
-  if (!wants("sentinel")) return text;
+  if (!service::InfoShowsSection(args, "sentinel")) return text;
   text += fmt::format("{}# Sentinel\r\nsentinel_masters:{:d}\r\nsentinel_tilt:0\r\n",
                       text.empty() ? "" : "\r\n", !nodes_.empty());
   if (nodes_.empty()) return text;

@@ -32,7 +32,7 @@ class SentinelView {
 
   // Answers the command SENTINEL. `args` has at least two elements. Writes nothing on an error.
   Status AnswerSentinel(protocol::Arguments args, protocol::Reply& reply) const;
-  std::string InfoText(protocol::Arguments sections) const;
+  std::string InfoText(protocol::Arguments args) const;
 
  private:
   const std::string& name() const { return service_.settings.sentinel_master_name; }
