@@ -10,6 +10,8 @@
 #include "commands/table.h"
 #include "daemon/cluster_config.h"
 #include "daemon/rdb_sender.h"
+#include "daemon/replica_workers.h"
+#include "objects/open_store.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
@@ -212,10 +214,12 @@ Status Server::StartWorkers() {
 Status Server::StartCommitting() {
   Workers& sequencer = WorkersFor(service::Route::kWrite);
   if (node_ != nullptr) {
+    std::function<void(const cluster::LogEntry&)> on_applied;
+    if (context_.on_applied) on_applied = std::bind_front(context_.on_applied, cluster::kRootShard);
     RETURN_IF_ERROR(node_->Start({.wake_sequencer = [&sequencer] { sequencer.Wake(); },
                                   .wake_readers = std::bind_front(&Server::WakeReactors, this),
                                   .on_fatal = context_.on_fatal,
-                                  .on_applied = OnAppliedIn(cluster::kRootShard),
+                                  .on_applied = std::move(on_applied),
                                   .on_change = [this] { sharding_->OnRootChange(); }}));
     return sequencer.StartSequencer(std::bind_front(&cluster::ClusterNode::Step, node_.get()));
   }
@@ -223,10 +227,42 @@ Status Server::StartCommitting() {
       &service::Sequencer::Step, std::make_shared<service::Sequencer>(shard_, context_.log)));
 }
 
-std::function<void(const cluster::LogEntry&)> Server::OnAppliedIn(
-    cluster::ShardNumber shard) const {
-  if (!context_.on_applied) return {};
-  return std::bind_front(context_.on_applied, shard);
+Status Server::StartSharding() {
+  if (sharding_ == nullptr) return OkStatus();
+  sharding::ShardingContext context{
+      .service = service_,
+      .network = context_.network,
+      .root = *node_,
+      .sink = context_.sink,
+      .ttl_clock = context_.ttl_clock,
+      .version = context_.peer_version,
+      .make_threads =
+          [this](cluster::Replica& replica) {
+            return std::make_unique<ReplicaWorkers>(replica, context_.network,
+                                                    std::bind_front(&Server::Complete, this),
+                                                    archive_.get());
+          },
+      .open_store =
+          [this](const std::string& address) {
+            return context_.open_store ? context_.open_store()
+                                       : objects::OpenStore(address, context_.environment);
+          },
+      .complete = std::bind_front(&Server::Complete, this),
+      .wake_readers = std::bind_front(&Server::WakeReactors, this),
+      .on_fatal = context_.on_fatal,
+      .on_applied = context_.on_applied};
+  ASSIGN_OR_RETURN(context.addresses, AdvertisedAddresses(service_.settings));
+  ASSIGN_OR_RETURN(context.cluster_address, AdvertisedClusterAddress(service_.settings));
+  {
+    MutexLock lock(mu_);
+    context.security = peer_security_;
+  }
+  return sharding_->Start(std::move(context));
+}
+
+std::vector<std::shared_ptr<service::Shard>> Server::replicas() const {
+  if (sharding_ == nullptr) return {};
+  return sharding_->replicas();
 }
 
 Status Server::StartArchive() {

@@ -131,7 +131,6 @@ class Server final : private service::Host {
   Status OpenDatabase() EXCLUDES(mu_);
   Status StartWorkers();
   Status StartCommitting();
-  std::function<void(const cluster::LogEntry&)> OnAppliedIn(cluster::ShardNumber shard) const;
   Status StartSharding() EXCLUDES(mu_);
   Status StartArchive();
   Status StartSweeper();
