@@ -1,18 +1,75 @@
 #include "daemon/rdb_sender.h"
 
+#include <span>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
 #include "base/random.h"
 #include "base/try.h"
-#include "daemon/routed_scan_connection.h"
+#include "protocol/answer.h"
+#include "rdb_keys/remote_scan.h"
 #include "rdb_keys/write_keyspace.h"
 #include "rdb_keys/write_scanned_keyspace.h"
+#include "service/dispatch/dispatch_and_wait.h"
 #include "service/errors.h"
+#include "service/session/session.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::server {
+namespace {
+
+// Sends the requests of a scan through this node's own router, in the name of a client's user. SYNC
+// reads the shards of a sharded cluster in this way.
+//
+// Thread safety: none. Its calls block, so a reactor must not use it.
+class RoutedScanConnection final : public rdb_keys::ScanConnection {
+ public:
+  RoutedScanConnection(service::Service& service, service::Login login, int database)
+      : service_(service),
+        login_(std::move(login)),
+        database_(static_cast<std::uint8_t>(database)),
+        session_(service, service.last_connection.Add(), "sync:0") {}
+
+  // The request bypasses Session::Admit, because redis-cluster-mode would forbid the database.
+  Answer Call(const Client::Words& words) override {
+    if (service_.stopping) return {service::TryAgain("the server is stopping")};
+    auto pipeline =
+        std::make_shared<service::Pipeline>(session_.id(), service_.memory, session_.memory());
+    pipeline->shard = &service_.shard();
+    pipeline->route = service::Route::kScan;
+    pipeline->client.dialect = protocol::Dialect::kUnframed;
+    pipeline->client.login = login_;
+    pipeline->client.scans = scans_;
+    pipeline->reads.data = pipeline->reads.latest = true;
+    pipeline->client.timeout = service_.settings.deadline;
+    pipeline->Add({.spec = service_.commands.Find(words[0]), .database = database_}, words);
+    pipeline->Account();
+    Result<Answer> answer =
+        protocol::DecodeAnswer(service::DispatchAndWait(service_, session_, std::move(pipeline)));
+    return answer.ok() ? *std::move(answer) : Answer{answer.error()};
+  }
+
+  std::vector<Answer> Pipeline(std::span<const Client::Words> requests) override {
+    std::vector<Answer> answers;
+    for (const Client::Words& words : requests) {
+      // One error ends the scan, so the later requests need not wait for their own timeouts.
+      const bool has_failed = !answers.empty() && !answers.back().status.ok();
+      answers.push_back(has_failed ? Answer{answers.back().status} : Call(words));
+    }
+    return answers;
+  }
+
+ private:
+  service::Service& service_;
+  const service::Login login_;
+  const std::uint8_t database_;
+  service::Session session_;
+  const std::shared_ptr<service::OpenScans> scans_ = std::make_shared<service::OpenScans>();
+};
+
+}  // namespace
 
 RdbTransfer::Piece RdbTransfer::Take() {
   MutexLock lock(mu_);
