@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "beachdb/result.h"
 #include "daemon/container_limits.h"
 #include "daemon/server.h"
 #include "service/settings.h"
@@ -42,5 +43,9 @@ Result<Access> LoadAccess(const service::Settings& settings, service::Users* cur
 // BEACHD_ variable, and for each Redis data file in the data directory.
 std::vector<std::string> ConfigWarnings(const service::Settings& settings,
                                         const ContainerLimits& limits = {});
+
+// Checks the archive's address and finds its credentials, but sends no request. Returns OK without
+// the option `archive`.
+Status CheckArchiveSettings(const service::Settings& settings);
 
 }  // namespace beachdb::server

@@ -13,7 +13,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "daemon/archive_config.h"
 #include "daemon/config.h"
 #include "daemon/http_routes.h"
 #include "daemon/log_writer.h"
