@@ -101,16 +101,17 @@ class HttpReader {
 
   Result<HttpResponse> Range() {
     RETURN_IF_ERROR(Begin({"db", "from", "to", "prefix", "reverse", "limit"}));
-    const std::string_view order = Parameter("reverse", "0");
+    const std::string_view order = request_.Parameter("reverse", "0");
     const bool reverse = order != "0" && order != "false";
-    std::vector<std::string_view> open = {"BEACH.OPEN", Parameter("from"), Parameter("to"),
-                                          "PREFIX", Parameter("prefix")};
+    std::vector<std::string_view> open = {"BEACH.OPEN", request_.Parameter("from"),
+                                          request_.Parameter("to"), "PREFIX",
+                                          request_.Parameter("prefix")};
     if (reverse) open.emplace_back("REV");
     RETURN_IF_ERROR(runner_.Run(open));
-    if (protocol::ParseInteger(Parameter("limit", "1")).value_or(0) < 1)
+    if (protocol::ParseInteger(request_.Parameter("limit", "1")).value_or(0) < 1)
       return service::InvalidArgument("limit: expected a number above 0");
     ASSIGN_OR_RETURN(const Answer page,
-                     runner_.Run({"BEACH.NEXT", "1", Parameter("limit", "100")}));
+                     runner_.Run({"BEACH.NEXT", "1", request_.Parameter("limit", "100")}));
     ASSIGN_OR_RETURN(const Answer more,
                      page.items.empty() ? Answer() : runner_.Run({"BEACH.NEXT", "1", "1"}));
     JsonBody json;
@@ -141,7 +142,7 @@ class HttpReader {
   // The key's shard may be on another node. A scan of this one key concerns only that shard, and
   // returns the value and the expiry time from one state.
   Result<HttpResponse> KeyOfShard(const std::string& key) {
-    const auto database = protocol::ParseInteger(Parameter("db", "0")).value_or(0);
+    const auto database = protocol::ParseInteger(request_.Parameter("db", "0")).value_or(0);
     RETURN_IF_ERROR(service::CheckKey(static_cast<int>(database), key));
     RETURN_IF_ERROR(runner_.Run({"BEACH.OPEN", key, key + '\0'}));
     ASSIGN_OR_RETURN(const Answer page, runner_.Run({"BEACH.NEXT", "1", "1"}));
@@ -150,11 +151,6 @@ class HttpReader {
     AddRecord(page.items[0], json);
     json.Raw("\n");
     return json.Finish(service_, deadline_);
-  }
-
-  std::string_view Parameter(const std::string& name, std::string_view otherwise = "") const {
-    const auto given = request_.query.find(name);
-    return given == request_.query.end() || given->second.empty() ? otherwise : given->second;
   }
 
   // In a sharded cluster, the router waits for the barriers of the shards instead.
@@ -176,7 +172,7 @@ class HttpReader {
         return service::InvalidArgument("no such parameter: " + name);
     }
     RETURN_IF_ERROR(AwaitBarrier());
-    RETURN_IF_ERROR(runner_.Run({"SELECT", Parameter("db", "0")}).WithContext("db: "));
+    RETURN_IF_ERROR(runner_.Run({"SELECT", request_.Parameter("db", "0")}).WithContext("db: "));
     return OkStatus();
   }
 
@@ -223,11 +219,10 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
 
 HttpResponse Inspect(service::Service& service, const service::User& user,
                      const HttpRequest& request, const inspector::SampleLog* samples) {
-  const auto chosen = request.query.find("shard");
+  const std::string_view chosen = request.Parameter("shard");
   const Result<std::shared_ptr<service::Shard>> shard =
-      service::LocalShard(service, chosen == request.query.end() || chosen->second.empty()
-                                       ? service.shard().number
-                                       : protocol::ParseInteger(chosen->second).value_or(0));
+      service::LocalShard(service, chosen.empty() ? service.shard().number
+                                                  : protocol::ParseInteger(chosen).value_or(0));
   if (!shard.ok()) return HttpError(400, "shard: " + shard.error().message());
   const ServedDb& db = (*shard)->db;
   const inspector::Subject subject{.fs = db.fs(),
@@ -301,11 +296,7 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
     return HttpError(404, "no such path: GET / lists the paths");
   Result<HttpResponse> read =
       path == "/v1/range" ? reader.Range() : reader.Key(path.substr(kKeyPath.size()));
-  if (read.ok()) return *std::move(read);
-  const Error& error = read.error();
-  if (error.code() != Code::kInvalidArgument)
-    return HttpError(error.code() == Code::kBusy ? 503 : 500, error.ToString());
-  return HttpError(protocol::ErrorWord(error.message()) == "NOPERM" ? 403 : 400, error.message());
+  return read.ok() ? *std::move(read) : HttpError(read.error());
 }
 
 }  // namespace beachdb::server

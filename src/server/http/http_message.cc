@@ -2,12 +2,19 @@
 
 #include "base/json_object.h"
 #include "net/address.h"
+#include "protocol/reply.h"
 #include "protocol/words.h"
 
 namespace beachdb::server {
 
 HttpResponse HttpError(unsigned status, std::string_view message) {
   return {status, JsonObject().Add("error", message).Text() + "\n"};
+}
+
+HttpResponse HttpError(const Error& error) {
+  if (error.code() != Code::kInvalidArgument)
+    return HttpError(error.code() == Code::kBusy ? 503 : 500, error.ToString());
+  return HttpError(protocol::ErrorWord(error.message()) == "NOPERM" ? 403 : 400, error.message());
 }
 
 HttpResponse MethodRefusal() {

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "beachdb/result.h"
 #include "service/limits/budget.h"
 
 namespace beachdb::server {
@@ -30,6 +31,11 @@ struct HttpRequest {
   std::uint64_t deadline = 0;
 
   bool is_read() const { return method == "GET" || method == "HEAD"; }
+  // Returns a parameter of the query, or `otherwise` if it is absent or empty.
+  std::string_view Parameter(const std::string& name, std::string_view otherwise = "") const {
+    const auto given = query.find(name);
+    return given == query.end() || given->second.empty() ? otherwise : given->second;
+  }
 };
 
 struct HttpResponse {
@@ -50,6 +56,8 @@ struct HttpResponse {
 
 // Returns a response whose body is a JSON object with the field "error".
 HttpResponse HttpError(unsigned status, std::string_view message);
+// Returns such a response with the status that fits the error.
+HttpResponse HttpError(const Error& error);
 // Returns the 405 response to a request that is neither GET nor HEAD.
 HttpResponse MethodRefusal();
 // Returns the 403 response to a request that may come from a foreign web page.

@@ -16,11 +16,6 @@ Status Call::RequireAdmin() const {
   return service::InvalidArgument(fmt::format("NOPERM User {} is not an admin", user_.name));
 }
 
-std::string_view Call::Text(const std::string& name) const {
-  const auto given = request_.query.find(name);
-  return given == request_.query.end() ? std::string_view() : given->second;
-}
-
 Result<std::string> Call::Bytes(const std::string& name) const {
   std::string bytes;
   for (std::string_view rest = Text(name); !rest.empty();) {

@@ -55,7 +55,7 @@ class Call {
   bool Owns(std::string_view stored) const;
 
   // Returns a parameter, which is empty if it is absent.
-  std::string_view Text(const std::string& name) const;
+  std::string_view Text(const std::string& name) const { return request_.Parameter(name); }
   // Returns the bytes of a parameter that is escaped text.
   Result<std::string> Bytes(const std::string& name) const;
   // Returns a parameter that is a number. It is required if there is no `otherwise`.

@@ -87,11 +87,7 @@ server::HttpResponse Respond(const Subject& subject, const service::User& user,
   if (route == nullptr)
     return server::HttpError(404, "no such route: see docs/reference/http-inspector.md");
   Reply reply = RunRoute(*route, Call(subject, user, request), request);
-  if (reply.ok()) return *std::move(reply);
-  const Error& error = reply.error();
-  if (error.code() != Code::kInvalidArgument)
-    return server::HttpError(error.code() == Code::kBusy ? 503 : 500, error.ToString());
-  return server::HttpError(error.message().starts_with("NOPERM") ? 403 : 400, error.message());
+  return reply.ok() ? *std::move(reply) : server::HttpError(reply.error());
 }
 
 HttpWork WorkOf(std::string_view path) {
