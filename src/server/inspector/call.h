@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/json_object.h"
 #include "beachdb/db.h"
 #include "beachdb/result.h"
 #include "http/http_message.h"
@@ -23,6 +24,7 @@ namespace beachdb::inspector {
 using Reply = Result<server::HttpResponse>;
 
 inline server::HttpResponse JsonReply(std::string json) { return {200, std::move(json) + "\n"}; }
+inline server::HttpResponse JsonReply(const JsonObject& json) { return JsonReply(json.Text()); }
 // Returns the JSON for a time in which 0 means none, such as the expiry of a key without a TTL.
 inline std::string TimeOrNull(std::uint64_t ms) { return ms == 0 ? "null" : std::to_string(ms); }
 template <typename Number>

@@ -106,7 +106,7 @@ Reply KeysView(const Call& call) {
   }
   RETURN_IF_ERROR(keys.status());
   return JsonReply(
-      JsonObject().Raw("next", JsonTextOrNull(keys.Cursor())).Raw("items", page.Array()).Text());
+      JsonObject().Raw("next", JsonTextOrNull(keys.Cursor())).Raw("items", page.Array()));
 }
 
 Reply SearchView(const Call& call) {
@@ -124,7 +124,7 @@ Reply SearchView(const Call& call) {
     page.Add(item);
   }
   RETURN_IF_ERROR(keys.status());
-  return JsonReply(budget.Progress(keys.Cursor()).Raw("items", page.Array()).Text());
+  return JsonReply(budget.Progress(keys.Cursor()).Raw("items", page.Array()));
 }
 
 }  // namespace beachdb::inspector

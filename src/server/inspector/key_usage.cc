@@ -56,7 +56,7 @@ class UsageCounter {
 
   // Counts one page of prefixes, and returns the reply. `sample` is the number of keys after which
   // the remainder of a prefix is estimated, or 0 to estimate no prefix.
-  Result<std::string> CountPage(JsonPage page, std::uint64_t sample) {
+  Reply CountPage(JsonPage page, std::uint64_t sample) {
     const std::string first = keys_.Cursor().value_or("");
     KeyTally ungrouped, total;
     while (!page.full() && keys_.FindOwnKey(budget_)) {
@@ -76,11 +76,10 @@ class UsageCounter {
       ASSIGN_OR_RETURN(const std::uint64_t count, keys_.EstimateRemaining({}, first, total.keys));
       rest = total.ScaledTo(count).Json();
     }
-    return budget_.Progress(keys_.Cursor())
-        .Raw("items", page.Array())
-        .Raw("ungrouped", ungrouped.Json())
-        .Raw("rest", rest)
-        .Text();
+    return JsonReply(budget_.Progress(keys_.Cursor())
+                         .Raw("items", page.Array())
+                         .Raw("ungrouped", ungrouped.Json())
+                         .Raw("rest", rest));
   }
 
  private:
@@ -164,7 +163,7 @@ Reply DatabasesView(const Call& call) {
     const LogicalDb database = is_logical ? LogicalDb(static_cast<int>(i)) : LogicalDb();
     ASSIGN_OR_RETURN(counts[i], DatabaseCountJson(call, database, budget));
   }
-  return JsonReply(JsonObject().Raw("databases", JsonArray(counts)).Text());
+  return JsonReply(JsonObject().Raw("databases", JsonArray(counts)));
 }
 
 Reply UsageView(const Call& call) {
@@ -172,9 +171,7 @@ Reply UsageView(const Call& call) {
   ASSIGN_OR_RETURN(const std::uint64_t limit, call.Limit(1000, 1000));
   ASSIGN_OR_RETURN(const std::uint64_t sample, call.Number("sample", kSampledKeysPerPrefix));
   ASSIGN_OR_RETURN(ScanBudget budget, call.Budget());
-  ASSIGN_OR_RETURN(const std::string json,
-                   UsageCounter(call, selection, budget).CountPage(JsonPage(limit), sample));
-  return JsonReply(json);
+  return UsageCounter(call, selection, budget).CountPage(JsonPage(limit), sample);
 }
 
 }  // namespace beachdb::inspector

@@ -93,7 +93,7 @@ Reply ClientsView(const Call& call) {
       page.Add(ClientJson(info, state, running->commands, now));
     return true;
   });
-  return JsonReply(budget.Progress(next).Raw("clients", page.Array()).Text());
+  return JsonReply(budget.Progress(next).Raw("clients", page.Array()));
 }
 
 Reply CommandsView(const Call& call) {
@@ -118,8 +118,7 @@ Reply CommandsView(const Call& call) {
   for (const auto& [nanos, json] : costs) page.Add(json);
   return JsonReply(JsonObject()
                        .Add("uptime_ms", UptimeMs(running->clock, running->started))
-                       .Raw("commands", page.Array())
-                       .Text());
+                       .Raw("commands", page.Array()));
 }
 
 }  // namespace beachdb::inspector

@@ -278,7 +278,7 @@ Reply OverviewView(const Call& call) {
       .Raw("latency", running != nullptr ? LatencyJson(running->metrics) : "null")
       .Raw("memory", running != nullptr ? MemoryJson(*running, stats) : "null")
       .Raw("archive", ArchiveJson(running));
-  return JsonReply(json.Text());
+  return JsonReply(json);
 }
 
 }  // namespace beachdb::inspector

@@ -118,8 +118,7 @@ Reply ExplainView(const Call& call) {
                        .Add("seqno", read.seqno)
                        .Add("nanos", read.nanos)
                        .Raw("text", JsonQuote(ForTerminal(read.ToString())))
-                       .Raw("steps", StepsJson(read))
-                       .Text());
+                       .Raw("steps", StepsJson(read)));
 }
 
 Reply HistoryView(const Call& call) {
@@ -134,8 +133,7 @@ Reply HistoryView(const Call& call) {
   return JsonReply(JsonObject()
                        .Add("key", key.name)
                        .Add("total", versions.size())
-                       .Raw("versions", page.Array())
-                       .Text());
+                       .Raw("versions", page.Array()));
 }
 
 }  // namespace beachdb::inspector

@@ -27,9 +27,8 @@ std::string SampleLog::Json() const {
 Reply SamplesView(const Call& call) {
   const Subject& subject = call.subject();
   if (subject.service == nullptr) return server::HttpError(404, "only a server keeps samples");
-  return JsonReply(JsonObject()
-                       .Raw("samples", subject.samples != nullptr ? subject.samples->Json() : "[]")
-                       .Text());
+  return JsonReply(
+      JsonObject().Raw("samples", subject.samples != nullptr ? subject.samples->Json() : "[]"));
 }
 
 }  // namespace beachdb::inspector

@@ -67,8 +67,7 @@ Reply SessionView(const Call& call) {
           .Add("admin", user.admin)
           .Add("reads_all", user.May(service::Right::kRead, ""))
           .Raw("read_prefixes", TextArray(ReadablePrefixes(user)))
-          .Raw("databases", TextArray(DatabaseNames(call)))
-          .Text());
+          .Raw("databases", TextArray(DatabaseNames(call))));
 }
 
 Reply ClusterView(const Call& call) {
@@ -90,8 +89,7 @@ Reply ClusterView(const Call& call) {
                        .Add("now_ms", running->clock.WallMicros() / 1000)
                        .Raw("elections", JsonArray(elections))
                        .Raw("status", service::ClusterStatusJson(
-                                          *status, service::ShardingStatusOf(*running).get()))
-                       .Text());
+                                          *status, service::ShardingStatusOf(*running).get())));
 }
 
 Reply SlowLogView(const Call& call) {
@@ -113,8 +111,7 @@ Reply SlowLogView(const Call& call) {
   }
   return JsonReply(JsonObject()
                        .Add("threshold_micros", running->settings.slow_request / 1000)
-                       .Raw("entries", JsonArray(entries))
-                       .Text());
+                       .Raw("entries", JsonArray(entries)));
 }
 
 }  // namespace beachdb::inspector

@@ -34,8 +34,7 @@ struct CursorPage {
     return JsonReply(JsonObject()
                          .Add("total", total)
                          .Raw("next", JsonTextOrNull(next))
-                         .Raw(name, items.Array())
-                         .Text());
+                         .Raw(name, items.Array()));
   }
 
   JsonPage items;

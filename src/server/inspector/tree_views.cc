@@ -160,8 +160,7 @@ Reply TreeView(const Call& call) {
           .Raw("memtables", ItemsJson(call.db().MemTables()))
           .Raw("levels", ItemsJson(stats.levels))
           .Raw("jobs", ItemsJson(call.db().RunningJobs()))
-          .Raw("tables", call.Text("version") == version ? "null" : ItemsJson(stats.tables))
-          .Text());
+          .Raw("tables", call.Text("version") == version ? "null" : ItemsJson(stats.tables)));
 }
 
 Reply EventsView(const Call& call) {
@@ -188,7 +187,7 @@ Reply TableView(const Call& call) {
     json.Raw("level", "null").Raw("bytes", "null").Raw("origin", "null");
     json.Raw("properties", "{}").Raw("parts", "[]").Raw("problems", "[]");
   }
-  return JsonReply(json.Text());
+  return JsonReply(json);
 }
 
 Reply BlocksView(const Call& call) { return TablePageReply(call, 64, 256, TableBlocksJson); }

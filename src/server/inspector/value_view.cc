@@ -219,7 +219,7 @@ Reply ValueView(const Call& call) {
     ASSIGN_OR_RETURN(const types::String string, types::String::Open(records, stored));
     RETURN_IF_ERROR(AddString(call, string, json));
   }
-  return JsonReply(json.Text());
+  return JsonReply(json);
 }
 
 }  // namespace beachdb::inspector
