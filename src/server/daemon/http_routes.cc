@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/base64.h"
-#include "base/json_object.h"
 #include "base/try.h"
 #include "commands/command_runner.h"
 #include "commands/keys/key_scan.h"

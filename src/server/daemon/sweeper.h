@@ -24,7 +24,6 @@
 #include "daemon/sweep_sender.h"
 #include "net/network.h"
 #include "replication/task_thread.h"
-#include "service/pipeline.h"
 #include "service/service.h"
 
 namespace beachdb::server {

@@ -1,6 +1,5 @@
 #include "daemon/workers.h"
 
-#include <algorithm>
 #include <memory>
 #include <utility>
 

@@ -1,8 +1,6 @@
 #include "file_views/event_file.h"
 
 #include <algorithm>
-#include <utility>
-#include <vector>
 
 #include <fmt/format.h>
 

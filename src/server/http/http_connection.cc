@@ -1,6 +1,5 @@
 #include "http/http_connection.h"
 
-#include <algorithm>
 #include <array>
 #include <ctime>
 #include <string_view>

@@ -2,7 +2,6 @@
 // state of its archive.
 #include <algorithm>
 #include <cstdint>
-#include <memory>
 #include <string>
 #include <vector>
 

@@ -1,6 +1,5 @@
 #include "reports/metric_export.h"
 
-#include <iterator>
 #include <memory>
 #include <string_view>
 #include <utility>

@@ -1,7 +1,6 @@
 #include "routing/spanning_pages.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 #include "base/try.h"

@@ -3,7 +3,6 @@
 // BEACH.RANGE reads each page from the present state of its shard. BEACH.OPEN holds a snapshot on
 // one replica of each shard, and keeps the position in the connection's OpenScans. It does so for a
 // whole database too, because that shard's replica may be on another node.
-#include <algorithm>
 #include <string>
 #include <utility>
 

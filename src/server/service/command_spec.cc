@@ -1,6 +1,5 @@
 #include "service/command_spec.h"
 
-#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <utility>

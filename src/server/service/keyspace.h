@@ -15,7 +15,6 @@
 // The ranges that this file returns include only the first two forms.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>

@@ -1,8 +1,6 @@
 #include "service/service.h"
 
 #include <algorithm>
-#include <string>
-#include <utility>
 
 #include "service/notify/monitors.h"
 #include "service/notify/tracking.h"

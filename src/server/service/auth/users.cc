@@ -9,7 +9,6 @@
 #include <openssl/rand.h>
 
 #include "base/crc32c.h"
-#include "base/try.h"
 #include "protocol/words.h"
 #include "server_base/codec.h"
 #include "service/errors.h"

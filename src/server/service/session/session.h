@@ -14,7 +14,6 @@
 #include <memory>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "protocol/reply.h"
 #include "protocol/request.h"

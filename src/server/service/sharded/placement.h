@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 
 #include "beachdb/result.h"
 #include "server_base/slots.h"

@@ -5,7 +5,6 @@
 // The write sets may grow during the scan. The scan may miss a key that is added after its start.
 #pragma once
 
-#include <string>
 #include <string_view>
 #include <vector>
 
