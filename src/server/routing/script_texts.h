@@ -2,7 +2,7 @@
 // that has sent a text once expects EVALSHA to find it for every key. The router therefore turns
 // EVALSHA into EVAL until the shard has run the text (see also ScriptCheck).
 //
-// Thread safety: thread-safe.
+// Thread safety: ScriptTexts is thread-safe.
 #pragma once
 
 #include <cstddef>
