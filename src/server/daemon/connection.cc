@@ -133,8 +133,7 @@ Status Connection::GrowInput() {
 void Connection::LosePeer() {
   if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
   peer_lost_ = true;
-  dispatcher_.OnClientLeft();
-  dispatcher_.AbandonReads();
+  dispatcher_.OnPeerLost();
   std::exchange(out_, {});
 }
 

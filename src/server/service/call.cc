@@ -128,6 +128,7 @@ Status Call::Run() {
     pipeline.timing.sent = pipeline.timing.taken;
     if (wait.end != WaitEnd::kNone) return EndWait();
   }
+  if (wait.is_peer_lost && pipeline.WaitMsAt(index_)) return EndWait();
   return RunHandler(BytesOfAdjacent(args));
 }
 

@@ -62,6 +62,21 @@ CLUSTER_TEST(ClusterBlockingTest, AWaitEndsWithItsTimeoutItsConnectionOrItsNode)
   EXPECT_EQ(ServiceOf(1).blocked_clients, 0u);
 }
 
+// One of the two nodes runs the pops itself, and the other one forwards them.
+CLUSTER_TEST(ClusterBlockingTest, ANewLeaderPopsNothingForConnectionsThatWereReset) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "RPUSH q a b c d"), "4");
+  Isolate(0);
+  for (const int i : {1, 2}) {
+    RespClient worker = Connect(i);
+    worker.Send("BRPOP q 1\nINCR n\nBRPOP q 1\nINCR n");
+    Pass(10);
+    lan.Reset(clients, machine(i).network());
+  }
+  WaitUntil("the other writes have run", [&] { return Ask(1, "GET n") == "\"4\""; });
+  EXPECT_EQ(Ask(1, "LLEN q"), "4");
+}
+
 CLUSTER_TEST(ClusterBlockingTest, APopWhoseReplyIsLostIsAnsweredFromTheLog) {
   Form(3);
   RespClient client = BlockedOn(*this, 1, "BLPOP q 0");

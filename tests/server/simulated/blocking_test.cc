@@ -55,6 +55,21 @@ SIM_TEST(BlockingTest, AClosedOrKilledConnectionTakesNothing) {
   EXPECT_EQ(Ask("RPUSH q x\nLLEN q"), "1, 1");
 }
 
+SIM_TEST(BlockingTest, AResetConnectionRunsItsQueuedWritesButTakesNothing) {
+  Ask("RPUSH q x y z");
+  log.HoldTurns();
+  const RespClient earlier = BlockedIn(*this, "DEL nothing");
+  {
+    RespClient client = Connect();  // It closes with an unread reply, which causes a reset.
+    client.Send("PING\nBLPOP q 0\nINCR n\nBLMOVE q taken LEFT LEFT 0\nINCR n");
+    Pass();
+  }
+  Pass();
+  log.Release();
+  Pass();
+  EXPECT_EQ(Ask("LLEN q\nGET n"), R"(3, "2")");
+}
+
 SIM_TEST(BlockingTest, AClientThatClosesBehindManyRequestsTakesNothing) {
   for (const std::size_t window : {32u << 20, 100'000u}) {
     service().settings.connection_window = window;

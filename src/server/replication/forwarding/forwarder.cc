@@ -33,7 +33,14 @@ Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint6
   const service::Login& login = pipeline->client.login;
   Forward forward{id, term, pipeline->client.dialect,
                   login.by_password ? login.user->name : login.certified_name, login.by_password};
-  for (std::size_t i = pipeline->next; i < pipeline->commands().size(); ++i) {
+  const service::Wait& wait = pipeline->wait;
+  // A leader takes no data for a wait that has begun and ended. Only the first command has a wait,
+  // so a lost client's later blocking commands stay behind.
+  const bool is_lost = wait.is_peer_lost;
+  std::size_t end = pipeline->After(pipeline->next);
+  while (end < pipeline->commands().size() && !(is_lost && pipeline->WaitMsAt(end)))
+    end = pipeline->After(end);
+  for (std::size_t i = pipeline->next; i < end; ++i) {
     const service::Command& command = pipeline->commands()[i];
     if (IsLostExec(command)) break;
     const service::Arguments args = pipeline->ArgsOf(command);
@@ -45,8 +52,9 @@ Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint6
     item.watch_is_new = !std::exchange(command.watch->is_known_to_leader, true);
     item.watch_is_broken = command.watch->broken;
   }
-  if (const service::Wait& wait = pipeline->wait; wait.command == pipeline->next)
-    forward.wait = {wait.end, wait.has_begun, wait.wanted.memo};
+  if (wait.command == pipeline->next)
+    forward.wait = {is_lost ? service::WaitEnd::kTimeout : wait.end.load(),
+                    is_lost || wait.has_begun, wait.wanted.memo};
   forward.no_loop = pipeline->client.no_loop;
   return forward;
 }

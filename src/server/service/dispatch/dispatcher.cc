@@ -64,7 +64,9 @@ void Dispatcher::OnClientLeft() {
   EndWaits(WaitEnd::kTimeout);
 }
 
-void Dispatcher::AbandonReads() {
+void Dispatcher::OnPeerLost() {
+  context_.is_peer_lost = true;
+  OnClientLeft();
   runs_.remove_if([](const Run& run) { return run.only_reads(); });
 }
 

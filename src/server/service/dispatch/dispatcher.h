@@ -50,8 +50,9 @@ class Dispatcher {
   void EndWaits(WaitEnd why);
   // Notes that the client will send nothing more. No command waits for data from now on.
   void OnClientLeft();
-  // Drops the runs that only read, without replies, because the connection is broken.
-  void AbandonReads();
+  // Notes that the connection is broken. The runs that only read are dropped, and no blocking
+  // command takes data from now on. The other writes still run.
+  void OnPeerLost();
 
   std::size_t runs() const { return runs_.size(); }
   bool has_ordered_run() const { return !runs_.empty() && !runs_.back().is_unordered(); }

@@ -148,6 +148,7 @@ void Part::Submit() {
   state_ = State::kSubmitted;
   if (pipeline_->route == Route::kMaintenance)
     pipeline_->wait.end = context_->client_has_left ? WaitEnd::kTimeout : WaitEnd::kNone;
+  pipeline_->wait.is_peer_lost.store(context_->is_peer_lost, std::memory_order_relaxed);
   pipeline_->Send();
   context_->loop.outgoing.push_back(pipeline_);
 }
@@ -195,6 +196,7 @@ void Part::Refuse(const Error& why, const Error& unknown) {
 void Part::EndWait(WaitEnd why) const {
   if (state_ == State::kEnded) return;
   Wait& wait = pipeline_->wait;
+  if (context_->is_peer_lost) wait.is_peer_lost = true;
   // BEACH.CLUSTER waits on a maintenance thread, and stops when its client has gone.
   if (pipeline_->route == Route::kMaintenance && context_->client_has_left) wait.end = why;
   if (wait.command == Wait::kNoCommand) return;

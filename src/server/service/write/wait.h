@@ -53,9 +53,11 @@ struct Wait {
   // The index of the only command that may wait during this submission of the pipeline. A later
   // blocking command first lets the replies before it return to the connection.
   std::size_t command = kNoCommand;
-  // Any thread may use the two atomic fields.
+  // Any thread may use the three atomic fields.
   std::atomic<WaitEnd> end{WaitEnd::kNone};
   std::atomic<bool> has_begun{false};
+  // If true, no reply can reach the client, so all its blocking commands end without taking data.
+  std::atomic<bool> is_peer_lost{false};
   // In a cluster, true once the turn in which the wait began has committed. Until then the memo may
   // stem from a leader that was already replaced. Only the sequencer uses it.
   bool is_confirmed = false;

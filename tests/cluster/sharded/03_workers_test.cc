@@ -1,0 +1,23 @@
+// Checks that the workers of a job queue lose no job through a node without a replica.
+#include "tests/cluster/sharded/sharded_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+SHARDED_TEST(ShardedWorkersTest, ANewLeaderPopsNothingForAConnectionThatWasReset) {
+  FormFixed();
+  RespClient other = Connect(FollowerOf(6));
+  EXPECT_EQ(other.Ask("SELECT 1\nRPUSH q a b"), "OK, 2");
+  RespClient worker = Connect(kOutsider);
+  EXPECT_EQ(worker.Ask("SELECT 1"), "OK");
+  Isolate(LeaderOf(6));
+  worker.Send("BRPOP q 1\nINCR n\nBRPOP q 1\nINCR n");
+  Pass(10);
+  lan.Reset(clients, machine(kOutsider).network());
+  WaitUntil("the other writes have run", [&] { return other.Ask("GET n") == "\"2\""; });
+  EXPECT_EQ(other.Ask("LLEN q"), "2");
+  Heal();
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
