@@ -257,7 +257,7 @@ std::span<const CommandRow> SetCommands() {
       {{"sismember", 3, kRead, kOneKey, SIsMember, "key member", kReadsBodies}, {"set", kFastRead, "Returns whether a string is a member.", "O(1)", kInspectsKey}},
       {{"smismember", -3, kRead, kOneKey, SMIsMember, "key member [member ...]", kReadsBodies}, {"set", kFastRead, "Returns whether each of several strings is a member.", "O(m) for m given members", kReadsValue}},
       {{"smembers", 2, kRead, kOneKey, SMembers, "key", kReadsBodies}, {"set", kDocReads, "Returns all members.", "O(n)", kReadsValue}},
-      {{"spop", -2, kWrite, kOneKey, SPop, "key [count]"}, {"set", kFastWrite, "Removes and returns random members.", "O(m) for m returned members", kTakesValue}},
+      {{"spop", -2, kWrite, kOneKey, SPop, "key [count]", kPops}, {"set", kFastWrite, "Removes and returns random members.", "O(m) for m returned members", kTakesValue}},
       {{"srandmember", -2, kRead, kOneKey, SRandMember, "key [count]", kReadsBodies}, {"set", kDocReads, "Returns random members.", "O(m) for m returned members", kReadsValue}},
       {{"smove", 4, kWrite, kTwoKeys, SMove, "source destination member"}, {"set", kFastWrite, "Moves a member to another set.", "O(1)", kTakesValue, kInsertsValue}},
       {{"sscan", -3, kRead, kOneKey, SScan, "key cursor [MATCH pattern] [COUNT count]", kReadsBodies}, {"set", kDocReads, "Returns one page of members and the next cursor.", "O(m) for a COUNT of m", kReadsValue}},

@@ -23,9 +23,9 @@ using service::Route;
 constexpr int kPipelinesPerIteration = 4;
 constexpr std::size_t kUnorderedRunsMax = 128;
 constexpr std::uint64_t kLinger = kSecond;
-// The timeouts below control how a connection closes during shutdown. The server answers new
-// requests with TRYAGAIN, until the client has been silent for kStopSilence or until kStopRefusing
-// has passed. Replies that are still unsent after kStopSending are discarded.
+// The timeouts below control how a connection closes during shutdown. A new request closes a RESP
+// connection. A native one gets TRYAGAIN until kStopRefusing has passed. Both close when the client
+// has been silent for kStopSilence. Replies that are still unsent after kStopSending are discarded.
 constexpr std::uint64_t kStopSilence = 100 * kMillisecond;
 constexpr std::uint64_t kStopRefusing = kSecond;
 constexpr std::uint64_t kStopSending = 5 * kSecond;
@@ -154,8 +154,10 @@ bool Connection::FillPipeline() {
       session_.closing = true;
       return false;
     }
-    if (*size > 0 && !loop_.request.args.empty() && !session_.Admit(loop_.request, *pipeline_))
-      break;
+    if (*size > 0 && !loop_.request.args.empty()) {
+      holds_pop_ = loop_.holds_pops && session_.WouldPop(loop_.request);
+      if (holds_pop_ || !session_.Admit(loop_.request, *pipeline_)) break;
+    }
     parsed_ += *size;
     needs_input_ = *size == 0 || unparsed() == 0;
   }
@@ -226,6 +228,7 @@ bool Connection::BeginRuns() {
       }
       break;
     }
+    if (loop_.stopping_since && session_.CloseInsteadOfFailing(*pipeline_)) continue;
     if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
     if (peer_lost_ && (pipeline_->route == Route::kRead || pipeline_->route == Route::kScan)) {
       pipeline_->next = pipeline_->commands().size();
@@ -337,6 +340,11 @@ std::uint64_t Connection::due() const {
   if (tracks()) due = std::min(due, invalidations_due_);
   if (paused_until_ != 0 && !paused_ && phase_ == Phase::kOpen) due = std::min(due, paused_until_);
   return due;
+}
+
+bool Connection::DelaysStop() const {
+  if (phase_ != Phase::kOpen || !session_.may_have_unfinished_work()) return false;
+  return has_pending() || (!holds_pop_ && loop_.now - std::max(received_at_, sent_at_) < kSecond);
 }
 
 bool Connection::DropIfStalled() {

@@ -86,6 +86,9 @@ class Connection {
   bool Sweep();
   // Returns the earliest deadline of the pending requests, or kForever if there is none.
   std::uint64_t due() const;
+  // Returns whether the client may be about to record a job that it has just popped, or to commit a
+  // transaction. A worker that asks for its next job has done so.
+  bool DelaysStop() const;
 
   bool gone() const { return phase_ == Phase::kGone; }
   bool shaking_hands() const { return shaking_hands_; }
@@ -162,6 +165,7 @@ class Connection {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
+  bool holds_pop_ = false;  // true if the next request is a pop that a graceful stop holds back
   net::Interest interest_;
 
   std::string in_;

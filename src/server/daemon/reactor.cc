@@ -66,9 +66,17 @@ void Reactor::SweepSoon() {
   Post([this] { sweep_at_ = loop_.now; });
 }
 
+void Reactor::HoldPops() {
+  Post([this] {
+    loop_.holds_pops = true;
+    sweep_at_ = loop_.now;
+  });
+}
+
 void Reactor::Stop(std::function<void()> then) {
   Post([this, then = std::move(then)] {
     listeners_.clear();
+    loop_.holds_pops = false;
     loop_.stopping_since = sweep_at_ = loop_.now;
     then();
   });
@@ -173,13 +181,16 @@ void Reactor::Sweep() {
   }
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);
-  sweep_at_ = loop_.now + std::clamp(loop_.stopping_since ? 0 : timeout / 4, kSweepIntervalMin,
-                                     service::kSecond);
+  const bool is_stopping = loop_.holds_pops || loop_.stopping_since;
+  sweep_at_ =
+      loop_.now + std::clamp(is_stopping ? 0 : timeout / 4, kSweepIntervalMin, service::kSecond);
   service_.metrics.rates.Add(service_.metrics.SampleAt(loop_.now));
   for (auto& [id, connection] : connections_) {
     if (connection.Sweep()) Schedule(id);
     sweep_at_ = std::min(sweep_at_, connection.due());
   }
+  const auto delays_stop = [](const auto& entry) { return entry.second.DelaysStop(); };
+  is_ready_to_stop_ = loop_.holds_pops && std::ranges::none_of(connections_, delays_stop);
   if (accepts_paused_) accepts_paused_ = !WatchListeners({.read = true}).ok();
 }
 

@@ -9,6 +9,7 @@
 // The reactor's own thread calls Run. Any thread may call the other public methods.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -60,6 +61,10 @@ class Reactor {
   void Wake();
   // Checks the timeouts and pauses of all connections in the next iteration.
   void SweepSoon();
+  // Lets no client pop an element from now on, but serves all other commands.
+  void HoldPops();
+  // Returns whether, after HoldPops, the latest sweep found no connection that delays the stop.
+  bool is_ready_to_stop() const { return is_ready_to_stop_; }
   // Begins the shutdown. `then` runs on the reactor's thread once the listeners are closed.
   void Stop(std::function<void()> then = [] {});
 
@@ -110,6 +115,7 @@ class Reactor {
   std::size_t next_delivery_ = 0;
   std::size_t next_subscriber_ = 0;
 
+  std::atomic<bool> is_ready_to_stop_{false};
   Mutex mu_;
   Inbox inbox_ GUARDED_BY(mu_);
   // True while the reactor sleeps and no other thread has woken it yet.

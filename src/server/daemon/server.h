@@ -96,9 +96,10 @@ class Server final : private service::Host {
   // secret of the peer port is not replaced.
   void ReplaceAccess(const Access& access) EXCLUDES(mu_);
   // Shuts the server down gracefully. The server reports that it is not ready, and keeps serving
-  // for drain-time. A cluster's node then hands over each leadership. The server then refuses new
-  // requests, finishes the running ones, uploads them to the archive, and syncs and closes the
-  // database. `before_closing` runs just before the sync, and must stop all other users of it.
+  // for drain-time. It gives the workers of job queues up to a second to record their jobs. A
+  // cluster's node then hands over each leadership. The server then refuses new requests, finishes
+  // the running ones, uploads them to the archive, and syncs and closes the database.
+  // `before_closing` runs just before the sync, and must stop all other users of it.
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }

@@ -98,6 +98,7 @@ enum CommandFlag : std::uint32_t {
   // of a script is checked when it runs.
   kScripting = 8192,
   kNotInScripts = 16384,  // A script cannot call the command, although a transaction can.
+  kPops = 32768,          // The command takes elements from a queue, and returns them.
 };
 
 // Says where a blocking command has its timeout.

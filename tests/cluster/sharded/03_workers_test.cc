@@ -19,5 +19,16 @@ SHARDED_TEST(ShardedWorkersTest, ANewLeaderPopsNothingForAConnectionThatWasReset
   Heal();
 }
 
+SHARDED_TEST(ShardedWorkersTest, AStoppingNodeLetsItsWorkerRecordTheJob) {
+  FormFixed();
+  RespClient worker = Connect(kOutsider);
+  EXPECT_EQ(worker.Ask("RPUSH q a b\nBLPOP q 1"), R"(2, ["q" "a"])");
+  auto restart = Spawn([&] { Restart(kOutsider); });
+  Pass(300);
+  EXPECT_EQ(worker.Ask("SET recorded a\nBLPOP q 1"), "OK, (closed)");
+  restart.reset();
+  EXPECT_EQ(Ask(0, "LRANGE q 0 -1"), R"(["b"])");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

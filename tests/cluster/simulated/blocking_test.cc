@@ -77,6 +77,21 @@ CLUSTER_TEST(ClusterBlockingTest, ANewLeaderPopsNothingForConnectionsThatWereRes
   EXPECT_EQ(Ask(1, "LLEN q"), "4");
 }
 
+CLUSTER_TEST(ClusterBlockingTest, AStoppingFollowerOrLeaderLetsItsWorkerRecordTheJob) {
+  Form(3);
+  EXPECT_EQ(Ask(0, "RPUSH q x x x"), "3");
+  for (const int i : {1, 0}) {
+    RespClient worker = Connect(i);
+    EXPECT_EQ(worker.Ask("BLPOP q 1"), R"(["q" "x"])");
+    auto restart = Spawn([&] { Restart(i); });
+    Pass(300);
+    EXPECT_EQ(worker.Ask("SET recorded x\nBLPOP q 1"), "OK, (closed)");
+    restart.reset();
+    AwaitVoters(3);
+  }
+  EXPECT_EQ(Ask(2, "LLEN q"), "1");
+}
+
 CLUSTER_TEST(ClusterBlockingTest, APopWhoseReplyIsLostIsAnsweredFromTheLog) {
   Form(3);
   RespClient client = BlockedOn(*this, 1, "BLPOP q 0");

@@ -144,7 +144,7 @@ SIM_TEST(TurnTest, AStopLeavesTheBalancerAnswersWhatIsUnderWayAndSyncs) {
   log.HoldTurns();
   slow.Send("BEACH.DURABILITY BUFFERED\nINCR n");
   Pass(1050);
-  EXPECT_EQ(late.Ask("INCR n"), "-TRYAGAIN the server is stopping");
+  EXPECT_EQ(late.Ask("INCR n"), RespClient::kClosed);
   EXPECT_EQ(Ask("PING") + idle.Read(), "(closed)(closed)");
   Pass(10'000);
   log.Release();

@@ -33,6 +33,7 @@ class DispatchLoop {
   void EndIteration();
 
   std::uint64_t now = 0;
+  bool holds_pops = false;  // true in the step of a graceful stop that precedes stopping_since
   std::optional<std::uint64_t> stopping_since;
   bool is_reactor = true;             // If false, all local reads go to the worker pools.
   std::vector<PipelineRef> outgoing;  // The loop submits these pipelines.

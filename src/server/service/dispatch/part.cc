@@ -40,7 +40,8 @@ void Part::Advance() {
 }
 
 void Part::Start() {
-  if (context_->loop.stopping_since) {
+  // A RESP client's run may finish, because its connection then closes.
+  if (context_->loop.stopping_since && !protocol::IsResp(context_->session.dialect)) {
     const Error stopping = TryAgain("the server is stopping");
     return Refuse(stopping, stopping);
   }

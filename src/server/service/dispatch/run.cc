@@ -89,7 +89,7 @@ bool Run::GiveUpWaitingForView() {
   is_late_ = context_.loop.now >= deadline_;
   if (is_late_) return true;
   if (!context_.loop.stopping_since) return false;
-  if (!blocked_ || !context_.session.CloseInsteadOfFailing(*pipeline_))
+  if (!context_.session.CloseInsteadOfFailing(*pipeline_))
     router_->GiveUp(TryAgain("the server is stopping"));
   return true;
 }
@@ -109,7 +109,9 @@ bool Run::OnComplete(const Pipeline& completed) {
 
 void Run::Expire() {
   const std::uint64_t now = context_.loop.now;
-  if (waits_until_ && context_.loop.stopping_since) EndWaits(WaitEnd::kStopping);
+  if (waits_until_ && (context_.loop.stopping_since ||
+                       (context_.loop.holds_pops && pipeline_->commands()[from_].spec->has(kPops))))
+    EndWaits(WaitEnd::kStopping);
   if (waits_until_ && *waits_until_ <= now) EndWaits(WaitEnd::kTimeout);
   for (Part& part : parts_) {
     if (!part.has_ended() && now >= std::min(deadline_, parts_deadline_)) {

@@ -239,6 +239,11 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   return true;
 }
 
+bool Session::WouldPop(const protocol::Request& request) const {
+  const CommandSpec* const spec = service_.commands.Find(request.args[0]);
+  return spec != nullptr && spec->has(kPops) && !transaction_.active();
+}
+
 bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   const Arguments args = request.args;
   if (latest_spec_ == nullptr || !protocol::Is(args[0], latest_spec_->name))
@@ -290,6 +295,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     pipeline.Add({.id = request.id}, {&only, 1});
   } else {
     Add(*spec, request, pipeline);
+    if (spec->has(kPops)) has_popped_ = true;
   }
   if (is_shown && !needs_preparation) ShowToMonitors(*spec, args, pipeline, index + 1);
   if (is_audited) service_.shard_audit.Note({*spec, args, database_, pipeline, index, address_});
@@ -412,7 +418,7 @@ void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t
                         service_.clients.InfoOf(id_), now - sent, SlowLogSecond(service_));
 }
 
-// Workers such as Celery's exit when a blocking command fails, but they reconnect after a lost
+// Workers such as Celery's exit when a command fails, but they reconnect after a lost
 // connection, which is what they get from a Redis that stops.
 bool Session::CloseInsteadOfFailing(const Pipeline& pipeline) {
   if (!protocol::IsResp(pipeline.client.dialect)) return false;

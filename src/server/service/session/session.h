@@ -43,7 +43,7 @@ class Session {
   // Records in the latency metrics and the slow log that a submitted pipeline has missed its
   // deadline. `from` is the index of its first command without a reply.
   void NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent, std::uint64_t now);
-  // Closes the connection instead of answering a blocking command of the pipeline with an error
+  // Closes the connection instead of answering a command of the pipeline with an error
   // that sends the client to another server. Returns false, and does nothing, unless it uses RESP.
   bool CloseInsteadOfFailing(const Pipeline& pipeline);
   // Returns whether `message` should be delivered to this connection. The connection must still
@@ -79,6 +79,12 @@ class Session {
   bool in_slot_order() const {
     if (order != Order::kDefault) return order == Order::kSlot;
     return on_cluster_port || service_.settings.pipeline_order != 0;
+  }
+  // Returns whether the request would pop an element if it were admitted now.
+  bool WouldPop(const protocol::Request& request) const;
+  // Returns whether the client has ever popped, or is in the middle of a transaction.
+  bool may_have_unfinished_work() const {
+    return has_popped_ || transaction_.active() || is_watching();
   }
   bool is_watching() const { return transaction_.is_watching(); }
   std::uint64_t id() const { return id_; }
@@ -149,6 +155,7 @@ class Session {
   const std::shared_ptr<ConnectionMemory> memory_ = std::make_shared<ConnectionMemory>();
   std::uint8_t database_ = 0;
   bool monitors_ = false;
+  bool has_popped_ = false;
   bool stale_reads_ = false;  // true after READONLY
   // True if it is not yet known which logical database later commands will use. This happens when
   // the current pipeline contains a transaction with a SELECT, which takes effect only if the
