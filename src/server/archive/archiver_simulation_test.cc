@@ -20,7 +20,6 @@ namespace {
 
 using Episode = void (*)(ModelSite&);
 
-constexpr StoreFaults kUsualFaults{.latency_nanos = 20'000'000, .repeat_one_in = 20};
 constexpr const char* kForeignObject = "notes/about-this-bucket";
 
 // ---- the faults of servers and clusters ---------------------------------------------------------
@@ -83,8 +82,8 @@ void ClockFarOff(ModelSite& site) {
 void ClockSlightlyOff(ModelSite& site) { WrongClock(site, -15'000); }
 
 void OtherDatabase(ModelSite& site) {
-  SiteNode& other = site.AddNode(
-      {false, site.random.Next(), "00000000-0000-4000-8000-000000000000"}, *site.leader().node.log);
+  SiteNode& other =
+      site.AddNode({false, site.random.Next(), kOtherDatabase}, *site.leader().node.log);
   other.node.is_leader = true;
   site.Start(other);
   site.Pass(15);

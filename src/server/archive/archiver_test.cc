@@ -34,11 +34,17 @@ void StartAndSettle(ModelSite& site) {
   site.Pass(3, Load::kIdle);
 }
 
+void OnRunningSite(Shape shape, const std::function<void(ModelSite&, ModelNode&)>& body) {
+  OnSite(shape, [&](ModelSite& site, ModelNode& node) {
+    StartAndSettle(site);
+    body(site, node);
+  });
+}
+
 bool HasCheckpoint(ModelNode& node) { return *node.machine.disk().Exists(kCheckpointFolder); }
 
 TEST(ArchiverTest, WriteIsArchivedAfterLittleMoreThanOneInterval) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     const std::uint64_t requests = site.bucket.requests();
     std::vector<std::uint64_t> positions;
     for (std::size_t tenth = 0; tenth < 200; ++tenth) {
@@ -54,8 +60,7 @@ TEST(ArchiverTest, WriteIsArchivedAfterLittleMoreThanOneInterval) {
 }
 
 TEST(ArchiverTest, BacklogIsUploadedWithoutPauses) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     for (int i = 0; i < 100; ++i)
       site.Commit(site.leader(), {{ChangeKind::kPut, "key", std::string(300, 'v')}});
     site.Pass(3, Load::kIdle);
@@ -92,8 +97,7 @@ TEST(ArchiverTest, StatusShowsTheOldestWriteWhileTheStoreHasNeverAnswered) {
 }
 
 TEST(ArchiverTest, StopUploadsTheLastWritesEvenOnAFollower) {
-  OnSite(Shape::kCluster, [](ModelSite& site, ModelNode& /*leader*/) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kCluster, [](ModelSite& site, ModelNode& /*leader*/) {
     site.Pass(12, Load::kIdle);
     ModelSite::SetOutage(site.leader(), StoreOutage::kRefuses);
     site.WriteAtRandom(site.leader());
@@ -105,8 +109,7 @@ TEST(ArchiverTest, StopUploadsTheLastWritesEvenOnAFollower) {
 }
 
 TEST(ArchiverTest, HangingStoreDelaysStopBrieflyAndTheDestructorNotAtAll) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     site.SetOutage(StoreOutage::kHangs);
     site.WriteAtRandom(site.leader());
     std::uint64_t began = site.Nanos();
@@ -163,8 +166,7 @@ TEST(ArchiverTest, FullStoreRecoversOnceBasesExpireEvenAfterARestart) {
 }
 
 TEST(ArchiverTest, BaseThatDoesNotFitLeavesTheSpaceToTheSegments) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     std::string noise;
     while (noise.size() < 20'000) noise += std::to_string(site.random.Next());
     site.Commit(site.leader(), {{ChangeKind::kPut, "large", noise}});
@@ -310,8 +312,7 @@ TEST(ArchiverTest, DamagedAgesOnlyDelayThePruning) {
 }
 
 TEST(ArchiverTest, SegmentHasOneEventOfEachKind) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     const Operation flush{ChangeKind::kDeleteRange, std::string(1, '\0'), "\xff\xff"};
     const Operation range{ChangeKind::kDeleteRange, "a", "b"};
     for (const Operation& operation : {range, flush, range, flush})
@@ -326,8 +327,7 @@ TEST(ArchiverTest, SegmentHasOneEventOfEachKind) {
 }
 
 TEST(ArchiverTest, WrongClockMakesAGapAfterTheLastGoodWrite) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     for (int i = 0; i < 5; ++i) site.WriteAtRandom(site.leader());
     const std::uint64_t last_good = node.log->last();
     site.SetClockError(-3'600'000);
@@ -342,8 +342,7 @@ TEST(ArchiverTest, WrongClockMakesAGapAfterTheLastGoodWrite) {
 }
 
 TEST(ArchiverTest, BatchWithoutATimeMakesNoGap) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     site.WriteAtRandom(site.leader());
     node.log->entries.back().time_ms = 0;
     site.Pass(2, Load::kIdle);
@@ -426,8 +425,7 @@ TEST(ArchiverTest, OldCheckpointIsRemovedAtTheStartEvenWithoutAStore) {
 }
 
 TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
     for (const std::string& name : site.bucket.Names()) site.bucket.Remove(name);
     site.Pass(90);
     site.Pass(3, Load::kIdle);
@@ -437,8 +435,7 @@ TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
 }
 
 TEST(ArchiverTest, DamagedDescriptionStopsNeitherItsLogNorANewTimeline) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     const std::string name = DescriptionName(node.log_id());
     site.bucket.Put(name, "damaged");
     for (int start = 0; start < 2; ++start) {
@@ -460,8 +457,7 @@ TEST(ArchiverTest, DamagedDescriptionStopsNeitherItsLogNorANewTimeline) {
 }
 
 TEST(ArchiverTest, ClusterFromOldCopiesNeverAppendsToTheTimeline) {
-  OnSite(Shape::kCluster, [](ModelSite& site, ModelNode& leader) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kCluster, [](ModelSite& site, ModelNode& leader) {
     site.Pass(20);
     for (SiteNode& one : site.nodes) ModelSite::Kill(one);
     const Contents before = site.bucket.Objects();
@@ -490,13 +486,12 @@ TEST(ArchiverTest, StoreWithoutConditionalWritesIsRefused) {
 }
 
 TEST(ArchiverTest, BackupsOfAnotherDatabaseDoNotAdmitItsServer) {
-  OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
-    StartAndSettle(site);
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     SimStore store(site.bucket, node.machine);
-    const std::string other = "00000000-0000-4000-8000-000000000000";
-    EXPECT_EQ(RegisterLog(store, {{7, 0}, SourceKind::kBackups, other, 1}).ToString(), "ok");
+    EXPECT_EQ(RegisterLog(store, {{7, 0}, SourceKind::kBackups, kOtherDatabase, 1}).ToString(),
+              "ok");
     for (const SourceKind source : {SourceKind::kServer, SourceKind::kCluster}) {
-      EXPECT_THAT(RegisterLog(store, {{8, 0}, source, other, 2}).ToString(),
+      EXPECT_THAT(RegisterLog(store, {{8, 0}, source, kOtherDatabase, 2}).ToString(),
                   HasSubstr("the archive of another database"));
     }
   });
@@ -506,8 +501,7 @@ TEST(ArchiverTest, EmptyServerMayStartUntilTheArchiveHasABase) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     SimStore store(site.bucket, node.machine);
     EXPECT_EQ(MayStartEmpty(store).ToString(), "ok");
-    const LogDescription abandoned{
-        {7, 0}, SourceKind::kServer, "00000000-0000-4000-8000-000000000000", 1};
+    const LogDescription abandoned{{7, 0}, SourceKind::kServer, kOtherDatabase, 1};
     EXPECT_EQ(RegisterLog(store, abandoned).ToString(), "ok");
     EXPECT_EQ(MayStartEmpty(store).ToString(), "ok");
     StartAndSettle(site);

@@ -28,6 +28,9 @@
 
 namespace beachdb::archive::model {
 
+inline constexpr StoreFaults kUsualFaults{.latency_nanos = 20'000'000, .repeat_one_in = 20};
+inline constexpr const char* kOtherDatabase = "00000000-0000-4000-8000-000000000000";
+
 using Hazards = std::map<std::string, std::uint64_t>;
 
 enum class Shape : std::uint8_t { kServer, kCluster };
@@ -136,7 +139,7 @@ class ModelSite {
   std::uint64_t term_ = 0;
 
   StoreOutage outage_ = StoreOutage::kNone;
-  StoreFaults faults_{.latency_nanos = 20'000'000, .repeat_one_in = 20};
+  StoreFaults faults_ = kUsualFaults;
   std::int64_t clock_error_ms_ = 0;
   std::uint64_t clocks_are_right_after_ = 0;  // a position
 

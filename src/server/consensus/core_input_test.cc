@@ -19,8 +19,7 @@ using Result = Core::StepResult;
 
 // Returns a cluster that kA leads in term 2. Every node has committed its log, which ends at 4.
 TestCluster RunningCluster() {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.Write(kA, {1, 1});
   cluster.Tick(Core::kHeartbeatTicks);
   return cluster;

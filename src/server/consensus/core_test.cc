@@ -26,8 +26,7 @@ std::vector<RaftMessage> SentOfType(const TestNode& node, Type type) {
 }
 
 TEST(CoreTest, ALeaderIsElectedAndReplacedWithoutLosingEntries) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.Write(kA, {10, 0, 30});
   EXPECT_EQ(cluster.state(kA).apply_to, 5u);
   EXPECT_EQ(cluster.core(kA).Matched(kC), 5u);
@@ -49,8 +48,7 @@ TEST(CoreTest, ALeaderIsElectedAndReplacedWithoutLosingEntries) {
 
 TEST(CoreTest, LargeEntriesKeepTheirSizeAndTravelAlone) {
   constexpr std::uint32_t kHuge = 1300u << 20;
-  TestCluster cluster(MembersOf({kA, kB}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB});
   cluster.Write(kA, {1, kHuge, 1 << 20, 2});
   EXPECT_EQ(cluster.node(kB).log.at(4).size, kHuge);
   EXPECT_EQ(cluster.node(kB).log.at(5).size, 1u << 20);
@@ -73,8 +71,7 @@ TEST(CoreTest, ARestartedNodeMayApplyAllCommittedEntriesWithoutConfirmingAny) {
 }
 
 TEST(CoreTest, AnEntryIsAcknowledgedAndAppliedOnlyOnceItIsDurable) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.node(kB).syncs = false;
   cluster.Write(kA, {1});
   cluster.Write(kA, {1});
@@ -88,8 +85,7 @@ TEST(CoreTest, AnEntryIsAcknowledgedAndAppliedOnlyOnceItIsDurable) {
 }
 
 TEST(CoreTest, AReadIsConfirmedOnlyByAMajority) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.node(kB).connected = cluster.node(kC).connected = false;
   cluster.core(kA).Read(7);
   cluster.Settle();
@@ -103,8 +99,7 @@ TEST(CoreTest, AReadIsConfirmedOnlyByAMajority) {
 }
 
 TEST(CoreTest, LeadershipIsTransferredUnlessTheTargetMayNotCampaign) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.core(kB).SetCampaign(Core::Campaign::kForbidden);
   cluster.core(kA).Transfer(kB);
   cluster.Settle();
@@ -116,8 +111,7 @@ TEST(CoreTest, LeadershipIsTransferredUnlessTheTargetMayNotCampaign) {
 }
 
 TEST(CoreTest, ANodeThatMayNotCampaignStillVotes) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.node(kA).connected = false;
   cluster.core(kB).SetCampaign(Core::Campaign::kForbidden);
   cluster.Tick(kLongTicks, kB);
@@ -128,8 +122,7 @@ TEST(CoreTest, ANodeThatMayNotCampaignStillVotes) {
 TEST(CoreTest, AJoiningNodeGetsASnapshotAndThenEntries) {
   for (const std::uint64_t later : {0, 2}) {
     SCOPED_TRACE(later);
-    TestCluster cluster(MembersOf({kA}));
-    cluster.Elect(kA);
+    TestCluster cluster = ClusterLedByA({kA});
     cluster.Start({.id = kD});
     cluster.Change(kA, Core::Change::kMakeLearner, kD);
     cluster.Tick(Core::kHeartbeatTicks);
@@ -152,8 +145,7 @@ TEST(CoreTest, AJoiningNodeGetsASnapshotAndThenEntries) {
 }
 
 TEST(CoreTest, AFailedSnapshotIsRequestedAgain) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.node(kC).connected = false;
   cluster.Write(kA, {1, 2});
   cluster.core(kA).Compact(4);
@@ -167,7 +159,7 @@ TEST(CoreTest, AFailedSnapshotIsRequestedAgain) {
 
 TEST(CoreTest, EntriesThatASnapshotReplacesAreNeverApplied) {
   const Membership members = MembersOf({kA, kB, kC});
-  Core core({.id = kB, .term = 1, .base = {1, 1}, .commit = 1, .applied = 1, .members = members});
+  Core core(InitialOptions(kB, members));
   core.Step({.from = kA, .to = kB, .term = 2, .log_term = 1, .index = 1, .entries = {{2, 2}}});
   Ready ready;
   ASSERT_TRUE(core.TakeReady(ready));
@@ -198,8 +190,7 @@ TEST(CoreTest, Rule3ASoleVoterSendsNothingBeforeItsTermIsDurable) {
 }
 
 TEST(CoreTest, Rule4ASecondChangeIsRefusedUntilTheFirstIsApplied) {
-  TestCluster cluster(MembersOf({kA, kB}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB});
   cluster.node(kA).applies = false;
   ASSERT_TRUE(cluster.core(kA).ProposeChange(77));  // This entry changes only addresses.
   cluster.Settle();
@@ -215,8 +206,7 @@ TEST(CoreTest, Rule4ASecondChangeIsRefusedUntilTheFirstIsApplied) {
 
 TEST(CoreTest, Rule6ALeaderThatIsNoLongerAVoterStepsDown) {
   for (const Core::Change change : {Core::Change::kRemove, Core::Change::kMakeLearner}) {
-    TestCluster cluster(MembersOf({kA, kB}));
-    cluster.Elect(kA);
+    TestCluster cluster = ClusterLedByA({kA, kB});
     cluster.Change(kA, change, kA);
     EXPECT_EQ(cluster.state(kA).role, Role::kFollower);
     cluster.node(kA).connected = false;
@@ -228,8 +218,7 @@ TEST(CoreTest, Rule6ALeaderThatIsNoLongerAVoterStepsDown) {
 }
 
 TEST(CoreTest, Rule7ANodeWithAnUnsyncedLogDoesNotCampaign) {
-  TestCluster cluster(MembersOf({kA, kB, kC}));
-  cluster.Elect(kA);
+  TestCluster cluster = ClusterLedByA({kA, kB, kC});
   cluster.node(kB).syncs = false;
   cluster.Write(kA, {1});
   cluster.core(kB).Step({.type = Type::kTimeoutNow, .from = kA, .to = kB, .term = 2});
@@ -270,7 +259,7 @@ TEST(CoreTest, Rule8TheSeedDeterminesTheRun) {
 
 TEST(CoreTest, Rule8MessagesAreSortedByReceiver) {
   const Membership members = MembersOf({kA, kB, kC, kD, 5, 6, 7});
-  Core core({.id = kA, .term = 1, .base = {1, 1}, .commit = 1, .applied = 1, .members = members});
+  Core core(InitialOptions(kA, members));
   while (core.state().role == Role::kFollower) core.Tick();
   Ready ready;
   ASSERT_TRUE(core.TakeReady(ready));

@@ -31,6 +31,10 @@ inline Membership MembersOf(const std::vector<NodeId>& voters,
   return membership;
 }
 
+inline CoreOptions InitialOptions(NodeId id, const Membership& members) {
+  return {.id = id, .term = 1, .base = {1, 1}, .commit = 1, .applied = 1, .members = members};
+}
+
 struct TestNode {
   std::unique_ptr<Core> core;
   std::map<std::uint64_t, EntryOutline> log;  // by index
@@ -51,14 +55,7 @@ class TestCluster {
 
   // Starts every member from a snapshot at index 1 and term 1.
   explicit TestCluster(const Membership& members, std::uint64_t seed = 1) : seed_(seed) {
-    for (const Member& member : members.members) {
-      Start({.id = member.id,
-             .term = 1,
-             .base = {1, 1},
-             .commit = 1,
-             .applied = 1,
-             .members = members});
-    }
+    for (const Member& member : members.members) Start(InitialOptions(member.id, members));
   }
 
   // Starts or restarts a node.
@@ -178,5 +175,11 @@ class TestCluster {
   Ready ready_;
   std::string trace_;
 };
+
+inline TestCluster ClusterLedByA(const std::vector<NodeId>& voters) {
+  TestCluster cluster(MembersOf(voters));
+  cluster.Elect(kA);
+  return cluster;
+}
 
 }  // namespace beachdb::cluster

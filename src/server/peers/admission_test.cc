@@ -10,6 +10,10 @@ using testing::ElementsAre;
 
 const PeerSecurity kSecret = {.secret = "sixteen or more bytes"};
 
+std::unique_ptr<net::Stream> ConnectTo(SimNetwork& network, const TestNode& node) {
+  return *network.Connect({"127.0.0.1", node.port}, kSecond);
+}
+
 std::string Greeting(const Hello& hello) {
   return std::string(kMagic) + FrameOf(FrameType::kHello, EncodeHello(hello));
 }
@@ -73,7 +77,7 @@ PEERS_TEST(AdmissionTest, AStrangerIsToldWhatIsWrong, 1) {
        "different Raft groups"},
   };
   for (const auto& [input, reason] : cases) {
-    const auto stream = *network.Connect({"127.0.0.1", node.port}, kSecond);
+    const auto stream = ConnectTo(network, node);
     WriteAll(*stream, input);
     std::string answer;
     EXPECT_TRUE(nodes.RunUntil([&] { return !ReadAvailable(*stream, answer); }));
@@ -101,8 +105,7 @@ PEERS_TEST(AdmissionTest, TheWrongKindOfPortIsNamed, 1) {
 }
 
 PEERS_TEST(AdmissionTest, AProofCannotBeReflectedOrReplayed, 1) {
-  TestNode &a = nodes.Add({.node = 1, .security = kSecret}),
-           &b = nodes.Add({.node = 2, .security = kSecret});
+  TestNode &a = nodes.Add(1, kSecret), &b = nodes.Add(2, kSecret);
   const auto listener = *network.Listen({"127.0.0.1", 0});
   const std::string address = listener->address().ToString();
   a->SetTargets({{0, address}});
@@ -110,7 +113,7 @@ PEERS_TEST(AdmissionTest, AProofCannotBeReflectedOrReplayed, 1) {
   ASSERT_TRUE(nodes.RunUntil([&] { return (to_a = *listener->Accept()) != nullptr; }));
 
   // The test passes the hellos between the nodes, so that it obtains a proof that b would accept.
-  const auto to_b = *network.Connect({"127.0.0.1", b.port}, kSecond);
+  const auto to_b = ConnectTo(network, b);
   std::string from_a, from_b;
   const std::string hello = FrameOf(FrameType::kHello, AwaitPayload(nodes, *to_a, from_a, 0));
   WriteAll(*to_b, std::string(kMagic) + hello);
@@ -122,15 +125,14 @@ PEERS_TEST(AdmissionTest, AProofCannotBeReflectedOrReplayed, 1) {
 
   WriteAll(*to_a, proof);
   EXPECT_THAT(AwaitPayload(nodes, *to_a, from_a, 2), HasSubstr("different secrets"));
-  const auto again = *network.Connect({"127.0.0.1", b.port}, kSecond);
+  const auto again = ConnectTo(network, b);
   WriteAll(*again, std::string(kMagic) + hello + proof);
   EXPECT_THAT(AwaitPayload(nodes, *again, from_b = "", 1), HasSubstr("different secrets"));
   EXPECT_TRUE(nodes.Link(a, b));
 }
 
 PEERS_TEST(AdmissionTest, IdleConnectionsAreBoundedAndDoNotKeepPeersOut, 1) {
-  TestNode &a = nodes.Add({.node = 1, .security = kSecret}),
-           &b = nodes.Add({.node = 2, .security = kSecret});
+  TestNode &a = nodes.Add(1, kSecret), &b = nodes.Add(2, kSecret);
   nodes.round_nanos = 50 * kMilli;
   std::vector<std::unique_ptr<net::Stream>> idle;
   const auto still_open = [&] {
@@ -138,9 +140,7 @@ PEERS_TEST(AdmissionTest, IdleConnectionsAreBoundedAndDoNotKeepPeersOut, 1) {
     std::erase_if(idle, [&](const auto& stream) { return !ReadAvailable(*stream, ignored); });
     return idle.size();
   };
-  while (idle.size() < Admission::kIncomingMax + 10) {
-    idle.push_back(*network.Connect({"127.0.0.1", b.port}, kSecond));
-  }
+  while (idle.size() < Admission::kIncomingMax + 10) idle.push_back(ConnectTo(network, b));
   ASSERT_TRUE(nodes.Link(a, b));
   EXPECT_EQ(still_open(), Admission::kIncomingMax - 1);
   nodes.RunFor(3200 * kMilli);
@@ -153,8 +153,7 @@ PEERS_TEST(AdmissionTest, AnUnansweredAcceptanceBlocksOthersOnlyForASecond, 1) {
   std::vector<std::unique_ptr<net::Stream>> streams;
   // Plays an arbiter that never answers. An acceptance has a payload, and a rejection has none.
   const auto is_accepted = [&] {
-    net::Stream& stream =
-        *streams.emplace_back(*network.Connect({"127.0.0.1", node.port}, kSecond));
+    net::Stream& stream = *streams.emplace_back(ConnectTo(network, node));
     WriteAll(stream, Greeting({.sender = {{kCluster}, 1}}) + FrameOf(FrameType::kProof, ""));
     std::string bytes;
     return !AwaitPayload(nodes, stream, bytes, 2).empty();

@@ -26,8 +26,7 @@ std::string FailureOf(const Result<T>& result) {
 PEERS_TEST(ChannelTest, MessagesTravelBetweenThreadsBesideALink, 2) {
   const PeerSecurity security{.secret = "sixteen or more bytes"};
   for (const NodeId opener : {1, 3}) {
-    TestNode &a = nodes.Add({.node = opener, .security = security}),
-             &b = nodes.Add({.node = 2, .security = security});
+    TestNode &a = nodes.Add(opener, security), &b = nodes.Add(2, security);
     ASSERT_TRUE(nodes.Link(a, b));
     const auto channel = *OpenChannel(network, nodes, b, a.self, security);
     ASSERT_NE(b.channel, nullptr);

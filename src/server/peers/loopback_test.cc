@@ -36,10 +36,8 @@ TEST(PeerLoopbackTest, TlsIsMutualAndMismatchesAreNamed) {
   const PeerSecurity untrusted = NewTlsSecurity();
   TestNodes nodes(net::PosixNetwork());
   nodes.round_nanos = kMilli;
-  TestNode &a = nodes.Add({.node = 1, .security = tls}),
-           &b = nodes.Add({.node = 2, .security = tls});
-  a.Dial(b);
-  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  TestNode &a = nodes.Add(1, tls), &b = nodes.Add(2, tls);
+  ASSERT_TRUE(nodes.Link(a, b, kRealTimeout));
   a->Send(2, Priority::kBulk, Pattern(3u << 20));
   ASSERT_TRUE(nodes.RunUntil([&] { return !b.messages.empty(); }, kRealTimeout));
   EXPECT_TRUE(b.messages[0] == Pattern(3u << 20));
@@ -53,8 +51,7 @@ TEST(PeerLoopbackTest, TlsIsMutualAndMismatchesAreNamed) {
                {tls, untrusted, "check peer-ca"},
                {anonymous, tls, "check peer-ca"}};
   for (const auto& c : cases) {
-    TestNode &from = nodes.Add({.node = 3, .security = c.from}),
-             &to = nodes.Add({.node = 4, .security = c.to});
+    TestNode &from = nodes.Add(3, c.from), &to = nodes.Add(4, c.to);
     from.Dial(to);
     ASSERT_TRUE(nodes.RunUntil([&] { return !from.warnings.empty() && !to.warnings.empty(); },
                                kRealTimeout));
@@ -73,7 +70,7 @@ TEST(PeerLoopbackTest, ACertificateMustMatchTheAdvertisedHostInBothDirections) {
   TestNodes nodes(net::PosixNetwork());
   for (const char* advertised : {"127.0.0.2:1", "shop.example:1", "no://host", "/a/path"}) {
     for (const bool impostor_dials : {true, false}) {
-      TestNode& honest = nodes.Add({.node = 1, .security = tls});
+      TestNode& honest = nodes.Add(1, tls);
       TestNode& impostor = nodes.Add({.node = 2, .security = tls, .advertised = advertised});
       TestNode &from = impostor_dials ? impostor : honest, &to = impostor_dials ? honest : impostor;
       from->SetTargets({{0, fmt::format("127.0.0.1:{}", to.port)}});
@@ -91,10 +88,8 @@ TEST(PeerLoopbackTest, ACertificateMustMatchTheAdvertisedHostInBothDirections) {
 TEST(PeerLoopbackTest, ADiallerClosesItsLinkWhenItNoLongerTrustsThePeer) {
   const PeerSecurity tls = NewTlsSecurity();
   TestNodes nodes(net::PosixNetwork());
-  TestNode &a = nodes.Add({.node = 1, .security = tls}),
-           &b = nodes.Add({.node = 2, .security = tls});
-  a.Dial(b);
-  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  TestNode &a = nodes.Add(1, tls), &b = nodes.Add(2, tls);
+  ASSERT_TRUE(nodes.Link(a, b, kRealTimeout));
   net::TlsContext(*tls.tls_client).Replace(*NewTlsSecurity().tls_client);
   EXPECT_TRUE(nodes.RunUntil([&] { return a.downs > 0; }, kRealTimeout));
 }
@@ -180,8 +175,7 @@ TEST(PeerLoopbackTest, ARoundCostsOneWriteOneWaitAndOneRead) {
   ObservedNetwork network;
   TestNodes nodes(network);
   TestNode &a = nodes.Add({1}), &b = nodes.Add({2});
-  a.Dial(b);
-  ASSERT_TRUE(nodes.AwaitLink(a, b, kRealTimeout));
+  ASSERT_TRUE(nodes.Link(a, b, kRealTimeout));
   for (const Priority priority : {Priority::kUrgent, Priority::kBulk, Priority::kUrgent}) {
     a->Send(2, priority, "request");
     b->Send(1, priority, "reply");

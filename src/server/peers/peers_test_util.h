@@ -80,6 +80,9 @@ class TestNodes {
                                        nodes_.size(), node.logger, node);
     return node;
   }
+  TestNode& Add(NodeId node, const PeerSecurity& security) {
+    return Add({.node = node, .security = security});
+  }
 
   std::uint64_t Now() { return network_.clock().MonotonicNanos(); }
 
@@ -100,9 +103,9 @@ class TestNodes {
   bool AwaitLink(const TestNode& a, const TestNode& b, std::uint64_t nanos = 2 * kSecond) {
     return RunUntil([&] { return a->IsLinked(b.self.node) && b->IsLinked(a.self.node); }, nanos);
   }
-  bool Link(const TestNode& from, const TestNode& to) {
+  bool Link(const TestNode& from, const TestNode& to, std::uint64_t nanos = 2 * kSecond) {
     from.Dial(to);
-    return AwaitLink(from, to);
+    return AwaitLink(from, to, nanos);
   }
 
   std::uint64_t round_nanos = 5 * kMilli;

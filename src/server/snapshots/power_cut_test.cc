@@ -170,7 +170,8 @@ class UnusedEngineTest : public testing::TestWithParam<bool> {
   Status Clean(Environment& environment) {
     return RemoveOldEngines(environment, "/b", {"/b/" + own_, {5}, 1, 10});
   }
-  void ExpectTableIsSetAside() {
+  void ExpectCleaningSetsTableAside(Environment& environment) {
+    EXPECT_TRUE(Clean(environment).ok());
     const std::vector<std::string> aside = NamesWith(disk_, "old-engine-");
     ASSERT_EQ(aside.size(), 1u);
     EXPECT_TRUE(std::ranges::any_of(*disk_.List("/b/" + aside[0]), [](const std::string& name) {
@@ -189,22 +190,19 @@ INSTANTIATE_TEST_SUITE_P(AtTheTopOrNot, UnusedEngineTest, testing::Bool());
 TEST_P(UnusedEngineTest, AnIncompleteDatabaseIsSetAside) {
   Create(5, 3);
   ASSERT_TRUE(disk_.RemoveFile(path_ + "/CURRENT").ok());
-  EXPECT_TRUE(Clean(world_).ok());
-  ExpectTableIsSetAside();
+  ExpectCleaningSetsTableAside(world_);
 }
 
 TEST_P(UnusedEngineTest, ANewerDatabaseOfAnotherClusterIsSetAside) {
   Create(6, 20);
-  EXPECT_TRUE(Clean(world_).ok());
-  ExpectTableIsSetAside();
+  ExpectCleaningSetsTableAside(world_);
 }
 
 TEST_P(UnusedEngineTest, ADatabaseWithAnIoErrorIsSetAside) {
   Create(5, 3);
   EnvironmentOver<FaultFileSystem> failing(world_);
   failing.files().Inject({.ops = {FileOp::kRead}, .name = "MANIFEST"});
-  EXPECT_TRUE(Clean(failing).ok());
-  ExpectTableIsSetAside();
+  ExpectCleaningSetsTableAside(failing);
 }
 
 TEST_P(UnusedEngineTest, AnInterruptedRemovalIsCompleted) {

@@ -122,6 +122,11 @@ class ModelLog {
     StoreSegment(std::move(builder).Finish(PointAt(position_)));
   }
 
+  void CommitAndUpload(std::uint64_t batches) {
+    Commit(batches);
+    Upload();
+  }
+
   // Commits batches that never reach the archive.
   void Gap() {
     Upload();
@@ -140,8 +145,7 @@ class ModelLog {
     const std::string folder = directory_ + "-base-" + std::to_string(number);
     ASSERT_TRUE(db_.Checkpoint(folder).ok());
     BaseRecord record{id_, number, position_, 0, 0, {}};
-    Commit(meanwhile);
-    Upload();
+    CommitAndUpload(meanwhile);
     record.time_ms = now_ms_;
     for (const SegmentHeader& segment : segments_) {
       if (segment.after.position < record.position) record.segment = segment.after.position;

@@ -25,8 +25,7 @@ ModelState FillBucket(SimBucket& bucket) {
   SimDisk disk;
   RestoreSite::Run(disk, bucket, 1, [&](RestoreSite& site) {
     ModelLog model(site.world, site.store, "/db", {0xa1, 0}, SourceKind::kCluster);
-    model.Commit(6);
-    model.Upload();
+    model.CommitAndUpload(6);
     state = model.state();
   });
   return state;

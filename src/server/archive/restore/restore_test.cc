@@ -55,10 +55,7 @@ TEST(ArchiveRestoreTest, ALongReplayIsCompactedWithoutLosingExpiredKeys) {
   RestoreSite::Run(1, [](RestoreSite& site) {
     ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kServer);
     const ModelState first = model.state();
-    for (std::size_t i = 0; i < RequestWindow::kRequestsMax + 20; ++i) {
-      model.Commit(8);
-      model.Upload();
-    }
+    for (std::size_t i = 0; i < RequestWindow::kRequestsMax + 20; ++i) model.CommitAndUpload(8);
     EXPECT_TRUE(site.Gives({}, model.state()));
     EXPECT_TRUE(site.Gives({.base = 1}, first));
   });
@@ -67,8 +64,7 @@ TEST(ArchiveRestoreTest, ALongReplayIsCompactedWithoutLosingExpiredKeys) {
 TEST(ArchiveRestoreTest, ARestoredClusterStartsAsANewClusterOrAsAServer) {
   RestoreSite::Run(1, [](RestoreSite& site) {
     ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kCluster);
-    model.Commit(5);
-    model.Upload();
+    model.CommitAndUpload(5);
     ASSERT_TRUE(site.Restore({}, "/r").ok());
     const Options options = ModelDbOptions(site.world);
     {
@@ -84,10 +80,7 @@ TEST(ArchiveRestoreTest, ARestoredClusterStartsAsANewClusterOrAsAServer) {
 TEST(ArchiveRestoreTest, EachFailedRequestFailsTheRestoreWhichCanBeRepeated) {
   RestoreSite::Run(1, [](RestoreSite& site) {
     ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kServer);
-    for (int i = 0; i < 3; ++i) {
-      model.Commit(2);
-      model.Upload();
-    }
+    for (int i = 0; i < 3; ++i) model.CommitAndUpload(2);
     for (int failing = 0;; ++failing) {
       int seen = 0;
       site.store.BeforeRequest([&](const StoreRequest&) {
@@ -140,8 +133,7 @@ TEST(ArchiveRestoreTest, OverlappingSegmentsApplyEachBatchOnce) {
     std::vector<std::string> parts;
     std::vector<std::uint64_t> starts;
     for (int i = 0; i < 4; ++i) {
-      model.Commit(2);
-      model.Upload();
+      model.CommitAndUpload(2);
       starts.push_back(model.segments().back().after.position);
       parts.push_back(site.bucket.Get(SegmentName(kLog, starts.back())).value());
     }
@@ -175,8 +167,7 @@ TEST(ArchiveRestoreTest, EachTimelineAndEachBackupRestoresItsOwnState) {
     EXPECT_TRUE(site.Gives({.time_ms = backups.now_ms() - 1}, first_backup));
 
     ModelLog old(site.world, site.store, "/a", kLog, SourceKind::kCluster);
-    old.Commit(5);
-    old.Upload();
+    old.CommitAndUpload(5);
     const ModelLog copy(site.world, site.store, "/b", {0xb2, 0}, SourceKind::kServer,
                         old.now_ms() + 100);
     EXPECT_TRUE(site.Gives({}, copy.state()));

@@ -24,19 +24,12 @@ namespace beachdb::archive {
 struct RestoreSite {
   static constexpr std::uint64_t kNowMs = ModelLog::kStartMs + 86'400'000;
 
-  RestoreSite(SimWorld& sim_world, SimBucket& sim_bucket)
-      : world(sim_world),
-        bucket(sim_bucket),
-        faulty(sim_world),
-        network(sim_world),
-        store(sim_bucket, sim_world) {}
-
   // Runs `body` in a new simulation on `disk`.
   static void Run(SimDisk& disk, SimBucket& objects, std::uint64_t seed,
                   const std::function<void(RestoreSite&)>& body) {
     SimWorld simulation(disk, seed, SimWorld::Threads::kInterleaved);
     simulation.Run([&] {
-      RestoreSite site(simulation, objects);
+      RestoreSite site{simulation, objects};
       body(site);
     });
   }
@@ -78,9 +71,9 @@ struct RestoreSite {
 
   SimWorld& world;
   SimBucket& bucket;
-  FaultEnvironment faulty;  // the environment of the restores
-  SimNetwork network;
-  SimStore store;
+  FaultEnvironment faulty{world};  // the environment of the restores
+  SimNetwork network{world};
+  SimStore store{bucket, world};
   int restores = 0;
 };
 

@@ -24,8 +24,7 @@ constexpr LogId kLog{0xa1, 0};
 void AddTwoRanges(ModelLog& model) {
   const auto add_segment = [&] {
     model.Wait(2);
-    model.Commit(2);
-    model.Upload();
+    model.CommitAndUpload(2);
   };
   for (int range = 0; range < 2; ++range) {
     add_segment();

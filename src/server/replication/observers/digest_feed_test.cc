@@ -3,7 +3,6 @@
 #include "replication/observers/digest_feed.h"
 
 #include <cstdint>
-#include <cstdlib>
 #include <deque>
 #include <memory>
 #include <string>
@@ -17,10 +16,10 @@
 #include "io/environment_over.h"
 #include "replication/observers/digest_entry.h"
 #include "replication/observers/digest_subscription.h"
-#include "service/keyspace.h"
 #include "service/notify/tracking.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
+#include "tests/support/test_world.h"
 
 namespace beachdb::cluster::digest_feed_test {
 namespace {
@@ -280,8 +279,7 @@ TEST_F(DigestFeedTest, NoDigestPassesTheSealWithoutNamingIt) {
 }
 
 TEST_F(DigestFeedTest, EveryMessageArrivesOnceAndInOrderWhateverIsLost) {
-  const char* const given = std::getenv("BEACHDB_SEED");
-  const std::uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : 1;
+  const std::uint64_t seed = SeedFromEnvironment(1);
   SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(seed));
   Random random(seed);
   std::vector<std::string> published;

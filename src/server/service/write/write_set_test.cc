@@ -174,14 +174,10 @@ TEST_F(WriteSetTest, ACounterThatIsReadAndWrittenOftenEntersTheBatchAtMostTwice)
 TEST_F(WriteSetTest, RewindRunsRollbackHooksNewestFirstAndDropsTheirCommitHooks) {
   std::string calls;
   const auto add_hook = [&](char name) {
-    writes.AddHook({.on_commit =
-                        [&calls, name] {
-                          calls += {'+', name};
-                        },
-                    .on_rollback =
-                        [&calls, name] {
-                          calls += {'-', name};
-                        }});
+    const auto note = [&](const std::string& sign) {
+      return [&calls, call = sign + name] { calls += call; };
+    };
+    writes.AddHook({.on_commit = note("+"), .on_rollback = note("-")});
   };
   add_hook('a');
   const WriteSet::Mark mark = writes.mark();

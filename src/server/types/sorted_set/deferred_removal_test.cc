@@ -1,7 +1,6 @@
 #include "types/sorted_set/deferred_removal.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <functional>
 #include <map>
 #include <string>
@@ -12,7 +11,6 @@
 
 #include "base/try.h"
 #include "tests/support/campaign_seeds.h"
-#include "types/member_records.h"
 #include "types/memory_records_test_util.h"
 #include "types/sorted_set/sorted_set.h"
 

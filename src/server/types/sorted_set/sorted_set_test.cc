@@ -256,19 +256,14 @@ TEST(SortedSetTest, PopsSeeTheChangesBetweenThem) {
       const auto at = sorted.begin() + static_cast<std::ptrdiff_t>(rank);
       const ScoredName member = *at, added = {member.first, "new" + std::to_string(step)};
       std::vector<ScoredName> seen;
-      ASSERT_TRUE(ChangeSortedSet(records,
-                                  [&](SortedSet& set) -> Status {
-                                    if (choice == 0) return set.Add(added.second, added.first);
-                                    if (choice > 1)
-                                      return set.RemoveRanks(
-                                          {rank, rank + 1},
-                                          forward ? ScanOrder::kForward : ScanOrder::kReverse,
-                                          AppendingTo(seen));
-                                    RETURN_IF_ERROR(set.Remove(member.second));
-                                    return OkStatus();
-                                  })
-                      .ok())
-          << step;
+      const ScanOrder order = forward ? ScanOrder::kForward : ScanOrder::kReverse;
+      const auto change = [&](SortedSet& set) -> Status {
+        if (choice == 0) return set.Add(added.second, added.first);
+        if (choice > 1) return set.RemoveRanks({rank, rank + 1}, order, AppendingTo(seen));
+        RETURN_IF_ERROR(set.Remove(member.second));
+        return OkStatus();
+      };
+      ASSERT_TRUE(ChangeSortedSet(records, change).ok()) << step;
       ASSERT_TRUE(choice <= 1 || seen == std::vector{member}) << step;
       choice == 0 ? sorted.insert(std::lower_bound(sorted.begin(), sorted.end(), added), added)
                   : sorted.erase(at);
