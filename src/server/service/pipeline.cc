@@ -7,7 +7,6 @@
 
 #include "base/try.h"
 #include "protocol/words.h"
-#include "service/keyspace.h"
 #include "service/session/cursors.h"
 #include "service/write/watches.h"
 
@@ -126,7 +125,7 @@ Status Pipeline::ReserveFor(const Pipeline& other, std::size_t i, std::size_t mo
                  other.SizeOf(i) + args * PrefixOf(0, "").size() + more_bytes);
 }
 
-void Pipeline::Append(Command command, Arguments args, Keys keys) {
+void Pipeline::Append(Command command, Arguments args, KeyForm form) {
   std::size_t bytes = args.size() * PrefixOf(0, "").size();
   for (const std::string_view arg : args) bytes += arg.size();
   EnsureByteCapacity(bytes);
@@ -143,7 +142,7 @@ void Pipeline::Append(Command command, Arguments args, Keys keys) {
       key = key_indexes.After(i);
       if (command.looks_up) lookups_.push_back(static_cast<std::uint32_t>(args_.size()));
       const std::string_view prefix = PrefixOf(command.database, args[i]);
-      if (keys == Keys::kAsSent && !prefix.empty())
+      if (form == KeyForm::kAsSent && !prefix.empty())
         bytes_.insert(bytes_.end(), prefix.begin(), prefix.end());
     }
     bytes_.insert(bytes_.end(), args[i].begin(), args[i].end());
@@ -153,16 +152,16 @@ void Pipeline::Append(Command command, Arguments args, Keys keys) {
 }
 
 void Pipeline::Add(Command command, Arguments args) {
-  Append(std::move(command), args, Keys::kAsSent);
+  Append(std::move(command), args, KeyForm::kAsSent);
 }
 
 void Pipeline::AddStored(Command command, Arguments args) {
-  Append(std::move(command), args, Keys::kAsStored);
+  Append(std::move(command), args, KeyForm::kAsStored);
 }
 
 void Pipeline::AddAllOf(const Pipeline& other) {
   for (const Command& command : other.commands_)
-    Append(command, other.ArgsOf(command), Keys::kAsStored);
+    Append(command, other.ArgsOf(command), KeyForm::kAsStored);
 }
 
 void Pipeline::SetShard(std::shared_ptr<Shard> target) {

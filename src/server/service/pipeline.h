@@ -29,6 +29,7 @@
 #include "service/auth/login.h"
 #include "service/cold_read.h"
 #include "service/command_spec.h"
+#include "service/keyspace.h"
 #include "service/limits/budget.h"
 #include "service/limits/work.h"
 #include "service/write/wait.h"
@@ -250,8 +251,7 @@ class Pipeline {
 
  private:
   enum class State : std::uint32_t { kWaiting, kTaken, kAbandoned };
-  enum class Keys : std::uint8_t { kAsSent, kAsStored };
-  void Append(Command command, Arguments args, Keys keys);
+  void Append(Command command, Arguments args, KeyForm form);
   // Moves bytes_ to a buffer of this capacity, and points args_ at the new buffer.
   void SetByteCapacity(std::size_t capacity);
   // Grows the argument buffer bytes_ if it has no space for another `bytes` bytes.
