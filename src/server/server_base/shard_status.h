@@ -139,7 +139,6 @@ struct ShardingStatus {
     ShardNumber number = 0;
     NodeId leader = 0;  // 0 if no live node says that it leads in the latest term
     std::uint64_t term = 0;
-    std::uint64_t led_ms = 0;  // for how long this node has known that leader
     std::uint64_t revision = 0;
     std::vector<ShardMember> members = {};
     bool is_sealed = false;  // The shard has split, and is not retired yet.

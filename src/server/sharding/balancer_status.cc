@@ -231,14 +231,12 @@ ShardingStatus DescribeShards(const ShardMap& map, const BalancerOptions& option
                             .report = node.report});
   }
   for (const auto& [number, shard] : map.shards()) {
-    status.shards.push_back(
-        {.number = number,
-         .leader = shard.leader,
-         .term = shard.term,
-         .led_ms = shard.leader == 0 ? 0 : (map.now() - shard.leader_since) / kStatusNanosPerMs,
-         .revision = shard.revision,
-         .members = shard.members,
-         .is_sealed = shard.is_sealed});
+    status.shards.push_back({.number = number,
+                             .leader = shard.leader,
+                             .term = shard.term,
+                             .revision = shard.revision,
+                             .members = shard.members,
+                             .is_sealed = shard.is_sealed});
   }
   std::ranges::stable_sort(status.shards, {}, [](const ShardingStatus::Shard& shard) {
     return cluster::SlotsOf(shard.number).first;
