@@ -1,26 +1,18 @@
 #include "archive/text_object.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include <fmt/format.h>
 
 #include "base/crc32c.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "objects/ascii.h"
 
 namespace beachdb::archive {
 namespace {
 
 constexpr std::uint64_t kTextObjectVersion = 1;
-
-std::optional<std::uint64_t> ParseAllDigits(std::string_view text, int base) {
-  std::uint64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const std::from_chars_result parsed = std::from_chars(text.data(), end, number, base);
-  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
-  return number;
-}
 
 // Verifies the checksum in the last line, and returns the text before that line.
 Result<std::string_view> WithoutEndLine(std::string_view text) {
@@ -48,18 +40,18 @@ Result<std::string_view> WithoutEndLine(std::string_view text) {
 
 std::optional<std::uint64_t> ParsePlainNumber(std::string_view text) {
   if (text.size() > 1 && text.front() == '0') return std::nullopt;
-  return ParseAllDigits(text, 10);
+  return objects::WholeNumber(text);
 }
 
 std::optional<std::uint64_t> ParsePaddedNumber(std::string_view text) {
   if (text.size() != 20) return std::nullopt;
-  return ParseAllDigits(text, 10);
+  return objects::WholeNumber(text);
 }
 
 std::optional<std::uint64_t> ParseHexDigits(std::string_view text, std::size_t digits) {
   if (text.size() != digits || text.find_first_not_of("0123456789abcdef") != std::string_view::npos)
     return std::nullopt;
-  return ParseAllDigits(text, 16);
+  return objects::WholeNumber(text, 16);
 }
 
 std::string_view TakeField(std::string_view& text, char separator) {
