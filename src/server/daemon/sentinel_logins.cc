@@ -1,32 +1,15 @@
 #include "daemon/sentinel_logins.h"
 
-#include "base/try.h"
+#include <memory>
 
 namespace beachdb::server {
 
-SentinelLogins::~SentinelLogins() {
-  {
-    MutexLock lock(mu_);
-    stopping_ = true;
-  }
-  changed_.NotifyAll();
-  thread_.reset();
-}
-
-Status SentinelLogins::Start() {
-  ASSIGN_OR_RETURN(thread_, network_.Start("beachd-sent-pw", [this] { Run(); }));
-  return OkStatus();
-}
-
 void SentinelLogins::Add(std::string_view peer, std::uint64_t connection, SentinelLogin login) {
-  MutexLock lock(mu_);
-  queued_.emplace(KeyOf(peer, connection), std::move(login));
-  changed_.NotifyAll();
+  pool_.Add(std::make_shared<Check>(Check{std::string(peer), connection, std::move(login)}));
 }
 
-void SentinelLogins::Cancel(std::string_view peer, std::uint64_t connection) {
-  MutexLock lock(mu_);
-  queued_.erase(KeyOf(peer, connection));
+void SentinelLogins::Cancel(std::uint64_t connection) {
+  pool_.CancelIf([&](const Check& check) { return check.connection == connection; });
 }
 
 std::vector<SentinelLogins::Verdict> SentinelLogins::TakeResults() {
@@ -34,25 +17,13 @@ std::vector<SentinelLogins::Verdict> SentinelLogins::TakeResults() {
   return std::exchange(results_, {});
 }
 
-std::optional<std::pair<std::uint64_t, SentinelLogin>> SentinelLogins::Take() {
-  MutexLock lock(mu_);
-  while (queued_.empty() && !stopping_) network_.Wait(mu_, changed_);
-  if (stopping_) return std::nullopt;
-  const auto next_host = queued_.upper_bound({latest_host_, UINT64_MAX});
-  auto check = queued_.extract(next_host == queued_.end() ? queued_.begin() : next_host);
-  latest_host_ = check.key().first;
-  return std::pair(check.key().second, std::move(check.mapped()));
-}
-
-void SentinelLogins::Run() {
-  while (const auto check = Take()) {
-    service::UserRef user = users_.Verify(check->second.user, check->second.password);
-    {
-      MutexLock lock(mu_);
-      results_.push_back({check->first, std::move(user)});
-    }
-    on_result_();
+void SentinelLogins::Verify(const Check& check) {
+  service::UserRef user = users_.Verify(check.login.user, check.login.password);
+  {
+    MutexLock lock(mu_);
+    results_.push_back({check.connection, std::move(user)});
   }
+  on_result_();
 }
 
 }  // namespace beachdb::server

@@ -7,9 +7,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
-#include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +14,7 @@
 
 #include "base/mutex.h"
 #include "daemon/sentinel_session.h"
+#include "http/host_pool.h"
 #include "net/network.h"
 #include "service/auth/users.h"
 
@@ -31,35 +29,32 @@ class SentinelLogins {
 
   // `on_result` is called on the verifying thread after each check.
   SentinelLogins(net::Network& network, service::Users& users, std::function<void()> on_result)
-      : network_(network), users_(users), on_result_(std::move(on_result)) {}
-  ~SentinelLogins();  // Waits for the running check and discards the queued ones.
+      : users_(users),
+        on_result_(std::move(on_result)),
+        pool_(network, [this](const auto& check) { Verify(*check); }) {}
 
-  Status Start();
+  Status Start() { return pool_.Start("beachd-sent-pw", 1); }
   // Queues a check. A connection, whose address is `peer`, may have only one at a time.
-  void Add(std::string_view peer, std::uint64_t connection, SentinelLogin login) EXCLUDES(mu_);
-  void Cancel(std::string_view peer, std::uint64_t connection) EXCLUDES(mu_);
+  void Add(std::string_view peer, std::uint64_t connection, SentinelLogin login);
+  void Cancel(std::uint64_t connection);
   std::vector<Verdict> TakeResults() EXCLUDES(mu_);
 
  private:
-  using Key = std::pair<std::string, std::uint64_t>;  // the client's host and the connection
+  struct Check {
+    std::string_view host() const { return HostOfPeer(peer); }
 
-  static Key KeyOf(std::string_view peer, std::uint64_t connection) {
-    return {std::string(peer.substr(0, peer.rfind(':'))), connection};
-  }
-  // Waits for the next check and returns it. Returns nullopt when the object is being destroyed.
-  std::optional<std::pair<std::uint64_t, SentinelLogin>> Take() EXCLUDES(mu_);
-  void Run() EXCLUDES(mu_);
+    std::string peer;
+    std::uint64_t connection;
+    SentinelLogin login;
+  };
 
-  net::Network& network_;
+  void Verify(const Check& check) EXCLUDES(mu_);
+
   service::Users& users_;
   const std::function<void()> on_result_;
   Mutex mu_;
-  CondVar changed_;
-  std::map<Key, SentinelLogin> queued_ GUARDED_BY(mu_);
-  std::string latest_host_ GUARDED_BY(mu_);
   std::vector<Verdict> results_ GUARDED_BY(mu_);
-  bool stopping_ GUARDED_BY(mu_) = false;
-  std::unique_ptr<net::Thread> thread_;
+  HostPool<Check> pool_;  // It comes last, because its destructor waits for the running check.
 };
 
 }  // namespace beachdb::server

@@ -135,7 +135,7 @@ void SentinelServer::Settle(Connections::iterator connection) {
 }
 
 void SentinelServer::Close(Connections::iterator connection) {
-  logins_->Cancel(connection->second.peer(), connection->first);
+  logins_->Cancel(connection->first);
   connections_.erase(connection);
 }
 
