@@ -127,6 +127,10 @@ class Aftermath {
     const auto names = disk_.List(kSimDirectory);
     if (!names.ok()) return Require("list: " + names.error().ToString());
     for (const std::string& name : *names) {
+      // A creation that was cut just before CURRENT is set aside, but a WAL file never is.
+      if (name.find(".set-aside") != std::string::npos && name.find(".wal") == std::string::npos) {
+        continue;
+      }
       const auto file = ParseFileName(name);
       if (!file) return Require("a file that nobody knows: " + name);
       const bool noise = recording_.oracle.noise;

@@ -69,6 +69,7 @@ std::string FindOrphan(SimDisk& disk, const Db& db, const CutPolicy& policy) {
   const auto names = disk.List(kSimDirectory);
   if (!names.ok()) return "list: " + names.error().ToString();
   for (const std::string& name : *names) {
+    if (name.ends_with(".wal.set-aside")) return "a leftover was set aside: " + name;
     const auto file = ParseFileName(name);
     if (file && file->type == FileType::kTable && !live.contains(file->number)) {
       return "an orphan was not removed: " + name;

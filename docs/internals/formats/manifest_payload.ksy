@@ -39,7 +39,21 @@ types:
             24: varint  # removed value table
             26: added_value_table
             28: dropped_references
+            29: flushed_logs
         doc: 2 is the name of the comparator.
+  flushed_logs:
+    seq:
+      - id: first_covered
+        type: varint
+      - id: logs
+        type: flushed_log
+        repeat: eos
+  flushed_log:
+    seq:
+      - id: number
+        type: varint
+      - id: created
+        type: varint
   removed_table:
     seq:
       - id: level

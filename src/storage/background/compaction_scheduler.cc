@@ -308,6 +308,8 @@ Status CompactionScheduler::InstallTables(const std::vector<FileMetadata>& table
   const std::uint64_t started = jobs_.engine.clock.MonotonicNanos();
   VersionEdit edit;
   edit.last_seqno = last_seqno;
+  // The empty list tells recovery that these seqnos come from no WAL file.
+  edit.flushed_logs = FlushedLogs{jobs_.tree.manifest_state().log_number, {}};
   Event event{.kind = EventKind::kIngest, .output_level = 0};
   {
     MutexLock lock(jobs_.mu);

@@ -11,6 +11,7 @@ PinnedTables::PinnedTables(EngineContext& context, LsmTree& tree) : context_(&co
     hold_ = tree.TakeCurrent();
     state_ = tree.manifest_state();
   } while (hold_->version != state_.version);
+  state_.flushed_logs = nullptr;  // A copy of the tables has no WAL files.
   file_number_ = tree.NewFileNumber();
 }
 

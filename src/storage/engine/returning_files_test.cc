@@ -1,4 +1,5 @@
 // Tests that files which are missing for one open are not destroyed when they return.
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -6,9 +7,11 @@
 
 #include <gtest/gtest.h>
 
+#include "base/random.h"
 #include "beachdb/db.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
+#include "tests/support/campaign_seeds.h"
 
 namespace beachdb::returning_files_test {
 namespace {
@@ -80,6 +83,37 @@ class ReturningFilesTest : public testing::Test {
     return logs;
   }
 
+  // Returns the WAL files that hold `text`.
+  Files LogsWith(std::string_view text) {
+    Files logs = Read(".wal");
+    std::erase_if(logs,
+                  [&](const auto& log) { return log.second.find(text) == std::string::npos; });
+    return logs;
+  }
+  // Opens the database, does random work, writes `last`, and then closes it or kills the process.
+  void Work(Random& random, std::string_view last, bool is_killed) {
+    Files crashed;
+    {
+      Db db = Db::Open("/db", options_).value();
+      ASSERT_TRUE(db.SetChangeRetention(random.OneIn(3) ? 1u << 20 : 0).ok());
+      for (std::uint64_t steps = random.Uniform(6); steps > 0; --steps) {
+        ASSERT_TRUE(db.Put("conch", "worn").ok());
+        ASSERT_TRUE(random.OneIn(2) || db.Flush().ok());
+        ASSERT_TRUE(!random.OneIn(4) || db.CompactRange().ok());
+      }
+      // A checkpoint takes a file number without an edit, so the next open may assign it again.
+      for (std::uint64_t copies = random.Uniform(4); copies > 0; --copies) {
+        ASSERT_TRUE(db.Checkpoint("/copy-" + std::to_string(++copies_)).ok());
+      }
+      ASSERT_TRUE(db.Put("conch", last).ok());
+      if (!is_killed) return;
+      crashed = Read();
+    }
+    TakeAway("");
+    Return(crashed);
+  }
+
+  int copies_ = 0;
   SimDisk disk_;
   SimWorld world_{disk_, 1, SimWorld::Threads::kInline};
   const Options options_{.log = [](LogLevel, std::string_view) {}, .environment = &world_};
@@ -167,10 +201,50 @@ TEST_F(ReturningFilesTest, TheSecondOfTwoLogsIsSetAsideIfItReturnsAlone) {
   EXPECT_EQ(NotSetAside(second), std::vector<std::string>());
 }
 
+TEST_F(ReturningFilesTest, AfterAnyWorkAReturningLogIsKeptAndLeftoversAreRemoved) {
+  CampaignSeeds seeds(100);
+  while (const auto seed = seeds.Next()) {
+    SCOPED_TRACE("replay: BEACHDB_SEED=" + std::to_string(*seed) +
+                 " engine_test --gtest_filter='ReturningFilesTest.AfterAnyWork*'");
+    Random random(*seed);
+    if (random.OneIn(2)) Work(random, "early", random.OneIn(2));
+    Work(random, "missing", true);
+    const Files missing = LogsWith("missing");
+    ASSERT_EQ(missing.size(), 1u);
+    const std::string& name = missing.begin()->first;
+    TakeAway(name);
+    while (random.OneIn(3)) Work(random, "later", random.OneIn(2));
+    Work(random, "latest", random.OneIn(2));
+    // The returning file must not replace one with unflushed writes.
+    ASSERT_TRUE(!LogsWith("latest").contains(name) || Db::Open("/db", options_).ok());
+    Return(missing);
+
+    const bool opens = Db::Open("/db", options_).ok();
+    ASSERT_TRUE(opens ? NotSetAside(missing).empty() : Read(name) == missing) << name;
+    TakeAway(name);
+    Db db = Db::Open("/db", options_).value();
+    ASSERT_EQ(*db.Get("conch"), "latest");
+    ASSERT_TRUE(db.SetChangeRetention(0).ok());
+    ASSERT_EQ(Read(".wal").size(), 0u);
+    ASSERT_TRUE(db.Close().ok());
+    TakeAway("");
+  }
+}
+
+TEST_F(ReturningFilesTest, TheManifestForgetsLogsThatAreGone) {
+  {
+    Db db = Db::Open("/db", options_).value();
+    for (int i = 0; i < 50; ++i) ASSERT_TRUE(db.Put("conch", "spiral").ok() && db.Flush().ok());
+    ASSERT_TRUE(db.CompactRange().ok());
+  }
+  ASSERT_TRUE(Db::Open("/db", options_).ok());
+  EXPECT_LT(Read("MANIFEST").begin()->second.size(), 250u);
+}
+
 TEST_F(ReturningFilesTest, TheIdentityAndTheManifestOfAUsedDatabaseAreSetAside) {
   OpenAndCrash("conch");
   Files away = TakeAway("CURRENT");
-  away.merge(TakeAway(".wal"));
+  for (const char* part : {".wal", "EVENTS", "RESERVE"}) away.merge(TakeAway(part));
   Files kept = Read("MANIFEST");
   kept.merge(Read("IDENTITY"));
   EXPECT_EQ(*Db::Open("/db", options_)->Get("conch"), std::nullopt);
@@ -200,7 +274,8 @@ TEST_F(ReturningFilesTest, InterruptedCreationsDoNotPileUpFiles) {
     for (int start = 0; start < 10; ++start) {
       TakeAway("CURRENT");
       TakeAway("RESERVE");
-      if (!was_used) TakeAway("EVENTS");
+      TakeAway("EVENTS");
+      if (!was_used) Return({{Read("MANIFEST").begin()->first, "BEACHMAN"}});
       ASSERT_TRUE(Db::Open("/db", options_).ok());
     }
     EXPECT_EQ(Read(".set-aside").size(), was_used ? 8u : 0u);

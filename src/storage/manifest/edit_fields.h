@@ -4,7 +4,7 @@
 //
 // Even tags mark required fields, so a reader must reject a file that has an even tag it does not
 // know. Odd tags mark optional fields, which a reader may skip. When you add a field, the next free
-// even tag is 30 and the next free odd tag is 25.
+// even tag is 30 and the next free odd tag is 31.
 #pragma once
 
 #include <cstdint>
@@ -35,6 +35,7 @@ inline constexpr std::uint32_t kDeadNote = 23;
 inline constexpr std::uint32_t kRemovedValues = 24;
 inline constexpr std::uint32_t kAddedValues = 26;
 inline constexpr std::uint32_t kDroppedReferences = 28;
+inline constexpr std::uint32_t kFlushedLogs = 29;
 }  // namespace edit_tag
 
 // These functions encode and decode the facts that the manifest records for every kind of table.

@@ -283,10 +283,24 @@ Status Manifest::Append(std::string_view payload) {
   return OkStatus();
 }
 
+// A forgotten file cannot reappear after a power cut, because Rotate syncs the directory before the
+// shorter list takes effect.
+void Manifest::ForgetRemovedLogs() {
+  if (state_.flushed_logs == nullptr || state_.flushed_logs->logs.empty()) return;
+  const auto names = fs_.List(directory_);
+  if (!names.ok()) return;  // The next rotation tries again.
+  auto kept = std::make_shared<FlushedLogs>(*state_.flushed_logs);
+  std::erase_if(kept->logs, [&](const LogId& log) {
+    return !std::ranges::binary_search(*names, LogName(log.number));
+  });
+  state_.flushed_logs = std::move(kept);
+}
+
 // Writes a new MANIFEST that begins with a snapshot of the state, and then points CURRENT at it.
 // Each step is durable before the next begins, so after a crash CURRENT names a complete MANIFEST,
 // either the old or the new one. The other MANIFEST is left behind unused.
 Status Manifest::Rotate() {
+  ForgetRemovedLogs();
   const std::uint64_t number = NewFileNumber();
   const std::string path = JoinPath(directory_, ManifestName(number));
   const std::string bytes = Encode(clock_, {database_, number}, state_, next_file_number_.load());

@@ -129,6 +129,8 @@ class Manifest {
   // unchanged. If that is not certain, the function sets broken_, so that all further edits are
   // rejected.
   Status Rotate();
+  // Drops the WAL files that no longer exist from state_.flushed_logs.
+  void ForgetRemovedLogs();
   // Makes the recovered MANIFEST durable and opens it for appends.
   Status Confirm();
   Status MakeReady(File& file, std::string_view bytes, std::uint64_t number,

@@ -301,6 +301,10 @@ void Dumper::DumpEdit(const VersionEdit& edit) const {
              .Number("values", count.values)
              .Number("value_bytes", count.bytes));
   }
+  if (!edit.flushed_logs) return;
+  for (const LogId& log : edit.flushed_logs->logs) {
+    Show(DumpLine::PartOf("flushed").Number("log", log.number));
+  }
 }
 
 void Dumper::AddUp(const VersionEdit& edit, std::uint64_t offset) {

@@ -38,13 +38,14 @@ Status TakeSnapshotField(FieldReader& in, ManifestSnapshot& out) {
 std::vector<std::string> EncodeSnapshot(const ManifestState& state, std::uint64_t next_file_number,
                                         std::size_t record_bytes) {
   // Split the list of tables into edits of about `record_bytes` each. The first edit also carries
-  // the log number, next file number, last seqno and durable index.
+  // the log number, next file number, last seqno, durable index and flushed WAL files.
   std::vector<std::string> parts;
   VersionEdit part;
   part.log_number = state.log_number;
   part.next_file_number = next_file_number;
   part.last_seqno = state.last_seqno;
   part.durable_index = state.durable_index;
+  if (state.flushed_logs != nullptr) part.flushed_logs = *state.flushed_logs;
   std::size_t part_bytes = 0;
   const auto note_added = [&](const FileMetadata& file) {
     part_bytes += sizeof(FileMetadata) + file.smallest.size() + file.largest.size();

@@ -1,5 +1,6 @@
 #include "manifest/manifest_state.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,7 +32,25 @@ StateBuilder::StateBuilder(const ManifestState& base, std::uint64_t next_file_nu
 Status StateBuilder::Apply(const VersionEdit& edit) {
   RETURN_IF_ERROR(ApplyNumbers(edit));
   for (const FileMetadata* file : AddedFiles(edit)) RETURN_IF_ERROR(CheckAgainstNumbers(*file));
+  ApplyFlushedLogs(edit);
   return version_.Apply(edit);
+}
+
+void StateBuilder::ApplyFlushedLogs(const VersionEdit& edit) {
+  if (!edit.flushed_logs) {
+    if (!edit.log_number) return;
+    flushed_logs_.reset();
+    numbers_.flushed_logs = nullptr;
+    return;
+  }
+  if (!flushed_logs_) {
+    flushed_logs_ = numbers_.flushed_logs != nullptr ? *numbers_.flushed_logs : *edit.flushed_logs;
+  }
+  auto& logs = flushed_logs_->logs;
+  for (const LogId& log : edit.flushed_logs->logs) {
+    const auto at = std::ranges::lower_bound(logs, log);
+    if (at == logs.end() || *at != log) logs.insert(at, log);
+  }
 }
 
 Status StateBuilder::CheckAgainstNumbers(const FileMetadata& file) const {
@@ -60,6 +79,7 @@ Status StateBuilder::ApplyNumbers(const VersionEdit& edit) {
 ManifestState StateBuilder::Finish() && {
   ManifestState state = std::move(numbers_);
   state.version = std::move(version_).Finish();
+  if (flushed_logs_) state.flushed_logs = std::make_shared<FlushedLogs>(*std::move(flushed_logs_));
   return state;
 }
 

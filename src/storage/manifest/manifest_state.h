@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "beachdb/result.h"
 #include "manifest/version.h"
@@ -17,6 +18,8 @@ struct ManifestState {
   Seqno last_seqno = 0;
   std::uint64_t durable_index = 0;
   std::uint32_t features = 0;  // incompatible feature bits of the file header; never cleared
+  // The flushed WAL files that may still exist, or nullptr if the MANIFEST has no such list.
+  std::shared_ptr<const FlushedLogs> flushed_logs = nullptr;
 };
 
 // Applies edits to a ManifestState. This class checks each edit both before the edit is written and
@@ -45,10 +48,12 @@ class StateBuilder {
 
  private:
   Status ApplyNumbers(const VersionEdit& edit);
+  void ApplyFlushedLogs(const VersionEdit& edit);
   Status CheckAgainstNumbers(const FileMetadata& file) const;
 
   VersionBuilder version_;
-  ManifestState numbers_;  // holds the counters; its `version` is unused
+  ManifestState numbers_;                    // holds the counters; its `version` is unused
+  std::optional<FlushedLogs> flushed_logs_;  // replaces the list of numbers_ if it is set
   std::uint64_t next_file_number_ = 1;
 };
 

@@ -134,5 +134,21 @@ TEST(ManifestSnapshotTest, ASnapshotWithoutOneOfItsNumbersIsCorruption) {
   EXPECT_FALSE(DecodeSnapshot("").ok());
 }
 
+TEST(ManifestStateTest, FlushedLogsAddUpUntilAnOlderReleaseSetsTheLogNumber) {
+  ManifestState state;
+  const auto apply = [&](const VersionEdit& edit) {
+    StateBuilder builder(state, 100);
+    EXPECT_TRUE(builder.Apply(DecodeVersionEdit(EncodeVersionEdit(edit)).value()).ok());
+    state = std::move(builder).Finish();
+  };
+  apply({.log_number = 3, .flushed_logs = FlushedLogs{2, {{3, 70}}}});
+  apply({.log_number = 6, .flushed_logs = FlushedLogs{3, {{3, 70}, {5, 60}}}});
+  apply({.last_seqno = 9});
+  ASSERT_NE(state.flushed_logs, nullptr);
+  EXPECT_EQ(*state.flushed_logs, (FlushedLogs{2, {{3, 70}, {5, 60}}}));
+  apply({.log_number = 8});
+  EXPECT_EQ(state.flushed_logs, nullptr);
+}
+
 }  // namespace
 }  // namespace beachdb::manifest_state_test

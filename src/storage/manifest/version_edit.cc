@@ -67,6 +67,32 @@ void PutDeadNote(std::string& out, std::size_t i, const FileMetadata& file) {
   PutField(out, edit_tag::kDeadNote, contents);
 }
 
+void PutFlushedLogs(std::string& out, const FlushedLogs& flushed) {
+  std::string contents;
+  PutVarint64(contents, flushed.from);
+  for (const LogId& log : flushed.logs) {
+    PutVarint64(contents, log.number);
+    PutVarint64(contents, log.created_micros);
+  }
+  PutField(out, edit_tag::kFlushedLogs, contents);
+}
+
+Status TakeFlushedLogs(FieldReader& in, std::optional<FlushedLogs>& out) {
+  if (out.has_value()) return in.Damage("the list of flushed logs is there twice");
+  FlushedLogs& flushed = out.emplace();
+  RETURN_IF_ERROR(in.TakeVarint("first covered log", flushed.from));
+  while (!in.contents().empty()) {
+    LogId log;
+    RETURN_IF_ERROR(in.TakeVarint("file number", log.number));
+    RETURN_IF_ERROR(in.TakeVarint("creation time", log.created_micros));
+    if (!flushed.logs.empty() && log <= flushed.logs.back()) {
+      return in.Damage("the flushed logs are not in ascending order");
+    }
+    flushed.logs.push_back(log);
+  }
+  return OkStatus();
+}
+
 Status TakeLevel(FieldReader& in, int& level) {
   std::uint64_t number = 0;
   RETURN_IF_ERROR(in.TakeVarint("level", number));
@@ -244,6 +270,7 @@ std::string EncodeVersionEdit(const VersionEdit& edit) {
   PutReferenceFields(out, edit);
   for (std::size_t i = 0; i < edit.added.size(); ++i) PutDeadNote(out, i, edit.added[i].file);
   PutValueTableFields(out, edit);
+  if (edit.flushed_logs) PutFlushedLogs(out, *edit.flushed_logs);
   return out;
 }
 
@@ -268,6 +295,8 @@ Status TakeEditField(FieldReader& in, VersionEdit& edit) {
       return TakeAdded(in, edit.added);
     case edit_tag::kDeadNote:
       return TakeDeadNote(in, edit.added);
+    case edit_tag::kFlushedLogs:
+      return TakeFlushedLogs(in, edit.flushed_logs);
     default:
       return TakeValueField(in, edit);
   }

@@ -5,6 +5,7 @@
 // It is plain data, which any thread may copy and read.
 #pragma once
 
+#include <compare>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -20,6 +21,21 @@ namespace beachdb {
 
 // File numbers stay below this limit, so that the file number counter cannot overflow.
 inline constexpr std::uint64_t kMaxFileNumber = std::uint64_t{1} << 62;
+
+// Identifies a WAL file. The number alone does not, because the number of a file that is missing
+// during a recovery may be assigned again.
+struct LogId {
+  std::uint64_t number = 0;
+  std::uint64_t created_micros = 0;  // from the file's header
+  friend std::strong_ordering operator<=>(const LogId&, const LogId&) = default;
+};
+
+// Lists WAL files whose writes have reached tables. Recovery needs this evidence to delete one.
+struct FlushedLogs {
+  std::uint64_t from = 0;   // The list says nothing about files with lower numbers.
+  std::vector<LogId> logs;  // in ascending order
+  friend bool operator==(const FlushedLogs&, const FlushedLogs&) = default;
+};
 
 struct VersionEdit {
   struct Added {
@@ -50,6 +66,9 @@ struct VersionEdit {
   std::vector<std::uint64_t> removed_values = {};  // file numbers
   std::vector<ValueTable> added_values = {};
   ReferenceCounts dropped_references = {};  // the values of these references are now dead
+  // The WAL files to add to ManifestState::flushed_logs. An edit that sets log_number without this
+  // field, as releases up to 0.4.0 do, discards that list.
+  std::optional<FlushedLogs> flushed_logs = {};
 
   friend bool operator==(const VersionEdit&, const VersionEdit&) = default;
 };

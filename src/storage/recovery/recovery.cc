@@ -75,9 +75,10 @@ Status WriteIdentity(const EngineContext& context, std::string_view name, std::s
   return context.fs.WriteFileSynced(PathOf(context, name), line, "identity_sync");
 }
 
-// Returns whether the directory has something that an interrupted creation does not leave. This is
-// a file that is created after CURRENT, or one of `manifests` with more than an empty snapshot.
-Result<bool> ShowsUse(const EngineContext& context, const std::vector<std::string>& manifests) {
+// Returns whether the earlier database may have accepted writes. That requires a file that is
+// created after CURRENT, or one of `manifests` with at least the size of an empty snapshot.
+Result<bool> MayHaveBeenUsed(const EngineContext& context,
+                             const std::vector<std::string>& manifests) {
   for (const std::string_view name : {kEventsName, kReserveName}) {
     ASSIGN_OR_RETURN(const bool exists, context.fs.Exists(PathOf(context, name)));
     if (exists) return true;
@@ -87,7 +88,7 @@ Result<bool> ShowsUse(const EngineContext& context, const std::vector<std::strin
     const std::string empty =
         Manifest::Encode(context.clock, {context.database, number}, {}, number + 1);
     ASSIGN_OR_RETURN(const std::uint64_t size, context.fs.FileSize(PathOf(context, name)));
-    if (size > empty.size()) return true;
+    if (size >= empty.size()) return true;
   }
   return false;
 }
@@ -150,7 +151,7 @@ Status ClearEarlierTry(EngineContext& context) {
     RETURN_IF_ERROR(RefuseUsedManifest(context, file->number));
     leftovers.push_back(name);
   }
-  ASSIGN_OR_RETURN(const bool was_used, ShowsUse(context, leftovers));
+  ASSIGN_OR_RETURN(const bool was_used, MayHaveBeenUsed(context, leftovers));
   if (was_used) return SetAsideEarlierDatabase(context, *contents, leftovers);
   for (const std::string& name : leftovers) RemoveOrphan(context, name);
   return OkStatus();
@@ -343,12 +344,14 @@ Result<RecoveryReport> ReplayInto(EngineContext& context, const ManifestState& s
 // kNoSpace, the database is unchanged.
 Result<RecoveryReport> ReplayIntoTables(EngineContext& context, Executor& executor, LsmTree& tree,
                                         const std::vector<std::uint64_t>& logs,
-                                        std::uint64_t log_number, Event& event) {
+                                        const std::vector<LogId>& ids, std::uint64_t log_number,
+                                        Event& event) {
   const ManifestState state = tree.manifest_state();
   Replay replay(context, executor, tree, logs, Replay::Target::kTables);
   ASSIGN_OR_RETURN(RecoveryReport report, ReplayInto(context, state, logs, replay));
   VersionEdit edit = replay.TakeEdit();
   edit.log_number = log_number;
+  edit.flushed_logs = FlushedLogs{state.log_number, ids};
   edit.last_seqno = std::max(state.last_seqno, report.last_seqno);
   edit.durable_index = std::max(state.durable_index, report.applied_index);
   event.outputs.clear();
@@ -378,6 +381,7 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
                       .unflushed = {}};
   ASSIGN_OR_RETURN(const std::vector<std::uint64_t> logs, ListLogs(context, state.log_number));
   if (logs.empty()) return recovered;
+  ASSIGN_OR_RETURN(const std::vector<LogId> ids, IdentifyLogsToReplay(context, state, logs));
   // Allocate a file number that separates the existing WAL files, which all have lower numbers,
   // from the WAL files that will be created later.
   recovered.log_number = tree.NewFileNumber();
@@ -385,10 +389,10 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
   const std::uint64_t started = context.clock.MonotonicNanos();
 
   Result<RecoveryReport> report =
-      ReplayIntoTables(context, executor, tree, logs, recovered.log_number, event);
+      ReplayIntoTables(context, executor, tree, logs, ids, recovered.log_number, event);
   if (IsNoSpace(report)) {
     RETURN_IF_ERROR(RemoveOrphans(context, tree));
-    report = ReplayIntoTables(context, executor, tree, logs, recovered.log_number, event);
+    report = ReplayIntoTables(context, executor, tree, logs, ids, recovered.log_number, event);
   }
   if (IsNoSpace(report)) {
     context.logger.Warning(
@@ -398,6 +402,7 @@ Result<Recovered> ReplayLogs(EngineContext& context, Executor& executor, LsmTree
     Replay replay(context, executor, tree, logs, Replay::Target::kMemTables);
     report = ReplayInto(context, state, logs, replay);
     recovered.unflushed = replay.TakeHeld();
+    for (MemTableRun& run : recovered.unflushed) run.replayed_logs = ids;
   }
   RETURN_IF_ERROR(report);
   recovered.last_seqno = std::max(state.last_seqno, report->last_seqno);
@@ -464,33 +469,19 @@ Status SetAsideLog(const EngineContext& context, const std::string& name) {
   if (is_taken) return Error(Code::kInvalidArgument, aside + " already exists");
   RETURN_IF_ERROR(DisposeOf(context, name, aside));
   context.logger.Warning(PathOf(context, name) + " was missing when the database was opened " +
-                         "earlier, so the database lacks its writes: the file is now " + aside);
+                         "earlier, so the database may lack its writes: the file is now " + aside);
   return OkStatus();
 }
 
-// Removes obsolete WAL files, but sets those aside that were never replayed.
-void DisposeOfLogs(EngineContext& context, const ManifestState& state,
-                   const std::set<std::uint64_t>& logs) {
-  const auto leave_alone = [&](const std::string& name, const Error& error) {
-    context.logger.Warning(name + " is left alone: " + error.message());
-  };
-  UnreplayedLogs unreplayed(context, state);
-  std::vector<std::string> kept;
-  for (const std::uint64_t number : logs) {
-    const Result<bool> is_kept = unreplayed.Includes(number);
-    if (!is_kept.ok()) {
-      leave_alone(LogName(number), is_kept.error());
-    } else if (*is_kept) {
-      kept.push_back(LogName(number));
-    } else {
-      RemoveOrphan(context, LogName(number));
-    }
-  }
-  // A file may be the only evidence for the next one, so the newest file is renamed first.
-  for (; !kept.empty(); kept.pop_back()) {
-    const Status renamed = SetAsideLog(context, kept.back());
-    if (!renamed.ok()) leave_alone(kept.back(), renamed.error());
-  }
+// Returns whether the obsolete WAL file `number` must not be removed. It sets the file aside if the
+// file was never replayed.
+bool PreserveLog(EngineContext& context, const ManifestState& state, std::uint64_t number) {
+  const Result<bool> is_unreplayed = IsUnreplayed(context, state, number);
+  if (is_unreplayed.ok() && !*is_unreplayed) return context.retained_logs.Keep(number);
+  const std::string name = LogName(number);
+  const Status aside = is_unreplayed.ok() ? SetAsideLog(context, name) : is_unreplayed.error();
+  if (!aside.ok()) context.logger.Warning(name + " is left alone: " + aside.error().message());
+  return true;
 }
 
 }  // namespace
@@ -513,7 +504,6 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
     return OkStatus();
   }
   const FileOwner owner(context);
-  std::set<std::uint64_t> logs;
   for (const std::string& name : *names) {
     const auto file = ParseFileName(name);
     if (!file) continue;
@@ -522,19 +512,14 @@ Status RemoveOrphans(EngineContext& context, LsmTree& tree) {
                          (file->type == FileType::kManifest && file->number != manifest) ||
                          file->type == FileType::kTemporary;
     if (!unnamed) continue;
-    if (file->type == FileType::kLog && context.retained_logs.Keep(file->number)) continue;
     const auto ours = owner.IsOurs(name, *file);
     if (!ours.ok() || !*ours) {
       context.logger.Info(name + " does not belong to this database: left alone");
       continue;
     }
-    if (file->type == FileType::kLog) {
-      logs.insert(file->number);
-    } else {
-      RemoveOrphan(context, name);
-    }
+    if (file->type == FileType::kLog && PreserveLog(context, state, file->number)) continue;
+    RemoveOrphan(context, name);
   }
-  DisposeOfLogs(context, state, logs);
   NoteIngestedTables(context, *state.version, owner.ingested(), *names);
   return OkStatus();
 }

@@ -9,6 +9,14 @@
 #include "base/try.h"
 
 namespace beachdb {
+namespace {
+
+std::vector<LogId> LogsOf(const MemTableRun& run) {
+  if (run.log == nullptr) return run.replayed_logs;
+  return {{run.log->number(), run.log->created_micros()}};
+}
+
+}  // namespace
 
 LsmTree::LsmTree(std::unique_ptr<Manifest> manifest, TableCache& tables)
     : tables_(tables), manifest_(std::move(manifest)) {
@@ -104,6 +112,7 @@ Status LsmTree::InstallFlush(std::vector<FileMetadata> tables, std::vector<Value
   edit.added_values = std::move(values);
   {
     MutexLock lock(mu_);
+    edit.flushed_logs = FlushedLogs{durable_.log_number, LogsOf(waiting_.front())};
     const MemTableRun& flushed = waiting_.front();
     const MemTableRun& next = waiting_.size() > 1 ? waiting_[1] : active_;
     edit.log_number = next.log_number;

@@ -59,6 +59,7 @@ struct MemTableRun {
   std::shared_ptr<LogWriter> log;
   std::uint64_t log_number = 0;     // a lower bound on the numbers of this memtable's WAL files
   std::vector<std::uint64_t> logs;  // numbers of the WAL files that hold this memtable's data
+  std::vector<LogId> replayed_logs = {};  // identifies those files if the memtable was recovered
   // The seqno of the memtable's last write, and the highest WriteOptions::applied_index of its
   // writes. Both are set when the memtable becomes immutable.
   Seqno last_seqno = 0;

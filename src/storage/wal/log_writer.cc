@@ -128,7 +128,7 @@ Status LogWriter::WriteHeaderBlock(std::uint64_t created_micros, std::uint32_t f
   header.magic = kWalMagic;
   header.incompatible_features = features;
   header.identity = identity_;
-  header.created_micros = created_micros;
+  header.created_micros = created_micros_ = created_micros;
   std::string block = EncodeFileHeader(header);
   block.resize(kLogStageStart, '\0');
   // FAILPOINT: wal_header_write

@@ -187,6 +187,7 @@ class LogWriter {
   void Close();
 
   std::uint64_t number() const { return identity_.number; }
+  std::uint64_t created_micros() const { return created_micros_; }  // as in the file's header
   const std::string& path() const { return path_; }
   std::uint64_t capacity() const { return capacity_; }
   // Returns the current size of the file in bytes.
@@ -243,6 +244,7 @@ class LogWriter {
   Status SyncFailure() const;
 
   const FileIdentity identity_;
+  std::uint64_t created_micros_ = 0;  // constant once Create or Recycle has returned
   const RecordWriter records_;
   const std::uint64_t capacity_;
   // OpenLanes sets path_ and counts_links_.

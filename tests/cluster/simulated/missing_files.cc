@@ -115,7 +115,8 @@ Paths DrawAbsentPaths(SimDisk& disk, Random& random) {
 }
 
 // IDENTITY and a MANIFEST without any other evidence are what a crash leaves of a database's
-// creation, and the engine removes them. This function makes them absent with the rest.
+// creation, and the engine sets them aside. The node would then need an operator to rename them
+// back, so this function makes them absent with the rest.
 void AvoidLookingLikeACrash(SimDisk& disk, Paths& absent) {
   for (const char* evidence : {"/db/NODE", "/db/NODE.lock", "/db/CURRENT"}) {
     if (disk.Has(evidence) && std::ranges::count(absent, evidence) == 0) return;

@@ -182,6 +182,9 @@ function* payloadLines(fields) {
       value_bytes: dropped.bytes.value,
     };
   }
+  for (const {logs} of all(29)) {
+    for (const log of logs) yield {line: 'flushed', log: log.number.value};
+  }
 }
 
 function referenceFields(counted) {
