@@ -36,13 +36,15 @@ Result<Db> OpenStandalone(const std::string& directory, Options options) {
 
 }  // namespace
 
-Result<bool> HasUserKeys(const Db& db) {
+Result<bool> HasUserKeys(const Db& db, std::uint64_t now_ms) {
   Iterator keys = db.NewIterator();
   keys.SkipValues();
-  keys.SeekToFirst();
-  while (keys.Valid() && keys.key().starts_with(kStatePrefix)) keys.Next();
+  for (keys.SeekToFirst(); keys.Valid(); keys.Next()) {
+    const bool has_expired = keys.expires_at_ms() != 0 && keys.expires_at_ms() <= now_ms;
+    if (!has_expired && !keys.key().starts_with(kStatePrefix)) return true;
+  }
   RETURN_IF_ERROR(keys.status());
-  return keys.Valid();
+  return false;
 }
 
 Result<std::optional<NodeIdentity>> ReadNodeIdentity(FileSystem& fs, const std::string& directory) {

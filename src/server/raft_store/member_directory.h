@@ -79,7 +79,8 @@ Status BecomeMember(FileSystem& fs, const std::string& directory, Db& db,
                     const NodeIdentity& identity);
 
 // Returns whether the database has a key other than those of the cluster's own state.
-Result<bool> HasUserKeys(const Db& db);
+// A key does not count if it has expired by the database's clock or by `now_ms`.
+Result<bool> HasUserKeys(const Db& db, std::uint64_t now_ms = 0);
 
 // Returns whether `directory` holds a database with any key, and changes nothing. Returns
 // kCorruption if it holds only part of a database, as after an unfinished restore.

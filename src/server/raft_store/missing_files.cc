@@ -224,17 +224,12 @@ Status CheckVoteExists(FileSystem& fs, const std::string& directory, const NodeI
 }
 
 Status CheckHasNoOwnKeys(const Db& db, const std::string& path, std::uint64_t wall_ms) {
-  Iterator keys = db.NewIterator();
-  keys.SkipValues();
-  for (keys.SeekToFirst(); keys.Valid(); keys.Next()) {
-    const bool has_expired = keys.expires_at_ms() != 0 && keys.expires_at_ms() <= wall_ms;
-    if (has_expired || keys.key().starts_with(kStatePrefix)) continue;
-    return Error(Code::kCorruption,
-                 path +
-                     " holds keys that have not come from this node's cluster: move that database "
-                     "away, or start with an empty directory");
-  }
-  return keys.status();
+  ASSIGN_OR_RETURN(const bool has_keys, HasUserKeys(db, wall_ms));
+  if (!has_keys) return OkStatus();
+  return Error(Code::kCorruption,
+               path +
+                   " holds keys that have not come from this node's cluster: move that database "
+                   "away, or start with an empty directory");
 }
 
 Result<bool> HoldsOnlyAnId(FileSystem& fs, const std::string& directory) {

@@ -143,9 +143,7 @@ class StoppedMember {
     if (node_.unfinished == Unfinished::kNone) RETURN_IF_ERROR(PrepareToLeave(report));
     RETURN_IF_ERROR(Begin(Unfinished::kLeave));
     ASSIGN_OR_RETURN(Db db, ApplyAndRemoveLog());
-    std::string state_end(kStatePrefix);
-    ++state_end.back();
-    RETURN_IF_ERROR(db.DeleteRange(kStatePrefix, state_end));
+    RETURN_IF_ERROR(db.DeleteRange(kStatePrefix, kStateEnd));
     RETURN_IF_ERROR(db.Flush());
     RETURN_IF_ERROR(db.Close());
     RETURN_IF_ERROR(MoveDatabaseToTop());
@@ -538,8 +536,7 @@ Status Leave(const std::string& directory, const Options& options) {
 }
 
 Result<Rejoined> Rejoin(const std::string& directory, const Options& options) {
-  ASSIGN_OR_RETURN(StoppedMember member, StoppedMember::Lock(directory, options));
-  return member.Rejoin(0);
+  return RejoinAs(directory, options, 0);
 }
 
 Result<Rejoined> RejoinAs(const std::string& directory, const Options& options, NodeId node) {

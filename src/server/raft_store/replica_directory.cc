@@ -54,6 +54,21 @@ Status LinkTree(FileSystem& fs, const std::string& from, const std::string& to) 
   return SyncReplicaFolder(fs, to);
 }
 
+Result<Db> OpenReplicaDatabase(const ReplicaDirectory& replica, Options options) {
+  options.create_if_missing = false;
+  options.log_owner = LogOwner::kCaller;
+  return Db::Open(replica.path, options);
+}
+
+// Makes `state` durable in the database, and creates the log and the vote that continue it.
+Status StoreFirstState(Environment& environment, const ReplicaDirectory& replica, Db& db,
+                       const AppliedState& state) {
+  RETURN_IF_ERROR(ResetAppliedState(db, state));
+  RETURN_IF_ERROR(db.Flush());
+  return CreateRaftFiles(environment, replica.path, {replica.cluster, replica.shard},
+                         state.position, VoteOwner(replica.node, kFirstGeneration));
+}
+
 Status FinishReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
                      std::uint32_t version) {
   RETURN_IF_ERROR(BecomeMember(
@@ -77,11 +92,8 @@ Status CreateRaftFiles(Environment& environment, const std::string& directory, G
 Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string& parent_directory,
                                 const Options& options) {
   Environment& environment = *options.environment;
-  Options existing = options;
-  existing.create_if_missing = false;
-  existing.log_owner = LogOwner::kCaller;
   // No key with a TTL is read here, so compactions expire none by the system clock.
-  ASSIGN_OR_RETURN(Db db, Db::Open(child.path, existing));
+  ASSIGN_OR_RETURN(Db db, OpenReplicaDatabase(child, options));
   ASSIGN_OR_RETURN(const AppliedState parent, ReadAppliedState(db));
   if (parent.cluster != child.cluster || !parent.seal ||
       (parent.seal->seal.lower != child.shard && parent.seal->seal.upper != child.shard)) {
@@ -92,10 +104,7 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
   const AppliedState state = FirstStateOf(child, *parent.seal, parent.members.version);
   if (parent.seal->is_retired || state.members.Find(child.node) == nullptr) return false;
 
-  RETURN_IF_ERROR(ResetAppliedState(db, state));
-  RETURN_IF_ERROR(db.Flush());
-  RETURN_IF_ERROR(CreateRaftFiles(environment, child.path, {child.cluster, child.shard},
-                                  state.position, VoteOwner(child.node, kFirstGeneration)));
+  RETURN_IF_ERROR(StoreFirstState(environment, child, db, state));
   RETURN_IF_ERROR(InheritClock(environment.file_system(), parent_directory, child.path));
   RETURN_IF_ERROR(FinishReplica(environment.file_system(), child, db, state.members.version));
   return true;
@@ -104,21 +113,16 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
 Status MakeRestoredDirectory(const ReplicaDirectory& replica, const Layout& layout,
                              const Options& options) {
   Environment& environment = *options.environment;
-  Options existing = options;
-  existing.create_if_missing = false;
-  existing.log_owner = LogOwner::kCaller;
-  ASSIGN_OR_RETURN(Db db, Db::Open(replica.path, existing));
+  ASSIGN_OR_RETURN(Db db, OpenReplicaDatabase(replica, options));
   ASSIGN_OR_RETURN(const AppliedState old, ReadAppliedState(db));
   const LogPosition start{db.AppliedIndex() + 1, 1};
   // A key that has expired must not reappear.
   const std::uint64_t time_ms = std::max(old.time_ms, environment.clock().WallMicros() / 1000);
   const Membership members{
       {Member{replica.node, true, {}, kFirstGeneration}}, kShardsVersion, kFirstGeneration};
-  RETURN_IF_ERROR(ResetAppliedState(db, {replica.cluster, start, time_ms, members,
-                                         ShardRecord{replica.shard, layout, start.index}}));
-  RETURN_IF_ERROR(db.Flush());
-  RETURN_IF_ERROR(CreateRaftFiles(environment, replica.path, {replica.cluster, replica.shard},
-                                  start, VoteOwner(replica.node, kFirstGeneration)));
+  const AppliedState state{replica.cluster, start, time_ms, members,
+                           ShardRecord{replica.shard, layout, start.index}};
+  RETURN_IF_ERROR(StoreFirstState(environment, replica, db, state));
   return FinishReplica(environment.file_system(), replica, db, kShardsVersion);
 }
 
