@@ -228,7 +228,9 @@ bool Connection::BeginRuns() {
       }
       break;
     }
-    if (loop_.stopping_since && session_.CloseInsteadOfFailing(*pipeline_)) continue;
+    if (loop_.stopping_since && !dispatcher_.holds_replies_of(*pipeline_) &&
+        session_.CloseInsteadOfFailing(*pipeline_))
+      continue;
     if ((paused_until_ != 0 || service_.pause.IsActive(loop_.now)) && IsPausedByAdmin()) break;
     if (peer_lost_ && (pipeline_->route == Route::kRead || pipeline_->route == Route::kScan)) {
       pipeline_->next = pipeline_->commands().size();
@@ -344,7 +346,8 @@ std::uint64_t Connection::due() const {
 
 bool Connection::DelaysStop() const {
   if (phase_ != Phase::kOpen || !session_.may_have_unfinished_work()) return false;
-  return has_pending() || (!holds_pop_ && loop_.now - std::max(received_at_, sent_at_) < kSecond);
+  if (has_pending() || unsent() > 0) return true;
+  return !holds_pop_ && loop_.now - std::max(received_at_, sent_at_) < kSecond;
 }
 
 bool Connection::DropIfStalled() {

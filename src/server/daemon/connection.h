@@ -115,7 +115,7 @@ class Connection {
   // budget does not allow it.
   Status GrowInput();
   // Handles a broken connection. All replies are discarded from now on, but the writes that were
-  // already received still run.
+  // already received still run. Blocking commands take no data.
   void LosePeer();
   // Returns whether CLIENT PAUSE holds pipeline_ back, and updates paused_until_.
   bool IsPausedByAdmin();

@@ -128,6 +128,8 @@ Status Call::Run() {
     pipeline.timing.sent = pipeline.timing.taken;
     if (wait.end != WaitEnd::kNone) return EndWait();
   }
+  // The client could not use an element that it took now.
+  if (index_ == wait.command && wait.end == WaitEnd::kStopping) return EndWait();
   if (wait.is_peer_lost && pipeline.WaitMsAt(index_)) return EndWait();
   return RunHandler(BytesOfAdjacent(args));
 }

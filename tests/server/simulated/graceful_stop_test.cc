@@ -51,6 +51,24 @@ SIM_TEST(GracefulStopTest, NoKindOfPopTakesAnElementWhileASilentWorkerDelaysTheS
   EXPECT_EQ(Ask("EXISTS l z s"), "3");
 }
 
+SIM_TEST(GracefulStopTest, ABlockingPopBehindASlowTurnTakesNothing) {
+  RespClient earlier = Connect();
+  RespClient worker = Connect();
+  Ask("RPUSH jobs a");
+  log.HoldTurns();
+  earlier.Send("DEL nothing");
+  Pass();
+  worker.Send("BLPOP jobs 0");
+  Pass();
+  const auto stop = BeginGracefulStop(*this);
+  Pass(2000);
+  log.Release();
+  EXPECT_EQ(worker.Read(), RespClient::kClosed);
+  world.scheduler().Join(stop);
+  CutPower();
+  EXPECT_EQ(Ask("LLEN jobs"), "1");
+}
+
 SIM_TEST(GracefulStopTest, AnOpenTransactionCommits) {
   RespClient client = Connect();
   EXPECT_EQ(client.Ask("WATCH n"), "OK");

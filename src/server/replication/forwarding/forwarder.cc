@@ -99,6 +99,8 @@ void Forwarder::OnInterrupted(const service::Pipeline& pipeline) {
 
 void Forwarder::EndWaitOnLeader(std::uint64_t sequence, const Sent& sent, service::WaitEnd why) {
   if (sent.pipeline->wait.command != sent.pipeline->next) return;
+  // Unlike a timeout, this reason also ends a command that is still in the leader's queue.
+  if (sent.pipeline->wait.is_peer_lost) why = service::WaitEnd::kStopping;
   output_.to_loop.messages.push_back(
       {sent.to.leader, EncodeMessage(EndWait{{context_.process, sequence}, why})});
 }

@@ -56,6 +56,8 @@ class Dispatcher {
 
   std::size_t runs() const { return runs_.size(); }
   bool has_ordered_run() const { return !runs_.empty() && !runs_.back().is_unordered(); }
+  // Returns whether later commands of the pipeline have already run on other shards.
+  bool holds_replies_of(const Pipeline& pipeline) const { return router_ && pipeline.next > 0; }
   // Returns whether Poll must be called each time that the loop is woken.
   bool polls() const { return polls_; }
   // Returns whether a run waits only for other threads to complete its parts.

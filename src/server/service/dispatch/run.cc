@@ -89,7 +89,8 @@ bool Run::GiveUpWaitingForView() {
   is_late_ = context_.loop.now >= deadline_;
   if (is_late_) return true;
   if (!context_.loop.stopping_since) return false;
-  if (!context_.session.CloseInsteadOfFailing(*pipeline_))
+  const bool has_effects = router_->holds_replies() || router_->has_open_command();
+  if ((has_effects && !blocked_) || !context_.session.CloseInsteadOfFailing(*pipeline_))
     router_->GiveUp(TryAgain("the server is stopping"));
   return true;
 }
