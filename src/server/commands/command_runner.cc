@@ -6,7 +6,7 @@
 
 #include "base/try.h"
 #include "protocol/answer.h"
-#include "service/dispatch/dispatch_and_wait.h"
+#include "service/dispatch/dispatcher.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
 #include "service/time_units.h"

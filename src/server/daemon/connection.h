@@ -29,7 +29,6 @@
 #include <string>
 #include <vector>
 
-#include "daemon/stall_timer.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
 #include "service/dispatch/dispatcher.h"
@@ -38,6 +37,30 @@
 #include "service/time_units.h"
 
 namespace beachdb::server {
+
+// Measures how long a transfer has been stalled. The timer restarts only when the client has
+// transferred an eighth of the waiting bytes, so a client cannot hold on to a large buffer by
+// transferring one byte now and then.
+class StallTimer {
+ public:
+  void Moved(std::size_t bytes) { moved_ += bytes; }
+  // Restarts the timer if the client has transferred at least an eighth of `waiting`. `waiting` is
+  // the number of bytes that the server is buffering until the client sends or reads more, or 0 if
+  // the server is not waiting for the client.
+  void Update(std::uint64_t now, std::size_t waiting) {
+    if (!running_ || 8 * moved_ >= waiting) {
+      since_ = now;
+      moved_ = 0;
+    }
+    running_ = waiting > 0;
+  }
+  std::uint64_t stalled_nanos(std::uint64_t now) const { return running_ ? now - since_ : 0; }
+
+ private:
+  bool running_ = false;
+  std::uint64_t since_ = 0;
+  std::size_t moved_ = 0;
+};
 
 class RdbSender;
 class RdbTransfer;
@@ -124,7 +147,6 @@ class Connection {
   void Send();
   void Account();
 
-  // connection_pushes.cc defines the next eight functions.
   // Returns whether a message may be queued. It drops a connection that has too many unsent bytes.
   bool AcceptsPush();
   void DropSlowSubscriber();
@@ -140,7 +162,7 @@ class Connection {
   bool MissesMessages() const;
   void SendMonitorLines();
 
-  // connection_rdb.cc defines the next three functions.
+  // Answers SYNC. The connection then runs no command, sends only the file, and closes after it.
   void StartRdb();
   // Queues the next piece of the file if there is space for it.
   void ContinueRdb();

@@ -12,7 +12,7 @@
 #include "rdb_keys/remote_scan.h"
 #include "rdb_keys/write_keyspace.h"
 #include "rdb_keys/write_scanned_keyspace.h"
-#include "service/dispatch/dispatch_and_wait.h"
+#include "service/dispatch/dispatcher.h"
 #include "service/errors.h"
 #include "service/session/session.h"
 #include "types/snapshot_records.h"

@@ -329,7 +329,7 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
     if (workers) workers->Stop();
   }
   // The stopped pools remain, because the HTTP server may still submit reads (see
-  // dispatch_and_wait.h).
+  // DispatchAndWait).
   workers_[static_cast<std::size_t>(service::Route::kWrite)].reset();
   service_.downloads->RemoveAll();
   if (node_ != nullptr) node_->Close();

@@ -5,7 +5,6 @@
 // the data and the applied index. Every checkpoint therefore describes itself.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>

@@ -1,7 +1,6 @@
 #include "raft_store/member_directory.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "base/try.h"
 #include "beachdb/db.h"

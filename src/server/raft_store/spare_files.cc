@@ -1,7 +1,5 @@
 #include "raft_store/spare_files.h"
 
-#include <memory>
-
 #include "base/check.h"
 #include "base/failpoint.h"
 #include "base/try.h"

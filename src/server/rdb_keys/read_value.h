@@ -1,7 +1,6 @@
 // Decodes the collection in a payload of RESTORE.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 

@@ -1,7 +1,6 @@
 #include "reports/cluster_metrics.h"
 
 #include <algorithm>
-#include <cstdint>
 
 #include "reports/cluster_diagnosis.h"
 #include "reports/shard_facts.h"

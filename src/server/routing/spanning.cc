@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/try.h"
-#include "routing/spanning_factories.h"
+#include "routing/spanning_command.h"
 #include "service/errors.h"
 
 namespace beachdb::service {

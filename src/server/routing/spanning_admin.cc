@@ -11,7 +11,7 @@
 
 #include "protocol/answer.h"
 #include "protocol/words.h"
-#include "routing/spanning_factories.h"
+#include "routing/spanning_command.h"
 #include "service/errors.h"
 
 namespace beachdb::service {

@@ -8,7 +8,7 @@
 #include "base/random.h"
 #include "base/try.h"
 #include "protocol/words.h"
-#include "routing/spanning_factories.h"
+#include "routing/spanning_command.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/keyspace.h"

@@ -8,7 +8,7 @@
 
 #include "base/try.h"
 #include "protocol/words.h"
-#include "routing/spanning_factories.h"
+#include "routing/spanning_command.h"
 #include "routing/spanning_pages.h"
 #include "service/errors.h"
 #include "service/scan_arguments.h"

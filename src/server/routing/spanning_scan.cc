@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/try.h"
+#include "routing/spanning_command.h"
 #include "routing/spanning_cursor.h"
-#include "routing/spanning_factories.h"
 #include "routing/spanning_pages.h"
 #include "service/scan_arguments.h"
 #include "service/session/cursors.h"

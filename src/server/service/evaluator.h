@@ -121,7 +121,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::size_t Plan(const Pipeline& pipeline);
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
   // has not finished, for one of six reasons:
-  //  - It must read from disk, but this is an event loop thread or the sequencer (see cold_read.h).
+  //  - It must read from disk, but this is an event loop thread or the sequencer (see ColdRead).
   //  - It waits for data (see blocked). Its writes, if any, are kept.
   //  - It exceeded its work limit, and must run again with a higher work_class.
   //  - It has found a key that has expired since the cluster last logged its time (see

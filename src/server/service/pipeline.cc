@@ -5,7 +5,6 @@
 #include <iterator>
 #include <utility>
 
-#include "base/try.h"
 #include "protocol/words.h"
 #include "service/session/cursors.h"
 #include "service/write/watches.h"

@@ -1,7 +1,6 @@
 #include "archive/restore/removal.h"
 
 #include <algorithm>
-#include <cstddef>
 #include <map>
 #include <optional>
 #include <set>

@@ -1,7 +1,6 @@
 // The scans and random choices that the commands of hashes and sets share.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 
 #include "service/call.h"

@@ -1,7 +1,6 @@
 // The handlers of the sorted set commands, and the steps that they share.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <string_view>
 

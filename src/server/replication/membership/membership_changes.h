@@ -8,7 +8,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "replication/raft/peer_table.h"
 #include "replication/raft/raft_group.h"

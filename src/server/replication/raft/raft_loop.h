@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -24,7 +25,6 @@
 #include "replication/membership/admin_calls.h"
 #include "replication/membership/membership_changes.h"
 #include "replication/membership/stored_identity.h"
-#include "replication/raft/commit_pacing.h"
 #include "replication/raft/log_retention.h"
 #include "replication/raft/peer_table.h"
 #include "replication/raft/raft_group.h"
@@ -35,6 +35,38 @@
 #include "replication/time/time_keeper.h"
 
 namespace beachdb::cluster {
+
+// Decides how soon a follower learns of a commit, and how soon it applies the entry.
+//
+// Both happen at once if one of the follower's clients could notice: a read waits, or the node has
+// live readers, which are READONLY connections, subscribers and clients that cache keys. Otherwise
+// they happen with the next entry or the next tick. That saves each follower two wake-ups per
+// entry.
+//
+// Only the Raft loop uses this class.
+class CommitPacing {
+ public:
+  CommitPacing(const NodeContext& context, RaftGroup& group, const PeerTable& peers)
+      : context_(context), group_(group), peers_(peers) {}
+
+  void OnTick() { has_ticked_ = true; }
+  // Notes that a read on `node` waits for this leader.
+  void NoteRead(NodeId node);
+  // Announces commits and wakes the sequencer, as far as that is due.
+  void Advance();
+
+  bool HasLiveReaders() const;
+
+ private:
+  bool IsWaitedFor(NodeId follower) const;
+
+  const NodeContext& context_;
+  RaftGroup& group_;
+  const PeerTable& peers_;
+  bool has_ticked_ = false;
+  std::map<NodeId, std::uint64_t> reads_until_;
+  std::uint64_t woken_for_index_ = 0;
+};
 
 class RaftLoop {
  public:

@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <vector>
 
 #include "replication/messages.h"
 #include "replication/raft/peer_table.h"

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <string>
 
 #include "service/dispatch/dispatch_context.h"
 #include "service/dispatch/router.h"
@@ -79,5 +80,11 @@ class Dispatcher {
   std::unique_ptr<Router> router_;
   bool polls_ = false;
 };
+
+// Dispatches the remaining commands of the pipeline for a caller without an event loop, and returns
+// their replies. It blocks the calling thread, for at most Pipeline::client.timeout in each run.
+// The pipeline must not be reused. REQUIRES: the service is sharded, and the pipeline's route is
+// kRead or kScan.
+std::string DispatchAndWait(Service& service, Session& session, PipelineRef pipeline);
 
 }  // namespace beachdb::service

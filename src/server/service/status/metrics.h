@@ -6,6 +6,7 @@
 #include <array>
 #include <bit>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <string>
 #include <utility>
@@ -14,10 +15,36 @@
 #include "base/mutex.h"
 #include "service/command_spec.h"
 #include "service/status/lasting_totals.h"
-#include "service/status/rates.h"
 #include "service/status/relaxed_atomic.h"
 
 namespace beachdb::service {
+
+// Computes the per-second rates that INFO reports in its instantaneous_* fields, from periodic
+// samples of the counters. Thread safety: thread-safe.
+class Rates {
+ public:
+  struct Sample {
+    std::uint64_t at = 0;  // in monotonic nanoseconds
+    std::uint64_t commands = 0;
+    std::uint64_t bytes_received = 0;
+    std::uint64_t bytes_sent = 0;
+  };
+  struct PerSecond {
+    double commands = 0;
+    double bytes_received = 0;
+    double bytes_sent = 0;
+  };
+
+  // Stores the sample if at least 250 ms have passed since the previous stored sample.
+  void Add(const Sample& sample) EXCLUDES(mu_);
+  // Returns the average rates between an earlier sample and `now`. It uses the newest sample that
+  // is at least one second old, or the oldest sample if none is that old.
+  PerSecond Until(const Sample& now) const EXCLUDES(mu_);
+
+ private:
+  mutable Mutex mu_;
+  std::deque<Sample> samples_ GUARDED_BY(mu_);  // oldest first
+};
 
 // A latency histogram. The first bucket ends at 8 microseconds, each further bound is twice the
 // previous one, and the last bucket has no upper bound.

@@ -1,7 +1,6 @@
 #include "service/write/follow_guard.h"
 
 #include <cstddef>
-#include <cstdint>
 #include <memory>
 #include <string>
 

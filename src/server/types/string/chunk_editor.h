@@ -4,7 +4,6 @@
 // Lifetime: an editor serves one command. The records and the key must outlive it.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <span>

@@ -1,4 +1,4 @@
-#include "service/status/rates.h"
+#include "service/status/metrics.h"
 
 #include "service/time_units.h"
 
