@@ -172,6 +172,7 @@ class StoppedMember {
             "this node is the only voter, so there is no cluster that it could join: run beach "
             "cluster recover, or restore a backup");
       }
+      RETURN_IF_ERROR(CheckCanSetAside());
       // If an earlier rejoin has not led to a vote yet, the ID before it is still to be replaced.
       if (old.replaces == 0 || voter) old.replaces = old.node;
       RETURN_IF_ERROR(Begin(Unfinished::kRejoin));
@@ -255,6 +256,25 @@ class StoppedMember {
     if (created.ok()) return RemoveMarker(fs_, directory_, kLogPendingName);
     // With the marker, the server creates the files once the disk has space.
     return created.error().code() == Code::kNoSpace ? OkStatus() : created;
+  }
+
+  // Refuses a folder that is a volume of its own. A rejoin could neither link its files nor remove
+  // it, and the node does not start while NODE names an unfinished rejoin.
+  Status CheckCanSetAside() const {
+    for (const std::string& folder : {RaftDirectory(directory_), PathOf(kShardsFolder)}) {
+      ASSIGN_OR_RETURN(const NameKind kind, fs_.KindOf(folder));
+      if (kind != NameKind::kDirectory) continue;
+      const std::string probe = JoinPath(folder, "link.tmp");
+      const Status linked = fs_.Link(PathOf(kNodeName), probe);
+      RETURN_IF_ERROR(RemoveTree(fs_, probe));
+      // Any other error may be temporary, so a repeated rejoin can finish.
+      if (linked.ok() || linked.error().code() != Code::kNotSupported) continue;
+      return Refusal(
+          fmt::format("a rejoin cannot set {} aside ({}): put the whole data directory on one file "
+                      "system with hard links, or start with an empty directory",
+                      folder, linked.error().message()));
+    }
+    return OkStatus();
   }
 
   // Applies the log before NODE names the command, because a repeated command needs no log.

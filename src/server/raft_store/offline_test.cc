@@ -20,6 +20,7 @@
 #include "raft_store/vote_file.h"
 #include "server_base/data_directory.h"
 #include "server_base/served_db.h"
+#include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
 
@@ -617,6 +618,27 @@ TEST(OfflineTest, RejoinMovesTheDataAsideAndSurvivesPowerCuts) {
         ASSERT_TRUE(served.Open().ok());
         EXPECT_EQ(served.Current()->AppliedIndex(), 0u);
       });
+}
+
+TEST(OfflineTest, ARejoinThatCannotLinkTheFilesLeavesTheNodeAbleToStart) {
+  SimDisk disk;
+  FaultFileSystem fs(disk);
+  SimWorld world(fs, 1, SimWorld::Threads::kInline);
+  const Options options{.memory_budget = 4u << 20,
+                        .write_buffer = 64u << 10,
+                        .log = [](LogLevel, std::string_view) {},
+                        .environment = &world};
+  ASSERT_TRUE(PrepareToJoin("/d", options).ok());
+  ASSERT_TRUE(disk.CreateDirectory("/d/shards").ok());
+  const std::string node = disk.Contents("/d/NODE");
+  Fault no_links;
+  no_links.ops = {FileOp::kLink};
+  no_links.code = Code::kNotSupported;
+  fs.Inject(no_links);
+  EXPECT_TRUE(IsRefused(Rejoin("/d", options), "one file system"));
+  EXPECT_EQ(disk.Contents("/d/NODE"), node);
+  fs.Heal();
+  EXPECT_TRUE(Rejoin("/d", options).ok());
 }
 
 TEST(OfflineTest, EachSyncIsNecessary) {
