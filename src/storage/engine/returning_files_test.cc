@@ -266,6 +266,16 @@ TEST_F(ReturningFilesTest, ADamagedManifestWithEditsIsSetAside) {
   EXPECT_EQ(NotSetAside(kept), std::vector<std::string>());
 }
 
+TEST_F(ReturningFilesTest, AnIdentityWithoutAnyOtherFileIsSetAside) {
+  OpenAndCrash("conch");
+  for (const char* part : {"CURRENT", "MANIFEST", ".wal", "EVENTS", "RESERVE"}) TakeAway(part);
+  const std::string identity = Read("IDENTITY").begin()->second;
+  ASSERT_TRUE(Db::Open("/db", options_).ok());
+  const Files aside = Read(".set-aside");
+  ASSERT_EQ(aside.size(), 1u);
+  EXPECT_EQ(aside.begin()->second, identity);
+}
+
 TEST_F(ReturningFilesTest, InterruptedCreationsDoNotPileUpFiles) {
   for (const bool was_used : {false, true}) {
     ASSERT_TRUE(Db::Open("/db", options_).ok());

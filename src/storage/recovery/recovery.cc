@@ -152,7 +152,9 @@ Status ClearEarlierTry(EngineContext& context) {
     leftovers.push_back(name);
   }
   ASSIGN_OR_RETURN(const bool was_used, MayHaveBeenUsed(context, leftovers));
-  if (was_used) return SetAsideEarlierDatabase(context, *contents, leftovers);
+  // A valid IDENTITY without any MANIFEST may belong to a database whose other files will return.
+  if (was_used || (earlier.ok() && leftovers.empty()))
+    return SetAsideEarlierDatabase(context, *contents, leftovers);
   for (const std::string& name : leftovers) RemoveOrphan(context, name);
   return OkStatus();
 }
