@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -44,6 +45,16 @@ class Stream {
   // Makes the stream unwritable while `bytes` or more wait in the kernel to be sent. A single Write
   // may exceed the limit, and bytes that are on their way to the peer do not count.
   virtual void LimitUnsent(std::size_t /*bytes*/) {}
+
+  // The next three functions tell whether written bytes have arrived. By default, that is unknown.
+  //
+  // Returns an upper bound of the last written bytes that the peer's system has not acknowledged.
+  virtual std::uint64_t UnacknowledgedBytes() { return UINT64_MAX; }
+  // Returns the time since the peer's system last sent a packet, or nullopt if the connection was
+  // reset. REQUIRES: EndWriting has not been called.
+  virtual std::optional<std::uint64_t> SilentNanos() { return std::nullopt; }
+  // Starts or stops keepalive probes, which keep SilentNanos low while the peer can be reached.
+  virtual void ProbeEverySecond(bool /*on*/) {}
 
   virtual int descriptor() const = 0;
   virtual std::string peer() const = 0;

@@ -1,5 +1,6 @@
 // Implements Network with Linux sockets and level-triggered epoll. Level triggering avoids having
 // to read until EAGAIN, so a typical request needs only one read call and one write call.
+#include <linux/sockios.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -8,6 +9,7 @@
 #include <sched.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -159,6 +161,30 @@ class PosixStream final : public Stream {
     // filling up the last one. That matters only if the limit is not larger than a segment.
     constexpr std::size_t kSegmentBytesMax = 64u << 10;
     send_flags_ = bytes <= kSegmentBytesMax ? MSG_NOSIGNAL | MSG_EOR : MSG_NOSIGNAL;
+  }
+  std::uint64_t UnacknowledgedBytes() override {
+    int bytes = 0;
+    return ::ioctl(fd_.get(), SIOCOUTQ, &bytes) == 0 ? static_cast<std::uint64_t>(bytes)
+                                                     : UINT64_MAX;
+  }
+  std::optional<std::uint64_t> SilentNanos() override {
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    if (::getsockopt(fd_.get(), IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
+      if (info.tcpi_state == TCP_CLOSE) return std::nullopt;
+      return std::uint64_t{1'000'000} * std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv);
+    }
+    // The peer of a Unix socket can always be reached. It leaves an error if it discards bytes.
+    pollfd state{.fd = fd_.get()};
+    if (::poll(&state, 1, 0) < 0 || (state.revents & POLLERR) != 0) return std::nullopt;
+    return 0;
+  }
+  void ProbeEverySecond(bool on) override {
+    // Frequent probes must not make a short outage break the connection.
+    constexpr int kProbesMax = 127, kLinuxProbes = 9, kLinuxIntervalSeconds = 75;
+    TryOption(fd_.get(), IPPROTO_TCP, TCP_KEEPCNT, on ? kProbesMax : kLinuxProbes);
+    TryOption(fd_.get(), IPPROTO_TCP, TCP_KEEPINTVL, on ? 1 : kLinuxIntervalSeconds);
+    TryOption(fd_.get(), IPPROTO_TCP, TCP_KEEPIDLE, on ? 1 : kKeepAliveSeconds);
   }
   int descriptor() const override { return fd_.get(); }
   std::string peer() const override { return AddressOf(fd_.get(), ::getpeername).ToString(); }

@@ -132,6 +132,10 @@ class TlsStream final : public Stream {
     plain_->EndWriting();
   }
   void LimitUnsent(std::size_t bytes) override { plain_->LimitUnsent(bytes); }
+  // Encrypted bytes are never fewer than the plain bytes that they carry.
+  std::uint64_t UnacknowledgedBytes() override { return plain_->UnacknowledgedBytes(); }
+  std::optional<std::uint64_t> SilentNanos() override { return plain_->SilentNanos(); }
+  void ProbeEverySecond(bool on) override { plain_->ProbeEverySecond(on); }
   int descriptor() const override { return plain_->descriptor(); }
   std::string peer() const override { return plain_->peer(); }
   std::string local() const override { return plain_->local(); }

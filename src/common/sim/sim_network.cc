@@ -70,6 +70,10 @@ class SimNetwork::SimStream final : public net::Stream {
     return taken;
   }
   void EndWriting() override { out_->ended = true; }
+  std::uint64_t UnacknowledgedBytes() override { return 0; }  // A pipe has no delay.
+  std::optional<std::uint64_t> SilentNanos() override {
+    return in_->broken ? std::nullopt : std::optional<std::uint64_t>(0);
+  }
   int descriptor() const override { return descriptor_; }
   std::string peer() const override { return "sim:" + std::to_string(descriptor_); }
   std::string local() const override { return "sim:0"; }
