@@ -74,4 +74,30 @@ std::optional<std::size_t> SizeOfFirstReply(std::string_view replies, Dialect di
   return replies.size() - rest.size();
 }
 
+std::string_view ErrorIn(std::string_view reply, Dialect dialect) {
+  if (IsResp(dialect)) return reply.starts_with('-') ? reply.substr(1, reply.size() - 3) : "";
+  if (dialect == Dialect::kNative) reply.remove_prefix(kFrameHeaderSize);
+  std::string_view message;
+  const bool is_error = reply.starts_with(static_cast<char>(Tag::kError)) &&
+                        SkipReplyBytes(reply, 2) && GetLengthPrefixed(reply, message);
+  return is_error ? message : "";
+}
+
+void VisitStrings(std::string_view values, Dialect dialect,
+                  const std::function<void(std::string_view)>& visit) {
+  const auto skip_head = IsResp(dialect) ? SkipRespHead : SkipNativeHead;
+  std::uint64_t elements = 0;
+  for (std::string_view head = values; skip_head(values, elements); head = values) {
+    const char sign = head.front();
+    head = head.substr(1, head.size() - values.size() - 1);
+    if (IsResp(dialect)) {
+      head.remove_prefix(head.find('\n') + 1);
+      if (sign == '$' && !head.empty()) visit(head.substr(0, head.size() - 2));
+    } else if (std::string_view string;
+               static_cast<Tag>(sign) == Tag::kBytes && GetLengthPrefixed(head, string)) {
+      visit(string);
+    }
+  }
+}
+
 }  // namespace beachdb::protocol

@@ -42,5 +42,28 @@ TEST(ReplySizeTest, FindsTheEndOfEveryKindOfReplyAndRejectsItsPrefixes) {
   }
 }
 
+TEST(ReplySizeTest, FindsTheErrorAndTheStringsOfAReply) {
+  for (const Dialect dialect :
+       {Dialect::kResp2, Dialect::kResp3, Dialect::kNative, Dialect::kUnframed}) {
+    std::string bytes;
+    Reply failed(bytes, dialect);
+    failed.Begin();
+    failed.Failure(Code::kBusy, "TRYAGAIN now").End(1);
+    EXPECT_EQ(ErrorIn(bytes, dialect), "TRYAGAIN now");
+
+    bytes.clear();
+    Reply reply(bytes, dialect);
+    reply.Begin();
+    const std::size_t mark = reply.mark();
+    reply.Array(5).Failure(Code::kBusy, "ERR x").Null().Bytes("").Integer(1);
+    reply.Map(1).Word("w").Bytes("$1\r\na").End(1);
+    EXPECT_EQ(ErrorIn(bytes, dialect), "");
+    std::string strings;
+    VisitStrings(bytes.substr(mark), dialect,
+                 [&](std::string_view string) { strings.append(string).append("|"); });
+    EXPECT_EQ(strings, "|$1\r\na|");
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::protocol::reply_size_test
