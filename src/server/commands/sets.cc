@@ -73,7 +73,9 @@ Status ReplyWholeSet(Call& call, const types::Set& set) {
 // Removes `count` random members, and writes each of them to the reply.
 Status PopMembers(Call& call, types::Set& set, std::uint64_t count) {
   ASSIGN_OR_RETURN(const std::vector<types::Member> sample, set.Sample(count));
+  TakenJobs* const jobs = call.TakeJobs(set.collection());
   for (const types::Member& member : sample) {
+    if (jobs != nullptr) jobs->Add(member.name);
     call.reply.Bytes(member.name);
     RETURN_IF_ERROR(set.RemoveExisting(member.name));
   }
@@ -91,8 +93,11 @@ Status SAdd(Call& call) {
 Status SRem(Call& call) {
   ASSIGN_OR_RETURN(types::Set set, OpenSet(call, 1));
   const std::uint64_t old_size = set.size();
-  for (std::size_t i = 2; i < call.args.size() && set.size() > 0; ++i)
-    RETURN_IF_ERROR(set.Remove(call.args[i]));
+  TakenJobs* const jobs = call.TakeJobs(set.collection());
+  for (std::size_t i = 2; i < call.args.size() && set.size() > 0; ++i) {
+    ASSIGN_OR_RETURN(const bool existed, set.Remove(call.args[i]));
+    if (existed && jobs != nullptr) jobs->Add(call.args[i]);
+  }
   if (set.size() != old_size) RETURN_IF_ERROR(SaveSet(call, set, "srem"));
   return call.ReplyInteger(static_cast<std::int64_t>(old_size - set.size()));
 }
@@ -129,6 +134,7 @@ Status SPop(Call& call) {
     ASSIGN_OR_RETURN(types::Set set, OpenSet(call, 1));
     if (set.size() == 0) return Call::Replied(call.reply.Null());
     ASSIGN_OR_RETURN(const std::string member, set.ChooseForPop());
+    if (TakenJobs* const jobs = call.TakeJobs(set.collection())) jobs->Add(member);
     call.reply.Bytes(member);
     RETURN_IF_ERROR(set.RemoveExisting(member));
     return SaveSet(call, set, "spop");
@@ -145,6 +151,8 @@ Status SPop(Call& call) {
     return PopMembers(call, set, count);
   }
   RETURN_IF_ERROR(ReplyWholeSet(call, set));
+  if (TakenJobs* const jobs = call.TakeJobs(set.collection()))
+    RETURN_IF_ERROR(set.Visit([jobs](std::string_view member) { return jobs->Add(member); }));
   RETURN_IF_ERROR(set.Clear());
   return NotifyChange(call, kSetEvent, "spop", set.collection());
 }

@@ -9,13 +9,14 @@ const std::vector<CommandRow>& AllCommandRows() {
   static const std::vector<CommandRow> kRows = [] {
     std::vector<CommandRow> all;
     for (const auto part :
-         {StringCommands,   SubstringCommands,     KeyCommands,          ExpiryCommands,
-          ScanCommands,     RandomKeyCommands,     RangeCommands,        TransactionCommands,
-          ChannelCommands,  ConnectionCommands,    ClientCommands,       ServerCommands,
-          InfoCommands,     IntrospectionCommands, SlowLogCommands,      EngineCommands,
-          SweepCommands,    ClusterAdminCommands,  RedisClusterCommands, ScriptCommands,
-          FunctionCommands, BitCommands,           SubsequenceCommands,  HyperLogLogCommands,
-          FollowCommands,   RdbCommands,           AclCommands,          DownloadCommands}) {
+         {StringCommands,      SubstringCommands,     KeyCommands,          ExpiryCommands,
+          ScanCommands,        RandomKeyCommands,     RangeCommands,        TransactionCommands,
+          ChannelCommands,     ConnectionCommands,    ClientCommands,       ServerCommands,
+          InfoCommands,        IntrospectionCommands, SlowLogCommands,      EngineCommands,
+          SweepCommands,       SettleCommands,        ClusterAdminCommands, RedisClusterCommands,
+          ScriptCommands,      FunctionCommands,      BitCommands,          SubsequenceCommands,
+          HyperLogLogCommands, FollowCommands,        RdbCommands,          AclCommands,
+          DownloadCommands}) {
       for (const CommandRow& row : part()) all.push_back(row);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,

@@ -74,11 +74,16 @@ void Connection::Receive() {
   std::size_t most = Window() < loop_.bytes.size() ? net::Stream::kReadMin : loop_.bytes.size();
   if (needs_input_ && unparsed() > Budget::kSmall)
     most = std::clamp(in_.capacity() - in_.size(), net::Stream::kReadMin, most);
+  if (receipts_) receipts_->BeforeRead();
   const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
     input_ended_ = true;
     dispatcher_.OnClientLeft();
-    if (got.error().code() == Code::kShutDown) return;
+    if (got.error().code() == Code::kShutDown) {
+      if (receipts_ && phase_ == Phase::kOpen && !peer_lost_)
+        receipts_->OnCleanClose(ClientState());
+      return;
+    }
     if (shaking_hands_) service_.metrics.protocol_errors.Add();
     service_.logger.Log(LogLevel::kDebug,
                         service_.clients.InfoOf(id()).address + ": " + got.error().message());
@@ -91,6 +96,7 @@ void Connection::Receive() {
   if (*got > 0) received_at_ = loop_.now;
   if (*got == 0 || phase_ != Phase::kOpen) return;
   receiving_.Moved(*got);
+  if (receipts_) receipts_->OnRead(*got);
   if (!std::exchange(protocol_detected_, true) && loop_.bytes[0] == protocol::kFrameMagic[0])
     session_.dialect = Dialect::kNative;
   in_.append(loop_.bytes.data(), *got);
@@ -137,6 +143,7 @@ void Connection::LosePeer() {
   if (shaking_hands_ || phase_ != Phase::kOpen) return Drop();
   peer_lost_ = true;
   dispatcher_.OnPeerLost();
+  if (receipts_) receipts_->Forget();
   std::exchange(out_, {});
 }
 
@@ -158,8 +165,8 @@ bool Connection::FillPipeline() {
       return false;
     }
     if (*size > 0 && !loop_.request.args.empty()) {
-      holds_pop_ = loop_.holds_pops && session_.WouldPop(loop_.request);
-      if (holds_pop_ || !session_.Admit(loop_.request, *pipeline_)) break;
+      holds_pop_ = (loop_.holds_pops || has_receipts()) && NoteRequestOfWorker();
+      if (!(holds_pop_ ? TimeOutHeldPop() : session_.Admit(loop_.request, *pipeline_))) break;
     }
     parsed_ += *size;
     needs_input_ = *size == 0 || unparsed() == 0;
@@ -253,6 +260,7 @@ void Connection::AfterRun(service::PipelineRef finished) {
   // An unordered pipeline has one command. It must not replace a pipeline with commands to run.
   if (finished != nullptr && (pipeline_ == nullptr || !finished->client.unordered))
     pipeline_ = std::move(finished);
+  if (service::ReceiptNews* const news = dispatcher_.receipt_news()) TakeReceiptNews(*news);
   if (std::exchange(session_.sync.is_requested, false)) StartRdb();
   Account();
 }
@@ -275,6 +283,55 @@ void Connection::SetPausedUntil(std::uint64_t until) {
   service_.blocked_clients.Add();
 }
 
+// ---- workers of job queues ----------------------------------------------------------------------
+
+bool Connection::NoteRequestOfWorker() {
+  const service::CommandSpec* const spec = session_.WouldRun(loop_.request);
+  if (spec == nullptr) return false;
+  const service::Arguments args = loop_.request.args;
+  if (receipts_) receipts_->OnRequest(*spec, args, session_.database(), unparsed());
+  const bool takes_jobs =
+      spec->has(service::kPops) ||
+      (spec->has(service::kScripting) && receipts_ && receipts_->has_run_taking_script());
+  // A client that never lets its requests confirm must not fill the memory with tickets.
+  const bool holds =
+      takes_jobs && (loop_.holds_pops || (!input_ended_ && receipts_->memory_usage() > Window()));
+  if (holds && !holds_pop_)
+    held_pop_ends_at_ = service::EndOfWait(loop_.now, spec->WaitMs(args).value_or(0));
+  return holds;
+}
+
+bool Connection::TimeOutHeldPop() {
+  if (loop_.now < held_pop_ends_at_ || !pipeline_->done() ||
+      session_.replies != service::Session::Replies::kOn)
+    return false;
+  protocol::Reply reply(out_.tail(), session_.dialect);
+  reply.Begin();
+  reply.NullArray().End(loop_.request.id);
+  holds_pop_ = false;
+  return true;
+}
+
+void Connection::TakeReceiptNews(service::ReceiptNews& news) {
+  if (!receipts_)
+    receipts_ = std::make_unique<OpenReceipts>(service_.jobs, loop_, loop_.confirmer, *stream_);
+  if (std::exchange(news.may_drop_jobs, false)) receipts_->Forget();
+  for (const ReceiptTicket& ticket : news.unwanted)
+    loop_.confirmer.Add(ticket, Confirmer::Evidence::kReceived);
+  // Nothing can show that a client has got a reply after it has closed its side.
+  if (!input_ended_ && !peer_lost_) {
+    for (ReceiptTicket& ticket : news.replied) receipts_->Add(std::move(ticket), unsent());
+  }
+  news.unwanted.clear();
+  news.replied.clear();
+}
+
+OpenReceipts::Client Connection::ClientState() const {
+  const bool waits =
+      paused_until_ != 0 || service::Later(dispatcher_.busy_since(), kSecond) <= loop_.now;
+  return waits ? OpenReceipts::Client::kKeptWaiting : OpenReceipts::Client::kServed;
+}
+
 // ---- sending replies ----------------------------------------------------------------------------
 
 void Connection::Send() {
@@ -288,6 +345,7 @@ void Connection::Send() {
     if (*taken > 0 || !interest_.write) sent_at_ = loop_.now;
     service_.metrics.bytes_sent.Add(*taken);
     sending_.Moved(*taken);
+    if (receipts_) receipts_->OnWritten(*taken);
     out_.Remove(*taken);
     if (*taken < bytes.size()) return;
     total += *taken;
@@ -299,7 +357,8 @@ bool Connection::Flush(net::Poller& poller) {
   Send();
   if (phase_ == Phase::kClosing) {
     Consume(in_, parsed_ = in_.size());
-    if (unsent() == 0 && !has_pending()) {
+    if (unsent() == 0 && !has_pending() && !(receipts_ && receipts_->awaits_reset())) {
+      receipts_.reset();
       stream_->EndWriting();
       phase_ = Phase::kLingering;
       sent_at_ = lingering_since_ = loop_.now;
@@ -334,7 +393,8 @@ bool Connection::Flush(net::Poller& poller) {
 }
 
 void Connection::Account() {
-  charge_.Set(sizeof *this + in_.capacity() + out_.memory_usage() + parser_.memory_usage());
+  charge_.Set(sizeof *this + in_.capacity() + out_.memory_usage() + parser_.memory_usage() +
+              (receipts_ ? receipts_->memory_usage() : 0));
   session_.activity().NoteBuffers(unparsed(), in_.capacity(), unsent(), charge_.bytes());
 }
 
@@ -348,7 +408,7 @@ std::uint64_t Connection::due() const {
 }
 
 bool Connection::DelaysStop() const {
-  if (phase_ != Phase::kOpen || !session_.may_have_unfinished_work()) return false;
+  if (phase_ != Phase::kOpen || !(receipts_ || session_.may_have_unfinished_work())) return false;
   if (has_pending() || unsent() > 0) return true;
   return !holds_pop_ && loop_.now - std::max(received_at_, sent_at_) < kSecond;
 }
@@ -379,6 +439,7 @@ bool Connection::DropIfStalled() {
 bool Connection::Sweep() {
   const bool must_poll = dispatcher_.Expire();
   if (DropIfStalled()) return true;
+  const bool has_ended_receipts = receipts_ && receipts_->Sweep(ClientState());
   session_.CloseUnusedScans(loop_.now);
   if (tracks() && SweepTracking()) return true;
   // A closed connection is the only way to tell a Redis client that it has missed messages.
@@ -397,7 +458,7 @@ bool Connection::Sweep() {
     Drop();
   if (const std::uint64_t timeout = service_.settings.idle_timeout;
       timeout > 0 && silence > timeout && idle && session_.subscriptions().empty() &&
-      !session_.monitors()) {
+      !session_.monitors() && !has_receipts()) {
     service_.metrics.dropped_idle.Add();
     Drop();
   }
@@ -417,7 +478,7 @@ bool Connection::Sweep() {
     out_.ReleaseSpareMemory();
     Account();
   }
-  return gone();
+  return gone() || has_ended_receipts || holds_pop_;
 }
 
 // ---- messages, invalidations and the lines of MONITOR -------------------------------------------

@@ -29,6 +29,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/receipts/open_receipts.h"
 #include "net/network.h"
 #include "protocol/resp_parser.h"
 #include "service/dispatch/dispatcher.h"
@@ -67,6 +68,9 @@ class RdbTransfer;
 
 // The state that all connections of a reactor share during one event loop iteration.
 struct LoopState : service::DispatchLoop {
+  explicit LoopState(service::Service& service) : confirmer(service, *this) {}
+
+  Confirmer confirmer;
   std::uint64_t invalidation_work = 0;  // the work units that encoding invalidations has taken
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);
@@ -112,6 +116,7 @@ class Connection {
   // Returns whether the client may be about to record a job that it has just popped, or to commit a
   // transaction. A worker that asks for its next job has done so.
   bool DelaysStop() const;
+  bool has_receipts() const { return receipts_ != nullptr && !receipts_->empty(); }
 
   bool gone() const { return phase_ == Phase::kGone; }
   bool shaking_hands() const { return shaking_hands_; }
@@ -146,6 +151,15 @@ class Connection {
   bool DropIfStalled();
   void Send();
   void Account();
+
+  // Shows the parsed request to the receipts, and returns whether it must be held back.
+  // REQUIRES: the server holds pops, or the connection has receipts.
+  bool NoteRequestOfWorker();
+  // Answers the pop that is held back if it is next and its timeout has passed. Returns whether it
+  // has.
+  bool TimeOutHeldPop();
+  void TakeReceiptNews(service::ReceiptNews& news);
+  OpenReceipts::Client ClientState() const;
 
   // Returns whether a message may be queued. It drops a connection that has too many unsent bytes.
   bool AcceptsPush();
@@ -187,8 +201,10 @@ class Connection {
   bool input_ended_ = false;  // true if the client will send nothing more
   bool peer_lost_ = false;
   bool paused_ = false;
-  bool holds_pop_ = false;  // true if the next request is a pop that a graceful stop holds back
+  bool holds_pop_ = false;  // true if the next request would take jobs, and is held back
   net::Interest interest_;
+  std::uint64_t held_pop_ends_at_ = service::kForever;
+  std::unique_ptr<OpenReceipts> receipts_;  // It is null before the first receipt.
 
   std::string in_;
   std::size_t parsed_ = 0;

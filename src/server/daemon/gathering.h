@@ -41,6 +41,7 @@ class Gathering {
   std::uint64_t timeout() const;
   // Returns how long the reactor should sleep before it looks at its sockets, in nanoseconds.
   std::uint64_t pause() const { return pause_; }
+  bool holds_writes() const { return !held_.empty(); }
 
  private:
   // A Period records which connections wrote during about 10 ms, and whether any client read.

@@ -127,7 +127,7 @@ Status Purger::SendStep(const Db& db, const std::string& position) {
     key_bytes += words.emplace_back(at.key()).size();
   }
   RETURN_IF_ERROR(at.status());
-  sender_.Send(words);
+  sender_.Sweep(std::move(words));
   return OkStatus();
 }
 

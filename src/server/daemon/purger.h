@@ -17,7 +17,7 @@
 #include <string>
 #include <utility>
 
-#include "daemon/sweep_sender.h"
+#include "daemon/server_command.h"
 #include "net/network.h"
 #include "replication/task_thread.h"
 #include "service/shard.h"
@@ -27,7 +27,7 @@ namespace beachdb::server {
 class Purger {
  public:
   // REQUIRES: the shard has a layout.
-  Purger(service::Shard& shard, net::Network& network, SweepSender::Submit submit)
+  Purger(service::Shard& shard, net::Network& network, CommandSender::Submit submit)
       : shard_(shard), network_(network), sender_(shard, std::move(submit)) {}
 
   // Begins a round if one is due, and returns the time of the next.
@@ -49,7 +49,7 @@ class Purger {
   std::uint64_t last_round_at_ = 0;
 
   // The thread uses the following fields, and Tick does while the thread is idle.
-  SweepSender sender_;
+  CommandSender sender_;
   std::string db_path_;  // identifies the database that the stage describes
   Stage stage_ = Stage::kUnknown;
   std::string next_compacted_key_;

@@ -189,9 +189,18 @@ void Reactor::Sweep() {
     if (connection.Sweep()) Schedule(id);
     sweep_at_ = std::min(sweep_at_, connection.due());
   }
-  const auto delays_stop = [](const auto& entry) { return entry.second.DelaysStop(); };
-  is_ready_to_stop_ = loop_.holds_pops && std::ranges::none_of(connections_, delays_stop);
+  loop_.confirmer.Sweep();
+  if (loop_.holds_pops) stop_delay_ = StopDelay();
   if (accepts_paused_) accepts_paused_ = !WatchListeners({.read = true}).ok();
+}
+
+std::uint64_t Reactor::StopDelay() const {
+  const auto has_receipts = [](const auto& entry) { return entry.second.has_receipts(); };
+  // The last pops and their confirmations get a second to commit.
+  if (!loop_.confirmer.idle() || std::ranges::any_of(connections_, has_receipts))
+    return (OpenReceipts::kStopHoldSeconds + 1) * service::kSecond;
+  const auto delays_stop = [](const auto& entry) { return entry.second.DelaysStop(); };
+  return std::ranges::any_of(connections_, delays_stop) ? service::kSecond : 0;
 }
 
 void Reactor::ServeAndFlush() {
@@ -204,6 +213,7 @@ void Reactor::ServeAndFlush() {
   }
   // A cluster batches the writes that arrive while earlier ones are replicated.
   if (service_.cluster == nullptr) gathering_.HoldOrRelease(loop_, scheduled_.size());
+  if (!loop_.confirmer.idle() && !gathering_.holds_writes()) loop_.confirmer.Send();
   if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
   loop_.EndIteration();
   for (Connection* connection : scheduled_) {

@@ -63,8 +63,9 @@ class Reactor {
   void SweepSoon();
   // Lets no client pop an element from now on, but serves all other commands.
   void HoldPops();
-  // Returns whether, after HoldPops, the latest sweep found no connection that delays the stop.
-  bool is_ready_to_stop() const { return is_ready_to_stop_; }
+  // Returns for how long after HoldPops the stop should wait, given the connections as the latest
+  // sweep has found them. The result is 0 if none of them delays the stop.
+  std::uint64_t stop_delay() const { return stop_delay_; }
   // Begins the shutdown. `then` runs on the reactor's thread once the listeners are closed.
   void Stop(std::function<void()> then = [] {});
 
@@ -85,6 +86,7 @@ class Reactor {
   void ProcessInbox() EXCLUDES(mu_);
   void DeliverSlice();
   void Sweep();
+  std::uint64_t StopDelay() const;
   void ServeAndFlush();
   // Schedules a connection to be served in this iteration, and returns it. Returns nullptr if the
   // connection no longer exists.
@@ -98,7 +100,7 @@ class Reactor {
   AcceptHandler on_accept_;
   bool accepts_paused_ = false;  // True from an accept error until the next periodic check (Sweep).
 
-  LoopState loop_;
+  LoopState loop_{service_};
   Gathering gathering_{service_.settings};
   std::unordered_map<std::uint64_t, Connection> connections_;
   std::vector<Connection*> scheduled_;
@@ -115,7 +117,7 @@ class Reactor {
   std::size_t next_delivery_ = 0;
   std::size_t next_subscriber_ = 0;
 
-  std::atomic<bool> is_ready_to_stop_{false};
+  std::atomic<std::uint64_t> stop_delay_{service::kSecond};
   Mutex mu_;
   Inbox inbox_ GUARDED_BY(mu_);
   // True while the reactor sleeps and no other thread has woken it yet.

@@ -343,9 +343,10 @@ Status Server::Stop(const std::function<void()>& before_closing) {
   service_.clock.SleepNanos(service_.settings.drain_time);
   // A worker may record its job on another connection, so all of them stay open meanwhile.
   for (const auto& reactor : reactors_) reactor->HoldPops();
-  const std::uint64_t deadline = service_.clock.MonotonicNanos() + service::kSecond;
-  while (!std::ranges::all_of(reactors_, &Reactor::is_ready_to_stop) &&
-         service_.clock.MonotonicNanos() < deadline)
+  const auto delays_stop = [this, began = service_.clock.MonotonicNanos()](const auto& reactor) {
+    return service_.clock.MonotonicNanos() - began < reactor->stop_delay();
+  };
+  while (std::ranges::any_of(reactors_, delays_stop))
     service_.clock.SleepNanos(service::kMillisecond);
   if (node_ != nullptr) {
     node_->BeginHandOver();

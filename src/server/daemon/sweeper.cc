@@ -22,7 +22,11 @@ constexpr std::size_t kSweepsPerRound = 16;
 }  // namespace
 
 Sweeper::Sweeper(service::Shard& shard, net::Network& network, const Submit& submit)
-    : service_(shard.service), shard_(shard), sender_(shard, submit), thread_(network) {
+    : service_(shard.service),
+      shard_(shard),
+      sender_(shard, submit),
+      returner_(shard, submit),
+      thread_(network) {
   if (shard.layout) purger_.emplace(shard, network, submit);
 }
 
@@ -32,7 +36,8 @@ std::uint64_t Sweeper::Tick(std::uint64_t now) {
 }
 
 std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
-  const bool is_busy = has_more_ || has_cleanups_ || shard_.has_expiry_index != 0 ||
+  const bool is_busy = has_more_ || has_cleanups_ || (returner_.has_backlog() && sender_.leads()) ||
+                       shard_.has_expiry_index != 0 ||
                        service::WantsExpiryEvents(shard_.keyspace_events);
   const std::uint64_t interval =
       is_busy && !shard_.sealed ? kBusyRoundInterval : kIdleRoundInterval;
@@ -42,7 +47,7 @@ std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
   if (&shard_ == &service_.shard() && !service_.downloads->empty())
     thread_.Post([this] { service_.downloads->Sweep(); });
   if (!shard_.held_snapshots.empty()) thread_.Post([this, now] { ReleaseUnusedSnapshots(now); });
-  if (sender_.leads()) thread_.Post([this] { RunRound(); });
+  if (sender_.leads()) thread_.Post([this, now] { RunRound(now); });
   return now + interval;
 }
 
@@ -51,11 +56,12 @@ void Sweeper::ReleaseUnusedSnapshots(std::uint64_t now) {
   shard_.held_snapshots.ReleaseUnused(now - std::min(now, timeout), shard_.db.Current().get());
 }
 
-void Sweeper::RunRound() {
+void Sweeper::RunRound(std::uint64_t now) {
+  if (const Status stepped = returner_.Step(now); !stepped.ok()) Warn(stepped.error());
   if (!sender_.idle()) return;
   const bool wants_events = service::WantsExpiryEvents(shard_.keyspace_events);
   // Keys that a failed command should have indexed would be missed, so the indexing starts again.
-  const bool has_failed = sender_.TakeFailure();
+  const bool has_failed = sender_.TakeFailure().has_value();
   if (has_failed || !wants_events) next_unindexed_key_.clear();
 
   const std::shared_ptr<Db> db = shard_.db.Current();
@@ -73,7 +79,7 @@ void Sweeper::RunRound() {
     search(&Sweeper::FindUnindexedKeys);
   }
   if (!wants_events && shard_.has_expiry_index != 0) commands.push_back({"unindex"});
-  for (const std::vector<std::string>& words : commands) sender_.Send(words);
+  for (std::vector<std::string>& words : commands) sender_.Sweep(std::move(words));
 }
 
 void Sweeper::Warn(const Error& error) {

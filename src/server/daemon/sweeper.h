@@ -2,6 +2,7 @@
 //   - It deletes the bodies of collections whose metadata records have expired or were overwritten.
 //   - It runs the cleanups that collections have scheduled (commands/keys/sweep.cc).
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
+// It also drives the return of unconfirmed jobs (receipts/returner.h).
 //
 // The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
@@ -21,7 +22,8 @@
 #include <vector>
 
 #include "daemon/purger.h"
-#include "daemon/sweep_sender.h"
+#include "daemon/receipts/returner.h"
+#include "daemon/server_command.h"
 #include "net/network.h"
 #include "replication/task_thread.h"
 #include "service/service.h"
@@ -30,7 +32,7 @@ namespace beachdb::server {
 
 class Sweeper {
  public:
-  using Submit = SweepSender::Submit;
+  using Submit = CommandSender::Submit;
 
   Sweeper(service::Shard& shard, net::Network& network, const Submit& submit);
 
@@ -43,7 +45,7 @@ class Sweeper {
 
   std::uint64_t TickRounds(std::uint64_t now);
   void ReleaseUnusedSnapshots(std::uint64_t now);
-  void RunRound();
+  void RunRound(std::uint64_t now);
   // Logs a read error, at most once in ten minutes, because each round meets it again.
   void Warn(const Error& error);
   Status FindBodies(const Db& db, Commands& commands);
@@ -59,7 +61,8 @@ class Sweeper {
   std::atomic<bool> has_cleanups_{false};  // true if the latest round has found a due cleanup
 
   // Only the sweeper's thread uses the following fields.
-  SweepSender sender_;
+  CommandSender sender_;
+  Returner returner_;
   std::uint64_t next_body_ = 0;
   std::uint64_t bodies_due_at_ = 0;
   std::uint64_t expired_from_ms_ = 0;

@@ -63,6 +63,9 @@ class GroupNode : public LogView, public ClusterControl {
   bool allows_extensions() const override {
     return shared_.sequencer.applied_version > kFirstVersion;
   }
+  bool allows_receipts() const override {
+    return shared_.sequencer.applied_version >= kReceiptsVersion;
+  }
   bool ready() const override { return shared_.serving.ready && !shared_.failed; }
 
   std::shared_ptr<const ClusterStatus> status() const override {

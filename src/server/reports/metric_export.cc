@@ -225,6 +225,20 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   add("bodies_swept", "bodies_swept_total", m.bodies_swept,
       "Number of large collections whose space the server has reclaimed after they expired or were "
       "overwritten.");
+  add("receipts_open", "receipts_open", service.jobs.open,
+      "Number of receipts that this node's connections have yet to confirm.");
+  add("receipts_written", "receipts_written_total", service.jobs.written,
+      "Number of receipts that this node has written for pops and scripts.");
+  add("receipts_confirmed", "receipts_confirmed_total", service.jobs.confirmed,
+      "Number of receipts that this node has deleted because a worker had their jobs.");
+  add("receipts_returned", "receipts_returned_total", service.jobs.returned,
+      "Number of unconfirmed receipts whose jobs this node has put back into their queue.");
+  add("receipts_omitted", "receipts_omitted_total", service.jobs.omitted,
+      "Number of pops and scripts that got no receipt because of a limit or a full disk.");
+  add("receipts_late", "receipts_late_total", service.jobs.late,
+      "Number of confirmations whose receipt was already gone, so that the job may run twice.");
+  add("receipts_failed_returns", "receipts_failed_returns_total", service.jobs.failed_returns,
+      "Number of failed attempts to return jobs, for example to a key of another type.");
   add("pubsub_channels", "pubsub_channels", service.channels.CountDistinct(Subscription::Kind::kChannel),
       "Number of channels that have at least one subscriber.");
   add("pubsub_patterns", "pubsub_patterns", service.channels.CountDistinct(Subscription::Kind::kPattern),

@@ -30,6 +30,8 @@ inline constexpr std::uint32_t kProtocolVersion = 2;
 inline constexpr std::uint32_t kFirstVersion = 1;
 // A cluster needs this version before it can be sharded.
 inline constexpr std::uint32_t kShardsVersion = 2;
+// A cluster needs this version before its pops get receipts.
+inline constexpr std::uint32_t kReceiptsVersion = 3;
 
 struct LogPosition {
   std::uint64_t index = 0;

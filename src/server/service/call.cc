@@ -118,7 +118,8 @@ Call::Call(Call& outer, const Command& nested_command, Arguments nested_args,
       index_(outer.index_),
       planned_(Evaluator::kUnplanned),
       reply_mark_(nested_reply.mark()),
-      write_set_mark_(writes().mark()) {}
+      write_set_mark_(writes().mark()),
+      taken_jobs_(outer.taken_jobs_) {}
 
 Status Call::Run() {
   if (command.spec == nullptr) return Replied(reply.Raw(args[0]));
@@ -131,7 +132,20 @@ Status Call::Run() {
   // The client could not use an element that it took now.
   if (index_ == wait.command && wait.end == WaitEnd::kStopping) return EndWait();
   if (wait.is_peer_lost && pipeline.WaitMsAt(index_)) return EndWait();
+  if ((command.spec->has(kPops) || command.spec->has(kScripting)) && shard().job_options.is_on() &&
+      shard().log.allows_receipts())
+    return RunWithReceipt();
   return RunHandler(BytesOfAdjacent(args));
+}
+
+Status Call::RunWithReceipt() {
+  TakenJobs jobs(*this);
+  taken_jobs_ = &jobs;
+  Status done = RunHandler(BytesOfAdjacent(args));
+  taken_jobs_ = nullptr;
+  if (done.ok() && !reply.overflowed())
+    jobs.Finish(std::string_view(pipeline.replies).substr(reply_mark_));
+  return done;
 }
 
 Status Call::RunHandler(std::uint64_t arg_bytes) {
@@ -207,6 +221,7 @@ Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint
   Call nested(*this, nested_command, stored_args.empty() ? nested_args : stored_args, nested_reply);
   Status done = RunEnclosed(nested, arg_bytes);
   if (!done.ok()) nested.Undo();
+  if (taken_jobs_ != nullptr && spec.writes()) taken_jobs_->NoteScriptWrite(nested.write_set_mark_);
   return done;
 }
 

@@ -20,6 +20,7 @@
 #include "protocol/words.h"
 #include "service/call_records.h"
 #include "service/evaluator.h"
+#include "service/jobs/taken_jobs.h"
 #include "service/notify/key_events.h"
 #include "types/collection.h"
 
@@ -155,6 +156,11 @@ class Call {
   // Returns the records that collections use. A command that uses them outside the sequencer needs
   // the flag kReadsBodies.
   types::Records& records() { return records_ ? *records_ : records_.emplace(*this, evaluator_); }
+  // A handler calls this before it removes elements that its client may get. Unless the result is
+  // null, it must add those elements to the result, for their receipt.
+  TakenJobs* TakeJobs(const types::Collection& from, types::ListEnd end = types::ListEnd::kLeft) {
+    return taken_jobs_ != nullptr && taken_jobs_->Begin(from, end) ? taken_jobs_ : nullptr;
+  }
   // Publishes a keyspace notification with the commit, if its class is switched on. `key` includes
   // its database prefix.
   Status Notify(EventClass event_class, std::string_view event, std::string_view key) {
@@ -228,6 +234,7 @@ class Call {
        protocol::Reply& nested_reply);
 
   Status RunHandler(std::uint64_t arg_bytes);
+  Status RunWithReceipt();
   // Runs a command within this one, and returns its status.
   Status RunEnclosed(Call& enclosed, std::uint64_t arg_bytes);
   Status EndWait();
@@ -254,8 +261,9 @@ class Call {
   std::unique_ptr<Buffer> buffer_;
   // The value of WriteSet::bytes() when this command, or its transaction, started.
   std::size_t write_set_bytes_at_start_ = 0;
-  bool is_enclosed_ = false;        // true in a transaction or a script
-  mutable bool met_limit_ = false;  // see AsLimit
+  bool is_enclosed_ = false;         // true in a transaction or a script
+  mutable bool met_limit_ = false;   // see AsLimit
+  TakenJobs* taken_jobs_ = nullptr;  // A script shares it with its commands.
   std::optional<CallRecords> records_;
 };
 

@@ -99,6 +99,8 @@ enum CommandFlag : std::uint32_t {
   kScripting = 8192,
   kNotInScripts = 16384,  // A script cannot call the command, although a transaction can.
   kPops = 32768,          // The command takes elements from a queue, and returns them.
+  // Sessions refuse the command. It needs no user, so any node can forward it to the leader.
+  kServerOnly = 65536,
 };
 
 // Says where a blocking command has its timeout.

@@ -18,9 +18,11 @@ inline Error InvalidArgument(std::string message) {
 inline Error LimitExceeded(const std::string& why) { return {Code::kNotSupported, "ERR " + why}; }
 // Returns a TRYAGAIN error. It promises that the request was not applied, so it is safe to retry.
 inline Error TryAgain(const std::string& why) { return {Code::kBusy, "TRYAGAIN " + why}; }
+inline constexpr std::string_view kUnknownOutcome =
+    "UNKNOWN the write may or may not have been applied: ";
 // Returns an UNKNOWN error, for a write that may or may not have been applied.
 inline Error UnknownOutcome(const std::string& why) {
-  return {Code::kIoError, "UNKNOWN the write may or may not have been applied: " + why};
+  return {Code::kIoError, std::string(kUnknownOutcome) + why};
 }
 inline Error SyntaxError() { return InvalidArgument("syntax error"); }
 inline Error WrongType() {

@@ -187,7 +187,7 @@ Status Evaluator::CheckRights(const Pipeline& pipeline) const {
   const User* const user = pipeline.client.login.user.get();
   for (std::size_t i = pipeline.next; i < pipeline.After(pipeline.next); ++i) {
     const Command& command = pipeline.commands()[i];
-    if (command.spec == nullptr) continue;
+    if (command.spec == nullptr || command.spec->has(kServerOnly)) continue;
     const CommandSpec& spec = *command.spec;
     const Arguments args = pipeline.ArgsOf(command);
     RETURN_IF_ERROR(CheckCommandRight(user, spec));

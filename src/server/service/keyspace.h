@@ -11,6 +11,7 @@
 //   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
 //   \xff\xff l, s ...     The libraries of functions, and the stored scripts.
 //   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h).
+//   \xff\xff q ...        The receipts of job queues (see types/receipt.h).
 //
 // The ranges that this file returns include only the first two forms.
 #pragma once

@@ -27,6 +27,7 @@
 #include "base/shared_atomic.h"
 #include "beachdb/db.h"
 #include "protocol/reply.h"
+#include "server_base/receipt_ticket.h"
 #include "service/auth/login.h"
 #include "service/command_spec.h"
 #include "service/keyspace.h"
@@ -271,6 +272,7 @@ class Pipeline {
     std::uint64_t first_expiry_ms = 0;
     // For Route::kPassword, the user whose password was verified, or null if verification failed.
     UserRef verified;
+    std::vector<ReceiptTicket> tickets;  // for the receipts of the answered commands
   } outcome;
   // The data for the latency metrics and the slow log: the pipeline's timestamps, in monotonic
   // nanoseconds, and its slowest command.

@@ -18,6 +18,7 @@
 #include "server_base/shard_status.h"
 #include "service/auth/acl_log.h"
 #include "service/auth/users.h"
+#include "service/jobs/node_jobs.h"
 #include "service/limits/budget.h"
 #include "service/notify/broadcast.h"
 #include "service/notify/channels.h"
@@ -160,6 +161,7 @@ struct Service {
   const std::unique_ptr<Monitors> monitors;
   const std::unique_ptr<Downloads> downloads;
   Pause pause;
+  NodeJobs jobs{settings, logger};
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
   LedShards led_shards;

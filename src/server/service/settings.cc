@@ -10,6 +10,7 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "service/jobs/job_options.h"
 #include "service/notify/key_events.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
@@ -216,6 +217,17 @@ constexpr Setting kSettings[] = {
      &Settings::keyspace_events, 0, kForever,
      "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "
      "In a cluster, a value that was set with CONFIG SET is stored, and holds for all nodes."},
+    Text("job-queues", "LIST", &Settings::job_queues, kAtStart,
+         "Queues whose popped jobs return unless their worker confirms them, so that a failure "
+         "repeats a job instead of losing it. The entries are celery, celery:QUEUE, sidekiq, huey, "
+         "rq, resque, key:NAME and key patterns such as mail:*, separated by commas."),
+    Duration("job-queues-hold", &Settings::job_queues_hold, kSecond,
+             "Time after which a popped job counts as received if its connection is healthy. It "
+             "must exceed the workers' read timeouts. Other jobs return after twice this time.",
+             kAtStart),
+    Choice("job-queues-trust-close", "no|yes", &Settings::job_queues_trust_close, kAtStart,
+           "Whether a clean close of a connection confirms its popped jobs. Set it to no if the "
+           "workers connect through a proxy."),
     Duration("script-time", &Settings::script_time, kMillisecond,
              "Maximum time that a Lua script may run. All other writes wait for a script. At this "
              "limit the script fails, and its writes are undone."),
@@ -362,6 +374,10 @@ constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
 }  // namespace
 
 Status Setting::Set(Settings& settings, std::string_view value) const {
+  if (text == &Settings::job_queues) {
+    if (const Result<JobQueues> queues = JobQueues::Parse(value); !queues.ok())
+      return Status(queues.error()).WithContext("job-queues: ");
+  }
   if (type == Type::kText) {
     settings.*text = value;
     return OkStatus();

@@ -91,6 +91,11 @@ struct Settings {
   RelaxedAtomic script_time = 5 * kSecond;
   RelaxedAtomic script_memory = 64u << 20;
 
+  // The next three options are the first value of Shard::job_options.
+  std::string job_queues;
+  RelaxedAtomic job_queues_hold = 10 * kSecond;
+  RelaxedAtomic job_queues_trust_close = 1;
+
   RelaxedAtomic slow_request = 10 * kMillisecond;
   RelaxedAtomic log_level = 1;  // the numeric value of a LogLevel
   RelaxedAtomic log_format;     // 0 for text, 1 for JSON

@@ -32,6 +32,7 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       health(service.logger),
       waiters(service.memory, service.blocked_clients),
       keyspace_events(service.settings.keyspace_events),
+      job_options(service.settings),
       db(service.environment.file_system(), directory, engine,
          [this](Db& opened) { return Attach(*this, opened); }) {}
 

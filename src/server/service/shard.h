@@ -18,6 +18,7 @@
 #include "server_base/log_view.h"
 #include "server_base/served_db.h"
 #include "server_base/slots.h"
+#include "service/jobs/node_jobs.h"
 #include "service/key_counts.h"
 #include "service/session/held_snapshots.h"
 #include "service/settings.h"
@@ -99,6 +100,9 @@ struct Shard : std::enable_shared_from_this<Shard> {
   RelaxedAtomic has_expiry_index;
   // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
   RelaxedAtomic is_following;
+  SharedJobOptions job_options;
+  // An election, a lost link to a member or a lack of space. Only the sequencer changes it.
+  RecentFailure recent_failure;
   KeyCounts key_counts{*this};
   // The Lua interpreters. The first script creates them, and only the sequencer uses them.
   std::shared_ptr<ScriptRuntime> scripts;

@@ -13,6 +13,7 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "types/body_size.h"
+#include "types/receipt.h"
 
 namespace beachdb::service {
 namespace {
@@ -132,9 +133,13 @@ Status DeleteAllBodies(Call& call) {
 
 Status FlushKeys(Call& call) {
   if (call.args.size() > (call.Is(1, "sync") || call.Is(1, "async") ? 2 : 1)) return SyntaxError();
+  ASSIGN_OR_RETURN(const Found last_receipt, call.Find(types::kLastReceiptKey));
   for (int database = 0; database < kDatabases; ++database) {
     if (database != call.command.database && call.command.spec->name == "flushdb") continue;
     RETURN_IF_ERROR(call.DeleteRange(database, {}));
+    if (!last_receipt) continue;
+    RETURN_IF_ERROR(call.records().DeleteRange(types::ReceiptKey(database, 0),
+                                               types::ReceiptKey(database + 1, 0)));
   }
   if (call.command.spec->name == "flushall") RETURN_IF_ERROR(DeleteAllBodies(call));
   return call.ReplyOk();

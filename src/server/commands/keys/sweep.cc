@@ -189,6 +189,7 @@ Status PurgeStep(Call& call) {
 
 Status Sweep(Call& call) {
   call.reply.Ok();
+  if (call.IsSubcommand("round", 0, 0)) return OkStatus();  // See daemon/receipts/returner.h.
   if (call.IsSubcommand("indexed", 0, 0)) return FinishExpiryIndex(call);
   if (call.IsSubcommand("unindex", 0, 0)) return DropExpiryIndex(call);
   if (call.IsSubcommand("purge", 2, SIZE_MAX)) return PurgeStep(call);
@@ -219,7 +220,7 @@ Status Sweep(Call& call) {
 std::span<const CommandRow> SweepCommands() {
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|PURGE from to [key ...]", kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, and the keys of other shards. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
+      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|PURGE from to [key ...]", kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, and the keys of other shards. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
   };
   // clang-format on
   return kCommands;

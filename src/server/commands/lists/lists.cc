@@ -31,10 +31,12 @@ Status SaveList(Call& call, types::List& list, std::string_view event) {
   return NotifyChange(call, kListEvent, event, list.collection());
 }
 
-// Appends the elements of `range` to the reply, starting at its end `from`.
+// Appends the elements of `range` to the reply, and to `jobs` unless that is null. It starts at the
+// end `from`.
 Status WriteElements(Call& call, const types::List& list, types::ListRange range,
-                     types::ListEnd from) {
-  return list.Visit(range, from, [&call](std::string_view element) -> Result<bool> {
+                     types::ListEnd from, TakenJobs* jobs = nullptr) {
+  return list.Visit(range, from, [&call, jobs](std::string_view element) -> Result<bool> {
+    if (jobs != nullptr) jobs->Add(element);
     return !call.reply.Bytes(element).overflowed();
   });
 }
@@ -74,7 +76,7 @@ Status PopIntoReply(Call& call, types::List& list, ListEnd end,
   if (range.count == 0) return OkStatus();
   if (count && list.collection().has_body())
     RETURN_IF_ERROR(CheckCost(call, {.reads = range.count}));
-  RETURN_IF_ERROR(WriteElements(call, list, range, end));
+  RETURN_IF_ERROR(WriteElements(call, list, range, end, call.TakeJobs(list.collection(), end)));
   RETURN_IF_ERROR(list.Erase(range));
   return SaveList(call, list, PopEvent(end));
 }
@@ -222,6 +224,14 @@ Status LTrim(Call& call) {
   const types::ListRange kept = ResolveRange(list, start, stop);
   // Redis publishes the event even if the command deletes nothing.
   if (kept.count == list.size()) return call.Notify(kListEvent, "ltrim", call.args[1]);
+  if (kept.first == 0 || kept.end() == list.size()) {
+    const ListEnd end =
+        start == 0 || (kept.first == 0 && kept.count > 0) ? ListEnd::kRight : ListEnd::kLeft;
+    if (TakenJobs* const jobs = call.TakeJobs(list.collection(), end)) {
+      RETURN_IF_ERROR(list.Visit(list.Outermost(end, list.size() - kept.count), end,
+                                 [jobs](std::string_view element) { return jobs->Add(element); }));
+    }
+  }
   RETURN_IF_ERROR(list.Erase({kept.end(), list.size() - kept.end()}));
   RETURN_IF_ERROR(list.Erase({0, kept.first}));
   return SaveList(call, list, "ltrim");

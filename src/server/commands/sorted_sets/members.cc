@@ -128,7 +128,14 @@ Status ZRem(Call& call) {
   ASSIGN_OR_RETURN(types::Collection collection, call.Open(1, types::Type::kSortedSet));
   types::SortedSet set(collection);
   const std::uint64_t old_size = set.size();
-  for (const std::string_view member : call.args.subspan(2)) RETURN_IF_ERROR(set.Remove(member));
+  TakenJobs* const jobs = call.TakeJobs(collection);
+  for (const std::string_view member : call.args.subspan(2)) {
+    if (jobs != nullptr) {
+      ASSIGN_OR_RETURN(const std::optional<double> score, set.Score(member));
+      if (score) jobs->Add(member, *score);
+    }
+    RETURN_IF_ERROR(set.Remove(member));
+  }
   if (set.size() != old_size) RETURN_IF_ERROR(SaveAndNotify(call, set, "zrem"));
   return call.ReplyInteger(static_cast<std::int64_t>(old_size - set.size()));
 }

@@ -23,8 +23,10 @@ Status PopMembers(Call& call, types::Collection& collection, ScanOrder order, st
     RETURN_IF_ERROR(CheckCostOfRemoving(call, set, count));
   }
   const std::uint64_t begin = order == ScanOrder::kForward ? 0 : set.size() - count;
+  TakenJobs* const jobs = call.TakeJobs(collection);
   RETURN_IF_ERROR(
       set.RemoveRanks({begin, begin + count}, order, [&](std::string_view member, double score) {
+        if (jobs != nullptr) jobs->Add(member, score);
         return ReplyMember(call, listing, member, score);
       }));
   return SaveAndNotify(call, set, order == ScanOrder::kForward ? "zpopmin" : "zpopmax");

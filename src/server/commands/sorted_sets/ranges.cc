@@ -153,7 +153,10 @@ Status RemoveRange(Call& call, By by) {
   ASSIGN_OR_RETURN(const types::RankRange ranks, RanksWithin(set, bounds, ScanOrder::kForward));
   if (ranks.size() > 0) {
     RETURN_IF_ERROR(CheckCostOfRemoving(call, set, ranks.size()));
-    RETURN_IF_ERROR(set.RemoveRanks(ranks, ScanOrder::kForward, nullptr));
+    types::ScoreVisitor visit;
+    if (TakenJobs* const jobs = call.TakeJobs(collection))
+      visit = [jobs](std::string_view member, double score) { return jobs->Add(member, score); };
+    RETURN_IF_ERROR(set.RemoveRanks(ranks, ScanOrder::kForward, visit));
     RETURN_IF_ERROR(SaveAndNotify(call, set, call.command.spec->name));
   }
   return call.ReplyInteger(static_cast<std::int64_t>(ranks.size()));

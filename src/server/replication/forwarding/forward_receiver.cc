@@ -44,6 +44,7 @@ std::map<std::string_view, std::uint64_t> SoleWriters(const service::WriteSet& w
 }  // namespace
 
 void ForwardReceiver::Reset(std::uint64_t term) {
+  context_.shard.recent_failure.Note(context_.Now());
   term_ = term;
   origins_.clear();
   fences_.clear();
@@ -56,6 +57,7 @@ void ForwardReceiver::Drop(const std::function<bool(const service::Pipeline&)>& 
 }
 
 void ForwardReceiver::OnLinkChange(NodeId node) {
+  context_.shard.recent_failure.Note(context_.Now());
   Origin& origin = origins_[node];
   origin = {origin.fence};
   Drop([node](const service::Pipeline& pipeline) {

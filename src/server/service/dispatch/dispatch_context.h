@@ -45,6 +45,13 @@ class DispatchLoop {
   cluster::NodeId self_ = 0;
 };
 
+// What the finished runs mean for the connection's receipts. The connection resets these fields.
+struct ReceiptNews {
+  std::vector<ReceiptTicket> replied;   // Their replies have been queued.
+  std::vector<ReceiptTicket> unwanted;  // The client has turned its replies off.
+  bool may_drop_jobs = false;           // see Refusals
+};
+
 // The state that the runs and parts of one dispatcher share. See Dispatcher for the flags.
 struct DispatchContext {
   Service& service;
@@ -55,6 +62,8 @@ struct DispatchContext {
   bool is_peer_lost = false;
   bool closes_when_answered = false;
   bool reads_tracked_keys = false;
+  bool is_cut_off = false;  // The connection closes in place of a reply (see Refusals).
+  std::unique_ptr<ReceiptNews> receipts = nullptr;  // It is null before the first receipt.
 };
 
 }  // namespace beachdb::service

@@ -99,6 +99,11 @@ void Dispatcher::OnPeerLost() {
 
 bool Dispatcher::awaits_workers() const { return !std::ranges::all_of(runs_, &Run::polls); }
 
+std::uint64_t Dispatcher::busy_since() const {
+  const auto oldest = std::ranges::find_if_not(runs_, &Run::may_block);
+  return oldest != runs_.end() ? oldest->sent() : kForever;
+}
+
 std::uint64_t Dispatcher::due() const {
   std::uint64_t due = kForever;
   for (const Run& run : runs_) due = std::min(due, run.due());

@@ -63,6 +63,10 @@ class Dispatcher {
   bool polls() const { return polls_; }
   // Returns whether a run waits only for other threads to complete its parts.
   bool awaits_workers() const;
+  // Returns when the oldest run began that is not a blocking command, or kForever.
+  std::uint64_t busy_since() const;
+  // Returns null until a command of this client has got a receipt.
+  ReceiptNews* receipt_news() const { return context_.receipts.get(); }
   std::uint64_t due() const;  // Returns when Expire must be called, or kForever.
   // Returns whether invalidations must wait, because the reply to a tracked read is not sent yet.
   bool reads_tracked_keys() const { return context_.reads_tracked_keys; }

@@ -124,8 +124,10 @@ bool Part::RunHere() {
   Pipeline& pipeline = *pipeline_;
   Service& service = context_->service;
   pipeline.timing.taken = pipeline.timing.run = service.clock.MonotonicNanos();
-  // A command of the session may turn the replies off while it runs (CLIENT REPLY).
-  const bool is_direct = is_own_ && pipeline.route == Route::kRead && !pipeline.client.silent;
+  // A command of the session may turn the replies off while it runs (CLIENT REPLY). The run must
+  // also see the replies to a worker with receipts.
+  const bool is_direct = is_own_ && pipeline.route == Route::kRead && !pipeline.client.silent &&
+                         context_->receipts == nullptr;
   const bool ran = Evaluator(*pipeline.shard, {.session = &context_->session})
                        .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);
   if (is_direct) {

@@ -1,9 +1,11 @@
 #include "service/dispatch/run.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "service/errors.h"
+#include "service/jobs/refusals.h"
 #include "service/session/session.h"
 
 namespace beachdb::service {
@@ -171,6 +173,11 @@ void Run::Collect() {
       Answer(first.to(), first.replies());
     }
   }
+  for (const Part& part : parts_) {
+    if (part.is_own() || part.was_refused()) continue;
+    std::ranges::move(part.pipeline()->outcome.tickets,
+                      std::back_inserter(pipeline_->outcome.tickets));
+  }
   parts_ = {};
   parts_deadline_ = kForever;
   only_part_.reset();
@@ -178,10 +185,28 @@ void Run::Collect() {
 }
 
 void Run::Answer(std::size_t end, std::string& replies) {
-  next_ = end;
+  const std::size_t from = std::exchange(next_, end);
   if (!is_abandoned_) pipeline_->next = end;
-  if (pipeline_->client.silent) return replies.clear();
-  if (!replies.empty()) context_.replies.Take(replies);
+  if (pipeline_->client.silent || context_.is_cut_off) return replies.clear();
+  if (replies.empty()) return;
+  if (context_.service.jobs.options.is_on() || context_.receipts != nullptr) {
+    const Refusals refusals = TreatRefusals(context_.service, *pipeline_, from, replies);
+    if (refusals.closes) context_.is_cut_off = context_.session.closing = true;
+    may_drop_jobs_ = may_drop_jobs_ || refusals.may_drop_jobs;
+    if (may_drop_jobs_ && context_.receipts != nullptr) context_.receipts->may_drop_jobs = true;
+  }
+  context_.replies.Take(replies);
+}
+
+void Run::ReportTickets() {
+  std::vector<ReceiptTicket>& tickets = pipeline_->outcome.tickets;
+  if (may_drop_jobs_ || context_.session.closing) return tickets.clear();
+  if (router_ != nullptr && router_->holds_replies()) return;
+  if (context_.receipts == nullptr) context_.receipts = std::make_unique<ReceiptNews>();
+  ReceiptNews& news = *context_.receipts;
+  std::ranges::move(tickets,
+                    std::back_inserter(pipeline_->client.silent ? news.unwanted : news.replied));
+  tickets.clear();
 }
 
 bool Run::Continues() const {
@@ -200,6 +225,7 @@ void Run::Finish() {
     if (router_ != nullptr) router_->GiveUp(PassedDeadlineError());
   }
   if (is_abandoned_) return;
+  if (!pipeline_->outcome.tickets.empty()) ReportTickets();
   pipeline_->Account();
   // Another part may have committed a transaction with SELECT before the deadline.
   if (!is_late_ || pipeline_->outcome.selected)

@@ -43,6 +43,7 @@ class Run {
   std::uint64_t due() const { return std::min(waits_until_.value_or(deadline_), parts_deadline_); }
   // Returns whether only a call of Advance can notice what the run waits for.
   bool polls() const;
+  std::uint64_t sent() const { return sent_; }
   bool is_unordered() const { return is_unordered_; }
   bool only_reads() const { return only_reads_; }
   // Returns the pipeline of a finished run, or null if it was abandoned and must not be reused.
@@ -80,6 +81,8 @@ class Run {
   // Returns whether the run needs further parts after Collect.
   bool Continues() const;
   void Finish();
+  // Passes the pipeline's tickets to the connection, once all their replies are queued.
+  void ReportTickets();
   // These two functions hand the state of the blocking command to its part, and take it back.
   void LendWait(Part& part) const;
   void RecoverWait(Part& part);
@@ -88,8 +91,9 @@ class Run {
   PipelineRef pipeline_;
   const bool is_unordered_;
   const bool only_reads_;
-  bool is_late_ = false;       // The run has missed its deadline.
-  bool is_abandoned_ = false;  // The client's own pipeline was refused.
+  bool is_late_ = false;        // The run has missed its deadline.
+  bool is_abandoned_ = false;   // The client's own pipeline was refused.
+  bool may_drop_jobs_ = false;  // see Refusals
   std::size_t from_;
   std::size_t next_;
   const std::uint64_t sent_;

@@ -154,6 +154,8 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
                            arity.error().message());
   }
   RETURN_IF_ERROR(CheckCommandRight(user, *spec));
+  if (spec->has(kServerOnly))
+    return InvalidArgument(fmt::format("only the server itself may run '{}'", spec->name));
   if (in_subscribed_mode() && !spec->has(kSubscribed)) {
     return InvalidArgument(
         fmt::format("Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
@@ -239,9 +241,11 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   return true;
 }
 
-bool Session::WouldPop(const protocol::Request& request) const {
+const CommandSpec* Session::WouldRun(const protocol::Request& request) const {
   const CommandSpec* const spec = service_.commands.Find(request.args[0]);
-  return spec != nullptr && spec->has(kPops) && !transaction_.active();
+  const bool runs =
+      spec != nullptr && FitsArity(spec->arity, request.args) && !transaction_.active();
+  return runs ? spec : nullptr;
 }
 
 bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {

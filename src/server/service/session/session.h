@@ -80,8 +80,9 @@ class Session {
     if (order != Order::kDefault) return order == Order::kSlot;
     return on_cluster_port || service_.settings.pipeline_order != 0;
   }
-  // Returns whether the request would pop an element if it were admitted now.
-  bool WouldPop(const protocol::Request& request) const;
+  // Returns the request's command, or null if the request is malformed or a transaction is open.
+  const CommandSpec* WouldRun(const protocol::Request& request) const;
+  int database() const { return database_; }
   // Returns whether the client has ever popped, or is in the middle of a transaction.
   bool may_have_unfinished_work() const {
     return has_popped_ || transaction_.active() || is_watching();

@@ -195,6 +195,7 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   writes.Rewind(mark);
   pipeline.replies.resize(replied);
   pipeline.Refuse(index, RefusalFor(failure.error()), pipeline.replies);
+  shard_.recent_failure.Note(service_.clock.MonotonicNanos());
   service_.metrics.writes_refused.Add();
   return Effect::kNone;
 }

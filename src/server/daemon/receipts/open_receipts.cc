@@ -1,0 +1,135 @@
+#include "daemon/receipts/open_receipts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "service/keyspace.h"
+#include "service/time_units.h"
+
+namespace beachdb::server {
+
+std::size_t OpenReceipts::BytesOf(const Entry& entry) {
+  constexpr std::size_t kNodeBytes = 80;
+  return sizeof entry + kNodeBytes + 2 * entry.ticket.queue.size();
+}
+
+std::uint64_t OpenReceipts::AcknowledgedBytes() {
+  return written_ - std::min(written_, stream_.UnacknowledgedBytes());
+}
+
+void OpenReceipts::Add(ReceiptTicket ticket, std::size_t unsent) {
+  if (ticket.taker == ReceiptTicket::Taker::kPop) {
+    popped_key_ = service::ClientKey(ticket.queue);
+  } else {
+    has_run_taking_script_ = true;
+  }
+  overlapped_.push_back({std::move(ticket), loop_.now, written_ + unsent, jobs_.refused_pushes});
+  bytes_ += BytesOf(overlapped_.back());
+  jobs_.open.Add();
+}
+
+void OpenReceipts::End(const Entry& entry, std::optional<Confirmer::Evidence> evidence) {
+  bytes_ -= BytesOf(entry);
+  jobs_.open.Subtract();
+  // A scheduler may push on any of its connections, and Huey only logs a failure.
+  const bool may_be_unpushed = entry.ticket.taker == ReceiptTicket::Taker::kScheduler &&
+                               entry.refused_pushes != jobs_.refused_pushes;
+  if (evidence && !may_be_unpushed) confirmer_.Add(entry.ticket, *evidence);
+}
+
+void OpenReceipts::RemoveIf(const std::function<bool(const Entry&)>& ends) {
+  std::erase_if(overlapped_, ends);
+  std::erase_if(received_, [&ends](const auto& pair) { return ends(pair.second); });
+}
+
+void OpenReceipts::Forget() {
+  RemoveIf([this](const Entry& entry) {
+    End(entry, std::nullopt);
+    return true;
+  });
+}
+
+// ---- later requests -----------------------------------------------------------------------------
+
+void OpenReceipts::BeforeRead() {
+  auto entry = std::ranges::partition_point(
+      overlapped_, [](const Entry& each) { return each.read_before.has_value(); });
+  if (entry == overlapped_.end() || entry->reply_end > written_) return;
+  const std::uint64_t acknowledged = AcknowledgedBytes();
+  for (; entry != overlapped_.end() && entry->reply_end <= acknowledged; ++entry)
+    entry->read_before = read_;
+}
+
+void OpenReceipts::OnRequest(const service::CommandSpec& spec, service::Arguments args,
+                             int database, std::size_t unparsed) {
+  for (; !overlapped_.empty(); overlapped_.pop_front()) {
+    Entry& entry = overlapped_.front();
+    if (!entry.read_before || *entry.read_before + unparsed > read_) break;
+    std::string group = entry.ticket.taker == ReceiptTicket::Taker::kPop ? "" : entry.ticket.queue;
+    received_.emplace(std::move(group), std::move(entry));
+  }
+  while (spec.name == "quit" && !received_.empty()) ConfirmGroup(received_.begin()->first);
+  const service::KeyIndexes keys = spec.KeysOf(args);
+  for (std::size_t i = keys.Front(); i != 0 && !received_.empty(); i = keys.After(i)) {
+    if (spec.has(service::kScripting)) ConfirmGroup(service::StoredKey(database, args[i]));
+    if (spec.has(service::kPops) &&
+        (args[i] == popped_key_ || jobs_.options.Get()->queues.Matches(args[i])))
+      return ConfirmGroup("");
+  }
+}
+
+void OpenReceipts::ConfirmGroup(std::string_view group) {
+  const auto [begin, end] = received_.equal_range(group);
+  for (auto each = begin; each != end; ++each) End(each->second, Confirmer::Evidence::kReceived);
+  received_.erase(begin, end);
+}
+
+// ---- time and closes ----------------------------------------------------------------------------
+
+void OpenReceipts::OnCleanClose(Client client) {
+  closed_at_ = loop_.now;
+  if (client == Client::kKeptWaiting) Forget();
+}
+
+bool OpenReceipts::Sweep(Client client) {
+  if (std::exchange(is_probing_, !empty()) == empty()) stream_.ProbeEverySecond(is_probing_);
+  if (empty()) return false;
+  const std::size_t bytes_before = bytes_;
+  if (closed_at_) {
+    if (loop_.now - *closed_at_ >= service::kSecond) ConfirmClosed();
+  } else if (client == Client::kServed) {
+    ConfirmHeld();
+  }
+  return bytes_ < bytes_before;
+}
+
+void OpenReceipts::ConfirmHeld() {
+  // A connection that is cut off also looks open.
+  constexpr std::uint64_t kSilenceMax = 3 * service::kSecond;
+  std::optional<std::uint64_t> acknowledged;
+  RemoveIf([&](const Entry& entry) {
+    const std::uint32_t seconds =
+        std::min(entry.ticket.hold_seconds, loop_.holds_pops ? kStopHoldSeconds : UINT32_MAX);
+    if (loop_.now - entry.replied_at < seconds * service::kSecond) return false;
+    if (!acknowledged) {
+      const bool is_alive = stream_.SilentNanos().value_or(UINT64_MAX) <= kSilenceMax;
+      acknowledged = is_alive ? AcknowledgedBytes() : 0;
+    }
+    if (entry.reply_end > *acknowledged) return false;
+    End(entry, Confirmer::Evidence::kReceived);
+    return true;
+  });
+}
+
+// redis-py sends a FIN even if it has not read the reply. The reset follows when it closes.
+void OpenReceipts::ConfirmClosed() {
+  const bool was_reset = !stream_.SilentNanos();
+  RemoveIf([&](const Entry& entry) {
+    const bool confirms = !was_reset && entry.read_before && entry.ticket.trusts_close &&
+                          !jobs_.refused_write.IsWithin(entry.ticket.hold_seconds, loop_.now);
+    End(entry, confirms ? std::optional(Confirmer::Evidence::kClosed) : std::nullopt);
+    return true;
+  });
+}
+
+}  // namespace beachdb::server

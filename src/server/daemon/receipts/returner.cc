@@ -1,0 +1,124 @@
+#include "daemon/receipts/returner.h"
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "service/service.h"
+#include "service/time_units.h"
+#include "types/receipt.h"
+
+namespace beachdb::server {
+
+Status Returner::Step(std::uint64_t now) {
+  if (!rounds_.idle() || !returns_.idle()) return OkStatus();
+  has_backlog_ = false;
+  RestartAfterElection();
+  ReportFailedReturn(now);
+  const std::shared_ptr<Db> db = shard_.db.Current();
+  if (now >= next_round_at_) {
+    next_round_at_ = now + service::kSecond;
+    RETURN_IF_ERROR(BeginRound(*db));
+  }
+  while (!due_.empty() && !has_backlog_) {
+    ASSIGN_OR_RETURN(has_backlog_, ReturnSome(*db));
+  }
+  return OkStatus();
+}
+
+void Returner::RestartAfterElection() {
+  const std::uint64_t term = shard_.group != nullptr ? shard_.group->status()->term : 0;
+  if (std::exchange(term_, term) == term) return;
+  noted_ = 0;
+  ageing_.clear();
+  due_.clear();
+  sent_.clear();
+}
+
+Status Returner::BeginRound(const Db& db) {
+  if (!rounds_.TakeFailure()) ++round_;
+  if (due_.empty()) {
+    due_.swap(sent_);
+    std::ranges::reverse(due_);
+  }
+  for (; !ageing_.empty() && ageing_.front().due <= round_; ageing_.pop_front()) {
+    for (int database = 0; database < service::kDatabases; ++database) {
+      due_.push_back({types::ReceiptKey(database, ageing_.front().after + 1),
+                      types::ReceiptKey(database, ageing_.front().last + 1)});
+    }
+  }
+
+  // The new receipts may have been written before a change of the option.
+  const std::uint32_t current = shard_.job_options.Get()->hold_seconds;
+  const std::uint64_t hold = std::max(current, std::exchange(hold_seconds_, current));
+  ASSIGN_OR_RETURN(const std::optional<std::string> counter, db.Get(types::kLastReceiptKey));
+  if (!counter) return OkStatus();
+  ASSIGN_OR_RETURN(const std::uint64_t last, types::DecodeLastReceipt(*counter));
+  // A connection needs up to two seconds beyond the hold time. This round counts as the first.
+  constexpr std::uint64_t kSpareRoundsMin = 4;
+  const std::uint64_t due = round_ + hold + std::max(hold, kSpareRoundsMin) - 1;
+  if (last > noted_) ageing_.push_back({std::exchange(noted_, last), last, due});
+  if (!ageing_.empty()) rounds_.Sweep({"round"});
+  return OkStatus();
+}
+
+// The newest receipts return first, which restores the order of their queue.
+Result<bool> Returner::ReturnSome(const Db& db) {
+  constexpr std::size_t kElementsPerStep = 1024, kBytesPerStep = 1u << 20;
+  const service::KeyRange range = std::move(due_.back());
+  due_.pop_back();
+  service::KeyRange found;
+  // Receipts of another type than their key must not keep the other receipts from returning.
+  std::map<std::pair<std::string, types::Type>, ServerCommand> commands;
+  std::size_t elements = 0, bytes = 0;
+  Status decoded;
+  Iterator at = db.NewIterator(ScanOptions{.lower = range.from, .upper = range.to});
+  for (at.SeekToLast(); at.Valid(); at.Prev()) {
+    if (elements >= kElementsPerStep || bytes >= kBytesPerStep) {
+      due_.push_back({range.from, found.from});
+      break;
+    }
+    const Result<std::uint64_t> number = types::NumberOfReceipt(at.key());
+    const Result<types::Receipt> receipt =
+        number.ok() ? types::DecodeReceipt(at.value()) : number.error();
+    if (receipt.ok() && !shard_.Owns(receipt->queue)) continue;
+    found.from = at.key();
+    if (found.to.empty()) found.to = found.from + '\0';
+    if (!receipt.ok()) {
+      decoded = Status(receipt.error()).WithContext(EscapeBytes(at.key()) + ": ");
+      continue;
+    }
+    elements += receipt->elements.size();
+    bytes += at.value().size();
+    const std::string queue(receipt->queue);
+    ServerCommand& command = commands[{queue, receipt->type}];
+    if (command.words.empty()) command = {{"beach.return", queue}, service::DatabaseOf(queue)};
+    command.words.push_back(std::to_string(*number));
+  }
+  for (const auto& [queue, command] : commands) returns_.Send(command);
+  if (!at.status().ok()) found = range;
+  if (!found.to.empty()) sent_.push_back(std::move(found));
+  RETURN_IF_ERROR(at.status());
+  RETURN_IF_ERROR(decoded);
+  return !commands.empty();
+}
+
+void Returner::ReportFailedReturn(std::uint64_t now) {
+  const std::optional<std::string> failure = returns_.TakeFailure();
+  if (!failure) return;
+  shard_.service.jobs.failed_returns.Add();
+  if (now < next_warning_at_) return;
+  next_warning_at_ = now + 60 * service::kSecond;
+  shard_.service.logger.Warning(
+      fmt::format("unconfirmed jobs cannot return to their queue, and stay in their receipts "
+                  "(see BEACH.RECEIPTS LIST): {}",
+                  *failure));
+}
+
+}  // namespace beachdb::server

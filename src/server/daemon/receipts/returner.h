@@ -1,0 +1,64 @@
+// Finds the receipts of one shard that no connection has confirmed, and sends BEACH.RETURN.
+//
+// Receipts age in rounds. A round is a command that has passed through the sequencer, and at most
+// one begins per second. Unlike a deadline, this does not return the jobs of healthy workers after
+// a jump of the clock, or while the sequencer stalls. Each new leader starts the ageing again.
+//
+// Invariant: each receipt of the shard has a number above noted_ or in ageing_, or a key in one of
+// the ranges due_ and sent_. A range is dropped only after a scan has found it empty.
+//
+// Thread safety: only the sweeper's thread calls Step. Any thread may call has_backlog.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <vector>
+
+#include "daemon/server_command.h"
+#include "service/keyspace.h"
+
+namespace beachdb::server {
+
+class Returner {
+ public:
+  Returner(service::Shard& shard, const CommandSender::Submit& submit)
+      : shard_(shard), rounds_(shard, submit), returns_(shard, submit) {}
+
+  // Does a limited amount of work. Call it at least once a second while the node leads the shard.
+  Status Step(std::uint64_t now);
+  // Returns whether the next step should follow soon.
+  bool has_backlog() const { return has_backlog_; }
+
+ private:
+  // The receipts with the numbers in (after, last] return in the round `due`.
+  struct Cohort {
+    std::uint64_t after;
+    std::uint64_t last;
+    std::uint64_t due;
+  };
+
+  void RestartAfterElection();
+  Status BeginRound(const Db& db);
+  void ReportFailedReturn(std::uint64_t now);
+  // Sends the receipts with the highest numbers in the last range of due_ back, and shortens or
+  // drops that range. Returns whether it has found any.
+  Result<bool> ReturnSome(const Db& db);
+
+  service::Shard& shard_;
+  CommandSender rounds_;
+  CommandSender returns_;
+  std::uint64_t term_ = 0;
+  std::uint64_t round_ = 0;
+  std::uint64_t next_round_at_ = 0;
+  std::uint64_t next_warning_at_ = 0;
+  std::uint32_t hold_seconds_ = 0;  // in the previous round
+  std::uint64_t noted_ = 0;
+  std::deque<Cohort> ageing_;
+  std::vector<service::KeyRange> due_;   // The newest receipts come last.
+  std::vector<service::KeyRange> sent_;  // They are scanned again, because a return can fail.
+  std::atomic<bool> has_backlog_{false};
+};
+
+}  // namespace beachdb::server

@@ -1,0 +1,26 @@
+// A ticket names a receipt (types/receipt.h), and says how it may be confirmed. It travels with the
+// reply from the sequencer to the client's connection, which may be on another node. It carries the
+// leader's options, so that a node with other options still confirms in time.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace beachdb {
+
+struct ReceiptTicket {
+  // A scheduler is a script that takes members of a sorted set. Its client pushes them next.
+  enum class Taker : std::uint8_t { kPop, kScript, kScheduler };
+
+  std::string queue;  // the engine key
+  std::uint64_t number = 0;
+  Taker taker = Taker::kPop;
+  std::uint32_t hold_seconds = 0;
+  bool trusts_close = false;
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.queue, self.number, self.taker, self.hold_seconds, self.trusts_close);
+  }
+};
+
+}  // namespace beachdb

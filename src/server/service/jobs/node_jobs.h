@@ -1,0 +1,52 @@
+// The state of the job queues that all connections and shards of one node share.
+// Thread safety: thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string_view>
+
+#include "base/logger.h"
+#include "base/mutex.h"
+#include "service/jobs/job_options.h"
+#include "service/status/relaxed_atomic.h"
+
+namespace beachdb::service {
+
+// Remembers the latest failure that may have kept a worker from recording its job. Celery then
+// drops the job and closes its connections cleanly, so a close proves nothing for some time.
+class RecentFailure {
+ public:
+  void Note(std::uint64_t now) { after_ = now + 1; }
+  bool IsWithin(std::uint32_t seconds, std::uint64_t now) const;
+
+ private:
+  RelaxedAtomic after_;  // in monotonic nanoseconds, or 0 before the first failure
+};
+
+class NodeJobs {
+ public:
+  NodeJobs(const Settings& settings, const Logger& logger) : options(settings), logger_(logger) {}
+
+  // Logs a key that a blocking pop has used although job-queues does not select it. Celery's queues
+  // have no common prefix, so one is easily forgotten. It logs the first hundred keys, once each.
+  void NoteUnmatched(std::string_view client_key) EXCLUDES(mu_);
+  // Counts a receipt that could not be written, and logs it at most once a minute.
+  void NoteOmitted(std::string_view client_key, const Error& why, std::uint64_t now);
+
+  // The options of the shard that has changed them last. They decide how this node treats its
+  // connections. Shard::job_options decides which commands get receipts.
+  SharedJobOptions options;
+  RecentFailure refused_write;   // The node has answered a write with TRYAGAIN or UNKNOWN.
+  RelaxedAtomic refused_pushes;  // counts those writes that named a job queue
+  // reports/metric_export.cc describes these counters of receipts.
+  RelaxedAtomic open, written, confirmed, returned, omitted, late, failed_returns;
+
+ private:
+  const Logger& logger_;
+  RelaxedAtomic next_warning_at_;
+  Mutex mu_;
+  std::set<std::uint64_t> unmatched_ GUARDED_BY(mu_);  // the hashes of the logged keys
+};
+
+}  // namespace beachdb::service

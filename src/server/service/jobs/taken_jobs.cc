@@ -1,0 +1,111 @@
+#include "service/jobs/taken_jobs.h"
+
+#include <algorithm>
+#include <set>
+#include <span>
+#include <utility>
+
+#include "base/check.h"
+#include "base/try.h"
+#include "protocol/reply_size.h"
+#include "service/call.h"
+#include "types/receipt.h"
+
+namespace beachdb::service {
+
+TakenJobs::TakenJobs(Call& call)
+    : call_(call), options_(call.shard().job_options.Get()), charge_(call.service.memory) {}
+
+bool TakenJobs::Begin(const types::Collection& queue, types::ListEnd end) {
+  if (!qualifies_) return false;
+  if (elements_ > 0) return queue.name() == queue_ && end == end_;
+  if (!options_->queues.Matches(ClientKey(queue.name()))) {
+    if (call_.command.spec->timeout != Timeout::kNone)
+      call_.service.jobs.NoteUnmatched(ClientKey(queue.name()));
+    return false;
+  }
+  queue_ = queue.name();
+  type_ = queue.metadata.type;
+  end_ = end;
+  receipt_ = types::EncodeReceipt(
+      {type_, end, queue.expires_at_ms, static_cast<std::uint64_t>(call_.now_ms()), queue_});
+  return true;
+}
+
+bool TakenJobs::Add(std::string_view element, double score) {
+  has_added_ = true;
+  if (!omission_.ok()) return false;
+  element_bytes_ += element.size();
+  const std::size_t size = receipt_.size() + element.size();
+  if (++elements_ > kElementsMax || element_bytes_ > call_.service.settings.max_request_size) {
+    omission_ = InvalidArgument(
+        "a receipt holds at most 100,000 elements and max-request-size bytes; take fewer at once");
+  } else if (size > std::max(Budget::kSmall, charge_.bytes()) && !charge_.TrySet(2 * size)) {
+    omission_ = InvalidArgument("it does not fit into client-memory; raise that option");
+  } else {
+    types::AppendToReceipt(receipt_, {element, score});
+  }
+  return omission_.ok();
+}
+
+void TakenJobs::NoteScriptWrite(WriteSet::Mark before) {
+  const auto stores = [](const Change& change) { return change.what != Change::What::kPublish; };
+  const bool has_written =
+      std::ranges::any_of(std::span(call_.writes().changes()).subspan(before.changes), stores);
+  // A command that has added elements without writing has failed, and was undone.
+  if (std::exchange(has_added_, false) != has_written) qualifies_ = false;
+}
+
+ReceiptTicket::Taker TakenJobs::taker() const {
+  using enum ReceiptTicket::Taker;
+  if (!call_.command.spec->has(kScripting)) return kPop;
+  return type_ == types::Type::kSortedSet ? kScheduler : kScript;
+}
+
+bool TakenJobs::IsHandedOver(std::string_view reply) const {
+  if (taker() == ReceiptTicket::Taker::kPop) return true;
+  if (reply.size() < elements_ + element_bytes_) return false;
+  if (!omission_.ok()) return true;  // Some elements are unknown, so only the size can decide.
+  const Result<types::Receipt> receipt = types::DecodeReceipt(receipt_);
+  CHECK(receipt.ok());
+  std::set<std::string_view> missing;
+  for (const types::Receipt::Element& element : receipt->elements) missing.insert(element.name);
+  protocol::VisitStrings(reply, call_.pipeline.client.dialect,
+                         [&missing](std::string_view string) { missing.erase(string); });
+  return missing.empty();
+}
+
+void TakenJobs::Finish(std::string_view reply) {
+  if (!qualifies_ || elements_ == 0 || !IsHandedOver(reply)) return;
+  const WriteSet::Mark before = call_.writes().mark();
+  if (omission_.ok()) omission_ = WriteReceipt();
+  if (omission_.ok()) return;
+  // If the cause is a cold read or the limit of short commands, the evaluator undoes the whole
+  // command with this hook, and runs it again.
+  call_.writes().Rewind(before);
+  call_.AfterCommit([&service = call_.service, queue = queue_, why = omission_.error()] {
+    service.jobs.NoteOmitted(ClientKey(queue), why, service.clock.MonotonicNanos());
+  });
+}
+
+Status TakenJobs::WriteReceipt() {
+  ASSIGN_OR_RETURN(const Found last, call_.Find(types::kLastReceiptKey));
+  std::uint64_t number = 0;
+  if (last) {
+    ASSIGN_OR_RETURN(number, types::DecodeLastReceipt(last->bytes));
+  }
+  ++number;
+  RETURN_IF_ERROR(call_.Write({.key = types::kLastReceiptKey,
+                               .value = types::EncodeLastReceipt(number),
+                               .is_metadata = true}));
+  RETURN_IF_ERROR(
+      call_.Write({.key = types::ReceiptKey(DatabaseOf(queue_), number), .value = receipt_}));
+  std::vector<ReceiptTicket>& tickets = call_.pipeline.outcome.tickets;
+  tickets.push_back({queue_, number, taker(), options_->hold_seconds, options_->trusts_close});
+  // An undone number is assigned again, so its ticket would confirm another client's job.
+  call_.writes().AddHook({.on_commit = [&jobs = call_.service.jobs] { jobs.written.Add(); },
+                          .on_rollback = [&tickets] { tickets.pop_back(); }});
+  return OkStatus();
+}
+
+}  // namespace beachdb::service
