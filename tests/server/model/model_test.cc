@@ -130,7 +130,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   if (HasFailure() || seeds.first() != 1 || seeds.given() < kCollectionTypes) return;
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
-  succeeded.insert({"sync", "psync", "beach.page"});
+  succeeded.insert({"sync", "psync", "beach.page", "beach.confirm", "beach.return"});
   const int version = peer.Version();
   for (const Row& row : AllRows()) {
     EXPECT_TRUE(row.since > version || succeeded.contains(row.command()))

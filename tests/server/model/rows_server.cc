@@ -76,6 +76,8 @@ Family ServerFamily() {
       {"BEACH.SWEEP BODIES 0", kPattern, kOk},
       {"BEACH.FOLLOW END a", kPattern, kOk},
       {"BEACH.PAGE HOLD", kPattern, "-ERR.*"},
+      {"BEACH.CONFIRM a RECEIVED 1", kPattern, "-ERR.*"},
+      {"BEACH.RETURN a 1", kPattern, "-ERR.*"},
       // Redis has no equivalent of these two, so the model only sends forms that must fail.
       {"BEACH.STORED 999999 <key>", kPattern, "-ERR"},
       {"BEACH.IMPORT <key> x x", kPattern, "-ERR"},
@@ -201,6 +203,8 @@ Family ServerFamily() {
       {"BEACH.FOLLOW END a", Need::kAdmin},
       {"BEACH.STORED 1 w:key"},
       {"BEACH.PAGE HOLD"},
+      {"BEACH.CONFIRM w:key RECEIVED 1", Need::kAdmin},
+      {"BEACH.RETURN w:key 1", Need::kAdmin},
       {"BEACH.IMPORT <w> x x"},
       {"BEACH.COMPACT", Need::kAdmin},
       {"BEACH.CHECKPOINT relative", Need::kAdmin},
