@@ -13,16 +13,19 @@ from main import describe_commit, describe_machine, first_line
 from processes import BenchError
 from queues import queues
 from rates import ROWS, rates
+from receipts import receipts
 from scale import scale
 from settings import Settings, parse_settings
 
-STEPS = {"rates": rates, "bullmq": bullmq, "scale": scale, "queues": queues, "cold": cold}
+STEPS = {"rates": rates, "bullmq": bullmq, "scale": scale, "queues": queues, "receipts": receipts, "cold": cold}
 
 
 def needed_programs(settings: Settings) -> list[str]:
     programs = [settings.beachd]
     if "rates" in settings.sections:
         programs += [settings.redis_benchmark, *([] if settings.no_peers else [settings.redis, settings.kvrocks])]
+    if "receipts" in settings.sections:
+        programs.append(settings.redis_benchmark)
     if "bullmq" in settings.sections:
         programs += ["node", *([] if settings.no_peers else [settings.redis])]
     return list(dict.fromkeys(programs))

@@ -10,6 +10,7 @@ SECTIONS = {
     "bullmq": "BullMQ's jobs per second, beside Redis",
     "scale": "the time of commands on a large collection, relative to a small one",
     "queues": "the rate, memory and disk space of a list, a sorted set and a stream that are used as queues",
+    "receipts": "the rate of BRPOP and the memory with job-queues, relative to a server without it",
     "cold": "the memory and the write latency with collections of ten times the memory budget",
 }
 
@@ -56,7 +57,7 @@ def parse_settings(rows: list[str]) -> Settings:
     )
     parser.add_numbers(
         ("rounds", 3, "number of rounds"),
-        ("requests", 100_000, "rates: requests of one row in a round"),
+        ("requests", 100_000, "rates, receipts: requests of one row in a round"),
         ("ms", 800, "rates: a system gets fewer requests if they would take longer than this"),
         ("jobs", 10_000, "bullmq: jobs in a round"),
         ("small", 100_000, "scale: elements of the small collections"),

@@ -1,0 +1,60 @@
+"""Measures what receipts cost: the rate of BRPOP and the server's memory, with and without job-queues."""
+
+import csv
+import subprocess
+from contextlib import ExitStack
+from pathlib import Path
+
+import servers
+from processes import HOST, BenchError, Node, await_idle
+from report import Table
+from resp import Client, encode, expect
+from results import Rounds, rounds_header
+from settings import Settings
+
+WORKERS = (50, 500)
+JOB = bytes(range(200))
+OPTIONS: dict[str, list[str]] = {"plain": [], "receipts": ["--job-queues", "key:jobs"]}
+
+
+def _info(node: Node, field: str) -> int:
+    with Client(node.port) as client:
+        return int(client.call("INFO", "everything").decode().partition(f"\n{field}:")[2].split()[0])
+
+
+def _drain(settings: Settings, node: Node, workers: int, rounds: Rounds) -> None:
+    """Fills the queue, and measures how fast the workers empty it."""
+    pushes = -(-settings.requests // 1000)
+    jobs = 1000 * pushes
+    with Client(node.port) as client:
+        client.load([encode("LPUSH", "jobs", *[JOB] * 1000)] * pushes)
+        await_idle([node], 2)
+        cpu_before = node.cpu_seconds()
+        command = [settings.redis_benchmark, *f"-h {HOST} -p {node.port} -c {workers} -n {jobs} --csv".split()]
+        done = subprocess.run([*command, "BRPOP", "jobs", "1"], capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise BenchError(f"BRPOP failed on {node.directory.name}: {done.stdout} {done.stderr}")
+        await_idle([node], 2)
+        rate = float(next(csv.DictReader(done.stdout.splitlines()))["rps"])
+        rounds.add(jobs, jobs / rate, node.cpu_seconds() - cpu_before)
+        expect("the length of the queue", client.call("LLEN", "jobs"), 0)
+
+
+def receipts(settings: Settings, directory: Path) -> list[Table]:
+    table = Table(["workers", "ratio", *rounds_header(list(OPTIONS)), *(f"{name}, MiB" for name in OPTIONS)])
+    for workers in WORKERS:
+        with ExitStack() as stack:
+            nodes = {
+                name: stack.enter_context(servers.beachdb(settings, directory / f"{name}-{workers}", *options))
+                for name, options in OPTIONS.items()
+            }
+            results = {name: Rounds() for name in nodes}
+            for _ in range(settings.rounds):
+                for name, node in nodes.items():
+                    _drain(settings, node, workers, results[name])
+            expect("the number of returned receipts", _info(nodes["receipts"], "receipts_returned"), 0)
+            ratio = results["receipts"].rate() / results["plain"].rate()
+            cells = [cell for result in results.values() for cell in result.cells()]
+            resident = [str(_info(node, "used_memory_rss") >> 20) for node in nodes.values()]
+            table.rows.append([str(workers), f"{ratio:.2f}", *cells, *resident])
+    return [table]
