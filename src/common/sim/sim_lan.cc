@@ -1,6 +1,7 @@
 #include "sim/sim_lan.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -45,6 +46,9 @@ class SimLan::LanStream final : public net::Stream {
   }
   void EndWriting() override { socket_->EndWriting(); }
   void LimitUnsent(std::size_t bytes) override { socket_->LimitUnsent(bytes); }
+  std::uint64_t UnacknowledgedBytes() override { return socket_->UnacknowledgedBytes(); }
+  std::optional<std::uint64_t> SilentNanos() override { return socket_->SilentNanos(); }
+  void ProbeEverySecond(bool on) override { socket_->ProbeEverySecond(on); }
   int descriptor() const override { return socket_->descriptor(); }
   std::string peer() const override { return "sim:" + std::to_string(descriptor()); }
   std::string local() const override { return "sim:0"; }
@@ -145,6 +149,7 @@ class SimLan::LanPoller final : public net::Poller {
 // ---- hosts --------------------------------------------------------------------------------------
 
 void SimLan::Host::SetState(HostState state) {
+  for (const auto& [descriptor, socket] : lan_.sockets_) socket->CatchUp();
   state_ = state;
   if (state != HostState::kUp) ++crashes_;
   // This iterates over a copy, because closing a listener releases the sockets in its backlog.
@@ -213,11 +218,12 @@ SimLan::Host& SimLan::AddHost(Clock& clock) {
 }
 
 void SimLan::Block(const Host& from, const Host& to) {
-  for (const auto& [descriptor, socket] : sockets_) socket->Deliver();
+  for (const auto& [descriptor, socket] : sockets_) socket->CatchUp();
   blocked_.emplace(from.number_, to.number_);
 }
 
 void SimLan::UnblockAll() {
+  for (const auto& [descriptor, socket] : sockets_) socket->CatchUp();
   blocked_.clear();
   for (const auto& [descriptor, socket] : sockets_) socket->WakePollers();
 }
@@ -230,6 +236,7 @@ void SimLan::Shape(const Host& from, const Host& to, const LinkShape& shape) {
 }
 
 void SimLan::Reset(const Host& one, const Host& other) {
+  for (const auto& [descriptor, socket] : sockets_) socket->CatchUp();
   for (const auto& [descriptor, socket] : sockets_) {
     if (socket->Joins(one, other) || socket->Joins(other, one)) socket->Break();
   }

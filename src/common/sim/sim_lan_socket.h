@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,7 +29,7 @@ class SimLan::Socket {
   };
 
   Socket(SimLan& lan, Host& host, int descriptor)
-      : lan_(lan), host_(host), descriptor_(descriptor) {}
+      : lan_(lan), host_(host), descriptor_(descriptor), heard_at_(lan.scheduler_.Now()) {}
 
   int descriptor() const { return descriptor_; }
   bool closed() const { return closed_; }
@@ -71,6 +72,7 @@ class SimLan::Socket {
     const std::size_t taken = lan_.SomeOf(std::min(bytes.size(), FreeBytes()));
     if (taken == 0) return taken;
     peer_->inbound_ += bytes.substr(0, taken);
+    written_ += taken;
     SendData(taken);
     NoticeClosedPeer();
     return taken;
@@ -96,7 +98,8 @@ class SimLan::Socket {
   void Close() {
     if (closed_) return;
     Deliver();
-    if (peer_ != nullptr && host_.state_ != HostState::kPoweredOff)
+    vanished_ = host_.state_ == HostState::kPoweredOff;
+    if (peer_ != nullptr && !vanished_)
       Send(inbound_.empty() ? Packet::Kind::kEnd : Packet::Kind::kReset);
     closed_ = true;
     Break();
@@ -121,6 +124,34 @@ class SimLan::Socket {
     Receive({Packet::Kind::kReset, 0, lan_.scheduler_.Now() + lan_.DrawDelay(host_, peer_->host_)});
   }
 
+  std::uint64_t UnacknowledgedBytes() {
+    CatchUp();
+    return written_ - acknowledged_;
+  }
+  std::optional<std::uint64_t> SilentNanos() {
+    CatchUp();
+    if (reset_) return std::nullopt;
+    return lan_.scheduler_.Now() - heard_at_;
+  }
+  void ProbeEverySecond(bool on) {
+    CatchUp();
+    next_probe_at_ = on ? lan_.scheduler_.Now() : kNever;
+  }
+  // Accounts for the packets, acknowledgements and keepalive probes since the last call. The last
+  // two take no time, and are computed on demand, so call this before a link or a host changes.
+  void CatchUp() {
+    if (peer_ == nullptr || reset_) return;
+    Deliver();
+    peer_->Deliver();
+    const bool hears_peer = lan_.Passes(peer_->host_, host_);
+    if (!hears_peer) blocked_until_ = lan_.scheduler_.Now();
+    if (hears_peer && !peer_->vanished_ && acknowledged_ < peer_->received_) {
+      acknowledged_ = peer_->received_;
+      Hear(peer_->received_at_);
+    }
+    Probe();
+  }
+
   // Takes in the packets that are due, and returns the time at which the next one arrives.
   std::uint64_t Deliver() {
     if (in_flight_.empty() || reset_ || closed_ || !lan_.Passes(peer_->host_, host_)) return kNever;
@@ -128,6 +159,9 @@ class SimLan::Socket {
          in_flight_.pop_front()) {
       const Packet& packet = in_flight_.front();
       if (packet.arrives_at > now) return packet.arrives_at;
+      Hear(packet.arrives_at);
+      if (packet.bytes > 0) received_at_ = heard_at_;
+      received_ += packet.bytes;
       arrived_ += packet.bytes;
       ended_ = ended_ || packet.kind == Packet::Kind::kEnd;
       reset_ = reset_ || packet.kind == Packet::Kind::kReset;
@@ -157,6 +191,21 @@ class SimLan::Socket {
     std::uint64_t leaves_at = 0;
   };
 
+  void Hear(std::uint64_t at) { heard_at_ = std::max({heard_at_, at, blocked_until_}); }
+  // Sends the latest keepalive probe that is due. A host that has rebooted answers with a reset.
+  void Probe() {
+    constexpr std::uint64_t kInterval = 1'000'000'000;
+    const std::uint64_t now = lan_.scheduler_.Now();
+    const std::uint64_t first_at = std::max(next_probe_at_, heard_at_ + kInterval);
+    if (now < first_at) return;
+    const std::uint64_t latest_at = now - (now - first_at) % kInterval;
+    next_probe_at_ = latest_at + kInterval;
+    if (peer_->host_.state_ == HostState::kPoweredOff || !lan_.Passes(host_, peer_->host_) ||
+        !lan_.Passes(peer_->host_, host_))
+      return;
+    Hear(latest_at);
+    if (peer_->vanished_) Break();
+  }
   std::size_t FreeBytes() const {
     if (EndOfUnsentLimit() != kNever) return 0;
     const std::size_t capacity = link_->shape.buffer_bytes;
@@ -197,9 +246,18 @@ class SimLan::Socket {
   std::deque<Packet> in_flight_;
   std::string inbound_;  // the unread bytes, including those in flight
   std::size_t arrived_ = 0;
+  // The next three members count bytes since the connection was opened.
+  std::uint64_t written_ = 0;
+  std::uint64_t acknowledged_ = 0;
+  std::uint64_t received_ = 0;
+  std::uint64_t received_at_ = 0;    // the arrival of the latest data
+  std::uint64_t heard_at_;           // the arrival of the latest packet of any kind
+  std::uint64_t blocked_until_ = 0;  // the latest time at which the peer's packets were held back
+  std::uint64_t next_probe_at_ = kNever;
   bool ended_ = false;
   bool reset_ = false;
   bool closed_ = false;
+  bool vanished_ = false;  // A power cut has closed the socket, so the peer was not told.
 };
 
 }  // namespace beachdb
