@@ -103,11 +103,12 @@ Status ReturnReceipts(Call& call) {
   }
   if (returned == 0) return call.ReplyOk();
   call.AfterCommit([&service = call.service, returned, database = call.command.database,
-                    queue = EscapeBytes(ClientKey(call.args[1]))] {
+                    queue = std::string(call.args[1])] {
     service.jobs.returned.Add(returned);
+    service.jobs.returns_by_queue.Add(queue, returned, service.clock.MonotonicNanos());
     service.logger.Info(
         fmt::format("returned the jobs of {} unconfirmed receipt{} to '{}' in database {}",
-                    returned, returned == 1 ? "" : "s", queue, database));
+                    returned, returned == 1 ? "" : "s", EscapeBytes(ClientKey(queue)), database));
   });
   return call.ReplyOk();
 }

@@ -1,5 +1,7 @@
 #include "service/jobs/node_jobs.h"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/hash.h"
@@ -11,6 +13,25 @@ namespace beachdb::service {
 bool RecentFailure::IsWithin(std::uint32_t seconds, std::uint64_t now) const {
   const std::uint64_t after = after_;
   return after != 0 && now < after + seconds * kSecond;
+}
+
+void ReturnsByQueue::Add(const std::string& stored_key, std::uint64_t receipts, std::uint64_t now) {
+  MutexLock lock(mu_);
+  const auto [entry, is_new] = table_.queues.try_emplace(stored_key);
+  entry->second = {entry->second.receipts + receipts, now};
+  if (is_new) bytes_ += kBytesPerQueue + stored_key.size();
+  while (bytes_ > kBytesMax) {
+    const auto oldest = std::ranges::min_element(
+        table_.queues, {}, [](const auto& queue) { return queue.second.latest_at; });
+    bytes_ -= kBytesPerQueue + oldest->first.size();
+    table_.queues.erase(oldest);
+    table_.has_forgotten = true;
+  }
+}
+
+ReturnsByQueue::Table ReturnsByQueue::Copy() const {
+  MutexLock lock(mu_);
+  return table_;
 }
 
 void NodeJobs::NoteUnmatched(std::string_view client_key) {

@@ -2,8 +2,11 @@
 // Thread safety: thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <set>
+#include <string>
 #include <string_view>
 
 #include "base/logger.h"
@@ -24,6 +27,31 @@ class RecentFailure {
   RelaxedAtomic after_;  // in monotonic nanoseconds, or 0 before the first failure
 };
 
+// Counts the returned receipts of each queue. To stay within kBytesMax, it forgets the queues whose
+// latest return is the oldest.
+class ReturnsByQueue {
+ public:
+  static constexpr std::size_t kBytesMax = 256u << 10;
+  static constexpr std::size_t kBytesPerQueue = 128;  // in addition to its key
+
+  struct Returns {
+    std::uint64_t receipts = 0;
+    std::uint64_t latest_at = 0;  // in monotonic nanoseconds
+  };
+  struct Table {
+    std::map<std::string, Returns> queues;  // by engine key
+    bool has_forgotten = false;
+  };
+
+  void Add(const std::string& stored_key, std::uint64_t receipts, std::uint64_t now) EXCLUDES(mu_);
+  Table Copy() const EXCLUDES(mu_);
+
+ private:
+  mutable Mutex mu_;
+  Table table_ GUARDED_BY(mu_);
+  std::size_t bytes_ GUARDED_BY(mu_) = 0;
+};
+
 class NodeJobs {
  public:
   NodeJobs(const Settings& settings, const Logger& logger) : options(settings), logger_(logger) {}
@@ -41,6 +69,7 @@ class NodeJobs {
   RelaxedAtomic refused_pushes;  // counts those writes that named a job queue
   // reports/metric_export.cc describes these counters of receipts.
   RelaxedAtomic open, written, confirmed, returned, omitted, late, failed_returns;
+  ReturnsByQueue returns_by_queue;
 
  private:
   const Logger& logger_;

@@ -36,11 +36,22 @@ std::vector<PipelineRef> Waiters::TakeInterrupted() {
   return std::exchange(interrupted_, {});
 }
 
+std::optional<Waiters::Awaited> Waiters::FirstAwaited(std::string_view from) const {
+  MutexLock lock(queues_mu_);
+  auto next = queues_.lower_bound({from, {}, 0});
+  if (next == queues_.end()) return std::nullopt;
+  const auto [key, type, order] = next->first;
+  Awaited awaited{std::string(key), type};
+  for (; next != queues_.end() && std::get<0>(next->first) == key; ++next) ++awaited.waiters;
+  return awaited;
+}
+
 void Waiters::Park(const PipelineRef& pipeline) {
   Wait& wait = pipeline->wait;
   if (wait.order == 0) wait.order = ++last_order_;
   parked_.emplace(pipeline.get(), changes_);
   ForEachAwaitedKey(*pipeline, [&](std::string_view key) {
+    MutexLock lock(queues_mu_);
     queues_.emplace(Place{key, wait.wanted.type, wait.order}, pipeline);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
@@ -50,6 +61,7 @@ void Waiters::Park(const PipelineRef& pipeline) {
 bool Waiters::Remove(const Pipeline& pipeline) {
   if (parked_.erase(&pipeline) == 0) return false;
   ForEachAwaitedKey(pipeline, [&](std::string_view key) {
+    MutexLock lock(queues_mu_);
     queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order});
     if (!signatures_.empty() && !AwaitsStream(key)) ForgetSignature(key);
   });

@@ -7,7 +7,8 @@
 // The connection keeps the timer. It ends a wait with Interrupt, and the sequencer then answers the
 // command in a turn. A wait therefore ends in exactly one way, also in a cluster.
 //
-// Thread safety: any thread may call Interrupt. Only the sequencer calls the other functions.
+// Thread safety: any thread may call Interrupt and FirstAwaited. Only the sequencer calls the other
+// functions.
 #pragma once
 
 #include <atomic>
@@ -45,6 +46,14 @@ class Waiters {
   // are still to be ended.
   std::vector<PipelineRef> TakeInterrupted() EXCLUDES(mu_);
 
+  struct Awaited {
+    std::string key;
+    types::Type type;  // the type that one of the waiters expects
+    std::uint64_t waiters = 0;
+  };
+  // Returns the first engine key at or after `from` that has waiters, or nullopt.
+  std::optional<Awaited> FirstAwaited(std::string_view from) const EXCLUDES(queues_mu_);
+
   bool empty() const { return queues_.empty(); }
   // Returns whether a waiter may be able to finish, so that the sequencer must begin a turn.
   bool has_ready() const { return !ready_.empty(); }
@@ -81,6 +90,8 @@ class Waiters {
   bool AwaitsStream(std::string_view key) const;
   void ForgetSignature(std::string_view key);
 
+  // The sequencer holds this lock to change queues_, and other threads hold it to read them.
+  mutable Mutex queues_mu_;
   std::map<Place, PipelineRef> queues_;  // The keys point into the pipelines.
   // For each waiter, the value of changes_ when it last ran. A waiter with many keys thus runs once
   // after a transaction that writes all of them.
