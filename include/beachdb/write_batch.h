@@ -77,7 +77,8 @@ class WriteBatch {
   // `expires_at_ms` and the size limit are the same as for PutExpiringMs. Once a marked put has
   // been written, releases that do not know marked puts refuse to open the database. beachd begins
   // the records that release 0.3.0 cannot read with a byte of 0x80 or more, so such a marked value
-  // makes that release refuse the database too.
+  // makes that release refuse the database too. A first byte of 0xC0 or more also keeps out
+  // release 0.4.0.
   Status PutMarked(std::string_view key, std::string_view value, std::uint64_t expires_at_ms);
 
   // Adds the precondition that `key` does not exist.
@@ -108,20 +109,24 @@ class WriteBatch {
  private:
   friend class Engine;
   Status Require(std::string_view key, std::string_view guard);
+  void NoteMarkedPut(std::string_view value);
   bool has_millisecond_ttl() const { return (notes_ & kMillisecondTtl) != 0; }
   bool has_marked_put() const { return (notes_ & kMarkedPut) != 0; }
   bool has_extended_put() const { return (notes_ & kExtendedPut) != 0; }
+  bool has_receipt_put() const { return (notes_ & kReceiptPut) != 0; }
   bool needs_features() const { return (notes_ & kFeatures) != 0; }
   std::size_t guards_end() const { return notes_ & ~kFeatures; }
 
   static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
   static constexpr std::size_t kMarkedPut = kMillisecondTtl >> 1;
   static constexpr std::size_t kExtendedPut = kMarkedPut >> 1;
-  static constexpr std::size_t kFeatures = kMillisecondTtl | kMarkedPut | kExtendedPut;
+  static constexpr std::size_t kReceiptPut = kExtendedPut >> 1;
+  static constexpr std::size_t kFeatures =
+      kMillisecondTtl | kMarkedPut | kExtendedPut | kReceiptPut;
 
   std::string rep_;
   // Packs several values into one word, because adding a field would change the size of this class
-  // and break the ABI. The top three bits say which of the kFeatures the batch needs. The other
+  // and break the ABI. The top four bits say which of the kFeatures the batch needs. The other
   // bits hold the offset in rep_ at which the preconditions end. Preconditions are stored before
   // all other operations.
   std::size_t notes_;

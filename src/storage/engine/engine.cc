@@ -289,7 +289,8 @@ Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
 void Engine::ExpectFeaturesOf(const WriteBatch& batch) {
   write_path_->ExpectFeatures((batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
                               (batch.has_marked_put() ? kFeatureMarkedPut : 0) |
-                              (batch.has_extended_put() ? kFeatureExtendedPut : 0));
+                              (batch.has_extended_put() ? kFeatureExtendedPut : 0) |
+                              (batch.has_receipt_put() ? kFeatureReceiptPut : 0));
 }
 
 Status Engine::Write(std::string_view batch, std::uint32_t count, const WriteOptions& options) {

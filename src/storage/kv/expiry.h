@@ -74,6 +74,10 @@ inline std::string_view ValueBehindExpiry(std::string_view stored) {
 inline bool IsExtendedValue(std::string_view value) {
   return !value.empty() && static_cast<unsigned char>(value.front()) >= 0x80;
 }
+// Returns whether that value also needs kFeatureReceiptPut.
+inline bool IsReceiptValue(std::string_view value) {
+  return !value.empty() && static_cast<unsigned char>(value.front()) >= 0xC0;
+}
 
 inline std::string WithExpiry(std::uint64_t expires_at, std::string_view value) {
   std::string stored;

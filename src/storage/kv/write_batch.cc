@@ -40,8 +40,7 @@ Result<WriteBatch> WriteBatch::FromBytes(std::string bytes) {
   BatchReader reader(batch.rep_);
   for (BatchOp op; reader.Next(op);) {
     if (op.kind == Kind::kPutExpiringMs) batch.notes_ |= kMillisecondTtl;
-    if (op.kind != Kind::kPutMarked) continue;
-    batch.notes_ |= kMarkedPut | (IsExtendedValue(ValueBehindExpiry(op.value)) ? kExtendedPut : 0);
+    if (op.kind == Kind::kPutMarked) batch.NoteMarkedPut(ValueBehindExpiry(op.value));
   }
   return batch;
 }
@@ -73,8 +72,13 @@ Status WriteBatch::PutExpiringMs(std::string_view key, std::string_view value,
 Status WriteBatch::PutMarked(std::string_view key, std::string_view value,
                              std::uint64_t expires_at_ms) {
   RETURN_IF_ERROR(AppendExpiring(rep_, {Kind::kPutMarked, key, value}, expires_at_ms));
-  notes_ |= kMarkedPut | (IsExtendedValue(value) ? kExtendedPut : 0);
+  NoteMarkedPut(value);
   return OkStatus();
+}
+
+void WriteBatch::NoteMarkedPut(std::string_view value) {
+  notes_ |= kMarkedPut | (IsExtendedValue(value) ? kExtendedPut : 0) |
+            (IsReceiptValue(value) ? kReceiptPut : 0);
 }
 
 Status WriteBatch::RequireAbsent(std::string_view key) {

@@ -171,6 +171,8 @@ void TableBuilder::CountRareKind(const EntryView& entry) {
   if (kind == Kind::kPutMarked) features_ |= kFeatureMarkedPut;
   if (kind == Kind::kPutMarked && IsExtendedValue(ValueBehindExpiry(entry.value)))
     features_ |= kFeatureExtendedPut;
+  if (kind == Kind::kPutMarked && IsReceiptValue(ValueBehindExpiry(entry.value)))
+    features_ |= kFeatureReceiptPut;
   if (IsReference(kind) || kind == kSeparatedValue) features_ |= kFeatureValueTables;
   if (IsReference(kind)) references_ += ValueCount::Of(ReferenceIn(kind, entry.value));
 }
