@@ -98,7 +98,13 @@ class WriteBatch {
   // Appends the operations and the preconditions of `other` to this batch.
   Status Append(const WriteBatch& other);
 
-  // Removes all operations and preconditions.
+  // Declares that the puts of this batch only serve to remove or move data, like the new length of
+  // a queue after a pop. On a full disk, the batch may then use the space that is reserved for
+  // deletions. It still fails with kNoSpace if it would leave too little for plain deletions. The
+  // declaration is not part of bytes(), and Append does not copy it.
+  void CountAsDeletion();
+
+  // Removes all operations and preconditions, and undoes CountAsDeletion.
   void Clear();
   std::uint32_t count() const;  // Returns the number of operations, including preconditions.
   bool empty() const { return count() == 0; }
@@ -115,20 +121,21 @@ class WriteBatch {
   bool has_extended_put() const { return (notes_ & kExtendedPut) != 0; }
   bool has_receipt_put() const { return (notes_ & kReceiptPut) != 0; }
   bool needs_features() const { return (notes_ & kFeatures) != 0; }
-  std::size_t guards_end() const { return notes_ & ~kFeatures; }
+  bool counts_as_deletion() const { return (notes_ & kDeletion) != 0; }
+  std::size_t guards_end() const { return notes_ & ~(kFeatures | kDeletion); }
 
   static constexpr std::size_t kMillisecondTtl = ~(~std::size_t{0} >> 1);
   static constexpr std::size_t kMarkedPut = kMillisecondTtl >> 1;
   static constexpr std::size_t kExtendedPut = kMarkedPut >> 1;
   static constexpr std::size_t kReceiptPut = kExtendedPut >> 1;
+  static constexpr std::size_t kDeletion = kReceiptPut >> 1;
   static constexpr std::size_t kFeatures =
       kMillisecondTtl | kMarkedPut | kExtendedPut | kReceiptPut;
 
   std::string rep_;
   // Packs several values into one word, because adding a field would change the size of this class
-  // and break the ABI. The top four bits say which of the kFeatures the batch needs. The other
-  // bits hold the offset in rep_ at which the preconditions end. Preconditions are stored before
-  // all other operations.
+  // and break the ABI. The top five bits are the flags above. The other bits hold the offset in
+  // rep_ at which the preconditions end. Preconditions are stored before all other operations.
   std::size_t notes_;
 };
 

@@ -89,6 +89,8 @@ beachdb_error_t* beachdb_batch_append(beachdb_batch_t* batch, const beachdb_batc
 
 // Unlike the functions above, this one is not wrapped in Guarded to catch exceptions. Clearing a
 // batch only shrinks a string, which cannot throw.
+void beachdb_batch_count_as_deletion(beachdb_batch_t* batch) { batch->batch.CountAsDeletion(); }
+
 void beachdb_batch_clear(beachdb_batch_t* batch) { batch->batch.Clear(); }
 
 uint32_t beachdb_batch_count(const beachdb_batch_t* batch) { return batch->batch.count(); }

@@ -286,11 +286,24 @@ Result<VerifyReport> Engine::Verify(const VerifyOptions& options) {
 
 // ---- writes -------------------------------------------------------------------------------------
 
-void Engine::ExpectFeaturesOf(const WriteBatch& batch) {
-  write_path_->ExpectFeatures((batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
-                              (batch.has_marked_put() ? kFeatureMarkedPut : 0) |
-                              (batch.has_extended_put() ? kFeatureExtendedPut : 0) |
-                              (batch.has_receipt_put() ? kFeatureReceiptPut : 0));
+void Engine::Fill(Writer& writer, const WriteBatch& batch, const WriteOptions& options) {
+  Fill(writer, batch.bytes(), batch.count(), options);
+  writer.counts_as_deletion = batch.counts_as_deletion();
+  if (!batch.needs_features()) return;
+  writer.features = (batch.has_millisecond_ttl() ? kFeatureMillisecondTtl : 0) |
+                    (batch.has_marked_put() ? kFeatureMarkedPut : 0) |
+                    (batch.has_extended_put() ? kFeatureExtendedPut : 0) |
+                    (batch.has_receipt_put() ? kFeatureReceiptPut : 0);
+  write_path_->ExpectFeatures(writer.features);
+}
+
+Status Engine::Write(const WriteBatch& batch, const WriteOptions& options) {
+  if (read_only_ != nullptr) [[unlikely]]
+    return CheckWritable();
+  if (batch.empty() && options.applied_index == 0) return OkStatus();
+  Writer writer;
+  Fill(writer, batch, options);
+  return write_path_->Write(writer);
 }
 
 Status Engine::Write(std::string_view batch, std::uint32_t count, const WriteOptions& options) {
@@ -313,8 +326,7 @@ void Engine::WriteMany(std::span<BatchWrite> writes) {
                        ? CheckWritable()
                        : Error(Code::kInvalidArgument, "BatchWrite has no batch");
     if (!takes_part(write)) continue;
-    if (write.batch->needs_features()) ExpectFeaturesOf(*write.batch);
-    Fill(writers[count++], write.batch->bytes(), write.batch->count(), write.options);
+    Fill(writers[count++], *write.batch, write.options);
   }
   if (count == 0) return;
   Submit(std::span(writers).first(count));

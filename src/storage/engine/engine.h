@@ -70,10 +70,7 @@ class Engine {
   // Commits an encoded batch of `count` operations.
   // REQUIRES: the batch has no TTL in milliseconds and no marked put.
   Status Write(std::string_view batch, std::uint32_t count, const WriteOptions& options);
-  Status Write(const WriteBatch& batch, const WriteOptions& options) {
-    if (batch.needs_features() && write_path_ != nullptr) ExpectFeaturesOf(batch);
-    return Write(batch.bytes(), batch.count(), options);
-  }
+  Status Write(const WriteBatch& batch, const WriteOptions& options);
   void WriteMany(std::span<BatchWrite> writes);
   // These two methods make `writer` commit a batch or an update, and leave it unchanged after an
   // error. They are defined in mixed_writes.cc.
@@ -177,8 +174,8 @@ class Engine {
   ReadState* FollowedStateFor(const Snapshot* given, Seqno* snapshot) const;
   std::unique_ptr<DbIterator> OpenIterator(const IteratorOptions& options,
                                            bool memory_only = false);
-  // Makes the next commit set the feature flags that `batch` needs.
-  void ExpectFeaturesOf(const WriteBatch& batch);
+  // Fills in the writer, and makes the next commit set the feature flags that `batch` needs.
+  void Fill(Writer& writer, const WriteBatch& batch, const WriteOptions& options);
 
   const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr if the database is writable
   EngineContext context_;

@@ -102,8 +102,7 @@ void SubmitInGroups(Engine& engine, std::span<Writer> writers) {
 
 Status Engine::PrepareBatch(Writer& writer, const WriteBatch& batch, const WriteOptions& options) {
   RETURN_IF_ERROR(CheckWritable());
-  if (batch.needs_features()) ExpectFeaturesOf(batch);
-  Fill(writer, batch.bytes(), batch.count(), options);
+  Fill(writer, batch, options);
   return OkStatus();
 }
 

@@ -123,6 +123,8 @@ Status WriteBatch::Append(const WriteBatch& other) {
   return OkStatus();
 }
 
+void WriteBatch::CountAsDeletion() { notes_ |= kDeletion; }
+
 void WriteBatch::Clear() {
   rep_.assign(kBatchHeaderSize, '\0');
   notes_ = kBatchHeaderSize;

@@ -18,7 +18,7 @@ constexpr std::uint64_t kDiskBlockBytes = 4096;
 // A flush of deletions takes this many bytes in addition to its entries.
 constexpr std::uint64_t kDeletionFlushBytes = 2 * kDiskBlockBytes;
 // Range deletes leave this many bytes for one that covers a table, and deletes of keys leave twice
-// as many.
+// as many. Batches with puts leave three times as many.
 constexpr std::uint64_t kDeletionMarginBytes = 5 * kDiskBlockBytes;
 // Level 0 tables are merged once there are this many of similar size.
 constexpr std::size_t kDeletionRunsMin = 4;
@@ -34,7 +34,8 @@ constexpr std::uint64_t kRemovalPollNanos = 2'000'000;
 // by another `more_bytes`.
 std::uint64_t BytesToFlush(const DeletionSpace::Need& need, std::uint64_t more_bytes) {
   const std::uint64_t bytes = need.memtable_bytes + more_bytes;
-  const std::uint64_t margins = need.scope == DeletionSpace::Scope::kKeys ? 2 : 1;
+  std::uint64_t margins = need.scope == DeletionSpace::Scope::kKeys ? 2 : 1;
+  if (need.scope == DeletionSpace::Scope::kRewrites) margins = 3;
   return bytes + bytes / 8 + kDeletionFlushBytes + margins * kDeletionMarginBytes;
 }
 

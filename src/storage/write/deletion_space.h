@@ -32,8 +32,9 @@ namespace beachdb {
 
 class DeletionSpace {
  public:
-  // Says what the widest deletion of a commit group covers.
-  enum class Scope : std::uint8_t { kKeys, kRanges, kTables };
+  // Says what the widest deletion of a commit group covers. kRewrites means that the group has puts
+  // that count as deletions (WriteBatch::CountAsDeletion).
+  enum class Scope : std::uint8_t { kRewrites, kKeys, kRanges, kTables };
   struct Need {
     std::uint64_t memtable_bytes = 0;  // the size of the active memtable with the deletions
     std::uint64_t log_bytes = 0;       // the space that must be allocated for their WAL file

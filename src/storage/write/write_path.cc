@@ -371,7 +371,7 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
     return true;
   };
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-    if (writer->count == 0 || only_deletes(*writer)) continue;
+    if (writer->count == 0 || writer->counts_as_deletion || only_deletes(*writer)) continue;
     writer->result = full;
     writer->count = 0;
   }

@@ -155,7 +155,8 @@ class WritePath {
   // batches to append.
   void EmptyStage();
   // Handles a full disk by failing the group's batches with the error `full`. Batches that only
-  // delete keys, or only advance the applied index, are kept. Returns true if any batch is kept.
+  // delete keys, count as deletions, or only advance the applied index, are kept. Returns true if
+  // any batch is kept.
   bool RefuseAllButDeletions(Group& group, const Status& full) const;
   // Tells MakeRoom which writes the group contains. kDeletions means that the disk is full, the
   // group holds only deletions, and the reserved disk space has been freed for them. MakeRoom then
@@ -165,7 +166,7 @@ class WritePath {
   // Runs the one-time setup steps that must finish before this group is committed, such as making
   // the recovered manifest durable. The bits of pending_ say which steps are still outstanding.
   Status RunPendingSteps(const Group& group, RoomFor whom, Background::RetryPolicy retry);
-  Status AddFeatures(std::uint32_t features);
+  Status AddFeatures(std::uint32_t features, RoomFor whom);
   // Both functions return a new WAL file with a capacity of at least `least` bytes. They differ in
   // how they treat the disk space that is reserved for emergencies. ReservedLog is for ordinary
   // writes, and first grows the reserve to the size of the new file. LogForDeletions is for
@@ -256,6 +257,7 @@ class WritePath {
   std::uint64_t covered_bytes_ = 0;
   // The memtable size, in bytes, up to which deletions may use the released reserve.
   std::uint64_t deletions_covered_bytes_ = 0;
+  bool covers_rewrites_ = false;          // true if that size also holds for Scope::kRewrites
   std::uint64_t flush_deletions_at_ = 0;  // in monotonic nanoseconds; see FlushDeletions
   DeletionSpace deletion_space_{context_, tree_, background_};
   // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.

@@ -73,20 +73,52 @@ bool HasOperation(const Writer* writers, Predicate matches) {
   return false;
 }
 
+// Returns the size of the keys and values that an accepted batch puts.
+std::uint64_t PutBytesOf(const Writer& writer) {
+  if (writer.count == 0) return 0;
+  std::uint64_t bytes = 0;
+  BatchReader reader(writer.batch);
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange)
+      bytes += op.key.size() + op.value.size();
+  }
+  return bytes;
+}
+
 bool HasOnlyDeletions(const Writer* writers) {
-  return !HasOperation(writers, [](const BatchOp& op) {
-    return op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange;
-  });
+  for (const Writer* writer = writers; writer != nullptr; writer = writer->next) {
+    if (!writer->counts_as_deletion && PutBytesOf(*writer) > 0) return false;
+  }
+  return true;
+}
+
+// Returns the size of the puts that count as deletions.
+std::uint64_t RewrittenBytesOf(const Writer* writers) {
+  std::uint64_t bytes = 0;
+  for (const Writer* writer = writers; writer != nullptr; writer = writer->next) {
+    if (writer->counts_as_deletion) bytes += PutBytesOf(*writer);
+  }
+  return bytes;
+}
+
+std::uint32_t FeaturesOfAccepted(const Writer* writers) {
+  std::uint32_t features = 0;
+  for (const Writer* writer = writers; writer != nullptr; writer = writer->next) {
+    if (writer->count > 0) features |= writer->features;
+  }
+  return features;
 }
 
 DeletionSpace::Scope DeletionScopeOf(const Writer* writers, const Version& version) {
   const auto is_range = [](const BatchOp& op) { return op.kind == Kind::kDeleteRange; };
-  if (!HasOperation(writers, is_range)) return DeletionSpace::Scope::kKeys;
   const auto frees_table = [&](const BatchOp& op) {
     return is_range(op) && DeletionSpace::CoversTable(version, op.key, op.value);
   };
-  return HasOperation(writers, frees_table) ? DeletionSpace::Scope::kTables
-                                            : DeletionSpace::Scope::kRanges;
+  using Scope = DeletionSpace::Scope;
+  const std::uint64_t rewritten = RewrittenBytesOf(writers);
+  if (rewritten <= kTightDeletionStep && HasOperation(writers, frees_table)) return Scope::kTables;
+  if (rewritten > 0) return Scope::kRewrites;
+  return HasOperation(writers, is_range) ? Scope::kRanges : Scope::kKeys;
 }
 
 }  // namespace
@@ -151,10 +183,12 @@ Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::
   if (group.batches == 0 && !group.sync) return OkStatus();
   RETURN_IF_ERROR(AwaitRecovered(retry));
   const std::uint32_t pending = pending_.fetch_and(~kPendingOpening, std::memory_order_relaxed);
-  const std::uint32_t features = pending >> kPendingFeaturesShift;
-  if (features == 0 || group.batches == 0 || whom == RoomFor::kDeletions) return OkStatus();
+  // On a full disk, the flags of the batches that were refused can wait.
+  const std::uint32_t features =
+      whom == RoomFor::kAll ? pending >> kPendingFeaturesShift : FeaturesOfAccepted(group.writers);
+  if (features == 0 || group.batches == 0) return OkStatus();
   if ((features & ~features_.load(std::memory_order_relaxed)) != 0) {
-    RETURN_IF_ERROR(AddFeatures(features));
+    RETURN_IF_ERROR(AddFeatures(features, whom));
   }
   // Clear only these flags, because a writer of a later group may have requested another one.
   pending_.fetch_and(~(features << kPendingFeaturesShift), std::memory_order_relaxed);
@@ -165,9 +199,11 @@ Status WritePath::RunPendingSteps(const Group& group, RoomFor whom, Background::
 // an older release reads the manifest before it changes any file, and refuses to open a database
 // with an unknown flag. The WAL needs the flag in its header. Headers are never rewritten, so the
 // active memtable is sealed, and the next one gets a new WAL file.
-Status WritePath::AddFeatures(std::uint32_t features) {
-  if (!context_.reserve.held()) RETURN_IF_ERROR(RegainReserve());
-  if (Status added = tree_.AddFeature(features); !added.ok()) {
+Status WritePath::AddFeatures(std::uint32_t features, RoomFor whom) {
+  if (!context_.reserve.held() && whom == RoomFor::kAll) RETURN_IF_ERROR(RegainReserve());
+  const auto add = [&] { return tree_.AddFeature(features); };
+  Status added = whom == RoomFor::kAll ? add() : background_.reserve().WithReservedSpace(add);
+  if (!added.ok()) {
     if (added.error().code() == Code::kShutDown) health_.Poison(added.error());
     return added;
   }
@@ -306,11 +342,13 @@ Result<bool> WritePath::CoverMemTable(std::uint64_t bytes) {
 Status WritePath::CoverDeletions(const Group& group) {
   using Room = DeletionSpace::Room;
   if (group.operations == 0) return OkStatus();
+  const bool rewrites = RewrittenBytesOf(group.writers) > 0;
   for (;;) {
     const MemTableRun& active = tree_.active();
     DeletionSpace::Need need{.memtable_bytes = active.table->BytesUsed() + group.bytes +
                                                kTableBytesPerEntry * group.operations};
-    if (need.memtable_bytes <= deletions_covered_bytes_) return OkStatus();
+    if (need.memtable_bytes <= deletions_covered_bytes_ && (covers_rewrites_ || !rewrites))
+      return OkStatus();
     need.scope = DeletionScopeOf(group.writers, *tree_.version());
     const bool empty = active.table->empty();
     if (logs_ != nullptr) {
@@ -333,6 +371,7 @@ Status WritePath::CoverDeletions(const Group& group) {
     const bool tight = logs_ != nullptr && (room == Room::kTooLittle || room == Room::kBare);
     deletions_covered_bytes_ =
         need.memtable_bytes + (tight ? kTightDeletionStep : DeletionSpace::kStepBytes);
+    covers_rewrites_ = need.scope == DeletionSpace::Scope::kRewrites;
     return OkStatus();
   }
 }

@@ -64,8 +64,10 @@ enum class WriterKind : std::uint8_t {
 // thread.
 struct Writer {
   WriterKind kind = WriterKind::kBatch;
-  bool ends_call = true;   // False if another writer from the same WriteMany call follows this one.
-  std::string_view batch;  // the encoded batch, already validated (kv/batch_format.h)
+  bool ends_call = true;  // False if another writer from the same WriteMany call follows this one.
+  bool counts_as_deletion = false;  // see WriteBatch::CountAsDeletion
+  std::uint32_t features = 0;       // the feature flags that `batch` needs
+  std::string_view batch;           // the encoded batch, already validated (kv/batch_format.h)
   std::uint32_t count = 0;
   Durability durability = Durability::kSync;
   std::uint64_t applied_index = 0;
