@@ -260,14 +260,14 @@ std::span<const CommandRow> SetCommands() {
   // clang-format off
   static constexpr CommandRow kCommands[] = {
       {{"sadd", -3, kWrite, kOneKey, SAdd, "key member [member ...]"}, {"set", kFastWrite, "Adds members, and returns how many are new.", "O(m) for m given members", kInsertsValue}},
-      {{"srem", -3, kWrite, kOneKey, SRem, "key member [member ...]"}, {"set", kFastWrite, "Removes members, and returns how many existed.", "O(m) for m given members", kDeletesValue}},
+      {{"srem", -3, kWrite, kOneKey, SRem, "key member [member ...]", kRemoves}, {"set", kFastWrite, "Removes members, and returns how many existed.", "O(m) for m given members", kDeletesValue}},
       {{"scard", 2, kRead, kOneKey, SCard, "key"}, {"set", kFastRead, "Returns the number of members.", "O(1)", kInspectsKey}},
       {{"sismember", 3, kRead, kOneKey, SIsMember, "key member", kReadsBodies}, {"set", kFastRead, "Returns whether a string is a member.", "O(1)", kInspectsKey}},
       {{"smismember", -3, kRead, kOneKey, SMIsMember, "key member [member ...]", kReadsBodies}, {"set", kFastRead, "Returns whether each of several strings is a member.", "O(m) for m given members", kReadsValue}},
       {{"smembers", 2, kRead, kOneKey, SMembers, "key", kReadsBodies}, {"set", kDocReads, "Returns all members.", "O(n)", kReadsValue}},
       {{"spop", -2, kWrite, kOneKey, SPop, "key [count]", kPops}, {"set", kFastWrite, "Removes and returns random members.", "O(m) for m returned members", kTakesValue}},
       {{"srandmember", -2, kRead, kOneKey, SRandMember, "key [count]", kReadsBodies}, {"set", kDocReads, "Returns random members.", "O(m) for m returned members", kReadsValue}},
-      {{"smove", 4, kWrite, kTwoKeys, SMove, "source destination member"}, {"set", kFastWrite, "Moves a member to another set.", "O(1)", kTakesValue, kInsertsValue}},
+      {{"smove", 4, kWrite, kTwoKeys, SMove, "source destination member", kRemoves}, {"set", kFastWrite, "Moves a member to another set.", "O(1)", kTakesValue, kInsertsValue}},
       {{"sscan", -3, kRead, kOneKey, SScan, "key cursor [MATCH pattern] [COUNT count]", kReadsBodies}, {"set", kDocReads, "Returns one page of members and the next cursor.", "O(m) for a COUNT of m", kReadsValue}},
       {{"sinter", -2, kRead, kAllKeys, ReplyResult<Operation::kIntersection>, "key [key ...]", kReadsBodies}, {"set", kDocReads, "Returns the intersection of sets.", kIntersectionCost, kReadsValue}},
       {{"sintercard", -3, kRead, kCountedKeys, SInterCard, "numkeys key [key ...] [LIMIT limit]", kReadsBodies}, {"set", kDocReads, "Returns the size of the intersection of sets.", kIntersectionCost, kReadsValue}},

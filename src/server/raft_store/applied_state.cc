@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "kv/batch_format.h"
 #include "server_base/codec.h"
 
 namespace beachdb::cluster {
@@ -31,6 +32,18 @@ std::string MembersKey() { return std::string(kStatePrefix) + "members"; }
 std::string ShardKey() { return std::string(kStatePrefix) + "shard"; }
 std::string SealKey() { return std::string(kStatePrefix) + "seal"; }
 
+// Returns whether the valid batch of an entry must wait while the disk is full.
+bool AddsData(std::string_view batch) {
+  bool has_put = false;
+  BatchReader reader(batch);
+  for (BatchOp op; reader.Next(op);) {
+    if (op.key == kRemovalKey) return false;
+    const bool deletes = op.kind == Kind::kDelete || op.kind == Kind::kDeleteRange;
+    has_put = has_put || (!deletes && !op.key.starts_with(kStatePrefix));
+  }
+  return has_put;
+}
+
 // Collects the effects of consecutive entries.
 struct Effects {
   Status Add(const LogEntry& entry);
@@ -43,6 +56,8 @@ struct Effects {
   std::optional<SealRecord> seal = before.seal;
   std::optional<Membership> members = {};  // is set if they have changed
   WriteBatch batch = {};
+  bool has_writes = false;
+  bool adds_data = false;
 };
 
 Status Effects::Add(const LogEntry& entry) {
@@ -63,6 +78,8 @@ Status Effects::Add(const LogEntry& entry) {
 
 Status Effects::AddWrites(std::string_view bytes) {
   ASSIGN_OR_RETURN(WriteBatch writes, WriteBatch::FromBytes(std::string(bytes)));
+  has_writes = true;
+  adds_data = adds_data || AddsData(bytes);
   if (!batch.empty()) return batch.Append(writes);
   batch = std::move(writes);
   return OkStatus();
@@ -136,6 +153,7 @@ Status ApplyEntries(Db& db, std::span<const LogEntry> entries, AppliedState& sta
       return added.error().WithContext(fmt::format("entry {}: ", entry.index));
   }
   RETURN_IF_ERROR(effects.batch.Put(ProgressKey(), Encode(effects.progress)));
+  if (effects.has_writes && !effects.adds_data) effects.batch.CountAsDeletion();
   RETURN_IF_ERROR(db.Write(effects.batch, {.applied_index = entries.back().index}));
   state.position = {entries.back().index, effects.progress.term};
   state.time_ms = effects.progress.time_ms;

@@ -29,6 +29,11 @@ inline constexpr std::string_view kStateEnd =
 inline constexpr std::string_view kNoTtlKey =
     "\xff\xff"
     "cno-ttl";
+// This key never exists. An entry deletes it to say that its puts only remove or move elements, so
+// that a member with a full disk applies them too.
+inline constexpr std::string_view kRemovalKey =
+    "\xff\xff"
+    "cremoval";
 
 // A shard stores this record when it applies its seal. The children are made from it alone.
 struct SealRecord {

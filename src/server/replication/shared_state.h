@@ -100,14 +100,9 @@ struct ProgressMark {
 struct GroupShares {
   std::uint64_t raft_log_size = 0;
   std::uint64_t snapshot_rate = 0;
-  // The free disk space that all groups of the node need together (see ReserveBytesFor).
+  // The free disk space that all groups of the node need together (see low_space.h).
   std::uint64_t reserve_bytes = 0;
 };
-
-// Returns the free disk space that one group needs for its next flushes and log files.
-inline std::uint64_t ReserveBytesFor(std::uint64_t write_buffer, std::uint64_t raft_log_size) {
-  return 2 * write_buffer + std::min<std::uint64_t>(raft_log_size / 2, 32u << 20);
-}
 
 // The sequencer writes these fields.
 struct SequencerState {

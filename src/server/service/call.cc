@@ -55,6 +55,11 @@ Error EnclosedLimit(const Error& limit) {
   return LimitExceeded(limit.message() + "; the whole transaction or script was undone");
 }
 
+Change::Purpose PurposeOf(const CommandSpec& spec) {
+  if (spec.has(kPops) || spec.has(kRemoves)) return Change::Purpose::kRemoval;
+  return spec.has(kPushes) ? Change::Purpose::kPush : Change::Purpose::kNewData;
+}
+
 bool HasChunks(const Value& value) {
   return types::IsChunkedString({.value = value.bytes, .is_metadata = value.is_metadata});
 }
@@ -143,9 +148,8 @@ Status Call::RunWithReceipt() {
   taken_jobs_ = &jobs;
   Status done = RunHandler(BytesOfAdjacent(args));
   taken_jobs_ = nullptr;
-  if (done.ok() && !reply.overflowed())
-    jobs.Finish(std::string_view(pipeline.replies).substr(reply_mark_));
-  return done;
+  if (!done.ok() || reply.overflowed()) return done;
+  return jobs.Finish(std::string_view(pipeline.replies).substr(reply_mark_));
 }
 
 Status Call::RunHandler(std::uint64_t arg_bytes) {
@@ -486,6 +490,8 @@ Status Call::Write(Change change) {
     evaluator_.latest_record_ = handlers;
     RETURN_IF_ERROR(noted);
   }
+  if (change.purpose == Change::Purpose::kNewData)
+    change.purpose = is_removal_ ? Change::Purpose::kRemoval : PurposeOf(*command.spec);
   change.writer = pipeline.is_forwarded() ? pipeline.origin.writer : pipeline.connection;
   is_droppable ? writes().AddWithCopy(change) : writes().Add(change);
   return OkStatus();

@@ -184,6 +184,8 @@ class Call {
   Status Delete(std::string_view key) { return Write({Change::What::kDelete, key}); }
   Status DeleteRange(int database, const KeyRange& range);
   Status Write(Change change);
+  // Gives the later writes of this call the effect of the flag kRemoves, for a subcommand.
+  void CountAsRemoval() { is_removal_ = true; }
   // Returns `status`. If it is an error, it comes from a limit that Redis lacks, and so it also
   // undoes the enclosing transaction or script. Unlike LimitExceeded, this keeps the error's code
   // for a command that runs alone.
@@ -262,6 +264,7 @@ class Call {
   // The value of WriteSet::bytes() when this command, or its transaction, started.
   std::size_t write_set_bytes_at_start_ = 0;
   bool is_enclosed_ = false;         // true in a transaction or a script
+  bool is_removal_ = false;          // see CountAsRemoval
   mutable bool met_limit_ = false;   // see AsLimit
   TakenJobs* taken_jobs_ = nullptr;  // A script shares it with its commands.
   std::optional<CallRecords> records_;

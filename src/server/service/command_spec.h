@@ -101,6 +101,9 @@ enum CommandFlag : std::uint32_t {
   kPops = 32768,          // The command takes elements from a queue, and returns them.
   // Sessions refuse the command. It needs no user, so any node can forward it to the leader.
   kServerOnly = 65536,
+  // The command only removes or moves elements, so it works on a full disk. kPops implies this.
+  kRemoves = 1u << 17,
+  kPushes = 1u << 18,  // The command adds elements to a list.
 };
 
 // Says where a blocking command has its timeout.

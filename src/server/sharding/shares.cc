@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "server_base/slots.h"
+#include "service/write/low_space.h"
 
 namespace beachdb::sharding {
 namespace {
@@ -35,13 +36,13 @@ Shares SharesOf(const service::Settings& settings, GroupCounts counts) {
   const std::uint64_t write_buffer =
       ShareOf(std::min<std::uint64_t>(settings.write_buffer, memory_min), 4, kSizeShareMin);
   const std::uint64_t rate = ShareOf(settings.snapshot_rate, counts.senders, 1);
-  const std::uint64_t reserve = counts.replicas * cluster::ReserveBytesFor(write_buffer, log) +
-                                cluster::ReserveBytesFor(kSizeShareMin, root_log);
+  const std::uint64_t reserve = counts.replicas * service::ReserveBytesFor(write_buffer, log) +
+                                service::ReserveBytesFor(kSizeShareMin, root_log);
   return {
       .memory = ShareOf(memory, counts.replicas, kMemoryShareMin),
       .write_buffer = write_buffer,
       .replica = {.raft_log_size = log, .snapshot_rate = rate, .reserve_bytes = reserve},
-      .ballast_bytes = write_buffer + 2 * (kSmallFilesBytes + cluster::ReserveBytesFor(0, log / 4)),
+      .ballast_bytes = write_buffer + 2 * (kSmallFilesBytes + service::ReserveBytesFor(0, log / 4)),
       .root_memory = kMemoryShareMin,
       .root = {.raft_log_size = root_log, .snapshot_rate = rate, .reserve_bytes = reserve}};
 }

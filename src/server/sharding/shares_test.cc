@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "service/write/low_space.h"
+
 namespace beachdb::sharding::shares_test {
 namespace {
 
@@ -19,7 +21,7 @@ TEST(SharesTest, TheGroupsTogetherStayWithinTheOptions) {
       EXPECT_EQ(shares.write_buffer, SharesOf(settings, {}).write_buffer);
       EXPECT_GT(
           shares.replica.reserve_bytes,
-          replicas * cluster::ReserveBytesFor(shares.write_buffer, shares.replica.raft_log_size));
+          replicas * service::ReserveBytesFor(shares.write_buffer, shares.replica.raft_log_size));
     }
   }
 }

@@ -30,5 +30,17 @@ SHARDED_TEST(ShardedWorkersTest, AStoppingNodeLetsItsWorkerRecordTheJob) {
   EXPECT_EQ(Ask(0, "LRANGE q 0 -1"), R"(["b"])");
 }
 
+SHARDED_TEST(FullShardTest, WorkersDrainAQueueWhileAllNodesAreLowOnSpace) {
+  FormFixed();
+  const std::string queue = KeyIn(6, "queue");
+  EXPECT_EQ(Ask(kOutsider, "RPUSH " + queue + " a b c"), "3");
+  for (int i = 0; i < kOutsider; ++i) machine(i).faults().LimitSpace(1u << 20);
+  Pass(500);
+  EXPECT_THAT(Ask(kOutsider, "RPUSH " + queue + " d"), StartsWith("-TRYAGAIN no space"));
+  EXPECT_EQ(Ask(kOutsider, "LPOP " + queue + "\nLREM " + queue + " 0 b"), R"("a", 1)");
+  for (int i = 0; i < kOutsider; ++i) EXPECT_EQ(Ask(i, "LLEN " + queue), "1");
+  for (int i = 0; i < kOutsider; ++i) machine(i).faults().LimitSpace(1ULL << 40);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

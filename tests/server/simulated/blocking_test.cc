@@ -100,7 +100,8 @@ SIM_TEST(BlockingTest, AClientThatBlockedBehindARefusedPopIsServed) {
   Ask("RPUSH q x\nBEACH.FLUSH");
   log.HoldTurns();
   const RespClient earlier = BlockedIn(*this, "DEL nothing");
-  RespClient mover = BlockedIn(*this, "LMOVE q done LEFT LEFT"),
+  RespClient mover = BlockedIn(
+                 *this, R"lua(EVAL "redis.call('SET', 'job', redis.call('LPOP', 'q'))" 0)lua"),
              waiter = BlockedIn(*this, "BLPOP q 0");
   fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
   log.Release();

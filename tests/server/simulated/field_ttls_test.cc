@@ -71,9 +71,9 @@ SIM_TEST(FieldTtlsTest, ExpiredFieldsFreeTheirSpaceAfterRenamesCopiesAndAPowerCu
   EXPECT_EQ(CountRecords(db(), types::kCleanupPrefix), 0);
 }
 
-SIM_TEST(FieldTtlsTest, OnAFullDiskACleanupIsRetriedOnlyOnceASecond) {
+SIM_TEST(FieldTtlsTest, ARefusedCleanupIsRetriedOnlyOnceASecond) {
   Ask("HSET h kept 1\nHSETEX h PX 500 FIELDS 1 a 1\nBEACH.FLUSH");
-  fs.Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  FailBatches(1000);
   Pass(5000);
   const std::uint64_t refused = service().metrics.writes_refused;
   EXPECT_GT(refused, 0u);

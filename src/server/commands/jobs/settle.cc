@@ -116,7 +116,7 @@ Status ReturnReceipts(Call& call) {
 }  // namespace
 
 std::span<const CommandRow> SettleCommands() {
-  constexpr unsigned kFlags = kAdmin | kServerOnly | kNotInScripts;
+  constexpr unsigned kFlags = kAdmin | kServerOnly | kNotInScripts | kRemoves;
   // clang-format off
   static constexpr CommandRow kCommands[] = {
       {{"beach.confirm", -4, Route::kWrite, kOneKey, ConfirmReceipts, "key RECEIVED|CLOSED number [number ...]", kFlags | kBlind}, {"beach", kDocWrites, "Deletes the receipts of jobs that a worker has received. Only the server runs it.", "O(m) for m receipts", kDeletesValue}},

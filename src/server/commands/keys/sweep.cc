@@ -204,6 +204,7 @@ Status Sweep(Call& call) {
   if (call.IsSubcommand("cleanup", 2, 2)) {
     ASSIGN_OR_RETURN(const std::int64_t due_ms, call.Integer(2));
     ASSIGN_OR_RETURN(const std::int64_t id, call.Integer(3));
+    call.CountAsRemoval();
     return RunCleanup(call, static_cast<std::uint64_t>(due_ms), static_cast<std::uint64_t>(id));
   }
   if (!call.IsSubcommand("bodies", 1, 1) && !call.IsSubcommand("expired", 1, 1))

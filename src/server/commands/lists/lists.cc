@@ -342,10 +342,10 @@ std::span<const CommandRow> ListCommands() {
   constexpr const char* kIndexCost = "O(1); O(log n) after many changes in the middle";
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"lpush", -3, kWrite, kOneKey, Push<ListEnd::kLeft, IfMissing::kCreate>, "key element [element ...]"}, {"list", kFastWrite, "Adds elements at the left end of a list.", kPushCost, kInsertsValue}},
-      {{"rpush", -3, kWrite, kOneKey, Push<ListEnd::kRight, IfMissing::kCreate>, "key element [element ...]"}, {"list", kFastWrite, "Adds elements at the right end of a list.", kPushCost, kInsertsValue}},
-      {{"lpushx", -3, kWrite, kOneKey, Push<ListEnd::kLeft, IfMissing::kSkip>, "key element [element ...]"}, {"list", kFastWrite, "Adds elements at the left end of a list that exists.", kPushCost, kInsertsValue}},
-      {{"rpushx", -3, kWrite, kOneKey, Push<ListEnd::kRight, IfMissing::kSkip>, "key element [element ...]"}, {"list", kFastWrite, "Adds elements at the right end of a list that exists.", kPushCost, kInsertsValue}},
+      {{"lpush", -3, kWrite, kOneKey, Push<ListEnd::kLeft, IfMissing::kCreate>, "key element [element ...]", kPushes}, {"list", kFastWrite, "Adds elements at the left end of a list.", kPushCost, kInsertsValue}},
+      {{"rpush", -3, kWrite, kOneKey, Push<ListEnd::kRight, IfMissing::kCreate>, "key element [element ...]", kPushes}, {"list", kFastWrite, "Adds elements at the right end of a list.", kPushCost, kInsertsValue}},
+      {{"lpushx", -3, kWrite, kOneKey, Push<ListEnd::kLeft, IfMissing::kSkip>, "key element [element ...]", kPushes}, {"list", kFastWrite, "Adds elements at the left end of a list that exists.", kPushCost, kInsertsValue}},
+      {{"rpushx", -3, kWrite, kOneKey, Push<ListEnd::kRight, IfMissing::kSkip>, "key element [element ...]", kPushes}, {"list", kFastWrite, "Adds elements at the right end of a list that exists.", kPushCost, kInsertsValue}},
       {{"lpop", -2, kWrite, kOneKey, Pop<ListEnd::kLeft>, "key [count]", kPops}, {"list", kFastWrite, "Removes and returns the leftmost elements of a list.", kPopCost, kTakesValue}},
       {{"rpop", -2, kWrite, kOneKey, Pop<ListEnd::kRight>, "key [count]", kPops}, {"list", kFastWrite, "Removes and returns the rightmost elements of a list.", kPopCost, kTakesValue}},
       {{"lmpop", -4, kWrite, {2, KeySpec::kCounted}, LMPop, "numkeys key [key ...] LEFT|RIGHT [COUNT count]", kPops}, {"list", kDocWrites, "Pops elements from the first of several lists that exists.", kMultiPopCost, kTakesValue}},
@@ -360,9 +360,9 @@ std::span<const CommandRow> ListCommands() {
       {{"lindex", 3, kRead, kOneKey, LIndex, "key index", kReadsBodies}, {"list", kDocReads, "Returns the element at an index of a list.", kIndexCost, kReadsValue}},
       {{"lset", 4, kWrite, kOneKey, LSet, "key index element"}, {"list", kDocWrites, "Replaces the element at an index of a list.", kIndexCost, kEditsValue}},
       {{"lrange", 4, kRead, kOneKey, LRange, "key start stop", kReadsBodies}, {"list", kDocReads, "Returns the elements in a range of indexes of a list.", kPopCost, kReadsValue}},
-      {{"ltrim", 4, kWrite, kOneKey, LTrim, "key start stop"}, {"list", kDocWrites, "Deletes the elements outside a range of indexes of a list.", "O(1); at most O(m) for m deleted elements after changes in the middle", kDeletesValue}},
-      {{"lrem", 4, kWrite, kOneKey, LRem, "key count element"}, {"list", kDocWrites, "Deletes elements with a given value from a list.", "O(n) for n searched elements", kDeletesValue}},
-      {{"linsert", 5, kWrite, kOneKey, LInsert, "key BEFORE|AFTER pivot element"}, {"list", kDocWrites, "Inserts an element next to another element of a list.", "O(n) for n elements before the pivot", kInsertsValue}},
+      {{"ltrim", 4, kWrite, kOneKey, LTrim, "key start stop", kRemoves}, {"list", kDocWrites, "Deletes the elements outside a range of indexes of a list.", "O(1); at most O(m) for m deleted elements after changes in the middle", kDeletesValue}},
+      {{"lrem", 4, kWrite, kOneKey, LRem, "key count element", kRemoves}, {"list", kDocWrites, "Deletes elements with a given value from a list.", "O(n) for n searched elements", kDeletesValue}},
+      {{"linsert", 5, kWrite, kOneKey, LInsert, "key BEFORE|AFTER pivot element", kPushes}, {"list", kDocWrites, "Inserts an element next to another element of a list.", "O(n) for n elements before the pivot", kInsertsValue}},
       {{"lpos", -3, kRead, kOneKey, LPos, "key element [RANK rank] [COUNT count] [MAXLEN length]", kReadsBodies}, {"list", kDocReads, "Returns the indexes of the elements with a given value in a list.", "O(n) for n searched elements", kReadsValue}},
   };
   // clang-format on

@@ -111,8 +111,9 @@ Status XGroup(Call& call) {
   }
   if (subcommand == "create") return CreateGroup(call, stream, options);
   if (subcommand == "setid") return SetGroupId(call, stream, options);
-  if (subcommand == "destroy") return DestroyGroup(call, stream);
   if (subcommand == "createconsumer") return CreateConsumer(call, stream);
+  call.CountAsRemoval();
+  if (subcommand == "destroy") return DestroyGroup(call, stream);
   return DeleteConsumer(call, stream);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "archive/source_support.h"
+#include "service/write/low_space.h"
 
 namespace beachdb::cluster {
 
@@ -83,10 +84,7 @@ void LogRetention::DoSlowWork(bool flush) {
   const service::Shard& shard = context_.shard;
   const service::Settings& settings = context_.service.settings;
   const std::uint64_t for_node = context_.shared.shares.Get().reserve_bytes;
-  const std::uint64_t write_buffer =
-      std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4);
-  const std::uint64_t needed =
-      for_node != 0 ? for_node : ReserveBytesFor(write_buffer, context_.LogBytesMax());
+  const std::uint64_t needed = for_node != 0 ? for_node : service::LowSpaceMark(settings);
   const Result<std::uint64_t> free_bytes = shard.db.fs().FreeSpace(shard.directory);
   if (free_bytes.ok()) {
     context_.shared.loop.free_bytes = *free_bytes;

@@ -16,6 +16,7 @@
 #include "service/evaluator.h"
 #include "service/keyspace.h"
 #include "service/shard.h"
+#include "service/write/low_space.h"
 #include "service/write/write_set.h"
 
 namespace beachdb::cluster {
@@ -83,17 +84,38 @@ std::vector<std::string_view> CleanedKeysOf(const service::WriteSet& writes,
 
 }  // namespace
 
-Status SpaceGuard::CheckReserve() {
+void SpaceGuard::Restrict(service::Proposal& proposal) {
   // A node measures its free space and reports it ten times per second each.
   constexpr std::uint64_t kPeriodNanos = 300 * kMillisecond;
   const std::uint64_t period = context_.Now() / kPeriodNanos;
   if (period != period_) recent_bytes_ = {0, period == period_ + 1 ? recent_bytes_[0] : 0};
   period_ = period;
 
+  const auto& loop = context_.shared.loop;
+  proposal.failure = CheckFree(loop.reserve_bytes);
+  if (!proposal.failure.ok()) {
+    // A member of release 0.4.0 cannot apply the puts of a removal to a full disk, and they would
+    // block its later deletions.
+    using MayWrite = service::Proposal::MayWrite;
+    proposal.may_write =
+        context_.shard.log.allows_receipts() ? MayWrite::kRemovals : MayWrite::kDeletions;
+  }
+  proposal.writes.refuses_jobs =
+      service::GuardsJobQueues(context_.shard) && !CheckFree(2 * loop.reserve_bytes).ok();
+  // A committed entry cannot be refused, so receipts and large moves get a share that surely fits.
+  // A voter that is low on space counts as having none, although it still has its reserve.
+  constexpr std::uint64_t kShareMin = 64u << 10;
+  constexpr std::uint64_t kLowVoterShare = 1u << 20;
+  proposal.writes.receipt_bytes_left = proposal.large_removal_bytes_left =
+      std::clamp<std::uint64_t>(
+          loop.free_bytes / 8, kShareMin,
+          std::max<std::uint64_t>(loop.quorum_free_bytes / 8, kLowVoterShare));
+}
+
+Status SpaceGuard::CheckFree(std::uint64_t bytes) const {
   // A node stores each byte in its log and in a table.
   const SharedState& shared = context_.shared;
-  const std::uint64_t needed =
-      shared.loop.reserve_bytes + 2 * (recent_bytes_[0] + recent_bytes_[1]);
+  const std::uint64_t needed = bytes + 2 * (recent_bytes_[0] + recent_bytes_[1]);
   if (shared.loop.low_on_space || shared.loop.free_bytes < needed)
     return Error(Code::kNoSpace, "the disk of the cluster's leader is almost full");
   if (shared.loop.quorum_free_bytes < std::max<std::uint64_t>(needed, 1))
@@ -214,8 +236,7 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
 bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& runnable,
                               std::uint64_t now_ms) {
   SharedState& shared = context_.shared;
-  proposal.failure = space_.CheckReserve();
-  if (!proposal.failure.ok()) proposal.may_write = service::Proposal::MayWrite::kDeletions;
+  space_.Restrict(proposal);
   service::Evaluator evaluator(shard_, {.writes = &proposal.writes}, now_ms, logged_ms());
   shared.sequencer.progress.Advance(service_.settings.script_time);
   proposal.Fill(evaluator, runnable);
@@ -231,6 +252,10 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
     ttls_ = Ttls::kUsed;
     const Status deleted = proposal.batch.Delete(kNoTtlKey);
     CHECK(deleted.ok());
+  }
+  if (proposal.rewrites && !proposal.puts && !proposal.batch.empty()) {
+    const Status marked = proposal.batch.Delete(kRemovalKey);
+    CHECK(marked.ok());
   }
   proposal.sync = true;  // A cluster has no buffered writes.
   return evaluator.saw_new_expiry();

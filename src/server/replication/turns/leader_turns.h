@@ -40,13 +40,16 @@ class SpaceGuard {
  public:
   explicit SpaceGuard(const NodeContext& context) : context_(context) {}
 
-  // Returns why the next turn may only delete, or OK.
-  Status CheckReserve();
+  // Limits what the commands of a new turn may write.
+  void Restrict(service::Proposal& proposal);
   // Returns why the turn's entry must not be proposed, if it is too large. Once it is in the log,
   // it would block all later entries. Deletions are always allowed, because they free space.
   Status Admit(const service::Proposal& proposal);
 
  private:
+  // Returns an error unless the leader and a majority of the voters have `bytes` free.
+  Status CheckFree(std::uint64_t bytes) const;
+
   const NodeContext& context_;
   // The bytes that the measurements of the free space may not reflect yet: those of the entries in
   // the current period and in the previous one.

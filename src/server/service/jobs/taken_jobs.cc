@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "protocol/reply_size.h"
 #include "service/call.h"
+#include "service/write/low_space.h"
 #include "types/receipt.h"
 
 namespace beachdb::service {
@@ -75,20 +76,33 @@ bool TakenJobs::IsHandedOver(std::string_view reply) const {
   return missing.empty();
 }
 
-void TakenJobs::Finish(std::string_view reply) {
-  if (!qualifies_ || elements_ == 0 || !IsHandedOver(reply)) return;
+Status TakenJobs::Finish(std::string_view reply) {
+  if (!qualifies_ || elements_ == 0 || !IsHandedOver(reply)) return OkStatus();
+  if (call_.writes().refuses_jobs && taker() == ReceiptTicket::Taker::kScheduler) {
+    NoteRefusedWrite(call_.shard());
+    return NoSpaceForJobs();
+  }
   const WriteSet::Mark before = call_.writes().mark();
   if (omission_.ok()) omission_ = WriteReceipt();
-  if (omission_.ok()) return;
+  if (omission_.ok()) return OkStatus();
   // If the cause is a cold read or the limit of short commands, the evaluator undoes the whole
   // command with this hook, and runs it again.
   call_.writes().Rewind(before);
   call_.AfterCommit([&service = call_.service, queue = queue_, why = omission_.error()] {
     service.jobs.NoteOmitted(ClientKey(queue), why, service.clock.MonotonicNanos());
   });
+  return OkStatus();
 }
 
 Status TakenJobs::WriteReceipt() {
+  std::uint64_t& bytes_left = call_.writes().receipt_bytes_left;
+  if (receipt_.size() > bytes_left)
+    return Error(Code::kNoSpace, "it does not fit into the reserve of the disk; free disk space");
+  bytes_left -= receipt_.size();
+  call_.OnRollback([&bytes_left, size = receipt_.size()] { bytes_left += size; });
+  // A disk can be full before any measurement shows it. It must then refuse a scheduler too.
+  const auto purpose = taker() == ReceiptTicket::Taker::kScheduler ? Change::Purpose::kNewData
+                                                                   : Change::Purpose::kReceipt;
   ASSIGN_OR_RETURN(const Found last, call_.Find(types::kLastReceiptKey));
   std::uint64_t number = 0;
   if (last) {
@@ -97,9 +111,11 @@ Status TakenJobs::WriteReceipt() {
   ++number;
   RETURN_IF_ERROR(call_.Write({.key = types::kLastReceiptKey,
                                .value = types::EncodeLastReceipt(number),
-                               .is_metadata = true}));
-  RETURN_IF_ERROR(
-      call_.Write({.key = types::ReceiptKey(DatabaseOf(queue_), number), .value = receipt_}));
+                               .is_metadata = true,
+                               .purpose = purpose}));
+  RETURN_IF_ERROR(call_.Write({.key = types::ReceiptKey(DatabaseOf(queue_), number),
+                               .value = receipt_,
+                               .purpose = purpose}));
   std::vector<ReceiptTicket>& tickets = call_.pipeline.outcome.tickets;
   tickets.push_back({queue_, number, taker(), options_->hold_seconds, options_->trusts_close});
   // An undone number is assigned again, so its ticket would confirm another client's job.

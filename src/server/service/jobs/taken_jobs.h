@@ -41,7 +41,8 @@ class TakenJobs {
   void NoteScriptWrite(WriteSet::Mark before);
   // Writes the receipt of a command that has succeeded with the encoded `reply`, if it needs one,
   // and adds its ticket to the pipeline. A receipt that exceeds a limit is omitted and counted.
-  void Finish(std::string_view reply);
+  // Returns an error only for a scheduler's script, if the disk has no space for its next push.
+  Status Finish(std::string_view reply);
 
  private:
   ReceiptTicket::Taker taker() const;

@@ -11,8 +11,10 @@
 #include "base/strings.h"
 #include "server_base/time_stamp.h"
 #include "service/errors.h"
+#include "service/keyspace.h"
 #include "service/notify/tracking.h"
 #include "service/sharded/ownership.h"
+#include "service/write/low_space.h"
 
 namespace beachdb::service {
 namespace {
@@ -169,14 +171,12 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   }
 
   bool stores = false;
-  bool has_put = false;
   bool syncs = !pipeline.commands()[index].buffered;
   for (const Change& change : std::span(writes.changes()).subspan(mark.changes)) {
     stores = stores || change.what != Change::What::kPublish;
-    // The purge frees space, so it may store its position on a full disk.
-    has_put = has_put || (change.what == Change::What::kPut && change.key != kPurgeKey);
     syncs = syncs || change.what == Change::What::kSync;
   }
+  const Status admitted = stores ? Admit(mark) : failure;
   if (!stores) {
     // The command changed nothing. If it is a durable write, such as a DEL of a missing key, its
     // reply still depends on earlier writes, so those must be synced first (invariant 4 in
@@ -185,19 +185,48 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
     if (spec == nullptr || !spec->writes() || !syncs) return Effect::kNone;
     if (may_write != MayWrite::kNothing) sync = true;
     if (may_write != MayWrite::kNothing || !follows_unsynced) return Effect::kNone;
-  } else if (may_write == MayWrite::kAll || (may_write == MayWrite::kDeletions && !has_put)) {
+  } else if (admitted.ok()) {
     sync = sync || syncs;
-    puts = puts || has_put;
     return Effect::kWrote;
   }
-  // An earlier failure, such as a full disk, has restricted what this batch may write, and the
+  // An earlier failure or a lack of space has restricted what this batch may write, and the
   // command breaks that restriction. Undo the command and reply with an error.
   writes.Rewind(mark);
   pipeline.replies.resize(replied);
-  pipeline.Refuse(index, RefusalFor(failure.error()), pipeline.replies);
-  shard_.recent_failure.Note(service_.clock.MonotonicNanos());
-  service_.metrics.writes_refused.Add();
+  pipeline.Refuse(index, RefusalFor(admitted.error()), pipeline.replies);
+  NoteRefusedWrite(shard_);
   return Effect::kNone;
+}
+
+Status Proposal::Admit(WriteSet::Mark mark) {
+  using enum Change::Purpose;
+  if (may_write == MayWrite::kNothing) return failure;
+  bool adds = false;
+  bool has_put = false;
+  std::uint64_t removal_bytes = 0;
+  for (const Change& change : std::span(writes.changes()).subspan(mark.changes)) {
+    // The purge frees space, so it may store its position on a full disk.
+    if (change.what != Change::What::kPut || change.key == kPurgeKey) continue;
+    if (writes.refuses_jobs && change.purpose == kPush && change.is_metadata &&
+        shard_.job_options.Get()->queues.Matches(ClientKey(change.key)))
+      return NoSpaceForJobs();
+    has_put = true;
+    adds = adds || change.purpose == kNewData || change.purpose == kPush;
+    if (change.purpose == kRemoval) removal_bytes += change.key.size() + change.value.size();
+  }
+  if ((adds && may_write != MayWrite::kAll) || (has_put && may_write == MayWrite::kDeletions))
+    return failure;
+  if (removal_bytes > kSmallRemovalBytes) {
+    if (removal_bytes > large_removal_bytes_left) {
+      return Error(Code::kNoSpace,
+                   "the disk is too full for the data that this command writes; move fewer "
+                   "elements at once, or free disk space");
+    }
+    large_removal_bytes_left -= removal_bytes;
+  }
+  puts = puts || adds;
+  rewrites = rewrites || (has_put && !adds);
+  return OkStatus();
 }
 
 void Proposal::BuildBatch() {

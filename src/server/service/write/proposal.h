@@ -29,7 +29,11 @@ class Proposal {
   static constexpr std::uint64_t kTurnWorkMax = 2 * kSliceWork;
   static constexpr std::uint64_t kTurnNanosMax = 5 * kSliceNanos;
 
-  enum class MayWrite : std::uint8_t { kAll, kDeletions, kNothing };
+  // A removal that puts more than this, apart from its receipt, needs large_removal_bytes_left.
+  static constexpr std::uint64_t kSmallRemovalBytes = 16u << 10;
+
+  // kRemovals also admits the puts of commands that only remove or move elements.
+  enum class MayWrite : std::uint8_t { kAll, kRemovals, kDeletions, kNothing };
   // The commands of one pipeline that ran as part of a batch. Their indexes are [from, to).
   struct PipelineSlice {
     PipelineRef pipeline;
@@ -75,12 +79,16 @@ class Proposal {
   std::vector<PipelineRef> parked;  // the pipelines that have begun to wait in this turn
   WriteBatch batch;
   bool sync = false;
-  bool puts = false;
+  bool puts = false;      // True if the writes add data.
+  bool rewrites = false;  // True if they include the puts of a removal.
+  std::uint64_t large_removal_bytes_left = UINT64_MAX;
   MayWrite may_write = MayWrite::kAll;
   Status failure;                 // why `may_write` is restricted, or why the latest attempt failed
   bool follows_unsynced = false;  // True if the database may contain writes that are not durable.
 
  private:
+  // Admits the changes since `mark` to the batch, or returns why their command must be refused.
+  Status Admit(WriteSet::Mark mark);
   void RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned, FairQueue& waiting);
   // Finds the next place for a pipeline that could not finish its first command.
   void PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting);

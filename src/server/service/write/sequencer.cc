@@ -15,10 +15,24 @@ bool MayBeApplied(const Error& error) {
   return error.code() != Code::kNoSpace && error.code() != Code::kBusy;
 }
 
-}  // namespace
-
 using Effect = Proposal::Effect;
 using MayWrite = Proposal::MayWrite;
+
+// Restricts the attempt after one that has failed with `why`, as the table in sequencer.h says.
+void RestrictNextAttempt(Proposal& proposal, const Error& why) {
+  const bool is_full = why.code() == Code::kNoSpace;
+  if (is_full && proposal.may_write == MayWrite::kRemovals && proposal.rewrites) {
+    if (std::exchange(proposal.writes.receipt_bytes_left, 0) > 0) return;
+    if (std::exchange(proposal.large_removal_bytes_left, 0) > 0) return;
+    proposal.may_write = MayWrite::kDeletions;
+  } else if (MayBeApplied(why) || !proposal.failure.ok()) {
+    proposal.may_write = MayWrite::kNothing;
+  } else if (is_full) {
+    proposal.may_write = MayWrite::kRemovals;
+  }
+}
+
+}  // namespace
 
 bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
   Waiters& waiters = shard_.waiters;
@@ -45,6 +59,7 @@ void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
   std::swap(proposal.batch, spare_batch_);
   proposal.failure = shard_.health.halted();
   if (!proposal.failure.ok()) proposal.may_write = MayWrite::kNothing;
+  proposal.writes.refuses_jobs = GuardsJobQueues(shard_) && free_space_.IsNearlyFull(shard_);
 
   proposal.follows_unsynced = unsynced_;
   Evaluator evaluator(shard_, {.writes = &proposal.writes}, log_.BeginTurn());
@@ -58,12 +73,14 @@ void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
 
 void Sequencer::BuildBatch(Proposal& proposal) const {
   proposal.BuildBatch();
+  if (!proposal.puts) proposal.batch.CountAsDeletion();
   if (shard_.archive != nullptr) proposal.AddTimeStamp();
 }
 
 Status Sequencer::Write(const Proposal& proposal) {
   log_.EndCommands();
   const std::shared_ptr<Db> db = shard_.db.Current();
+  free_space_.NoteWritten(proposal.batch.bytes().size());
   BatchWrite write{&proposal.batch, {proposal.sync ? Durability::kSync : Durability::kBuffered}};
   const std::uint64_t began = service_.clock.MonotonicNanos();
   db->WriteMany({&write, 1});
@@ -99,14 +116,11 @@ void Sequencer::KeepBatchMemory(Proposal& proposal) {
 bool Sequencer::Redo(Proposal& proposal, const Error& why) {
   proposal.writes.Rewind({});
   const bool gives_up = proposal.may_write == MayWrite::kNothing;
-  if (MayBeApplied(why) || !proposal.failure.ok()) {
-    proposal.may_write = MayWrite::kNothing;
-  } else if (why.code() == Code::kNoSpace) {
-    proposal.may_write = MayWrite::kDeletions;
-  }
+  RestrictNextAttempt(proposal, why);
+  if (why.code() == Code::kNoSpace) proposal.writes.refuses_jobs = GuardsJobQueues(shard_);
   proposal.failure = why;
   proposal.batch.Clear();
-  proposal.sync = proposal.puts = false;
+  proposal.sync = proposal.puts = proposal.rewrites = false;
 
   proposal.follows_unsynced = unsynced_;
   Evaluator evaluator(shard_, {.writes = &proposal.writes}, log_.BeginTurn());

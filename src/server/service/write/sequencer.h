@@ -11,9 +11,12 @@
 // Each failure restricts what the next attempt of the turn may write (MayWrite):
 //
 //   Attempt     Failure                    Next attempt
-//   kAll        The disk is full.          kDeletions
+//   kAll        The disk is full.          kRemovals
 //   kAll        An error before the WAL.   kAll after the first failure, kNothing after the second
 //   kAll        The outcome is unknown.    kNothing; commands that wrote get an UNKNOWN error
+//   kRemovals   The reserve is too small.  kRemovals without receipts, then also without large
+//                                          removals, then kDeletions
+//   kRemovals   Any other failure.         kNothing
 //   kDeletions  Any failure.               kNothing
 //   kNothing    Any failure.               None; every command gets an error
 //
@@ -35,6 +38,7 @@
 #include "server_base/standalone_log.h"
 #include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
+#include "service/write/low_space.h"
 #include "service/write/proposal.h"
 
 namespace beachdb::service {
@@ -58,6 +62,7 @@ class Sequencer {
   StandaloneLog& log_;
   Service& service_;
   Shard& shard_;
+  FreeSpaceMeter free_space_;
   bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
   std::uint64_t apply_nanos_ = 0;  // how long the latest batch took to be written and synced
   WriteBatch spare_batch_;         // an empty batch, whose memory the next turn reuses

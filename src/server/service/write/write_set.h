@@ -105,6 +105,8 @@ struct Change {
     kPublish,      // Publishes `value` on the channel `key` after the commit.
     kSync,         // Makes all earlier writes durable.
   };
+  // Decides whether a put is admitted when disk space is short (see Proposal::RunNext).
+  enum class Purpose : std::uint8_t { kNewData, kPush, kRemoval, kReceipt };
   What what = What::kPut;
   std::string_view key = {};
   std::string_view value = {};
@@ -112,7 +114,8 @@ struct Change {
   bool is_metadata = false;         // true if a put writes the metadata of a collection
   // If true, no client can see the change, as for deleting an expired key. WATCH ignores it.
   bool is_cleanup = false;
-  bool is_sharded = false;  // true if a message is published on a shard channel
+  bool is_sharded = false;              // true if a message is published on a shard channel
+  Purpose purpose = Purpose::kNewData;  // Call::Write replaces kNewData by the command's purpose.
   // The connection of this node that made the change, or Pipeline::Origin::writer, or 0.
   std::uint64_t writer = 0;
 };
@@ -188,6 +191,10 @@ class WriteSet {
 
   // On a cluster's leader, the write set of the previous turn until that turn has committed.
   WriteSet* below = nullptr;
+  // The sequencer sets these fields before it runs commands. The first is true if the remaining
+  // disk space is kept for draining the job queues (see low_space.h).
+  bool refuses_jobs = false;
+  std::uint64_t receipt_bytes_left = UINT64_MAX;
 
  private:
   static constexpr std::size_t kFreeBytes = 8u << 20;

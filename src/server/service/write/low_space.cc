@@ -1,0 +1,51 @@
+#include "service/write/low_space.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "service/service.h"
+#include "service/shard.h"
+
+namespace beachdb::service {
+
+std::uint64_t ReserveBytesFor(std::uint64_t write_buffer, std::uint64_t raft_log_size) {
+  return 2 * write_buffer + std::min<std::uint64_t>(raft_log_size / 2, 32u << 20);
+}
+
+std::uint64_t LowSpaceMark(const Settings& settings) {
+  return ReserveBytesFor(std::min<std::uint64_t>(settings.write_buffer, settings.memory / 4),
+                         settings.raft_log_size);
+}
+
+bool GuardsJobQueues(const Shard& shard) {
+  // During a migration, a refused push would hold back the source's later pops.
+  return shard.job_options.is_on() && shard.log.allows_receipts() && shard.is_following == 0;
+}
+
+Error NoSpaceForJobs() {
+  return {Code::kNoSpace,
+          "the disk is almost full, and job-queues keeps the rest of it for the workers; let them "
+          "drain the queues, or free disk space"};
+}
+
+void NoteRefusedWrite(Shard& shard) {
+  shard.recent_failure.Note(shard.service.clock.MonotonicNanos());
+  shard.service.metrics.writes_refused.Add();
+}
+
+bool FreeSpaceMeter::IsNearlyFull(const Shard& shard) {
+  constexpr std::uint64_t kIntervalNanos = 100 * kMillisecond;
+  const Service& service = shard.service;
+  const std::uint64_t mark = LowSpaceMark(service.settings);
+  const std::uint64_t now = service.clock.MonotonicNanos();
+  if (now < measure_at_ && unmeasured_bytes_ < mark / 16) return is_nearly_full_;
+  measure_at_ = now + kIntervalNanos;
+  unmeasured_bytes_ = 0;
+  const Result<std::uint64_t> free_bytes = shard.db.fs().FreeSpace(shard.directory);
+  if (!std::exchange(has_failed_, !free_bytes.ok()) && has_failed_)
+    service.logger.Warning("cannot measure the free disk space: " + free_bytes.error().message());
+  is_nearly_full_ = free_bytes.ok() && *free_bytes < 2 * mark;
+  return is_nearly_full_;
+}
+
+}  // namespace beachdb::service

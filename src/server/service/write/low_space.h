@@ -1,0 +1,41 @@
+// Keeps a backlog of jobs from filling the disk. Celery and RQ must write in order to take a job,
+// so new jobs are refused while other writes still fit: from twice the low-space mark, at which a
+// cluster refuses all new data. A standalone server computes the same mark.
+#pragma once
+
+#include <cstdint>
+
+#include "beachdb/result.h"
+
+namespace beachdb::service {
+
+struct Settings;
+struct Shard;
+
+// Returns the free disk space that one Raft group needs for its next flushes and log files.
+std::uint64_t ReserveBytesFor(std::uint64_t write_buffer, std::uint64_t raft_log_size);
+// Returns the low-space mark of a node without shards, in bytes.
+std::uint64_t LowSpaceMark(const Settings& settings);
+
+// Returns whether the shard refuses new jobs when its disk is nearly full.
+bool GuardsJobQueues(const Shard& shard);
+Error NoSpaceForJobs();
+// Counts a refused write. It may make a worker drop its job (see RecentFailure).
+void NoteRefusedWrite(Shard& shard);
+
+// Measures the free disk space of a standalone server. Thread safety: none.
+class FreeSpaceMeter {
+ public:
+  // Returns whether less than twice the low-space mark is free. It measures ten times per second,
+  // and more often under large writes. If that fails, it logs the error and returns false.
+  bool IsNearlyFull(const Shard& shard);
+  void NoteWritten(std::uint64_t bytes) { unmeasured_bytes_ += bytes; }
+
+ private:
+  std::uint64_t measure_at_ = 0;  // in monotonic nanoseconds
+  std::uint64_t unmeasured_bytes_ = 0;
+  bool is_nearly_full_ = false;
+  bool has_failed_ = false;
+};
+
+}  // namespace beachdb::service

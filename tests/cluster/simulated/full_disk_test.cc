@@ -1,0 +1,65 @@
+// Checks that workers can drain the queues of a cluster whose disks are full or nearly full.
+#include <string>
+
+#include "service/write/low_space.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+CLUSTER_TEST(FullDiskTest, EveryMemberAppliesRemovalsAndReceiptsWithoutItsReserve) {
+  settings.job_queues = "q*";
+  Form(3);
+  EXPECT_EQ(Ask(0, "RPUSH q a b c d e\nHSET h a 1 b 2"), "5, 2");
+  for (int i = 0; i < 3; ++i) machine(i).faults().LimitSpace(100'000);
+  Pass(500);
+  // The Raft logs still have room, but the engines cannot write a table.
+  for (int i = 0; i < 3; ++i) {
+    machine(i).faults().Inject(
+        {.ops = {FileOp::kWrite, FileOp::kAllocate}, .name = ".sst", .code = Code::kNoSpace});
+    EXPECT_THAT(Ask(i, "BEACH.FLUSH"), StartsWith("-"));
+  }
+  EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("TRYAGAIN no space"));
+  // After that refusal, the close of the connection does not confirm the pop.
+  EXPECT_EQ(Ask(1, "BLPOP q 0"), R"(["q" "a"])");
+  EXPECT_EQ(Ask(2, "RPOPLPUSH q to\nLREM q 0 c\nHDEL h a\nDEL to"), R"("e", 1, 1, 1)");
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "LRANGE q 0 -1\nHLEN h"), R"(["b" "d"], 1)");
+  Pass(25'000);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "LRANGE q 0 -1"), R"(["a" "b" "d"])");
+  for (int i = 0; i < 3; ++i) machine(i).faults().Heal();
+}
+
+CLUSTER_TEST(FullDiskTest, NoReceiptOrMoveThatExceedsTheFreeSpaceEntersTheLog) {
+  settings.job_queues = "q*";
+  Form(1);
+  const std::string job = RandomLetters(300'000, 1);
+  EXPECT_EQ(Connect(0).AskWords({"RPUSH", "q", job, job}), "2");
+  Pass(1000);
+  machine(0).faults().LimitSpace(200'000);
+  Pass(500);
+  EXPECT_THAT(Ask(0, "RPOPLPUSH q to"), HasSubstr("TRYAGAIN no space"));
+  EXPECT_TRUE(Ask(0, "LPOP q") == '"' + job + '"');
+  EXPECT_EQ(ShardOf(0).service.jobs.omitted, 1u);
+  EXPECT_EQ(Ask(0, "DEL q"), "1");
+}
+
+CLUSTER_TEST(FullDiskTest, JobsAreRefusedWhenTheMajorityHasLessThanTwiceTheMark) {
+  settings.job_queues = "q*";
+  Form(3);
+  const auto fill = [&](int node) {
+    machine(node).faults().LimitSpace(service::LowSpaceMark(settings) / 4 * 7);
+    Pass(500);
+  };
+  fill(1);
+  EXPECT_EQ(Ask(1, "RPUSH q a"), "1");
+  fill(2);
+  EXPECT_THAT(Ask(1, "RPUSH q b"), HasSubstr("job-queues keeps the rest"));
+  EXPECT_EQ(Ask(1, "LPOP q\nHSET unacked a 1"), R"("a", 1)");
+  machine(2).faults().Heal();
+  Pass(500);
+  EXPECT_EQ(Ask(1, "RPUSH q b"), "1");
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
