@@ -40,6 +40,7 @@ class ShardedLastingRun final : public ShardedCampaignRun {
     fault_.PrepareMachines();
     FormSharded();
     GrowTo(size());
+    StartJobOracle();
     truth.NoteEvent("the start of the clients");
     auto probes = std::make_unique<ServiceOracle>(run, tags);
     ServiceOracle& service = *probes;

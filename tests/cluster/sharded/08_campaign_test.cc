@@ -30,6 +30,7 @@ class ShardedRandomRun final : public ShardedCampaignRun {
     // In the other runs, sharding begins during the faults.
     if (size() > 5 || !random.OneIn(3)) Shard();
     GrowTo(size());
+    StartJobOracle();
 
     RandomQueues queues(*this, random.Next(), kQueueDatabase);
     RandomFaults& faults = faults_.emplace(*this, random.Next(), run.counts);

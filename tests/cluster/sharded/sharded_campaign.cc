@@ -11,12 +11,16 @@
 #include <fmt/format.h>
 
 #include "tests/cluster/sharded/order_oracle.h"
+#include "tests/cluster/simulated/job_oracle.h"
 #include "tests/support/campaign_seeds.h"
 
 namespace beachdb::cluster_test {
 
 ShardedCampaignRun::ShardedCampaignRun(std::uint64_t seed, EventCounts& counts)
-    : ShardedCluster(seed), random(world.Seed()), run{*this, truth, random, counts} {}
+    : ShardedCluster(seed),
+      random(world.Seed()),
+      run{*this, truth, random, counts},
+      has_receipts_(seed % 5 == 1) {}
 
 void ShardedCampaignRun::Simulate() {
   RunChecked([this] {
@@ -42,9 +46,17 @@ void ShardedCampaignRun::DrawCluster() {
   if (random.OneIn(4)) settings.reactors = 2;
   if (random.OneIn(2)) settings.snapshot_rate = 512u << 10;
   if (random.OneIn(2)) settings.replace_after = run.Between(3, 10) * kSecond;
+  if (has_receipts_) JobOracle::DrawOptions(run);
   while (size() < nodes) AddNode();
   tags = TagsOfShards(nodes > 8 ? 16 : 8);
   Note(fmt::format("the cluster will have {} nodes", nodes));
+}
+
+void ShardedCampaignRun::StartJobOracle() {
+  if (!has_receipts_) return;
+  // The last split separates the first two tags.
+  oracles.push_back(std::make_unique<JobOracle>(run, std::vector{tags[0], tags[1], tags.back()}));
+  Pass(JobOracle::kFirstReturnMs);
 }
 
 void ShardedCampaignRun::StartOracles(const std::vector<OracleStarter>& starters) {

@@ -30,6 +30,8 @@ class ShardedCampaignRun : public ShardedCluster {
   // Draws the number of nodes, from three to nine, and the options. Adds the machines, and chooses
   // one hash tag for each shard that the run can make.
   void DrawCluster();
+  // In one of five seeds, starts a JobOracle, and waits until its first jobs are about to return.
+  void StartJobOracle();
   // Starts each of these oracles once for each tag, and the oracle of the connections' order.
   void StartOracles(const std::vector<OracleStarter>& starters);
   // Starts a thread that turns sharding on if it is off, and then requests splits and moves. The
@@ -50,6 +52,7 @@ class ShardedCampaignRun : public ShardedCluster {
  private:
   std::string DrawRequest();
 
+  const bool has_receipts_;
   bool is_resharding_ = false;
   std::unique_ptr<net::Thread> resharder_;
 };

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "tests/cluster/simulated/job_oracle.h"
 #include "tests/cluster/simulated/random_clients.h"
 #include "tests/cluster/simulated/random_faults.h"
 #include "tests/cluster/simulated/random_operator.h"
@@ -19,7 +20,7 @@ namespace {
 class CampaignRun : public SimCluster {
  public:
   CampaignRun(std::uint64_t seed, EventCounts& counts)
-      : SimCluster(seed), random_(world.Seed()), counts_(counts) {
+      : SimCluster(seed), has_receipts_(seed % 8 == 0), random_(world.Seed()), counts_(counts) {
     Run([this] { Body(); });
     ++counts_["seeds"];
     counts_["elections"] += terms_with_leader();
@@ -34,9 +35,17 @@ class CampaignRun : public SimCluster {
     if (random_.OneIn(4)) settings.reactors = 2;
     const bool has_queues = random_.OneIn(2);
     if (has_queues) settings.inline_elements = random_.OneIn(2) ? 0 : 4;
+    GroundTruth truth(*this);
+    const RunContext run{*this, truth, random_, counts_};
+    if (has_receipts_) JobOracle::DrawOptions(run);
     Form(kSizes[random_.Uniform(std::size(kSizes))]);
     if (random_.OneIn(2)) SlowDownSnapshots();
 
+    std::optional<JobOracle> jobs;
+    if (has_receipts_) {
+      jobs.emplace(run);
+      Pass(JobOracle::kFirstReturnMs);
+    }
     std::optional<RandomQueues> queues;
     if (has_queues) queues.emplace(*this, random_.Next());
     RandomFaults& faults = faults_.emplace(*this, random_.Next(), counts_);
@@ -44,7 +53,7 @@ class CampaignRun : public SimCluster {
     RandomOperator admin(*this, faults, random_.Next(), counts_);
     // Most runs are short, so that the ordinary suite can try many clusters and thread orders.
     const std::uint64_t fault_count =
-        random_.OneIn(6) ? 4 + random_.Uniform(16) : 1 + random_.Uniform(3);
+        random_.OneIn(has_receipts_ ? 2 : 6) ? 4 + random_.Uniform(16) : 1 + random_.Uniform(3);
     for (std::uint64_t left = fault_count; left > 0; --left) faults.InjectOne();
     admin.Stop();
     faults.EndAll();
@@ -56,6 +65,7 @@ class CampaignRun : public SimCluster {
       Recover(admin);
     }
 
+    if (jobs) jobs->Finish();
     load.ReadEverything(admin.DrawMember());
     if (testing::Test::HasFailure()) return;
     EXPECT_EQ(FindViolation(load.history()), "");
@@ -102,6 +112,7 @@ class CampaignRun : public SimCluster {
     }
   }
 
+  const bool has_receipts_;
   Random random_;
   EventCounts& counts_;
   std::optional<RandomFaults> faults_;  // The nodes' disks may call it until the nodes have ended.

@@ -46,7 +46,7 @@ class DurabilityOracle final : public Oracle {
     op.about =
         fmt::format("on node {} at {} ms: {}", client_.node(), NowMs(), reply.substr(0, 120));
     if (IsFailedReply(reply)) {
-      op.outcome = reply.starts_with("-TRYAGAIN") ? kNotApplied : kUnknown;
+      op.outcome = IsTryAgain(reply) ? kNotApplied : kUnknown;
     } else if (op.writes) {
       ++counts["acknowledged_writes"];
       op.number = std::stoull(reply);

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "tests/cluster/simulated/job_oracle.h"
 #include "tests/cluster/simulated/lasting_fault.h"
 #include "tests/cluster/simulated/oracle.h"
 #include "tests/cluster/simulated/service_oracle.h"
@@ -51,6 +52,9 @@ class LastingRun : public SimCluster {
     settings.raft_log_size = kLogSizes[random_.Uniform(std::size(kLogSizes))];
     settings.deadline = 10 * kSecond;   // A lost request then ends before the run does.
     settings.inline_size = UINT32_MAX;  // SETRANGE then writes whole values.
+    // Every third pass through the kinds of fault has receipts.
+    const bool has_receipts = (seed_ - 1) / LastingFault::kKinds % 3 == 1;
+    if (has_receipts) JobOracle::DrawOptions(run_);
     while (size() < kNodes) node(AddNode()).may_fail = true;  // The supervisor checks the cause.
     fault_.PrepareMachines();
     Form(kNodes);
@@ -61,6 +65,7 @@ class LastingRun : public SimCluster {
     for (const auto start : {StartDurabilityOracle, StartLeaseOracle, StartQueueOracle,
                              StartStreamOracle, StartSubscriberOracle, StartWatchOracle})
       oracles_.push_back(start(run_));
+    if (has_receipts) oracles_.push_back(std::make_unique<JobOracle>(run_));
 
     Pass(run_.Between(500, 1500));
     if (random_.OneIn(3)) PauseLeader();

@@ -149,7 +149,7 @@ void RandomClients::Interpret(std::string reply, Request& request) {
     op.outcome = OpOutcome::kUnknown;
     return;
   }
-  if (reply.starts_with("-TRYAGAIN") || (is_transaction && reply == "nil")) {
+  if (IsTryAgain(reply) || (is_transaction && reply == "nil")) {
     op.outcome = OpOutcome::kNotApplied;
     return;
   }

@@ -81,7 +81,7 @@ void RandomQueues::RunProducer() {
     if (reply.starts_with('[')) {
       acknowledged_.insert(job);
     } else if (!IsQueueOutcomeUnknown(reply)) {
-      EXPECT_THAT(reply, StartsWith("-TRYAGAIN"));
+      EXPECT_TRUE(IsTryAgain(reply)) << reply;
       refused_.insert(job);
     }
     // This leaves a body for the sweeper.

@@ -252,6 +252,7 @@ void SimCluster::OnApplied(int i, ShardNumber shard, const cluster::LogEntry& en
   }
   trace_ += static_cast<std::uint64_t>(i);
   AddToTrace(*entry.payload);
+  if (is_first && on_commit) on_commit(shard, entry);
   OnEntry(i, shard, entry, is_first);
 }
 

@@ -53,6 +53,11 @@ using EventCounts = std::map<std::string, std::uint64_t>;
 // Returns the shard that the start of a log line names, or the root if it names none.
 ShardNumber ShardNamedIn(std::string_view prefix);
 
+// Returns whether `reply` is the error TRYAGAIN, which has a prefix under the option job-queues.
+inline bool IsTryAgain(std::string_view reply) {
+  return reply.starts_with("-TRYAGAIN") || reply.starts_with("-LOADING TRYAGAIN");
+}
+
 // One machine, and the server process that may be running on it.
 struct SimNode {
   enum class State : std::uint8_t { kDown, kStarting, kRunning, kEnding };
@@ -185,6 +190,8 @@ class SimCluster {
   // Returns a client of the archive's store for a node. It is needed only with the option
   // `archive`.
   std::function<Result<std::unique_ptr<objects::ObjectStore>>(int node)> open_store;
+  // Is called when the first node has applied an entry. It may be empty, and must not wait.
+  std::function<void(ShardNumber, const cluster::LogEntry&)> on_commit;
 
  protected:
   // Leaves the body of Run or Spawn with an exception. REQUIRES: the test has failed.
