@@ -65,6 +65,7 @@ std::span<const CommandRow> EngineCommands();
 std::span<const CommandRow> DownloadCommands();
 std::span<const CommandRow> SweepCommands();
 std::span<const CommandRow> SettleCommands();
+std::span<const CommandRow> ReceiptCommands();
 std::span<const CommandRow> FollowCommands();
 std::span<const CommandRow> ClusterAdminCommands();
 std::span<const CommandRow> RedisClusterCommands();

@@ -47,6 +47,7 @@ constexpr SpanningRule kSpanningRules[] = {
     {"beach.next", NewSpanningNext},
     {"beach.close", NewSpanningClose},
     {"beach.stored", NewSpanningStored},
+    {"beach.receipts", NewSpanningReceipts},
 };
 
 }  // namespace

@@ -90,6 +90,9 @@ NewSpanning NewSpanningNext(const SpanningContext& context);
 NewSpanning NewSpanningClose(const SpanningContext& context);
 NewSpanning NewSpanningStored(const SpanningContext& context);
 
+// spanning_receipts.cc
+NewSpanning NewSpanningReceipts(const SpanningContext& context);
+
 // spanning_admin.cc
 NewSpanning NewSpanningAdministration(const SpanningContext& context);
 

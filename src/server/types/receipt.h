@@ -25,6 +25,10 @@ Result<std::uint64_t> DecodeLastReceipt(std::string_view bytes);
 // The numbers start at 1, so the receipts of a database end before ReceiptKey(database + 1, 0).
 std::string ReceiptKey(int database, std::uint64_t number);
 Result<std::uint64_t> NumberOfReceipt(std::string_view key);
+// REQUIRES: NumberOfReceipt accepts the key.
+inline int DatabaseOfReceipt(std::string_view key) {
+  return static_cast<unsigned char>(key[kLastReceiptKey.size()]);
+}
 
 struct Receipt {
   struct Element {

@@ -90,5 +90,43 @@ SHARDED_TEST(ShardOperatorTest, StatusAdvisesToRemoveALostNode) {
   Start(2);
 }
 
+SHARDED_TEST(ShardOperatorTest, ReceiptsWithTheSameNumberAreToldApartByTheirQueues) {
+  settings.job_queues = "*q";
+  settings.job_queues_hold = 600 * kSecond;
+  settings.job_queues_trust_close = 0;
+  FormFixed();
+  for (const ShardNumber shard : {4u, 4u, 7u})
+    Ask(0, fmt::format("RPUSH {0} job{1}\nLPOP {0}", KeyIn(shard, "q"), shard));
+  const auto has = [](ShardNumber shard, int number) {
+    return HasSubstr(fmt::format(R"("queue" "{}" "number" {})", KeyIn(shard, "q"), number));
+  };
+  EXPECT_THAT(Ask(kOutsider, "BEACH.RECEIPTS LIST COUNT 1"),
+              AllOf(StartsWith(R"(["2")"), has(4, 1), has(7, 1), Not(has(4, 2))));
+  Split(4);
+  EXPECT_THAT(Ask(1, "BEACH.RECEIPTS LIST CURSOR 2"),
+              AllOf(StartsWith(R"(["0")"), has(4, 2), Not(has(7, 1))));
+  const std::string receipt = fmt::format("0 {} 1", KeyIn(7, "q"));
+  EXPECT_EQ(Ask(kOutsider, "BEACH.RECEIPTS SHOW " + receipt), R"(["job7"])");
+  EXPECT_EQ(Ask(kOutsider, "BEACH.RECEIPTS DROP " + receipt), "1");
+  EXPECT_EQ(Ask(FollowerOf(7), "BEACH.RECEIPTS DROP " + receipt), "0");
+  EXPECT_THAT(Ask(2, "BEACH.RECEIPTS LIST"), AllOf(has(4, 1), has(4, 2), Not(has(7, 1))));
+}
+
+CLUSTER_TEST(ReceiptOperatorTest, AFollowerDropsAReceiptOrSaysThatTheOutcomeIsUnknown) {
+  settings.job_queues = "key:q";
+  settings.job_queues_hold = 600 * kSecond;
+  settings.job_queues_trust_close = 0;
+  Form(3);
+  Pass(2000);
+  Ask(0, "RPUSH q a b\nLPOP q\nLPOP q");
+  EXPECT_EQ(Ask(1, "BEACH.RECEIPTS SHOW 0 q 1\nBEACH.RECEIPTS DROP 0 q 1"), R"(["a"], 1)");
+  EXPECT_THAT(Ask(2, "BEACH.RECEIPTS LIST"), StartsWith(R"(["0" [["db" 0 "queue" "q" "number" 2)"));
+  Block(0, 1);
+  // With job-queues, a closed connection stands for UNKNOWN.
+  EXPECT_EQ(Ask(1, "BEACH.RECEIPTS DROP 0 q 2"), "(closed)");
+  Heal();
+  EXPECT_EQ(Ask(0, "BEACH.RECEIPTS LIST"), R"(["0" []])");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

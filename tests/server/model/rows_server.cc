@@ -78,6 +78,7 @@ Family ServerFamily() {
       {"BEACH.PAGE HOLD", kPattern, "-ERR.*"},
       {"BEACH.CONFIRM a RECEIVED 1", kPattern, "-ERR.*"},
       {"BEACH.RETURN a 1", kPattern, "-ERR.*"},
+      {"BEACH.RECEIPTS LIST", kPattern, R"(\["0" \[\]\])"},
       // Redis has no equivalent of these two, so the model only sends forms that must fail.
       {"BEACH.STORED 999999 <key>", kPattern, "-ERR"},
       {"BEACH.IMPORT <key> x x", kPattern, "-ERR"},
@@ -214,6 +215,10 @@ Family ServerFamily() {
       {"BEACH.RELEASE", Need::kAdmin},
       {"BEACH.VERIFY", Need::kAdmin},
 
+      {"BEACH.RECEIPTS LIST", Need::kAdmin},
+      {"BEACH.RECEIPTS SHOW 0 queue 1", Need::kAdmin},
+      {"BEACH.RECEIPTS DROP 0 queue 1", Need::kAdmin},
+      {"BEACH.RECEIPTS HELP", Need::kAdmin},
       {"BEACH.CLUSTER STATUS", Need::kAdmin},
       {"BEACH.CLUSTER ADD node", Need::kAdmin},
       {"BEACH.CLUSTER REMOVE node", Need::kAdmin},

@@ -211,5 +211,22 @@ SIM_TEST(SpanningTest, TheClusterPortCoversTheShardsThatTheNodeLeads) {
   EXPECT_THAT(led.Recent(later), testing::IsEmpty());
 }
 
+SIM_TEST(SpanningTest, ReceiptsAreListedAsOnOneServer) {
+  settings.job_queues = "q*";
+  CutPower();
+  std::string commands;
+  for (int i = 0; i < 12; ++i)
+    commands += fmt::format("SELECT {0}\nRPUSH q{1} a\nLPOP q{1}\n", i % 4 / 3, i);
+  RespClient worker = Connect();
+  worker.Ask(commands + "PING");
+  SpanningClient sharded(*this);
+  for (const char* options : {"", "COUNT 4", "COUNT 3 CURSOR 6", "COUNT 9", "DB 1", "QUEUE q5"}) {
+    const std::string line = fmt::format("BEACH.RECEIPTS LIST {}", options);
+    EXPECT_THAT(sharded.Ask(line), testing::AllOf(HasSubstr("queue"), Ask(line))) << line;
+  }
+  sharded.unavailable = 6;
+  EXPECT_THAT(sharded.Ask("BEACH.RECEIPTS LIST"), StartsWith("-TRYAGAIN"));
+}
+
 }  // namespace
 }  // namespace beachdb::server_test

@@ -50,7 +50,7 @@ const std::map<Cost, std::string> kRows = {
      "COMMAND|SLOWLOG GET|LATENCY DOCTOR|BEACH.HISTORY k1|BEACH.STATS|BEACH.FILES|"
      "CLUSTER SLOTS|ASKING|SSUBSCRIBE c|SUNSUBSCRIBE|MONITOR|ACL WHOAMI|BEACH.STORED 1 k1|"
      "MODULE LIST|ACL CAT read|BEACH.RELEASE|BEACH.PAGE HOLD|"
-     "BEACH.CONFIRM k RECEIVED 1|BEACH.RETURN k 1|"
+     "BEACH.CONFIRM k RECEIVED 1|BEACH.RETURN k 1|BEACH.RECEIPTS LIST|"
      // SYNC reads its snapshot on a thread of its own.
      "REPLCONF capa eof rdb-only 1;SYNC|REPLCONF capa eof|PSYNC ? -1|"
      // These run in the pool for maintenance, which only administrators can use.

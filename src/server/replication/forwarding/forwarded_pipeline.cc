@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "service/errors.h"
+#include "service/jobs/receipt_requests.h"
 #include "service/notify/key_events.h"
 
 namespace beachdb::cluster {
@@ -15,7 +16,7 @@ bool MayRunInTurn(const service::CommandSpec& spec, const Forward::Item& item,
                   bool in_transaction) {
   if (spec.is(service::Special::kWatch) && item.watch == 0) return false;
   return IsBatchable(spec.route) || ConcernsEventsOption(spec, item.args) ||
-         (in_transaction && spec.has(service::kInMulti));
+         DropsReceipt(spec, item.args) || (in_transaction && spec.has(service::kInMulti));
 }
 
 // Returns the command of a forwarded item, or an error if this node cannot run it on `route`. A

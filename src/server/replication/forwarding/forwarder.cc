@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "service/errors.h"
+#include "service/jobs/receipt_requests.h"
 #include "service/notify/tracking.h"
 #include "service/write/watches.h"
 
@@ -21,8 +22,10 @@ bool IsLostExec(const service::Command& command) {
 void AnswerUnknown(service::Service& service, service::Pipeline& pipeline, std::size_t end,
                    const std::string& why) {
   for (; pipeline.next < end; pipeline.next = pipeline.After(pipeline.next)) {
-    const service::CommandSpec* const spec = pipeline.commands()[pipeline.next].spec;
-    const bool writes = spec != nullptr && spec->writes();
+    const service::Command& command = pipeline.commands()[pipeline.next];
+    const bool writes =
+        command.spec != nullptr &&
+        (command.spec->writes() || DropsReceipt(*command.spec, pipeline.ArgsOf(command)));
     if (writes) service.metrics.writes_unknown.Add();
     pipeline.Refuse(pipeline.next, writes ? service::UnknownOutcome(why) : service::TryAgain(why),
                     pipeline.replies);

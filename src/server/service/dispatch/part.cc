@@ -4,6 +4,7 @@
 
 #include "service/errors.h"
 #include "service/evaluator.h"
+#include "service/jobs/receipt_requests.h"
 #include "service/notify/client_tracking.h"
 #include "service/session/session.h"
 
@@ -186,8 +187,9 @@ void Part::Refuse(const Error& why, const Error& unknown) {
     if (sends_away && pipeline.WaitMsAt(i) && context_->session.CloseInsteadOfFailing(pipeline))
       break;
     const CommandSpec* const spec = pipeline.commands()[i].spec;
-    const bool is_unknown =
-        may_have_run && spec != nullptr && (spec->writes() || spec->route == Route::kMaintenance);
+    const bool is_unknown = may_have_run && spec != nullptr &&
+                            (spec->writes() || spec->route == Route::kMaintenance ||
+                             DropsReceipt(*spec, pipeline.ArgsOf(pipeline.commands()[i])));
     if (is_unknown) context_->service.metrics.writes_unknown.Add();
     pipeline.Refuse(i, is_unknown ? unknown : why, refusals_);
   }

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/errors.h"
+#include "service/jobs/receipt_requests.h"
 #include "service/notify/client_tracking.h"
 #include "service/notify/key_events.h"
 #include "service/notify/monitors.h"
@@ -268,6 +269,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;
+  if (route == Route::kScan && DropsReceipt(*spec, args)) route = Route::kWrite;
   const bool needs_preparation =
       transaction_.has_local_commands() && !answered_here && spec->is(Special::kExec);
   if (needs_preparation && !pipeline.commands().empty()) return false;

@@ -11,6 +11,7 @@
 #include "service/keyspace.h"
 #include "service/notify/key_events.h"
 #include "service/pipeline.h"
+#include "service/scan_arguments.h"
 
 namespace beachdb::service {
 namespace {
@@ -27,16 +28,15 @@ enum class KeylessRule : std::uint8_t {
   kClusterAdmin,
   kConfig,
   kExplain,
+  kReceipts,
 };
 
 std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
   using enum KeylessRule;
   static const auto kRules = [] {
-    std::map<std::string_view, KeylessRule> rules = {{"spublish", kChannel},
-                                                     {"beach.write", kBatch},
-                                                     {"beach.cluster", kClusterAdmin},
-                                                     {"config", kConfig},
-                                                     {"beach.explain", kExplain}};
+    std::map<std::string_view, KeylessRule> rules = {
+        {"spublish", kChannel}, {"beach.write", kBatch},     {"beach.cluster", kClusterAdmin},
+        {"config", kConfig},    {"beach.explain", kExplain}, {"beach.receipts", kReceipts}};
     const auto add = [&rules](KeylessRule rule, std::initializer_list<std::string_view> names) {
       for (const std::string_view name : names) rules.emplace(name, rule);
     };
@@ -148,6 +148,14 @@ Placement PlacementOfExplain(const cluster::Layout& layout, Arguments args, int 
                   : AtHomeSlot(database);
 }
 
+// SHOW and DROP name a database and a queue. The handler rejects a request that lacks them.
+Placement PlacementOfReceipts(const cluster::Layout& layout, Arguments args, int database) {
+  if (protocol::Is(args[1], "list")) return {Placement::Kind::kShards};
+  if (args.size() < 4) return AtHomeSlot(database);
+  const Result<std::uint8_t> named = ParseDatabase(args[2]);
+  return named.ok() ? AtKeySlot(layout.SlotOf(*named, args[3])) : AtHomeSlot(database);
+}
+
 }  // namespace
 
 Placement PlacementOf(const cluster::Layout& layout, const CommandSpec& spec, Arguments args,
@@ -175,6 +183,8 @@ Placement PlacementOf(const cluster::Layout& layout, const CommandSpec& spec, Ar
                                           : AtHomeSlot(database);
     case KeylessRule::kExplain:
       return PlacementOfExplain(layout, args, database);
+    case KeylessRule::kReceipts:
+      return PlacementOfReceipts(layout, args, database);
     case KeylessRule::kUnsupported:
       break;
   }
