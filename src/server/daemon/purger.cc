@@ -14,6 +14,7 @@
 #include "service/sharded/ownership.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
+#include "types/receipt.h"
 
 namespace beachdb::server {
 namespace {
@@ -26,7 +27,8 @@ constexpr std::uint64_t kPurgeIdlePause = service::kSecond;
 // its part before `position`. REQUIRES: position < kPurgeEnd.
 service::KeyRange NextMixedRange(const cluster::Layout& layout, const std::string& position) {
   std::vector<service::KeyRange> ranges = {
-      service::KeyRange::OfPrefix(types::kOwnerPrefix),
+      // The receipts follow the owner records.
+      {std::string(types::kOwnerPrefix), std::string(types::kReceiptsEnd)},
       {std::string(service::kExpiryByKeyPrefix), std::string(service::kPurgeEnd)}};
   for (int database = 0; database < service::kDatabases; ++database) {
     if (!layout.IsHashed(database)) continue;
@@ -107,24 +109,25 @@ Result<std::uint64_t> Purger::Advance() {
 
 Status Purger::SendStep(const Db& db, const std::string& position) {
   // These limits keep a step within the work of a short command.
-  constexpr std::size_t kKeysMax = 2048, kKeyBytesMax = 128u << 10;
+  constexpr std::size_t kKeysMax = 2048, kBytesMax = 128u << 10;
   const service::KeyRange range = NextMixedRange(*shard_.layout, position);
   // The sequencer reads the server's own records again, so it should find them in the cache.
   const bool has_client_keys = service::IsClientKey(range.from);
   const std::size_t seen_max = has_client_keys ? 16 * kKeysMax : service::kBodiesPerSweep;
   Iterator at = db.NewIterator(
       ScanOptions{.fill_cache = !has_client_keys, .lower = range.from, .upper = range.to});
-  at.SkipValues();
+  if (has_client_keys) at.SkipValues();
   std::vector<std::string> words = {"purge", position, range.to};
-  std::size_t seen = 0, keys = 0, key_bytes = 0;
+  std::size_t seen = 0, keys = 0, bytes = 0;
   for (at.SeekToFirst(); at.Valid(); at.Next()) {
-    if (seen++ == seen_max || keys == kKeysMax || key_bytes > kKeyBytesMax) {
+    if (seen++ == seen_max || keys == kKeysMax || bytes > kBytesMax) {
       words[2] = at.key();
       break;
     }
-    if (shard_.Owns(at.key())) continue;
+    if (!has_client_keys) bytes += at.value().size();
+    if (shard_.Owns(at.key()) && !IsForeignReceipt(shard_, at.key(), at.value())) continue;
     ++keys;
-    key_bytes += words.emplace_back(at.key()).size();
+    bytes += words.emplace_back(at.key()).size();
   }
   RETURN_IF_ERROR(at.status());
   sender_.Sweep(std::move(words));

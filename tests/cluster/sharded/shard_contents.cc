@@ -10,6 +10,7 @@
 #include "raft_store/applied_state.h"
 #include "service/keyspace.h"
 #include "types/checker.h"
+#include "types/receipt.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::cluster_test {
@@ -49,6 +50,13 @@ std::string FindLeftover(const cluster::Layout& layout, cluster::ShardNumber sha
                                      : IsForeignKey(layout, shard, key))
       return "it has the foreign key " + testing::PrintToString(key);
   }
+  Iterator at = db.NewIterator(ScanOptions{.prefix = types::kLastReceiptKey});
+  for (at.SeekToFirst(); at.Valid(); at.Next()) {
+    const Result<types::Receipt> receipt = types::DecodeReceipt(at.value());
+    if (receipt.ok() && IsForeignKey(layout, shard, receipt->queue))
+      return "it has a receipt of the foreign key " + testing::PrintToString(receipt->queue);
+  }
+  if (!at.status().ok()) return at.status().ToString();
   types::SnapshotRecords snapshot(db);
   const Result<types::CollectionsReport> report = types::CheckAllCollections(snapshot);
   if (!report.ok()) return report.error().ToString();

@@ -7,6 +7,7 @@
 #include "service/sharded/ownership.h"
 #include "tests/server/simulated/child_shards.h"
 #include "tests/server/simulated/collection_checks.h"
+#include "types/receipt.h"
 
 namespace beachdb::server_test {
 namespace {
@@ -97,6 +98,29 @@ SIM_TEST(PurgeTest, AStepDeletesNoOwnKeyAndAnOutdatedStepDoesNothing) {
   EXPECT_THAT(children.Ask(2, {"beach.sweep", "purge", "", "z", "{a}", "{b}"}), StartsWith("-ERR"));
   EXPECT_EQ(children.Ask(2, {"beach.sweep", "purge", "x", "z", "{a}"}), "OK");
   EXPECT_EQ(CountRecords(*children.shard(2).db.Current(), "{"), 2);
+}
+
+SIM_TEST(PurgeTest, OnlyForeignReceiptsAreDeleted) {
+  settings.job_queues = "*";
+  CutPower();
+  Connect().AskWords({"RPUSH", "{a}", std::string(2u << 20, 'j'), "small"});
+  RespClient worker = Connect();
+  worker.Ask(
+      "RPUSH {b} x\nLPOP {b}\nLPOP {a}\nLPOP {a}\n"
+      "SELECT 1\nSADD foreign x\nSPOP foreign\nSELECT 2\nSADD own x\nSPOP own");
+  ChildShards children(*this);
+  service::Shard& child = children.shard(2);
+  ASSERT_EQ(CountRecords(*child.db.Current(), types::kLastReceiptKey), 1 + 5);
+  const std::vector<std::string> kept = {std::string(types::kLastReceiptKey),
+                                         types::ReceiptKey(0, 1), types::ReceiptKey(2, 5)};
+  for (const std::string& key : kept)
+    EXPECT_THAT(children.Ask(2, {"beach.sweep", "purge", "", "z", key}), StartsWith("-ERR"));
+
+  child.may_purge = true;
+  RunPurger(*this, children, child, INT32_MAX);
+  ASSERT_TRUE(child.is_purged);
+  EXPECT_EQ(CountRecords(*child.db.Current(), types::kLastReceiptKey), 3);
+  for (const std::string& key : kept) EXPECT_TRUE(child.db.Current()->Get(key)->has_value());
 }
 
 }  // namespace

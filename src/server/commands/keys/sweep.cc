@@ -17,6 +17,7 @@
 #include "service/notify/key_events.h"
 #include "service/sharded/ownership.h"
 #include "types/body_keys.h"
+#include "types/receipt.h"
 #include "types/stream/stream_group.h"
 
 namespace beachdb::service {
@@ -162,6 +163,14 @@ Status PurgeBodies(Call& call, KeyRange step) {
   return bodies.Finish();
 }
 
+// Returns whether the engine key is a foreign key, or names a receipt that is foreign or gone.
+Result<bool> MayPurge(Call& call, std::string_view key) {
+  if (key.empty() || key.size() > kMaxKeySize) return false;
+  if (!key.starts_with(types::kLastReceiptKey)) return !call.shard().Owns(key);
+  ASSIGN_OR_RETURN(const Found receipt, call.Find(key));
+  return !receipt || IsForeignReceipt(call.shard(), key, receipt->bytes);
+}
+
 // Runs BEACH.SWEEP PURGE from to [key ...], which moves the position of the purge from the engine
 // key `from` to `to`. It deletes the given keys, and the foreign bodies and index records in that
 // range. The first step also deletes the foreign whole databases. The command does nothing unless
@@ -176,8 +185,8 @@ Status PurgeStep(Call& call) {
 
   if (step.from.empty()) RETURN_IF_ERROR(PurgeWholeDatabases(call));
   for (const std::string_view key : call.args.subspan(4)) {
-    if (key.empty() || key.size() > kMaxKeySize || call.shard().Owns(key))
-      return InvalidArgument("expected foreign keys as the engine stores them");
+    ASSIGN_OR_RETURN(const bool may_purge, MayPurge(call, key));
+    if (!may_purge) return InvalidArgument("expected foreign keys as the engine stores them");
     RETURN_IF_ERROR(call.Write({.what = Change::What::kDelete, .key = key, .is_cleanup = true}));
   }
   RETURN_IF_ERROR(PurgeBodies(call, step));

@@ -4,6 +4,7 @@
 #include "service/keyspace.h"
 #include "service/shard.h"
 #include "service/write/write_set.h"
+#include "types/receipt.h"
 
 namespace beachdb::service {
 
@@ -15,6 +16,12 @@ bool OwnsKeysOf(const Shard& shard, int database) {
 // A range of clients' keys never extends beyond one database.
 bool IsForeignRange(const Shard& shard, std::string_view from) {
   return shard.layout && IsClientKey(from) && !OwnsKeysOf(shard, DatabaseOf(from));
+}
+
+bool IsForeignReceipt(const Shard& shard, std::string_view key, std::string_view value) {
+  if (!shard.layout || !key.starts_with(types::kLastReceiptKey)) return false;
+  const Result<types::Receipt> receipt = types::DecodeReceipt(value);
+  return receipt.ok() && !shard.Owns(receipt->queue);
 }
 
 bool IsForeign(const Shard& shard, const Change& change) {

@@ -21,6 +21,8 @@ inline constexpr std::string_view kPurgeEnd = "\xff\xffz";
 bool OwnsKeysOf(const Shard& shard, int database);
 // Returns whether a range delete that starts at the stored key `from` can delete only foreign keys.
 bool IsForeignRange(const Shard& shard, std::string_view from);
+// Returns whether the record is the receipt of a foreign queue. A damaged receipt is not foreign.
+bool IsForeignReceipt(const Shard& shard, std::string_view key, std::string_view value);
 // Returns whether the change writes only foreign keys.
 bool IsForeign(const Shard& shard, const Change& change);
 
