@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "types/hash/hash.h"
 #include "types/list/list.h"
+#include "types/receipt.h"
 #include "types/set/set.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
@@ -31,6 +32,8 @@ class DatabaseCheck {
                           [this](const Record& record) { return CheckMetadata(record); }));
     RETURN_IF_ERROR(CheckOwners());
     RETURN_IF_ERROR(CheckBodiesHaveOwners());
+    RETURN_IF_ERROR(records_.Scan(kLastReceiptKey, kReceiptsEnd, ScanOrder::kForward,
+                                  [this](const Record& record) { return CheckReceipt(record); }));
     return report_;
   }
 
@@ -95,10 +98,30 @@ class DatabaseCheck {
     }
   }
 
+  // Returns whether to continue. The counter is the first record of the range. Without it, the
+  // range belongs to a program that embeds the library.
+  bool CheckReceipt(const Record& record) {
+    if (record.key == kLastReceiptKey && record.is_metadata) {
+      const Result<std::uint64_t> last = DecodeLastReceipt(record.value);
+      if (last.ok()) last_receipt_ = *last;
+      if (!last.ok()) Note(last.error().message());
+      return last.ok();
+    }
+    if (!last_receipt_) return false;
+    const Result<std::uint64_t> number = NumberOfReceipt(record.key);
+    if (!number.ok() || !DecodeReceipt(record.value).ok()) {
+      Note(fmt::format("the receipt '{}' is malformed", EscapeBytes(record.key)));
+    } else if (*number > *last_receipt_) {
+      Note(fmt::format("receipt {} is beyond the counter, so its jobs never return", *number));
+    }
+    return true;
+  }
+
   Records& records_;
   CollectionsReport report_;
   std::uint64_t last_id_ = 0;
   std::uint64_t reachable_bodies_ = 0;
+  std::optional<std::uint64_t> last_receipt_;
 };
 
 }  // namespace

@@ -25,8 +25,8 @@ struct CollectionsReport {
   std::vector<std::string> problems;  // at most kProblemsMax
 };
 
-// Checks each collection, that each body has one owner record, and that no ID is beyond the
-// counter. It returns an error only if it cannot read the records.
+// Checks each collection and receipt, that each body has one owner record, and that no ID or number
+// is beyond its counter. It returns an error only if it cannot read the records.
 Result<CollectionsReport> CheckAllCollections(Records& records);
 
 }  // namespace beachdb::types
