@@ -11,8 +11,10 @@
 #include "service/errors.h"
 #include "service/scan_arguments.h"
 #include "service/session/cursors.h"
+#include "service/sharded/ownership.h"
 #include "types/body_keys.h"
 #include "types/metadata.h"
+#include "types/receipt.h"
 #include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
 
@@ -54,6 +56,18 @@ Status ReplyWhetherScriptsAreStored(Call& call) {
   return call.ReplyInteger(0);
 }
 
+Status ReplyNumberOfReceipts(Call& call) {
+  std::int64_t count = 0;
+  RETURN_IF_ERROR(
+      call.records().Scan(types::ReceiptKey(0, 0), types::kReceiptsEnd, ScanOrder::kForward,
+                          [&](const types::Record& receipt) {
+                            if (!IsForeignReceipt(call.shard(), receipt.key, receipt.value))
+                              ++count;
+                            return true;
+                          }));
+  return call.ReplyInteger(count);
+}
+
 // The libraries are a part of every RDB file, so they need the same right as SYNC.
 Status ReplyLibraryTexts(Call& call) {
   RETURN_IF_ERROR(call.user().Check(Right::kRead, ""));
@@ -89,6 +103,7 @@ Status ReplyStoredRecords(Call& call, const StoredSource& source, std::size_t i)
 Status ReadStored(Call& call) {
   if (call.args.size() == 2 && call.Is(1, "scripts")) return ReplyWhetherScriptsAreStored(call);
   if (call.args.size() == 2 && call.Is(1, "libraries")) return ReplyLibraryTexts(call);
+  if (call.args.size() == 2 && call.Is(1, "receipts")) return ReplyNumberOfReceipts(call);
   if (call.args.size() != 3 && call.args.size() != 6) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(1));
   std::unique_ptr<OpenScans::Scan> scan = call.pipeline.client.scans->TakeOut(number);

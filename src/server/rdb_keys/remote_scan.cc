@@ -139,4 +139,12 @@ Status RemoteScan::Scan(std::string_view from, std::string_view to, ScanOrder or
   }
 }
 
+Result<std::uint64_t> CountRemoteReceipts(ScanConnection& connection) {
+  const Answer count = connection.Call({"BEACH.STORED", "RECEIPTS"});
+  // A server that does not know the request has no receipts.
+  if (!count.status.ok() && count.status.error().code() != Code::kInvalidArgument)
+    return count.status.error();
+  return static_cast<std::uint64_t>(count.integer.value_or(0));
+}
+
 }  // namespace beachdb::rdb_keys

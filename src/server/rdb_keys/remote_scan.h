@@ -25,6 +25,9 @@ class ScanConnection {
   virtual std::vector<Answer> Pipeline(std::span<const Client::Words> requests) = 0;
 };
 
+// Returns the number of open receipts in all databases of the server. No scan has their jobs.
+Result<std::uint64_t> CountRemoteReceipts(ScanConnection& connection);
+
 // As types::Records, the scan reads the body of its current record, and only forwards. These reads
 // return kConflict if the collection has expired since the scan reached it.
 class RemoteScan final : public types::Records {

@@ -67,7 +67,7 @@ class CombiningCommand : public SpanningCommand {
 // spanning_once.cc
 NewSpanning NewSpanningMGet(const SpanningContext& context);
 NewSpanning NewSpanningMSet(const SpanningContext& context);
-// Runs DEL, UNLINK, EXISTS or TOUCH.
+// Runs DEL, UNLINK, EXISTS or TOUCH. A command without keys gives the sum of all shards.
 NewSpanning NewSumOverKeys(const SpanningContext& context);
 // Runs DBSIZE or BEACH.COUNT.
 NewSpanning NewSpanningCount(const SpanningContext& context);

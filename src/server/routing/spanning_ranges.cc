@@ -281,6 +281,7 @@ NewSpanning NewSpanningClose(const SpanningContext& context) {
 NewSpanning NewSpanningStored(const SpanningContext& context) {
   const Arguments args = ArgumentsOf(context);
   if (args.size() == 2 && protocol::Is(args[1], "scripts")) return NewAnyShardHas(context);
+  if (args.size() == 2 && protocol::Is(args[1], "receipts")) return NewSumOverKeys(context);
   // Every shard has all libraries, so the first one answers.
   if (args.size() == 2 && protocol::Is(args[1], "libraries"))
     return std::unique_ptr<SpanningCommand>();

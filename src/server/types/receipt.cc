@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "base/coding.h"
+#include "base/try.h"
 #include "types/body_keys.h"
 
 namespace beachdb::types {
@@ -73,6 +74,24 @@ Result<Receipt> DecodeReceipt(std::string_view bytes) {
       return MalformedReceipt();
   } while (!bytes.empty());
   return receipt;
+}
+
+Result<bool> HasReceiptCounter(Records& records) {
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool exists, records.Get(kLastReceiptKey, bytes));
+  return exists && DecodeLastReceipt(bytes).ok();
+}
+
+Result<std::uint64_t> CountReceipts(Records& records) {
+  std::uint64_t count = 0;
+  ASSIGN_OR_RETURN(const bool has_counter, HasReceiptCounter(records));
+  if (!has_counter) return count;
+  RETURN_IF_ERROR(records.ScanKeys(ReceiptKey(0, 0), kReceiptsEnd, ScanOrder::kForward,
+                                   [&count](const Record& /*receipt*/) {
+                                     ++count;
+                                     return true;
+                                   }));
+  return count;
 }
 
 }  // namespace beachdb::types

@@ -10,6 +10,7 @@
 #include "beachdb/result.h"
 #include "types/list/elements.h"
 #include "types/metadata.h"
+#include "types/records.h"
 
 namespace beachdb::types {
 
@@ -49,5 +50,11 @@ std::string EncodeReceipt(const Receipt& receipt);
 void AppendToReceipt(std::string& bytes, const Receipt::Element& element);
 // Returns a receipt whose views point into `bytes`, or kCorruption.
 Result<Receipt> DecodeReceipt(std::string_view bytes);
+
+// Returns whether the counter exists. Without it, any keys in the range of receipts belong to a
+// program that embeds the library.
+Result<bool> HasReceiptCounter(Records& records);
+// Returns the number of receipts, including the foreign ones of a shard.
+Result<std::uint64_t> CountReceipts(Records& records);
 
 }  // namespace beachdb::types

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "types/receipt.h"
 
 namespace beachdb::types {
 
@@ -10,7 +11,8 @@ Result<std::optional<Collection>> SnapshotRecords::Open(std::string_view name) {
   KeyLookup lookup{name};
   db_.LookupKeys({&lookup, 1}, {.snapshot = &snapshot()});
   RETURN_IF_ERROR(lookup.status);
-  if (!lookup.value || !lookup.marked()) return std::optional<Collection>();
+  if (!lookup.value || !lookup.marked() || name == kLastReceiptKey)
+    return std::optional<Collection>();
   ASSIGN_OR_RETURN(Collection collection,
                    Collection::Open(*this, {name, lookup.value->view(), lookup.expires_at_ms}));
   return std::optional(std::move(collection));

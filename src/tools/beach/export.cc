@@ -20,6 +20,8 @@
 #include "tools/import/chunk_json.h"
 #include "tools/import/load_input.h"
 #include "tools/import/text_input.h"
+#include "types/receipt.h"
+#include "types/snapshot_records.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
@@ -169,6 +171,26 @@ Status NoteScripts(const Common& common, std::string_view remedy) {
   return OkStatus();
 }
 
+Result<std::uint64_t> CountOpenReceipts(const Common& common, DatabaseUse& db) {
+  if (common.remote != nullptr) return rdb_keys::CountRemoteReceipts(*common.remote);
+  types::SnapshotRecords records(db.local());
+  return types::CountReceipts(records);
+}
+
+// An export omits receipts, because it would otherwise double every running job. A failed count
+// does not stop it, so that it can still rescue the readable keys of a damaged database.
+void NoteReceipts(const Common& common, DatabaseUse& db) {
+  const Result<std::uint64_t> count = CountOpenReceipts(common, db);
+  if (!count.ok()) {
+    Say("beach", "note: the open receipts, whose jobs are not exported, cannot be counted: " +
+                     count.error().message());
+  } else if (*count > 0) {
+    Say("beach", fmt::format("note: the jobs of {} are not exported; stop the workers and wait "
+                             "until BEACH.RECEIPTS LIST is empty, or use a backup",
+                             Counted(*count, "open receipt")));
+  }
+}
+
 void PrintExported(const Common& common, const std::string& file, std::uint64_t records,
                    const ExportOutput& out, Console& console) {
   if (!out.to_file()) return;
@@ -191,6 +213,7 @@ Outcome ExportAllDatabases(const Common& common, const ExportArguments& argument
   ASSIGN_OR_RETURN(const bool is_sharded, NoteShardedSource(common));
   ExportOutput out(console);
   RETURN_IF_ERROR(out.OpenTemporary(arguments.file));
+  NoteReceipts(common, db);
   const auto write = [&]() -> Result<std::uint64_t> {
     Progress progress(console, "exporting", "records");
     const auto sink = [&out](std::string_view bytes) {
@@ -235,6 +258,7 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
                    arguments.format == ExportFormat::kBatches ? IdentityOf(common) : DatabaseId());
   ExportOutput out(console);
   RETURN_IF_ERROR(out.Open(arguments.file));
+  NoteReceipts(common, db);
   IteratorOptions options;
   options.fill_cache = false;
   options.lower = from;

@@ -14,6 +14,7 @@
 #include "rdb_keys/remote_scan.h"
 #include "tools/beach/server_records.h"
 #include "types/collection.h"
+#include "types/receipt.h"
 #include "types/snapshot_records.h"
 
 namespace beachdb::tools {
@@ -41,7 +42,8 @@ class Records {
     return local_ ? local_->expires_at() : (expires_at_ms() + 999) / 1000;
   }
   bool is_collection() const {
-    return local_ ? local_->marked() && !joined_ : remote_->item().is_metadata;
+    if (!local_) return remote_->item().is_metadata;
+    return local_->marked() && !joined_ && key() != types::kLastReceiptKey;
   }
   // Returns the current collection, which is valid until Next. REQUIRES: is_collection().
   Result<types::Collection> OpenCollection() const;

@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "rdb_keys/stored_libraries.h"
 #include "types/body_keys.h"
+#include "types/receipt.h"
 #include "types/transfer/follow_state.h"
 
 namespace beachdb::tools {
@@ -39,6 +40,8 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
   }
   ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
+  ASSIGN_OR_RETURN(const bool has_receipts, types::HasReceiptCounter(records));
+  if (has_receipts) add_prefix(types::kLastReceiptKey);
   return ranges;
 }
 

@@ -257,5 +257,31 @@ TEST(ShardedRestoreTest, PartsThatStartWithClusterAutoWaitForTheFirstPart) {
   });
 }
 
+TEST(ShardedRestoreTest, TheOpenReceiptsOfEachShardReturnOnce) {
+  SimBucket bucket;
+  BackupCluster old(bucket);
+  old.RunChecked([&old] {
+    old.settings.job_queues = "*q";
+    old.settings.job_queues_trust_close = 0;
+    old.FormFixed();
+    for (const ShardNumber shard : {4u, 7u}) {
+      EXPECT_EQ(old.Ask(0, fmt::format("RPUSH {0} job\nLPOP {0}", KeyIn(shard, "q"))),
+                R"(1, "job")");
+    }
+    old.Split(4);
+    old.BackUp(0);
+  });
+  RestoredCluster one(bucket);
+  one.Run([&one] {
+    one.Start(one.AddPart(1, 1));
+    one.AwaitReplicas(0, 1);
+    const std::string counts =
+        fmt::format("BEACH.STORED RECEIPTS\nLLEN {}\nLLEN {}", KeyIn(4, "q"), KeyIn(7, "q"));
+    EXPECT_EQ(one.Ask(0, counts), "2, 0, 0");
+    one.Pass(25'000);
+    EXPECT_EQ(one.Ask(0, counts), "0, 1, 1");
+  });
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

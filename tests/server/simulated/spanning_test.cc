@@ -224,6 +224,7 @@ SIM_TEST(SpanningTest, ReceiptsAreListedAsOnOneServer) {
     const std::string line = fmt::format("BEACH.RECEIPTS LIST {}", options);
     EXPECT_THAT(sharded.Ask(line), testing::AllOf(HasSubstr("queue"), Ask(line))) << line;
   }
+  EXPECT_EQ(sharded.Ask("BEACH.STORED RECEIPTS"), "12");
   sharded.unavailable = 6;
   EXPECT_THAT(sharded.Ask("BEACH.RECEIPTS LIST"), StartsWith("-TRYAGAIN"));
 }

@@ -249,7 +249,7 @@ std::span<const CommandRow> RangeCommands() {
       {{"beach.next", 3, kScan, kNoKey, NextPage, "scan count", kNoFlags, Special::kScanNext}, {"beach", kDocReads, "Returns the next page of an open scan.", kRecordsCost}},
       {{"beach.close", 2, kScan, kNoKey, CloseScan, "scan"}, {"beach", kDocFast, "Closes an open scan.", "O(1)"}},
       {{"beach.page", -2, kScan, kNoKey, ReadPageOfShard, "form [argument ...]", kNotInScripts}, {"beach", kDocReads, "Reads one shard's part of a scan. Only the nodes of a sharded cluster can send it.", kRecordsCost}},
-      {{"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS | LIBRARIES"}, {"beach", kDocReads, "Returns the stored records of a collection at the snapshot of an open scan.", kRecordsCost}},
+      {{"beach.stored", -2, kScan, kNoKey, ReadStored, "scan key [from to count] | SCRIPTS | LIBRARIES | RECEIPTS"}, {"beach", kDocReads, "Returns the stored records of a collection at the snapshot of an open scan.", kRecordsCost}},
       {{"beach.import", 4, kWrite, kOneKey, ImportChunk, "key unix-time-milliseconds chunk"}, {"beach", kDocWrites, "Stores one chunk of an exported collection.", "O(n log m) for n elements in the chunk and m in the collection", kReplacesValue}},
   };
   // clang-format on
