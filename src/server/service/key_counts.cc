@@ -10,6 +10,7 @@
 #include "service/sharded/ownership.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
+#include "types/receipt.h"
 
 namespace beachdb::service {
 namespace {
@@ -197,7 +198,9 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));
   ASSIGN_OR_RETURN(const double owned, OwnedFraction(shard_, db, stored, tables));
   double values = own + shared / sharers;
-  if (has_time_stamps_) {
+  // Confirmed receipts also leave tombstones that delete no key.
+  ASSIGN_OR_RETURN(const std::optional<std::string> last_receipt, db.Get(types::kLastReceiptKey));
+  if (has_time_stamps_ || last_receipt) {
     ASSIGN_OR_RETURN(values, ValuesAmongStamps(db, stored, tables));
   }
   return std::max(static_cast<std::uint64_t>(std::max(values * live * owned, 0.0)), counted + 1);

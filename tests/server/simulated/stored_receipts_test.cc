@@ -79,5 +79,18 @@ SIM_TEST(StoredReceiptsTest, ADamagedReceiptIsListedAndDropped) {
   EXPECT_EQ(Page(*this, {}), "0:");
 }
 
+SIM_TEST(StoredReceiptsTest, ConfirmedReceiptsDoNotLowerTheEstimateOfTheKeys) {
+  LeaveReceipts(*this, "RPUSH q a\nLPOP q");
+  ASSERT_TRUE(db().Flush().ok());
+  WriteBatch batch;
+  for (std::uint64_t i = 1; i <= 5000; ++i) {
+    ASSERT_TRUE(batch.Put(fmt::format("key{:09}", i), "v").ok());
+    ASSERT_TRUE(batch.Delete(types::ReceiptKey(0, i)).ok());
+  }
+  ASSERT_TRUE(db().Write(batch).ok());
+  ASSERT_TRUE(db().Flush().ok());
+  EXPECT_NEAR(static_cast<double>(*shard().key_counts.Estimate(db(), 0, 0)), 5000, 2500);
+}
+
 }  // namespace
 }  // namespace beachdb::server_test::stored_receipts_test
