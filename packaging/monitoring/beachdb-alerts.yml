@@ -154,6 +154,28 @@ groups:
             Run the backup by hand, and read its error. Change this rule if you back up less often than daily,
             or not always the same node of a cluster.
 
+      - alert: BeachDBReceiptsOmitted
+        expr: increase(beachd_receipts_omitted_total[5m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The server {{ $labels.instance }} hands out jobs without receipts, so a failure can lose them.
+          cause: A receipt would exceed a size limit or client-memory, or the disk is full.
+          remedy: >-
+            Search the log for "without a receipt". Take fewer jobs at once, raise the limit that the log names, or
+            free disk space.
+
+      - alert: BeachDBJobsCannotReturn
+        # The duration is longer than the range, so that a single failover does not fire the alert.
+        expr: rate(beachd_receipts_failed_returns_total[5m]) > 0
+        for: 6m
+        labels: {severity: warning}
+        annotations:
+          summary: The server {{ $labels.instance }} cannot return unconfirmed jobs to their queue.
+          cause: The queue's key holds another type, or the server cannot write. The jobs stay in their receipts.
+          remedy: >-
+            Search the log for "cannot return", and find the old receipts with `BEACH.RECEIPTS LIST`. Rename the key
+            that is in their way, or rescue the jobs with `BEACH.RECEIPTS SHOW` and then drop the receipts.
+
       - alert: BeachDBWriteLatencyHigh
         # The second condition ignores a nearly idle server, where one slow request sets the percentile.
         expr: >-

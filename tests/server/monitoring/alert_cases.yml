@@ -232,6 +232,36 @@ tests:
           - {labels: '{alertname="BeachDBBackupOverdue", severity="warning", instance="a"}', value: 1}
       - {eval_time: 1563m, expr: *firing, exp_samples: []}
 
+  - name: BeachDBReceiptsOmitted
+    # The counter of "b" is reset by a restart.
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_receipts_omitted_total{instance="a"}', values: 0 0 1x6}
+      - {series: 'beachd_receipts_omitted_total{instance="b"}', values: 5 5 0x6}
+    promql_expr_test:
+      - {eval_time: 1m, expr: *firing, exp_samples: []}
+      - eval_time: 2m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBReceiptsOmitted", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 8m, expr: *firing, exp_samples: []}
+
+  - name: BeachDBJobsCannotReturn
+    # The returns of "b" fail only during a failover.
+    interval: 1m
+    input_series:
+      - *scraped
+      - {series: 'beachd_receipts_failed_returns_total{instance="a"}', values: 0+60x7 420x5}
+      - {series: 'beachd_receipts_failed_returns_total{instance="b"}', values: 0 3x12}
+    promql_expr_test:
+      - {eval_time: 6m, expr: *firing, exp_samples: []}
+      - eval_time: 7m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="BeachDBJobsCannotReturn", severity="warning", instance="a"}', value: 1}
+      - {eval_time: 13m, expr: *firing, exp_samples: []}
+
   - name: BeachDBWriteLatencyHigh
     # On "a", 2% of the requests are slow, and on "b" 0.5%. On the nearly idle "c", all are slow.
     interval: 1m
