@@ -7,6 +7,7 @@ static uint64_t Now(void* now) { return *(const uint64_t*)now; }
 static void CheckMarkedPuts(beachdb_t* db) {
   beachdb_batch_t* batch = beachdb_batch_create();
   CHECK_OK(beachdb_batch_put_marked(batch, "queue", 5, "head", 4, 0));
+  beachdb_batch_count_as_deletion(batch);
   CHECK_OK(beachdb_write(db, NULL, batch));
   beachdb_batch_free(batch);
 

@@ -18,13 +18,20 @@ namespace beachdb::features_test {
 namespace {
 
 constexpr std::uint64_t kFarFutureMs = std::uint64_t{1} << 50;
+constexpr std::uint32_t kReceiptBits = kFeatureMarkedPut | kFeatureExtendedPut | kFeatureReceiptPut;
 using Magics = std::set<std::string>;
 
 // Returns a batch that sets "tide" to "low", and needs only the feature bit `feature`.
 WriteBatch BatchThatNeeds(std::uint32_t feature) {
   if (feature == kFeatureMarkedPut) return BatchBuilder().PutMarked("tide", "low", 0).batch();
   if (feature == (kFeatureMarkedPut | kFeatureExtendedPut))
-    return BatchBuilder().PutMarked("tide", "low", 0).PutMarked("wave", "\x80", 0).batch();
+    return BatchBuilder()
+        .PutMarked("tide", "low", 0)
+        .PutMarked("wave", "\x80", 0)
+        .PutMarked("wind", "\xbf", 0)
+        .batch();
+  if (feature == kReceiptBits)
+    return BatchBuilder().PutMarked("tide", "low", 0).PutMarked("wave", "\xc0", 0).batch();
   return BatchBuilder().PutExpiringMs("tide", "low", kFarFutureMs).batch();
 }
 
@@ -114,6 +121,28 @@ TEST_P(FeaturesTest, TheWriteFailsUntilTheManifestHasTheBit) {
   EXPECT_EQ(Flagged(directory_), Magics({"BEACHMAN", "BEACHWAL"}));
 }
 
+TEST_P(FeaturesTest, OnAFullDiskOnlyABatchThatCountsAsADeletionSetsTheBit) {
+  FaultEnvironment world;
+  Options options = Quiet();
+  options.environment = &world;
+  Db db = Open(options);
+  ASSERT_TRUE(db.Put("rock", "1").ok() && db.Flush().ok());
+  world.faults().Inject({.ops = {FileOp::kAllocate}, .name = "RESERVE", .code = Code::kNoSpace});
+  ASSERT_TRUE(db.Delete("rock").ok());
+
+  WriteBatch batch = batch_;
+  batch.CountAsDeletion();
+  ASSERT_TRUE(batch.RequireAbsent("rock").ok());
+  WriteBatch cleared = batch;
+  cleared.Clear();
+  ASSERT_TRUE(cleared.Append(batch).ok());
+  EXPECT_EQ(CodeOf(db.Write(cleared)), Code::kNoSpace);
+  EXPECT_EQ(Flagged(directory_), Magics());
+  ASSERT_EQ(db.Write(batch).ToString(), "ok");
+  EXPECT_EQ(*db.Get("tide"), "low");
+  EXPECT_TRUE(Flagged(directory_).contains("BEACHMAN"));
+}
+
 TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
   const std::uint32_t both = kFeatureMillisecondTtl | kFeatureMarkedPut | GetParam();
   const WriteBatch other = BatchThatNeeds(both & ~GetParam());
@@ -130,7 +159,7 @@ TEST_P(FeaturesTest, TheSecondBitIsAddedToTheFirst) {
 
 INSTANTIATE_TEST_SUITE_P(Bits, FeaturesTest,
                          testing::Values(kFeatureMillisecondTtl, kFeatureMarkedPut,
-                                         kFeatureMarkedPut | kFeatureExtendedPut));
+                                         kFeatureMarkedPut | kFeatureExtendedPut, kReceiptBits));
 
 }  // namespace
 }  // namespace beachdb::features_test

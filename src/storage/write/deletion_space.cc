@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/round_up.h"
 #include "base/try.h"
 #include "format/file_names.h"
@@ -41,9 +42,9 @@ std::uint64_t BytesToFlush(const DeletionSpace::Need& need, std::uint64_t more_b
 
 bool IsTombstoneTable(const FileMetadata& file) { return 4 * file.tombstones >= file.entries; }
 
-// Returns the newest tables of tombstones that take at most `bytes_max`, or none if they are too
-// few. No table makes up more than half of the result, so a tombstone is rewritten only log(n)
-// times.
+// Returns the newest tiny tables and tables of tombstones that take at most `bytes_max`, or none if
+// they are too few. No table makes up more than half of the result, so an entry is rewritten only
+// log(n) times.
 std::vector<FileRef> TombstoneRunsToMerge(const std::vector<FileRef>& runs,
                                           std::uint64_t bytes_max) {
   std::vector<FileRef> chosen;
@@ -54,12 +55,26 @@ std::vector<FileRef> TombstoneRunsToMerge(const std::vector<FileRef>& runs,
     const std::uint64_t size = RoundUp(run->size, kDiskBlockBytes);
     bytes += size;
     largest = std::max(largest, size);
-    if (!IsTombstoneTable(*run) || bytes > bytes_max) break;
+    if ((!IsTombstoneTable(*run) && size > kTinyRunsBytes) || bytes > bytes_max) break;
     chosen.push_back(run);
     if (largest <= bytes / 2) count = chosen.size();
   }
   chosen.resize(count >= kDeletionRunsMin ? count : 0);
   return chosen;
+}
+
+// Calls `visit` for each table that is older than `file`, and whose key range contains `key`.
+template <typename Visit>
+void VisitOlderTables(const ReadState& state, int level, const FileMetadata& file,
+                      std::string_view key, Visit visit) {
+  const auto visit_if_older = [&](TableSlot& run) {
+    if (run.file().largest_seqno < file.smallest_seqno) visit(run);
+  };
+  if (level == 0) state.levels[0].VisitHolders(key, visit_if_older);
+  for (auto deeper = static_cast<std::size_t>(level) + 1; deeper < state.levels.size(); ++deeper) {
+    const LevelView& view = state.levels[deeper];
+    if (TableSlot* older = view.empty() ? nullptr : view.Find(key)) visit(*older);
+  }
 }
 
 // Counts each tombstone of `slot` for all older tables whose key range contains it. `counts` is
@@ -68,20 +83,31 @@ Status CountTombstonesAbove(const ReadState& state, int level, TableSlot& slot,
                             std::map<std::uint64_t, std::uint64_t>& counts) {
   ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, slot.Open());
   const auto count = [&](TableSlot& older) { ++counts[older.file().number]; };
-  const auto count_if_older = [&](TableSlot& run) {
-    if (run.file().largest_seqno < slot.file().smallest_seqno) count(run);
-  };
   TableIterator entry(*table, ScanKind::kCompact);
   for (entry.SeekToFirst(); entry.Valid(); entry.Next()) {
-    if (TrailerKind(entry.trailer()) != Kind::kDelete) continue;
-    if (level == 0) state.levels[0].VisitHolders(entry.user_key(), count_if_older);
-    for (auto deeper = static_cast<std::size_t>(level) + 1; deeper < state.levels.size();
-         ++deeper) {
-      const LevelView& view = state.levels[deeper];
-      if (TableSlot* older = view.empty() ? nullptr : view.Find(entry.user_key())) count(*older);
-    }
+    if (TrailerKind(entry.trailer()) == Kind::kDelete)
+      VisitOlderTables(state, level, slot.file(), entry.user_key(), count);
   }
   return entry.status();
+}
+
+// Counts each entry of a table in level 0 for all older tables whose filter has its key.
+Status CountOverwrites(const ReadState& state, TableSlot& run,
+                       std::map<std::uint64_t, std::uint64_t>& counts) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, run.Open());
+  TableIterator entry(*table, ScanKind::kCompact);
+  Status opened;
+  const auto count = [&](TableSlot& slot) {
+    const auto older = slot.Open();
+    if (!older.ok()) {
+      opened = older.error();
+    } else if ((*older)->MayContain(Hash64(entry.user_key()))) {
+      ++counts[slot.file().number];
+    }
+  };
+  for (entry.SeekToFirst(); entry.Valid() && opened.ok(); entry.Next())
+    VisitOlderTables(state, 0, run.file(), entry.user_key(), count);
+  return opened.ok() ? entry.status() : opened;
 }
 
 // Estimates the size of the table without its range-deleted entries and `deleted` other entries.
@@ -136,6 +162,7 @@ std::uint64_t DeletionSpace::BytesWritten() const {
 // ---- freeing space ------------------------------------------------------------------------------
 
 DeletionSpace::Room DeletionSpace::Make(const Need& need) {
+  has_rewrites_ = has_rewrites_ || need.scope == Scope::kRewrites;
   MergeSmallRuns();
   const Room room = Find(need);
   const Urgency urgency = room < Room::kBare ? Urgency::kDeletionsDoNotFit : Urgency::kPrecaution;
@@ -177,6 +204,10 @@ bool DeletionSpace::CleanUp(std::uint64_t goal, Urgency urgency) {
   const CompactionScheduler::Suspension suspension = background_.SuspendCompactions();
   tables_pinned_ = false;
   ShortenLogs(goal, urgency);
+  return DropDeleted(goal, urgency) || (has_rewrites_ && Rewrite(OverwrittenTables(), goal));
+}
+
+bool DeletionSpace::DropDeleted(std::uint64_t goal, Urgency urgency) {
   // Tombstones that hide nothing are dropped first, because they would be counted as deleted data.
   if (Fits(goal) || Rewrite(TombstoneTables(0), goal)) return true;
   const std::vector<Candidate> tombstone_tables = TombstoneTables(kLevels - 1);
@@ -229,10 +260,35 @@ std::vector<DeletionSpace::Candidate> DeletionSpace::TablesUnder(
       }
     }
   }
+  SortByGain(tables);
+  return tables;
+}
+
+std::vector<DeletionSpace::Candidate> DeletionSpace::OverwrittenTables() const {
+  // A smaller share of the entries may consist of the filter's false positives.
+  constexpr std::uint64_t kShare = 32;
+  const ReadStateRef state = tree_.TakeCurrent();
+  std::map<std::uint64_t, std::uint64_t> counts;
+  for (const TableRef& run : state->levels[0].tables()) {
+    const Status counted = CountOverwrites(*state, *run, counts);
+    if (!counted.ok()) context_.logger.Warning("counting overwrites: " + counted.ToString());
+  }
+  std::vector<Candidate> tables;
+  for (int level = 0; level < kLevels; ++level) {
+    for (const TableRef& slot : state->levels[static_cast<std::size_t>(level)].tables()) {
+      const std::uint64_t hidden = counts[slot->file().number];
+      if (hidden > slot->file().entries / kShare)
+        tables.push_back({level, slot->file_ref(), SizeAfterDeletions(*slot, hidden)});
+    }
+  }
+  SortByGain(tables);
+  return tables;
+}
+
+void DeletionSpace::SortByGain(std::vector<Candidate>& tables) {
   std::stable_sort(tables.begin(), tables.end(), [](const Candidate& a, const Candidate& b) {
     return a.file->size - a.live_bytes > b.file->size - b.live_bytes;
   });
-  return tables;
 }
 
 bool DeletionSpace::Rewrite(const std::vector<Candidate>& tables, std::uint64_t goal) {

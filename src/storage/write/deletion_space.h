@@ -9,6 +9,7 @@
 //   2. Before the space becomes too small to rewrite the largest table, a cleanup rewrites the
 //      tables without the deleted entries, and then drops the tombstones that hide nothing any
 //      more.
+//   3. If puts have counted as deletions, the cleanup then drops the values that they replaced.
 //
 // If the reserve is smaller than the tables, the cleanup may be unable to free anything. Deletions
 // then leave a margin that depends on their Scope, so that a range delete can still free the disk.
@@ -81,11 +82,15 @@ class DeletionSpace {
   bool IsCleanupDue(Urgency urgency) const;
   // Frees space, and returns true as soon as `goal` bytes are free.
   bool CleanUp(std::uint64_t goal, Urgency urgency);
+  bool DropDeleted(std::uint64_t goal, Urgency urgency);
   void ShortenLogs(std::uint64_t goal, Urgency urgency);
   // Returns the tables down to `last_level` that consist largely of tombstones.
   std::vector<Candidate> TombstoneTables(int last_level) const;
   // Returns the other tables that hold deleted entries, with the most deleted bytes first.
   std::vector<Candidate> TablesUnder(const std::vector<Candidate>& tombstone_tables) const;
+  // Returns the tables of which any entries of level 0 hide a good part, in the same order.
+  std::vector<Candidate> OverwrittenTables() const;
+  static void SortByGain(std::vector<Candidate>& tables);
   // Rewrites the tables in order. Returns true as soon as `goal` bytes are free.
   bool Rewrite(const std::vector<Candidate>& tables, std::uint64_t goal);
   // Runs the plan and waits until its input files are removed. Returns false if the plan failed.
@@ -94,6 +99,7 @@ class DeletionSpace {
   EngineContext& context_;
   LsmTree& tree_;
   Background& background_;
+  bool has_rewrites_ = false;  // true once Make has seen Scope::kRewrites
 
   // The following fields describe the latest cleanup if it missed its goal.
   bool missed_ = false;

@@ -285,6 +285,71 @@ TEST(DeletionsOnFullDiskTest, ARangeDeleteSucceedsAfterTombstonesHaveFilledTheRe
   });
 }
 
+Status WriteAsDeletion(Db& db, const BatchBuilder& builder) {
+  WriteBatch batch = builder.batch();
+  batch.CountAsDeletion();
+  return db.Write(batch, kUnsynced);
+}
+
+// Takes the element `i` of a queue like the server, which keeps a copy until the next pop.
+BatchBuilder PopWithReceipt(std::uint64_t i, std::size_t value_bytes) {
+  BatchBuilder pop;
+  pop.Delete(Key(i)).PutMarked("head", Key(i), 0).PutMarked("receipts", "\xc0" + Key(i), 0);
+  pop.Put("receipt" + Key(i + 1), std::string(value_bytes, 'v')).Delete("receipt" + Key(i));
+  return pop;
+}
+
+TEST(DeletionsOnFullDiskTest, PopsDrainAQueueAndFreeItsSpace) {
+  for (const std::size_t value_bytes : {100u, 1000u, 6000u}) {
+    SCOPED_TRACE(value_bytes);
+    Volume volume(1);
+    volume.Run([&] {
+      const std::uint64_t keys = 2300 * kKiB / (value_bytes + 20);
+      ASSERT_TRUE(volume.Load(keys, value_bytes).ok());
+      volume.fs.LimitSpace(0);
+      for (std::uint64_t i = 0; i < keys; ++i) {
+        ASSERT_EQ(WriteAsDeletion(*volume.db, PopWithReceipt(i, value_bytes)).ToString(), "ok")
+            << i;
+        if (i == 20) volume.CrashAndReopen();
+        if (i < 100) volume.Wait(kSecondNanos);
+      }
+      volume.ExpectRecovery(512 * kKiB);
+    });
+  }
+}
+
+// These batches have no tombstones, like those that remove a field from a packed hash.
+TEST(DeletionsOnFullDiskTest, ValuesThatShrinkDoNotUseUpTheReserve) {
+  Volume volume(1);
+  volume.Run([&] {
+    constexpr std::uint64_t kKeys = 2200;
+    ASSERT_TRUE(volume.Load(kKeys, 1000).ok());
+    volume.fs.LimitSpace(0);
+    for (std::uint64_t i = 0; i < kKeys; ++i) {
+      const auto shrink = BatchBuilder().Put(Key(i * 7 % kKeys), std::string(900, 'v'));
+      ASSERT_EQ(WriteAsDeletion(*volume.db, shrink).ToString(), "ok") << i;
+    }
+  });
+}
+
+TEST(DeletionsOnFullDiskTest, PutsThatFreeNothingLeaveSpaceForPlainDeletions) {
+  Volume volume(1);
+  volume.Run([&] {
+    ASSERT_TRUE(volume.Load(2200, 1000).ok());
+    volume.fs.LimitSpace(0);
+    Status written;
+    std::uint64_t puts = 0;
+    for (; written.ok(); ++puts)
+      written =
+          WriteAsDeletion(*volume.db, BatchBuilder().Put("z" + Key(puts), std::string(500, 'v')));
+    EXPECT_GT(puts, 10u);
+    EXPECT_EQ(written.error().code(), Code::kNoSpace);
+    for (std::uint64_t i = 0; i < 2200; ++i)
+      ASSERT_EQ(volume.db->Delete(Key(i)).ToString(), "ok") << i;
+    volume.ExpectRecovery(512 * kKiB);
+  });
+}
+
 TEST(DeletionsOnFullDiskTest, TheReserveGrowsWithLoadedAndIngestedTables) {
   Volume volume(1);
   volume.options.table_size = 32 * kMiB;
