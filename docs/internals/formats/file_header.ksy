@@ -19,7 +19,7 @@ seq:
   - id: incompatible_features
     type: u4
     valid:
-      any-of: [0, 1, 2, 3, 8, 9, 10, 11]
+      any-of: [0, 1, 2, 3, 6, 7, 8, 9, 10, 11, 14, 15, 22, 23, 30, 31]
     doc: |
       Bit 0 means that the file, or the database of a manifest, may hold TTLs in milliseconds.
       Bit 1 means the same for marked puts, and bit 3 for value tables and references.
