@@ -163,7 +163,7 @@ TEST(MemberDirectoryTest, NodeHasTheDocumentedFormatAndDamageIsReported) {
     m.disk.SetContents("/d/NODE", damaged);
     EXPECT_TRUE(IsRefused(ReadNodeIdentity(m.disk, "/d"), "joins as a new member")) << i;
   }
-  m.disk.SetContents("/d/NODE", EncodeTextLine("beachdb-node 3 more"));
+  m.disk.SetContents("/d/NODE", EncodeTextLine("beachdb-node 4 more"));
   EXPECT_TRUE(IsRefused(ReadNodeIdentity(m.disk, "/d"), "use a newer build"));
 }
 

@@ -257,6 +257,7 @@ void RootLoop::UpdateBans() {
 // ---- periodic work ------------------------------------------------------------------------------
 
 void RootLoop::DoPeriodicWork() {
+  CheckJobQueues();
   const bool engine_hangs = parts_->raft->health().condition == Condition::kEngineHangs;
   if (std::exchange(engine_hung_, engine_hangs) && !engine_hangs) {
     for (const Member& member : parts_->group.members().members)
@@ -307,7 +308,19 @@ void RootLoop::AskToRejoin() {
     peers_->Send(leader, rejoin_.request());
 }
 
+void RootLoop::CheckJobQueues() {
+  const Membership& members = parts_->group.members();
+  const bool waits = !members.members.empty() && members.version < kReceiptsVersion &&
+                     context_.service.jobs.options.is_on();
+  if (std::exchange(job_queues_wait_, waits) || !waits) return;
+  context_.logger.Warning(
+      fmt::format("job-queues waits for cluster version {}, so pops get no receipts until all "
+                  "members run this release",
+                  kReceiptsVersion));
+}
+
 void RootLoop::Describe(ClusterStatus& status) const {
+  status.job_queues_wait = job_queues_wait_;
   if (parts_ != nullptr) {
     if (!parts_->join.refusal().empty())
       status.problems.push_back("The leader refuses: " + parts_->join.refusal());

@@ -97,6 +97,8 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
   void PublishWithoutCluster();
   void UpdateBans();
   void UpdateTargets();
+  // Notes whether the option job-queues waits for the cluster version, and logs when that begins.
+  void CheckJobQueues();
   bool WantsToRejoin() const;
   void AskToRejoin();
 
@@ -113,6 +115,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
 
   std::uint64_t periodic_at_ = 0;  // is used until the node knows its cluster
   bool engine_hung_ = false;       // at the latest periodic work
+  bool job_queues_wait_ = false;
   std::vector<Transport::Target> targets_;
   std::vector<NodeId> banned_;
 };

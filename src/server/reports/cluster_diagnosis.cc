@@ -246,6 +246,11 @@ class ClusterDiagnoser {
           "restarting the older members with the new beachd, one at a time.",
           versions);
     }
+    if (status_.job_queues_wait) {
+      Add("The option job-queues waits for cluster version {}, so a failure can still lose popped "
+          "jobs. The version rises when all members are live and run this release.",
+          cluster::kReceiptsVersion);
+    }
   }
 
   // Returns a list of the values that the live members report, each with the IDs of those members.

@@ -135,7 +135,8 @@ struct ClusterStatus {
   std::vector<std::string> problems;
   ClusterCounters counters;
   std::vector<LeaderChange> recent_leaders;  // the latest 32 changes, oldest first
-  bool in_lobby = false;  // The node has not opened its directory, and `problems` say why.
+  bool in_lobby = false;         // The node has not opened its directory, and `problems` say why.
+  bool job_queues_wait = false;  // The option job-queues is set, but `version` is too low for it.
 };
 
 struct AdminRequest {

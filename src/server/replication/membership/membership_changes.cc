@@ -188,6 +188,8 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
 }
 
 std::uint32_t MembershipChanges::CommonVersion() const {
+  // Every node observes a shard and may get a replica of it, so the root's members decide.
+  if (context_.shard.number != kRootShard) return context_.service.cluster->status()->version;
   std::uint32_t version = context_.version;
   for (const Member& member : group_.members().members)
     version = std::min(version, peers_.IsLive(member.id) ? peers_.VersionOf(member.id) : 0);
@@ -201,9 +203,9 @@ void MembershipChanges::Advance() {
   if (group_.state().leader != context_.id || HandOverIfUnfit() || !group_.leads()) return;
 
   Membership next = group_.members();
+  next.version = std::max(next.version, CommonVersion());
   // A shard takes its addresses from the root's links, and a new revision would only delay moves.
   const bool is_root = context_.shard.number == kRootShard;
-  if (is_root) next.version = std::max(next.version, CommonVersion());
   for (Member& member : next.members) {
     const NodeReport* const report = peers_.LiveReport(member.id);
     if (report == nullptr) continue;

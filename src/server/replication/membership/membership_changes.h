@@ -37,7 +37,7 @@ class MembershipChanges {
   // Returns the other voter with the best verdict and the longest log, or 0 if none may take over.
   NodeId Successor() const;
   // Returns the newest version that all members know. It is 0 while one of them is silent, because
-  // that member may come back with any release.
+  // that member may come back with any release. A shard takes the version of the root.
   std::uint32_t CommonVersion() const;
   // Starts a transfer, and returns true, if another voter has a better verdict than this node.
   bool HandOverIfUnfit();
