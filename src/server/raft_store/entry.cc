@@ -29,6 +29,32 @@ Result<T> DecodeVersioned(std::string_view payload, bool (*decode)(Decoder&, std
   return value;
 }
 
+bool HasTickets(const Entry& entry) {
+  return std::ranges::any_of(entry.forwards,
+                             [](const ForwardResult& result) { return !result.tickets.empty(); });
+}
+
+// Returns the oldest version that can hold the entry. The entries that end a shard have no other
+// content, and so always have version 2.
+std::uint32_t VersionOfEntry(const Entry& entry) {
+  if (entry.seal || entry.empties_root) return kShardsVersion;
+  if (HasTickets(entry)) return kReceiptsVersion;
+  return entry.watched.empty() && entry.cleaned.empty() ? kFirstVersion : kShardsVersion;
+}
+
+void EncodeEntryExtensions(Encoder& encoder, const Entry& entry) {
+  if (!HasTickets(entry)) return;
+  encoder(ExtensionTag::kTickets);
+  for (const ForwardResult& result : entry.forwards) encoder(result.tickets);
+}
+
+bool DecodeEntryExtensions(Decoder& decoder, Entry& entry) {
+  if (!decoder.TakeIf(ExtensionTag::kTickets)) return true;
+  for (ForwardResult& result : entry.forwards) decoder(result.tickets);
+  return HasTickets(entry) &&
+         std::ranges::all_of(entry.forwards, &ForwardResult::has_valid_tickets);
+}
+
 bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   decoder(entry);
   if (version < 2) return true;
@@ -37,6 +63,11 @@ bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
     return key.state <= WatchedKey::State::kWritten;
   };
   if (!std::ranges::all_of(entry.watched, is_known)) return false;
+  if (version > kShardsVersion) {
+    decoder(entry.cleaned);
+    return std::ranges::is_sorted(entry.cleaned) && DecodeEntryExtensions(decoder, entry) &&
+           VersionOfEntry(entry) == version;
+  }
   if (decoder.rest().empty()) return !entry.watched.empty();
   decoder(entry.seal, entry.empties_root);
   if (entry.seal) return entry.seal->is_valid() && !entry.empties_root;
@@ -59,15 +90,25 @@ bool DecodeMembersFields(Decoder& decoder, std::uint32_t version, Membership& me
 
 }  // namespace
 
+bool ForwardResult::has_valid_tickets() const {
+  return tickets.empty() ||
+         (replies && commands > 0 && std::ranges::all_of(tickets, &ReceiptTicket::is_valid));
+}
+
 Payload EncodeEntry(const Entry& entry) {
   std::string bytes;
   bytes.reserve(entry.batch.size() + 64);
   Encoder encoder(bytes);
-  const bool has_more = entry.seal || entry.empties_root || !entry.cleaned.empty();
-  entry.watched.empty() && !has_more ? encoder(kFirstVersion, entry)
-                                     : encoder(2u, entry, entry.watched);
-  if (has_more) encoder(entry.seal, entry.empties_root);
-  if (!entry.cleaned.empty()) encoder(entry.cleaned);
+  const std::uint32_t version = VersionOfEntry(entry);
+  encoder(version, entry);
+  if (version > kFirstVersion) encoder(entry.watched);
+  if (version > kShardsVersion) {
+    encoder(entry.cleaned);
+    EncodeEntryExtensions(encoder, entry);
+  } else if (entry.seal || entry.empties_root || !entry.cleaned.empty()) {
+    encoder(entry.seal, entry.empties_root);
+    if (!entry.cleaned.empty()) encoder(entry.cleaned);
+  }
   return std::make_shared<const std::string>(std::move(bytes));
 }
 
@@ -92,7 +133,8 @@ Result<Membership> DecodeMembers(std::string_view payload) {
 
 Result<ShardLife> LifeAfter(const LogEntry& entry, ShardLife before) {
   const std::string_view payload = *entry.payload;
-  if (entry.kind != EntryKind::kData || payload.empty() || payload.front() == kFirstVersion)
+  if (entry.kind != EntryKind::kData || payload.empty() || payload.front() == kFirstVersion ||
+      payload.front() == kReceiptsVersion)
     return before;
   ASSIGN_OR_RETURN(const Entry content, DecodeEntry(payload));
   if (content.empties_root) return ShardLife::kRetired;

@@ -12,6 +12,7 @@
 #include "beachdb/result.h"
 #include "server_base/ids.h"
 #include "server_base/membership.h"
+#include "server_base/receipt_ticket.h"
 
 namespace beachdb::cluster {
 
@@ -27,6 +28,10 @@ struct LogEntry {
     return {index, term, static_cast<std::uint32_t>(payload->size()), kind};
   }
 };
+
+// From version 3 on, an entry or a message may end with extensions, in the order of their tags.
+// Each is its tag followed by its fields, and is omitted if it has no content.
+enum class ExtensionTag : std::uint8_t { kTickets = 1 };
 
 // Identifies one attempt to forward a pipeline to the leader.
 struct ForwardId {
@@ -55,6 +60,11 @@ struct ForwardResult {
   // For a client with NOLOOP, the keys that these commands have written and no other command of the
   // entry has. Only a log entry has this list, which may be incomplete.
   std::vector<std::string_view> own_keys = {};
+  // The tickets of `replies`, which are omitted together with them. They are encoded in an
+  // extension.
+  std::vector<ReceiptTicket> tickets = {};
+
+  bool has_valid_tickets() const;
 
   static void Fields(auto& self, auto& visit) {
     visit(self.id, self.commands, self.replies, self.selected, self.first_expiry_ms, self.own_keys);

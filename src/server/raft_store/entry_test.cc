@@ -64,6 +64,37 @@ TEST(RaftEntryTest, CleanedKeysComeLastAndMustBeSorted) {
   EXPECT_FALSE(DecodeEntry(*EncodeEntry({.cleaned = {"l", "k"}})).ok());
 }
 
+Entry EntryWithTicket() {
+  Entry entry{.time_ms = 5, .forwards = {{{3, 4}, 1, "a"}, {{3, 5}, 1, "b"}}, .cleaned = {"k"}};
+  entry.forwards[1].tickets = {{"q", 7, ReceiptTicket::Taker::kScript, 10, true}};
+  return entry;
+}
+
+TEST(RaftEntryTest, TicketsNeedVersion3AndStayWithTheirForward) {
+  const std::string payload = *EncodeEntry(EntryWithTicket());
+  EXPECT_EQ(HexEncode(payload),
+            "030500020304010101610000000305010101620000000000000001016b010001017107010a01");
+  EXPECT_EQ(*EncodeEntry(DecodeEntry(payload).value()), payload);
+  for (std::size_t size = 1; size < payload.size(); ++size)
+    EXPECT_FALSE(DecodeEntry(payload.substr(0, size)).ok()) << size;
+  EXPECT_FALSE(DecodeEntry(payload + '\2').ok()) << "an unknown extension must not be skipped";
+}
+
+TEST(RaftEntryTest, AnInvalidTicketOrOneWithoutItsReplyIsCorruption) {
+  using Damage = void (*)(ForwardResult&);
+  const Damage damages[] = {
+      [](ForwardResult& result) { result.replies.reset(); },
+      [](ForwardResult& result) { result.commands = 0; },
+      [](ForwardResult& result) { result.tickets[0].number = 0; },
+      [](ForwardResult& result) { result.tickets[0].hold_seconds = 0; },
+      [](ForwardResult& result) { result.tickets[0].taker = ReceiptTicket::Taker{3}; }};
+  for (const Damage damage : damages) {
+    Entry entry = EntryWithTicket();
+    damage(entry.forwards[1]);
+    EXPECT_EQ(DecodeEntry(*EncodeEntry(entry)).error().code(), Code::kCorruption);
+  }
+}
+
 TEST(RaftEntryTest, OnlyADataEntryWithAPayloadHasATime) {
   EXPECT_EQ(TimeOf({1, 1, EntryKind::kData, FullEntry()}), 300u);
   EXPECT_EQ(TimeOf({1, 1, EntryKind::kData, std::make_shared<const std::string>()}), 0u);

@@ -41,12 +41,27 @@ bool HasUnknownKeyState(const PeerMessage& message) {
   return begun != nullptr && std::ranges::any_of(begun->keys, is_unknown);
 }
 
+void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
+  const auto* const result = std::get_if<ForwardResult>(&message);
+  if (result != nullptr && !result->tickets.empty())
+    encoder(ExtensionTag::kTickets, result->tickets);
+}
+
+// Returns false if an extension has invalid content.
+bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
+  auto* const result = std::get_if<ForwardResult>(&message);
+  if (result == nullptr || !decoder.TakeIf(ExtensionTag::kTickets)) return true;
+  decoder(result->tickets);
+  return !result->tickets.empty() && result->has_valid_tickets();
+}
+
 }  // namespace
 
 std::string EncodeMessage(const PeerMessage& message) {
   std::string bytes;
   Encoder encoder(bytes);
   std::visit([&](const auto& fields) { encoder(message.index(), fields); }, message);
+  EncodeMessageExtensions(encoder, message);
   return bytes;
 }
 
@@ -56,8 +71,8 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
   std::size_t kind = 0;
   decoder(kind);
   DecodeFields(kind, decoder, *message);
-  if (kind >= kMessageKinds || !decoder.ok() || !decoder.rest().empty() ||
-      HasUnknownKeyState(*message))
+  if (kind >= kMessageKinds || !DecodeMessageExtensions(decoder, *message) || !decoder.ok() ||
+      !decoder.rest().empty() || HasUnknownKeyState(*message))
     message.reset();
   return message;
 }

@@ -382,7 +382,7 @@ using PeerMessage =
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);
 
-// Returns the protocol version that has introduced the encoded message.
+// Returns the protocol version that has introduced the kind of the encoded message.
 std::uint32_t VersionOfMessage(std::string_view bytes);
 // Returns whether the encoded message concerns forwarding, which the sequencer handles.
 bool IsForSequencer(std::string_view bytes);

@@ -4,6 +4,8 @@
 
 #include <gtest/gtest.h>
 
+#include "base/strings.h"
+
 namespace beachdb::cluster {
 namespace {
 
@@ -13,6 +15,19 @@ TEST(PeerMessageTest, AWatchedKeyMustHaveAKnownState) {
     const std::string bytes = EncodeMessage(WatchesBegun{1, 2, {key}});
     EXPECT_EQ(DecodeMessage(bytes).has_value(), state <= 2) << state;
   }
+}
+
+TEST(PeerMessageTest, TicketsFollowTheUnchangedBytesOfAResult) {
+  ForwardResult result{{3, 5}, 1, "b"};
+  const std::string plain = EncodeMessage(result);
+  EXPECT_EQ(HexEncode(plain), "0b030501010162000000");
+  result.tickets = {{"q", 7, ReceiptTicket::Taker::kScript, 10, true}};
+  const std::string bytes = EncodeMessage(result);
+  EXPECT_EQ(HexEncode(bytes), HexEncode(plain) + "0101017107010a01");
+  EXPECT_EQ(EncodeMessage(DecodeMessage(bytes).value()), bytes);
+  EXPECT_FALSE(DecodeMessage(plain + '\1' + '\0')) << "an empty extension is omitted";
+  result.replies.reset();
+  EXPECT_FALSE(DecodeMessage(EncodeMessage(result)));
 }
 
 }  // namespace

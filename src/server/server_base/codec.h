@@ -65,6 +65,17 @@ class Decoder {
 
   void operator()(auto&... fields) { ok_ = ok_ && (Get(fields) && ...); }
 
+  // Takes the next field if it equals `expected`, and returns whether it did.
+  template <typename T>
+  bool TakeIf(T expected) {
+    Decoder ahead = *this;
+    T found{};
+    ahead(found);
+    if (!ahead.ok() || found != expected) return false;
+    *this = ahead;
+    return true;
+  }
+
   // Returns whether all fields so far were valid.
   bool ok() const { return ok_; }
   std::string_view rest() const { return in_; }

@@ -18,6 +18,8 @@ struct ReceiptTicket {
   std::uint32_t hold_seconds = 0;
   bool trusts_close = false;
 
+  bool is_valid() const { return number != 0 && taker <= Taker::kScheduler && hold_seconds != 0; }
+
   static void Fields(auto& self, auto& visit) {
     visit(self.queue, self.number, self.taker, self.hold_seconds, self.trusts_close);
   }

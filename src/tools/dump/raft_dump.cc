@@ -155,6 +155,16 @@ class RaftDumper {
       out_(DumpLine::PartOf("banned").Text("id", cluster::IdText(node)));
   }
 
+  void DumpTicket(const ReceiptTicket& ticket) {
+    constexpr const char* kTakers[] = {"pop", "script", "scheduler"};
+    out_(DumpLine::PartOf("ticket")
+             .Bytes("queue", ticket.queue)
+             .Number("number", ticket.number)
+             .Text("taker", kTakers[static_cast<std::size_t>(ticket.taker)])
+             .Number("hold_seconds", ticket.hold_seconds)
+             .Number("trusts_close", ticket.trusts_close ? 1 : 0));
+  }
+
   Status DumpData(std::string_view payload) {
     if (payload.empty()) return OkStatus();
     ASSIGN_OR_RETURN(const cluster::Entry entry, cluster::DecodeEntry(payload));
@@ -170,6 +180,7 @@ class RaftDumper {
             .Number("database", forward.selected->database);
       }
       out_(line);
+      for (const ReceiptTicket& ticket : forward.tickets) DumpTicket(ticket);
     }
     for (const cluster::Entry::Message& message : entry.messages)
       out_(DumpLine::PartOf(message.is_sharded ? "spublish" : "publish")

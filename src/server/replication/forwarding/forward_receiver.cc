@@ -16,15 +16,21 @@ using service::Special;
 ForwardResult RecordOf(const service::Pipeline& pipeline) {
   // Small replies are logged, so that the client gets them even if the leader dies. The effect of a
   // SELECT inside a transaction is known only after the commit, so it needs the leader's reply.
-  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;
+  constexpr std::size_t kLoggedReplyBytesMax = 8u << 10;  // including their tickets
+  constexpr std::size_t kTicketOverheadBytes = 20;
   const auto selects = [](const service::Command& command) {
     return command.spec != nullptr && command.spec->is(Special::kSelect);
   };
   ForwardResult record{{pipeline.origin.process, pipeline.origin.sequence}, pipeline.next};
   record.first_expiry_ms = pipeline.outcome.first_expiry_ms;
-  if (pipeline.replies.size() <= kLoggedReplyBytesMax &&
-      std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects))
+  std::size_t bytes = pipeline.replies.size();
+  for (const ReceiptTicket& ticket : pipeline.outcome.tickets)
+    bytes += ticket.queue.size() + kTicketOverheadBytes;
+  if (bytes <= kLoggedReplyBytesMax &&
+      std::none_of(pipeline.commands().begin(), pipeline.commands().end(), selects)) {
     record.replies = pipeline.replies;
+    record.tickets = pipeline.outcome.tickets;
+  }
   return record;
 }
 

@@ -90,6 +90,7 @@ ForwardResult ResultOf(const service::Pipeline& pipeline) {
   ForwardResult result{
       {pipeline.origin.process, pipeline.origin.sequence}, pipeline.next, pipeline.replies};
   result.first_expiry_ms = pipeline.outcome.first_expiry_ms;
+  result.tickets = pipeline.outcome.tickets;
   if (pipeline.outcome.selected)
     result.selected = {pipeline.outcome.selected->command, pipeline.outcome.selected->database};
   return result;

@@ -6,6 +6,7 @@
 
 #include "service/errors.h"
 #include "service/jobs/receipt_requests.h"
+#include "service/keyspace.h"
 #include "service/notify/tracking.h"
 #include "service/write/watches.h"
 
@@ -176,6 +177,9 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
                   "its reply does not fit into this node's client-memory");
   } else if (result.replies) {
     pipeline.replies = *result.replies;
+    // The decoder cannot check the database of a key, which the confirmation uses as an index.
+    std::ranges::copy_if(result.tickets, std::back_inserter(pipeline.outcome.tickets),
+                         service::IsClientKey, &ReceiptTicket::queue);
     pipeline.outcome.first_expiry_ms = result.first_expiry_ms;
     if (result.selected && result.selected->database < service::kDatabases)
       pipeline.outcome.selected = {pipeline.next + result.selected->command,
