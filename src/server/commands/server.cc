@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "commands/option_parser.h"
 #include "commands/subcommands.h"
@@ -16,7 +17,7 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/session/session.h"
-#include "service/status/relaxed_atomic.h"
+#include "service/stored_options.h"
 #include "service/time_units.h"
 
 namespace beachdb::service {
@@ -68,10 +69,11 @@ Status ConfigGet(Call& call) {
   for (const Setting& setting : AllSettings()) {
     // Show beachd's own options only to admins. Never show secrets or the paths of secret files.
     if (!call.user().admin || setting.is_confidential()) continue;
-    // This keeps the shard's value of notify-keyspace-events.
-    options.emplace(setting.name, setting.Get(call.service.settings));
+    options.emplace(setting.name, IsStoredOption(setting) ? call.shard().stored_options.Get(setting)
+                                                          : setting.Get(call.service.settings));
   }
-  // The root has no current value. A request for this option alone runs on a shard.
+  // The root has no current value before cluster version 3. A request for this option alone runs on
+  // a shard.
   if (call.service.is_sharded() && !call.shard().layout) options.erase(std::string(kEventsOption));
   std::erase_if(options, [&](const auto& option) {
     return std::none_of(patterns.begin(), patterns.end(), [&](std::string_view pattern) {
@@ -91,6 +93,19 @@ std::pair<std::string, std::string> InOwnTerms(std::string_view name, std::strin
   if (is_number && protocol::Is(name, "slowlog-log-slower-than"))
     return {"slow-request", fmt::format("{}us", value)};
   return {std::string(name), std::string(value)};
+}
+
+// Gives the option the value that it has in `next`, until the command is rolled back.
+void ChangeOption(const Call& call, const Setting& setting, const Settings& next) {
+  if (!IsStoredOption(setting))
+    return call.SetFlag(call.service.settings.*setting.number, next.*setting.number);
+  using Source = StoredOptions::Source;
+  const Source source = call.service.cluster != nullptr ? Source::kCluster : Source::kNode;
+  StoredOptions& options = call.shard().stored_options;
+  std::optional<std::string> before = options.Exchange(source, setting, setting.Get(next));
+  call.OnRollback([&options, &setting, source, before = std::move(before)] {
+    options.Exchange(source, setting, before);
+  });
 }
 
 // Runs CONFIG SET. Either all of the given options change, or none does.
@@ -121,19 +136,15 @@ Status ConfigSet(Call& call) {
     }
     RETURN_IF_ERROR(setting->Set(tried, value));
     changed.push_back(setting);
-    if (setting->name != kEventsOption || call.service.cluster == nullptr) continue;
-    if (!call.in_turn())
-      return InvalidArgument("in a cluster, set notify-keyspace-events with a command of its own");
-    RETURN_IF_ERROR(call.Put(kEventsOptionKey, {setting->Get(tried)}));
+    if (IsStoredOption(*setting) && call.service.cluster != nullptr)
+      RETURN_IF_ERROR(WriteStoredOption(call, *setting, setting->Get(tried)));
   }
   for (const Setting* setting : changed) {
-    RelaxedAtomic& in_force = call.shard().ValueInForce(*setting);
-    call.OnRollback([&in_force, before = in_force] { in_force = before; });
-    in_force = tried.*setting->number;
-    call.AfterCommit(
-        [&logger = call.service.logger,
-         line = fmt::format("{} was changed to {} with CONFIG SET by user {}", setting->name,
-                            setting->Get(tried), call.user().name)] { logger.Info(line); });
+    ChangeOption(call, *setting, tried);
+    call.AfterCommit([&logger = call.service.logger,
+                      line = fmt::format("{} was changed to {} with CONFIG SET by user {}",
+                                         setting->name, EscapeBytes(setting->Get(tried)),
+                                         call.user().name)] { logger.Info(line); });
   }
   return call.ReplyOk();
 }

@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "daemon/config.h"
 #include "daemon/http_routes.h"
@@ -194,11 +195,24 @@ class Daemon {
     // both servers share one TLS context.
     server_.ReplaceAccess(access);
     sentinel_.ReplacePassword(next.sentinel_password_hash);
-    for (const service::Setting* setting : changed)
-      server_.service().shard().ValueInForce(*setting) = next.*setting->number;
+    for (const service::Setting* setting : changed) ReloadOption(*setting, next);
     loaded_ = next;
     for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
     return OkStatus();
+  }
+
+  void ReloadOption(const service::Setting& setting, const service::Settings& next) {
+    if (!IsStoredOption(setting)) {
+      settings_.*setting.number = next.*setting.number;
+      return;
+    }
+    service::StoredOptions& options = server_.service().shard().stored_options;
+    options.Exchange(service::StoredOptions::Source::kNode, setting, setting.Get(next));
+    if (const std::string stored = options.Get(setting); stored != setting.Get(next)) {
+      logger().Warning(
+          fmt::format("{} stays '{}', which the cluster has stored; change it with CONFIG SET",
+                      setting.name, EscapeBytes(stored)));
+    }
   }
 
   const Invocation& invocation_;

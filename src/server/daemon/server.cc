@@ -170,6 +170,7 @@ Status Server::OpenDatabase() {
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
+      RETURN_IF_ERROR(shard_.stored_options.Load());
       return service::LoadKeyEventState(shard_);
     }
     if (identity->sharded) return PartOfShardedCluster(settings.dir);

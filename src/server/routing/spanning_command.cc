@@ -70,7 +70,7 @@ void WriteScalar(const Answer& answer, protocol::Reply& reply) {
 CombiningCommand::CombiningCommand(const SpanningContext& context)
     : service_(context.service),
       connection_memory_(context.session.memory()),
-      // The only spanning CONFIG is the one that stores notify-keyspace-events.
+      // The only spanning CONFIG is the one that stores options (see service/stored_options.h).
       writes_(CommandOf(context).spec->writes() || CommandOf(context).spec->name == "config") {}
 
 void CombiningCommand::OnReply(const ShardReply& reply) {

@@ -217,15 +217,15 @@ constexpr Setting kSettings[] = {
      &Settings::keyspace_events, 0, kForever,
      "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "
      "In a cluster, a value that was set with CONFIG SET is stored, and holds for all nodes."},
-    Text("job-queues", "LIST", &Settings::job_queues, kAtStart,
+    Text("job-queues", "LIST", &Settings::job_queues, kAnyTime,
          "Queues whose popped jobs return unless their worker confirms them, so that a failure "
          "repeats a job instead of losing it. The entries are celery, celery:QUEUE, sidekiq, huey, "
-         "rq, resque, key:NAME and key patterns such as mail:*, separated by commas."),
+         "rq, resque, key:NAME and key patterns such as mail:*, separated by commas. In a cluster, "
+         "CONFIG SET stores this option and the next two for all nodes."),
     Duration("job-queues-hold", &Settings::job_queues_hold, kSecond,
              "Time after which a popped job counts as received if its connection is healthy. It "
-             "must exceed the workers' read timeouts. Other jobs return after twice this time.",
-             kAtStart),
-    Choice("job-queues-trust-close", "no|yes", &Settings::job_queues_trust_close, kAtStart,
+             "must exceed the workers' read timeouts. Other jobs return after twice this time."),
+    Choice("job-queues-trust-close", "no|yes", &Settings::job_queues_trust_close, kAnyTime,
            "Whether a clean close of a connection confirms its popped jobs. Set it to no if the "
            "workers connect through a proxy."),
     Duration("script-time", &Settings::script_time, kMillisecond,

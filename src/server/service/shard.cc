@@ -36,11 +36,6 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       db(service.environment.file_system(), directory, engine,
          [this](Db& opened) { return Attach(*this, opened); }) {}
 
-RelaxedAtomic& Shard::ValueInForce(const Setting& setting) {
-  return setting.number == &Settings::keyspace_events ? keyspace_events
-                                                      : service.settings.*setting.number;
-}
-
 bool Shard::Owns(std::string_view stored_key) const {
   if (!layout || !IsClientKey(stored_key)) return true;
   return cluster::SlotsOf(number).Contains(

@@ -24,6 +24,7 @@
 #include "service/settings.h"
 #include "service/status/health.h"
 #include "service/status/relaxed_atomic.h"
+#include "service/stored_options.h"
 #include "service/write/waiters.h"
 #include "service/write/watches.h"
 
@@ -53,8 +54,6 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // Returns whether the shard can serve clients. A full disk does not make it unready, because
   // reads and deletes still work.
   bool ready() const { return health.halted().ok() && log.ready(); }
-  // Returns the variable that holds the value of a numeric option for this shard's commands.
-  RelaxedAtomic& ValueInForce(const Setting& setting);
   // Returns false for the key of a client that belongs to another shard.
   bool Owns(std::string_view stored_key) const;
   // Returns whether reads must return to the router (see serves_reads).
@@ -101,6 +100,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
   RelaxedAtomic is_following;
   SharedJobOptions job_options;
+  StoredOptions stored_options{*this};  // sets `keyspace_events` and `job_options`
   // An election, a lost link to a member or a lack of space. Only the sequencer changes it.
   RecentFailure recent_failure;
   KeyCounts key_counts{*this};

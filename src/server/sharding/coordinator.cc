@@ -24,6 +24,7 @@ using cluster::ReplicaReport;
 using cluster::ShardNumber;
 
 constexpr std::uint64_t kReportInterval = 100 * service::kMillisecond;
+constexpr auto kStoredByCluster = service::StoredOptions::Source::kCluster;
 
 // Returns whether the node says that it does not hear this one. A link that works in only one
 // direction still delivers reports and digests for several seconds.
@@ -194,6 +195,7 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
   if (is_periodic) {
     root_duties_.Advance();
     AllowPurges();
+    ShareOptions();
     backups_.Sweep();
   }
 
@@ -247,6 +249,9 @@ void Coordinator::OnMessage(NodeId from, NodeMessage message) {
     backups_.OnRequest(*holdings_, from, *request);
   } else if (auto* reply = std::get_if<BackupReply>(&message)) {
     backups_.OnReply(std::move(*reply));
+  } else if (const auto* options = std::get_if<OptionsNotice>(&message)) {
+    context_.service.shard().stored_options.Merge(kStoredByCluster, options->values);
+    has_leaders_options_ = true;
   } else if (const auto* notice = std::get_if<RemovalNotice>(&message)) {
     const std::uint64_t generation = holdings_->file.GenerationOf(notice->shard);
     if (notice->generation < generation) context_.service.NoteHazard("outdated-notice");
@@ -316,6 +321,23 @@ void Coordinator::AllowPurges() {
   for (const auto& [shard, open] : holdings_->open) {
     open->shard().may_purge =
         map_.IsRetired(cluster::ParentOf(shard)) && std::ranges::count(waiting, shard) == 0;
+  }
+}
+
+void Coordinator::ShareOptions() {
+  const auto first = std::ranges::find_if(map_.shards(), [](const auto& entry) {
+    return !entry.second.is_sealed && entry.second.leader != 0;
+  });
+  const bool leads = first != map_.shards().end() && first->second.leader == map_.self();
+  // Any other replica may lag, so it counts only until this node has heard from a leader.
+  for (const auto& [shard, open] : holdings_->open) {
+    if (leads ? shard != first->first : has_leaders_options_) continue;
+    const OptionsNotice notice{open->shard().stored_options.ValuesFrom(kStoredByCluster)};
+    if (notice.values.empty()) continue;
+    context_.service.shard().stored_options.Merge(kStoredByCluster, notice.values);
+    if (!leads || !open->replica().allows_receipts()) return;
+    const std::string encoded = EncodeNodeMessage(notice);
+    for (const NodeId node : linked_) SendToNode(links_, node, encoded);
   }
 }
 

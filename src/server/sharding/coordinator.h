@@ -66,6 +66,9 @@ class Coordinator {
   bool RefreshMap();
   void UpdateObservers();
   void AllowPurges();
+  // Copies the stored options to the root, whose values hold for the node. The leader of the first
+  // shard that has one also sends them to the other nodes, which may have no replica.
+  void ShareOptions();
   // Returns whether this node reaches a leader, and misses none that other nodes reach.
   bool ReachesLeaders() const;
   void UpdateReadiness();
@@ -95,6 +98,7 @@ class Coordinator {
   std::uint64_t next_warning_at_ = 0;
   std::uint64_t ready_until_ = 0;
   bool is_ready_ = false;
+  bool has_leaders_options_ = false;
 };
 
 }  // namespace beachdb::sharding

@@ -9,9 +9,11 @@
 #include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "server_base/shard_status.h"
 #include "server_base/slots.h"
+#include "service/stored_options.h"
 
 namespace beachdb::sharding {
 
@@ -80,9 +82,18 @@ struct BackupReply {
   }
 };
 
+// The leader of one shard tells all nodes the options that the shard has stored. It needs cluster
+// version 3.
+struct OptionsNotice {
+  std::vector<service::OptionValue> values;
+
+  friend bool operator==(const OptionsNotice&, const OptionsNotice&) = default;
+  static void Fields(auto& self, auto& visit) { visit(self.values); }
+};
+
 // New kinds go at the end.
 using NodeMessage = std::variant<cluster::ShardsReport, cluster::ShardStep, PrepareSplit,
-                                 RemovalNotice, BackupRequest, BackupReply>;
+                                 RemovalNotice, BackupRequest, BackupReply, OptionsNotice>;
 
 std::string EncodeNodeMessage(const NodeMessage& message);
 // Returns nullopt if the message is malformed or of an unknown kind. ShardMap::NoteReport checks

@@ -15,6 +15,7 @@ TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
                             .zone = "a"},
       cluster::ShardStep{cluster::ShardStep::What::kSplit, 5, 0, 9},
       PrepareSplit{5},
+      OptionsNotice{{{"job-queues", "rq"}}},
       RemovalNotice{5, 3},
       BackupRequest{99, 5, BackupStep::kUpload, "/backups", 700, 1234},
       BackupReply{99, 5, BackupStep::kEnd, BackupReply::State::kFailed, "full", "id", 1, 2, 3, 4,
@@ -33,6 +34,8 @@ TEST(NodeMessagesTest, TheBytesAreAsDocumentedAndUnknownKindsAreRefused) {
   EXPECT_FALSE(DecodeNodeMessage("\x7f\x05"));
   EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(BackupRequest{.step = BackupStep{5}})));
   EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(BackupReply{.state = BackupReply::State{4}})));
+  EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(OptionsNotice{{{"port", "1"}}})));
+  EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(OptionsNotice{{{"job-queues-hold", "0"}}})));
   EXPECT_TRUE(DecodeNodeMessage("\x01\x03\x05\x01\x09"));
   EXPECT_FALSE(DecodeNodeMessage("\x01\x04\x05\x01\x09"));
 }

@@ -38,6 +38,8 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
     add_prefix("\xff\xffx");
     add_prefix("\xff\xffy");
   }
+  // The names of these stored options show by themselves that the server has written them.
+  add_prefix("\xff\xffno:job-queues");
   ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
   ASSIGN_OR_RETURN(const bool has_receipts, types::HasReceiptCounter(records));

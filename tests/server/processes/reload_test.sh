@@ -41,6 +41,13 @@ done
 reload 'deadline = "4m"'
 check "a refused change is applied by the next valid reload" 4m option deadline
 
+reload 'job-queues = "key:q"' 'job-queues-hold = "1m"'
+check "a reload sets the options of job queues" "key:q 1m" option job-queues job-queues-hold
+check "so does CONFIG SET" OK cli CONFIG SET job-queues-trust-close no
+check "a job is pushed" 1 cli RPUSH q job
+check "and popped" job cli LPOP q
+check "its receipt stays open" "* q *" cli BEACH.RECEIPTS LIST
+
 reload "password-hash = \"$(echo root | beachd --hash-password)\""
 check "a reload turns authentication on" "NOAUTH*" cli GET a
 reload ''

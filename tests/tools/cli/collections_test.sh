@@ -130,6 +130,8 @@ check "verify finds a missing body" "*damaged*big-list*<exit 1>" beach --db cut 
 printf '\xff\xffe12345678\tmine\n' | beach --db embedded load - --format tsv > /dev/null
 check "an embedder keeps the reserved prefix" "*mine" beach --db embedded export --format tsv
 check "and is sound" "all is well*" beach --db embedded verify
+printf 'a\t1\n\xff\xffno:job-queues-hold\t1m\n' | beach --db left load - --format tsv > /dev/null
+check "an export omits the stored options of a cluster" "a?1" beach --db left export --format tsv
 
 # These names are too long for the keys of the engine.
 long=$(printf '%070000d' 0)

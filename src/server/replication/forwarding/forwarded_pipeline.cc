@@ -7,7 +7,7 @@
 #include "base/try.h"
 #include "service/errors.h"
 #include "service/jobs/receipt_requests.h"
-#include "service/notify/key_events.h"
+#include "service/stored_options.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -15,7 +15,7 @@ namespace {
 bool MayRunInTurn(const service::CommandSpec& spec, const Forward::Item& item,
                   bool in_transaction) {
   if (spec.is(service::Special::kWatch) && item.watch == 0) return false;
-  return IsBatchable(spec.route) || ConcernsEventsOption(spec, item.args) ||
+  return IsBatchable(spec.route) || ConcernsStoredOptions(spec, item.args) ||
          DropsReceipt(spec, item.args) || (in_transaction && spec.has(service::kInMulti));
 }
 

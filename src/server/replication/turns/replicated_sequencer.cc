@@ -43,6 +43,8 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
   if (std::exchange(reloads_state_, false)) {
     if (const Status loaded = service::LoadKeyEventState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
+    if (const Status loaded = shard_.stored_options.Load(); !loaded.ok())
+      context_.Fail(loaded.error());
     if (const Status loaded = service::LoadFollowState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
   }
@@ -96,6 +98,10 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   runnable_.RemoveAbandoned();
   client_.Sweep(leadership_.leader != context_.id ? leadership_.leader : 0);
   NoteSpace();
+  // SIGHUP changes only the root's options, and a replica may be opened at any time.
+  constexpr auto kNode = service::StoredOptions::Source::kNode;
+  if (has_observers_)
+    shard_.stored_options.Merge(kNode, context_.service.shard().stored_options.ValuesFrom(kNode));
 }
 
 void ReplicatedSequencer::SetLeadership(Leadership leadership) {

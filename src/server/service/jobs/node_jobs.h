@@ -62,7 +62,7 @@ class NodeJobs {
   // Counts a receipt that could not be written, and logs it at most once a minute.
   void NoteOmitted(std::string_view client_key, const Error& why, std::uint64_t now);
 
-  // The options of the shard that has changed them last. They decide how this node treats its
+  // These options follow the root (see StoredOptions). They decide how this node treats its
   // connections. Shard::job_options decides which commands get receipts.
   SharedJobOptions options;
   RecentFailure refused_write;   // The node has answered a write with TRYAGAIN or UNKNOWN.

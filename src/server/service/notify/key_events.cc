@@ -187,21 +187,12 @@ Status DropExpiryIndex(Call& call) {
   return call.records().DeleteRange(kByTimePrefix, kExpiryIndexEnd);
 }
 
-bool ConcernsEventsOption(const CommandSpec& spec, Arguments args) {
-  return spec.name == "config" && args.size() >= 3 && protocol::Is(args[2], kEventsOption) &&
-         (args.size() == 3 ? protocol::Is(args[1], "get")
-                           : args.size() == 4 && protocol::Is(args[1], "set"));
-}
-
 Status LoadKeyEventState(Shard& shard) {
   const std::shared_ptr<Db> db = shard.db.Current();
   Iterator state = db->NewIterator(ScanOptions{.fill_cache = false, .prefix = kEventStatePrefix});
   bool has_index = false;
-  for (state.SeekToFirst(); state.Valid(); state.Next()) {
+  for (state.SeekToFirst(); state.Valid(); state.Next())
     has_index = has_index || state.key() == kExpiryIndexStateKey;
-    if (state.key() == kEventsOptionKey && shard.service.cluster != nullptr)
-      shard.keyspace_events = ParseEventClasses(state.value()).value_or(0);
-  }
   shard.has_expiry_index = has_index ? 1 : 0;
   return state.status();
 }

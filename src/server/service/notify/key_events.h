@@ -8,7 +8,6 @@
 //   x time hash-of-key        the stored key
 //   y key                     the time; an x record without a matching y record is outdated
 //   ni                        "1" once the index has all keys, and empty before that
-//   no                        in a cluster, the value of notify-keyspace-events
 #pragma once
 
 #include <cstdint>
@@ -60,7 +59,6 @@ Status NoteKeyChange(Call& call, const Change& change);
 
 inline constexpr std::string_view kEventStatePrefix = "\xff\xffn";
 inline constexpr std::string_view kExpiryIndexStateKey = "\xff\xffni";
-inline constexpr std::string_view kEventsOptionKey = "\xff\xffno";
 inline constexpr std::string_view kExpiryByKeyPrefix = "\xff\xffy";
 // Returns the first key of the index whose time is at least `ms`.
 std::string ExpiryIndexKey(std::uint64_t ms);
@@ -75,10 +73,7 @@ Status PurgeExpiryIndex(Call& call, KeyRange range);
 Status FinishExpiryIndex(Call& call);
 Status DropExpiryIndex(Call& call);
 
-// Returns whether the request is a CONFIG SET or GET of notify-keyspace-events alone. A cluster
-// runs it on the leader and stores the value, so that it holds for all nodes and across a failover.
-bool ConcernsEventsOption(const CommandSpec& spec, Arguments args);
-// Reads the state of the notifications from the database into `shard`.
+// Reads the state of the index from the database into `shard`.
 Status LoadKeyEventState(Shard& shard);
 
 }  // namespace beachdb::service

@@ -11,10 +11,10 @@
 #include "service/errors.h"
 #include "service/jobs/receipt_requests.h"
 #include "service/notify/client_tracking.h"
-#include "service/notify/key_events.h"
 #include "service/notify/monitors.h"
 #include "service/scan_arguments.h"
 #include "service/session/downloads.h"
+#include "service/stored_options.h"
 #include "service/time_units.h"
 #include "service/write/watches.h"
 
@@ -265,7 +265,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   Route route = answered_here ? Route::kRead : spec->route;
   if (!answered_here && spec->timeout == Timeout::kBlockOption && spec->WaitMs(args))
     route = Route::kWrite;
-  if (route == Route::kSession && service_.cluster != nullptr && ConcernsEventsOption(*spec, args))
+  if (route == Route::kSession && service_.cluster != nullptr && ConcernsStoredOptions(*spec, args))
     route = Route::kWrite;
   if (route == Route::kPassword && !CredentialsIn(*spec, args)) route = Route::kSession;
   if (route == Route::kMaintenance && AsksForClusterStatus(*spec, args)) route = Route::kSession;

@@ -16,8 +16,8 @@
 #include "service/command_docs.h"
 #include "service/errors.h"
 #include "service/evaluator.h"
-#include "service/notify/key_events.h"
 #include "service/session/session.h"
+#include "service/stored_options.h"
 #include "service/write/watches.h"
 
 namespace beachdb::service {
@@ -198,7 +198,7 @@ Locality LocalityOf(const CommandSpec& spec, Arguments args) {
   if (spec.is(Special::kReadOnly) || spec.is(Special::kReadWrite))
     return Locality::kChangesConnection;
   if (spec.route != Route::kSession || spec.is(Special::kSelect) ||
-      ConcernsEventsOption(spec, args))
+      ConcernsStoredOptions(spec, args))
     return Locality::kNone;
   const auto is_any = [args](std::initializer_list<std::string_view> subcommands) {
     return args.size() > 1 &&

@@ -9,9 +9,9 @@
 #include "protocol/batch_steps.h"
 #include "protocol/words.h"
 #include "service/keyspace.h"
-#include "service/notify/key_events.h"
 #include "service/pipeline.h"
 #include "service/scan_arguments.h"
+#include "service/stored_options.h"
 
 namespace beachdb::service {
 namespace {
@@ -178,7 +178,7 @@ Placement PlacementOf(const cluster::Layout& layout, const CommandSpec& spec, Ar
       if (!protocol::Is(args[1], "compare") && !protocol::Is(args[1], "step-time")) return {};
       return {Placement::Kind::kShards};
     case KeylessRule::kConfig:
-      if (!ConcernsEventsOption(spec, args)) return {};
+      if (!ConcernsStoredOptions(spec, args)) return {};
       return protocol::Is(args[1], "set") ? Placement{Placement::Kind::kShards}
                                           : AtHomeSlot(database);
     case KeylessRule::kExplain:
