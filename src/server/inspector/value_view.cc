@@ -13,9 +13,11 @@
 #include "file_views/json_page.h"
 #include "inspector/views.h"
 #include "service/errors.h"
+#include "service/keyspace.h"
 #include "types/hash/member_table.h"
 #include "types/list/list.h"
 #include "types/member_records.h"
+#include "types/receipt.h"
 #include "types/snapshot_records.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
@@ -188,6 +190,23 @@ Status AddString(const Call& call, const types::String& string, JsonObject& json
   return OkStatus();
 }
 
+// Explains a raw record that is a receipt or the counter of receipts. Returns nullopt otherwise.
+std::optional<std::string> DescribeReceiptRecord(std::string_view key, std::string_view value) {
+  if (!key.starts_with(types::kLastReceiptKey)) return std::nullopt;
+  if (key == types::kLastReceiptKey) {
+    const Result<std::uint64_t> last = types::DecodeLastReceipt(value);
+    if (!last.ok()) return last.error().message();
+    return fmt::format("the counter of receipts, whose latest number is {}", *last);
+  }
+  const Result<std::uint64_t> number = types::NumberOfReceipt(key);
+  const Result<types::Receipt> receipt = number.ok() ? types::DecodeReceipt(value) : number.error();
+  if (!receipt.ok()) return receipt.error().message();
+  const std::size_t jobs = receipt->elements.size();
+  return fmt::format("receipt {}, which holds {} job{} of the {} '{}' in database {}", *number,
+                     jobs, jobs == 1 ? "" : "s", types::NameOf(receipt->type),
+                     service::ClientKey(receipt->queue), service::DatabaseOf(receipt->queue));
+}
+
 }  // namespace
 
 Result<types::StreamRange> StreamRangeOf(const Call& call, ScanOrder order) {
@@ -209,6 +228,8 @@ Reply ValueView(const Call& call) {
   const std::string_view value = lookup.value->view();
   JsonObject json;
   json.Add("key", key.name).Raw("expires_at_ms", TimeOrNull(lookup.expires_at_ms));
+  if (const std::optional<std::string> description = DescribeReceiptRecord(key.stored, value))
+    json.Add("description", *description);
   const types::Record stored{key.stored, value, lookup.expires_at_ms,
                              lookup.marked() && types::DecodeMetadata(value).ok()};
   if (!types::IsString(stored)) {
