@@ -51,6 +51,7 @@ constexpr InspectorRoute kInspectorRoutes[] = {
     {"groups",    Needs::kUser,    HttpWork::kInspect, GroupsView,    {"db", "key", "cursor", "limit"}},
     {"consumers", Needs::kUser,    HttpWork::kInspect, ConsumersView, {"db", "key", "group", "cursor", "limit"}},
     {"pending",   Needs::kUser,    HttpWork::kInspect, PendingView,   {"db", "key", "group", "reverse", "cursor", "limit"}},
+    {"queues",    Needs::kUser,    HttpWork::kInspect, QueuesView,    {"cursor", "limit", "examine"}},
     {"history",   Needs::kUser,    HttpWork::kInspect, HistoryView,   {"db", "key"}},
     {"explain",   Needs::kAllKeys, HttpWork::kInspect, ExplainView,   {"db", "key"}},
 };

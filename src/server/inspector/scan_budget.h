@@ -33,6 +33,7 @@ class ScanBudget {
     return stopped_.empty();
   }
   void CountItem() { ++examined_; }
+  void CountItems(std::uint64_t items) { examined_ += items; }
   // Allows the full number of items again, but no more time.
   void RenewItems() {
     examined_ = 0;

@@ -58,6 +58,9 @@ Reply GroupsView(const Call& call);
 Reply ConsumersView(const Call& call);
 Reply PendingView(const Call& call);
 
+// queues_view.cc
+Reply QueuesView(const Call& call);
+
 // read_views.cc
 Reply ExplainView(const Call& call);
 Reply HistoryView(const Call& call);

@@ -40,6 +40,7 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
           {"commands", {"", "shop"}},
           {"clients", {"", "root"}},
           {"databases", {"", "shop"}},
+          {"queues", {"", "shop"}},
           {"keys", {"", "shop"}},
           {"search", {"?pattern=*&examine=1", "shop"}},
           {"usage", {"?delimiter=e", "shop"}},
@@ -149,7 +150,8 @@ SIM_TEST(InspectorAccessTest, EveryRouteAndEveryFieldIsDocumented) {
   InspectorClient get(*this);
   get.http.site.RecordSample();
   RespClient listed = Connect();
-  listed.Ask("PING");
+  listed.Send("BLPOP jobs 0");
+  Pass();
   const std::string heading = "\n## `/inspector/api/";
   EXPECT_EQ(Occurrences(manual, heading), std::ssize(inspector::RouteNames()));
   for (const std::string_view name : inspector::RouteNames()) {

@@ -247,6 +247,7 @@ export interface Value {
   size: number;
   expires_at_ms: number | null;
   value?: string;
+  description?: string;
   rows?: string[][];
   cut?: [row: number, column: number, size: number][];
   next: string | null;
@@ -406,6 +407,38 @@ export interface Cluster {
   };
 }
 
+export interface Queue {
+  db: number;
+  key: string;
+  type: string | null;
+  length: number;
+  selected: boolean;
+  oldest_job: { since: string; age_ms: number } | null;
+  waiters: number | null;
+  receipts: number;
+  receipt_jobs: number;
+  receipt_age_ms: number | null;
+  wrong_type: boolean;
+  returns: number;
+  return_age_ms: number | null;
+}
+
+export interface Queues {
+  state: string;
+  options: { job_queues: string; hold_ms: number; trust_close: boolean } | null;
+  leads: boolean;
+  leader: string | null;
+  counters: Record<
+    "open" | "written" | "confirmed" | "returned" | "omitted" | "late" | "failed_returns",
+    number
+  >;
+  receipts_complete: boolean;
+  receipts_damaged: number;
+  returns_complete: boolean;
+  next: string | null;
+  queues: Queue[];
+}
+
 /** Maps the name of each route to its reply. */
 export interface Replies {
   session: Session;
@@ -427,6 +460,7 @@ export interface Replies {
   groups: { total: number; next: string | null; groups: Group[] };
   consumers: { total: number; next: string | null; consumers: Consumer[] };
   pending: { total: number; next: string | null; entries: PendingEntry[] };
+  queues: Queues;
   explain: Explanation;
   history: { total: number; versions: Version[] };
   cluster: Cluster;

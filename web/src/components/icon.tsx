@@ -10,6 +10,7 @@ const PATHS = {
   exit: "M10 4H5v16h5M10 12h10M16 8l4 4-4 4",
   fit: "M4 6v12M20 6v12M8 12h8M10 9.5 7.5 12l2.5 2.5M14 9.5l2.5 2.5-2.5 2.5",
   folder: "M3.5 6h6l2 2.5h9V19h-17Z",
+  inbox: "M3.5 13 6 5h12l2.5 8v6h-17ZM3.5 13H9l1 2.5h4l1-2.5h5.5",
   info: `${circle(12, 12, 8.5)}M12 11v5M12 8v.1`,
   key: `${circle(7.5, 12, 4)}M11.5 12H21v4M17 12v3`,
   layers: "M9.5 5h5M6.5 12h11M3 19h18",

@@ -5,7 +5,15 @@ import type { Paging } from "../components/pager";
 import { type Query, useQuery } from "./use-query";
 
 type PagedRoute =
-  "keys" | "value" | "entries" | "bytes" | "groups" | "consumers" | "pending" | "clients";
+  | "keys"
+  | "value"
+  | "entries"
+  | "bytes"
+  | "groups"
+  | "consumers"
+  | "pending"
+  | "clients"
+  | "queues";
 
 export type PagedQuery<T> = Query<T> & { paging: Paging };
 

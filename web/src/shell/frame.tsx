@@ -14,6 +14,7 @@ import { EventsView } from "../views/events/events-view";
 import { KeysView } from "../views/keys/keys-view";
 import { OverviewView } from "../views/overview/overview-view";
 import { catchUp, extend, follows, type Timeline } from "../views/overview/timeline";
+import { QueuesView } from "../views/queues/queues-view";
 import { ShardScope } from "../views/shards/shard-scope";
 import { ShardsView } from "../views/shards/shards-view";
 import { TableView } from "../views/table/table-view";
@@ -146,6 +147,12 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
       return <ClientsView parameters={route.parameters} timeline={timeline} />;
     case "commands":
       return <CommandsView parameters={route.parameters} />;
+    case "queues":
+      return (
+        <ShardScope>
+          <QueuesView />
+        </ShardScope>
+      );
     default:
       return (
         <Empty icon="search" title="This view does not exist">

@@ -13,6 +13,7 @@ export const SECTIONS: { view: string; title: string; icon: IconName }[] = [
   { view: "events", title: "Events", icon: "list" },
   { view: "clients", title: "Clients", icon: "plug" },
   { view: "commands", title: "Commands", icon: "bars" },
+  { view: "queues", title: "Queues", icon: "inbox" },
   { view: "shards", title: "Shards", icon: "slots" },
 ];
 

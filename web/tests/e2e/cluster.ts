@@ -25,7 +25,9 @@ export async function clusterTests(scenario: Scenario): Promise<void> {
       const [watched, other] = nodes.filter((node) => node !== leader);
       assert(leader && watched && other);
 
-      await tab.open(watched.url, "cluster");
+      await tab.open(watched.url, "queues");
+      await tab.sees(`The leader is ${addressOf(leader)}.`);
+      await tab.go("cluster");
       await tab.sees("The cluster is healthy.", tab.region("Health"));
       await tab.sees("This node", tab.region(`Member ${addressOf(watched)}`));
       await leader.kill();

@@ -26,6 +26,8 @@ export async function directoryTests(scenario: Scenario): Promise<void> {
     await tab.sees(/Keys400/);
     await tab.go("clients");
     await tab.sees("A directory has no clients");
+    await tab.go("queues");
+    await tab.sees("A directory has no workers");
     await tab.go("commands");
     await tab.sees("A directory runs no commands");
     await tab.go("keys?pattern=*399");

@@ -9,12 +9,14 @@ import { directoryTests } from "./directory";
 import { keyTests } from "./keys";
 import { loginTests } from "./login";
 import { onCallTests } from "./on-call";
+import { queueTests } from "./queues";
 import { treeTests } from "./tree";
 
 const GROUPS = {
   tree: treeTests,
   keys: keyTests,
   oncall: onCallTests,
+  queues: queueTests,
   login: loginTests,
   directory: directoryTests,
   cluster: clusterTests,

@@ -8,7 +8,7 @@ import { Empty, Loaded } from "../../components/states";
 import { usePages } from "../../hooks/use-pages";
 import { useStore } from "../../hooks/use-store";
 import { hexDump, toBytes, toText } from "../../lib/escaped";
-import { bytes, moment } from "../../lib/format";
+import { bytes, moment, sentence } from "../../lib/format";
 import { indentJson } from "../../lib/json";
 import { narrow, replaceRoute } from "../../shell/browser";
 import { linkTo, type Place } from "./place";
@@ -106,6 +106,7 @@ function Summary({ value, place }: { value: Value; place: Place }) {
           {value.expires_at_ms === null ? "No TTL" : `Expires at ${moment(value.expires_at_ms)}`}
         </span>
       </p>
+      {value.description !== undefined && <p>{sentence(value.description)}</p>}
       {value.type === "stream" && (
         <>
           <StreamGroups place={place} />
