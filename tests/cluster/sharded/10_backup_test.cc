@@ -174,6 +174,8 @@ TEST(ShardedRestoreTest, ThreeNodesAreRestoredAsOneOrFour) {
     one.AwaitReplicas(0, 1);
     EXPECT_EQ(one.WritesOn(0), 11u);
     ExpectSample(one, 0);
+    one.WaitUntil("a restored shard has the newest version",
+                  [&one] { return one.StatusOf(0, 7).version == cluster::kProtocolVersion; });
     // The Helm chart restores one node, and starts all nodes in the mode auto.
     one.Stop(0);
     for (int i = 1; i < 3; ++i) one.AddNode();

@@ -1,8 +1,10 @@
 // Checks the writes that a follower forwards to the leader: each is applied exactly once, and with
 // the rights and the memory limit of its client.
 #include <string>
+#include <utility>
 
 #include "service/auth/users.h"
+#include "tests/cluster/simulated/job_steps.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 
@@ -85,6 +87,48 @@ CLUSTER_TEST(ForwardingTest, TheLeaderChecksTheRightsAgainstItsOwnUsers) {
     node(AddNode()).access.users = {{"shop", hash, {""}, {i == 0 ? "shop:" : ""}}};
   Form(3);
   EXPECT_THAT(Ask(1, "AUTH shop till\nSET shop:a 1\nSET other 1"), StartsWith("OK, OK, -NOPERM"));
+}
+
+CLUSTER_TEST(ForwardingTest, AFollowerConfirmsAPopWithoutTheRightsOfAUser) {
+  settings.job_queues = "key:q";
+  const std::string hash = *service::HashPassword("till", 2);
+  for (int i = 0; i < 3; ++i) node(AddNode()).access.users = {{"shop", hash, {"q"}, {"q"}}};
+  Form(3);
+  RespClient worker = Connect(1);
+  EXPECT_EQ(worker.Ask("AUTH shop till"), "OK");
+  // The log omits a reply of this size, so only the leader's message has the ticket.
+  ExpectConfirmedPop(*this, std::move(worker), "q", 0, std::string(10'000, 'j'));
+}
+
+CLUSTER_TEST(ForwardingTest, TheLogHasTheTicketOfALostReply) {
+  settings.job_queues = "key:q";
+  Form(3);
+  RespClient worker = Connect(1);
+  EXPECT_EQ(worker.Ask("RPUSH q job"), "1");
+  Block(0, 1);
+  worker.Send("LPOP q");
+  WaitUntil("the pop is committed", [&] { return ServiceOf(0).jobs.written == 1; });
+  ResetLinks(0, 1);
+  Crash(0);
+  Heal();
+  EXPECT_EQ(worker.Read(), "\"job\"");
+  ConfirmByNextPop(*this, worker, "q", LeaderOtherThan(0));
+}
+
+CLUSTER_TEST(ForwardingTest, TheLogOmitsAReplyWhoseTicketIsTooLargeAndTheJobReturns) {
+  settings.job_queues = "q*";
+  settings.job_queues_hold = 4 * kSecond;
+  Form(3);
+  const std::string queue(9000, 'q');
+  RespClient worker = Connect(1);
+  EXPECT_EQ(worker.Ask("RPUSH " + queue + " job"), "1");
+  Block(0, 1);
+  worker.Send("LPOP " + queue);
+  WaitUntil("the pop is committed", [&] { return ServiceOf(0).jobs.written == 1; });
+  ResetLinks(0, 1);
+  Heal();
+  EXPECT_EQ(worker.Read(), RespClient::kClosed);
+  EXPECT_THAT(Ask(1, "BLPOP " + queue + " 20"), testing::EndsWith("\"job\"]"));
 }
 
 }  // namespace

@@ -1,9 +1,10 @@
-// Checks the cluster version, with nodes that present themselves as release 0.3.0. `make
+// Checks the cluster version, with nodes that present themselves as older releases. `make
 // check-upgrade` runs the real programs of a release.
 #include <cstdint>
 #include <string>
 
 #include "raft_store/member_directory.h"
+#include "tests/cluster/simulated/job_steps.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 
@@ -110,6 +111,28 @@ CLUSTER_TEST(UpgradeTest, AnOlderNodeCannotJoinAndANewOneMarksItsDirectory) {
   Start(late);
   AwaitVoters(4);
   EXPECT_EQ(DirectoryVersion(*this, late), kProtocolVersion);
+}
+
+CLUSTER_TEST(UpgradeTest, JobQueuesWaitForVersion3AndTheStatusSaysSo) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
+  Form(3);
+  for (int i = 0; i < 3; ++i) node(i).settings.job_queues = "key:q";
+  Upgrade(*this, 1);
+  Upgrade(*this, 2);
+  TransferTo(*this, 1);
+  EXPECT_EQ(Ask(0, "RPUSH q job\nLPOP q"), "1, \"job\"");
+  EXPECT_EQ(ServiceOf(1).jobs.written, 0u);
+  EXPECT_THAT(Ask(2, "CONFIG SET job-queues-hold 1m"), HasSubstr("needs cluster version 3"));
+  const auto waits = HasSubstr("job-queues waits for cluster version 3");
+  Pass(1000);
+  EXPECT_THAT(Ask(2, "BEACH.CLUSTER STATUS JSON"),
+              testing::AllOf(waits, HasSubstr(R"("healthy":true)")));
+  EXPECT_THAT(node(2).logged, waits);
+
+  Upgrade(*this, 0);
+  WaitUntil("the version has risen", [&] { return StatusOf(2).version == kProtocolVersion; });
+  ExpectConfirmedPop(*this, Connect(Follower()), "q", Leader());
+  EXPECT_THAT(Ask(2, "BEACH.CLUSTER STATUS"), testing::Not(waits));
 }
 
 }  // namespace

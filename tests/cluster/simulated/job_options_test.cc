@@ -1,0 +1,70 @@
+// Checks that the nodes of a cluster agree on the options of job queues.
+#include <string>
+
+#include "raft_store/offline.h"
+#include "tests/cluster/simulated/job_steps.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+CLUSTER_TEST(JobOptionsTest, StoredValuesSurviveAFailoverARestartAndAReload) {
+  settings.job_queues = "rq";
+  Form(3);
+  EXPECT_EQ(
+      Ask(1, "CONFIG SET job-queues key:q job-queues-hold 1m job-queues-trust-close no\nFLUSHALL"),
+      "OK, OK");
+  Crash(0);
+  const int leader = LeaderOtherThan(0);
+  ExpectConfirmedPop(*this, Connect(Follower()), "q", leader);
+  for (int i = 1; i < 3; ++i) CutPower(i);
+  for (int i = 0; i < 3; ++i) Start(i);
+  for (int i = 0; i < 3; ++i) {
+    AwaitJobQueues(*this, i, "key:q");
+    ReloadJobQueues(*this, i, "huey");
+    EXPECT_EQ(Ask(i, "CONFIG GET job-queues*"),
+              R"(["job-queues" "key:q" "job-queues-hold" "1m" "job-queues-trust-close" "no"])");
+    EXPECT_EQ(ShardOf(i).job_options.Get()->hold_seconds, 60u);
+    EXPECT_FALSE(ShardOf(i).job_options.Get()->trusts_close);
+  }
+  EXPECT_EQ(Ask(2, R"(CONFIG SET job-queues "")"), "OK");
+  for (int i = 0; i < 3; ++i) AwaitJobQueues(*this, i, "");
+}
+
+CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
+  Form(3);
+  const int behind = LeaveAFollowerBehind(*this);
+  EXPECT_EQ(Ask(Leader(), "CONFIG SET job-queues rq"), "OK");
+  WriteBeyondTheLog(*this, "more");
+  Start(behind);
+  AwaitJobQueues(*this, behind, "rq");
+}
+
+CLUSTER_TEST(JobOptionsTest, ARefusedOrLostChangeLeavesNoValue) {
+  Form(3);
+  EXPECT_THAT(Ask(1, "CONFIG SET job-queues rq deadline 1m"), HasSubstr("a command of its own"));
+  EXPECT_THAT(Ask(1, "CONFIG SET job-queues rq job-queues-hold 0"), HasSubstr("expected"));
+  Isolate(0);
+  EXPECT_THAT(Ask(0, "CONFIG SET job-queues huey"), StartsWith("-"));
+  LeaderOtherThan(0);
+  Heal();
+  AwaitVoters(3);
+  for (int i = 0; i < 3; ++i) AwaitJobQueues(*this, i, "");
+}
+
+CLUSTER_TEST(JobOptionsTest, AServerThatHasLeftItsClusterReportsTheValueThatItIgnores) {
+  Form(1);
+  EXPECT_EQ(Ask(0, "CONFIG SET job-queues rq"), "OK");
+  Stop(0);
+  Options options;
+  options.environment = &machine(0);
+  ASSERT_TRUE(cluster::Leave("/db", options).ok());
+  node(0).settings.cluster = service::kClusterOff;
+  Start(0);
+  EXPECT_EQ(Ask(0, "CONFIG GET job-queues"), R"(["job-queues" ""])");
+  EXPECT_THAT(node(0).logged, HasSubstr("ignoring the value 'rq'"));
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test
