@@ -74,10 +74,14 @@ void Connection::Receive() {
   std::size_t most = Window() < loop_.bytes.size() ? net::Stream::kReadMin : loop_.bytes.size();
   if (needs_input_ && unparsed() > Budget::kSmall)
     most = std::clamp(in_.capacity() - in_.size(), net::Stream::kReadMin, most);
-  if (receipts_) receipts_->BeforeRead();
+  // The bytes behind unparsed ones may have waited in the socket since before the replies.
+  if (receipts_ && unparsed() == 0) receipts_->BeforeRead();
   const Result<std::size_t> got = stream_->Read(std::span(loop_.bytes).first(most));
   if (!got.ok()) {
     input_ended_ = true;
+    // A worker that gives up on this connection may drop a job that it has popped on another.
+    if (ClientState() == OpenReceipts::Client::kKeptWaiting)
+      service_.jobs.refused_write.Note(loop_.now);
     dispatcher_.OnClientLeft();
     if (got.error().code() == Code::kShutDown) {
       if (receipts_ && phase_ == Phase::kOpen && !peer_lost_)
@@ -289,13 +293,14 @@ bool Connection::NoteRequestOfWorker() {
   const service::CommandSpec* const spec = session_.WouldRun(loop_.request);
   if (spec == nullptr) return false;
   const service::Arguments args = loop_.request.args;
-  if (receipts_) receipts_->OnRequest(*spec, args, session_.database(), unparsed());
-  const bool takes_jobs =
-      spec->has(service::kPops) ||
-      (spec->has(service::kScripting) && receipts_ && receipts_->has_run_taking_script());
+  const bool asks_for_job =
+      receipts_ && receipts_->OnRequest(*spec, args, session_.database(), unparsed());
+  const bool pops = spec->has(service::kPops);
+  // A stop must not hold another request of a worker, which may need it to start its job.
+  bool holds = loop_.holds_pops && (asks_for_job || (pops && !has_receipts()));
   // A client that never lets its requests confirm must not fill the memory with tickets.
-  const bool holds =
-      takes_jobs && (loop_.holds_pops || (!input_ended_ && receipts_->memory_usage() > Window()));
+  if (has_receipts() && !input_ended_ && (pops || spec->has(service::kScripting)))
+    holds = holds || receipts_->memory_usage() > Window();
   if (holds && !holds_pop_)
     held_pop_ends_at_ = service::EndOfWait(loop_.now, spec->WaitMs(args).value_or(0));
   return holds;
@@ -327,8 +332,10 @@ void Connection::TakeReceiptNews(service::ReceiptNews& news) {
 }
 
 OpenReceipts::Client Connection::ClientState() const {
-  const bool waits =
-      paused_until_ != 0 || service::Later(dispatcher_.busy_since(), kSecond) <= loop_.now;
+  // After a stall, the loop needs some time to read what its clients have done meanwhile.
+  constexpr std::uint32_t kCatchUpSeconds = 2;
+  const bool waits = paused_until_ != 0 || loop_.stall.IsWithin(kCatchUpSeconds, loop_.now) ||
+                     service::Later(dispatcher_.busy_since(), kSecond) <= loop_.now;
   return waits ? OpenReceipts::Client::kKeptWaiting : OpenReceipts::Client::kServed;
 }
 
@@ -437,6 +444,9 @@ bool Connection::DropIfStalled() {
 }
 
 bool Connection::Sweep() {
+  // A stop would close a connection with a blocked pop, and so return the jobs of its script.
+  if (loop_.holds_pops && has_receipts() && receipts_->has_run_taking_script())
+    EndWaits(service::WaitEnd::kTimeout);
   const bool must_poll = dispatcher_.Expire();
   if (DropIfStalled()) return true;
   const bool has_ended_receipts = receipts_ && receipts_->Sweep(ClientState());

@@ -71,6 +71,7 @@ struct LoopState : service::DispatchLoop {
   explicit LoopState(service::Service& service) : confirmer(service, *this) {}
 
   Confirmer confirmer;
+  service::RecentFailure stall;         // The loop has stood still, so clients may have given up.
   std::uint64_t invalidation_work = 0;  // the work units that encoding invalidations has taken
   protocol::Request request;
   std::vector<char> bytes = std::vector<char>(256u << 10);

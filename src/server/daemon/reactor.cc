@@ -91,6 +91,7 @@ void Reactor::Run() {
   while (!loop_.stopping_since || !connections_.empty() || service_.metrics.connections > 0) {
     const std::span<const net::Poller::Ready> ready = Wait();
     loop_.now = service_.clock.MonotonicNanos();
+    if (sweep_at_ != 0 && loop_.now > sweep_at_ + service::kSecond) loop_.stall.Note(loop_.now);
     loop_.invalidation_work = 0;
     for (const std::uint64_t id : for_next_iteration_) Schedule(id);
     Receive(ready);

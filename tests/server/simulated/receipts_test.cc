@@ -264,9 +264,9 @@ SIM_TEST(ReceiptsTest, ARefusedRequestMakesTheConnectionsJobReturn) {
   EXPECT_EQ(native.Call({"LPOP", "q"}).bytes, "b");
   log.HoldBarriers();
   EXPECT_THAT(worker.Ask("GET revoked"), StartsWith("-LOADING TRYAGAIN the deadline"));
-  EXPECT_THAT(native.Call({"GET", "revoked"}).status.error().message(), StartsWith("TRYAGAIN"));
-  log.Release();
   EXPECT_EQ(worker.Ask("LPOP q"), "nil");
+  EXPECT_EQ(native.Call({"GET", "revoked"}).status.error().code(), Code::kBusy);
+  log.Release();
   Pass(kUntilReturnMs);
   EXPECT_EQ(Ask("LLEN q"), "2");
 }
@@ -370,6 +370,39 @@ SIM_TEST(ReceiptsTest, AGracefulStopConfirmsAllReceiptsBeforeDockerWouldKillIt) 
   EXPECT_EQ(Ask("LRANGE ql 0 -1"), R"(["d"])");
 }
 
+SIM_TEST(ReceiptsTest, AGracefulStopLetsASchedulerPassItsJobOnAndKeepsItsSharedConnectionOpen) {
+  UseJobQueues(*this);
+  Ask("ZADD qz 1 a");
+  RespClient scheduler = Connect();
+  scheduler.Ask(InScript("return r('ZPOPMIN', 'qz')"));
+  scheduler.Send("BLPOP ql 60");
+  Pass();
+  const auto stop = world.scheduler().Spawn("stop", [this] { EXPECT_TRUE(server->Stop().ok()); });
+  EXPECT_EQ(scheduler.Read(), "nil");
+  EXPECT_EQ(scheduler.AskWords({"EVAL", "return redis.call('RPUSH', KEYS[1], 'a')", "1", "ql"}),
+            "1");
+  world.scheduler().Join(stop);
+  CutPower();
+  Pass(kUntilReturnMs);
+  EXPECT_EQ(Ask("LLEN ql\nZCARD qz"), "1, 0");
+}
+
+SIM_TEST(ReceiptsTest, AStallOfTheServerDoesNotCountAsHoldTime) {
+  UseJobQueues(*this);
+  Ask("RPUSH q a");
+  std::optional worker(Connect());
+  worker->Ask("LPOP q");
+  next_log_line_ms = 12'000;
+  RespClient admin = Connect();
+  admin.Send("CONFIG SET slow-request 1h");  // The reactor logs the change.
+  Pass();
+  worker->Send("GET revoked");
+  Pass(5000);
+  worker.reset();
+  Pass(kUntilReturnMs + 12'000);
+  EXPECT_EQ(Ask("LLEN q"), "1");
+}
+
 // ---- returning ----------------------------------------------------------------------------------
 
 SIM_TEST(ReceiptsTest, AReturnActsLikeAPushEvenAfterTheOptionIsCleared) {
@@ -404,6 +437,22 @@ SIM_TEST(ReceiptsTest, AReturnRespectsWhatHasHappenedToItsKey) {
   EXPECT_GT(service().jobs.failed_returns, 0u);
   EXPECT_THAT(logged, HasSubstr("'qtype': WRONGTYPE"));
   EXPECT_EQ(Ask("DEL qtype\nBLPOP qtype 3"), R"(1, ["qtype" "a"])");
+}
+
+SIM_TEST(ReceiptsTest, NeitherALongerHoldTimeNorAFailingReturnDelaysOtherReceipts) {
+  UseJobQueues(*this);
+  RespClient patient = Connect();
+  patient.Ask("CONFIG SET job-queues-hold 1h\nRPUSH q2 a\nLPOP q2");
+  Pass(2000);
+  Ask("CONFIG SET job-queues-hold 10s");
+  Pass(2000);
+  for (const char* commands : {"SADD q a\nSPOP q", "RPUSH q a b\nLPOP q"}) {
+    RespClient lost = Connect();
+    lost.Ask(commands);
+    ResetConnection(*this, std::move(lost));
+  }
+  Pass(kUntilReturnMs);
+  EXPECT_EQ(Ask("LLEN q\nLLEN q2"), "2, 0");
 }
 
 SIM_TEST(ReceiptsTest, ThousandsOfReceiptsReturnInTheirOrder) {

@@ -70,7 +70,10 @@ struct SimServer {
     });
   }
   void Start() {
-    const auto note = [this](LogLevel, std::string_view line) { logged.append(line).append("\n"); };
+    const auto note = [this](LogLevel, std::string_view line) {
+      logged.append(line).append("\n");
+      if (next_log_line_ms != 0) Pass(std::exchange(next_log_line_ms, 0));
+    };
     server.emplace(settings, server::ServerContext{world, network, log, note, [] {},
                                                    [] { return service::ProcessUsage(); }});
     const Status started = server->Start(access);
@@ -126,7 +129,8 @@ struct SimServer {
   service::Settings settings{.dir = "/db", .bind = "sim", .memory = 8u << 20, .read_threads = 2};
   server::Access access;
   std::string logged;
-  std::uint64_t failed_batches = 0;  // see FailBatches
+  std::uint64_t next_log_line_ms = 0;  // The thread that logs next stalls for this time.
+  std::uint64_t failed_batches = 0;    // see FailBatches
   std::optional<server::Server> server;
 };
 

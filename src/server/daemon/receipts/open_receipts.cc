@@ -21,8 +21,9 @@ void OpenReceipts::Add(ReceiptTicket ticket, std::size_t unsent) {
   if (ticket.taker == ReceiptTicket::Taker::kPop) {
     popped_key_ = service::ClientKey(ticket.queue);
   } else {
-    has_run_taking_script_ = true;
+    script_queue_ = ticket.queue;
   }
+  trusts_close_ = ticket.trusts_close;
   overlapped_.push_back({std::move(ticket), loop_.now, written_ + unsent, jobs_.refused_pushes});
   bytes_ += BytesOf(overlapped_.back());
   jobs_.open.Add();
@@ -60,7 +61,7 @@ void OpenReceipts::BeforeRead() {
     entry->read_before = read_;
 }
 
-void OpenReceipts::OnRequest(const service::CommandSpec& spec, service::Arguments args,
+bool OpenReceipts::OnRequest(const service::CommandSpec& spec, service::Arguments args,
                              int database, std::size_t unparsed) {
   for (; !overlapped_.empty(); overlapped_.pop_front()) {
     Entry& entry = overlapped_.front();
@@ -69,13 +70,21 @@ void OpenReceipts::OnRequest(const service::CommandSpec& spec, service::Argument
     received_.emplace(std::move(group), std::move(entry));
   }
   while (spec.name == "quit" && !received_.empty()) ConfirmGroup(received_.begin()->first);
+  const bool is_script = spec.has(service::kScripting) && spec.writes();
+  if (!is_script && !spec.has(service::kPops)) return false;
+  bool asks_for_job = false;
   const service::KeyIndexes keys = spec.KeysOf(args);
-  for (std::size_t i = keys.Front(); i != 0 && !received_.empty(); i = keys.After(i)) {
-    if (spec.has(service::kScripting)) ConfirmGroup(service::StoredKey(database, args[i]));
-    if (spec.has(service::kPops) &&
-        (args[i] == popped_key_ || jobs_.options.Get()->queues.Matches(args[i])))
-      return ConfirmGroup("");
+  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
+    if (is_script) {
+      const std::string queue = service::StoredKey(database, args[i]);
+      ConfirmGroup(queue);
+      asks_for_job = asks_for_job || queue == script_queue_;
+    } else if (args[i] == popped_key_ || jobs_.options.Get()->queues.Matches(args[i])) {
+      ConfirmGroup("");
+      return true;
+    }
   }
+  return asks_for_job;
 }
 
 void OpenReceipts::ConfirmGroup(std::string_view group) {
@@ -88,6 +97,7 @@ void OpenReceipts::ConfirmGroup(std::string_view group) {
 
 void OpenReceipts::OnCleanClose(Client client) {
   closed_at_ = loop_.now;
+  BeforeRead();
   if (client == Client::kKeptWaiting) Forget();
 }
 

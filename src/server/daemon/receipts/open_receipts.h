@@ -50,8 +50,9 @@ class OpenReceipts {
   void BeforeRead();
   void OnRead(std::size_t bytes) { read_ += bytes; }
   // Notes a request outside a transaction, which begins the `unparsed` last bytes that were read.
-  // Its keys have no prefix. REQUIRES: `args` fits the command's arity.
-  void OnRequest(const service::CommandSpec& spec, service::Arguments args, int database,
+  // Its keys have no prefix. Returns whether it asks for the next job.
+  // REQUIRES: `args` fits the command's arity.
+  bool OnRequest(const service::CommandSpec& spec, service::Arguments args, int database,
                  std::size_t unparsed);
   void OnCleanClose(Client client);
   // Applies the rules that depend on time, and returns whether a receipt has ended. Call it at
@@ -60,8 +61,8 @@ class OpenReceipts {
 
   bool empty() const { return bytes_ == 0; }
   // Returns whether the socket must stay open, so that a reset can still be seen.
-  bool awaits_reset() const { return closed_at_ && !empty(); }
-  bool has_run_taking_script() const { return has_run_taking_script_; }
+  bool awaits_reset() const { return closed_at_ && trusts_close_ && !empty(); }
+  bool has_run_taking_script() const { return !script_queue_.empty(); }
   std::size_t memory_usage() const { return bytes_; }
 
  private:
@@ -94,11 +95,12 @@ class OpenReceipts {
   std::deque<Entry> overlapped_;
   // The client had these replies. The key is the queue of a script, and is empty for a pop.
   std::multimap<std::string, Entry, std::less<>> received_;
-  std::string popped_key_;  // the client's name for the queue of the latest pop
+  std::string popped_key_;    // the client's name for the queue of the latest pop
+  std::string script_queue_;  // the engine key from which a script has taken last
   std::size_t bytes_ = 0;
   std::optional<std::uint64_t> closed_at_;
   bool is_probing_ = false;
-  bool has_run_taking_script_ = false;
+  bool trusts_close_ = false;  // as the latest ticket says
 };
 
 }  // namespace beachdb::server

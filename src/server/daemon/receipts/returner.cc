@@ -47,10 +47,11 @@ Status Returner::BeginRound(const Db& db) {
     due_.swap(sent_);
     std::ranges::reverse(due_);
   }
-  for (; !ageing_.empty() && ageing_.front().due <= round_; ageing_.pop_front()) {
+  for (; !ageing_.empty() && ageing_.begin()->first <= round_; ageing_.erase(ageing_.begin())) {
+    const Cohort& cohort = ageing_.begin()->second;
     for (int database = 0; database < service::kDatabases; ++database) {
-      due_.push_back({types::ReceiptKey(database, ageing_.front().after + 1),
-                      types::ReceiptKey(database, ageing_.front().last + 1)});
+      due_.push_back({types::ReceiptKey(database, cohort.after + 1),
+                      types::ReceiptKey(database, cohort.last + 1)});
     }
   }
 
@@ -63,7 +64,7 @@ Status Returner::BeginRound(const Db& db) {
   // A connection needs up to two seconds beyond the hold time. This round counts as the first.
   constexpr std::uint64_t kSpareRoundsMin = 4;
   const std::uint64_t due = round_ + hold + std::max(hold, kSpareRoundsMin) - 1;
-  if (last > noted_) ageing_.push_back({std::exchange(noted_, last), last, due});
+  if (last > noted_) ageing_.emplace(due, Cohort{std::exchange(noted_, last), last});
   if (!ageing_.empty()) rounds_.Sweep({"round"});
   return OkStatus();
 }
@@ -74,8 +75,7 @@ Result<bool> Returner::ReturnSome(const Db& db) {
   const service::KeyRange range = std::move(due_.back());
   due_.pop_back();
   service::KeyRange found;
-  // Receipts of another type than their key must not keep the other receipts from returning.
-  std::map<std::pair<std::string, types::Type>, ServerCommand> commands;
+  std::map<std::string, ServerCommand> commands;
   std::size_t elements = 0, bytes = 0;
   Status decoded;
   Iterator at = db.NewIterator(ScanOptions{.lower = range.from, .upper = range.to});
@@ -97,21 +97,23 @@ Result<bool> Returner::ReturnSome(const Db& db) {
     elements += receipt->elements.size();
     bytes += at.value().size();
     const std::string queue(receipt->queue);
-    ServerCommand& command = commands[{queue, receipt->type}];
+    ServerCommand& command = commands[queue];
     if (command.words.empty()) command = {{"beach.return", queue}, service::DatabaseOf(queue)};
     command.words.push_back(std::to_string(*number));
+    if (round_ < isolates_until_) returns_.Send(commands.extract(queue).mapped());
   }
   for (const auto& [queue, command] : commands) returns_.Send(command);
   if (!at.status().ok()) found = range;
   if (!found.to.empty()) sent_.push_back(std::move(found));
   RETURN_IF_ERROR(at.status());
   RETURN_IF_ERROR(decoded);
-  return !commands.empty();
+  return elements > 0;
 }
 
 void Returner::ReportFailedReturn(std::uint64_t now) {
   const std::optional<std::string> failure = returns_.TakeFailure();
   if (!failure) return;
+  isolates_until_ = round_ + 2;
   shard_.service.jobs.failed_returns.Add();
   if (now < next_warning_at_) return;
   next_warning_at_ = now + 60 * service::kSecond;

@@ -12,7 +12,7 @@
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -32,11 +32,10 @@ class Returner {
   bool has_backlog() const { return has_backlog_; }
 
  private:
-  // The receipts with the numbers in (after, last] return in the round `due`.
+  // The receipts with the numbers in (after, last] return together.
   struct Cohort {
     std::uint64_t after;
     std::uint64_t last;
-    std::uint64_t due;
   };
 
   void RestartAfterElection();
@@ -51,12 +50,14 @@ class Returner {
   CommandSender returns_;
   std::uint64_t term_ = 0;
   std::uint64_t round_ = 0;
+  // Until this round, each receipt gets its own command, so that one that fails stops no other.
+  std::uint64_t isolates_until_ = 0;
   std::uint64_t next_round_at_ = 0;
   std::uint64_t next_warning_at_ = 0;
   std::uint32_t hold_seconds_ = 0;  // in the previous round
   std::uint64_t noted_ = 0;
-  std::deque<Cohort> ageing_;
-  std::vector<service::KeyRange> due_;   // The newest receipts come last.
+  std::multimap<std::uint64_t, Cohort> ageing_;  // by the round in which they are due
+  std::vector<service::KeyRange> due_;           // The newest receipts come last.
   std::vector<service::KeyRange> sent_;  // They are scanned again, because a return can fail.
   std::atomic<bool> has_backlog_{false};
 };

@@ -11,9 +11,11 @@
 namespace beachdb::service {
 namespace {
 
-// Notes the refusal of the pipeline's command `index`, which may be a transaction.
-void NoteRefusedCommand(Service& service, const Pipeline& pipeline, std::size_t index) {
+// Notes the refusal of the pipeline's command `index`, which may be a transaction. Returns whether
+// it writes to a job queue without popping.
+bool NoteRefusedCommand(Service& service, const Pipeline& pipeline, std::size_t index) {
   const std::shared_ptr<const JobOptions> options = service.jobs.options.Get();
+  bool pushes = false;
   for (std::size_t i = index; i < pipeline.After(index); ++i) {
     const Command& command = pipeline.commands()[i];
     if (command.spec == nullptr || !command.spec->writes()) continue;
@@ -21,8 +23,10 @@ void NoteRefusedCommand(Service& service, const Pipeline& pipeline, std::size_t 
     const Arguments args = pipeline.ArgsOf(command);
     const std::size_t key = command.spec->KeysOf(args).Front();
     if (key != 0 && !command.spec->has(kPops) && options->queues.Matches(ClientKey(args[key])))
-      service.jobs.refused_pushes.Add();
+      pushes = true;
   }
+  if (pushes) service.jobs.refused_pushes.Add();
+  return pushes;
 }
 
 }  // namespace
@@ -46,8 +50,8 @@ Refusals TreatRefusals(Service& service, const Pipeline& pipeline, std::size_t f
     const std::string_view error = ErrorIn(rest.substr(0, *size), dialect);
     const bool is_unknown = error.starts_with(kUnknownOutcome);
     if (!is_unknown && !error.starts_with(kNotApplied)) continue;
-    NoteRefusedCommand(service, pipeline, i);
-    if (!error.starts_with("TRYAGAIN no space")) refusals.may_drop_jobs = true;
+    const bool pushes = NoteRefusedCommand(service, pipeline, i);
+    if (pushes || !error.starts_with("TRYAGAIN no space")) refusals.may_drop_jobs = true;
     if (!rewrites || refusals.closes) continue;
     if (is_unknown) {
       refusals.closes = true;

@@ -15,8 +15,8 @@ namespace beachdb::service {
 struct Service;
 
 struct Refusals {
-  // A worker may drop its job after these replies. A lack of space does not count, because jobs
-  // that kept returning could never drain a full disk.
+  // A worker may drop its job after these replies. A lack of space counts only for a push, which
+  // may pass the job on. Jobs that kept returning could never drain a full disk.
   bool may_drop_jobs = false;
   bool closes = false;  // The replies were cut off, so no further reply may follow them.
 };

@@ -38,7 +38,10 @@ bool TakenJobs::Add(std::string_view element, double score) {
   if (!omission_.ok()) return false;
   element_bytes_ += element.size();
   const std::size_t size = receipt_.size() + element.size();
-  if (++elements_ > kElementsMax || element_bytes_ > call_.service.settings.max_request_size) {
+  // The return writes each element with keys of its own, and must stay within CommandWriteBytes.
+  constexpr std::size_t kElementOverhead = 128;
+  const std::size_t return_bytes = element_bytes_ + elements_ * kElementOverhead;
+  if (++elements_ > kElementsMax || return_bytes > call_.service.settings.max_request_size) {
     omission_ = InvalidArgument(
         "a receipt holds at most 100,000 elements and max-request-size bytes; take fewer at once");
   } else if (size > std::max(Budget::kSmall, charge_.bytes()) && !charge_.TrySet(2 * size)) {
