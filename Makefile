@@ -300,18 +300,18 @@ cluster-clients: client-libraries ## five client libraries through failovers, an
 	@BEACHDB_BIN_DIR="$(CURDIR)/bin" tests/cluster/clients/cluster_clients_test.sh --all
 
 .PHONY: job-queue-libraries
-job-queue-libraries: ## install BullMQ, Celery and arq, which job-queues tests
+job-queue-libraries: ## install the libraries that job-queues tests, and its network tools
+	@scripts/setup/install-packages --only ruby-sidekiq python3-venv iproute2 nftables mount
 	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
-	@$(if $(CELERY_PYTHON),,scripts/setup/install-conda-packages celery celery redis-py)
-	@$(if $(ARQ_PYTHON),,python3 -c 'import ensurepip' 2> /dev/null || scripts/setup/install-packages --only python3-venv)
-	@$(if $(ARQ_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements.txt build/arq)
+	@$(if $(QUEUES_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements.txt build/python-queues)
+	@$(if $(ARQ_PYTHON),,scripts/setup/install-python-tools tests/cluster/job_queues/requirements-arq.txt build/arq)
 
 .PHONY: job-queues
-job-queues: job-queue-libraries ## four job queues through ten failovers, beside Valkey: 5 minutes; ARGS=options
+job-queues: job-queue-libraries ## eight job queues through 12 failovers, beside Valkey: 6 minutes; ARGS=options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
-	@scripts/build release beachd
+	@scripts/build release beach beachd
 	@scripts/check/job-queue-failover $(ARGS)
 
 .PHONY: object-store-tools

@@ -84,6 +84,11 @@ class Node:
     def is_started(self) -> bool:
         return self._process is not None
 
+    @property
+    def has_exited(self) -> bool:
+        """Returns whether the process has ended without a call of kill() or stop()."""
+        return self._process is not None and self._process.poll() is not None
+
     def check(self) -> None:
         """Raises an error if the process has ended by itself."""
         if self._process is not None and self._process.poll() is not None:

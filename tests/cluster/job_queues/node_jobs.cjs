@@ -9,7 +9,9 @@ const { setTimeout: sleep } = require('node:timers/promises');
 const { Queue, Worker } = require('bullmq');
 const Redis = require('ioredis');
 
-const CONCURRENCY = 10;
+// With JOB_MS, a worker runs one job of that duration at a time, like those of the other libraries.
+const JOB_MS = Number(process.env.JOB_MS ?? 0);
+const CONCURRENCY = JOB_MS > 0 ? 1 : 10;
 const TIMEOUT_MS = 2000; // After this time, another worker may take over an unfinished job.
 const READ_OPTIONS = ['COUNT', CONCURRENCY, 'BLOCK', 500, 'STREAMS', 'stream', '>'];
 
@@ -21,6 +23,11 @@ const connection = isPlain ? { ...addresses[0], db: Number(db) } : { sentinels: 
 const records = fs.openSync(recordFile, 'a');
 const record = (number) => void fs.writeSync(records, `${number}\n`);
 const log = (error) => console.error(error.message);
+
+async function runJob(number) {
+  record(number);
+  if (JOB_MS > 0) await sleep(JOB_MS);
+}
 
 async function retry(action) {
   for (;;) {
@@ -41,7 +48,7 @@ async function produce(add) {
   const lane = async () => {
     for (;;) {
       const pause = sleep((1000 * CONCURRENCY) / rate);
-      if (next === limit) limit = Number(fs.readFileSync(limitFile, 'utf8'));
+      if (next >= limit) limit = Number(fs.readFileSync(limitFile, 'utf8'));
       if (next < limit) {
         const number = next++;
         await retry(() => add(number));
@@ -59,11 +66,13 @@ async function consumeStream() {
   const redis = new Redis(connection).on('error', log);
   const consumer = `worker-${process.pid}`;
   const finish = async (entries) => {
-    for (const [, fields] of entries) record(fields[1]);
+    for (const [, fields] of entries) await runJob(fields[1]);
     if (entries.length > 0) await redis.xack('stream', 'group', ...entries.map(([id]) => id));
   };
   let claimedAt = 0;
-  for (;;) {
+  let isStopping = false;
+  process.on('SIGTERM', () => (isStopping = true));
+  while (!isStopping) {
     await retry(async () => {
       const reply = await redis.xreadgroup('GROUP', 'group', consumer, ...READ_OPTIONS);
       await finish(reply ? reply[0][1] : []);
@@ -73,17 +82,19 @@ async function consumeStream() {
       }
     });
   }
+  redis.disconnect();
 }
 
 if (kind === 'bullmq' && role === 'produce') {
   const queue = new Queue('jobs', { connection }).on('error', log);
   produce((number) => queue.add('job', { number }, { jobId: `job-${number}` }));
 } else if (kind === 'bullmq') {
-  // By default, BullMQ gives up on a job that has stalled twice. A plain connection is not meant to break, so it
-  // keeps the defaults.
+  // By default, BullMQ gives up on a job that has stalled twice. The sharding drill does not break its plain connection,
+  // so it keeps the defaults.
   const stalls = { lockDuration: TIMEOUT_MS, stalledInterval: TIMEOUT_MS, maxStalledCount: 100 };
-  const options = { connection, concurrency: CONCURRENCY, ...(isPlain ? {} : stalls) };
-  new Worker('jobs', async (job) => record(job.data.number), options).on('error', log);
+  const options = { connection, concurrency: CONCURRENCY, ...(isPlain && JOB_MS === 0 ? {} : stalls) };
+  const worker = new Worker('jobs', (job) => runJob(job.data.number), options).on('error', log);
+  process.on('SIGTERM', () => worker.close().then(() => process.exit()));
 } else if (role === 'produce') {
   const redis = new Redis(connection).on('error', log);
   produce((number) => redis.xadd('stream', '*', 'number', number));

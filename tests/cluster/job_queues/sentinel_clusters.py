@@ -7,10 +7,16 @@ from typing import Any
 
 from processes import FREE_PORTS, HOST, Node, NotReadyError, await_result
 from resp import Client
+from server_links import ServerLinks
 from systems import NODES, BeachDb, Cluster, call
 
 MASTER_NAME = "mymaster"
 FAILOVER_SECONDS = 120
+# A Sentinel may take a second to connect to a new primary. With a shorter timeout it then replaces that healthy primary
+# too, which loses jobs without any fault.
+DOWN_AFTER_MS = 2000
+# Valkey has one port for clients and servers, so its servers and Sentinels connect from an address of their own.
+VALKEY_SOURCE = "127.0.0.3"
 
 
 def ask_sentinel(port: int, subcommand: str) -> Any:
@@ -20,14 +26,23 @@ def ask_sentinel(port: int, subcommand: str) -> Any:
 
 class SentinelCluster(Cluster):
     sentinel_ports: list[int]
+    links: ServerLinks | None = None  # If this is set before the start, it relays the traffic between the servers.
 
     def fail_over(self) -> None:
-        """Kills the leader, restarts it once it has been replaced, and waits until the cluster is complete again."""
+        """Kills the leader, and replaces it."""
         old = self.leader()
         old.kill()
+        self.replace(old)
+
+    def replace(self, old: Node) -> None:
+        """Restarts a leader that has ended once it has a successor, and waits until the cluster is complete again."""
         port = await_result(lambda: self._announced_port(old), self.nodes, FAILOVER_SECONDS, pause=0.1)
         self._restart(old, port)
         await_result(self._find_leader, self.nodes, FAILOVER_SECONDS, pause=0.1)
+
+    def majority(self) -> list[Node]:
+        """Returns the processes of two of the three machines, including the leader."""
+        return [self.leader(), self.follower()]
 
     def _announced_port(self, dead: Node | None = None) -> int:
         """Returns the port of the live master on which all running Sentinels agree, or raises NotReadyError."""
@@ -49,6 +64,8 @@ class BeachDbWithSentinel(SentinelCluster, BeachDb):
         self.sentinel_ports = []
 
     def _start_node(self, port: int, directory_option: str, options: Sequence[str]) -> Node:
+        if self.links:
+            self.links.intercept(HOST, int(options[options.index("--peer-port") + 1]))
         self.sentinel_ports.append(next(FREE_PORTS))
         return super()._start_node(port, directory_option, [*options, "--sentinel-port", str(self.sentinel_ports[-1])])
 
@@ -64,10 +81,19 @@ class ValkeyWithSentinel(SentinelCluster):
 
     name = "Valkey"
 
+    def majority(self) -> list[Node]:
+        return [*super().majority(), *self.nodes[-2:]]
+
+    def promotions(self) -> int:
+        """Returns the number of replicas that the Sentinels have promoted."""
+        return sum(log.read_text().count("+promoted-slave") for log in self._directory.glob("Valkey-sentinel-*.log"))
+
     def _start_nodes(self) -> None:
         ports = [next(FREE_PORTS) for _ in range(NODES)]
         self.sentinel_ports = [next(FREE_PORTS) for _ in range(NODES)]
         for port in ports:
+            if self.links:
+                self.links.intercept(VALKEY_SOURCE, port)
             self._configure_server(port, ports[0])
             self._launch("server", port)
         # A Sentinel asks the primary for its replicas only at its start and then every ten seconds.
@@ -75,17 +101,20 @@ class ValkeyWithSentinel(SentinelCluster):
         for port in self.sentinel_ports:
             self._configure(
                 port,
+                f"sentinel announce-ip {HOST}",
                 f"sentinel monitor {MASTER_NAME} {HOST} {ports[0]} 2",
-                f"sentinel down-after-milliseconds {MASTER_NAME} 500",
+                f"sentinel down-after-milliseconds {MASTER_NAME} {DOWN_AFTER_MS}",
                 f"sentinel failover-timeout {MASTER_NAME} 3000",
             )
             self._launch("sentinel", port, "--sentinel")
 
     def _configure(self, port: int, *lines: str) -> None:
-        (self._directory / f"{port}.conf").write_text("\n".join([f"bind {HOST}", f"port {port}", *lines, ""]))
+        addresses = [f"bind {HOST}", f"port {port}", f"bind-source-addr {VALKEY_SOURCE}"]
+        (self._directory / f"{port}.conf").write_text("\n".join([*addresses, *lines, ""]))
 
     def _configure_server(self, port: int, primary: int) -> None:
         lines = ['save ""', "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0"]
+        lines += [f"replica-announce-ip {HOST}", "protected-mode no"]
         self._configure(port, *lines, *([] if port == primary else [f"replicaof {HOST} {primary}"]))
 
     def _launch(self, role: str, port: int, *options: str) -> None:
