@@ -43,8 +43,7 @@ SIM_TEST(FullDiskTest, EachRemovalHasItsUsualEffect) {
       "XCLAIM x g d 0 1\nXAUTOCLAIM x g e 0 0\nXGROUP DELCONSUMER x g e",
       "XDELEX x IDS 1 2\nXTRIM x MAXLEN 1\nXGROUP DESTROY x g",
       "MULTI\nLPOP ql\nZREM qz b\nDEL h\nEXEC",
-      R"lua(EVAL "redis.call('SPOP', 'qs') return redis.call('LPOP', 'ql')" 0)lua",
-      "SCRIPT LOAD return"};
+      R"lua(EVAL "redis.call('SPOP', 'qs') return redis.call('LPOP', 'ql')" 0)lua"};
   for (const std::uint64_t inline_elements : {128u, 0u}) {
     settings.inline_elements = inline_elements;
     for (const std::string& removal : removals) {
@@ -64,8 +63,8 @@ SIM_TEST(FullDiskTest, ARemovalAdmitsNoNewDataBesideIt) {
   ExhaustQuota(*this);
   const std::string before = Ask(kRead);
   for (const char* write :
-       {"MULTI\nLPOP ql\nSET to 1\nEXEC", "XGROUP CREATE x h 0",
-        R"lua(EVAL "redis.call('LPOP', 'ql') redis.call('RPUSH', 'to', 1)" 0)lua"})
+       {"MULTI\nLPOP ql\nSET to 1\nEXEC", "XGROUP CREATE x h 0", "SCRIPT LOAD return",
+        "EVAL return 0", R"lua(EVAL "redis.call('LPOP', 'ql') redis.call('RPUSH', 'to', 1)" 0)lua"})
     EXPECT_THAT(Ask(write), HasSubstr("-TRYAGAIN no space")) << write;
   EXPECT_EQ(Ask(kRead), before);
   EXPECT_THAT(Ask("LPOP ql\nSET to 1"), StartsWith(R"("a", -TRYAGAIN no space)"));

@@ -1,6 +1,8 @@
 // Implements EVAL, EVALSHA, their read-only forms and SCRIPT.
+#include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "base/try.h"
@@ -20,16 +22,12 @@ using scripts::Script;
 
 Error NoScript() { return InvalidArgument("NOSCRIPT No matching script. Please use EVAL."); }
 
-// Compiles and stores a script that the client has sent.
-Result<const Script*> AddScript(Call& call, ScriptCall& lua, std::string_view text, StoredBy by) {
+// Compiles a script that the client has sent.
+Result<const Script*> CompileScript(Call& call, ScriptCall& lua, std::string_view text) {
   RETURN_IF_ERROR(call.Spend(text.size()));
   const Digest digest = Digest::Of(text);
-  const Script* script = lua.interpreter().Find(digest);
-  if (script == nullptr) {
-    ASSIGN_OR_RETURN(script, lua.interpreter().Compile(digest, text, lua.limits()));
-  }
-  RETURN_IF_ERROR(StoreScript(call, digest, text, by));
-  return script;
+  if (const Script* script = lua.interpreter().Find(digest)) return script;
+  return lua.interpreter().Compile(digest, text, lua.limits());
 }
 
 // Returns a stored script. The database decides whether it exists, because the interpreter may
@@ -54,8 +52,15 @@ Status Eval(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t key_count, call.Integer(2));
   RETURN_IF_ERROR(CheckKeyCount(call, key_count));
   ScriptCall lua(call);
-  ASSIGN_OR_RETURN(const Script* script, AddScript(call, lua, call.args[1], StoredBy::kEval));
-  return RunScript(call, lua, *script, key_count);
+  ASSIGN_OR_RETURN(const Script* script, CompileScript(call, lua, call.args[1]));
+  const Digest digest = script->digest;
+  const std::size_t changes = call.writes().changes().size();
+  RETURN_IF_ERROR(RunScript(call, lua, *script, key_count));
+  // A script that drains a full disk may be stored there. One that adds data is refused anyway.
+  const auto stores = [](const Change& change) { return change.what != Change::What::kPublish; };
+  if (std::ranges::any_of(std::span(call.writes().changes()).subspan(changes), stores))
+    call.CountAsRemoval();
+  return StoreScript(call, digest, call.args[1], StoredBy::kEval);
 }
 
 Status EvalSha(Call& call) {
@@ -68,7 +73,8 @@ Status EvalSha(Call& call) {
 
 Status ScriptLoad(Call& call) {
   ScriptCall lua(call);
-  ASSIGN_OR_RETURN(const Script* script, AddScript(call, lua, call.args[2], StoredBy::kLoad));
+  ASSIGN_OR_RETURN(const Script* script, CompileScript(call, lua, call.args[2]));
+  RETURN_IF_ERROR(StoreScript(call, script->digest, call.args[2], StoredBy::kLoad));
   return Call::Replied(call.reply.Bytes(script->digest.view()));
 }
 

@@ -39,12 +39,6 @@ Result<std::optional<StoredBy>> FindStoredBy(Call& call, const Digest& digest) {
 
 RecentScripts& RecentScriptsOf(Call& call) { return ScriptRuntime::Of(call.shard()).recent(); }
 
-// A script that drains a full disk must be stored first, so its records count as a removal. Write
-// does not apply max-value-size, which is a limit for the values of clients.
-Status PutScriptRecord(Call& call, std::string_view key, std::string_view value) {
-  return call.Write({.key = key, .value = value, .purpose = Change::Purpose::kRemoval});
-}
-
 // Evicts the script of a slot and returns true, unless that script was recently used.
 Result<bool> FreeSlot(Call& call, std::string_view slot_key) {
   ASSIGN_OR_RETURN(const Found held, call.Find(slot_key));
@@ -67,8 +61,8 @@ Status TakeSlot(Call& call, const Digest& digest) {
     slot = (slot + 1) % kEvalScriptsMax;
     ASSIGN_OR_RETURN(const bool is_free, FreeSlot(call, slot_key));
     if (!is_free) continue;
-    RETURN_IF_ERROR(PutScriptRecord(call, slot_key, digest.view()));
-    return PutScriptRecord(call, kNextSlotKey, std::to_string(slot));
+    RETURN_IF_ERROR(call.Put(slot_key, {digest.view()}));
+    return call.Put(kNextSlotKey, {std::to_string(slot)});
   }
 }
 
@@ -99,9 +93,11 @@ Status StoreScript(Call& call, const Digest& digest, std::string_view text, Stor
     RecentScriptsOf(call).NoteUse(digest);
     if (before) return OkStatus();
   }
-  if (!before) RETURN_IF_ERROR(PutScriptRecord(call, ScriptKey(kTextRecord, digest).view(), text));
+  // Write does not apply max-value-size, which is a limit for the values of clients.
+  if (!before)
+    RETURN_IF_ERROR(call.Write({Change::What::kPut, ScriptKey(kTextRecord, digest).view(), text}));
   const char kind = static_cast<char>(by);
-  return PutScriptRecord(call, ScriptKey(kKindRecord, digest).view(), {&kind, 1});
+  return call.Put(ScriptKey(kKindRecord, digest).view(), {{&kind, 1}});
 }
 
 Status DeleteAllScripts(Call& call) {
