@@ -295,7 +295,10 @@ bool Connection::NoteRequestOfWorker() {
   const service::Arguments args = loop_.request.args;
   const bool asks_for_job =
       receipts_ && receipts_->OnRequest(*spec, args, session_.database(), unparsed());
-  const bool pops = spec->has(service::kPops);
+  const std::size_t key = spec->KeysOf(args).Front();
+  const bool pops = spec->has(service::kPops) ||
+                    (spec->has(service::kScripting) && loop_.now >= loop_.holds_scripts_at &&
+                     key != 0 && service_.jobs.options.Get()->queues.Matches(args[key]));
   // A stop must not hold another request of a worker, which may need it to start its job.
   bool holds = loop_.holds_pops && (asks_for_job || (pops && !has_receipts()));
   // A client that never lets its requests confirm must not fill the memory with tickets.

@@ -71,6 +71,8 @@ struct LoopState : service::DispatchLoop {
   explicit LoopState(service::Service& service) : confirmer(service, *this) {}
 
   Confirmer confirmer;
+  // From this time on, a stop also holds the scripts on job queues that may not take jobs.
+  std::uint64_t holds_scripts_at = service::kForever;
   service::RecentFailure stall;         // The loop has stood still, so clients may have given up.
   std::uint64_t invalidation_work = 0;  // the work units that encoding invalidations has taken
   protocol::Request request;

@@ -69,6 +69,7 @@ void Reactor::SweepSoon() {
 void Reactor::HoldPops() {
   Post([this] {
     loop_.holds_pops = true;
+    loop_.holds_scripts_at = loop_.now + service::kSecond;
     sweep_at_ = loop_.now;
   });
 }
@@ -197,9 +198,9 @@ void Reactor::Sweep() {
 
 std::uint64_t Reactor::StopDelay() const {
   const auto has_receipts = [](const auto& entry) { return entry.second.has_receipts(); };
-  // The last pops and their confirmations get a second to commit.
+  // The last scripts get a second to run, and their confirmations get one to commit.
   if (!loop_.confirmer.idle() || std::ranges::any_of(connections_, has_receipts))
-    return (OpenReceipts::kStopHoldSeconds + 1) * service::kSecond;
+    return (OpenReceipts::kStopHoldSeconds + 2) * service::kSecond;
   const auto delays_stop = [](const auto& entry) { return entry.second.DelaysStop(); };
   return std::ranges::any_of(connections_, delays_stop) ? service::kSecond : 0;
 }

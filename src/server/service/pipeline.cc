@@ -183,7 +183,8 @@ void Pipeline::Clear() {
   reads = {};
   routing = {};
   evaluation = {};
-  outcome = {};
+  clear(outcome.tickets);
+  outcome = {.tickets = std::move(outcome.tickets)};
   Account();
 }
 

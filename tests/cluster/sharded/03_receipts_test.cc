@@ -282,6 +282,19 @@ RECEIPT_TEST(ACloseIsIgnoredAfterTheLossOfAMember) {
   EXPECT_EQ(StatusOf(leader, shard).term, term);
 }
 
+// redis-py closes a connection right after a pop if its node is no longer the master.
+RECEIPT_TEST(ACloseConfirmsAJobThatWasPoppedAfterTheMemberHadReturned) {
+  FormWithLedger();
+  const int restarted = Forwarder();
+  Crash(restarted);
+  Start(restarted);
+  Pass(1500);
+  auto worker = std::make_unique<RespClient>(Connect(restarted));
+  ledger->AllowConfirmation(TakeJob(*worker, queue));
+  worker.reset();
+  AwaitConfirmed(1);
+}
+
 // Without shards, the split is the one that turns sharding on.
 RECEIPT_TEST(ReceiptsSurviveASplitAndAMove) {
   settings.job_queues_hold = 60 * kSecond;

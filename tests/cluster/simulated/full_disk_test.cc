@@ -21,8 +21,9 @@ CLUSTER_TEST(FullDiskTest, EveryMemberAppliesRemovalsAndReceiptsWithoutItsReserv
     EXPECT_THAT(Ask(i, "BEACH.FLUSH"), StartsWith("-"));
   }
   EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("TRYAGAIN no space"));
-  // After that refusal, the close of the connection does not confirm the pop.
   EXPECT_EQ(Ask(1, "BLPOP q 0"), R"(["q" "a"])");
+  // After this refusal, the close of the connection does not confirm the pop.
+  EXPECT_THAT(Ask(0, "SET a 1"), HasSubstr("TRYAGAIN no space"));
   EXPECT_EQ(Ask(2, "RPOPLPUSH q to\nLREM q 0 c\nHDEL h a\nDEL to"), R"("e", 1, 1, 1)");
   for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "LRANGE q 0 -1\nHLEN h"), R"(["b" "d"], 1)");
   Pass(25'000);

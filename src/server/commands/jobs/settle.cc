@@ -1,5 +1,6 @@
 // Implements BEACH.CONFIRM and BEACH.RETURN, with which the server ends receipts. Both skip a
 // receipt that no longer exists, so each receipt ends once, however often they are repeated.
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -28,15 +29,27 @@ Result<std::string> ReceiptKeyAt(const Call& call, std::size_t i) {
   return types::ReceiptKey(call.command.database, number);
 }
 
-Status ConfirmReceipts(Call& call) {
+// Returns the lowest number that a close may confirm. A recent failure may have made workers drop
+// the jobs that they had. It concerns later pops only while a node is still missing.
+std::uint64_t FirstTrustedClose(const Call& call) {
   const Shard& shard = call.shard();
-  if (call.Is(2, "closed") && shard.recent_failure.IsWithin(shard.job_options.Get()->hold_seconds,
-                                                            call.service.clock.MonotonicNanos()))
-    return call.ReplyOk();
+  if (!shard.recent_failure.IsWithin(shard.job_options.Get()->hold_seconds,
+                                     call.service.clock.MonotonicNanos()))
+    return 0;
+  const bool is_complete =
+      call.service.cluster == nullptr ||
+      std::ranges::all_of(call.service.cluster->status()->members, &cluster::MemberStatus::live);
+  return is_complete ? shard.recent_failure.first_later_receipt() : UINT64_MAX;
+}
+
+Status ConfirmReceipts(Call& call) {
+  const std::string first_trusted =
+      types::ReceiptKey(call.command.database, call.Is(2, "closed") ? FirstTrustedClose(call) : 0);
   std::uint32_t confirmed = 0;
   std::uint32_t late = 0;
   for (std::size_t i = 3; i < call.args.size(); ++i) {
     ASSIGN_OR_RETURN(const std::string key, ReceiptKeyAt(call, i));
+    if (key < first_trusted) continue;
     ASSIGN_OR_RETURN(const Found receipt, call.InspectKey(key));
     ++(receipt ? confirmed : late);
     if (receipt) RETURN_IF_ERROR(call.Delete(key));

@@ -20,11 +20,20 @@ namespace beachdb::service {
 // drops the job and closes its connections cleanly, so a close proves nothing for some time.
 class RecentFailure {
  public:
-  void Note(std::uint64_t now) { after_ = now + 1; }
+  void Note(std::uint64_t now) {
+    after_ = now + 1;
+    first_later_receipt_ = UINT64_MAX;
+  }
   bool IsWithin(std::uint32_t seconds, std::uint64_t now) const;
+  // A sequencer notes the number of each new receipt, to tell those that follow the failure.
+  void NoteReceipt(std::uint64_t number) {
+    if (first_later_receipt_ == UINT64_MAX) first_later_receipt_ = number;
+  }
+  std::uint64_t first_later_receipt() const { return first_later_receipt_; }
 
  private:
   RelaxedAtomic after_;  // in monotonic nanoseconds, or 0 before the first failure
+  RelaxedAtomic first_later_receipt_ = UINT64_MAX;
 };
 
 // Counts the returned receipts of each queue. To stay within kBytesMax, it forgets the queues whose

@@ -51,7 +51,9 @@ Refusals TreatRefusals(Service& service, const Pipeline& pipeline, std::size_t f
     const bool is_unknown = error.starts_with(kUnknownOutcome);
     if (!is_unknown && !error.starts_with(kNotApplied)) continue;
     const bool pushes = NoteRefusedCommand(service, pipeline, i);
-    if (pushes || !error.starts_with("TRYAGAIN no space")) refusals.may_drop_jobs = true;
+    // A scheduler's refused script has taken nothing, and its connection may serve workers too.
+    const bool passes_job_on = pushes && !pipeline.commands()[i].spec->has(kScripting);
+    if (passes_job_on || !error.starts_with("TRYAGAIN no space")) refusals.may_drop_jobs = true;
     if (!rewrites || refusals.closes) continue;
     if (is_unknown) {
       refusals.closes = true;

@@ -112,6 +112,7 @@ Status TakenJobs::WriteReceipt() {
     ASSIGN_OR_RETURN(number, types::DecodeLastReceipt(last->bytes));
   }
   ++number;
+  call_.shard().recent_failure.NoteReceipt(number);
   RETURN_IF_ERROR(call_.Write({.key = types::kLastReceiptKey,
                                .value = types::EncodeLastReceipt(number),
                                .is_metadata = true,
