@@ -42,8 +42,8 @@ void NodeJobs::NoteUnmatched(std::string_view client_key) {
       return;
   }
   logger_.Info(fmt::format(
-      "a blocking pop uses the key '{}', which gets no receipts: add it to job-queues if its "
-      "library needs them",
+      "a blocking pop uses the key '{0}', which gets no receipts: if its library needs them, add "
+      "key:{0} to job-queues, or celery:{0} for a queue of Celery",
       EscapeBytes(client_key)));
 }
 
