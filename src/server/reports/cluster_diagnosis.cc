@@ -218,9 +218,10 @@ class ClusterDiagnoser {
     const std::string digests = Disagreement(
         [](const cluster::NodeReport& report) { return IdText(report.config_digest); });
     if (!digests.empty()) {
-      Add("The members have different users or request limits (config digest {}), so a request may "
+      Add("The members have different users or request limits, or different job-queues (config "
+          "digest {}), so a request may "
           "be treated differently after a failover. Give all nodes the same users-file, "
-          "password-hash and limits, and reload them with SIGHUP.",
+          "password-hash, limits and options of job queues, and reload them with SIGHUP.",
           digests);
     }
   }

@@ -131,6 +131,10 @@ Status StoredOptions::Load() {
     const std::string value(record.value());
     const Setting& setting = SettingNamed(*name);
     if (service.cluster != nullptr && OptionValue{setting.name, value}.is_valid()) {
+      if (const std::string before = Get(setting); before != value) {
+        service.logger.Info(fmt::format("{} is '{}' instead of '{}', as stored by CONFIG SET",
+                                        *name, EscapeBytes(value), EscapeBytes(before)));
+      }
       Exchange(Source::kCluster, setting, value);
     } else if (value != Get(setting)) {
       service.logger.Warning(

@@ -32,6 +32,17 @@ CLUSTER_TEST(JobOptionsTest, StoredValuesSurviveAFailoverARestartAndAReload) {
   for (int i = 0; i < 3; ++i) AwaitJobQueues(*this, i, "");
 }
 
+CLUSTER_TEST(JobOptionsTest, TheStatusReportsNodesThatDisagree) {
+  Form(3);
+  ReloadJobQueues(*this, 1, "huey");
+  Pass(1000);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), HasSubstr("different job-queues"));
+  EXPECT_EQ(Ask(0, "CONFIG SET job-queues rq"), "OK");
+  Pass(1000);
+  EXPECT_THAT(Ask(0, "BEACH.CLUSTER STATUS"), testing::Not(HasSubstr("different job-queues")));
+  EXPECT_THAT(node(1).logged, HasSubstr("job-queues is 'rq' instead of 'huey'"));
+}
+
 CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
   Form(3);
   const int behind = LeaveAFollowerBehind(*this);

@@ -15,6 +15,21 @@
 #include "service/notify/tracking.h"
 
 namespace beachdb::cluster {
+namespace {
+
+// Hashes the options on which all members must agree. Release 0.4.0 does not know job-queues.
+std::uint64_t ConfigDigestOf(const service::Service& service) {
+  std::string options =
+      Encode(service.users.digest(), std::uint64_t{service.settings.max_value_size},
+             std::uint64_t{service.settings.max_request_size});
+  if (service.jobs.options.is_on() && service.shard().log.allows_receipts()) {
+    const auto jobs = service.jobs.options.Get();
+    options += Encode(jobs->queues.patterns(), jobs->hold_seconds, jobs->trusts_close);
+  }
+  return crc32c::Value(options);
+}
+
+}  // namespace
 
 // ---- starting -----------------------------------------------------------------------------------
 
@@ -264,9 +279,7 @@ NodeReport RaftLoop::Report() const {
           .leader = group.state().leader,
           .last_index = group.log().last_index(),
           .applied_index = applied,
-          .config_digest = crc32c::Value(Encode(service.users.digest(),
-                                                std::uint64_t{service.settings.max_value_size},
-                                                std::uint64_t{service.settings.max_request_size})),
+          .config_digest = ConfigDigestOf(service),
           .low_on_space = shared.loop.low_on_space,
           .diverged = shared.loop.diverged,
           .stopping = shared.handing_over,
