@@ -290,6 +290,7 @@ void Connection::SetPausedUntil(std::uint64_t until) {
 // ---- workers of job queues ----------------------------------------------------------------------
 
 bool Connection::NoteRequestOfWorker() {
+  if (receipts_) receipts_->NoteStartOfJob(loop_.request.args);
   const service::CommandSpec* const spec = session_.WouldRun(loop_.request);
   if (spec == nullptr) return false;
   const service::Arguments args = loop_.request.args;

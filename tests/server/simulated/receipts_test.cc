@@ -238,6 +238,19 @@ SIM_TEST(ReceiptsTest, ACloseConfirmsOnlyIfItIsCleanAndTrusted) {
   EXPECT_EQ(Ask("LLEN q"), "2");
 }
 
+SIM_TEST(ReceiptsTest, ACloseConfirmsAJobOfRqOnlyIfItWasStarted) {
+  Ask("CONFIG SET job-queues rq\nRPUSH rq:queue:a first started second dropped");
+  for (const bool starts_last : {true, false}) {
+    RespClient worker = Connect();
+    for (const bool starts : {true, starts_last}) {
+      worker.Ask("BLPOP rq:queue:a 1");
+      worker.Ask(starts ? "MULTI\nZADD rq:wip:a 1 job\nEXEC" : "HGETALL rq:job:dropped");
+    }
+  }
+  Pass(kUntilReturnMs);
+  EXPECT_EQ(Ask("LRANGE rq:queue:a 0 -1"), R"(["dropped"])");
+}
+
 SIM_TEST(ReceiptsTest, AClientThatGivesUpOnALaterRequestConfirmsNothing) {
   UseJobQueues(*this);
   Ask("RPUSH q a");

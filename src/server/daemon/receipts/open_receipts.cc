@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "protocol/words.h"
 #include "service/keyspace.h"
 #include "service/time_units.h"
 
@@ -24,6 +25,7 @@ void OpenReceipts::Add(ReceiptTicket ticket, std::size_t unsent) {
     script_queue_ = ticket.queue;
   }
   trusts_close_ = ticket.trusts_close;
+  has_started_rq_job_ = false;
   overlapped_.push_back({std::move(ticket), loop_.now, written_ + unsent, jobs_.refused_pushes});
   bytes_ += BytesOf(overlapped_.back());
   jobs_.open.Add();
@@ -95,6 +97,11 @@ void OpenReceipts::ConfirmGroup(std::string_view group) {
 
 // ---- time and closes ----------------------------------------------------------------------------
 
+void OpenReceipts::NoteStartOfJob(service::Arguments args) {
+  if (args.size() > 1 && args[1].starts_with("rq:wip:") && protocol::Is(args[0], "zadd"))
+    has_started_rq_job_ = true;
+}
+
 void OpenReceipts::OnCleanClose(Client client) {
   closed_at_ = loop_.now;
   BeforeRead();
@@ -135,7 +142,10 @@ void OpenReceipts::ConfirmHeld() {
 void OpenReceipts::ConfirmClosed() {
   const bool was_reset = !stream_.SilentNanos();
   RemoveIf([&](const Entry& entry) {
-    const bool confirms = !was_reset && entry.read_before && entry.ticket.trusts_close &&
+    // SIGTERM interrupts RQ at any point outside a job, so the manner of its close says nothing.
+    const bool is_rq = service::ClientKey(entry.ticket.queue).starts_with("rq:queue:");
+    const bool has_job = is_rq ? has_started_rq_job_ : !was_reset;
+    const bool confirms = has_job && entry.read_before && entry.ticket.trusts_close &&
                           !jobs_.refused_write.IsWithin(entry.ticket.hold_seconds, loop_.now);
     End(entry, confirms ? std::optional(Confirmer::Evidence::kClosed) : std::nullopt);
     return true;

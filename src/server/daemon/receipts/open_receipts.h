@@ -5,6 +5,7 @@
 //   script on the key, QUIT
 //   The hold time passes.      TCP has acknowledged the reply, and has just heard from the peer.
 //   The client closes.         TCP had acknowledged the reply, and no reset follows in a second.
+//                              RQ must instead have registered the job as started.
 //
 // A receipt that is forgotten, or destroyed with its connection, returns to its queue by itself.
 //
@@ -54,6 +55,8 @@ class OpenReceipts {
   // REQUIRES: `args` fits the command's arity.
   bool OnRequest(const service::CommandSpec& spec, service::Arguments args, int database,
                  std::size_t unparsed);
+  // Notes whether the request, which may be in a transaction, starts a job of RQ.
+  void NoteStartOfJob(service::Arguments args);
   void OnCleanClose(Client client);
   // Applies the rules that depend on time, and returns whether a receipt has ended. Call it at
   // least once a second.
@@ -100,7 +103,8 @@ class OpenReceipts {
   std::size_t bytes_ = 0;
   std::optional<std::uint64_t> closed_at_;
   bool is_probing_ = false;
-  bool trusts_close_ = false;  // as the latest ticket says
+  bool has_started_rq_job_ = false;  // since the latest receipt
+  bool trusts_close_ = false;        // as the latest ticket says
 };
 
 }  // namespace beachdb::server
