@@ -108,13 +108,15 @@ def rolling_restart(trial: Trial) -> None:
 def redeployment(trial: Trial) -> None:
     cluster = trial.start_cluster()
     workload = trial.start_clients(cluster, cluster.sentinel_ports)
-    # A close confirms no receipt for ten seconds after the cluster's first election. These jobs take that long.
-    workload.await_progress(jobs=200)
     for _ in range(trial.rounds):
         with workload.fault("redeployment"):
             workload.redeploy()
     trial.finish(cluster, workload)
-    expect("the number of returned receipts", sum(_returned_receipts(trial, node) for node in cluster.nodes), 0)
+    if rq := workload.queues.get("rq"):
+        expect("the jobs of RQ that ran twice", [job for job, runs in rq.processed.items() if runs > 1], [])
+    # RQ drops a job if SIGTERM arrives just after its pop, so that receipt must return.
+    logs = "".join(node.directory.with_suffix(".log").read_text() for node in cluster.nodes)
+    expect("the queues to which jobs returned", re.findall(r"unconfirmed receipts? to '(?!rq:)(.*)'", logs), [])
 
 
 def _take_down(nodes: list[Node]) -> None:
