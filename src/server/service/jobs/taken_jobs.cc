@@ -104,7 +104,7 @@ Status TakenJobs::WriteReceipt() {
   bytes_left -= receipt_.size();
   call_.OnRollback([&bytes_left, size = receipt_.size()] { bytes_left += size; });
   // A disk can be full before any measurement shows it. It must then refuse a scheduler too.
-  const auto purpose = taker() == ReceiptTicket::Taker::kScheduler ? Change::Purpose::kNewData
+  const auto purpose = taker() == ReceiptTicket::Taker::kScheduler ? Change::Purpose::kPush
                                                                    : Change::Purpose::kReceipt;
   ASSIGN_OR_RETURN(const Found last, call_.Find(types::kLastReceiptKey));
   std::uint64_t number = 0;
