@@ -77,6 +77,6 @@ check "nothing is of the user who built it" "root/root" \
   "$(dpkg-deb --contents "$(package beachdb-tools)" | awk '{ print $2 }' | sort -u)"
 check "a manual page knows its program" yes \
   "$(dpkg-deb --fsys-tarfile "$(package beachdb-tools)" | tar -xO ./usr/share/man/man1/beach.1.gz |
-    gunzip | grep -q '^beach .- read, write and inspect a BeachDB database' && echo yes)"
+    gunzip | grep '^beach .- read, write and inspect a BeachDB database' > /dev/null && echo yes)"
 
 [ "$failures" -eq 0 ] || exit 1
