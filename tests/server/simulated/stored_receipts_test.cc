@@ -11,7 +11,7 @@ namespace {
 
 using testing::MatchesRegex;
 
-// Runs the commands as one pipeline, whose receipts nobody confirms.
+// Runs the commands as one pipeline, and leaves their receipts unconfirmed.
 void LeaveReceipts(SimServer& sim, const std::string& commands) {
   sim.settings.job_queues = "q*";
   sim.settings.job_queues_trust_close = 0;

@@ -45,7 +45,7 @@ class DispatchLoop {
   cluster::NodeId self_ = 0;
 };
 
-// What the finished runs mean for the connection's receipts. The connection resets these fields.
+// Passes the tickets and refusals of finished runs to the connection, which resets these fields.
 struct ReceiptNews {
   std::vector<ReceiptTicket> replied;   // Their replies have been queued.
   std::vector<ReceiptTicket> unwanted;  // The client has turned its replies off.
