@@ -17,6 +17,7 @@
 #include "raft_store/missing_files.h"
 #include "raft_store/set_aside.h"
 #include "replication/cluster_node.h"
+#include "replication/shards/replica_pools.h"
 #include "service/notify/key_events.h"
 #include "service/session/downloads.h"
 #include "service/status/relaxed_atomic.h"
@@ -92,6 +93,10 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
 
 Server::Server(service::Settings& settings, ServerContext context)
     : context_(std::move(context)),
+      pools_(settings.cluster == service::kClusterOff
+                 ? nullptr
+                 : std::make_unique<cluster::ReplicaPools>(context_.network, Logger(context_.sink),
+                                                           context_.processors)),
       node_(settings.cluster == service::kClusterOff
                 ? nullptr
                 : std::make_unique<cluster::ClusterNode>(context_.environment.clock())),
@@ -233,6 +238,7 @@ Status Server::StartSharding() {
   sharding::ShardingContext context{
       .service = service_,
       .network = context_.network,
+      .pools = *pools_,
       .root = *node_,
       .sink = context_.sink,
       .ttl_clock = context_.ttl_clock,

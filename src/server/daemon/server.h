@@ -40,7 +40,8 @@
 
 namespace beachdb::cluster {
 class ClusterNode;
-}
+struct ReplicaPools;
+}  // namespace beachdb::cluster
 
 namespace beachdb::sharding {
 class ShardedNode;
@@ -67,6 +68,7 @@ struct ServerContext {
   Clock* ttl_clock = nullptr;   // Lets tests control the cluster's time apart from all timeouts.
   StoreOpener open_store = {};  // Lets tests supply the store of the archive and of backups.
   std::function<void(std::string_view)> on_hazard = {};  // see Service::NoteHazard
+  std::size_t processors = 1;  // sets the number of threads that the replicas share
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.
@@ -145,7 +147,8 @@ class Server final : private service::Host {
   Workers& WorkersFor(service::Route route) { return *workers_[static_cast<std::size_t>(route)]; }
 
   const ServerContext context_;
-  const std::unique_ptr<cluster::ClusterNode> node_;  // null on a standalone server
+  const std::unique_ptr<cluster::ReplicaPools> pools_;  // null on a standalone server
+  const std::unique_ptr<cluster::ClusterNode> node_;    // null on a standalone server
   service::Service service_;
   service::Shard& shard_ = service_.shard();
   service::ShardRouters routers_{service_.memory};

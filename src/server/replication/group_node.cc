@@ -52,16 +52,34 @@ void GroupNode::CreateSequencer(AppliedState applied) {
   sequencer_ = std::make_unique<ReplicatedSequencer>(*context_, std::move(applied));
 }
 
-Status GroupNode::StartThreads(NodeCallbacks callbacks, std::function<void()> run_loop) {
+Status GroupNode::StartHelpers(NodeCallbacks callbacks) {
   context_->callbacks = std::move(callbacks);
   shared_.sequencer_inbox.SetWake(context_->callbacks.wake_sequencer);
   RETURN_IF_ERROR(sequencer_->Start());
   archive_source_ = std::make_unique<RaftLogSource>(*context_);
+  return OkStatus();
+}
+
+Status GroupNode::StartThreads(NodeCallbacks callbacks, std::function<void()> run_loop) {
+  RETURN_IF_ERROR(StartHelpers(std::move(callbacks)));
   const auto run = [this, body = std::move(run_loop)] {
     body();
     archive_source_->Cancel();
   };
   ASSIGN_OR_RETURN(thread_, context_->network.Start("beachd-raft", run));
+  return OkStatus();
+}
+
+Status GroupNode::StartInPool(NodeCallbacks callbacks, net::TaskPool& pool,
+                              net::PoolTask::Step step_loop) {
+  RETURN_IF_ERROR(StartHelpers(std::move(callbacks)));
+  task_.emplace(pool, [this, step = std::move(step_loop)] {
+    const std::uint64_t due_at = step();
+    if (shared_.failed) archive_source_->Cancel();
+    return due_at;
+  });
+  shared_.loop_inbox.SetWake([this] { task_->Wake(); });
+  task_->Wake();
   return OkStatus();
 }
 
@@ -103,6 +121,10 @@ void GroupNode::JoinLoop() {
   shared_.stopping = true;
   shared_.loop_inbox.Notify();
   thread_.reset();
+  if (task_) {
+    task_->Stop();
+    archive_source_->Cancel();
+  }
   shared_.sequencer_inbox.SetWake(nullptr);
 }
 

@@ -13,6 +13,7 @@
 
 #include "archive/log_source.h"
 #include "base/mutex.h"
+#include "net/task_pool.h"
 #include "raft_store/member_directory.h"
 #include "replication/health/node_status.h"
 #include "replication/node_context.h"
@@ -87,17 +88,22 @@ class GroupNode : public LogView, public ClusterControl {
   void CreateSequencer(AppliedState applied);
   // Starts the sequencer's helpers, and a thread that calls `run_loop`.
   Status StartThreads(NodeCallbacks callbacks, std::function<void()> run_loop);
+  // Works like StartThreads, but runs the loop as a task of `pool`, which the loop's inbox wakes.
+  Status StartInPool(NodeCallbacks callbacks, net::TaskPool& pool, net::PoolTask::Step step_loop);
   void JoinLoop();
   void CloseSequencer();
 
  private:
+  Status StartHelpers(NodeCallbacks callbacks);
+
   SharedState shared_;
   std::optional<NodeContext> context_;
   std::optional<NodeStatus> node_status_;
   std::unique_ptr<RaftLogSource> archive_source_;
   std::unique_ptr<ReplicatedSequencer> sequencer_;
-  std::unique_ptr<net::Thread> thread_;
-  std::uint64_t handed_term_ = 0;  // is 0 unless the node led when the handover began
+  std::unique_ptr<net::Thread> thread_;  // runs the loop of the root
+  std::optional<net::PoolTask> task_;    // runs the loop of a replica
+  std::uint64_t handed_term_ = 0;        // is 0 unless the node led when the handover began
   std::uint64_t hand_over_deadline_ = 0;
 
   Mutex mu_;

@@ -14,6 +14,7 @@
 namespace beachdb::cluster {
 
 class SharedLinks;
+struct ReplicaPools;
 
 using service::kMillisecond;
 using service::kSecond;
@@ -67,8 +68,9 @@ struct NodeContext {
   std::uint32_t version = kProtocolVersion;  // see NodeOptions::version
   NodeCallbacks callbacks = {};
   Logger logger = service.logger;  // In a replica, it names the shard in each line.
-  // These two fields are set only in a shard's replica.
+  // These fields are set only in a shard's replica.
   SharedLinks* links = nullptr;
+  ReplicaPools* pools = nullptr;
   std::uint64_t generation = 0;  // see Member::generation
 };
 

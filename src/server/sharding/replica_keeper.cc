@@ -228,7 +228,8 @@ Result<std::unique_ptr<cluster::Replica>> ReplicaKeeper::OpenDirectory(ShardNumb
                                                                        bool is_new) {
   const Shares shares = SharesForAnother();
   return cluster::Replica::Open(context_.service, context_.network, context_.root.links(),
-                                {.shard = shard,
+                                {.pools = &context_.pools,
+                                 .shard = shard,
                                  .generation = generation,
                                  .cluster = context_.root.status()->cluster,
                                  .node = directories_.file().node,

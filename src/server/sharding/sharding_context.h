@@ -47,6 +47,7 @@ struct ShardingContext {
 
   service::Service& service;
   net::Network& network;
+  cluster::ReplicaPools& pools;
   cluster::ClusterNode& root;
   Logger::Sink sink;
   Clock* ttl_clock = nullptr;                         // see NodeOptions

@@ -11,6 +11,7 @@
 #include "raft_store/replica_directory.h"
 #include "replication/membership/first_start.h"
 #include "replication/shards/replica_loop.h"
+#include "replication/shards/replica_pools.h"
 
 namespace beachdb::cluster {
 
@@ -21,6 +22,7 @@ Replica::Replica(SharedLinks& links, ReplicaOptions options)
 
 Result<std::unique_ptr<Replica>> Replica::Open(service::Service& service, net::Network& network,
                                                SharedLinks& links, ReplicaOptions options) {
+  RETURN_IF_ERROR(options.pools->Start());
   std::unique_ptr<Replica> replica(new Replica(links, std::move(options)));
   RETURN_IF_ERROR(replica->OpenGroup(service, network));
   return replica;
@@ -65,6 +67,7 @@ Status Replica::OpenGroup(service::Service& service, net::Network& network) {
               .version = options_.version,
               .logger = Logger(log),
               .links = &links_,
+              .pools = options_.pools,
               .generation = options_.generation});
 
   ASSIGN_OR_RETURN(NodeIdentity identity, ReadIdentity(shard_->db.fs()));
@@ -99,7 +102,8 @@ Status Replica::Start(NodeCallbacks callbacks) {
         "this replica is damaged, and the shard will replace it: " + cause.message());
     if (context().callbacks.on_change) context().callbacks.on_change();
   };
-  RETURN_IF_ERROR(StartThreads(std::move(callbacks), [this] { loop_->Run(); }));
+  RETURN_IF_ERROR(
+      StartInPool(std::move(callbacks), pools().raft_loops, [this] { return loop_->Step(); }));
   links_.AttachReplica(options_.shard, options_.generation,
                        [this](LinkEvent event) { Receive(std::move(event)); });
   is_attached_ = true;

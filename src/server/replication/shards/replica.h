@@ -1,7 +1,7 @@
-// One replica of a shard: a Raft group with its own directory, database, log and threads, which
-// uses the root's links. Its owner calls Open, Start, HandOver (only for a graceful stop), Stop and
-// Close, in that order and on one thread. It then waits until no other thread holds shard(), and
-// destroys the replica. The other functions are thread-safe, and may be called at any time.
+// One replica of a shard: a Raft group with its own directory, database and log. It uses the
+// node's links and pools. Its owner calls Open, Start, HandOver (only for a graceful stop), Stop
+// and Close, in that order and on one thread. It then waits until no other thread holds shard(),
+// and destroys the replica. The other functions are thread-safe, and may be called at any time.
 //
 // ready() and Available() describe only this replica. A node's readiness depends on its observers.
 #pragma once
@@ -22,6 +22,7 @@ namespace beachdb::cluster {
 class ReplicaLoop;
 
 struct ReplicaOptions {
+  ReplicaPools* pools = nullptr;
   ShardNumber shard = 0;
   std::uint64_t generation = 0;
   ClusterId cluster = 0;
@@ -56,6 +57,7 @@ class Replica final : public GroupNode {
 
   // The owner sets the shard's queue before Start.
   const std::shared_ptr<service::Shard>& shard() const { return shard_; }
+  ReplicaPools& pools() const { return *options_.pools; }
   std::uint64_t generation() const { return options_.generation; }
 
   // Returns the fields that Raft knows. The others are `bytes`, `keys`, `commands_per_second`,

@@ -5,49 +5,55 @@
 #include <variant>
 
 #include "base/try.h"
-#include "replication/health/watchdog.h"
+#include "net/task_pool.h"
 
 namespace beachdb::cluster {
-
-ReplicaLoop::~ReplicaLoop() { context_.shared.loop_inbox.SetWake(nullptr); }
 
 Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& security) {
   context_.shared.loop.diverged = identity_.get().diverged;
   if (identity_.get().diverged) context_.shard.serves_reads = false;
   PeerIdentity self = context_.links->self();
   self.group.group = context_.shard.number;
-  ASSIGN_OR_RETURN(poller_, context_.network.NewPoller());
   ASSIGN_OR_RETURN(
       raft_, RaftLoop::Open({context_, *this, status_, identity_, links_, peers_, self, security},
                             applied));
   links_.SetMembers(raft_->group().members());
   feed_.emplace(context_, raft_->group().log());
   reads_.emplace(context_);
-  context_.shared.loop_inbox.SetWake([this] { poller_->Wake(); });
   raft_->Refresh();
   return OkStatus();
 }
 
-void ReplicaLoop::Run() {
-  SharedState& shared = context_.shared;
-  Watchdog watchdog(context_, status_);
-  if (const Status started = watchdog.Start(); !started.ok()) return context_.Fail(started.error());
+std::uint64_t ReplicaLoop::Step() {
+  if (!has_ended()) std::exchange(has_begun_, true) ? Iterate() : Begin();
+  if (has_ended()) {
+    watchdog_.reset();
+    return net::PoolTask::kNever;
+  }
+  const std::uint64_t nanos = raft_->PlanSleep();
+  if (nanos == 0 || !context_.shared.loop_inbox.PrepareToSleep()) return net::PoolTask::kAtOnce;
+  return context_.Now() + nanos;
+}
+
+void ReplicaLoop::Begin() {
+  if (const Status started = watchdog_.emplace(context_, status_).Start(); !started.ok())
+    return context_.Fail(started.error());
   raft_->group().core().CampaignIfAlone();
   raft_->group().Drain();
-  while (!shared.stopping && !shared.failed) {
-    const std::uint64_t nanos = raft_->PlanSleep();
-    poller_->AwaitWake(nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
-    shared.loop.progress.Advance();
-    LoopInput input = shared.loop_inbox.Take();
-    for (LinkEvent& event : input.link_events) OnEvent(event);
-    raft_->Iterate(input);
-    if (shared.failed) return;
-    std::vector<OutgoingMessage> messages;
-    reads_->Advance(messages);
-    if (const Status fed = feed_->Advance(messages); !fed.ok()) context_.Fail(fed.error());
-    // This also flushes the messages to the other replicas.
-    context_.links->SendToObservers(context_.shard.number, messages);
-  }
+}
+
+void ReplicaLoop::Iterate() {
+  SharedState& shared = context_.shared;
+  shared.loop.progress.Advance();
+  LoopInput input = shared.loop_inbox.Take();
+  for (LinkEvent& event : input.link_events) OnEvent(event);
+  raft_->Iterate(input);
+  if (shared.failed) return;
+  std::vector<OutgoingMessage> messages;
+  reads_->Advance(messages);
+  if (const Status fed = feed_->Advance(messages); !fed.ok()) context_.Fail(fed.error());
+  // This also flushes the messages to the other replicas.
+  context_.links->SendToObservers(context_.shard.number, messages);
 }
 
 // ---- input --------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-// The thread of a shard's replica. It runs raft_loop.h on the events of the shared links, keeps the
+// The loop of a shard's replica. It runs raft_loop.h on the events of the shared links, keeps the
 // generations of the members apart, and serves the shard's observers (see sharding/observer.h).
 #pragma once
 
@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "peers/group_links.h"
+#include "replication/health/watchdog.h"
 #include "replication/node_context.h"
 #include "replication/observers/digest_feed.h"
 #include "replication/observers/remote_read_server.h"
@@ -62,14 +63,17 @@ class ReplicaLoop final : private RaftLoop::Owner {
  public:
   ReplicaLoop(const NodeContext& context, NodeStatus& status, NodeIdentity identity)
       : context_(context), status_(status), identity_(context, identity) {}
-  ~ReplicaLoop() override;
 
   Status Open(const AppliedState& applied, const PeerSecurity& security);
 
-  // Runs until the replica stops or fails.
-  void Run();
+  // Runs one iteration, and returns the time at which the next is due unless the loop's inbox wakes
+  // it earlier (see net::PoolTask::Step). It does nothing once the replica stops or fails.
+  std::uint64_t Step();
 
  private:
+  bool has_ended() const { return context_.shared.stopping || context_.shared.failed; }
+  void Begin();
+  void Iterate();
   void OnEvent(LinkEvent& event);
   void OnLinkChange(const LinkEvent& event);
   void OnFrame(const LinkEvent& frame);
@@ -92,7 +96,8 @@ class ReplicaLoop final : private RaftLoop::Owner {
   Generations generations_;
   ReplicaLinks links_{context_, generations_};
   PeerTable peers_{context_, links_};
-  std::unique_ptr<net::Poller> poller_;
+  bool has_begun_ = false;
+  std::optional<Watchdog> watchdog_;
   std::unique_ptr<RaftLoop> raft_;
   std::optional<DigestFeed> feed_;
   std::optional<RemoteReadServer> reads_;

@@ -1,0 +1,22 @@
+// The threads that all replicas of a node share. Their number depends only on the processors.
+//
+// Thread safety: thread-safe. Lifetime: the pools outlive the replicas and their databases.
+#pragma once
+
+#include <cstddef>
+
+#include "base/logger.h"
+#include "net/task_pool.h"
+
+namespace beachdb::cluster {
+
+struct ReplicaPools {
+  ReplicaPools(net::Network& network, const Logger& logger, std::size_t processors);
+
+  // Starts the threads unless they run. A node that never holds a replica needs none of them.
+  Status Start();
+
+  net::TaskPool raft_loops;
+};
+
+}  // namespace beachdb::cluster
