@@ -128,9 +128,15 @@ Result<ShardingRequest> ShardingRequestOf(const Call& call, std::string_view sub
   }
   if (subcommand == "remove") {
     const bool force = call.Is(3, "force");
-    if (call.args.size() > (force ? 4 : 3)) return SyntaxError();
+    const bool cancels = call.Is(3, "cancel");
+    if (call.args.size() > (force || cancels ? 4 : 3)) return SyntaxError();
     ASSIGN_OR_RETURN(const std::string member, MemberArgument(call, 2));
-    return ShardingRequest{.what = kRemove, .from = member, .force = force};
+    return ShardingRequest{
+        .what = cancels ? kCancelRemoval : kRemove, .from = member, .force = force};
+  }
+  if (subcommand == "replace") {
+    ASSIGN_OR_RETURN(const std::string member, MemberArgument(call, 2));
+    return ShardingRequest{.what = kReplace, .from = member};
   }
   ASSIGN_OR_RETURN(const cluster::ShardNumber shard, ShardNumberArgument(call, 2));
   if (subcommand == "split") return ShardingRequest{.what = kSplit, .shard = shard};
@@ -139,10 +145,10 @@ Result<ShardingRequest> ShardingRequestOf(const Call& call, std::string_view sub
   return ShardingRequest{.what = kMove, .shard = shard, .from = from, .to = to};
 }
 
-// Returns whether the subcommand concerns shards. REMOVE and TRANSFER do, in a sharded cluster.
+// Returns whether the subcommand concerns shards. Some do so only in a sharded cluster.
 bool ConcernsShards(const Call& call, std::string_view subcommand) {
   // A removal must not bypass the draining in the moment between the seal and the first status.
-  if (subcommand == "remove" || subcommand == "transfer")
+  if (subcommand == "remove" || subcommand == "replace" || subcommand == "transfer")
     return call.service.is_sharded() || ShardingStatusOf(call.service) != nullptr;
   return subcommand == "shard" || subcommand == "split" || subcommand == "move" ||
          subcommand == "balance";
@@ -176,6 +182,8 @@ Result<cluster::AdminRequest> AdminRequestOf(const Call& call, std::string_view 
       (request.what == kCompare || request.what == kTransfer))
     return NotShardedError();
   if (request.what == kCompare && call.args.size() > 2) return SyntaxError();
+  if (request.what == kRemove && call.Is(3, "cancel"))
+    return InvalidArgument("only a sharded cluster drains a member, so there is nothing to cancel");
   request.force = request.what == kRemove && call.Is(3, "force");
   if (call.args.size() > (request.force ? 4 : 3)) return SyntaxError();
   if (call.args.size() == 2) return request;

@@ -68,7 +68,7 @@ class ClusterNode final : public GroupNode {
   void ChangeSettings(const ShardingSettings& expected, const ShardingSettings& settings);
   // Deletes the keys of the sealed root. REQUIRES: both children have committed an entry.
   void EmptyRoot();
-  // Works like AdminRequest::What::kRemove, and does not drain the node.
+  // Removes the node if it is still draining or banned. The caller checks that it is drained.
   void RemoveMember(NodeId node);
 
  private:

@@ -42,6 +42,7 @@ class ClusterDiagnoser {
     if (is_member) {
       if (sharding_ != nullptr)
         problems_.insert(problems_.end(), sharding_->advice.begin(), sharding_->advice.end());
+      AdviseOnRemovals();
       AdviseOnTime();
       AdviseOnVersions();
       AdviseOnVoters();
@@ -126,8 +127,15 @@ class ClusterDiagnoser {
     }
   }
 
+  bool IsDraining(const MemberStatus& member) const {
+    return sharding_ != nullptr &&
+           std::ranges::count(sharding_->settings.draining, member.member.id) > 0;
+  }
+
   void ExplainSilence(const MemberStatus& member) {
-    // Only `remove` moves the member's replicas of the shards before it changes the root group.
+    if (IsDraining(member))
+      return Add("{} is silent, and its replicas are being replaced.", Subject(member));
+    // In a sharded cluster, `remove` also works without a new node, and on nodes of version 2.
     const std::string remedy =
         fmt::format("`beach cluster {} {}`", sharding_ != nullptr ? "remove" : "replace",
                     IdText(member.member.id));
@@ -223,6 +231,15 @@ class ClusterDiagnoser {
           "be treated differently after a failover. Give all nodes the same users-file, "
           "password-hash, limits and options of job queues, and reload them with SIGHUP.",
           digests);
+    }
+  }
+
+  void AdviseOnRemovals() {
+    for (const MemberStatus& member : status_.members) {
+      if (!IsDraining(member)) continue;
+      Add("{} will be removed when it has no replica left. To keep it, run `beach cluster remove "
+          "{} --cancel`.",
+          Subject(member), IdText(member.member.id));
     }
   }
 

@@ -68,6 +68,11 @@ struct Membership {
                                     [id](const Member& member) { return member.id == id; });
     return found == members.end() ? nullptr : &*found;
   }
+  // Returns whether the node is draining or banned, so that a sharded root may remove it.
+  bool IsLeaving(NodeId node) const {
+    return sharding && (std::ranges::count(sharding->draining, node) > 0 ||
+                        std::ranges::count(sharding->banned, node) > 0);
+  }
   bool IsVoter(NodeId id) const { return Find(id) != nullptr && Find(id)->voter; }
   std::size_t voters() const {
     return static_cast<std::size_t>(std::count_if(

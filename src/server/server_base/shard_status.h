@@ -165,6 +165,8 @@ struct ShardingRequest {
     // Makes the node `to`, or any other voter if that is empty, the leader of `shard`. If `shard`
     // is 0, the request concerns the root and every shard in which the node is a voter.
     kTransfer,
+    kReplace,        // Drains the lost node `from` once another can take its place, and removes it.
+    kCancelRemoval,  // Ends the draining of the node `from`.
   };
 
   What what = What::kShard;

@@ -32,7 +32,7 @@ constexpr std::uint64_t kBackupPauseNanos = 500 * kMillisecond;
 class BackupRun {
  public:
   BackupRun(const ShardingContext& context, const cluster::ShardingRequest& request,
-            const ShardAdmin::Hooks& hooks, BackupDesk& desk, net::Poller& timer)
+            const OperatorCall::Hooks& hooks, BackupDesk& desk, net::Poller& timer)
       : context_(context), request_(request), hooks_(hooks), desk_(desk), timer_(timer) {}
 
   Result<std::string> Run() {
@@ -201,7 +201,7 @@ class BackupRun {
 
   const ShardingContext& context_;
   const cluster::ShardingRequest& request_;
-  const ShardAdmin::Hooks& hooks_;
+  const OperatorCall::Hooks& hooks_;
   BackupDesk& desk_;
   net::Poller& timer_;
   const std::uint64_t began_at_ = context_.Now();
@@ -217,7 +217,7 @@ class BackupRun {
 
 Result<std::string> RunBackup(const ShardingContext& context,
                               const cluster::ShardingRequest& request,
-                              const ShardAdmin::Hooks& hooks, BackupDesk& desk) {
+                              const OperatorCall::Hooks& hooks, BackupDesk& desk) {
   ASSIGN_OR_RETURN(const std::unique_ptr<net::Poller> timer, context.network.NewPoller());
   if (!desk.Enter(*timer))
     return service::TryAgain("this node is making a backup; retry when it has finished");

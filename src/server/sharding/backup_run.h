@@ -10,7 +10,7 @@
 #include "beachdb/result.h"
 #include "server_base/shard_status.h"
 #include "sharding/backup_desk.h"
-#include "sharding/shard_admin.h"
+#include "sharding/operator_call.h"
 #include "sharding/sharding_context.h"
 
 namespace beachdb::sharding {
@@ -19,6 +19,6 @@ namespace beachdb::sharding {
 // split or change their leaders. REQUIRES: the cluster is sharded.
 Result<std::string> RunBackup(const ShardingContext& context,
                               const cluster::ShardingRequest& request,
-                              const ShardAdmin::Hooks& hooks, BackupDesk& desk);
+                              const OperatorCall::Hooks& hooks, BackupDesk& desk);
 
 }  // namespace beachdb::sharding

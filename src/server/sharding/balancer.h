@@ -74,7 +74,8 @@ Status CheckMove(const ShardMap& map, cluster::ShardNumber shard, cluster::NodeI
                  cluster::NodeId to);
 Result<Guidance> GuideMove(const ShardMap& map, cluster::ShardNumber shard, cluster::NodeId from,
                            cluster::NodeId to);
-// Returns an error if the other nodes lack the space or the memory for the node's replicas.
+// Returns an error if the other nodes lack the space or the memory for the node's replicas, or if
+// the root or one of the node's shards would have no live majority without it.
 Status CheckDrain(const ShardMap& map, cluster::NodeId node);
 // Returns whether no shard needs the node any more, so that it may be removed from the root.
 bool IsDrained(const ShardMap& map, cluster::NodeId node);

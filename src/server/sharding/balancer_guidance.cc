@@ -2,7 +2,9 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -50,6 +52,38 @@ Status CheckMoveTarget(const Survey& survey, const ShardMap::Shard& shard, NodeI
 
 Guidance GuidanceToStart(ShardStep::What what, const ShardMap::Shard& shard, NodeId node) {
   return {.step = ShardStep{what, shard.number, node, shard.revision}};
+}
+
+// Returns an error unless a majority of the voters that a group keeps without `node` is alive.
+Status CheckQuorumAfterDrain(const Survey& survey, NodeId node, ShardNumber shard,
+                             const std::vector<NodeId>& voters) {
+  const auto live = std::ranges::count_if(voters, [&](NodeId id) { return survey.IsLive(id); });
+  if (2 * live > std::ssize(voters)) return OkStatus();
+  return RefusedGuidance(
+      "removing node {} would lose the quorum of {}: only {} of the remaining {} voters would be "
+      "alive; first remove or restart the members that do not answer",
+      cluster::IdText(node),
+      shard == cluster::kRootShard ? std::string("the root") : fmt::format("shard {}", shard), live,
+      voters.size());
+}
+
+// Returns an error if the members that stay are too few, or too few of them are alive.
+Status CheckRemainingMembers(const Survey& survey, NodeId node) {
+  std::vector<NodeId> remaining = survey.staying_nodes();
+  std::erase(remaining, node);
+  if (remaining.empty())
+    return RefusedGuidance("no other member would remain to hold the data; add a node first");
+  // The earlier removal of a live node has counted on this one, which has failed since.
+  for (const NodeId other : survey.map().settings().draining) {
+    if (remaining.size() >= survey.map().settings().replicas || survey.IsLive(node) ||
+        !survey.IsLive(other))
+      continue;
+    return RefusedGuidance(
+        "node {0} is being removed too, so each shard would keep only {1} of its replicas; first "
+        "add a node, or run: beach cluster remove {0} --cancel",
+        cluster::IdText(other), remaining.size());
+  }
+  return CheckQuorumAfterDrain(survey, node, cluster::kRootShard, remaining);
 }
 
 }  // namespace
@@ -113,6 +147,7 @@ Result<Guidance> GuideMove(const ShardMap& map, ShardNumber shard, NodeId from, 
 
 Status CheckDrain(const ShardMap& map, NodeId node) {
   const Survey survey(map, {});
+  RETURN_IF_ERROR(CheckRemainingMembers(survey, node));
   struct Capacity {
     std::uint64_t bytes = 0;
     std::uint64_t replicas = 0;
@@ -125,8 +160,6 @@ Status CheckDrain(const ShardMap& map, NodeId node) {
             ? Capacity{map.FindNode(other)->report.free_bytes, survey.SpareReplicas(other)}
             : Capacity{};
   }
-  if (capacities.empty())
-    return RefusedGuidance("no other member would remain to hold the data; add a node first");
   const std::size_t wanted = std::min<std::size_t>(map.settings().replicas, capacities.size());
 
   // Place the largest shards first, each on the node with the most free space. The replicas of
@@ -155,6 +188,8 @@ Status CheckDrain(const ShardMap& map, NodeId node) {
       --best->second.replicas;
       holders.push_back(best->first);
     }
+    if (shard->Find(node) != nullptr)
+      RETURN_IF_ERROR(CheckQuorumAfterDrain(survey, node, shard->number, holders));
   }
   return OkStatus();
 }

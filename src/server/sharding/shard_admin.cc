@@ -1,8 +1,10 @@
 #include "sharding/shard_admin.h"
 
-#include <algorithm>
+#include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <fmt/format.h>
@@ -14,7 +16,7 @@
 #include "replication/membership/admin_calls.h"
 #include "replication/shards/shard_changes.h"
 #include "service/errors.h"
-#include "service/time_units.h"
+#include "sharding/node_removal.h"
 #include "sharding/node_sender.h"
 #include "sharding/open_replica.h"
 #include "sharding/shares.h"
@@ -27,21 +29,6 @@ using cluster::IdText;
 using cluster::NodeId;
 using cluster::ResolveMember;
 using service::InvalidArgument;
-
-constexpr std::uint64_t kAdminPollInterval = 50 * service::kMillisecond;
-constexpr std::string_view kContinuesByItself = "the request continues by itself";
-constexpr std::string_view kRepeatRequest =
-    "the request may still take effect, and can be repeated";
-
-// Returns why the shard can take no step, or an empty string.
-std::string ObstacleIn(const ShardMap& map, cluster::ShardNumber number) {
-  const ShardMap::Shard* const shard = map.FindShard(number);
-  if (shard == nullptr) return "";
-  if (!shard->is_sealed)
-    return shard->leader == 0 ? fmt::format("shard {} has no leader", number) : "";
-  const std::string lower = ObstacleIn(map, cluster::LowerChildOf(number));
-  return lower.empty() ? ObstacleIn(map, cluster::UpperChildOf(number)) : lower;
-}
 
 Status CheckMemberCanShard(const cluster::MemberStatus& status, std::uint64_t database_bytes) {
   const std::string name = IdText(status.member.id);
@@ -68,35 +55,15 @@ Status CheckMemberCanShard(const cluster::MemberStatus& status, std::uint64_t da
 Result<std::string> ShardAdmin::Run() {
   using enum cluster::ShardingRequest::What;
   if (request_.what == kShard) return Shard();
-  if (hooks_.map() == nullptr)
+  if (call_.map() == nullptr)
     return InvalidArgument("this cluster is not sharded; first run: beach cluster shard");
   if (request_.what == kTransfer) return Transfer();
-  return request_.what == kSplit     ? Split()
-         : request_.what == kMove    ? Move()
-         : request_.what == kBalance ? Balance()
-                                     : Remove();
-}
-
-Status ShardAdmin::Await(std::string_view sequel,
-                         const std::function<Result<Progress>()>& advance) {
-  const auto interrupted = [sequel](std::string_view cause) {
-    return Error(Code::kIoError,
-                 fmt::format("UNKNOWN {}; {}; see: beach cluster status", cause, sequel));
-  };
-  const std::uint64_t timeout =
-      std::max(10 * service::kSecond, 20 * context_.service.settings.election_timeout);
-  for (std::uint64_t advanced_at = context_.Now();;) {
-    ASSIGN_OR_RETURN(const Progress progress, advance());
-    if (progress.is_done) return OkStatus();
-    const std::uint64_t now = context_.Now();
-    if (progress.obstacle.empty()) advanced_at = now;
-    if (now - advanced_at > timeout) return interrupted(progress.obstacle);
-    if (hooks_.is_cancelled()) return interrupted("the server is stopping");
-    // A client may close its side of the connection after the request, and still read the reply.
-    if (now - began_at_ > service::kSecond && request_.is_abandoned && request_.is_abandoned())
-      return interrupted("the client has stopped waiting");
-    context_.service.clock.SleepNanos(kAdminPollInterval);
-  }
+  if (request_.what == kSplit) return Split();
+  if (request_.what == kMove) return Move();
+  if (request_.what == kBalance) return Balance();
+  const NodeRemoval removal(context_, request_, call_);
+  if (request_.what == kReplace) return removal.Replace();
+  return request_.what == kCancelRemoval ? removal.Cancel() : removal.Remove();
 }
 
 Result<ShardAdmin::Progress> ShardAdmin::Follow(const ShardMap& map,
@@ -107,24 +74,6 @@ Result<ShardAdmin::Progress> ShardAdmin::Follow(const ShardMap& map,
     context_.root.links().Flush();
   }
   return Progress{guidance->is_done, ObstacleIn(map, request_.shard)};
-}
-
-Status ShardAdmin::ChangeSettings(const std::function<Status(cluster::ShardingSettings&)>& change) {
-  cluster::ClusterNode& root = context_.root;
-  return Await(kRepeatRequest, [&]() -> Result<Progress> {
-    const std::optional<cluster::ShardingSettings> current = root.members().sharding;
-    if (!current) return Progress{.obstacle = "this node has not caught up with the root"};
-    cluster::ShardingSettings wanted = *current;
-    RETURN_IF_ERROR(change(wanted));
-    if (wanted == *current) return Progress{.is_done = true};
-    root.ChangeSettings(*current, wanted);
-    if (root.status()->leader == 0) return Progress{.obstacle = "the root has no leader"};
-    // The root accepts no change until it is emptied, which may wait a minute for a silent node.
-    const std::shared_ptr<const ShardMap> map = hooks_.map();
-    return Progress{.obstacle = map->IsRetired(cluster::kRootShard)
-                                    ? "the root has not stored the change"
-                                    : ObstacleIn(*map, cluster::kRootShard)};
-  });
 }
 
 // ---- turning sharding on ------------------------------------------------------------------------
@@ -163,7 +112,7 @@ Result<std::string> ShardAdmin::Shard() {
   if (!request_.layout.is_valid()) return InvalidArgument("expected a layout of 16 databases");
   const bool was_sharded = root.members().sharding.has_value();
   if (!was_sharded) RETURN_IF_ERROR(CheckBeforeSharding());
-  RETURN_IF_ERROR(Await(kRepeatRequest, [&]() -> Result<Progress> {
+  RETURN_IF_ERROR(call_.Await(kRepeatRequest, [&]() -> Result<Progress> {
     const std::optional<cluster::ShardingSettings> settings = root.members().sharding;
     if (!settings) {
       root.BeginSharding(request_.layout);
@@ -174,8 +123,8 @@ Result<std::string> ShardAdmin::Shard() {
         "this cluster is already sharded with other hashed databases, which cannot change; see: "
         "beach cluster status");
   }));
-  RETURN_IF_ERROR(Await(kContinuesByItself, [&]() -> Result<Progress> {
-    const std::shared_ptr<const ShardMap> map = hooks_.map();
+  RETURN_IF_ERROR(call_.Await(kContinuesByItself, [&]() -> Result<Progress> {
+    const std::shared_ptr<const ShardMap> map = call_.map();
     const std::optional<cluster::SealRecord> seal = root.seal();
     if (map == nullptr || !seal) return Progress{.obstacle = "the root has not been sealed"};
     return Progress{seal->is_retired, map->IsRetired(cluster::kRootShard)
@@ -193,9 +142,9 @@ Result<std::string> ShardAdmin::Shard() {
 
 Result<std::string> ShardAdmin::Split() {
   const cluster::ShardNumber shard = request_.shard;
-  if (hooks_.map()->IsRetired(shard)) return fmt::format("Shard {} has already split.", shard);
-  RETURN_IF_ERROR(Await(kRepeatRequest, [&] {
-    const std::shared_ptr<const ShardMap> map = hooks_.map();
+  if (call_.map()->IsRetired(shard)) return fmt::format("Shard {} has already split.", shard);
+  RETURN_IF_ERROR(call_.Await(kRepeatRequest, [&] {
+    const std::shared_ptr<const ShardMap> map = call_.map();
     return Follow(*map, GuideSplit(*map, shard));
   }));
   return fmt::format("Shard {} has split into the shards {} and {}.", shard,
@@ -206,15 +155,15 @@ Result<std::string> ShardAdmin::Move() {
   ASSIGN_OR_RETURN(const NodeId from, ResolveMember(context_.root.members(), request_.from));
   ASSIGN_OR_RETURN(const NodeId to, ResolveMember(context_.root.members(), request_.to));
   if (from == to) return InvalidArgument("a move needs two different members");
-  const std::shared_ptr<const ShardMap> first = hooks_.map();
+  const std::shared_ptr<const ShardMap> first = call_.map();
   // A repeated request finds the new replica as a surplus member, or finds the move complete.
   const ShardMap::Shard* const shard = first->FindShard(request_.shard);
   const bool has_begun = shard != nullptr && shard->Find(to) != nullptr &&
                          (shard->Find(from) == nullptr || !shard->Find(to)->voter ||
                           shard->members.size() > first->settings().replicas);
   if (!has_begun) RETURN_IF_ERROR(CheckMove(*first, request_.shard, from, to));
-  RETURN_IF_ERROR(Await(kRepeatRequest, [&] {
-    const std::shared_ptr<const ShardMap> map = hooks_.map();
+  RETURN_IF_ERROR(call_.Await(kRepeatRequest, [&] {
+    const std::shared_ptr<const ShardMap> map = call_.map();
     return Follow(*map, GuideMove(*map, request_.shard, from, to));
   }));
   return fmt::format(
@@ -226,7 +175,8 @@ Result<std::string> ShardAdmin::Move() {
 }
 
 Result<std::string> ShardAdmin::Balance() {
-  RETURN_IF_ERROR(ChangeSettings([this](cluster::ShardingSettings& settings) {
+  RETURN_IF_ERROR(call_.CatchUpWithRoot());
+  RETURN_IF_ERROR(call_.ChangeSettings([this](cluster::ShardingSettings& settings) {
     settings.balances = request_.on;
     return OkStatus();
   }));
@@ -236,42 +186,40 @@ Result<std::string> ShardAdmin::Balance() {
 }
 
 Result<std::vector<cluster::ShardNumber>> ShardAdmin::TransferShards(NodeId to) {
-  const std::shared_ptr<const ShardMap> first = hooks_.map();
+  const std::shared_ptr<const ShardMap> first = call_.map();
   if (const ShardMap::Node* const node = first->FindNode(to); node != nullptr && !node->live)
     return InvalidArgument(fmt::format("node {} cannot lead: it is silent", IdText(to)));
-  std::vector<cluster::ShardNumber> shards;
-  std::map<cluster::ShardNumber, NodeId> former_leaders;  // of the shards that are not done
-  for (const auto& [number, shard] : first->shards()) {
+  const auto may_lead = [to](const ShardMap::Shard& shard) {
     const cluster::ShardMember* const member = shard.Find(to);
-    if (shard.is_sealed || number == cluster::kRootShard ||
-        (request_.shard != 0 && request_.shard != number) ||
-        (to != 0 && (member == nullptr || !member->voter)))
-      continue;
-    shards.push_back(number);
-    former_leaders[number] = shard.leader;
-  }
-  if (request_.shard != 0 && shards.empty()) {
-    return InvalidArgument(fmt::format(
-        "there is no shard {}{}; see: beach cluster status", request_.shard,
-        to != 0 ? fmt::format(" in which node {} is a voter", IdText(to)) : std::string()));
-  }
-  RETURN_IF_ERROR(Await(kRepeatRequest, [&]() -> Result<Progress> {
-    const std::shared_ptr<const ShardMap> map = hooks_.map();
-    // A shard stays done once it has had its new leader, because the balancer may change that.
-    std::erase_if(former_leaders, [&](const auto& entry) {
-      const auto [number, former] = entry;
-      const ShardMap::Shard* const shard = map->FindShard(number);
-      if (shard == nullptr || shard->is_sealed) return true;
-      if (shard->leader != 0 && (to != 0 ? shard->leader == to : shard->leader != former))
-        return true;
+    return to == 0 || shard.members.empty() || (member != nullptr && member->voter);
+  };
+  const Error no_such_shard = InvalidArgument(fmt::format(
+      "there is no shard {}{}; see: beach cluster status", request_.shard,
+      to != 0 ? fmt::format(" in which node {} is a voter", IdText(to)) : std::string()));
+  std::map<cluster::ShardNumber, NodeId> former_leaders;
+  // A shard stays done once it has had its new leader, because the balancer may change that.
+  std::set<cluster::ShardNumber> done;
+  std::vector<cluster::ShardNumber> shards;
+  RETURN_IF_ERROR(call_.Await(kRepeatRequest, [&]() -> Result<Progress> {
+    const std::shared_ptr<const ShardMap> map = call_.map();
+    Progress progress{.is_done = true};
+    shards.clear();  // They may split or move meanwhile.
+    for (const auto& [number, shard] : map->shards()) {
+      if (shard.is_sealed || (request_.shard != 0 && request_.shard != number) || !may_lead(shard))
+        continue;
+      shards.push_back(number);
+      if (shard.leader != 0) {
+        const NodeId former = former_leaders.try_emplace(number, shard.leader).first->second;
+        if (to != 0 ? shard.leader == to : shard.leader != former) done.insert(number);
+      }
+      if (done.contains(number)) continue;
       SendToLeader(context_.root.links(), *map,
-                   {cluster::ShardStep::What::kTransfer, number, to, shard->revision});
-      return false;
-    });
+                   {cluster::ShardStep::What::kTransfer, number, to, shard.revision});
+      progress = {.obstacle = fmt::format("shard {} has not elected the new leader", number)};
+    }
     context_.root.links().Flush();
-    if (former_leaders.empty()) return Progress{.is_done = true};
-    return Progress{.obstacle = fmt::format("shard {} has not elected the new leader",
-                                            former_leaders.begin()->first)};
+    if (request_.shard != 0 && shards.empty()) return no_such_shard;
+    return progress;
   }));
   return shards;
 }
@@ -298,70 +246,9 @@ Result<std::string> ShardAdmin::Transfer() {
   return fmt::format(
       "The leadership of {} has passed to {}.{}", fmt::join(groups, " and "),
       to != 0 ? "node " + IdText(to) : std::string("another voter"),
-      hooks_.map()->settings().balances && !shards.empty()
+      call_.map()->settings().balances && !shards.empty()
           ? " The balancer may transfer it again, unless you run: beach cluster balance off"
           : "");
-}
-
-// ---- removing a node ----------------------------------------------------------------------------
-
-Status ShardAdmin::Drain(NodeId node) {
-  return ChangeSettings([&](cluster::ShardingSettings& settings) -> Status {
-    const cluster::Membership members = context_.root.members();
-    if (members.Find(node) == nullptr || std::ranges::count(settings.draining, node) > 0)
-      return OkStatus();
-    // The map may not show another request's draining node yet.
-    ShardMap map = *hooks_.map();
-    map.SetRoot(members, map.now());
-    map.Refresh(map.now());
-    RETURN_IF_ERROR(CheckDrain(map, node));
-    settings.draining.push_back(node);
-    return OkStatus();
-  });
-}
-
-Status ShardAdmin::Ban(NodeId node) {
-  const std::shared_ptr<const ShardMap> map = hooks_.map();
-  const ShardMap::Node* const lost = map->FindNode(node);
-  if (node == map->self() || (lost != nullptr && lost->live)) {
-    return InvalidArgument(fmt::format(
-        "node {} is alive, and --force would discard its replicas; remove it without --force, "
-        "which moves them first",
-        IdText(node)));
-  }
-  return ChangeSettings([node](cluster::ShardingSettings& settings) {
-    if (std::ranges::count(settings.banned, node) == 0) settings.banned.push_back(node);
-    return OkStatus();
-  });
-}
-
-// The root's leader does the rest (see root_duties.h).
-Result<std::string> ShardAdmin::Remove() {
-  ASSIGN_OR_RETURN(const NodeId node, ResolveMember(context_.root.members(), request_.from));
-  RETURN_IF_ERROR(request_.force ? Ban(node) : Drain(node));
-  RETURN_IF_ERROR(Await(kContinuesByItself, [&]() -> Result<Progress> {
-    const std::shared_ptr<const cluster::ClusterStatus> status = context_.root.status();
-    if (context_.root.members().Find(node) == nullptr ||
-        (node == status->self && status->role == cluster::Role::kRemoved))
-      return Progress{.is_done = true};
-    if (status->leader == 0) return Progress{.obstacle = "the root has no leader"};
-    const std::shared_ptr<const ShardMap> map = hooks_.map();
-    if (request_.force || IsDrained(*map, node))
-      return Progress{.obstacle = "the root has not removed the node"};
-    for (const auto& [number, shard] : map->shards()) {
-      if (shard.Find(node) != nullptr && shard.leader == 0)
-        return Progress{.obstacle = ObstacleIn(*map, number)};
-    }
-    return Progress{};
-  }));
-  if (!request_.force) {
-    return fmt::format("Node {} was drained and removed. Stop its process if it still runs.",
-                       IdText(node));
-  }
-  return fmt::format(
-      "Node {} was removed and banned. The balancer replaces its replicas in each shard that has a "
-      "quorum.",
-      IdText(node));
 }
 
 }  // namespace beachdb::sharding

@@ -7,17 +7,14 @@
 // Thread safety: none.
 #pragma once
 
-#include <cstdint>
-#include <functional>
-#include <memory>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "beachdb/result.h"
 #include "server_base/shard_status.h"
 #include "sharding/balancer.h"
+#include "sharding/operator_call.h"
 #include "sharding/shard_map.h"
 #include "sharding/sharding_context.h"
 
@@ -25,31 +22,17 @@ namespace beachdb::sharding {
 
 class ShardAdmin {
  public:
-  struct Hooks {
-    std::function<std::shared_ptr<const ShardMap>()> map;  // returns null until the root's seal
-    std::function<bool()> is_cancelled;
-  };
-
-  ShardAdmin(const ShardingContext& context, const cluster::ShardingRequest& request, Hooks hooks)
-      : context_(context), request_(request), hooks_(std::move(hooks)) {}
+  ShardAdmin(const ShardingContext& context, const cluster::ShardingRequest& request,
+             OperatorCall::Hooks hooks)
+      : context_(context), request_(request), call_(context, request, std::move(hooks)) {}
 
   // Returns what ShardingControl::Administer returns.
   Result<std::string> Run();
 
  private:
-  struct Progress {
-    bool is_done = false;
-    // If it is not empty, it says why the request does not advance. The request ends if that lasts.
-    std::string obstacle = {};
-  };
+  using Progress = OperatorCall::Progress;
 
-  // Calls `advance` until the request is done or fails. `sequel` tells the operator what happens to
-  // an interrupted request.
-  Status Await(std::string_view sequel, const std::function<Result<Progress>()>& advance);
   Result<Progress> Follow(const ShardMap& map, const Result<Guidance>& guidance);
-  // Waits until the root's settings are ones that `change` leaves as they are.
-  Status ChangeSettings(const std::function<Status(cluster::ShardingSettings&)>& change);
-
   Status CheckBeforeSharding() const;
   Result<std::string> Shard();
   Result<std::string> Split();
@@ -58,14 +41,10 @@ class ShardAdmin {
   Result<std::string> Transfer();
   // Changes the leaders of the shards that the request concerns, and returns their numbers.
   Result<std::vector<cluster::ShardNumber>> TransferShards(cluster::NodeId to);
-  Result<std::string> Remove();
-  Status Drain(cluster::NodeId node);
-  Status Ban(cluster::NodeId node);
 
   const ShardingContext& context_;
   const cluster::ShardingRequest& request_;
-  const Hooks hooks_;
-  const std::uint64_t began_at_ = context_.Now();
+  const OperatorCall call_;
 };
 
 }  // namespace beachdb::sharding

@@ -128,16 +128,16 @@ Result<std::string> ShardedNode::Administer(const cluster::ShardingRequest& requ
   MutexLock lock(mu_);
   if (context_ == nullptr || is_cancelled_)
     return service::TryAgain("the server is starting or stopping; ask another node");
-  const ShardAdmin::Hooks hooks{.map =
-                                    [this] {
-                                      const Coordinator* const running = coordinator();
-                                      return running != nullptr ? running->map() : nullptr;
-                                    },
-                                .is_cancelled =
-                                    [this] {
-                                      MutexLock inner(mu_);
-                                      return is_cancelled_;
-                                    }};
+  const OperatorCall::Hooks hooks{.map =
+                                      [this] {
+                                        const Coordinator* const running = coordinator();
+                                        return running != nullptr ? running->map() : nullptr;
+                                      },
+                                  .is_cancelled =
+                                      [this] {
+                                        MutexLock inner(mu_);
+                                        return is_cancelled_;
+                                      }};
   const ShardingContext& context = *context_;
   Coordinator* const sharded = coordinator_.get();
   const MutexUnlock unlock(mu_);

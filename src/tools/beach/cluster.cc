@@ -197,6 +197,7 @@ Outcome AddMember(const Common& common, const ClusterArguments& arguments, Conso
 Outcome RemoveMember(const Common& common, const ClusterArguments& arguments, Console& console) {
   Client::Words words = {"BEACH.CLUSTER", "REMOVE", arguments.target};
   if (arguments.force) words.emplace_back("FORCE");
+  if (arguments.cancel) words.emplace_back("CANCEL");
   return ChangeCluster(common, "remove", words, console);
 }
 

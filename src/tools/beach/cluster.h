@@ -14,6 +14,7 @@ struct ClusterArguments {
   // The peer address for `add`, or the member for `remove`, `replace`, `transfer` and `move`.
   std::string target;
   bool force = false;        // remove a member that the quorum needs, or step the time
+  bool cancel = false;       // end the draining that `remove` has begun
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
   bool balanced = false;     // let `status` require that the shards are balanced
   std::vector<std::string> hashed_databases;  // for `shard`

@@ -59,13 +59,17 @@ void AddOnlineCommands(CLI::App& cluster, CommandLine& line) {
   remove->add_flag("--force", arguments.force,
                    "remove the member at once, even if that endangers a quorum; a sharded "
                    "cluster does so only with a lost member, and bans it");
+  remove
+      ->add_flag("--cancel", arguments.cancel, "keep a member whose replicas are still moving away")
+      ->excludes("--force");
 
   CLI::App* replace = AddClusterCommand(
       cluster, line, "replace", "replace a dead member with a new node",
       "  beach --connect db1:6379 cluster replace MEMBER\n\n"
       "Start the new node with an empty directory and --cluster join. The command "
       "waits until that\n"
-      "node is a voter, and then removes the dead member.",
+      "node is a voter, and then removes the dead member. In a sharded cluster, it returns when\n"
+      "every shard has its full number of replicas again.",
       ReplaceMember);
   replace->add_option("MEMBER", arguments.target, kMember)->required();
 

@@ -109,6 +109,7 @@ check_data 3
 
 step "lose two of the four nodes"
 exits 2 'is alive' beach_at 1 cluster remove "$(node_addresses 2)" --force
+exits 0 'stays a member' beach_at 1 cluster remove "$(node_addresses 2)" --cancel
 check_data 1
 lost=$(node_field 2 node),$(node_addresses 3)
 stop_node 2 KILL || true

@@ -53,6 +53,7 @@ FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyWellFormedRequestsReachTheCluster) {
   sharding.is_sharded = false;
   for (const char* line : {"SPLIT 2", "COMPARE SHARD 2", "TRANSFER a SHARD 2"})
     EXPECT_THAT(Ask(std::string("BEACH.CLUSTER ") + line), HasSubstr("not sharded")) << line;
+  EXPECT_THAT(Ask("BEACH.CLUSTER REMOVE 3 CANCEL"), HasSubstr("nothing to cancel"));
   Ask("BEACH.CLUSTER REMOVE 3\nBEACH.CLUSTER SHARD 0 3");
   EXPECT_EQ(fake.requests.size(), 1U);
   ASSERT_EQ(sharding.requests.size(), 1U);
@@ -60,19 +61,22 @@ FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyWellFormedRequestsReachTheCluster) {
 
   sharding.is_sharded = true;
   sharding.requests.clear();
-  for (const char* line :
-       {"SHARD DRY-RUN", "SHARD 16", "SHARD 0 1", "SPLIT 0", "SPLIT 4294967298", "SPLIT x",
-        "MOVE 4 1", "BALANCE maybe", "REMOVE 3 now", "TRANSFER a b", "TRANSFER SHARD 0"})
+  for (const char* line : {"SHARD DRY-RUN", "SHARD 16", "SHARD 0 1", "SPLIT 0", "SPLIT 4294967298",
+                           "SPLIT x", "MOVE 4 1", "BALANCE maybe", "REMOVE 3 now",
+                           "REMOVE 3 FORCE CANCEL", "TRANSFER a b", "TRANSFER SHARD 0"})
     EXPECT_THAT(Ask(std::string("BEACH.CLUSTER ") + line), HasSubstr("ERR")) << line;
   EXPECT_THAT(Ask("BEACH.CLUSTER SHARD 0"), HasSubstr("already sharded with these"));
-  for (const char* line : {"SPLIT 5", "MOVE 4 a b", "BALANCE on", "REMOVE c FORCE"})
+  for (const char* line :
+       {"SPLIT 5", "MOVE 4 a b", "BALANCE on", "REMOVE c FORCE", "REMOVE c CANCEL", "REPLACE d"})
     EXPECT_EQ(Ask(std::string("BEACH.CLUSTER ") + line), "\"Done.\"") << line;
   const auto& got = sharding.requests;
-  ASSERT_EQ(got.size(), 4U);
+  ASSERT_EQ(got.size(), 6U);
   EXPECT_TRUE(got[0].what == kSplit && got[0].shard == 5);
   EXPECT_TRUE(got[1].what == kMove && got[1].shard == 4 && got[1].from == "a" && got[1].to == "b");
   EXPECT_TRUE(got[2].what == kBalance && got[2].on);
   EXPECT_TRUE(got[3].what == kRemove && got[3].from == "c" && got[3].force);
+  EXPECT_TRUE(got[4].what == kCancelRemoval && got[4].from == "c");
+  EXPECT_TRUE(got[5].what == kReplace && got[5].from == "d");
 }
 
 FAKE_CLUSTER_TEST(ShardingStatusTest, AuditCountsTheRequestsThatWouldBeRefused) {

@@ -180,6 +180,8 @@ AdminCalls::Outcome AdminCalls::AdvanceReplace(Open& open) {
                     "status",
                     IdText(open.node)));
   }
+  if (members.sharding)
+    return service::TryAgain("the cluster has just changed; repeat the command");
   // Right after this node's start, a live member may not have been heard yet.
   if (context_.Now() < started_at_ + context_.StallNanos()) return std::nullopt;
   const bool has_learner = std::any_of(

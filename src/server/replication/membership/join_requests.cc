@@ -32,7 +32,9 @@ const Member* JoinRequests::FindPredecessor() const {
       UnansweredSeeds(context_, transport_, seeds_).empty();
   const Member* predecessor = nullptr;
   for (const Member& member : members) {
-    if (is_live(member) || (predecessor != nullptr && !member.voter)) continue;
+    if (is_live(member) || group_.members().IsLeaving(member.id) ||
+        (predecessor != nullptr && !member.voter))
+      continue;
     const bool is_gone = are_all_here && !transport_.IsLinked(member.id);
     if (is_gone || (peers_.AddressOf(member) == context_.addresses.peer && TrustsOwnAddress()))
       predecessor = &member;
@@ -44,16 +46,20 @@ const Member* JoinRequests::FindPredecessor() const {
 // it is a voter itself, so that lost disks do not use up the quorum.
 void JoinRequests::AdoptPredecessor() {
   const Membership& members = group_.members();
-  // A predecessor that answers has only moved to another address.
-  if (peers_.IsLive(identity_.get().replaces)) identity_.Set(&NodeIdentity::replaces, 0);
+  // A predecessor that answers has only moved to another address. One that is draining needs no
+  // further request, which would undo an operator's cancellation.
+  if (peers_.IsLive(identity_.get().replaces) || members.IsLeaving(identity_.get().replaces))
+    identity_.Set(&NodeIdentity::replaces, 0);
   const Member* const self = members.Find(context_.id);
   if (self == nullptr || members.Find(identity_.get().replaces) != nullptr) return;
   // On a node of the first version, `cluster replace` would fail once the member is gone.
   const bool may_replace = members.version > kFirstVersion;
   if (self->voter) {
     identity_.Set(&NodeIdentity::replaces, 0);
-    const auto is_live = [this](const Member& member) { return peers_.IsLive(member.id); };
-    if (!may_replace || std::ranges::all_of(members.members, is_live))
+    const auto is_missing = [&](const Member& member) {
+      return !peers_.IsLive(member.id) && !members.IsLeaving(member.id);
+    };
+    if (!may_replace || std::ranges::none_of(members.members, is_missing))
       identity_.Set(&NodeIdentity::newcomer, false);
     if (!identity_.get().newcomer) return;
   }

@@ -115,6 +115,11 @@ Status MembershipChanges::Remove(NodeId node, bool force) {
   // While another change is pending, the checks below would use outdated members.
   if (group_.members().Find(node) == nullptr || group_.state().change_pending) return OkStatus();
   Membership next = group_.members();
+  if (next.sharding && !next.IsLeaving(node)) {
+    return service::InvalidArgument(
+        fmt::format("a sharded cluster must first drain node {0}; run: beach cluster remove {0}",
+                    IdText(node)));
+  }
   std::erase_if(next.members, [node](const Member& member) { return member.id == node; });
   if (next.voters() == 0) {
     return service::InvalidArgument(
@@ -159,6 +164,15 @@ Status MembershipChanges::OnRequest(const ChangeRequest& request) {
   return service::InvalidArgument("the leader does not know this request; upgrade it");
 }
 
+Status MembershipChanges::RemovePredecessor(NodeId node) {
+  Membership next = group_.members();
+  if (!next.sharding) return Remove(node, false);
+  if (next.Find(node) == nullptr || next.IsLeaving(node)) return OkStatus();
+  next.sharding->draining.push_back(node);
+  group_.ProposeMembers(std::move(next));
+  return OkStatus();
+}
+
 void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
   const std::uint32_t version = group_.members().version;
   if (from == request.node && peers_.VersionOf(from) < version) {
@@ -174,7 +188,7 @@ void MembershipChanges::OnJoin(NodeId from, const JoinRequest& request) {
   Membership next = group_.members();
   Status outcome;
   if (next.IsVoter(request.node)) {
-    if (!peers_.IsLive(request.replaces)) outcome = Remove(request.replaces, false);
+    if (!peers_.IsLive(request.replaces)) outcome = RemovePredecessor(request.replaces);
   } else if (group_.removed().contains(request.node)) {
     outcome = service::InvalidArgument(
         "this node was removed; to add it again, start it with an empty directory");

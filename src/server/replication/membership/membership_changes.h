@@ -32,6 +32,8 @@ class MembershipChanges {
   void Advance();
 
  private:
+  // Removes the member whose place a new node has taken. A sharded cluster only begins to drain it.
+  Status RemovePredecessor(NodeId node);
   // Returns the condition that the node has reported. A silent node counts as having no leader.
   Condition ConditionOf(NodeId node) const;
   // Returns the other voter with the best verdict and the longest log, or 0 if none may take over.
