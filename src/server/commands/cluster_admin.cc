@@ -15,6 +15,7 @@
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "reports/cluster_report.h"
+#include "reports/node_stats.h"
 #include "reports/shard_facts.h"
 #include "server_base/cluster_control.h"
 #include "server_base/shard_status.h"
@@ -214,11 +215,11 @@ Status AdministerCluster(Call& call) {
   if (subcommand == "status") {
     const bool json = call.Is(2, "json");
     if (call.args.size() > (json ? 3 : 2)) return SyntaxError();
-    const auto status = control->status();
+    const cluster::ClusterStatus status = ClusterStatusOf(call.service);
     const auto sharding = ShardingStatusOf(call.service);
     return Call::Replied(call.reply.Text(
-        json ? WithArchiveJson(call.shard(), ClusterStatusJson(*status, sharding.get()))
-             : WithArchiveText(call.shard(), ClusterStatusText(*status, sharding.get()))));
+        json ? WithArchiveJson(call.shard(), ClusterStatusJson(status, sharding.get()))
+             : WithArchiveText(call.shard(), ClusterStatusText(status, sharding.get()))));
   }
   if (ConcernsShards(call, subcommand)) return AdministerShards(call, subcommand);
   ASSIGN_OR_RETURN(cluster::AdminRequest request, AdminRequestOf(call, subcommand));

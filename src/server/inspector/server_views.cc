@@ -10,6 +10,7 @@
 #include "inspector/key_scanner.h"
 #include "inspector/views.h"
 #include "reports/cluster_report.h"
+#include "reports/node_stats.h"
 #include "reports/shard_facts.h"
 #include "server_base/cluster_control.h"
 #include "service/service.h"
@@ -74,10 +75,10 @@ Reply ClusterView(const Call& call) {
   const service::Service* const running = call.subject().service;
   if (running == nullptr || running->cluster == nullptr)
     return server::HttpError(404, "this program is not a node of a cluster");
-  const std::shared_ptr<const cluster::ClusterStatus> status = running->cluster->status();
+  const cluster::ClusterStatus status = service::ClusterStatusOf(*running);
   std::vector<std::string> elections;
-  elections.reserve(status->recent_leaders.size());
-  for (const cluster::LeaderChange& change : status->recent_leaders) {
+  elections.reserve(status.recent_leaders.size());
+  for (const cluster::LeaderChange& change : status.recent_leaders) {
     elections.push_back(
         JsonObject()
             .Add("time_ms", change.wall_ms)
@@ -89,7 +90,7 @@ Reply ClusterView(const Call& call) {
                        .Add("now_ms", running->clock.WallMicros() / 1000)
                        .Raw("elections", JsonArray(elections))
                        .Raw("status", service::ClusterStatusJson(
-                                          *status, service::ShardingStatusOf(*running).get())));
+                                          status, service::ShardingStatusOf(*running).get())));
 }
 
 Reply SlowLogView(const Call& call) {

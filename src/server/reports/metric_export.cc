@@ -353,7 +353,7 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
   }
   if (service.cluster != nullptr) {
     ClusterDiagnosis diagnosis =
-        DiagnoseCluster(*service.cluster->status(), ShardingStatusOf(service).get());
+        DiagnoseCluster(ClusterStatusOf(service), ShardingStatusOf(service).get());
     for (std::string& problem : diagnosis.problems) messages.push_back(std::move(problem));
   }
   AddArchiveMessage(shard, messages);
@@ -417,7 +417,7 @@ std::string MetricsText(Service& service) {
   AddCertificateExpiry(service, out);
   AddFreeDiskSpace(service, out);
   if (service.cluster != nullptr)
-    AddClusterFamilies(*service.cluster->status(), service.metrics, out);
+    AddClusterFamilies(ClusterStatusOf(service), service.metrics, out);
   if (const auto sharding = ShardingStatusOf(service)) AddShardFamilies(*sharding, out);
   return out.text();
 }
@@ -438,7 +438,7 @@ std::string StatusJson(Service& service) {
       .Raw("figures", metrics.Text());
   if (service.cluster != nullptr)
     status.Raw("cluster",
-               ClusterStatusJson(*service.cluster->status(), ShardingStatusOf(service).get()));
+               ClusterStatusJson(ClusterStatusOf(service), ShardingStatusOf(service).get()));
   return WithArchiveJson(service.shard(), status.Text());
 }
 

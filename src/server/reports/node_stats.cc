@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <initializer_list>
 
 #include <fmt/format.h>
@@ -102,8 +103,24 @@ NodeStats StatsOfNode(Service& service) {
   return sum;
 }
 
+cluster::ClusterStatus ClusterStatusOf(const Service& service) {
+  cluster::ClusterStatus status = *service.cluster->status();
+  const std::shared_ptr<const ShardView> view = service.shard_view();
+  if (view == nullptr) return status;
+  std::int64_t lead_ms = 0;
+  for (const ShardRoute& route : view->shards) {
+    const std::int64_t own_ms = route.observer->log.ClockLeadMs();
+    if (std::abs(own_ms) > std::abs(lead_ms)) lead_ms = own_ms;
+  }
+  for (cluster::MemberStatus& member : status.members) {
+    if (member.report) member.clock_offset_ms += status.clock_lead_ms - lead_ms;
+  }
+  status.clock_lead_ms = lead_ms;
+  return status;
+}
+
 cluster::ClusterStatus ClusterStatusOfNode(Service& service) {
-  cluster::ClusterStatus sum = *service.cluster->status();
+  cluster::ClusterStatus sum = ClusterStatusOf(service);
   if (!service.is_sharded()) return sum;
   sum.log_bytes = 0;
   for (const std::shared_ptr<Shard>& shard : ShardsOfNode(service)) {

@@ -21,6 +21,11 @@ struct NodeStats {
 };
 NodeStats StatsOfNode(Service& service);
 
+// Returns the status of the cluster for an operator. A sharded root has no keys, so the status has
+// the time of the shard that differs most from the system clocks.
+// REQUIRES: the server is a node of a cluster.
+cluster::ClusterStatus ClusterStatusOf(const Service& service);
+
 // Returns the status of the cluster, with the counters and the log sizes of all local replicas.
 // REQUIRES: the server is a node of a cluster.
 cluster::ClusterStatus ClusterStatusOfNode(Service& service);

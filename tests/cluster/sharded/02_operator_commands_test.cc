@@ -72,8 +72,12 @@ SHARDED_TEST(ShardOperatorTest, StepTimeStepsTheTimeOfEveryShard) {
   EXPECT_THAT(TryToOperate("STEP-TIME", kOutsider),
               testing::AllOf(HasSubstr("4 of 4 shards did not succeed"), HasSubstr("end early")));
   EXPECT_EQ(Ask(0, "BEACH.COUNT"), "4");
+  EXPECT_THAT(Ask(kOutsider, "BEACH.CLUSTER STATUS"), HasSubstr("behind the system clocks"));
   Operate("STEP-TIME FORCE", kOutsider);
   EXPECT_EQ(Ask(kOutsider, "BEACH.COUNT"), "0");
+  Pass(2000);
+  EXPECT_THAT(Ask(kOutsider, "BEACH.CLUSTER STATUS"),
+              testing::AllOf(StartsWith("\"Healthy"), testing::Not(HasSubstr("system clocks"))));
 }
 
 SHARDED_TEST(ShardOperatorTest, StatusAdvisesToRemoveALostNode) {
