@@ -42,7 +42,8 @@ class Checkpoint {
   Checkpoint& operator=(const Checkpoint&) = delete;
 
   Status Begin() {
-    ASSIGN_OR_RETURN(made_, MakeDirectory(outside_, context_.logger, directory_));
+    ASSIGN_OR_RETURN(made_,
+                     MakeDirectory(outside_, context_.logger, directory_, context_.directory));
     ASSIGN_OR_RETURN(target_, outside_.Enter(directory_));
     return OkStatus();
   }

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <filesystem>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -70,6 +71,21 @@ TEST_F(CheckpointTest, HoldsWhatWasAcknowledgedAndGoesItsOwnWay) {
   EXPECT_TRUE(db.Verify()->problems.empty());
   EXPECT_EQ(CountOf(db), 3u);
   EXPECT_EQ(CountOf(Open(Path("deep/down/copy"))), 3u);
+}
+
+TEST_F(CheckpointTest, SyncsItsOwnPathButNotThatOfTheDatabase) {
+  FaultEnvironment environment(SystemEnvironment());
+  Options options = Quiet();
+  options.environment = &environment;
+  Db db = Open(Path("db"), options);
+  fs::create_directory(Path("d"));
+  environment.files().StartRecording();
+  ASSERT_TRUE(db.Checkpoint(Path("d/new/copy")).ok());
+  std::set<std::string> synced;
+  for (const FileCall& call : environment.files().StopRecording()) {
+    if (call.op == FileOp::kSyncDirectory && call.path != Path("db")) synced.insert(call.path);
+  }
+  EXPECT_EQ(synced, (std::set<std::string>{folder_, Path("d"), Path("d/new"), Path("d/new/copy")}));
 }
 
 TEST_F(CheckpointTest, AnEmptyDatabaseHasOneToo) {

@@ -36,7 +36,8 @@ Result<Entered> TryToEnter(FileSystem& fs, const std::string& directory) {
 }  // namespace
 
 Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& logger,
-                                               const std::string& directory) {
+                                               const std::string& directory,
+                                               const std::string& durable) {
   struct Parent {
     std::string path;
     // True if MakeDirectory creates a subdirectory in `path`. In that case, a failure to sync
@@ -53,6 +54,7 @@ Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& log
     ASSIGN_OR_RETURN(const bool exists, fs.Exists(parents.back().path));
     missing = missing && !exists;
     if (missing) made.push_back(parents.back().path);
+    if (exists && (durable + "/").starts_with(parents.back().path + "/")) break;
   }
   // FAILPOINT: create_directory
   RETURN_IF_ERROR(Step("create_directory", [&] { return fs.CreateDirectory(directory); }));

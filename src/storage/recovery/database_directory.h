@@ -19,9 +19,11 @@
 namespace beachdb {
 
 // Creates `directory` and its missing parents, and makes their names durable. Returns the
-// directories that it created, deepest first.
+// directories that it created, deepest first. If the caller knows a `durable` directory, the names
+// on the path to that one are not synced again.
 Result<std::vector<std::string>> MakeDirectory(FileSystem& fs, const Logger& logger,
-                                               const std::string& directory);
+                                               const std::string& directory,
+                                               const std::string& durable = "");
 
 // Removes the directories that MakeDirectory created, and stops at the first that is not empty.
 void RemoveMadeDirectories(FileSystem& fs, const std::vector<std::string>& made);
