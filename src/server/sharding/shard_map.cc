@@ -363,9 +363,15 @@ std::vector<ShardNumber> ShardMap::ShardsToRetire() const {
     if (parent == nullptr || !parent->is_sealed || !has_committed(cluster::LowerChildOf(number)) ||
         !has_committed(cluster::UpperChildOf(number)))
       continue;
+    // A node that only this one cannot hear gets a moment to see the seal.
+    const auto is_absent = [&](const Node& node) {
+      return FindShard(cluster::LowerChildOf(number))->Find(node.id) == nullptr && !node.live &&
+             now_ - node.heard_at >= kAbsenceNanos && now_ - parent->sealed_since >= kLiveNanos;
+    };
     const bool all_have_seen =
         !root_.members.empty() && std::ranges::all_of(nodes_, [&](const auto& entry) {
-          return !entry.second.is_member || HasSeenSeal(entry.first, number);
+          return !entry.second.is_member || is_absent(entry.second) ||
+                 HasSeenSeal(entry.first, number);
         });
     if (all_have_seen || now_ - parent->sealed_since >= kRetirementNanos) due.push_back(number);
   }

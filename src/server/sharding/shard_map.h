@@ -30,6 +30,9 @@ class ShardMap {
   static constexpr std::uint64_t kLiveNanos = 1'000'000'000;
   // A parent waits for this long for the nodes that have not seen its seal.
   static constexpr std::uint64_t kRetirementNanos = 60'000'000'000;
+  // It does not wait for a node without a replica that has been silent for this long. Such a node
+  // has lost the shard already, and has told its clients.
+  static constexpr std::uint64_t kAbsenceNanos = 5'000'000'000;
   // Requests wait for this long after a seal for the members to create the children.
   static constexpr std::uint64_t kCreationNanos = 15'000'000'000;
 
@@ -109,7 +112,7 @@ class ShardMap {
   // Returns whether the node has reported the shard's seal or its retirement.
   bool HasSeenSeal(cluster::NodeId node, cluster::ShardNumber shard) const;
   // Returns the sealed shards whose children have both committed an entry, and whose seals all
-  // members have seen or are a minute old. The caller records each of them, and calls Retire.
+  // awaited nodes have seen or are a minute old. The caller records each of them, and calls Retire.
   std::vector<cluster::ShardNumber> ShardsToRetire() const;
   // Returns whether Retire or any report has named the shard or one of its descendants.
   bool IsRetired(cluster::ShardNumber shard) const { return retired_.contains(shard); }

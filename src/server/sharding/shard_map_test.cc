@@ -136,6 +136,18 @@ TEST_F(ShardMapTest, ParentRetiresWhenBothChildrenHaveCommittedAndAllHaveSeenThe
   EXPECT_EQ(map_.ShardsToRetire(), Numbers{2});
 }
 
+TEST_F(ShardMapTest, ParentWaitsForANodeWithoutAReplicaOnlyWhileThatIsHeard) {
+  root_.members.push_back({4, true, {}});
+  map_.SetRoot(root_, now_);
+  for (const cluster::NodeId node : {1U, 2U, 3U}) Hear(node, {Held(4, 1, 1), Held(5, 1, 1)}, {2});
+  now_ += ShardMap::kAbsenceNanos;
+  Hear(4, {});
+  map_.Refresh(now_ + ShardMap::kAbsenceNanos - 1);
+  EXPECT_EQ(map_.ShardsToRetire(), Numbers{});
+  map_.Refresh(now_ + ShardMap::kAbsenceNanos);
+  EXPECT_EQ(map_.ShardsToRetire(), Numbers{2});
+}
+
 TEST_F(ShardMapTest, MalformedReportChangesNothing) {
   const std::function<void(ShardsReport&)> damages[] = {
       [](ShardsReport& r) { r.layout.kinds.clear(); },
