@@ -93,6 +93,9 @@ Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& netwo
 
 Server::Server(service::Settings& settings, ServerContext context)
     : context_(std::move(context)),
+      environment_(settings.cluster == service::kClusterOff
+                       ? nullptr
+                       : DeferringEnvironment::Over(context_.environment)),
       pools_(settings.cluster == service::kClusterOff
                  ? nullptr
                  : std::make_unique<cluster::ReplicaPools>(context_.network, Logger(context_.sink),
@@ -100,7 +103,8 @@ Server::Server(service::Settings& settings, ServerContext context)
       node_(settings.cluster == service::kClusterOff
                 ? nullptr
                 : std::make_unique<cluster::ClusterNode>(context_.environment.clock())),
-      service_(service::BuiltinCommands(), settings, context_.environment,
+      service_(service::BuiltinCommands(), settings,
+               environment_ != nullptr ? *environment_ : context_.environment,
                node_ != nullptr ? static_cast<LogView&>(*node_) : context_.log, *this,
                context_.sink),
       sharding_(node_ != nullptr ? std::make_unique<sharding::ShardedNode>() : nullptr) {
@@ -237,6 +241,7 @@ Status Server::StartSharding() {
   if (sharding_ == nullptr) return OkStatus();
   sharding::ShardingContext context{
       .service = service_,
+      .environment = *environment_,
       .network = context_.network,
       .pools = *pools_,
       .root = *node_,

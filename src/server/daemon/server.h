@@ -28,6 +28,7 @@
 #include "daemon/server_archive.h"
 #include "daemon/sweeper.h"
 #include "daemon/workers.h"
+#include "io/deferred_syncs.h"
 #include "net/network.h"
 #include "net/tls.h"
 #include "peers/peer_identity.h"
@@ -147,6 +148,8 @@ class Server final : private service::Host {
   Workers& WorkersFor(service::Route route) { return *workers_[static_cast<std::size_t>(route)]; }
 
   const ServerContext context_;
+  // A node of a cluster reaches its files through this. It is null on a standalone server.
+  const std::unique_ptr<DeferringEnvironment> environment_;
   const std::unique_ptr<cluster::ReplicaPools> pools_;  // null on a standalone server
   const std::unique_ptr<cluster::ClusterNode> node_;    // null on a standalone server
   service::Service service_;

@@ -69,11 +69,16 @@ Status StoreFirstState(Environment& environment, const ReplicaDirectory& replica
                          state.position, VoteOwner(replica.node, kFirstGeneration));
 }
 
+Status BecomeReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
+                     std::uint32_t version) {
+  return BecomeMember(
+      fs, replica.path, db,
+      {.node = replica.node, .cluster = replica.cluster, .version = version, .sharded = true});
+}
+
 Status FinishReplica(FileSystem& fs, const ReplicaDirectory& replica, Db& db,
                      std::uint32_t version) {
-  RETURN_IF_ERROR(BecomeMember(
-      fs, replica.path, db,
-      {.node = replica.node, .cluster = replica.cluster, .version = version, .sharded = true}));
+  RETURN_IF_ERROR(BecomeReplica(fs, replica, db, version));
   return SyncReplicaFolder(fs, DirectoryAbove(replica.path));
 }
 
@@ -106,7 +111,8 @@ Result<bool> MakeChildDirectory(const ReplicaDirectory& child, const std::string
 
   RETURN_IF_ERROR(StoreFirstState(environment, child, db, state));
   RETURN_IF_ERROR(InheritClock(environment.file_system(), parent_directory, child.path));
-  RETURN_IF_ERROR(FinishReplica(environment.file_system(), child, db, state.members.version));
+  // The name of a checkpoint is durable already.
+  RETURN_IF_ERROR(BecomeReplica(environment.file_system(), child, db, state.members.version));
   return true;
 }
 

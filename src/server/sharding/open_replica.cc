@@ -68,10 +68,13 @@ void OpenReplica::Measure(std::uint64_t now) {
   }
 }
 
-Status OpenReplica::CountKeys(std::uint64_t now) {
+void OpenReplica::PostponeCount(std::uint64_t now) {
   constexpr std::uint64_t kCountInterval = 5 * service::kSecond;
   next_count_at_ = now + kCountInterval;
-  counted_seqno_ = measured_seqno_;
+}
+
+Status OpenReplica::CountKeys() {
+  counted_seqno_ = measured_seqno_.load();
   service::Shard& counted = shard();
   const std::shared_ptr<Db> db = counted.db.Current();
   std::uint64_t work = 0;

@@ -1,7 +1,7 @@
 // A replica with its threads and its measured size and load.
 //
-// Thread safety: the keeper's thread (see replica_keeper.h) calls the functions that may block, and
-// keys_due_at. Any thread may call the other const functions, also after Stop.
+// Thread safety: the keeper (see replica_keeper.h) and its jobs call the functions that may block,
+// and keys_due_at. Any thread may call the other const functions, also after Stop.
 #pragma once
 
 #include <atomic>
@@ -44,7 +44,8 @@ class OpenReplica {
   std::uint64_t keys_due_at() const {
     return measured_seqno_ != counted_seqno_ ? next_count_at_ : UINT64_MAX;
   }
-  Status CountKeys(std::uint64_t now);
+  void PostponeCount(std::uint64_t now);
+  Status CountKeys();
 
   std::atomic<bool> is_prepared{false};  // see ReplicaReport
 
@@ -58,8 +59,8 @@ class OpenReplica {
   service::RelaxedAtomic commands_per_second_;
   std::uint64_t measured_at_ = 0;
   std::uint64_t measured_commands_ = 0;
-  std::uint64_t measured_seqno_ = 0;
-  std::uint64_t counted_seqno_ = 0;
+  std::atomic<std::uint64_t> measured_seqno_{0};
+  std::atomic<std::uint64_t> counted_seqno_{0};
   std::uint64_t next_count_at_ = 0;
 };
 

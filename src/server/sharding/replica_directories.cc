@@ -151,10 +151,7 @@ bool ReplicaDirectories::MayCreate(cluster::ShardNumber shard, std::uint64_t gen
 
 Result<bool> ReplicaDirectories::Create(cluster::ShardNumber shard, std::uint64_t generation,
                                         const Fill& fill) {
-  CHECK(MayCreate(shard, generation));
-  RETURN_IF_ERROR(Remove(shard));
-  missing_.erase(shard);
-  RETURN_IF_ERROR(MarkUnused(shard));
+  RETURN_IF_ERROR(BeginCreating({shard}));
   const Result<bool> filled = fill(PathOf(shard));
   if (!filled.ok() || !*filled) {
     // A partial directory would hold disk space, which may be what is lacking.
@@ -163,10 +160,28 @@ Result<bool> ReplicaDirectories::Create(cluster::ShardNumber shard, std::uint64_
     RETURN_IF_ERROR(removed);
     return false;
   }
-  ShardsFile file = file_;
-  file.shards[shard] = {generation, ShardsFile::State::kHeld};
-  RETURN_IF_ERROR(Store(std::move(file)));
+  RETURN_IF_ERROR(FinishCreating({shard}, generation));
   return true;
+}
+
+Status ReplicaDirectories::BeginCreating(const std::vector<cluster::ShardNumber>& shards) {
+  for (const cluster::ShardNumber shard : shards) {
+    RETURN_IF_ERROR(Remove(shard));
+    missing_.erase(shard);
+    // The sync of the last marker covers the others.
+    if (shard != shards.back()) RETURN_IF_ERROR(fs_.Open(MarkerPathOf(shard), OpenMode::kReplace));
+  }
+  return shards.empty() ? OkStatus() : MarkUnused(shards.back());
+}
+
+Status ReplicaDirectories::FinishCreating(const std::vector<cluster::ShardNumber>& shards,
+                                          std::uint64_t generation) {
+  ShardsFile file = file_;
+  for (const cluster::ShardNumber shard : shards) {
+    CHECK(MayCreate(shard, generation));
+    file.shards[shard] = {generation, ShardsFile::State::kHeld};
+  }
+  return Store(std::move(file));
 }
 
 Status ReplicaDirectories::MarkDeleted(cluster::ShardNumber shard) {

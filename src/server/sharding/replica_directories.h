@@ -62,6 +62,10 @@ class ReplicaDirectories {
   // Creates a replica's directory and lists it. Returns false if `fill` does. REQUIRES: MayCreate,
   // and no earlier generation is held or open.
   Result<bool> Create(cluster::ShardNumber shard, std::uint64_t generation, const Fill& fill);
+  // These are the steps of Create before and after `fill`, with the same syncs for several shards.
+  // The caller must call Remove for each directory that it has begun and that is not held.
+  Status BeginCreating(const std::vector<cluster::ShardNumber>& shards);
+  Status FinishCreating(const std::vector<cluster::ShardNumber>& shards, std::uint64_t generation);
   // The next two functions remove no file. REQUIRES for MarkDeleted: the replica is held.
   Status MarkDeleted(cluster::ShardNumber shard);
   Status Retire(cluster::ShardNumber shard);

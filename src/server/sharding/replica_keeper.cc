@@ -17,13 +17,14 @@ namespace {
 using cluster::ShardNumber;
 
 constexpr std::uint64_t kMeasureInterval = service::kSecond;
-constexpr std::uint64_t kRetryInterval = 500 * service::kMillisecond;
 constexpr std::uint64_t kClosingInterval = 100 * service::kMillisecond;
-// A failure is forgotten if its step has not been wanted for this long.
-constexpr std::uint64_t kFailureNanos = 10 * service::kSecond;
 constexpr std::uint64_t kPreparationNanos = 10 * service::kSecond;
 // A file system may report unlimited space, and the balancer adds up the reported sizes.
 constexpr std::uint64_t kFreeBytesMax = std::uint64_t{1} << 48;
+
+std::string ClosingAction(ShardNumber shard) {
+  return fmt::format("close its replica of shard {}", shard);
+}
 
 bool MaySendSnapshot(const cluster::ClusterControl& group) {
   const std::shared_ptr<const cluster::ClusterStatus> status = group.status();
@@ -51,6 +52,11 @@ ReplicaKeeper::ReplicaKeeper(const ShardingContext& context, ShardsFile file,
 }
 
 Status ReplicaKeeper::Start() {
+  // The root's children need this flush, which can run beside the syncs of Recover.
+  attempts_.StartJob("store the seal of shard 1", [this]() -> Status {
+    RETURN_IF_ERROR(cluster::FlushSeal(*context_.service.shard().db.Current()));
+    return OkStatus();
+  });
   return thread_.Start("beachd-replicas", std::bind_front(&ReplicaKeeper::RunRound, this));
 }
 
@@ -63,6 +69,7 @@ void ReplicaKeeper::UploadRest() {
 void ReplicaKeeper::Stop() {
   thread_.Stop();
   for (const auto& [shard, open] : state_.open) open->Stop();
+  attempts_.DropJobs();
 }
 
 // ---- requests from other threads ----------------------------------------------------------------
@@ -91,6 +98,7 @@ void ReplicaKeeper::Prepare(ShardNumber shard) {
 
 std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
   if (!requests.retired.empty()) retired_ = std::move(requests.retired);
+  attempts_.FinishJobs();
   has_recovered_ =
       has_recovered_ || Attempt("prepare its directory for shards", [this] { return Recover(); });
   if (has_recovered_) {
@@ -98,7 +106,6 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
     // Clients wait for the children of a split, so those come before all other work.
     OpenHeld();
     SplitSealed();
-    OpenHeld();
     ServeRequests(requests);
     OpenHeld();
     ExpirePreparations();
@@ -109,38 +116,20 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
     context_.service.logger.Warning(
         path + " holds a replica that this node does not use; remove it once its shard is healthy");
   }
-  const std::uint64_t now = context_.Now();
-  std::erase_if(failures_, [now](const auto& failure) {
-    return now > failure.second.retry_at + kFailureNanos;
-  });
+  const std::uint64_t retry_at = attempts_.Sweep();
   Publish();
-  if (!closing_.empty()) return now + kClosingInterval;
-  return failures_.empty() ? measure_at_ : now + kRetryInterval;
+  if (!closing_.empty()) return context_.Now() + kClosingInterval;
+  return has_recovered_ ? std::min(measure_at_, retry_at) : retry_at;
 }
 
 bool ReplicaKeeper::Attempt(const std::string& action, const std::function<Status()>& step) {
-  const auto earlier = failures_.find(action);
-  const bool has_failed = earlier != failures_.end();
-  if (thread_.is_stopping() || (has_failed && context_.Now() < earlier->second.retry_at))
-    return false;
-  const Status done = step();
-  if (done.ok()) {
-    failures_.erase(action);
-    return true;
-  }
-  std::string problem = fmt::format("This node cannot {}: {}. {}", action, done.error().message(),
-                                    done.error().code() == Code::kNoSpace
-                                        ? "Free some disk space, and the node continues by itself."
-                                        : "Check its disk. The node keeps trying.");
-  if (!has_failed) context_.service.logger.Warning(problem);
-  failures_[action] = {std::move(problem), context_.Now() + kRetryInterval};
-  return false;
+  return !thread_.is_stopping() && attempts_.Run(action, step);
 }
 
 void ReplicaKeeper::Publish() {
   auto next = std::make_shared<Holdings>(state_);
   next->file = directories_.file();
-  for (const auto& [action, failure] : failures_) next->problems.push_back(failure.problem);
+  next->problems = attempts_.Problems();
   if (claim_ == PartClaim::kLost) next->problems.push_back(LostPartProblem(context_));
   for (const auto& [shard, damage] : state_.damaged) {
     next->problems.push_back(fmt::format(
@@ -197,7 +186,12 @@ Status ReplicaKeeper::Open(ShardNumber shard) {
     return OkStatus();
   }
   if (!opened.ok()) return opened.error();
-  auto open = std::make_shared<OpenReplica>(*std::move(opened));
+  return StartReplica(*std::move(opened));
+}
+
+Status ReplicaKeeper::StartReplica(std::unique_ptr<cluster::Replica> replica) {
+  const ShardNumber shard = replica->shard()->number;
+  auto open = std::make_shared<OpenReplica>(std::move(replica));
   open->Measure(context_.Now());
   RETURN_IF_ERROR(open->Start(context_, [this] {
     Wake();
@@ -223,77 +217,128 @@ Options ReplicaKeeper::EngineOptionsWith(const Shares& shares) const {
   return options;
 }
 
+cluster::ReplicaOptions ReplicaKeeper::OptionsOf(ShardNumber shard, std::uint64_t generation,
+                                                 bool is_new) const {
+  const Shares shares = SharesForAnother();
+  return {.pools = &context_.pools,
+          .shard = shard,
+          .generation = generation,
+          .cluster = context_.root.status()->cluster,
+          .node = directories_.file().node,
+          .addresses = context_.addresses,
+          .directory = directories_.PathOf(shard),
+          .is_new = is_new,
+          .layout = directories_.file().layout,
+          .engine = EngineOptionsWith(shares),
+          .shares = shares.replica,
+          .version = context_.version,
+          .ttl_clock = context_.ttl_clock,
+          .security = context_.security};
+}
+
 Result<std::unique_ptr<cluster::Replica>> ReplicaKeeper::OpenDirectory(ShardNumber shard,
                                                                        std::uint64_t generation,
                                                                        bool is_new) {
-  const Shares shares = SharesForAnother();
   return cluster::Replica::Open(context_.service, context_.network, context_.root.links(),
-                                {.pools = &context_.pools,
-                                 .shard = shard,
-                                 .generation = generation,
-                                 .cluster = context_.root.status()->cluster,
-                                 .node = directories_.file().node,
-                                 .addresses = context_.addresses,
-                                 .directory = directories_.PathOf(shard),
-                                 .is_new = is_new,
-                                 .layout = directories_.file().layout,
-                                 .engine = EngineOptionsWith(shares),
-                                 .shares = shares.replica,
-                                 .version = context_.version,
-                                 .ttl_clock = context_.ttl_clock,
-                                 .security = context_.security});
+                                OptionsOf(shard, generation, is_new));
 }
 
 // ---- splitting ----------------------------------------------------------------------------------
 
 void ReplicaKeeper::SplitSealed() {
-  const auto split = [this](service::Shard& parent, const cluster::GroupNode& group) {
-    const std::optional<cluster::SealRecord> seal = group.seal();
-    if (!seal || state_.split.contains(parent.number)) return;
-    // Invalid data must not spread. Such a node gets the children by snapshots instead.
-    if (!group.AvailableForStaleReads().ok() || !parent.health.damage().ok()) return;
-    if (Attempt(fmt::format("create the children of shard {}", parent.number),
-                [&] { return CreateChildren(parent, *seal); }))
-      state_.split.insert(parent.number);
-  };
-  split(context_.service.shard(), context_.root);
-  for (const auto& [shard, open] : state_.open) split(open->shard(), open->replica());
+  CreateChildren(context_.service.shard(), context_.root, nullptr);
+  for (const auto& [shard, open] : state_.open)
+    CreateChildren(open->shard(), open->replica(), open);
 }
 
-Status ReplicaKeeper::CreateChildren(service::Shard& parent, const cluster::SealRecord& seal) {
-  const cluster::NodeId self = directories_.file().node;
-  RETURN_IF_ERROR(directories_.Release(parent.number));
-  if (seal.is_retired || directories_.file().IsRetired(parent.number) ||
-      std::ranges::count(seal.members, self, &cluster::Member::id) == 0)
-    return OkStatus();
+std::vector<ShardNumber> ReplicaKeeper::MissingChildren(ShardNumber parent,
+                                                        const cluster::SealRecord& seal) const {
+  std::vector<ShardNumber> missing;
+  if (seal.is_retired || directories_.file().IsRetired(parent) ||
+      std::ranges::count(seal.members, directories_.file().node, &cluster::Member::id) == 0)
+    return missing;
   for (const ShardNumber child : {seal.seal.lower, seal.seal.upper}) {
-    if (!directories_.MayCreate(child, cluster::kFirstGeneration)) continue;
-    const Result<bool> created = directories_.Create(
-        child, cluster::kFirstGeneration, [&](const std::string& path) -> Result<bool> {
-          RETURN_IF_ERROR(parent.db.Current()->Checkpoint(path));
-          return cluster::MakeChildDirectory({path, context_.root.status()->cluster, self, child},
-                                             parent.directory,
-                                             EngineOptionsWith(SharesForAnother()));
-        });
-    RETURN_IF_ERROR(created);
-    if (*created) {
-      context_.service.logger.Info(
-          fmt::format("shard {}: created a replica from shard {}", child, parent.number));
-    }
+    if (directories_.MayCreate(child, cluster::kFirstGeneration)) missing.push_back(child);
   }
-  return OkStatus();
+  return missing;
 }
 
-Status ReplicaKeeper::PrepareNow(OpenReplica& open) {
-  const ShardNumber shard = open.shard().number;
-  if (!open.is_prepared) {
-    RETURN_IF_ERROR(open.shard().db.Current()->Flush());
-    RETURN_IF_ERROR(directories_.Reserve(shard, SharesForAnother().ballast_bytes));
-    open.is_prepared = true;
-    on_change_();
+void ReplicaKeeper::CreateChildren(const service::Shard& parent, const cluster::GroupNode& group,
+                                   const std::shared_ptr<OpenReplica>& open) {
+  const std::optional<cluster::SealRecord> seal = group.seal();
+  if (!seal || state_.split.contains(parent.number)) return;
+  // Invalid data must not spread. Such a node gets the children by snapshots instead.
+  if (!group.AvailableForStaleReads().ok() || !parent.health.damage().ok()) return;
+  const std::vector<ShardNumber> missing = MissingChildren(parent.number, *seal);
+  if (missing.empty()) {
+    state_.split.insert(parent.number);
+    return;
   }
+  const std::string action = fmt::format("create the children of shard {}", parent.number);
+  const auto begin = [&]() -> Status {
+    RETURN_IF_ERROR(directories_.Release(parent.number));
+    return directories_.BeginCreating(missing);
+  };
+  if (!attempts_.IsDue(action) || !Attempt("begin to " + action, begin)) return;
+
+  const auto children = std::make_shared<std::vector<ChildReplica>>();
+  for (const ShardNumber child : missing) {
+    children->push_back({OptionsOf(child, cluster::kFirstGeneration, /*is_new=*/false)});
+    building_.insert(child);
+  }
+  // The copy of `open` keeps the parent from closing, even if it retires meanwhile.
+  attempts_.StartJob(
+      action,
+      [this, &parent, open, children] { return BuildChildren(context_, parent, *children); },
+      [this, &parent, children](const Status& built) {
+        Status adopted = AdoptChildren(*children, built);
+        if (adopted.ok()) state_.split.insert(parent.number);
+        return adopted;
+      });
+}
+
+Status ReplicaKeeper::AdoptChildren(std::vector<ChildReplica>& children, const Status& built) {
+  std::vector<ShardNumber> wanted;
+  for (const auto& [options, replica] : children) {
+    building_.erase(options.shard);
+    if (replica != nullptr && directories_.MayCreate(options.shard, options.generation))
+      wanted.push_back(options.shard);
+  }
+  Status outcome =
+      built.ok() ? directories_.FinishCreating(wanted, cluster::kFirstGeneration) : built;
+  const auto start_or_remove = [this](ChildReplica& child) -> Status {
+    const ShardNumber shard = child.options.shard;
+    if (!directories_.file().Holds(shard)) {
+      child.replica.reset();
+      return directories_.Remove(shard);
+    }
+    context_.service.logger.Info(
+        fmt::format("shard {}: created a replica from shard {}", shard, cluster::ParentOf(shard)));
+    RETURN_IF_ERROR(directories_.PrepareToOpen(shard));
+    return StartReplica(std::move(child.replica));
+  };
+  for (ChildReplica& child : children) {
+    const Status done = start_or_remove(child);
+    if (outcome.ok()) outcome = done;
+  }
+  return outcome;
+}
+
+void ReplicaKeeper::PrepareNow(const std::shared_ptr<OpenReplica>& open) {
+  const ShardNumber shard = open->shard().number;
   prepared_until_[shard] = context_.Now() + kPreparationNanos;
-  return OkStatus();
+  if (open->is_prepared) return;
+  const auto reserve = [this, open, shard](const Status& flushed) -> Status {
+    RETURN_IF_ERROR(flushed);
+    if (!prepared_until_.contains(shard)) return OkStatus();  // It has expired during the flush.
+    RETURN_IF_ERROR(directories_.Reserve(shard, SharesForAnother().ballast_bytes));
+    open->is_prepared = true;
+    on_change_();
+    return OkStatus();
+  };
+  attempts_.StartJob(
+      fmt::format("prepare the split of shard {}", shard),
+      [open] { return open->shard().db.Current()->Flush(); }, reserve);
 }
 
 void ReplicaKeeper::ExpirePreparations() {
@@ -324,15 +369,14 @@ void ReplicaKeeper::ServeRequests(const Requests& requests) {
     Attempt(fmt::format("delete its replica of shard {}", shard), [&] { return DeleteNow(shard); });
   }
   for (const auto& empty : requests.empty) {
-    if (!directories_.MayCreate(empty.first, empty.second)) continue;
+    if (!directories_.MayCreate(empty.first, empty.second) || building_.contains(empty.first))
+      continue;
     Attempt(fmt::format("create a replica of shard {}", empty.first),
             [&] { return CreateEmptyNow(empty.first, empty.second); });
   }
   for (const ShardNumber shard : requests.prepared) {
     const auto open = state_.open.find(shard);
-    if (open == state_.open.end() || open->second->replica().seal()) continue;
-    Attempt(fmt::format("prepare the split of shard {}", shard),
-            [&] { return PrepareNow(*open->second); });
+    if (open != state_.open.end() && !open->second->replica().seal()) PrepareNow(open->second);
   }
 }
 
@@ -393,16 +437,24 @@ void ReplicaKeeper::Dismiss(ShardNumber shard) {
   state_.split.erase(shard);
   measure_at_ = 0;
   Publish();
-  if (closing != nullptr) closing->Stop();
+  if (closing == nullptr) return;
+  attempts_.StartJob(ClosingAction(shard), [closing] {
+    closing->Stop();
+    return OkStatus();
+  });
 }
 
-// A replica closes here, and never on a reactor, because that waits for the disk.
+// A replica closes in a job, and never on a reactor, because that waits for the disk.
 void ReplicaKeeper::RemoveClosed() {
   for (auto& [shard, open] : closing_) {
-    if (open.use_count() == 1 && open->Release()) open.reset();
+    if (open.use_count() != 1 || !open->Release()) continue;
+    attempts_.StartJob(ClosingAction(shard), [last = std::move(open)]() mutable {
+      last.reset();
+      return OkStatus();
+    });
   }
   std::erase_if(closing_, [this](const auto& entry) {
-    return entry.second == nullptr &&
+    return entry.second == nullptr && attempts_.IsDue(ClosingAction(entry.first)) &&
            Attempt(fmt::format("remove the files of shard {}", entry.first),
                    [&] { return directories_.Remove(entry.first); });
   });
@@ -450,17 +502,21 @@ void ReplicaKeeper::Measure() {
   for (const auto& [shard, open] : state_.open) open->Measure(now);
   // The engine drops the emptied root's tables only after it has flushed their deletion.
   if (const auto seal = context_.root.seal(); seal && seal->is_retired && !has_released_root_) {
-    has_released_root_ = Attempt("free the space of shard 1",
-                                 [this] { return context_.service.shard().db.Current()->Flush(); });
+    attempts_.StartJob(
+        "free the space of shard 1",
+        [this] { return context_.service.shard().db.Current()->Flush(); },
+        [this](const Status& flushed) {
+          has_released_root_ = flushed.ok();
+          return flushed;
+        });
   }
 
-  // A count may read from the disk, so it must not delay the children of a split.
-  if (!prepared_until_.empty()) return;
   const auto due = std::ranges::min_element(
       state_.open, {}, [](const auto& entry) { return entry.second->keys_due_at(); });
   if (due == state_.open.end() || due->second->keys_due_at() > now) return;
-  Attempt(fmt::format("count the keys of shard {}", due->first),
-          [&] { return due->second->CountKeys(now); });
+  due->second->PostponeCount(now);
+  attempts_.StartJob(fmt::format("count the keys of shard {}", due->first),
+                     [open = due->second] { return open->CountKeys(); });
 }
 
 }  // namespace beachdb::sharding

@@ -12,6 +12,9 @@
 // A replica that is damaged or missing stays held, and is reported as diverged. Its files may be
 // the last copy, or may return, so it too is deleted only after the leader's notice.
 //
+// A step that waits for an open replica runs as a job (see attempts.h), so a replica whose disk
+// operation hangs does not stop the work for the others.
+//
 // Thread safety: one thread calls Start, Stop and the destructor. The other functions are
 // thread-safe, and do not block.
 #pragma once
@@ -24,6 +27,8 @@
 #include <string>
 #include <vector>
 
+#include "sharding/attempts.h"
+#include "sharding/child_replicas.h"
 #include "sharding/loop_thread.h"
 #include "sharding/open_replica.h"
 #include "sharding/part_claim.h"
@@ -83,33 +88,37 @@ class ReplicaKeeper {
     std::map<cluster::ShardNumber, std::uint64_t> removed;  // with their generations
     std::set<cluster::ShardNumber> prepared;
   };
-  struct Failure {
-    std::string problem;
-    std::uint64_t retry_at = 0;
-  };
 
   std::uint64_t RunRound(Requests requests);
-  // Runs `step` unless it has just failed, and logs and reports its error. `action` completes the
-  // words "This node cannot". Returns whether the step has succeeded.
+  // Works like Attempts::Run, but skips the step while the keeper stops.
   bool Attempt(const std::string& action, const std::function<Status()>& step);
 
   Status Recover();
   void StartRestored();
   void OpenHeld();
   Status Open(cluster::ShardNumber shard);
+  Status StartReplica(std::unique_ptr<cluster::Replica> replica);
   Shares SharesForAnother() const;
   Options EngineOptionsWith(const Shares& shares) const;
+  cluster::ReplicaOptions OptionsOf(cluster::ShardNumber shard, std::uint64_t generation,
+                                    bool is_new) const;
   Result<std::unique_ptr<cluster::Replica>> OpenDirectory(cluster::ShardNumber shard,
                                                           std::uint64_t generation, bool is_new);
   void SplitSealed();
-  Status CreateChildren(service::Shard& parent, const cluster::SealRecord& seal);
+  // Starts the job that builds the children, if the group is sealed. `open` is null for the root.
+  void CreateChildren(const service::Shard& parent, const cluster::GroupNode& group,
+                      const std::shared_ptr<OpenReplica>& open);
+  std::vector<cluster::ShardNumber> MissingChildren(cluster::ShardNumber parent,
+                                                    const cluster::SealRecord& seal) const;
+  // Lists and starts the children that were built and are still wanted, and removes the others.
+  Status AdoptChildren(std::vector<ChildReplica>& children, const Status& built);
   void ServeRequests(const Requests& requests);
   Status CreateEmptyNow(cluster::ShardNumber shard, std::uint64_t generation);
   Status DeleteNow(cluster::ShardNumber shard);
   // Returns whether the retirement should wait, because the archive still needs the replica.
   bool AwaitsArchive(cluster::ShardNumber shard);
   Status RetireNow(cluster::ShardNumber shard);
-  Status PrepareNow(OpenReplica& open);
+  void PrepareNow(const std::shared_ptr<OpenReplica>& open);
   void ExpirePreparations();
   // Stops a replica that is no longer held. RemoveClosed removes its files once nothing uses them.
   void Dismiss(cluster::ShardNumber shard);
@@ -128,12 +137,13 @@ class ReplicaKeeper {
   bool has_recovered_ = false;
   Holdings state_;  // Its file and its problems are set only in the published copies.
   std::vector<cluster::ShardNumber> retired_;
-  // The replicas whose files are still to be removed. The pointer is null once one is closed.
+  std::set<cluster::ShardNumber> building_;  // A job is filling the directories of these children.
+  // The replicas whose files are still to be removed. The pointer is null once a job closes one.
   std::map<cluster::ShardNumber, std::shared_ptr<OpenReplica>> closing_;
   std::map<cluster::ShardNumber, std::uint64_t> prepared_until_;
   std::map<cluster::ShardNumber, std::uint64_t> archive_deadlines_;  // see AwaitsArchive
   PartClaim claim_ = PartClaim::kAwaited;
-  std::map<std::string, Failure> failures_;  // by action
+  Attempts attempts_{context_, [this] { Wake(); }};
   std::uint64_t measure_at_ = 0;
   bool has_released_root_ = false;
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/logger.h"
+#include "io/deferred_syncs.h"
 #include "net/network.h"
 #include "objects/object_store.h"
 #include "replication/cluster_node.h"
@@ -46,6 +47,7 @@ struct ShardingContext {
   }
 
   service::Service& service;
+  DeferringEnvironment& environment;  // The service and all replicas use its file system.
   net::Network& network;
   cluster::ReplicaPools& pools;
   cluster::ClusterNode& root;

@@ -74,7 +74,7 @@ SHARDED_TEST(TurningOnTest, ClientsKeepWorking) {
 SHARDED_TEST(TurningOnTest, ASlowCreationOfTheChildrenOnlyDelaysClients) {
   Form(1);
   SteadyLoad load(*this, {0});
-  AtSeal(kRootShard, [this](int i) { machine(i).SetSyncTime(250 * kMillisecond); });
+  AtSeal(kRootShard, [this](int i) { machine(i).SetSyncTime(800 * kMillisecond); });
   const RespClient admin = BeginSplit(kRootShard, 0);
   AwaitSeal(kRootShard);
   Pass(4500);

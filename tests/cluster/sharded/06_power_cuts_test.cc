@@ -132,6 +132,22 @@ TEST(ShardPowerCutTest, TheLeaderOfASplit) {
 TEST(ShardPowerCutTest, AFollowerOfASplit) {
   CutAtEachOperation(CutChange::kSplit, CutVictim::kFollower);
 }
+
+// A single node's damaged child would be replaced unnoticed, but here no other copy is left.
+SHARDED_TEST(ShardPowerCutTest, AllNodesJustAfterTheFirstWriteOfAChild) {
+  FormFixed();
+  WriteSample(*this, 0);
+  const RespClient splitter = BeginSplit(4, 0);
+  AwaitSeal(4);
+  ASSERT_EQ(Ask(0, "SET " + KeyIn(9, "key") + " new"), "OK");
+  for (int i = 0; i < size(); ++i) machine(i).CutPower({});
+  for (int i = 0; i < size(); ++i) CutPower(i);
+  for (int i = 0; i < size(); ++i) Start(i);
+  AwaitSettled();
+  EXPECT_EQ(Ask(0, "GET " + KeyIn(9, "key")), "\"new\"");
+  ExpectSampleEverywhere(*this);
+}
+
 TEST(ShardPowerCutTest, TheNodeThatDeletesItsReplica) {
   CutAtEachOperation(CutChange::kMove, CutVictim::kFollower);
 }
