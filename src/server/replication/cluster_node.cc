@@ -112,8 +112,13 @@ Status ClusterNode::PassLobby() {
 
 void ClusterNode::Run() {
   const Status passed = lobby_wait_ ? PassLobby() : OkStatus();
-  if (passed.ok()) return loop_->Run();
-  if (!shared().stopping) context().Fail(passed.error());
+  if (passed.ok()) {
+    watchdog_.Watch(context(), node_status());
+    loop_->Run();
+    watchdog_.Forget(context());
+  } else if (!shared().stopping) {
+    context().Fail(passed.error());
+  }
 }
 
 Status ClusterNode::Start(NodeCallbacks callbacks) {
@@ -123,6 +128,7 @@ Status ClusterNode::Start(NodeCallbacks callbacks) {
       end(cause.code() == Code::kCorruption ? LeaveDamageNote(shard, cause) : cause);
     };
   }
+  RETURN_IF_ERROR(watchdog_.Start(context().network, shard.service.clock));
   return StartThreads(std::move(callbacks), [this] { Run(); });
 }
 

@@ -14,6 +14,7 @@
 #include "peers/peer_identity.h"
 #include "raft_store/member_directory.h"
 #include "replication/group_node.h"
+#include "replication/health/watchdog.h"
 #include "replication/shards/shared_links.h"
 
 namespace beachdb::cluster {
@@ -57,6 +58,7 @@ class ClusterNode final : public GroupNode {
   // Returns the watches that the root's children continue. Call it once, after seal() has a value.
   std::vector<OpenWatch> TakeOpenWatches() { return shared().sequencer.open_watches.Take(); }
   SharedLinks& links() { return links_; }
+  Watchdog& watchdog() { return watchdog_; }
   // The next four functions ask the root's leader once, and do not block. The caller repeats a call
   // until it sees the effect in members() or seal().
   //
@@ -93,6 +95,7 @@ class ClusterNode final : public GroupNode {
   LobbyWait lobby_wait_;  // is empty if Open has opened the directory
   std::atomic<bool> is_in_lobby_{false};
   std::unique_ptr<RootLoop> loop_;
+  Watchdog watchdog_;
 };
 
 }  // namespace beachdb::cluster

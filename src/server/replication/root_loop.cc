@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "replication/health/watchdog.h"
 #include "replication/membership/lobby.h"
 #include "service/errors.h"
 
@@ -192,8 +191,6 @@ void RootLoop::OnRejoinRequest(NodeId from, const RejoinRequest& request) {
 
 void RootLoop::Run() {
   SharedState& shared = context_.shared;
-  Watchdog watchdog(context_, status_);
-  if (const Status started = watchdog.Start(); !started.ok()) return context_.Fail(started.error());
   if (parts_ != nullptr) {
     parts_->group.core().CampaignIfAlone();
     parts_->group.Drain();

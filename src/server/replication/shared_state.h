@@ -176,6 +176,7 @@ struct SharedState {
   ComparisonState comparison;
 
   std::atomic<bool> engine_hangs{false};  // The watchdog sets it while the sequencer is blocked.
+  std::atomic<bool> log_hangs{false};     // It sets this one while the Raft loop is blocked.
   std::atomic<std::uint64_t> archived_index{0};  // The archiver sets it to its last stored entry.
   // The owner of the group writes these fields, through GroupNode.
   Published<GroupShares> shares;

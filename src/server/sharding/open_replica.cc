@@ -20,7 +20,7 @@ Status OpenReplica::Start(const ShardingContext& context, std::function<void()> 
                                    .on_change = std::move(on_change)};
   if (context.on_applied)
     callbacks.on_applied = std::bind_front(context.on_applied, shard().number);
-  RETURN_IF_ERROR(replica_->Start(std::move(callbacks)));
+  RETURN_IF_ERROR(replica_->Start(std::move(callbacks), context.root.watchdog()));
   return threads_->Start();
 }
 

@@ -7,10 +7,9 @@
 #include "base/try.h"
 
 namespace beachdb::cluster {
-namespace {
 
 // Measures for how long one thread's mark has not changed.
-class Standstill {
+class Watchdog::Standstill {
  public:
   explicit Standstill(const ProgressMark& mark) : mark_(mark) {}
 
@@ -31,7 +30,24 @@ class Standstill {
   std::uint64_t nanos_ = 0;
 };
 
-}  // namespace
+struct Watchdog::Group {
+  void Check(std::uint64_t elapsed) {
+    SharedState& shared = context.shared;
+    if (shared.stopping || shared.failed) return;
+    // The loop wakes the sequencer, which is therefore not to blame while the loop stands still.
+    sequencer.Update(loop.Update(elapsed) ? elapsed : 0);
+    shared.engine_hangs = sequencer.Exceeds(context.StallNanos());
+    shared.log_hangs = loop.Exceeds(context.StallNanos());
+    if (shared.log_hangs) status.PublishHangingLog();
+  }
+
+  const NodeContext& context;
+  NodeStatus& status;
+  Standstill loop;
+  Standstill sequencer;
+};
+
+Watchdog::Watchdog() = default;
 
 Watchdog::~Watchdog() {
   stopping_ = true;
@@ -39,24 +55,30 @@ Watchdog::~Watchdog() {
   thread_.reset();
 }
 
-Status Watchdog::Start() {
-  ASSIGN_OR_RETURN(poller_, context_.network.NewPoller());
-  ASSIGN_OR_RETURN(thread_, context_.network.Start("beachd-watchdog", [this] { Run(); }));
+Status Watchdog::Start(net::Network& network, Clock& clock) {
+  ASSIGN_OR_RETURN(poller_, network.NewPoller());
+  ASSIGN_OR_RETURN(thread_, network.Start("beachd-watchdog", [this, &clock] { Run(clock); }));
   return OkStatus();
 }
 
-void Watchdog::Run() {
+void Watchdog::Watch(const NodeContext& context, NodeStatus& status) {
+  MutexLock lock(mu_);
+  groups_.push_back({context, status, Standstill(context.shared.loop.progress),
+                     Standstill(context.shared.sequencer.progress)});
+}
+
+void Watchdog::Forget(const NodeContext& context) {
+  MutexLock lock(mu_);
+  groups_.remove_if([&context](const Group& group) { return &group.context == &context; });
+}
+
+void Watchdog::Run(Clock& clock) {
   constexpr std::uint64_t kInterval = 100 * kMillisecond;
-  SharedState& shared = context_.shared;
-  Standstill loop(shared.loop.progress);
-  Standstill sequencer(shared.sequencer.progress);
-  for (std::uint64_t before = context_.Now(); !stopping_; poller_->AwaitWake(kInterval)) {
-    const std::uint64_t now = context_.Now();
+  for (std::uint64_t before = clock.MonotonicNanos(); !stopping_; poller_->AwaitWake(kInterval)) {
+    const std::uint64_t now = clock.MonotonicNanos();
     const std::uint64_t elapsed = std::min(now - std::exchange(before, now), 2 * kInterval);
-    // The loop wakes the sequencer, which is therefore not to blame while the loop stands still.
-    sequencer.Update(loop.Update(elapsed) ? elapsed : 0);
-    shared.engine_hangs = sequencer.Exceeds(context_.StallNanos());
-    if (loop.Exceeds(context_.StallNanos())) status_.PublishHangingLog();
+    MutexLock lock(mu_);
+    for (Group& group : groups_) group.Check(elapsed);
   }
 }
 

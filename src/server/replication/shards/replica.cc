@@ -9,6 +9,7 @@
 
 #include "base/try.h"
 #include "raft_store/replica_directory.h"
+#include "replication/health/watchdog.h"
 #include "replication/membership/first_start.h"
 #include "replication/shards/replica_loop.h"
 #include "replication/shards/replica_pools.h"
@@ -88,7 +89,7 @@ Status Replica::OpenGroup(service::Service& service, net::Network& network) {
   return shared().failed ? shard_->health.halted() : OkStatus();
 }
 
-Status Replica::Start(NodeCallbacks callbacks) {
+Status Replica::Start(NodeCallbacks callbacks, Watchdog& watchdog) {
   callbacks.on_fatal = [this, end_node = std::move(callbacks.on_fatal)](const Error& cause) {
     EndReads();
     if (cause.code() != Code::kCorruption) {
@@ -106,6 +107,8 @@ Status Replica::Start(NodeCallbacks callbacks) {
       StartInPool(std::move(callbacks), pools().raft_loops, [this] { return loop_->Step(); }));
   links_.AttachReplica(options_.shard, options_.generation,
                        [this](LinkEvent event) { Receive(std::move(event)); });
+  watchdog_ = &watchdog;
+  watchdog.Watch(context(), node_status());
   is_attached_ = true;
   return OkStatus();
 }
@@ -120,6 +123,7 @@ void Replica::Stop() {
   EndReads();
   links_.DetachReplica(options_.shard);
   CancelAdministration();
+  watchdog_->Forget(context());
   JoinLoop();
 }
 
@@ -151,8 +155,15 @@ void Replica::Receive(LinkEvent event) {
     return tell_sequencer({PeerEvent::What::kMessage, event.node, std::move(event.bytes)});
   if (event.what == What::kLinkUp) tell_sequencer({PeerEvent::What::kLinkUp, event.node});
   if (event.what == What::kLinkDown) tell_sequencer({PeerEvent::What::kLinkDown, event.node});
-  shared().loop_inbox.Post(
-      [&event](LoopInput& input) { input.link_events.push_back(std::move(event)); });
+  // Raft and the observers repeat their requests, so those must not pile up for a loop that hangs.
+  constexpr std::size_t kHungEventsMax = 1024;
+  const bool may_drop =
+      shared().log_hangs && (event.what == What::kFrame || event.what == What::kChannel);
+  shared().loop_inbox.Post([&](LoopInput& input) {
+    if (may_drop && input.link_events.size() >= kHungEventsMax)
+      return context().service.NoteHazard("hung-inbox-full");
+    input.link_events.push_back(std::move(event));
+  });
 }
 
 ReplicaReport Replica::report() const {
@@ -191,7 +202,7 @@ bool Replica::HasRemoved(NodeId node, std::uint64_t generation) const {
 }
 
 void Replica::Request(const ShardStep& step) {
-  if (shared().failed) return;
+  if (shared().failed || shared().log_hangs) return;
   shared().loop_inbox.Post([&step](LoopInput& input) { input.steps.push_back(step); });
 }
 

@@ -20,6 +20,7 @@
 namespace beachdb::cluster {
 
 class ReplicaLoop;
+class Watchdog;
 
 struct ReplicaOptions {
   ReplicaPools* pools = nullptr;
@@ -49,7 +50,7 @@ class Replica final : public GroupNode {
   ~Replica() override;
 
   // `on_fatal` is not called for corruption, which ends only this replica and makes it kDiverged.
-  Status Start(NodeCallbacks callbacks);
+  Status Start(NodeCallbacks callbacks, Watchdog& watchdog);
   // Ends the replica's reads, its requests from operators and its Raft loop.
   void Stop();
   // Drops the pipelines that the replica still has. REQUIRES: no thread calls Step any more.
@@ -96,6 +97,7 @@ class Replica final : public GroupNode {
   const ReplicaOptions options_;
   std::shared_ptr<service::Shard> shard_;
   std::unique_ptr<ReplicaLoop> loop_;
+  Watchdog* watchdog_ = nullptr;
   bool is_attached_ = false;
   std::atomic<bool> is_corrupt_{false};
 };

@@ -26,18 +26,13 @@ Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& securi
 
 std::uint64_t ReplicaLoop::Step() {
   if (!has_ended()) std::exchange(has_begun_, true) ? Iterate() : Begin();
-  if (has_ended()) {
-    watchdog_.reset();
-    return net::PoolTask::kNever;
-  }
+  if (has_ended()) return net::PoolTask::kNever;
   const std::uint64_t nanos = raft_->PlanSleep();
   if (nanos == 0 || !context_.shared.loop_inbox.PrepareToSleep()) return net::PoolTask::kAtOnce;
   return context_.Now() + nanos;
 }
 
 void ReplicaLoop::Begin() {
-  if (const Status started = watchdog_.emplace(context_, status_).Start(); !started.ok())
-    return context_.Fail(started.error());
   raft_->group().core().CampaignIfAlone();
   raft_->group().Drain();
 }

@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "peers/group_links.h"
-#include "replication/health/watchdog.h"
 #include "replication/node_context.h"
 #include "replication/observers/digest_feed.h"
 #include "replication/observers/remote_read_server.h"
@@ -97,7 +96,6 @@ class ReplicaLoop final : private RaftLoop::Owner {
   ReplicaLinks links_{context_, generations_};
   PeerTable peers_{context_, links_};
   bool has_begun_ = false;
-  std::optional<Watchdog> watchdog_;
   std::unique_ptr<RaftLoop> raft_;
   std::optional<DigestFeed> feed_;
   std::optional<RemoteReadServer> reads_;
