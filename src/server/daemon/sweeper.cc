@@ -35,10 +35,16 @@ std::uint64_t Sweeper::Tick(std::uint64_t now) {
   return purger_ ? std::min(next, purger_->Tick(now)) : next;
 }
 
+bool Sweeper::IsAsleep() const {
+  return shard_.group != nullptr && shard_.group->status()->is_asleep;
+}
+
 std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
+  const bool has_events =
+      shard_.has_expiry_index != 0 || service::WantsExpiryEvents(shard_.keyspace_events);
+  if (has_no_event_soon_ && !IsAsleep()) has_no_event_soon_ = false;
   const bool is_busy = has_more_ || has_cleanups_ || (returner_.has_backlog() && sender_.leads()) ||
-                       shard_.has_expiry_index != 0 ||
-                       service::WantsExpiryEvents(shard_.keyspace_events);
+                       (has_events && !has_no_event_soon_);
   const std::uint64_t interval =
       is_busy && !shard_.sealed ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
@@ -72,6 +78,7 @@ void Sweeper::RunRound(std::uint64_t now) {
   };
   search(&Sweeper::FindBodies);
   search(&Sweeper::FindCleanups);
+  if (const Status watched = WatchTtls(*db); !watched.ok()) Warn(watched.error());
   // A cleanup that fails, such as on a full disk, stays due. It must not keep the sequencer busy.
   if (has_failed) has_cleanups_ = false;
   if (wants_events) {
@@ -88,6 +95,26 @@ void Sweeper::Warn(const Error& error) {
   if (now < next_warning_at_) return;
   next_warning_at_ = now + kWarningInterval;
   service_.logger.Warning("the sweeper cannot read the database: " + error.ToString());
+}
+
+// A read asks for the time that it needs. Compactions and FindBodies see only the logged time.
+Status Sweeper::WatchTtls(const Db& db) {
+  if (!IsAsleep()) return OkStatus();
+  if (const std::uint64_t index = shard_.group->status()->applied_index; index != sampled_index_) {
+    ASSIGN_OR_RETURN(first_expiry_ms_, shard_.key_counts.SampleFirstExpiryMs(db));
+    sampled_index_ = index;
+  }
+  const std::uint64_t now_ms = shard_.log.EstimatedMs();
+  if (first_expiry_ms_ <= now_ms) shard_.log.RequestTime(first_expiry_ms_);
+  if (shard_.has_expiry_index == 0) return OkStatus();
+
+  const std::string from = service::ExpiryIndexKey(expired_from_ms_);
+  const std::string to =
+      service::ExpiryIndexKey(now_ms + 2 * kIdleRoundInterval / service::kMillisecond);
+  Iterator due = db.NewIterator(ScanOptions{.lower = from, .upper = to});
+  due.SeekToFirst();
+  has_no_event_soon_ = !due.Valid() && next_unindexed_key_.empty();
+  return due.status();
 }
 
 Status Sweeper::FindBodies(const Db& db, Commands& commands) {
@@ -112,6 +139,8 @@ Status Sweeper::FindBodies(const Db& db, Commands& commands) {
     } else if (!metadata.value || !metadata.marked() ||
                !types::MayHaveBody(metadata.value->view(), id)) {
       has_more_ = true;
+    } else if (metadata.expires_at_ms != 0) {
+      first_expiry_ms_ = std::min(first_expiry_ms_, metadata.expires_at_ms);
     }
   }
   if (has_more_) commands.push_back({"bodies", std::to_string(first)});

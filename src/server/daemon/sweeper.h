@@ -2,6 +2,7 @@
 //   - It deletes the bodies of collections whose metadata records have expired or were overwritten.
 //   - It runs the cleanups that collections have scheduled (commands/keys/sweep.cc).
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
+//   - While its shard sleeps, it has the time logged when a TTL has ended.
 // It also drives the return of unconfirmed jobs (receipts/returner.h).
 //
 // The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does
@@ -48,6 +49,9 @@ class Sweeper {
   void RunRound(std::uint64_t now);
   // Logs a read error, at most once in ten minutes, because each round meets it again.
   void Warn(const Error& error);
+  bool IsAsleep() const;
+  // Wakes a sleeping shard if a TTL has ended, and updates `has_no_event_soon_`.
+  Status WatchTtls(const Db& db);
   Status FindBodies(const Db& db, Commands& commands);
   Status FindCleanups(const Db& db, Commands& commands);
   Status FindExpiredKeys(const Db& db, Commands& commands);
@@ -59,6 +63,7 @@ class Sweeper {
   std::uint64_t last_round_at_ = service_.clock.MonotonicNanos();
   std::atomic<bool> has_more_{false};      // true if the latest round has found unreachable bodies
   std::atomic<bool> has_cleanups_{false};  // true if the latest round has found a due cleanup
+  std::atomic<bool> has_no_event_soon_{false};  // true if no expiry event is due for two rounds
 
   // Only the sweeper's thread uses the following fields.
   CommandSender sender_;
@@ -67,6 +72,8 @@ class Sweeper {
   std::uint64_t bodies_due_at_ = 0;
   std::uint64_t expired_from_ms_ = 0;
   std::uint64_t rounds_ = 0;
+  std::uint64_t first_expiry_ms_ = UINT64_MAX;  // of the keys that were seen
+  std::uint64_t sampled_index_ = 0;
   std::string next_unindexed_key_;
   std::uint64_t next_warning_at_ = 0;
 

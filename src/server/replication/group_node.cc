@@ -94,6 +94,7 @@ void GroupNode::BeginHandOver() {
   const std::shared_ptr<const ClusterStatus> before = status();
   if (before->role == Role::kLeader) handed_term_ = before->term;
   hand_over_deadline_ = context_->Now() + 8 * context_->service.settings.election_timeout;
+  shared_.loop_inbox.Notify();
 }
 
 void GroupNode::HandOver() {

@@ -57,6 +57,12 @@ class Inbox {
     return asleep_;
   }
 
+  // Returns whether the owner has handled all input, and waits for more.
+  bool IsOwnerIdle() EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return asleep_ && !has_input_;
+  }
+
  private:
   Mutex mu_;
   Input input_ GUARDED_BY(mu_);

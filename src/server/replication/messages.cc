@@ -78,6 +78,7 @@ std::optional<PeerMessage> DecodeMessage(std::string_view bytes) {
 }
 
 std::uint32_t VersionOfMessage(std::string_view bytes) {
+  if (KindIn(bytes) >= KindOf<SleepNotice>()) return kSleepVersion;
   return KindIn(bytes) < KindOf<HealthReport>() ? kFirstVersion : 2;
 }
 

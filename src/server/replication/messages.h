@@ -369,15 +369,39 @@ struct EndReads {
   static void Fields(auto& self, auto& visit) { visit(self.sequences); }
 };
 
+// Tells the members of a shard about the sender's sleep (see shards/replica_sleep.h).
+struct SleepNotice {
+  enum class What : std::uint8_t { kAwake, kReady, kAsleep };
+
+  What what = What::kAwake;
+  std::uint64_t term = 0;
+  std::uint64_t index = 0;  // the end of the sender's log
+
+  static void Fields(auto& self, auto& visit) { visit(self.what, self.term, self.index); }
+};
+
+// Tells an observer that its source has fallen asleep or has woken. In between, the subscription
+// needs neither digests nor renewals.
+struct SourceSleep {
+  std::uint64_t process = 0;
+  std::uint64_t subscription = 0;
+  bool is_asleep = false;
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.process, self.subscription, self.is_asleep);
+  }
+};
+
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
-// A ForwardResult with no commands means that the leader had no
-// memory for the forward.
+// Those from SleepNotice on need version 3. A ForwardResult with no commands means that the leader
+// had no memory for the forward.
 using PeerMessage =
     std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,
                  Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
                  WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply, ShardFrame,
-                 ShardingChange, Observe, Digest, RemoteRead, RemoteReadResult, EndReads>;
+                 ShardingChange, Observe, Digest, RemoteRead, RemoteReadResult, EndReads,
+                 SleepNotice, SourceSleep>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

@@ -104,6 +104,13 @@ struct GroupShares {
   std::uint64_t reserve_bytes = 0;
 };
 
+// Says whether the node lets a replica sleep (see shards/replica_sleep.h).
+enum class SleepPermit : std::uint8_t {
+  kDenied,
+  kGranted,
+  kLeaderIsSilent,  // It is denied, and the leader's node has been silent for an election timeout.
+};
+
 // The sequencer writes these fields.
 struct SequencerState {
   std::atomic<std::uint64_t> applied_index{0};
@@ -135,6 +142,7 @@ struct RaftLoopState {
   std::atomic<std::uint64_t> system_time_offset_micros{0};
   std::atomic<std::uint64_t> time_term{0};  // the latest term in which this node has kept the time
   std::atomic<std::int64_t> clock_lead_ms{0};  // see LogView::ClockLeadMs
+  std::atomic<bool> is_asleep{false};
   std::atomic<bool> diverged{false};
   std::atomic<bool> low_on_space{false};
   std::atomic<std::uint64_t> free_bytes{UINT64_MAX};         // on the disk
@@ -180,6 +188,7 @@ struct SharedState {
   std::atomic<std::uint64_t> archived_index{0};  // The archiver sets it to its last stored entry.
   // The owner of the group writes these fields, through GroupNode.
   Published<GroupShares> shares;
+  std::atomic<SleepPermit> sleep_permit{SleepPermit::kDenied};
   std::atomic<bool> handing_over{false};
   std::atomic<bool> stopping{false};
 };

@@ -79,6 +79,7 @@ struct LoopInput {
   std::vector<LinkEvent> link_events;
   std::vector<ShardStep> steps;
   bool campaign = false;
+  bool wakes = false;  // see Replica::Wake
 };
 
 struct PeerEvent {

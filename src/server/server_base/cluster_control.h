@@ -137,6 +137,7 @@ struct ClusterStatus {
   std::vector<LeaderChange> recent_leaders;  // the latest 32 changes, oldest first
   bool in_lobby = false;         // The node has not opened its directory, and `problems` say why.
   bool job_queues_wait = false;  // The option job-queues is set, but `version` is too low for it.
+  bool is_asleep = false;  // The replica sleeps, and has the status with which it fell asleep.
 };
 
 struct AdminRequest {

@@ -32,6 +32,8 @@ inline constexpr std::uint32_t kFirstVersion = 1;
 inline constexpr std::uint32_t kShardsVersion = 2;
 // A cluster needs this version before its pops get receipts, and before it stores their options.
 inline constexpr std::uint32_t kReceiptsVersion = 3;
+// A cluster needs this version before its idle shards sleep.
+inline constexpr std::uint32_t kSleepVersion = 3;
 
 struct LogPosition {
   std::uint64_t index = 0;

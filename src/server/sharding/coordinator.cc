@@ -145,6 +145,7 @@ Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {
   links_.Attach(cluster::ShardFrame::To::kObserver, [this](LinkEvent event) {
     thread_.Post([&](Input& input) { input.for_observers.push_back(std::move(event)); });
   });
+  RETURN_IF_ERROR(sleep_.emplace(context_, map_).Start());
   RETURN_IF_ERROR(keeper_.Start());
   return thread_.Start("beachd-shards", std::bind_front(&Coordinator::Iterate, this));
 }
@@ -157,6 +158,7 @@ void Coordinator::Stop() {
   observers_.reset();
   holdings_.reset();
   keeper_.Stop();
+  sleep_.reset();
 }
 
 void Coordinator::OnRootChange() {
@@ -193,6 +195,7 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
     }
   }
   if (is_periodic) {
+    sleep_->Advance(*holdings_);
     root_duties_.Advance();
     AllowPurges();
     ShareOptions();
@@ -211,8 +214,11 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
   const std::uint64_t due = has_work ? 0 : periodic_at_;
   if (now_ >= sweep_at_ || reports) {
     sweep_at_ = UINT64_MAX;
-    for (const auto& [shard, open] : holdings_->open)
-      sweep_at_ = std::min(sweep_at_, open->Tick(now_));
+    for (const auto& [shard, open] : holdings_->open) {
+      const std::uint64_t tick_at = open->Tick(now_);
+      // The sweepers of sleeping replicas share the periodic wake-ups.
+      if (!open->replica().is_asleep()) sweep_at_ = std::min(sweep_at_, tick_at);
+    }
   }
   return std::min(due, sweep_at_);
 }

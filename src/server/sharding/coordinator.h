@@ -23,6 +23,7 @@
 #include "sharding/root_duties.h"
 #include "sharding/shard_map.h"
 #include "sharding/sharding_context.h"
+#include "sharding/sleep_supervisor.h"
 
 namespace beachdb::sharding {
 
@@ -87,6 +88,7 @@ class Coordinator {
   ShardMap map_;
   std::shared_ptr<const Holdings> holdings_;
   std::optional<Observers> observers_;
+  std::optional<SleepSupervisor> sleep_;
   LeaderDuties leader_duties_{links_, map_};
   RootDuties root_duties_{context_, map_};
   std::set<cluster::NodeId> linked_;           // excludes this node

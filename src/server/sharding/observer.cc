@@ -79,6 +79,8 @@ void Observer::OnMessage(cluster::NodeId from, std::string_view bytes) {
           "shard {} has split in a way that this build does not know; upgrade this node", number));
     }
     Seal({lower, upper, digest->after ? std::optional(index) : std::nullopt});
+  } else if (const auto* notice = std::get_if<cluster::SourceSleep>(&*message)) {
+    subscription_.OnSourceSleep(from, *notice);
   } else if (const auto* result = std::get_if<cluster::RemoteReadResult>(&*message)) {
     reader_.OnResult(from, *result);
   } else {

@@ -139,14 +139,26 @@ Result<RaftLogSource::SliceRef> RaftLogSource::SliceAround(std::uint64_t index) 
   return Fetch(index);
 }
 
+std::optional<archive::Point> RaftLogSource::KnownLatest() {
+  const SharedState& shared = context_.shared;
+  MutexLock lock(mu_);
+  const bool is_latest = last_read_ && last_read_->position == shared.sequencer.applied_index;
+  return is_latest && shared.loop.is_asleep && !cancelled_ ? last_read_ : std::nullopt;
+}
+
 Result<archive::Point> RaftLogSource::Latest() {
+  if (const std::optional<archive::Point> latest = KnownLatest()) return *latest;
   ASSIGN_OR_RETURN(const SliceRef slice, Fetch(SliceRequest::kLatest));
-  return PointInSlice(*slice, slice->applied_index);
+  const archive::Point latest = PointInSlice(*slice, slice->applied_index);
+  MutexLock lock(mu_);
+  last_read_ = latest;
+  return latest;
 }
 
 Result<archive::SourceRead> RaftLogSource::Read(archive::Point after, std::size_t bytes_max) {
   using Outcome = archive::SourceRead::Outcome;
   archive::SourceRead read{.last = after};
+  if (KnownLatest() == after) return read;
   ASSIGN_OR_RETURN(const SliceRef slice, SliceAround(after.position));
   if (after.position > slice->applied_index) {
     read.outcome = Outcome::kNotYet;
@@ -163,6 +175,7 @@ Result<archive::SourceRead> RaftLogSource::Read(archive::Point after, std::size_
       !slice->entries.empty() && slice->entries.back().entry.index > read.last.position;
   MutexLock lock(mu_);
   unfinished_ = has_more ? slice : nullptr;
+  last_read_ = read.last;
   return read;
 }
 

@@ -44,6 +44,8 @@ class RaftLogSource final : public archive::LogSource {
   Result<SliceRef> Fetch(std::uint64_t first) EXCLUDES(mu_);
   // Works like Fetch, but may return an earlier slice that has the entry `index` and a later one.
   Result<SliceRef> SliceAround(std::uint64_t index) EXCLUDES(mu_);
+  // Returns the latest point if it is known without the loop, which may be asleep.
+  std::optional<archive::Point> KnownLatest() EXCLUDES(mu_);
   // Reads the identity from the database. A snapshot does not change it.
   Result<archive::SourceIdentity> ReadIdentity() const;
 
@@ -54,6 +56,7 @@ class RaftLogSource final : public archive::LogSource {
   // The slice that the latest read has not used up. Each request may wait for a sync of the loop,
   // so short reads could not otherwise keep up with a busy leader.
   SliceRef unfinished_ GUARDED_BY(mu_);
+  std::optional<archive::Point> last_read_ GUARDED_BY(mu_);
   std::optional<archive::SourceIdentity> identity_ GUARDED_BY(mu_);
   bool reported_unreadable_ GUARDED_BY(mu_) = false;
 };

@@ -29,6 +29,7 @@ class HealthMonitor {
   // Returns whether the node has caught up since its start, and the leader's entries reach its
   // database within the time limit. Otherwise requests would wait for that long.
   bool keeps_up() const { return has_caught_up_ && !delay_.has_backlog(); }
+  bool awaits_entries() const { return backlog_.awaits_entries() || delay_.awaits_entries(); }
   bool may_campaign() const;
 
  private:

@@ -48,6 +48,7 @@ class BacklogMeter {
 
   // Returns whether an entry that was committed longer ago than the limit is not applied.
   bool has_backlog() const { return has_backlog_; }
+  bool awaits_entries() const { return !unapplied_.empty(); }
   // Returns whether the node has applied all that was committed when it first heard a leader.
   bool has_caught_up() const { return has_caught_up_; }
 

@@ -34,6 +34,7 @@ struct Watchdog::Group {
   void Check(std::uint64_t elapsed) {
     SharedState& shared = context.shared;
     if (shared.stopping || shared.failed) return;
+    if (shared.loop.is_asleep && shared.loop_inbox.IsOwnerIdle()) elapsed = 0;
     // The loop wakes the sequencer, which is therefore not to blame while the loop stands still.
     sequencer.Update(loop.Update(elapsed) ? elapsed : 0);
     shared.engine_hangs = sequencer.Exceeds(context.StallNanos());

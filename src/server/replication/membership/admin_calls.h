@@ -27,6 +27,7 @@ class AdminCalls {
 
   void Begin(AdminCall call);
   void OnRefusal(const ChangeRefusal& refusal);
+  bool empty() const { return open_.empty(); }
 
   // Finishes the requests that are done, and repeats the others. `removed` says that the leader has
   // told this node that it is no longer a member.

@@ -48,7 +48,33 @@ void DigestFeed::NoteHistory(std::uint64_t now) {
   if (history_.size() > kSecondsKept + 1) history_.pop_front();
 }
 
+Status DigestFeed::Suspend(std::vector<OutgoingMessage>& notices) {
+  // The observers keep the times of this last digest.
+  for (auto& [node, subscriber] : subscribers_) subscriber.is_urgent = true;
+  RETURN_IF_ERROR(Advance(notices));
+  suspended_at_ = context_.Now();
+  for (const auto& [node, subscriber] : subscribers_) {
+    // A subscriber that still needs a digest renews its subscription, which wakes the replica.
+    if (subscriber.sent != scanned_ || subscriber.own_barrier != 0) continue;
+    const Observe& request = subscriber.request;
+    notices.push_back(
+        {node, EncodeMessage(SourceSleep{request.process, request.subscription, true})});
+  }
+  return OkStatus();
+}
+
+void DigestFeed::Resume(std::vector<OutgoingMessage>& notices) {
+  const std::uint64_t slept_nanos = context_.Now() - *std::exchange(suspended_at_, std::nullopt);
+  for (auto& [node, subscriber] : subscribers_) {
+    subscriber.heard_at += slept_nanos;
+    const Observe& request = subscriber.request;
+    notices.push_back(
+        {node, EncodeMessage(SourceSleep{request.process, request.subscription, false})});
+  }
+}
+
 Status DigestFeed::Advance(std::vector<OutgoingMessage>& out) {
+  if (suspended_at_) return OkStatus();
   SharedState& shared = context_.shared;
   const std::uint64_t now = context_.Now();
   NoteHistory(now);

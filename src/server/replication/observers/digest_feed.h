@@ -40,6 +40,10 @@ class DigestFeed {
   // The loop calls this at the end of each iteration, and at least ten times per second. The
   // digests must keep their order.
   Status Advance(std::vector<OutgoingMessage>& out);
+  // Between these two calls the replica sleeps, so no digest is sent and no subscription expires.
+  // Both append the messages that tell the subscribers.
+  Status Suspend(std::vector<OutgoingMessage>& notices);
+  void Resume(std::vector<OutgoingMessage>& notices);
 
   // Returns the index that this replica had applied a minute ago. The log should keep the entries
   // after it, so that the observers of another replica can continue here.
@@ -92,6 +96,7 @@ class DigestFeed {
   std::optional<Digest::Sealed> sealed_;
   std::deque<std::uint64_t> history_;  // the applied index of each second, oldest first
   std::uint64_t history_at_ = 0;
+  std::optional<std::uint64_t> suspended_at_;
 };
 
 }  // namespace beachdb::cluster

@@ -10,10 +10,24 @@
 namespace beachdb::cluster {
 
 bool DigestSubscription::IsCurrent() const {
+  if (source_sleeps_) return true;
   return heard_at_ && context_.Now() - *heard_at_ < DigestFeed::kHeartbeatNanos * 3 / 2;
 }
 
+void DigestSubscription::OnSourceSleep(NodeId from, const SourceSleep& notice) {
+  if (from != source_ || notice.process != context_.process ||
+      notice.subscription != request_.subscription)
+    return;
+  EndSleep();
+  source_sleeps_ = notice.is_asleep && received_bytes_ > 0;
+}
+
+void DigestSubscription::EndSleep() {
+  if (std::exchange(source_sleeps_, false)) heard_at_ = context_.Now();
+}
+
 void DigestSubscription::Restart() {
+  EndSleep();
   ++request_.subscription;
   requested_at_.reset();
   received_bytes_ = 0;
@@ -64,10 +78,11 @@ std::optional<Observe> DigestSubscription::TakeRequest() {
   const bool needs_time = wanted_ms > std::max<std::uint64_t>(shared.sequencer.applied_time_ms,
                                                               request_.wanted_time_ms);
   const std::uint64_t period = received_bytes_ == 0 ? kRetryNanos : DigestFeed::kHeartbeatNanos;
-  if (requested_at_ && now - *requested_at_ < period && !needs_barrier && !needs_time &&
-      received_bytes_ - request_.received_bytes < DigestFeed::kWindowBytes / 4)
+  if (requested_at_ && (source_sleeps_ || now - *requested_at_ < period) && !needs_barrier &&
+      !needs_time && received_bytes_ - request_.received_bytes < DigestFeed::kWindowBytes / 4)
     return std::nullopt;
 
+  EndSleep();
   if (position_) request_.index = position_->index;
   request_.received_bytes = received_bytes_;
   if (needs_barrier) request_.barrier = barrier;

@@ -33,6 +33,7 @@ class DigestSubscription {
   // all entries up to the position.
   bool has_answer() const { return has_answer_; }
   // Returns whether any source has sent a digest so recently that the next one is not overdue.
+  // None is due while the source sleeps.
   bool IsCurrent() const;
 
   // `source` may be 0, which pauses the subscription.
@@ -41,6 +42,7 @@ class DigestSubscription {
   // Passes the entries of a digest of `bytes` bytes to the client side, and advances the position,
   // the time and the barriers. Returns false if it has ignored the digest.
   bool OnDigest(NodeId from, const Digest& digest, std::size_t bytes);
+  void OnSourceSleep(NodeId from, const SourceSleep& notice);
   // Returns the request to send to the source, if one is due. Call this ten times per second, and
   // after any other call.
   std::optional<Observe> TakeRequest();
@@ -49,6 +51,8 @@ class DigestSubscription {
   // Begins a new subscription, whose first request is due at once.
   void Restart();
   void RestartAfterLoss();
+  // Expects digests again, if the source has slept.
+  void EndSleep();
   // Returns false if the subscription lacks the keys that are needed, and restarts it.
   bool CheckKeys();
   void Publish(const Digest& digest);
@@ -58,6 +62,7 @@ class DigestSubscription {
   std::optional<LogPosition> position_;
   NodeId source_ = 0;
   bool has_answer_ = false;
+  bool source_sleeps_ = false;
   std::optional<std::uint64_t> heard_at_;
 
   Observe request_{.process = context_.process};  // the latest one

@@ -80,6 +80,7 @@ class RaftGroup {
   bool members_are_frozen() const;
   // Returns whether there is work that does not wait for any event.
   bool has_work() const { return unconfirmed_ != 0 || has_backlog_; }
+  bool has_waiting_proposals() const { return !waiting_.empty(); }
   // Returns the size of the entries that were passed, but are not applied yet.
   std::uint64_t unapplied_bytes() const { return unapplied_bytes_; }
   // Returns why the log has no room for new entries, if that is so.

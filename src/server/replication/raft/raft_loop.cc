@@ -205,6 +205,34 @@ void RaftLoop::PostPeerEvents() {
   peer_events_.clear();
 }
 
+// ---- sleep --------------------------------------------------------------------------------------
+
+bool RaftLoop::IsAtRest() const {
+  const ComparisonState& comparison = context_.shared.comparison;
+  const RaftLog& log = group_->log();
+  return IsIdle() && !group_->has_work() && !group_->has_waiting_proposals() &&
+         !group_->members_are_frozen() && health_.condition == Condition::kFit &&
+         !monitor_.awaits_entries() && admin_.empty() && snapshots_.IsAtRest() &&
+         time_.IsAtRest() && comparison.index <= comparison.checksum.Get().index &&
+         log.BytesAfter(log.base().index) <= context_.LogBytesMax();
+}
+
+void RaftLoop::SuspendTimers() {
+  context_.shared.loop.is_asleep = true;
+  tick_at_ = periodic_at_ = UINT64_MAX;
+  PublishStatus();
+}
+
+void RaftLoop::ResumeTimers() {
+  context_.shared.loop.is_asleep = false;
+  const std::uint64_t now = context_.Now();
+  tick_at_ = now + group_->TickNanos();
+  periodic_at_ = now + kPeriod;
+  // The time of the sleep must not count as silence, or as a time without a leader.
+  for (const Member& member : group_->members().members) peers_.NoteHeard(member.id, now);
+  Refresh();
+}
+
 // ---- periodic work ------------------------------------------------------------------------------
 
 void RaftLoop::DoPeriodicWork() {
@@ -318,6 +346,7 @@ void RaftLoop::PublishStatus() {
   RaftGroup& group = *group_;
   status.version = group.members().version;
   status.role = role();
+  status.is_asleep = context_.shared.loop.is_asleep;
   status.term = group.state().term;
   status.leader = group.state().leader;
   status.commit_index = group.state().commit;

@@ -8,8 +8,8 @@
 //   5. Pass the committed entries to the sequencer.
 //
 // Ten times per second the loop also sends this node's report and does its periodic work. An idle
-// group of a sharded node sleeps from one heartbeat to the next, and then runs those ticks
-// together.
+// group of a sharded node waits from one heartbeat to the next, and then runs those ticks
+// together. A shard that stays idle suspends its timers (see shards/replica_sleep.h).
 #pragma once
 
 #include <cstdint>
@@ -118,6 +118,14 @@ class RaftLoop {
   std::uint64_t PlanSleep();
   // Runs the steps from 2 on.
   void Iterate(LoopInput& input);
+
+  bool IsPeriodicWorkDue() const { return context_.Now() >= periodic_at_; }
+  // Returns whether this member is fit, and has no work that its timers must finish.
+  bool IsAtRest() const;
+  // Between these two calls, Iterate neither ticks nor does periodic work. The caller makes sure
+  // that all members are alive meanwhile, and does not call PlanSleep.
+  void SuspendTimers();
+  void ResumeTimers();
 
   RaftGroup& group() { return *group_; }
   MembershipChanges& changes() { return changes_; }

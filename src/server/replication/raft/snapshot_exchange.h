@@ -38,6 +38,8 @@ class SnapshotExchange {
   // Returns the index after which the log must be kept for the snapshots that this node sends.
   std::optional<std::uint64_t> HeldIndex() const { return sender_.OldestIndex(); }
   SnapshotFetcher::Progress progress() const { return fetcher_.progress(); }
+  // Returns whether Sweep has nothing left to do.
+  bool IsAtRest() const { return offered_at_.empty() && fetch_index_ == 0 && replaced_.empty(); }
   std::uint64_t sent() const { return sender_.completed(); }
   const Status& fetch_error() const { return fetch_error_; }  // of the latest fetch
 

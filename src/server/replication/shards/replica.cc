@@ -210,6 +210,18 @@ void Replica::Campaign() {
   shared().loop_inbox.Post([](LoopInput& input) { input.campaign = true; });
 }
 
+void Replica::Supervise(SleepPermit permit) {
+  shared().sleep_permit = permit;
+  // Only a group that is awake notices that its sequencer hangs.
+  if (is_asleep() && (permit != SleepPermit::kGranted || NeedsTimers(context()) ||
+                      !shared().sequencer_inbox.IsOwnerIdle()))
+    Wake();
+}
+
+void Replica::Wake() {
+  shared().loop_inbox.Post([](LoopInput& input) { input.wakes = true; });
+}
+
 void Replica::BeginHold(std::uint64_t deadline, std::function<void()> on_change) {
   shared().hold.Begin(deadline, std::move(on_change));
   shared().sequencer_inbox.Notify();

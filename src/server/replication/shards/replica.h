@@ -76,6 +76,12 @@ class Replica final : public GroupNode {
   // Starts an election at once if the replica knows no leader.
   void Campaign();
 
+  bool is_asleep() const { return shared().loop.is_asleep; }
+  // Sets the permit. Wakes the replica if it sleeps without one, or although it has work.
+  void Supervise(SleepPermit permit);
+  // Wakes the replica, and keeps it awake for several rounds of its periodic work.
+  void Wake();
+
   // These functions work like those of WriteHold.
   void BeginHold(std::uint64_t deadline, std::function<void()> on_change);
   WriteHold::State hold_state() const { return shared().hold.state(); }

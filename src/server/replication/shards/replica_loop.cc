@@ -20,6 +20,7 @@ Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& securi
   links_.SetMembers(raft_->group().members());
   feed_.emplace(context_, raft_->group().log());
   reads_.emplace(context_);
+  sleep_.emplace(context_, *raft_, peers_, *feed_);
   raft_->Refresh();
   return OkStatus();
 }
@@ -27,6 +28,10 @@ Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& securi
 std::uint64_t ReplicaLoop::Step() {
   if (!has_ended()) std::exchange(has_begun_, true) ? Iterate() : Begin();
   if (has_ended()) return net::PoolTask::kNever;
+  if (sleep_->is_asleep()) {
+    return context_.shared.loop_inbox.PrepareToSleep() ? net::PoolTask::kNever
+                                                       : net::PoolTask::kAtOnce;
+  }
   const std::uint64_t nanos = raft_->PlanSleep();
   if (nanos == 0 || !context_.shared.loop_inbox.PrepareToSleep()) return net::PoolTask::kAtOnce;
   return context_.Now() + nanos;
@@ -42,6 +47,7 @@ void ReplicaLoop::Iterate() {
   shared.loop.progress.Advance();
   LoopInput input = shared.loop_inbox.Take();
   for (LinkEvent& event : input.link_events) OnEvent(event);
+  sleep_->Advance(input);
   raft_->Iterate(input);
   if (shared.failed) return;
   std::vector<OutgoingMessage> messages;
@@ -56,6 +62,7 @@ void ReplicaLoop::Iterate() {
 void ReplicaLoop::OnEvent(LinkEvent& event) {
   if (context_.shared.failed) return;
   if (event.what == LinkEvent::What::kFrame) return OnFrame(event);
+  sleep_->NoteActivity();
   if (event.what == LinkEvent::What::kChannel) return raft_->OnChannel(std::move(event.channel));
   feed_->OnLinkChange(event.node);
   reads_->OnLinkChange(event.node);
@@ -78,6 +85,7 @@ void ReplicaLoop::OnFrame(const LinkEvent& frame) {
   const bool is_from_observer = frame.generation == 0;
   if (!is_from_observer && !Admit(frame)) return;
   const std::optional<PeerMessage> message = DecodeMessage(frame.bytes);
+  if (message) sleep_->OnMessage(frame.node, *message);
   if (message && !is_from_observer) return raft_->Handle(frame.node, *message);
   if (!message || !OnObserverMessage(frame.node, *message))
     context_.logger.Warning("ignoring a malformed message from node " + IdText(frame.node));

@@ -15,6 +15,7 @@
 #include "replication/observers/remote_read_server.h"
 #include "replication/raft/raft_loop.h"
 #include "replication/shards/generations.h"
+#include "replication/shards/replica_sleep.h"
 #include "replication/shards/shared_links.h"
 
 namespace beachdb::cluster {
@@ -99,6 +100,7 @@ class ReplicaLoop final : private RaftLoop::Owner {
   std::unique_ptr<RaftLoop> raft_;
   std::optional<DigestFeed> feed_;
   std::optional<RemoteReadServer> reads_;
+  std::optional<ReplicaSleep> sleep_;
 };
 
 }  // namespace beachdb::cluster

@@ -11,7 +11,8 @@
 namespace beachdb::cluster {
 namespace {
 
-// The file CLOCK is rewritten when it is wrong by more than this. A restart assumes the worst case.
+// The file CLOCK is rewritten before it is wrong by more than this. A restart assumes the worst
+// case.
 constexpr std::int64_t kStoredErrorMsMax = 50;
 // No system clock is this far from the cluster's time. It stands for an unknown bound.
 constexpr std::int64_t kUnboundedMs = std::int64_t{1} << 60;
@@ -204,14 +205,25 @@ void TimeKeeper::Sweep() {
   StoreSystemClock();
 }
 
+bool TimeKeeper::IsAtRest() const {
+  // A follower's time is behind by the delay of the leader's reports, which it cannot correct.
+  return clock_.is_in_step() && !OffsetToStore() &&
+         (!group_.leads() || std::abs(difference_ms_) <= kRestErrorMsMax);
+}
+
+std::optional<std::int64_t> TimeKeeper::OffsetToStore() const {
+  const std::int64_t ahead_ms = MsBetween(clock_.NowMs(context_.TtlNow()), WallMs());
+  if (std::abs(ahead_ms - stored_ahead_ms_) <= kStoredErrorMsMax - kRestErrorMsMax)
+    return std::nullopt;
+  return ahead_ms;
+}
+
 void TimeKeeper::StoreSystemClock() {
   const std::uint64_t now = context_.Now();
-  const std::int64_t ahead_ms = MsBetween(clock_.NowMs(context_.TtlNow()), WallMs());
-  if (std::abs(ahead_ms - stored_ahead_ms_) <= kStoredErrorMsMax || now < store_again_at_ ||
-      !housekeeping_.idle())
-    return;
+  const std::optional<std::int64_t> offset = OffsetToStore();
+  if (!offset || now < store_again_at_ || !housekeeping_.idle()) return;
   store_again_at_ = now + kSecond;
-  housekeeping_.Post([this, ahead_ms] {
+  housekeeping_.Post([this, ahead_ms = *offset] {
     const service::Shard& shard = context_.shard;
     const Status stored = WriteClockFile(shard.db.fs(), shard.directory, ahead_ms);
     if (stored.ok()) stored_ahead_ms_ = ahead_ms;

@@ -20,6 +20,10 @@ namespace beachdb::cluster {
 
 class TimeKeeper {
  public:
+  // A group sleeps only while its time is this close to the system clocks. It must be woken when
+  // this node's system clock has moved by more than this against the monotonic clock.
+  static constexpr std::int64_t kRestErrorMsMax = 10;
+
   TimeKeeper(const NodeContext& context, RaftGroup& group, PeerTable& peers,
              TaskThread& housekeeping);
 
@@ -35,6 +39,8 @@ class TimeKeeper {
   void Advance();
   // Compares the time with the system clocks. The loop calls this ten times per second.
   void Sweep();
+  // Returns whether the time needs no correction, and the file CLOCK is up to date.
+  bool IsAtRest() const;
 
   void Describe(ClusterStatus& status) const;
 
@@ -58,6 +64,8 @@ class TimeKeeper {
   std::optional<ClockInterval> IntervalOf(NodeId node) const;
   // Publishes how the system clocks differ from the time. Returns false if too few are known.
   bool CompareClocks();
+  // Returns the number that the file CLOCK should get, if it is outdated.
+  std::optional<std::int64_t> OffsetToStore() const;
   void StoreSystemClock();
 
   const NodeContext& context_;
