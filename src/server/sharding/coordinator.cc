@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/crc32c.h"
 #include "base/try.h"
 #include "replication/messages.h"
 #include "service/sharded/shard_view.h"
@@ -229,24 +230,31 @@ void Coordinator::OnNodeEvent(const LinkEvent& event) {
   if (event.what == LinkEvent::What::kLinkUp) {
     if (event.node == map_.self() || event.peer.version < cluster::kShardsVersion) return;
     linked_.insert(event.node);
+    full_report_at_ = 0;
     NoteLocalChange();  // The node needs a report at once.
   } else if (event.what == LinkEvent::What::kLinkDown) {
     linked_.erase(event.node);
+    report_checksums_.erase(event.node);
     map_.NoteLinkDown(event.node);
   } else if (event.to == cluster::ShardFrame::To::kReplica) {
     event.generation == 0 ? ReturnRead(links_, event) : OnFrameWithoutReplica(event);
   } else if (std::optional<NodeMessage> message = DecodeNodeMessage(event.bytes)) {
-    OnMessage(event.node, *std::move(message));
+    OnMessage(event.node, *std::move(message), event.bytes);
   } else {
     WarnAbout(event.node, "it is malformed, or of a newer release");
   }
 }
 
-void Coordinator::OnMessage(NodeId from, NodeMessage message) {
+void Coordinator::OnMessage(NodeId from, NodeMessage message, std::string_view bytes) {
   if (auto* report = std::get_if<cluster::ShardsReport>(&message)) {
     const Status noted = map_.NoteReport(from, std::move(*report), now_);
     if (!noted.ok()) return WarnAbout(from, noted.error().message());
     reporters_.push_back(from);
+    report_checksums_[from] = crc32c::Value(bytes);
+  } else if (const auto* heartbeat = std::get_if<Heartbeat>(&message)) {
+    const auto known = report_checksums_.find(from);
+    if (known != report_checksums_.end() && known->second == heartbeat->checksum)
+      map_.NoteHeartbeat(from, now_);
   } else if (const auto* step = std::get_if<cluster::ShardStep>(&message)) {
     steps_.push_back(*step);
   } else if (const auto* prepare = std::get_if<PrepareSplit>(&message)) {
@@ -297,10 +305,21 @@ void Coordinator::Report() {
   if (const auto seal = context_.root.seal(); seal && seal->is_retired)
     map_.Retire(cluster::kRootShard);
   cluster::ShardsReport report = MakeOwnReport(context_, *holdings_, map_, observers_->seals());
-  const std::string encoded = EncodeNodeMessage(report);
+  const std::string encoded = Abbreviate(EncodeNodeMessage(report));
   for (const NodeId node : linked_) SendToNode(links_, node, encoded);
   if (const Status noted = map_.NoteReport(map_.self(), std::move(report), now_); !noted.ok())
     WarnAbout(map_.self(), noted.error().message());
+}
+
+// A sleeping replica proves that all nodes know heartbeats, and that they hear this node.
+std::string Coordinator::Abbreviate(std::string report) {
+  const auto sleeps = [](const auto& entry) { return entry.second->replica().is_asleep(); };
+  if (report == sent_report_ && now_ < full_report_at_ &&
+      std::ranges::any_of(holdings_->open, sleeps))
+    return EncodeNodeMessage(Heartbeat{crc32c::Value(report)});
+  full_report_at_ = now_ + service::kSecond;
+  sent_report_ = report;
+  return report;
 }
 
 bool Coordinator::RefreshMap() {

@@ -7,9 +7,11 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -58,11 +60,13 @@ class Coordinator {
   void NoteLocalChange();
   std::uint64_t Iterate(const Input& input);
   void OnNodeEvent(const cluster::LinkEvent& event);
-  void OnMessage(cluster::NodeId from, NodeMessage message);
+  void OnMessage(cluster::NodeId from, NodeMessage message, std::string_view bytes);
   void OnFrameWithoutReplica(const cluster::LinkEvent& frame);
   void WarnAbout(cluster::NodeId node, std::string_view fault);
   // Puts this node's own state into the map, and sends it to the other nodes.
   void Report();
+  // Returns the message that stands for the encoded report, which may be a Heartbeat.
+  std::string Abbreviate(std::string report);
   // Refreshes the map and retires the shards that are due. Returns whether the map has changed.
   bool RefreshMap();
   void UpdateObservers();
@@ -95,6 +99,9 @@ class Coordinator {
   std::vector<cluster::NodeId> reporters_;     // The reports of these nodes have just arrived.
   std::vector<cluster::ShardStep> steps_;      // These steps have just arrived.
   std::vector<cluster::ShardNumber> retired_;  // as last given to the keeper
+  std::map<cluster::NodeId, std::uint32_t> report_checksums_;  // of the reports in the map
+  std::string sent_report_;
+  std::uint64_t full_report_at_ = 0;
   std::uint64_t periodic_at_ = 0;
   std::uint64_t sweep_at_ = 0;
   std::uint64_t next_warning_at_ = 0;

@@ -91,9 +91,18 @@ struct OptionsNotice {
   static void Fields(auto& self, auto& visit) { visit(self.values); }
 };
 
+// Stands for a report that equals the sender's previous one. It needs cluster version 3.
+struct Heartbeat {
+  std::uint32_t checksum = 0;  // the CRC-32C of that report's message
+
+  friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
+  static void Fields(auto& self, auto& visit) { visit(self.checksum); }
+};
+
 // New kinds go at the end.
-using NodeMessage = std::variant<cluster::ShardsReport, cluster::ShardStep, PrepareSplit,
-                                 RemovalNotice, BackupRequest, BackupReply, OptionsNotice>;
+using NodeMessage =
+    std::variant<cluster::ShardsReport, cluster::ShardStep, PrepareSplit, RemovalNotice,
+                 BackupRequest, BackupReply, OptionsNotice, Heartbeat>;
 
 std::string EncodeNodeMessage(const NodeMessage& message);
 // Returns nullopt if the message is malformed or of an unknown kind. ShardMap::NoteReport checks

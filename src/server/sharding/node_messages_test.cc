@@ -15,6 +15,7 @@ TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
                             .zone = "a"},
       cluster::ShardStep{cluster::ShardStep::What::kSplit, 5, 0, 9},
       PrepareSplit{5},
+      Heartbeat{0xfedc'ba98},
       OptionsNotice{{{"job-queues", "rq"}}},
       RemovalNotice{5, 3},
       BackupRequest{99, 5, BackupStep::kUpload, "/backups", 700, 1234},

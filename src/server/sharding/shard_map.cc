@@ -166,6 +166,11 @@ Status ShardMap::NoteReport(NodeId node, ShardsReport report, std::uint64_t now)
   return OkStatus();
 }
 
+void ShardMap::NoteHeartbeat(NodeId node, std::uint64_t now) {
+  if (const auto found = nodes_.find(node); found != nodes_.end() && found->second.live)
+    found->second.heard_at = now;
+}
+
 void ShardMap::NoteLinkDown(NodeId node) {
   if (nodes_.contains(node)) unlinked_.insert(node);
   has_news_ = true;

@@ -78,6 +78,8 @@ class ShardMap {
   // Replaces a node's report. Returns an error, and changes nothing, if the report is malformed,
   // has another layout than the root, or comes from a banned node.
   Status NoteReport(cluster::NodeId node, cluster::ShardsReport report, std::uint64_t now);
+  // Notes that the latest report of a live node is still true.
+  void NoteHeartbeat(cluster::NodeId node, std::uint64_t now);
   // Makes the node silent at once, until its next report.
   void NoteLinkDown(cluster::NodeId node);
   // Records that the shard and its ancestors are retired. REQUIRES: cluster::CanSplit(shard).
