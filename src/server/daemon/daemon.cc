@@ -71,8 +71,7 @@ class Daemon {
   Daemon(const Invocation& invocation, const ContainerLimits& limits,
          const service::Settings& settings)
       : invocation_(invocation), limits_(limits), loaded_(settings), settings_(settings) {
-    const std::uint64_t processors = limits.processors.value_or(Processors().allowed);
-    if (settings_.reactors == 0) settings_.reactors = std::max<std::uint64_t>(processors / 3, 1);
+    if (settings_.reactors == 0) settings_.reactors = std::max<std::uint64_t>(processors_ / 3, 1);
   }
 
   Status Run(const Access& access) {
@@ -217,6 +216,7 @@ class Daemon {
 
   const Invocation& invocation_;
   const ContainerLimits limits_;
+  const std::uint64_t processors_ = limits_.processors.value_or(Processors().allowed);
   // The settings as last loaded from the flags, the environment and the file.
   service::Settings loaded_;
   service::Settings settings_;  // The settings in effect, including changes made with CONFIG SET.
@@ -229,7 +229,8 @@ class Daemon {
                   .sink = std::bind_front(&LogWriter::Log, &log_writer_),
                   .ask_to_stop = SignalStop,
                   .usage = UsageOfProcess,
-                  .on_fatal = std::bind_front(&Daemon::EndAtOnce, this)}};
+                  .on_fatal = std::bind_front(&Daemon::EndAtOnce, this),
+                  .processors = processors_}};
   ServerSite site_{server_.service()};
   HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};

@@ -55,7 +55,7 @@ bool HasForeignTableBounds(const service::Shard& shard, const Db& db) {
 
 std::uint64_t Purger::Tick(std::uint64_t now) {
   if (const std::uint64_t due = last_round_at_ + pause_; now < due) return due;
-  if (thread_ && !thread_->idle()) return now + std::max<std::uint64_t>(pause_, kPurgeBusyPause);
+  if (!thread_.idle()) return now + std::max<std::uint64_t>(pause_, kPurgeBusyPause);
   last_round_at_ = now;
   if (std::string path = shard_.db.path(); path != db_path_) {
     db_path_ = std::move(path);
@@ -64,18 +64,10 @@ std::uint64_t Purger::Tick(std::uint64_t now) {
     if (stage_ == Stage::kDone) stage_ = Stage::kUnknown;
   }
   if (stage_ == Stage::kDone) {
-    thread_.reset();
     pause_ = kPurgeIdlePause;
     return now + kPurgeIdlePause;
   }
-  if (!thread_) {
-    if (const Status started = thread_.emplace(network_).Start("beachd-purge"); !started.ok()) {
-      thread_.reset();
-      Warn(started.error());
-      return now + kPurgeIdlePause;
-    }
-  }
-  thread_->Post([this] { RunRound(); });
+  thread_.Post([this] { RunRound(); });
   return now + std::max<std::uint64_t>(pause_, kPurgeBusyPause);
 }
 

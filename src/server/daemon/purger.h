@@ -8,12 +8,11 @@
 //  2. Each replica that sees the end of the pass compacts its tables, a few at a time.
 //  3. The replica then sets Shard::is_purged.
 //
-// The purger has a thread only while it has work. Thread safety: one thread calls Tick.
+// Thread safety: one thread calls Tick.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <utility>
 
@@ -27,8 +26,9 @@ namespace beachdb::server {
 class Purger {
  public:
   // REQUIRES: the shard has a layout.
-  Purger(service::Shard& shard, net::Network& network, CommandSender::Submit submit)
-      : shard_(shard), network_(network), sender_(shard, std::move(submit)) {}
+  Purger(service::Shard& shard, net::Network& network, net::TaskPool& pool,
+         CommandSender::Submit submit)
+      : shard_(shard), sender_(shard, std::move(submit)), thread_(network, &pool) {}
 
   // Begins a round if one is due, and returns the time of the next.
   std::uint64_t Tick(std::uint64_t now);
@@ -44,7 +44,6 @@ class Purger {
   void Warn(const Error& error);
 
   service::Shard& shard_;
-  net::Network& network_;
   std::atomic<std::uint64_t> pause_{0};  // in nanoseconds, between two rounds
   std::uint64_t last_round_at_ = 0;
 
@@ -55,7 +54,7 @@ class Purger {
   std::string next_compacted_key_;
   std::uint64_t next_warning_at_ = 0;
 
-  std::optional<cluster::TaskThread> thread_;  // It comes last, so that it stops first.
+  cluster::TaskThread thread_;  // It comes last, so that it stops first.
 };
 
 }  // namespace beachdb::server

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "replication/shards/replica_pools.h"
 #include "service/time_units.h"
 
 namespace beachdb::server {
@@ -21,16 +22,17 @@ ReplicaWorkers::ReplicaWorkers(cluster::Replica& replica, net::Network& network,
 }
 
 Status ReplicaWorkers::Start() {
-  RETURN_IF_ERROR(sequencer_.StartSequencer(std::bind_front(&cluster::Replica::Step, &replica_)));
+  sequencer_.StartSequencerIn(replica_.pools().sequencers,
+                              std::bind_front(&cluster::Replica::Step, &replica_));
   if (archive_ != nullptr) {
     RETURN_IF_ERROR(archive_->StartWith(replica_.archive_source()));
   } else {
     RemoveArchiveLeftovers(*replica_.shard());
   }
-  auto sweeper =
-      std::make_unique<Sweeper>(*replica_.shard(), network_, [this](service::PipelineRef pipeline) {
-        sequencer_.Add({&pipeline, 1});
-      });
+  auto sweeper = std::make_unique<Sweeper>(*replica_.shard(), network_, &replica_.pools(),
+                                           [this](service::PipelineRef pipeline) {
+                                             sequencer_.Add({&pipeline, 1});
+                                           });
   RETURN_IF_ERROR(sweeper->Start());
   MutexLock lock(mu_);
   sweeper_ = std::move(sweeper);
@@ -57,7 +59,7 @@ void ReplicaWorkers::Stop() {
     MutexLock lock(mu_);
     sweeper.swap(sweeper_);
   }
-  sweeper.reset();  // This joins its threads, which must not delay Tick.
+  sweeper.reset();  // This waits for its tasks, which must not delay Tick.
   sequencer_.Stop();
 }
 

@@ -284,7 +284,7 @@ Status Server::StartArchive() {
 }
 
 Status Server::StartSweeper() {
-  sweeper_.emplace(shard_, context_.network, [this](service::PipelineRef pipeline) {
+  sweeper_.emplace(shard_, context_.network, nullptr, [this](service::PipelineRef pipeline) {
     WorkersFor(service::Route::kWrite).Add({&pipeline, 1});
   });
   reactors_.front()->SetTimer(std::bind_front(&Sweeper::Tick, &*sweeper_));

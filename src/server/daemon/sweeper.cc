@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "commands/keys/sweep.h"
+#include "replication/shards/replica_pools.h"
 #include "service/notify/key_events.h"
 #include "service/session/downloads.h"
 #include "service/time_units.h"
@@ -21,13 +22,14 @@ constexpr std::size_t kSweepsPerRound = 16;
 
 }  // namespace
 
-Sweeper::Sweeper(service::Shard& shard, net::Network& network, const Submit& submit)
+Sweeper::Sweeper(service::Shard& shard, net::Network& network, cluster::ReplicaPools* pools,
+                 const Submit& submit)
     : service_(shard.service),
       shard_(shard),
       sender_(shard, submit),
       returner_(shard, submit),
-      thread_(network) {
-  if (shard.layout) purger_.emplace(shard, network, submit);
+      thread_(network, pools != nullptr ? &pools->upkeep : nullptr) {
+  if (pools != nullptr) purger_.emplace(shard, network, pools->passes, submit);
 }
 
 std::uint64_t Sweeper::Tick(std::uint64_t now) {

@@ -5,7 +5,7 @@
 //   - While its shard sleeps, it has the time logged when a TTL has ended.
 // It also drives the return of unconfirmed jobs (receipts/returner.h).
 //
-// The sweeper reads on its own thread, so that the sequencer finds the records in memory. It does
+// The sweeper reads in the background, so that the sequencer finds the records in memory. It does
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
 // for example during a failover, needs no handling: a later round finds the same work again.
 //
@@ -29,13 +29,19 @@
 #include "replication/task_thread.h"
 #include "service/service.h"
 
+namespace beachdb::cluster {
+struct ReplicaPools;
+}
+
 namespace beachdb::server {
 
 class Sweeper {
  public:
   using Submit = CommandSender::Submit;
 
-  Sweeper(service::Shard& shard, net::Network& network, const Submit& submit);
+  // Only a replica has `pools`. If it is null, the sweeper has a thread of its own.
+  Sweeper(service::Shard& shard, net::Network& network, cluster::ReplicaPools* pools,
+          const Submit& submit);
 
   Status Start() { return thread_.Start("beachd-sweep"); }
   // Begins a round if one is due, and returns the time of the next.

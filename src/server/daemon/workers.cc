@@ -19,6 +19,8 @@ void Workers::Stop() {
   }
   WakeSome(threads_.size());
   threads_.clear();
+  if (task_) task_->Stop();
+  taken_ = {};
 }
 
 Status Workers::Start(const char* name, void (Workers::*run)(CondVar&)) {
@@ -32,6 +34,11 @@ Status Workers::Start(const char* name, void (Workers::*run)(CondVar&)) {
 Status Workers::StartSequencer(Step step) {
   step_ = std::move(step);
   return Start("beachd-sequence", &Workers::RunSequencer);
+}
+
+void Workers::StartSequencerIn(net::TaskPool& shared, Step step) {
+  step_ = std::move(step);
+  task_.emplace(shared, [this] { return StepSequencer(); }).Wake();
 }
 
 Status Workers::StartPool(const char* name, std::size_t threads) {
@@ -72,7 +79,12 @@ void Workers::Wake() {
 }
 
 void Workers::WakeSome(std::size_t count) {
-  for (MutexLock lock(mu_); count > 0 && !sleepers_.empty(); --count) {
+  MutexLock lock(mu_);
+  if (std::exchange(task_sleeps_, false)) {
+    const MutexUnlock unlock(mu_);
+    return task_->Wake();
+  }
+  for (; count > 0 && !sleepers_.empty(); --count) {
     // Wake the thread that went to sleep last, because its CPU caches are the warmest.
     CondVar* const sleeper = sleepers_.back();
     sleepers_.pop_back();
@@ -89,9 +101,13 @@ bool Workers::Take(service::FairQueue& taken, std::size_t most, IfNone if_none, 
     network_.Wait(mu_, wakeup);
     std::erase(sleepers_, &wakeup);
   }
+  MoveWaiting(taken, most);
+  return !stopping_;
+}
+
+void Workers::MoveWaiting(service::FairQueue& taken, std::size_t most) {
   while (!waiting_.empty() && taken.size() < most) taken.Push(waiting_.Pop());
   waiting_count_ = waiting_.size();
-  return !stopping_;
 }
 
 void Workers::RunSequencer(CondVar& wakeup) {
@@ -102,6 +118,22 @@ void Workers::RunSequencer(CondVar& wakeup) {
     if_none = step_(taken, answered) ? IfNone::kReturn : IfNone::kWait;
     if (!answered.empty()) complete_(answered);
   }
+}
+
+std::uint64_t Workers::StepSequencer() {
+  constexpr std::size_t kTakenMax = service::Proposal::kTurnCommandsMax;
+  {
+    MutexLock lock(mu_);
+    if (stopping_) return net::PoolTask::kNever;
+    wake_requested_ = false;
+    MoveWaiting(taken_, kTakenMax);
+  }
+  const bool has_more = step_(taken_, answered_);
+  if (!answered_.empty()) complete_(answered_);
+  if (has_more) return net::PoolTask::kAtOnce;
+  MutexLock lock(mu_);
+  task_sleeps_ = !wake_requested_ && (waiting_.empty() || taken_.size() >= kTakenMax);
+  return task_sleeps_ ? net::PoolTask::kNever : net::PoolTask::kAtOnce;
 }
 
 void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {

@@ -6,12 +6,14 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <utility>
 #include <vector>
 
 #include "base/mutex.h"
 #include "net/network.h"
+#include "net/task_pool.h"
 #include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
 #include "service/service.h"
@@ -35,8 +37,9 @@ class Workers final : public service::PipelineQueue {
   // are dropped, and so are those of later calls of Add.
   void Stop() EXCLUDES(mu_);
 
-  // StartSequencer and StartPool start the threads. Call exactly one of them.
+  // Call exactly one of these functions. The second starts no thread, and uses those of `shared`.
   Status StartSequencer(Step step);
+  void StartSequencerIn(net::TaskPool& shared, Step step);
   Status StartPool(const char* name, std::size_t threads);
 
   // Makes this pool hand a pipeline over to `pool` if the pipeline's next command turns out to
@@ -58,11 +61,13 @@ class Workers final : public service::PipelineQueue {
   // Returns false if the thread must exit.
   bool Take(service::FairQueue& taken, std::size_t most, IfNone if_none, CondVar& wakeup)
       EXCLUDES(mu_);
+  void MoveWaiting(service::FairQueue& taken, std::size_t most) REQUIRES(mu_);
   // If `taken` holds a pipeline of cheap reads, adds more such pipelines of the same shard from the
   // queue, so that their disk reads can be issued together.
   void TakeMoreReads(std::vector<service::PipelineRef>& taken) EXCLUDES(mu_);
   void WakeSome(std::size_t count) EXCLUDES(mu_);
   void RunSequencer(CondVar& wakeup);
+  std::uint64_t StepSequencer() EXCLUDES(mu_);
   void RunInPool(CondVar& wakeup);
   // REQUIRES: all pipelines have the same shard.
   void RunTogether(std::span<const service::PipelineRef> pipelines);
@@ -87,6 +92,12 @@ class Workers final : public service::PipelineQueue {
   // One condition variable per thread, so that exactly one thread can be woken.
   std::deque<CondVar> wakeups_;
   std::vector<std::unique_ptr<net::Thread>> threads_;
+
+  // Only a sequencer on shared threads uses the following fields.
+  bool task_sleeps_ GUARDED_BY(mu_) = false;
+  service::FairQueue taken_;
+  std::vector<service::PipelineRef> answered_;
+  std::optional<net::PoolTask> task_;
 };
 
 }  // namespace beachdb::server

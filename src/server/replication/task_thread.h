@@ -1,20 +1,27 @@
-// A thread that runs slow tasks one after another. Thread safety: thread-safe after Start.
+// Runs slow tasks one after another, on a thread of its own or on those of a pool.
+// Thread safety: thread-safe after Start.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/mutex.h"
 #include "base/try.h"
 #include "net/network.h"
+#include "net/task_pool.h"
 
 namespace beachdb::cluster {
 
 class TaskThread {
  public:
-  explicit TaskThread(net::Network& network) : network_(network) {}
+  // The tasks run in `pool` unless it is null.
+  explicit TaskThread(net::Network& network, net::TaskPool* pool = nullptr) : network_(network) {
+    if (pool != nullptr) in_pool_.emplace(*pool, [this] { return Step(); });
+  }
   TaskThread(const TaskThread&) = delete;
   TaskThread& operator=(const TaskThread&) = delete;
 
@@ -26,9 +33,12 @@ class TaskThread {
     }
     changed_.NotifyAll();
     thread_.reset();
+    if (in_pool_) in_pool_->Stop();
   }
 
+  // Starts the thread. With a pool, the call does nothing and is not needed.
   Status Start(const char* name) {
+    if (in_pool_) return OkStatus();
     ASSIGN_OR_RETURN(thread_, network_.Start(name, [this] { Run(); }));
     return OkStatus();
   }
@@ -36,7 +46,7 @@ class TaskThread {
   void Post(std::function<void()> task) EXCLUDES(mu_) {
     MutexLock lock(mu_);
     tasks_.push_back(std::move(task));
-    changed_.NotifyAll();
+    in_pool_ ? in_pool_->Wake() : changed_.NotifyAll();
   }
 
   bool idle() const EXCLUDES(mu_) {
@@ -46,17 +56,25 @@ class TaskThread {
 
  private:
   void Run() EXCLUDES(mu_) {
-    for (MutexLock lock(mu_); !stopping_; running_ = false) {
-      if (tasks_.empty()) {
-        network_.Wait(mu_, changed_);
-        continue;
-      }
-      std::function<void()> task = std::move(tasks_.front());
-      tasks_.pop_front();
-      running_ = true;
+    for (MutexLock lock(mu_); !stopping_;)
+      tasks_.empty() ? network_.Wait(mu_, changed_) : RunFirst();
+  }
+
+  std::uint64_t Step() EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    if (!tasks_.empty()) RunFirst();
+    return tasks_.empty() ? net::PoolTask::kNever : net::PoolTask::kAtOnce;
+  }
+
+  void RunFirst() REQUIRES(mu_) {
+    std::function<void()> task = std::move(tasks_.front());
+    tasks_.pop_front();
+    running_ = true;
+    {
       const MutexUnlock unlock(mu_);
       std::exchange(task, nullptr)();  // The task's captures are also destroyed without the lock.
     }
+    running_ = false;
   }
 
   net::Network& network_;
@@ -66,6 +84,7 @@ class TaskThread {
   bool running_ GUARDED_BY(mu_) = false;
   bool stopping_ GUARDED_BY(mu_) = false;
   std::unique_ptr<net::Thread> thread_;
+  std::optional<net::PoolTask> in_pool_;
 };
 
 }  // namespace beachdb::cluster

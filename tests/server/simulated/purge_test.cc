@@ -29,7 +29,9 @@ void FillBeforeSplit(SimServer& server) {
 // Lets a purger run until the shard is purged, or it has sent `steps_max` steps.
 void RunPurger(SimServer& server, ChildShards& children, service::Shard& shard, int steps_max) {
   std::atomic<int> steps = 0;
-  server::Purger purger(shard, server.network, [&](const service::PipelineRef& pipeline) {
+  net::TaskPool pool(server.network, shard.service.logger, {.name = "purge"});
+  ASSERT_TRUE(pool.Start().ok());
+  server::Purger purger(shard, server.network, pool, [&](const service::PipelineRef& pipeline) {
     children.Run(*pipeline);
     ++steps;
   });

@@ -11,6 +11,7 @@
 
 #include "base/crc32c.h"
 #include "base/try.h"
+#include "replication/shards/replica_pools.h"
 #include "server_base/codec.h"
 #include "service/notify/tracking.h"
 
@@ -51,7 +52,8 @@ RaftLoop::RaftLoop(Surroundings around, std::unique_ptr<RaftGroup> group)
       time_(context_, *group_, peers_, housekeeping_),
       slices_(context_, *group_),
       monitor_(context_, *group_, peers_, snapshots_),
-      housekeeping_(context_.network) {}
+      housekeeping_(context_.network,
+                    context_.pools != nullptr ? &context_.pools->upkeep : nullptr) {}
 
 Result<std::unique_ptr<RaftLoop>> RaftLoop::Open(Surroundings around, const AppliedState& applied) {
   ASSIGN_OR_RETURN(auto group,

@@ -17,6 +17,9 @@ struct ReplicaPools {
   Status Start();
 
   net::TaskPool raft_loops;
+  net::TaskPool sequencers;
+  net::TaskPool upkeep;  // maintains the Raft logs, and runs the sweepers
+  net::TaskPool passes;  // runs the purges and the comparisons, which read a whole replica
 };
 
 }  // namespace beachdb::cluster

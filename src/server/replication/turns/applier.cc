@@ -9,6 +9,7 @@
 
 #include "base/coding.h"
 #include "base/hash.h"
+#include "replication/shards/replica_pools.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -26,12 +27,19 @@ struct ChecksumScan {
   Iterator iterator;
 };
 
-void HashRecords(const NodeContext& context, std::uint64_t index, Iterator& at) {
+// Continues `checksum` with some records, and posts the rest as another task. The replicas that
+// share a pool thus take turns.
+void HashRecords(const NodeContext& context, TaskThread& thread,
+                 const std::shared_ptr<ChecksumScan>& scan, Checksum checksum) {
+  constexpr std::uint64_t kRecordsPerTask = 1024;
   SharedState& shared = context.shared;
-  Checksum checksum{.index = index};
+  Iterator& at = scan->iterator;
+  std::uint64_t index = checksum.index;
   std::string record;
-  for (at.SeekToFirst(); at.Valid(); at.Next(), ++checksum.keys) {
+  for (const std::uint64_t first = checksum.keys; at.Valid(); at.Next(), ++checksum.keys) {
     if (shared.stopping || shared.comparison.index != index) return;
+    if (checksum.keys - first == kRecordsPerTask)
+      return thread.Post([=, &context, &thread] { HashRecords(context, thread, scan, checksum); });
     record.clear();
     for (const std::uint64_t part :
          {checksum.hash, Hash64(at.key()), Hash64(at.value()), at.expires_at_ms()})
@@ -148,11 +156,16 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
   return true;
 }
 
+ReplicaChecksums::ReplicaChecksums(const NodeContext& context)
+    : context_(context),
+      thread_(context.network, context.pools != nullptr ? &context.pools->passes : nullptr) {}
+
 void ReplicaChecksums::Begin(const std::shared_ptr<Db>& db, std::uint64_t index,
                              Entry::Range range) {
   context_.shared.comparison.index = index;
   thread_.Post([this, index, scan = std::make_shared<ChecksumScan>(db, range)] {
-    HashRecords(context_, index, scan->iterator);
+    scan->iterator.SeekToFirst();
+    HashRecords(context_, thread_, scan, {.index = index});
   });
 }
 

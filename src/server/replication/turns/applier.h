@@ -30,8 +30,7 @@ namespace beachdb::cluster {
 // Only the sequencer's thread calls the methods.
 class ReplicaChecksums {
  public:
-  explicit ReplicaChecksums(const NodeContext& context)
-      : context_(context), thread_(context.network) {}
+  explicit ReplicaChecksums(const NodeContext& context);
 
   Status Start() { return thread_.Start("beachd-compare"); }
 
