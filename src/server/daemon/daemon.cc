@@ -24,6 +24,7 @@
 #include "format/member_files.h"
 #include "http/http_server.h"
 #include "inspector/page.h"
+#include "io/lane_priority.h"
 #include "server_base/standalone_log.h"
 #include "service/errors.h"
 #include "service/time_units.h"
@@ -230,7 +231,8 @@ class Daemon {
                   .ask_to_stop = SignalStop,
                   .usage = UsageOfProcess,
                   .on_fatal = std::bind_front(&Daemon::EndAtOnce, this),
-                  .processors = processors_}};
+                  .processors = processors_,
+                  .prepare_engine_thread = TakePriorityOf}};
   ServerSite site_{server_.service()};
   HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};

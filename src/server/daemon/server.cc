@@ -49,6 +49,14 @@ Status RefuseCopyOfShard(const service::Shard& shard) {
   return OkStatus();
 }
 
+std::unique_ptr<cluster::ReplicaPools> MakeReplicaPools(Environment& environment,
+                                                        const service::Settings& settings,
+                                                        const ServerContext& context) {
+  return std::make_unique<cluster::ReplicaPools>(environment, context.network, Logger(context.sink),
+                                                 context.processors, settings.compaction_threads,
+                                                 context.prepare_engine_thread);
+}
+
 }  // namespace
 
 std::vector<std::string> HostsOf(const service::Settings& settings) {
@@ -96,10 +104,8 @@ Server::Server(service::Settings& settings, ServerContext context)
       environment_(settings.cluster == service::kClusterOff
                        ? nullptr
                        : DeferringEnvironment::Over(context_.environment)),
-      pools_(settings.cluster == service::kClusterOff
-                 ? nullptr
-                 : std::make_unique<cluster::ReplicaPools>(context_.network, Logger(context_.sink),
-                                                           context_.processors)),
+      pools_(environment_ != nullptr ? MakeReplicaPools(*environment_, settings, context_)
+                                     : nullptr),
       node_(settings.cluster == service::kClusterOff
                 ? nullptr
                 : std::make_unique<cluster::ClusterNode>(context_.environment.clock())),

@@ -70,6 +70,7 @@ struct ServerContext {
   StoreOpener open_store = {};  // Lets tests supply the store of the archive and of backups.
   std::function<void(std::string_view)> on_hazard = {};  // see Service::NoteHazard
   std::size_t processors = 1;  // sets the number of threads that the replicas share
+  std::function<void(Lane)> prepare_engine_thread = {};  // see EnginePools::PrepareThread
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.

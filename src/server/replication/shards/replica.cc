@@ -24,6 +24,7 @@ Replica::Replica(SharedLinks& links, ReplicaOptions options)
 Result<std::unique_ptr<Replica>> Replica::Open(service::Service& service, net::Network& network,
                                                SharedLinks& links, ReplicaOptions options) {
   RETURN_IF_ERROR(options.pools->Start());
+  options.engine.environment = &options.pools->engines;
   std::unique_ptr<Replica> replica(new Replica(links, std::move(options)));
   RETURN_IF_ERROR(replica->OpenGroup(service, network));
   return replica;
