@@ -43,9 +43,7 @@ SnapshotFetcher::SnapshotFetcher(Environment& environment, net::Network& network
 SnapshotFetcher::~SnapshotFetcher() {
   std::unique_ptr<net::Thread> thread;  // is joined after the mutex has been unlocked
   MutexLock lock(mu_);
-  stopping_ = true;
   Cancel();
-  work_.NotifyAll();
   thread.swap(thread_);
 }
 
@@ -88,10 +86,10 @@ std::optional<Result<FetchedSnapshot>> SnapshotFetcher::TakeResult() {
 }
 
 Status SnapshotFetcher::WakeThread() {
-  if (thread_ == nullptr) {
-    ASSIGN_OR_RETURN(thread_, network_.Start("snapshot-fetch", [this] { Run(); }));
-  }
-  work_.NotifyAll();
+  if (thread_runs_) return OkStatus();
+  // This joins the previous thread, which no longer needs the lock.
+  ASSIGN_OR_RETURN(thread_, network_.Start("snapshot-fetch", [this] { Run(); }));
+  thread_runs_ = true;
   return OkStatus();
 }
 
@@ -113,8 +111,8 @@ void SnapshotFetcher::Run() {
     bool discard = false;
     {
       MutexLock lock(mu_);
-      while (!stopping_ && !job_ && !discard_) network_.Wait(mu_, work_);
-      if (stopping_ && !discard_) return;
+      thread_runs_ = job_ || discard_;
+      if (!thread_runs_) return;
       job.swap(job_);
       discard = std::exchange(discard_, false);
       cancelled_ = false;

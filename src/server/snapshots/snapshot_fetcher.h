@@ -88,15 +88,14 @@ class SnapshotFetcher {
   Download download_;  // Only the fetcher's thread uses it.
 
   mutable Mutex mu_;
-  CondVar work_;
   std::optional<Job> job_ GUARDED_BY(mu_);  // a fetch that the thread has not begun yet
   bool discard_ GUARDED_BY(mu_) = false;    // The thread must remove the fetched files.
   bool cancelled_ GUARDED_BY(mu_) = false;  // The running fetch must end without a result.
-  bool stopping_ GUARDED_BY(mu_) = false;
+  bool thread_runs_ GUARDED_BY(mu_) = false;
   std::shared_ptr<Channel> channel_ GUARDED_BY(mu_);
   Progress progress_ GUARDED_BY(mu_);
   std::optional<Result<FetchedSnapshot>> result_ GUARDED_BY(mu_);
-  std::unique_ptr<net::Thread> thread_ GUARDED_BY(mu_);  // is started on first use
+  std::unique_ptr<net::Thread> thread_ GUARDED_BY(mu_);  // ends when it has no work
 };
 
 }  // namespace beachdb::cluster

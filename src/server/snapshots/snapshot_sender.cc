@@ -60,7 +60,7 @@ class SnapshotSender::Transfer {
   void Stop() EXCLUDES(mu_) {
     MutexLock lock(mu_);
     stopping_ = true;
-    Interrupt();
+    if (!finished_) Interrupt();
   }
 
   bool finished() const EXCLUDES(mu_) {
@@ -112,6 +112,7 @@ class SnapshotSender::Transfer {
     channel_ = std::move(next_);
     if (channel_ == nullptr) {
       finished_ = true;
+      poller_.reset();
       index_.reset();
     } else if (stopping_) {
       channel_->Cancel();
@@ -273,8 +274,8 @@ class SnapshotSender::Transfer {
   FileSystem& fs_;
   Clock& clock_;
   const NodeId node_;
-  const std::string path_;  // of the checkpoint
-  const std::unique_ptr<net::Poller> poller_;
+  const std::string path_;               // of the checkpoint
+  std::unique_ptr<net::Poller> poller_;  // is null once the thread has finished
 
   // Only the transfer's thread uses these four fields.
   std::optional<SnapshotListing> listing_;  // set while the checkpoint is complete
