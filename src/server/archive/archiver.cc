@@ -60,7 +60,7 @@ Status LookForLag(const WriterContext& context) {
 
 // Returns the step that looks for a write once a second. It sends no requests, and does not
 // read the source as long as the thread of the segments keeps LagFacts up to date.
-StepPool::Step LagWatchStep(const WriterContext& context) {
+net::PoolTask::Step LagWatchStep(const WriterContext& context) {
   return [&context] {
     context.state.Report(WriterTask::kLag, LookForLag(context));
     const LagFacts lag = context.state.facts().lag;
@@ -74,7 +74,7 @@ Archiver::Archiver(LogSource& source, objects::ObjectStore& store, Environment& 
                    net::Network& network, const Logger& logger, ArchiverOptions options)
     : options_(std::move(options)),
       url_(store.url()),
-      own_threads_(network),
+      own_threads_(network, logger, ArchiverThreads::Use::kSingle),
       state_(network, logger, options_.threads != nullptr ? *options_.threads : own_threads_),
       context_{source, store, environment, network, logger, options_, state_} {
   CHECK(!options_.checkpoint_folder.empty() && options_.segment_bytes > 0);
@@ -83,16 +83,15 @@ Archiver::Archiver(LogSource& source, objects::ObjectStore& store, Environment& 
 Archiver::~Archiver() { EndSteps(); }
 
 Status Archiver::Start() {
-  RETURN_IF_ERROR(state_.Open());
   // This marks the point before a standalone server's first write. A cluster writes whether or not
   // this node has started, and its source would wait for the Raft loop.
   if (const std::optional<SourceIdentity> identity = context_.source.identity();
       identity && !identity->is_cluster)
     state_.Report(WriterTask::kLag, LookForLag(context_));
+  RETURN_IF_ERROR(state_.StartSteps(
+      {SegmentWriterStep(context_), BaseSchedulerStep(context_), LagWatchStep(context_)}));
   runs_ = true;
-  RETURN_IF_ERROR(state_.AddStep(WriterThread::kSegments, SegmentWriterStep(context_)));
-  RETURN_IF_ERROR(state_.AddStep(WriterThread::kBases, BaseSchedulerStep(context_)));
-  return state_.AddStep(WriterThread::kLag, LagWatchStep(context_));
+  return OkStatus();
 }
 
 void Archiver::BeginStop() {

@@ -8,23 +8,28 @@
 #include <string>
 
 #include "archive/segment.h"
-#include "archive/step_pool.h"
+#include "base/logger.h"
 #include "net/network.h"
+#include "net/task_pool.h"
 
 namespace beachdb::archive {
 
-// The threads that the archivers of one node share. A single archiver gets one of each kind.
+// The threads of a single archiver, or those that the archivers of a node's replicas share.
 //
 // Thread safety: thread-safe.
 struct ArchiverThreads {
   // Each upload of a base needs a checkpoint, and the memory for its pieces.
   static constexpr std::size_t kUploadsMax = 2;
 
-  explicit ArchiverThreads(net::Network& network)
-      : segments(network, "archive", 4),
+  // A step takes this long if the store or its replica hangs.
+  static constexpr std::uint64_t kLongStepNanos = 2'000'000'000;
+  enum class Use : std::uint8_t { kSingle, kShared };
+
+  ArchiverThreads(net::Network& network, const Logger& logger, Use use)
+      : segments(network, logger, Pool("archive", use == Use::kShared ? 4 : 1)),
         // One thread stays free for surveys and pruning.
-        bases(network, "archive-bases", kUploadsMax + 1),
-        lag(network, "archive-lag", 1) {}
+        bases(network, logger, Pool("archive-bases", use == Use::kShared ? kUploadsMax + 1 : 1)),
+        lag(network, logger, Pool("archive-lag", 1)) {}
 
   // Returns whether another base may be uploaded now. If so, the caller must call EndUpload.
   bool BeginUpload() {
@@ -35,9 +40,14 @@ struct ArchiverThreads {
   void EndUpload() { uploads.fetch_sub(1); }
 
   std::atomic<std::size_t> uploads{0};
-  StepPool segments;
-  StepPool bases;
-  StepPool lag;
+  net::TaskPool segments;
+  net::TaskPool bases;
+  net::TaskPool lag;
+
+ private:
+  static net::TaskPoolOptions Pool(const char* name, std::size_t threads) {
+    return {.name = name, .threads = threads, .long_step_nanos = kLongStepNanos};
+  }
 };
 
 // Holds the values of archive-interval, archive-base-interval and archive-keep.

@@ -92,6 +92,7 @@ Result<BaseRecord> BaseAttempt::Run() {
 Result<BaseRecord> BaseAttempt::MakeBase() {
   FileSystem& fs = context_.environment.file_system();
   const std::string& folder = context_.options.checkpoint_folder;
+  ASSIGN_OR_RETURN(timer_, context_.network.NewPoller());
   BasePlace place;
   ASSIGN_OR_RETURN(place.position, context_.source.Checkpoint(folder));
   place.time_ms = context_.WallMs();
@@ -151,7 +152,7 @@ Status BaseAttempt::AwaitHead(std::uint64_t position) {
       return Error(Code::kIoError,
                    fmt::format("the segments have not reached position {} in time", position));
     }
-    context_.state.SleepUntil(context_.Nanos() + kOneSecondNanos);
+    context_.state.SleepUntil(*timer_, context_.Nanos() + kOneSecondNanos);
   }
   context_.state.Update([](WriterFacts& facts) { facts.log.wanted_position = 0; });
   return OkStatus();
@@ -198,7 +199,7 @@ Status BaseAttempt::Retry(const std::function<Status()>& step) {
     if (outcome.ok() || outcome.error().code() != Code::kIoError || IsStalled()) return outcome;
     RETURN_IF_ERROR(guard_.outcome());
     context_.state.Report(WriterTask::kBases, outcome);
-    context_.state.SleepUntil(context_.Nanos() + backoff.Next());
+    context_.state.SleepUntil(*timer_, context_.Nanos() + backoff.Next());
     RETURN_IF_ERROR(CheckMayContinue());
   }
 }

@@ -85,6 +85,7 @@ class BaseAttempt {
   const LogCatalog& catalog_;
   BaseUpload& upload_;
   CheckpointGuard guard_;
+  std::unique_ptr<net::Poller> timer_;  // for the pauses
 
   std::uint64_t progress_nanos_ = 0;  // when the attempt last got further
   std::uint64_t furthest_bytes_ = 0;  // the largest part of the checkpoint that was in the store

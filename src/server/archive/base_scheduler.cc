@@ -246,7 +246,7 @@ void BaseScheduler::Prune() {
   context_.state.Wake(WriterThread::kBases);
 }
 
-StepPool::Step BaseSchedulerStep(const WriterContext& context) {
+net::PoolTask::Step BaseSchedulerStep(const WriterContext& context) {
   struct Runner {
     bool has_begun = false;
     std::optional<BaseScheduler> scheduler;

@@ -73,6 +73,6 @@ class BaseScheduler {
 
 // Returns the step that removes the checkpoint of an earlier process, and then runs a BaseScheduler
 // for each log of the archiver.
-StepPool::Step BaseSchedulerStep(const WriterContext& context);
+net::PoolTask::Step BaseSchedulerStep(const WriterContext& context);
 
 }  // namespace beachdb::archive

@@ -454,7 +454,7 @@ Result<objects::Creation> SegmentWriter::CreateWhilePacking() {
   return creation;
 }
 
-StepPool::Step SegmentWriterStep(const WriterContext& context) {
+net::PoolTask::Step SegmentWriterStep(const WriterContext& context) {
   struct Runner {
     std::optional<SegmentWriter> writer;
     GrowingPause backoff{kSegmentBackoffMinNanos, kStoreBackoffMaxNanos};

@@ -115,6 +115,6 @@ class SegmentWriter {
 };
 
 // Returns the step that runs a SegmentWriter for each timeline of the source.
-StepPool::Step SegmentWriterStep(const WriterContext& context);
+net::PoolTask::Step SegmentWriterStep(const WriterContext& context);
 
 }  // namespace beachdb::archive

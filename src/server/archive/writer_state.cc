@@ -22,56 +22,52 @@ std::string WriterProblemText(std::size_t task, const Error& error) {
 }  // namespace
 
 WriterState::WriterState(net::Network& network, const Logger& logger, ArchiverThreads& threads)
-    : network_(network),
-      logger_(logger),
-      threads_(threads),
-      places_{Place{threads.segments}, Place{threads.bases}, Place{threads.lag}} {}
+    : network_(network), logger_(logger), threads_(threads) {}
 
-Status WriterState::Open() {
-  ASSIGN_OR_RETURN(poller_, network_.NewPoller());
+Status WriterState::StartSteps(std::array<net::PoolTask::Step, 3> steps) {
+  const std::array pools = {&threads_.segments, &threads_.bases, &threads_.lag};
+  for (std::size_t i = 0; i < pools.size(); ++i) {
+    RETURN_IF_ERROR(pools[i]->Start());
+    tasks_[i].emplace(*pools[i], [this, step = std::move(steps[i])] {
+      return exits() || facts().is_finished ? net::PoolTask::kNever : step();
+    });
+  }
+  for (auto& task : tasks_) task->Wake();
   return OkStatus();
 }
 
-Status WriterState::AddStep(WriterThread thread, StepPool::Step step) {
-  const Place& place = places_[static_cast<std::size_t>(thread)];
-  return place.pool.Add(place.id, [this, step = std::move(step)] {
-    return exits() || facts().is_finished ? StepPool::kNever : step();
-  });
-}
-
 void WriterState::RemoveSteps() {
-  for (const Place& place : places_) place.pool.Remove(place.id);
+  // The steps wake each other, so all of them stop before any is destroyed.
+  for (auto& task : tasks_) {
+    if (task) task->Stop();
+  }
+  for (auto& task : tasks_) task.reset();
 }
 
-void WriterState::SleepUntil(std::uint64_t nanos) {
-  for (;;) {
-    {
-      MutexLock lock(mu_);
-      if (std::exchange(woken_, false) || exits_) return;
-    }
+void WriterState::SleepUntil(net::Poller& timer, std::uint64_t nanos) {
+  MutexLock lock(mu_);
+  sleeper_ = &timer;
+  while (!std::exchange(woken_, false) && !exits_) {
     const std::uint64_t now = network_.clock().MonotonicNanos();
-    if (now >= nanos) return;
-    poller_->AwaitWake(nanos - now);
+    if (now >= nanos) break;
+    const MutexUnlock unlock(mu_);
+    timer.AwaitWake(nanos - now);
   }
+  sleeper_ = nullptr;
 }
 
 void WriterState::Wake(WriterThread thread) {
-  const Place& place = places_[static_cast<std::size_t>(thread)];
-  place.pool.Wake(place.id);
+  tasks_[static_cast<std::size_t>(thread)]->Wake();
   if (thread != WriterThread::kBases) return;
-  {
-    MutexLock lock(mu_);
-    woken_ = true;
-  }
-  poller_->Wake();
+  MutexLock lock(mu_);
+  woken_ = true;
+  if (sleeper_ != nullptr) sleeper_->Wake();
 }
 
 void WriterState::Exit() {
-  {
-    MutexLock lock(mu_);
-    exits_ = true;
-  }
-  if (poller_ != nullptr) poller_->Wake();
+  MutexLock lock(mu_);
+  exits_ = true;
+  if (sleeper_ != nullptr) sleeper_->Wake();
 }
 
 bool WriterState::exits() const {

@@ -94,10 +94,8 @@ class WriterState {
  public:
   WriterState(net::Network& network, const Logger& logger, ArchiverThreads& threads);
 
-  // Prepares SleepUntil and Wake. The owner calls it once, before it starts the steps.
-  Status Open();
-  // Runs a step on one of the three pools, until RemoveSteps.
-  Status AddStep(WriterThread thread, StepPool::Step step);
+  // Runs the steps, which are in the order of WriterThread, until RemoveSteps.
+  Status StartSteps(std::array<net::PoolTask::Step, 3> steps);
   // Waits for the running steps. REQUIRES: Exit has been called.
   void RemoveSteps();
   ArchiverThreads& threads() const { return threads_; }
@@ -115,8 +113,8 @@ class WriterState {
 
   // Sleeps within the step of the bases, until the monotonic time `nanos`, Exit, or a Wake of that
   // step. A Wake before the call ends it too.
-  void SleepUntil(std::uint64_t nanos) EXCLUDES(mu_);
-  // Makes a step due.
+  void SleepUntil(net::Poller& timer, std::uint64_t nanos) EXCLUDES(mu_);
+  // Makes a step due. REQUIRES: the steps run.
   void Wake(WriterThread thread) EXCLUDES(mu_);
   // Tells all steps to return.
   void Exit() EXCLUDES(mu_);
@@ -131,19 +129,14 @@ class WriterState {
   bool LacksSpace(WriterTask task) const EXCLUDES(mu_);
 
  private:
-  struct Place {
-    StepPool& pool;
-    std::uint64_t id = pool.NewId();
-  };
-
   net::Network& network_;
   const Logger& logger_;
   ArchiverThreads& threads_;
-  const std::array<Place, 3> places_;    // by WriterThread
-  std::unique_ptr<net::Poller> poller_;  // for SleepUntil; constant after Open
+  std::array<std::optional<net::PoolTask>, 3> tasks_;  // by WriterThread
 
   mutable Mutex mu_;
   WriterFacts facts_ GUARDED_BY(mu_);
+  net::Poller* sleeper_ GUARDED_BY(mu_) = nullptr;  // is set during SleepUntil
   bool woken_ GUARDED_BY(mu_) = false;
   std::array<Status, 4> outcomes_ GUARDED_BY(mu_);  // by task
   bool exits_ GUARDED_BY(mu_) = false;

@@ -59,7 +59,8 @@ ServerArchive::ServerArchive(service::Shard& shard, net::Network& network, Store
       network_(network),
       logger_(service_.logger),
       open_store_(std::move(open_store)),
-      threads_(std::make_shared<archive::ArchiverThreads>(network)) {
+      threads_(std::make_shared<archive::ArchiverThreads>(network, logger_,
+                                                          archive::ArchiverThreads::Use::kShared)) {
   idle_status_.url = service_.settings.archive;
   if (open_store_) return;
   open_store_ = [this] {
@@ -175,7 +176,7 @@ Status ServerArchive::StartWith(archive::LogSource& source) {
                                     settings.archive_keep};
   };
   options.checkpoint_folder = ArchiveCheckpointPath(shard_);
-  options.threads = threads_.get();
+  if (root_ != nullptr) options.threads = threads_.get();
   // Each replica keeps its own segments in memory.
   if (root_ != nullptr) options.segment_bytes /= 4;
   ASSIGN_OR_RETURN(store_, open_store_().WithContext("archive: "));

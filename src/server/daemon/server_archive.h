@@ -1,7 +1,7 @@
 // The continuous backup of one shard. It opens the store, gives the archiver its source and its
 // options, and keeps the unarchived WAL files of a standalone server within their limit.
 //
-// In a sharded cluster, each replica has such an object. It shares the threads of the root's, whose
+// In a sharded cluster, each replica has such an object. The root's holds their threads, and its
 // status then describes the whole node.
 //
 // One thread calls the functions in the order of their declarations. Any thread may call status and
@@ -76,7 +76,7 @@ class ServerArchive final : public ArchiveView {
   const Logger logger_;  // In a replica, it names the shard in each line.
   StoreOpener open_store_;
   std::unique_ptr<objects::ObjectStore> store_;
-  const std::shared_ptr<archive::ArchiverThreads> threads_;
+  const std::shared_ptr<archive::ArchiverThreads> threads_;  // of all replicas
   ServerArchive* root_ = nullptr;  // Only a replica's archive has one, until it stops.
 
   // Only a standalone server has these parts. They have their own thread, because the disk fills
