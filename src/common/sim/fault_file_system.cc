@@ -235,11 +235,21 @@ std::vector<FileCall> FaultFileSystem::StopRecording() {
   return std::exchange(calls_, {});
 }
 
+void FaultFileSystem::BeforeChanges(std::function<void(const FileCall&)> hook) {
+  MutexLock lock(mu_);
+  before_changes_ = std::move(hook);
+}
+
 Status FaultFileSystem::Admit(FileCall call, Effect effect, Fault* fault) {
   Fault hit;
   Status verdict;
   {
     MutexLock lock(mu_);
+    if (effect == Effect::kChanges && before_changes_) {
+      const auto hook = before_changes_;
+      const MutexUnlock unlock(mu_);
+      hook(call);
+    }
     counts_[static_cast<std::size_t>(call.op)] += 1;
     if (effect == Effect::kChanges) change_count_ += 1;
     verdict = Judge(call, effect, &hit);

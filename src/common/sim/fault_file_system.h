@@ -116,6 +116,9 @@ class FaultFileSystem final : public FileSystem {
   // Sets the default for Fault::then, the callback that runs after an injected failure. The default
   // applies to faults that are injected after this call and have no callback of their own.
   void ByDefault(std::function<void(const FileCall&)> then) EXCLUDES(mu_);
+  // Calls `hook` before each call that changes or syncs something. The hook may block, which makes
+  // the call hang.
+  void BeforeChanges(std::function<void(const FileCall&)> hook) EXCLUDES(mu_);
   void Remove(FaultId id) EXCLUDES(mu_);
   // Restores normal operation. It removes all injected faults, and undoes Freeze and LimitSpace.
   void Heal() EXCLUDES(mu_);
@@ -203,6 +206,7 @@ class FaultFileSystem final : public FileSystem {
   std::vector<Active> faults_ GUARDED_BY(mu_);
   FaultId next_id_ GUARDED_BY(mu_) = 1;
   std::function<void(const FileCall&)> then_ GUARDED_BY(mu_);  // the default for Fault::then
+  std::function<void(const FileCall&)> before_changes_ GUARDED_BY(mu_);
   // The number of modifying calls that may still succeed before the simulated crash (see
   // FreezeAfter). After that, every modifying call fails. The value is nullopt if no crash has been
   // requested.

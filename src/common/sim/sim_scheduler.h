@@ -104,6 +104,7 @@ class SimScheduler final  // NOLINT(cppcoreguidelines-virtual-class-destructor)
   // the time by a small step. The time also jumps forward when all threads are sleeping.
   std::uint64_t Now() { return now_ += kNanosPerLook; }
   std::uint64_t switches() const { return switches_; }
+  std::size_t threads_alive() const { return alive_.size(); }
 
   // Prints what each thread waits for, and aborts. The scheduler calls this in a deadlock.
   [[noreturn]] void AbortWithThreads() const;

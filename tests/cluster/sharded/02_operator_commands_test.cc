@@ -14,6 +14,11 @@ SHARDED_TEST(ShardOperatorTest, CompareFindsADifferenceInAnyShard) {
   FormFixed();
   const std::string key = KeyIn(6, "a");
   EXPECT_EQ(Ask(0, "SET " + key + " 1"), "OK");
+  // The comparison needs several tasks to reach that key.
+  std::vector<std::string> earlier = {"MSET"};
+  const std::string tag = TagIn(6);
+  for (int i = 0; i < 2500; ++i) earlier.insert(earlier.end(), {tag + std::to_string(i), "v"});
+  EXPECT_EQ(Connect(0).AskWords(earlier), "OK");
   for (const int via : {0, kOutsider}) {
     const std::string reply = TryToOperate("COMPARE", via);
     EXPECT_THAT(reply, testing::AllOf(StartsWith("\"Shard"), HasSubstr("3 of 3 replicas")));
