@@ -41,6 +41,7 @@ class ShardedLastingRun final : public ShardedCampaignRun {
     FormSharded();
     GrowTo(size());
     StartJobOracle();
+    if (random.OneIn(2)) PassIdlePeriod([] {});
     truth.NoteEvent("the start of the clients");
     auto probes = std::make_unique<ServiceOracle>(run, tags);
     ServiceOracle& service = *probes;

@@ -40,7 +40,10 @@ class ShardedRandomRun final : public ShardedCampaignRun {
                          {.voters_min = 3, .voters_max = 8, .replace_command = "REMOVE"});
     StartResharding();
     const std::uint64_t fault_count = random.OneIn(4) ? run.Between(10, 30) : run.Between(3, 8);
-    for (std::uint64_t left = fault_count; left > 0; --left) faults.InjectOne();
+    for (std::uint64_t left = fault_count; left > 0; --left) {
+      if (random.OneIn(6)) PassIdlePeriod([&faults] { faults.Tend(); });
+      faults.InjectOne();
+    }
     admin.Stop();
     faults.EndAll();
     Recover(admin);

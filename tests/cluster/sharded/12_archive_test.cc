@@ -53,6 +53,23 @@ struct ArchivedCluster : BackupCluster {
   std::map<std::uint64_t, std::uint64_t> writes_by_time;
 };
 
+TEST(ShardedArchiveTest, SleepingShardsHaveNoLagAndRestoreEveryTime) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.RunChecked([&sim] {
+    sim.FormArchived();
+    sim.Shard();
+    sim.AwaitBalanced();
+    sim.AwaitArchived(0);
+    sim.WaitUntil("all nodes know the archive's heads", [&] { return sim.IsArchiveIdle(); });
+    sim.ExpectUndisturbedSleep(15'000);
+    EXPECT_TRUE(sim.IsArchiveIdle());
+    sim.Mark();
+    sim.AwaitArchived(0);
+    sim.ExpectMarks();
+  });
+}
+
 TEST(ShardedArchiveTest, EveryTimeIsRestoredThroughSplitsAMoveAndAFailover) {
   SimBucket bucket;
   ArchivedCluster old(bucket);

@@ -94,6 +94,7 @@ void ShardedCampaignRun::StartResharding() {
   is_resharding_ = true;
   resharder_ = Spawn([this] {
     for (; is_resharding_; Pass(run.Between(20, 800))) {
+      AwaitEndOfIdlePeriod();
       const std::string request = DrawRequest();
       const int via = run.DrawNode();
       Note(fmt::format("operator: {} on node {}", request, via));
@@ -107,6 +108,22 @@ void ShardedCampaignRun::StartResharding() {
 void ShardedCampaignRun::StopResharding() {
   is_resharding_ = false;
   resharder_.reset();
+}
+
+void ShardedCampaignRun::PassIdlePeriod(const std::function<void()>& tend) {
+  // The workers of a JobOracle must keep their deadlines.
+  if (has_receipts_ || !history().IsSealed(kRootShard)) return;
+  ++run.counts["idle_periods"];
+  for (idle_until_ms = NowMs() + 8000; NowMs() < idle_until_ms; Pass(50)) {
+    tend();
+    const std::vector<ShardNumber> shards = Leaves();
+    const auto asleep =
+        std::ranges::count_if(shards, [this](ShardNumber shard) { return IsAsleep(shard); });
+    if (2 * asleep < std::ssize(shards)) continue;
+    ++run.counts["idle_periods_with_sleep"];
+    idle_until_ms = NowMs() + run.Between(0, 500);
+    return;
+  }
 }
 
 void ShardedCampaignRun::ExpectBalance(int nodes) {

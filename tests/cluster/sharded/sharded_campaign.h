@@ -38,6 +38,9 @@ class ShardedCampaignRun : public ShardedCluster {
   // cluster may refuse these requests, and the thread does not always wait for them.
   void StartResharding();
   void StopResharding();
+  // Pauses most clients and the resharding until half of the shards sleep, or for eight seconds.
+  // The clients continue a moment after it returns. It keeps calling `tend` while it waits.
+  void PassIdlePeriod(const std::function<void()>& tend);
   void FinishOracles();
   // Expects the balancer to stop, with three or five replicas of each shard. REQUIRES: all faults
   // have ended, and the cluster has `nodes` nodes.

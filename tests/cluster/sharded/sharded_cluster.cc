@@ -362,6 +362,34 @@ std::string ShardedCluster::FindUnsettled() {
   return "";
 }
 
+bool ShardedCluster::IsAsleep(ShardNumber shard) {
+  for (int i = 0; i < size(); ++i) {
+    const ClusterStatus status = StatusOf(i, shard);
+    if (status.self != 0 && !status.is_asleep) return false;
+  }
+  return FindLeader(shard).has_value();
+}
+
+void ShardedCluster::AwaitSleep() {
+  WaitFor("all shards sleep", [this] {
+    std::vector<ShardNumber> awake = Leaves();
+    std::erase_if(awake, [this](ShardNumber shard) { return IsAsleep(shard); });
+    return awake.empty() ? "" : fmt::format("the shards {} are awake", awake);
+  });
+}
+
+void ShardedCluster::ExpectUndisturbedSleep(std::uint64_t ms) {
+  AwaitSleep();
+  Pass(2000);  // Messages that were under way may wake a shard once more.
+  const auto counts = [this] {
+    return std::pair(hazards["shard-sleeps"], hazards["step-while-asleep"]);
+  };
+  const auto before = counts();
+  Pass(ms);
+  EXPECT_EQ(counts(), before);
+  for (const ShardNumber shard : Leaves()) EXPECT_TRUE(IsAsleep(shard)) << "shard " << shard;
+}
+
 void ShardedCluster::AwaitSettled(std::uint64_t timeout) {
   WaitFor(
       "the shards have settled", [this] { return FindUnsettled(); }, timeout);

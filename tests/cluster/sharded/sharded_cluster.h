@@ -78,6 +78,7 @@ class ShardedCluster : public SimCluster {
   std::optional<cluster::ReplicaReport> ReportOf(int i, ShardNumber shard);
   // Returns whether the node's replica may purge, and still has foreign keys.
   bool IsPurging(int i, ShardNumber shard);
+  bool IsAsleep(ShardNumber shard);  // Returns whether it has a leader, and all replicas sleep.
   std::vector<ShardNumber> DirectoriesOf(int i);  // lists the replicas on the node's disk
   // Calls `action` once, on a thread of the first node that applies the shard's seal, with that
   // node's number. The action must not wait.
@@ -92,6 +93,10 @@ class ShardedCluster : public SimCluster {
                std::uint64_t timeout = 60 * kSecond);
   void AwaitSeal(ShardNumber shard);
   void AwaitRetirement(ShardNumber shard);
+  void AwaitSleep();  // of all shards
+  // Waits until all shards sleep, and expects that no replica runs a step for `ms`. Every frame
+  // from or to a replica's loop, and every entry, needs a step.
+  void ExpectUndisturbedSleep(std::uint64_t ms);
   // Waits until each shard has a leader, its running members are purged voters that have caught up,
   // and the running nodes have deleted all other replicas and are ready.
   void AwaitSettled(std::uint64_t timeout = 60 * kSecond);

@@ -30,7 +30,10 @@ std::string RoamingClient::Ask(const std::string& lines) {
 
 void Oracle::Repeat(std::uint64_t pause_ms, std::function<void()> step) {
   threads_.push_back(cluster.Spawn([this, pause_ms, run_step = std::move(step)] {
-    for (; !stopping_; cluster.Pass(Between(pause_ms / 2, pause_ms * 3 / 2))) run_step();
+    for (; !stopping_; cluster.Pass(Between(pause_ms / 2, pause_ms * 3 / 2))) {
+      cluster.AwaitEndOfIdlePeriod();
+      run_step();
+    }
   }));
 }
 

@@ -245,6 +245,7 @@ void RandomClients::RunClient() {
     // An impatient client moves on to another node while its requests are still pending.
     Session session = ConnectAnywhere(random_.OneIn(3) ? 4 * kSecond : 700 * kMillisecond);
     while (session.client.connected() && !session.broken && !stopping_ && !random_.OneIn(16)) {
+      cluster_.AwaitEndOfIdlePeriod();
       UseConnection(session);
       if (!random_.OneIn(3)) cluster_.Pass(random_.Uniform(pause_ms_max_));
     }

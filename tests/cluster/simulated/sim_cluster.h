@@ -162,6 +162,10 @@ class SimCluster {
   [[nodiscard]] std::unique_ptr<net::Thread> Spawn(std::function<void()> body);
   void Pass(std::uint64_t ms) { world.clock().SleepNanos(ms * kMillisecond); }
   std::uint64_t NowMs() { return world.clock().MonotonicNanos() / kMillisecond; }
+  // The clients of a campaign call this between their requests. It waits during an idle period.
+  void AwaitEndOfIdlePeriod() {
+    while (NowMs() < idle_until_ms) Pass(10);
+  }
   // Checks `reached` every few simulated milliseconds. After `timeout`, it fails the test and
   // leaves the body of Run or Spawn with an exception.
   void WaitUntil(const std::string& what, const std::function<bool()>& reached,
@@ -184,9 +188,10 @@ class SimCluster {
   SimWorld world;
   SimLan lan{world};
   SimLan::Host& clients = lan.AddHost(world.clock());
-  service::Settings settings;  // the initial settings of the nodes that are added from now on
-  Clock* ttl_clock = nullptr;  // see ServerContext
-  EventCounts hazards;         // see Service::NoteHazard
+  service::Settings settings;       // the initial settings of the nodes that are added from now on
+  Clock* ttl_clock = nullptr;       // see ServerContext
+  std::uint64_t idle_until_ms = 0;  // see AwaitEndOfIdlePeriod
+  EventCounts hazards;              // see Service::NoteHazard
   // Returns a client of the archive's store for a node. It is needed only with the option
   // `archive`.
   std::function<Result<std::unique_ptr<objects::ObjectStore>>(int node)> open_store;
