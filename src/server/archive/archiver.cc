@@ -64,7 +64,8 @@ net::PoolTask::Step LagWatchStep(const WriterContext& context) {
   return [&context] {
     context.state.Report(WriterTask::kLag, LookForLag(context));
     const LagFacts lag = context.state.facts().lag;
-    return context.Nanos() + (lag.scanned || lag.oldest ? kOneSecondNanos : kLagStartPollNanos);
+    return lag.scanned || lag.oldest ? context.NextPollNanos()
+                                     : context.Nanos() + kLagStartPollNanos;
   };
 }
 

@@ -267,7 +267,7 @@ net::PoolTask::Step BaseSchedulerStep(const WriterContext& context) {
       }
       scheduler->Step();
     }
-    return context.Nanos() + kOneSecondNanos;
+    return context.NextPollNanos();
   };
 }
 

@@ -57,7 +57,7 @@ Result<std::uint64_t> SegmentWriter::Step() {
   if (leads_) has_taken_over_ = false;
   const bool was_sealed = std::exchange(seal_, context_.source.seal_position()).has_value();
   if (seal_ && !was_sealed) knows_head_ = false;
-  next_step_nanos_ = context_.Nanos() + std::min(interval_nanos_, kOneSecondNanos);
+  next_step_nanos_ = std::min(context_.Nanos() + interval_nanos_, context_.NextPollNanos());
 
   const Status stepped = TryStep();
   Publish();

@@ -153,6 +153,8 @@ struct WriterContext {
   WriterState& state;
 
   std::uint64_t Nanos() const { return network.clock().MonotonicNanos(); }
+  // Returns the next whole second, at which the polls of all of a node's archivers share a wake-up.
+  std::uint64_t NextPollNanos() const { return (Nanos() / kOneSecondNanos + 1) * kOneSecondNanos; }
   std::uint64_t WallMs() const { return environment.clock().WallMicros() / 1000; }
 };
 
