@@ -176,7 +176,7 @@ class BalancerRound {
         Start(kRemove, shard, *surplus);
     } else if (survey_.UsableCount(shard) < survey_.replicas_wanted()) {
       const std::vector<Move> moves = MovesToNewZones(shard, 0);
-      StartBestOf(moves.empty() ? MovesOf(shard, 0, 0) : moves);
+      StartBestOf(moves.empty() ? survey_.MovesOf(shard, 0, 0) : moves);
     }
   }
 
@@ -191,6 +191,15 @@ class BalancerRound {
            map_.now() - shard.members_since >= survey_.options().replace_after_nanos;
   }
 
+  // Returns whether the voter may go now. One that works stays until all others work too. A leader
+  // also needs a successor that keeps them working, because any other would hand back.
+  bool CanSpare(const Shard& shard, const ShardMember& member) const {
+    if (!survey_.KeepsQuorumWithout(shard, member.node)) return false;
+    if (!survey_.IsWorking(shard, member)) return true;
+    return survey_.WorkingCount(shard) == shard.members.size() &&
+           (member.node != shard.leader || survey_.HasSuccessor(shard));
+  }
+
   // Returns the voter to remove, or nullopt if the shard should wait.
   std::optional<NodeId> SurplusVoterOf(const Shard& shard) {
     const auto dispensability = [&](const ShardMember& member) {
@@ -200,9 +209,7 @@ class BalancerRound {
                         loads_[member.node]);
     };
     const ShardMember& member = *std::ranges::max_element(shard.members, {}, dispensability);
-    if (!survey_.KeepsQuorumWithout(shard, member.node)) return std::nullopt;
-    if (survey_.IsWorking(shard, member) && survey_.WorkingCount(shard) < shard.members.size())
-      return std::nullopt;
+    if (!CanSpare(shard, member)) return std::nullopt;
     if (!survey_.IsUsable(shard, member)) return member.node;
     if (!survey_.IsLive(member.node) && survey_.SilentNanos(member.node) < kRemovalDelayNanos)
       return std::nullopt;
@@ -211,19 +218,8 @@ class BalancerRound {
     return member.node;
   }
 
-  // Returns the possible moves away from `from` that leave the shard in at least `zones` zones. If
-  // `from` is 0, the moves only add a replica.
-  std::vector<Move> MovesOf(const Shard& shard, NodeId from, std::size_t zones) const {
-    std::vector<Move> moves;
-    for (const NodeId to : survey_.staying_nodes()) {
-      if (survey_.CanAdd(shard, to) && survey_.ZonesAfter(shard, from, to) >= zones)
-        moves.push_back({&shard, from, to});
-    }
-    return moves;
-  }
-
   std::vector<Move> MovesToNewZones(const Shard& shard, NodeId from) const {
-    return MovesOf(shard, from, survey_.ZonesAfter(shard, 0, 0) + 1);
+    return survey_.MovesOf(shard, from, survey_.ZonesAfter(shard, 0, 0) + 1);
   }
 
   std::vector<Move> MovesToNewZones(const Shard& shard) const {
@@ -281,6 +277,7 @@ class BalancerRound {
         reach == Reach::kTowardsMean ? std::optional(total / nodes.size()) : std::nullopt;
     std::ranges::stable_sort(nodes, {}, [this](NodeId node) { return loads_[node]; });
     for (const NodeId to : nodes) {
+      if (!survey_.IsReliable(to)) continue;
       std::optional<Move> move;
       std::vector<NodeId> fullest_first = nodes;
       std::ranges::stable_sort(fullest_first, std::greater(),
@@ -325,11 +322,13 @@ class BalancerRound {
       if (!IsFree(*shard) || !survey_.IsSettled(*shard) || transferring_.contains(shard->leader) ||
           shard->members.size() > survey_.replicas_wanted())
         continue;
+      const cluster::LeaderRank rank = survey_.RankOf(*shard, *shard->Find(shard->leader));
       NodeId best = shard->leader;
       for (const ShardMember& member : shard->members) {
         if (leaderships_[member.node] < leaderships_[best] && survey_.IsUsable(*shard, member) &&
             survey_.IsWorking(*shard, member) &&
-            map_.ReportOf(*shard, member)->condition == cluster::Condition::kFit)
+            map_.ReportOf(*shard, member)->condition == cluster::Condition::kFit &&
+            survey_.RankOf(*shard, member) <= rank)
           best = member.node;
       }
       if (leaderships_[best] + 2 <= leaderships_[shard->leader] && !transferring_.contains(best))

@@ -6,7 +6,7 @@
 // 3. Remove a surplus voter.
 // 4. Split the widest shard while there are too few shards, and any shard that is too large.
 // 5. Add a replica on an emptier node. Rule 3 then completes the move.
-// 6. Even out the leaderships.
+// 6. Even out the leaderships, among voters that rank no worse (server_base/leader_choice.h).
 //
 // ShardingSettings::balances switches off rules 4 to 6 and the moves between zones. Repairs and
 // draining continue. No rule removes a voter that the quorum needs.

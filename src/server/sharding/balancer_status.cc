@@ -123,8 +123,7 @@ void ExplainMember(const Survey& survey, const ShardMap::Shard& shard, const Sha
 bool LacksNodeForReplica(const Survey& survey, const ShardMap::Shard& shard) {
   const std::size_t wanted = survey.replicas_wanted();
   return survey.UsableCount(shard) < wanted && shard.members.size() <= wanted &&
-         std::ranges::none_of(survey.staying_nodes(),
-                              [&](NodeId node) { return survey.CanAdd(shard, node); });
+         survey.MovesOf(shard, 0, 0).empty();
 }
 
 void ExplainReplicaCount(const Survey& survey, const ShardMap::Shard& shard,
@@ -132,9 +131,9 @@ void ExplainReplicaCount(const Survey& survey, const ShardMap::Shard& shard,
   const std::size_t wanted = survey.replicas_wanted();
   if (LacksNodeForReplica(survey, shard)) {
     problems.Add(shard.number,
-                 "needs another replica, but no other live member has the memory and the free "
-                 "space for it. Start a new node with --cluster join, enlarge a disk, or raise the "
-                 "option memory.");
+                 "needs another replica, but no other member that its leader reaches has the "
+                 "memory and the free space for it. Start a new node with --cluster join, "
+                 "enlarge a disk, or raise the option memory.");
   } else if (VoterCount(shard) < wanted) {
     problems.Add(shard.number,
                  "has only {} of {} voters. The balancer adds the others. Wait for them before you "

@@ -96,6 +96,11 @@ bool Survey::CanAdd(const Shard& shard, NodeId node) const {
          map_.FindNode(node)->report.free_bytes > BytesToAdd(shard);
 }
 
+bool Survey::IsReliable(NodeId node) const {
+  return std::ranges::none_of(map_.links().UnheardBy(node),
+                              [this](NodeId id) { return IsLive(id); });
+}
+
 std::uint64_t Survey::SpareReplicas(NodeId node) const {
   const ShardMap::Node* found = map_.FindNode(node);
   const std::uint64_t limit = found == nullptr ? 0 : found->report.replicas_max;
@@ -147,6 +152,23 @@ bool Survey::KeepsQuorumWithout(const Shard& shard, NodeId node) const {
   return working > voters / 2;
 }
 
+cluster::LeaderRank Survey::RankOf(const Shard& shard, const ShardMember& member) const {
+  std::vector<NodeId> voters;
+  for (const ShardMember& other : shard.members) {
+    if (other.voter) voters.push_back(other.node);
+  }
+  return map_.links().RankOf(member.node, map_.ReportOf(shard, member)->condition, voters);
+}
+
+bool Survey::HasSuccessor(const Shard& shard) const {
+  return std::ranges::any_of(shard.members, [&](const ShardMember& next) {
+    return next.node != shard.leader && IsWorking(shard, next) &&
+           std::ranges::all_of(shard.members, [&](const ShardMember& other) {
+             return !IsWorking(shard, other) || map_.links().AreLinked(next.node, other.node);
+           });
+  });
+}
+
 std::size_t Survey::ZonesAfter(const Shard& shard, NodeId from, NodeId to) const {
   std::vector<std::string_view> zones;
   const auto add = [&](NodeId node) {
@@ -193,6 +215,17 @@ std::uint64_t Survey::ParentBytesOf(const Shard& shard) const {
 
 std::uint64_t Survey::WeightOf(const Shard& shard) const {
   return std::max(kShardWeightMin, IsPurged(shard) ? BytesOf(shard) : ParentBytesOf(shard) / 2);
+}
+
+std::vector<Survey::Move> Survey::MovesOf(const Shard& shard, NodeId from,
+                                          std::size_t zones) const {
+  std::vector<Move> moves;
+  for (const NodeId to : staying_nodes_) {
+    if (CanAdd(shard, to) && map_.links().AreLinked(shard.leader, to) &&
+        (from == 0 || IsReliable(to)) && ZonesAfter(shard, from, to) >= zones)
+      moves.push_back({&shard, from, to});
+  }
+  return moves;
 }
 
 std::size_t Survey::MissingShards() const {

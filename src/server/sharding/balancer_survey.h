@@ -47,6 +47,9 @@ class Survey {
   bool AcceptsReplicas(cluster::NodeId node) const;
   // Returns whether the node accepts replicas, and has the memory and the space for this one.
   bool CanAdd(const Shard& shard, cluster::NodeId node) const;
+  // Returns whether the balancer may give the node a replica that no repair needs. The node must
+  // hear all live nodes.
+  bool IsReliable(cluster::NodeId node) const;
   // Returns how many more replicas the node's memory allows.
   std::uint64_t SpareReplicas(cluster::NodeId node) const;
   const std::string& ZoneOf(cluster::NodeId node) const;
@@ -61,6 +64,10 @@ class Survey {
   std::size_t WorkingCount(const Shard& shard) const;
   // Returns whether the working voters are still a majority without the member on that node.
   bool KeepsQuorumWithout(const Shard& shard, cluster::NodeId node) const;
+  // REQUIRES: the member's replica has reported.
+  cluster::LeaderRank RankOf(const Shard& shard, const cluster::ShardMember& member) const;
+  // Returns whether a working voter other than the leader has links to all working voters.
+  bool HasSuccessor(const Shard& shard) const;
   // Returns the number of zones of the usable members, without `from` and with `to`. Either of them
   // may be 0.
   std::size_t ZonesAfter(const Shard& shard, cluster::NodeId from, cluster::NodeId to) const;
@@ -79,6 +86,10 @@ class Survey {
   std::uint64_t BytesToAdd(const Shard& shard) const { return BytesOf(shard) / 4 * 5; }
   // Returns what the shard adds to a node's load: its size after any purge, and at least 1 GiB.
   std::uint64_t WeightOf(const Shard& shard) const;
+
+  // Returns the possible moves away from `from` that leave the shard in at least `zones` zones. If
+  // `from` is 0, the moves only add a replica. Otherwise they go only to reliable nodes.
+  std::vector<Move> MovesOf(const Shard& shard, cluster::NodeId from, std::size_t zones) const;
 
   // Returns the shards that should split, whether or not they can now.
   std::vector<const Shard*> ShardsToSplit() const;

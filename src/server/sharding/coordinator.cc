@@ -302,6 +302,7 @@ void Coordinator::WarnAbout(NodeId node, std::string_view fault) {
 
 void Coordinator::Report() {
   map_.SetRoot(context_.root.members(), now_);
+  map_.SetLinks(cluster::LinkTable(context_.root.status()->members));
   if (const auto seal = context_.root.seal(); seal && seal->is_retired)
     map_.Retire(cluster::kRootShard);
   cluster::ShardsReport report = MakeOwnReport(context_, *holdings_, map_, observers_->seals());

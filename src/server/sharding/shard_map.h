@@ -14,10 +14,12 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "beachdb/result.h"
 #include "server_base/ids.h"
+#include "server_base/leader_choice.h"
 #include "server_base/membership.h"
 #include "server_base/shard_status.h"
 #include "server_base/slots.h"
@@ -75,6 +77,7 @@ class ShardMap {
 
   // Sets the members and the settings of the root.
   void SetRoot(const cluster::Membership& root, std::uint64_t now);
+  void SetLinks(cluster::LinkTable links) { links_ = std::move(links); }
   // Replaces a node's report. Returns an error, and changes nothing, if the report is malformed,
   // has another layout than the root, or comes from a banned node.
   Status NoteReport(cluster::NodeId node, cluster::ShardsReport report, std::uint64_t now);
@@ -94,6 +97,7 @@ class ShardMap {
   cluster::NodeId self() const { return self_; }
   std::uint64_t now() const { return now_; }  // of the latest Refresh
   const cluster::ShardingSettings& settings() const { return settings_; }
+  const cluster::LinkTable& links() const { return links_; }
   // Returns the members of the root, and any other nodes that report.
   const std::map<cluster::NodeId, Node>& nodes() const { return nodes_; }
   // Returns the shards that are not retired, including the sealed ones.
@@ -140,6 +144,7 @@ class ShardMap {
   bool has_news_ = false;
   cluster::Membership root_;
   cluster::ShardingSettings settings_;
+  cluster::LinkTable links_;
   std::map<cluster::NodeId, Node> nodes_;
   std::set<cluster::NodeId> unlinked_;  // The links of these nodes have failed since their reports.
   std::map<cluster::ShardNumber, Shard> shards_;

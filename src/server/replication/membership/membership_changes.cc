@@ -16,15 +16,30 @@ Condition MembershipChanges::ConditionOf(NodeId node) const {
   return report != nullptr ? report->condition() : Condition::kNoLeader;
 }
 
-NodeId MembershipChanges::Successor() const {
-  const auto rank = [this](NodeId node) {
-    return std::pair(VerdictOf(ConditionOf(node)), UINT64_MAX - group_.core().Matched(node));
+LinkTable MembershipChanges::Links() const {
+  if (context_.shard.number == kRootShard) return LinkTable(peers_.StatusOf(group_.members()));
+  return LinkTable(context_.service.cluster->status()->members);
+}
+
+LeaderRank MembershipChanges::RankOf(const LinkTable& links, NodeId node) const {
+  std::vector<NodeId> voters;
+  for (const Member& member : group_.members().members) {
+    if (member.voter) voters.push_back(member.id);
+  }
+  return links.RankOf(node, ConditionOf(node), voters);
+}
+
+NodeId MembershipChanges::Successor(const LinkTable& links) const {
+  const auto rank = [&](NodeId node) {
+    return std::pair(RankOf(links, node), UINT64_MAX - group_.core().Matched(node));
   };
   NodeId best = 0;
   for (const Member& member : group_.members().members) {
     if (member.id == context_.id || !member.voter ||
         !TraitsOf(ConditionOf(member.id)).may_take_over)
       continue;
+    const std::size_t heard = group_.members().voters() - RankOf(links, member.id).unheard_voters;
+    if (heard < group_.members().majority()) continue;  // It could not win the election.
     if (best == 0 || rank(member.id) < rank(best)) best = member.id;
   }
   return best;
@@ -40,7 +55,7 @@ Status MembershipChanges::OnTransferRequest(NodeId to) {
            (condition == Condition::kNoLeader || condition == Condition::kStarting ||
             condition == Condition::kBacklog);
   };
-  if (to == 0) to = Successor();
+  if (to == 0) to = Successor(Links());
   if (to == 0) {
     for (const Member& member : group_.members().members) {
       if (may_soon_lead(member.id)) return OkStatus();
@@ -65,40 +80,22 @@ Status MembershipChanges::OnTransferRequest(NodeId to) {
   return service::InvalidArgument(fmt::format("node {} cannot lead: it {}", IdText(to), why));
 }
 
-bool MembershipChanges::HandOverIfUnfit() {
-  const Condition own = ConditionOf(context_.id);
-  const NodeId successor = Successor();
+bool MembershipChanges::HandOverIfOutranked() {
+  const std::uint64_t now = context_.Now();
+  const std::uint64_t since = std::exchange(outranked_since_, std::nullopt).value_or(now);
   // Every new leader is starting for a moment. If that lasts, it has a backlog instead.
-  if (successor == 0 || own == Condition::kStarting ||
-      VerdictOf(ConditionOf(successor)) >= VerdictOf(own))
+  if (group_.state().leader != context_.id || ConditionOf(context_.id) == Condition::kStarting)
     return false;
+  const LinkTable links = Links();
+  const NodeId successor = Successor(links);
+  if (successor == 0) return false;
+  const LeaderRank own = RankOf(links, context_.id);
+  const LeaderRank other = RankOf(links, successor);
+  if (other >= own) return false;
+  outranked_since_ = since;
+  // The nodes notice a dead node at slightly different times, so a short difference means nothing.
+  if (other.verdict == own.verdict && now - since < context_.StallNanos() / 3 * 2) return false;
   TransferTo(successor);
-  return true;
-}
-
-NodeId MembershipChanges::BetterLinkedVoter() const {
-  const auto is_silent_here = [this](NodeId node) { return !peers_.IsLive(node); };
-  const std::vector<Member>& members = group_.members().members;
-  const auto silent = std::ranges::count_if(
-      members, [&](const Member& member) { return member.voter && is_silent_here(member.id); });
-  for (const Member& member : members) {
-    const NodeReport* const report = peers_.LiveReport(member.id);
-    if (member.id == context_.id || !member.voter || report == nullptr || !report->health) continue;
-    const ConditionTraits& traits = TraitsOf(report->condition());
-    const std::vector<NodeId>& silent_there = report->health->silent_voters;
-    if (traits.may_take_over && traits.verdict <= VerdictOf(ConditionOf(context_.id)) &&
-        std::ssize(silent_there) < silent && std::ranges::all_of(silent_there, is_silent_here))
-      return member.id;
-  }
-  return 0;
-}
-
-// The nodes notice a dead voter at slightly different times, so a short difference means nothing.
-bool MembershipChanges::HandOverIfPartlyCutOff() {
-  const NodeId voter = group_.leads() ? BetterLinkedVoter() : 0;
-  if (voter == 0) best_linked_at_ = context_.Now();
-  if (context_.Now() - best_linked_at_ < context_.StallNanos() / 3 * 2 || voter == 0) return false;
-  TransferTo(voter);
   return true;
 }
 
@@ -212,9 +209,8 @@ std::uint32_t MembershipChanges::CommonVersion() const {
 
 void MembershipChanges::Advance() {
   const std::uint64_t caught_up = std::exchange(earlier_commit_, group_.state().commit);
-  if (HandOverIfPartlyCutOff()) return;
   // A leader whose engine hangs may never get as far as leads(), and must still hand over.
-  if (group_.state().leader != context_.id || HandOverIfUnfit() || !group_.leads()) return;
+  if (HandOverIfOutranked() || !group_.leads()) return;
 
   Membership next = group_.members();
   next.version = std::max(next.version, CommonVersion());

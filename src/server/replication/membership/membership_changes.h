@@ -8,9 +8,11 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "replication/raft/peer_table.h"
 #include "replication/raft/raft_group.h"
+#include "server_base/leader_choice.h"
 
 namespace beachdb::cluster {
 
@@ -36,17 +38,17 @@ class MembershipChanges {
   Status RemovePredecessor(NodeId node);
   // Returns the condition that the node has reported. A silent node counts as having no leader.
   Condition ConditionOf(NodeId node) const;
-  // Returns the other voter with the best verdict and the longest log, or 0 if none may take over.
-  NodeId Successor() const;
+  // Returns the links between all nodes, because each needs a link to the leader of every shard.
+  LinkTable Links() const;
+  LeaderRank RankOf(const LinkTable& links, NodeId node) const;
+  // Returns the other voter with the best rank and the longest log, or 0 if none may take over.
+  NodeId Successor(const LinkTable& links) const;
   // Returns the newest version that all members know. It is 0 while one of them is silent, because
   // that member may come back with any release. A shard takes the version of the root.
   std::uint32_t CommonVersion() const;
-  // Starts a transfer, and returns true, if another voter has a better verdict than this node.
-  bool HandOverIfUnfit();
-  // Returns a voter that is as fit as this node and hears more of the voters, or 0.
-  NodeId BetterLinkedVoter() const;
-  // Starts a transfer, and returns true, if there has been such a voter for about two seconds.
-  bool HandOverIfPartlyCutOff();
+  // Starts a transfer, and returns true, if this node leads, and another voter has a better verdict
+  // or has had better links for about two seconds.
+  bool HandOverIfOutranked();
   void TransferTo(NodeId to);
 
   const NodeContext& context_;
@@ -54,7 +56,7 @@ class MembershipChanges {
   PeerTable& peers_;
   std::uint64_t earlier_commit_ = UINT64_MAX;  // the commit index at the previous Advance
   std::uint64_t next_transfer_at_ = 0;
-  std::uint64_t best_linked_at_ = 0;  // the latest time at which no voter had better links
+  std::optional<std::uint64_t> outranked_since_;
 };
 
 }  // namespace beachdb::cluster
