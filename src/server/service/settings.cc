@@ -149,7 +149,7 @@ constexpr Setting kSettings[] = {
          "Size above which a sharded cluster splits a shard. Give all nodes the same value, "
          "because that of the root's leader counts."),
     Duration("replace-after", &Settings::replace_after, kSecond,
-             "Time after which a sharded cluster replaces the replicas of a silent node. Give all "
+             "Time after which a sharded cluster replaces a replica that does not work. Give all "
              "nodes the same value, because that of the root's leader counts."),
     Choice("pipeline-order", "connection|slot", &Settings::pipeline_order, kAnyTime,
            "Order in which a sharded cluster runs the pipelined commands of a new connection. "

@@ -97,10 +97,12 @@ class BalancerRound {
         shards_of_[member.node].push_back(&shard);
       }
       const ReplicaReport* replica = map_.ReportOf(shard, member);
-      const bool is_fetching = member.voter
-                                   ? replica != nullptr && replica->snapshot_bytes > 0
-                                   : map_.now() - shard.progress_at < Survey::kStalledNanos;
-      if (is_fetching && survey_.IsLive(member.node)) busy_.insert({member.node, shard.leader});
+      const bool is_fetching = !member.voter || (replica != nullptr && replica->snapshot_bytes > 0);
+      const bool gets_further =
+          survey_.OutageNanos(shard, member) <
+          std::min(Survey::kStalledNanos, survey_.options().replace_after_nanos);
+      if (is_fetching && gets_further && survey_.IsLive(member.node))
+        busy_.insert({member.node, shard.leader});
     }
   }
 
@@ -163,10 +165,8 @@ class BalancerRound {
   void Repair(const Shard& shard) {
     if (!IsFree(shard) || !survey_.MayChange(shard)) return;
     for (const ShardMember& member : shard.members) {
-      const bool is_hopeless = member.voter ? survey_.IsLost(shard, member)
-                                            : !survey_.IsUsable(shard, member) ||
-                                                  map_.now() - shard.progress_at >=
-                                                      survey_.options().replace_after_nanos;
+      const bool is_hopeless =
+          member.voter ? survey_.IsLost(shard, member) : !survey_.IsUsable(shard, member);
       if (is_hopeless && (!member.voter || survey_.KeepsQuorumWithout(shard, member.node)))
         return Start(kRemove, shard, member.node);
     }
@@ -175,9 +175,21 @@ class BalancerRound {
       if (const std::optional<NodeId> surplus = SurplusVoterOf(shard))
         Start(kRemove, shard, *surplus);
     } else if (survey_.UsableCount(shard) < survey_.replicas_wanted()) {
-      const std::vector<Move> moves = MovesToNewZones(shard, 0);
-      StartBestOf(moves.empty() ? survey_.MovesOf(shard, 0, 0) : moves);
+      AddReplica(shard);
     }
+  }
+
+  // Prefers the nodes whose last failure is the oldest, so that each gets its turn, and among them
+  // those in a new zone.
+  void AddReplica(const Shard& shard) {
+    std::vector<Move> moves = survey_.MovesOf(shard, 0, 0);
+    if (moves.empty()) return;
+    const auto drawback = [&](const Move& move) {
+      return std::pair(survey_.FailedAt(move.to), SIZE_MAX - survey_.ZonesAfter(shard, 0, move.to));
+    };
+    const auto least = drawback(std::ranges::min(moves, {}, drawback));
+    std::erase_if(moves, [&](const Move& move) { return drawback(move) != least; });
+    StartBestOf(std::move(moves));
   }
 
   // Returns whether the voter does not work, and is not expected to recover by itself. A voter that
@@ -188,7 +200,7 @@ class BalancerRound {
     return !survey_.IsLive(member.node) ||
            (replica != nullptr &&
             cluster::VerdictOf(replica->condition) == cluster::Verdict::kStuck) ||
-           map_.now() - shard.members_since >= survey_.options().replace_after_nanos;
+           !survey_.IsUsable(shard, member);
   }
 
   // Returns whether the voter may go now. One that works stays until all others work too. A leader
@@ -218,10 +230,6 @@ class BalancerRound {
     return member.node;
   }
 
-  std::vector<Move> MovesToNewZones(const Shard& shard, NodeId from) const {
-    return survey_.MovesOf(shard, from, survey_.ZonesAfter(shard, 0, 0) + 1);
-  }
-
   std::vector<Move> MovesToNewZones(const Shard& shard) const {
     std::vector<Move> moves;
     const std::size_t zones = survey_.ZonesAfter(shard, 0, 0);
@@ -234,7 +242,7 @@ class BalancerRound {
         std::ranges::none_of(survey_.staying_nodes(), is_in_new_zone))
       return moves;
     for (const ShardMember& member : shard.members) {
-      for (const Move& move : MovesToNewZones(shard, member.node)) moves.push_back(move);
+      for (const Move& move : survey_.MovesOf(shard, member.node, zones + 1)) moves.push_back(move);
     }
     return moves;
   }
@@ -268,7 +276,7 @@ class BalancerRound {
     std::vector<NodeId> nodes;
     std::uint64_t total = 0;
     for (const NodeId node : survey_.staying_nodes()) {
-      if (!survey_.AcceptsReplicas(node)) continue;
+      if (!survey_.IsLive(node)) continue;
       nodes.push_back(node);
       total += loads_[node];
     }
@@ -307,7 +315,8 @@ class BalancerRound {
       if (peak >= best_peak || (mean && (low + weight / 2 > *mean || high - weight / 2 < *mean)))
         continue;
       if (!IsFree(*shard) || reserved_.contains(shard->number) || IsBusy(shard->leader) ||
-          !survey_.CanAdd(*shard, to) || !survey_.IsSound(*shard) || !survey_.IsPurged(*shard) ||
+          !survey_.CanAdd(*shard, to) || !survey_.IsSound(*shard, from) ||
+          !survey_.IsPurged(*shard) ||
           survey_.ZonesAfter(*shard, from, to) < survey_.ZonesAfter(*shard, 0, 0))
         continue;
       best = Move{shard, from, to};

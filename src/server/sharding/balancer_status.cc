@@ -103,9 +103,9 @@ void ExplainMember(const Survey& survey, const ShardMap::Shard& shard, const Sha
             : "is damaged, or differs from the others. The balancer replaces it while the shard "
               "has a quorum. Check the disk and the memory of that member.");
   } else if (!member.voter) {
-    if (map.now() - shard.progress_at < Survey::kStalledNanos) return;
+    if (survey.OutageNanos(shard, member) < Survey::kStalledNanos) return;
     add("is new and makes no progress. Check the disk and the network of that member. The balancer "
-        "starts again after replace-after.");
+        "starts again after replace-after, on another node if there is one.");
   } else if (!survey.IsLive(member.node)) {
     add("is silent. Start that member or repair the network, and stop no other member until then. "
         "After replace-after, the balancer replaces the replica if another node can take it.");

@@ -19,6 +19,9 @@ using cluster::ShardNumber;
 // Small shards still cost threads and memory, so they are spread by their number.
 constexpr std::uint64_t kShardWeightMin = std::uint64_t{1} << 30;
 
+// A node on which a new replica has failed is avoided for this many times replace-after.
+constexpr std::uint64_t kAvoidanceFactor = 10;
+
 // Siblings stop sharing their files as they compact, and two purges on one disk have peaked at 2.4
 // times the size of their parent.
 std::uint64_t BytesToPurge(std::uint64_t parent_bytes) { return parent_bytes / 2 * 3; }
@@ -96,9 +99,18 @@ bool Survey::CanAdd(const Shard& shard, NodeId node) const {
          map_.FindNode(node)->report.free_bytes > BytesToAdd(shard);
 }
 
+std::uint64_t Survey::FailedAt(NodeId node) const {
+  const Outages::AbandonedLearner learner = map_.outages().AbandonedOn(node);
+  // The nodes' measurements of an outage differ a little, and all must come to the same answer.
+  const bool has_failed = learner.outage_nanos > options_.replace_after_nanos / 2;
+  const bool is_recent =
+      (map_.now() - learner.removed_at) / kAvoidanceFactor < options_.replace_after_nanos;
+  return has_failed && is_recent ? learner.removed_at : 0;
+}
+
 bool Survey::IsReliable(NodeId node) const {
-  return std::ranges::none_of(map_.links().UnheardBy(node),
-                              [this](NodeId id) { return IsLive(id); });
+  return FailedAt(node) == 0 && std::ranges::none_of(map_.links().UnheardBy(node),
+                                                     [this](NodeId id) { return IsLive(id); });
 }
 
 std::uint64_t Survey::SpareReplicas(NodeId node) const {
@@ -121,7 +133,8 @@ bool Survey::IsLost(const Shard& shard, const ShardMember& member) const {
 }
 
 bool Survey::IsUsable(const Shard& shard, const ShardMember& member) const {
-  return IsUsableNode(member.node) && !IsLost(shard, member);
+  return IsUsableNode(member.node) && !IsLost(shard, member) &&
+         OutageNanos(shard, member) <= options_.replace_after_nanos;
 }
 
 bool Survey::IsWorking(const Shard& shard, const ShardMember& member) const {
@@ -191,9 +204,11 @@ bool Survey::IsSettled(const Shard& shard) const {
          leader->revision == shard.revision && VoterCount(shard) == shard.members.size();
 }
 
-bool Survey::IsSound(const Shard& shard) const {
+bool Survey::IsSound(const Shard& shard, NodeId except) const {
   return IsSettled(shard) && shard.members.size() == replicas_wanted_ &&
-         UsableCount(shard) == replicas_wanted_ && WorkingCount(shard) == replicas_wanted_;
+         std::ranges::all_of(shard.members, [&](const ShardMember& member) {
+           return IsUsable(shard, member) && (member.node == except || IsWorking(shard, member));
+         });
 }
 
 bool Survey::IsPurged(const Shard& shard) const {

@@ -47,8 +47,11 @@ class Survey {
   bool AcceptsReplicas(cluster::NodeId node) const;
   // Returns whether the node accepts replicas, and has the memory and the space for this one.
   bool CanAdd(const Shard& shard, cluster::NodeId node) const;
+  // Returns when a new replica on the node was given up after replace-after, or 0 if that has not
+  // happened recently.
+  std::uint64_t FailedAt(cluster::NodeId node) const;
   // Returns whether the balancer may give the node a replica that no repair needs. The node must
-  // hear all live nodes.
+  // hear all live nodes, and must not have failed recently.
   bool IsReliable(cluster::NodeId node) const;
   // Returns how many more replicas the node's memory allows.
   std::uint64_t SpareReplicas(cluster::NodeId node) const;
@@ -56,7 +59,11 @@ class Survey {
 
   // Returns whether the replica is deleted or diverged, so that it can never work again.
   bool IsLost(const Shard& shard, const cluster::ShardMember& member) const;
-  // Returns whether the replica is not lost, and is on a usable node.
+  std::uint64_t OutageNanos(const Shard& shard, const cluster::ShardMember& member) const {
+    return map_.outages().NanosOf(shard.number, member.node);
+  }
+  // Returns whether the replica is not lost, is on a usable node, and has worked or made progress
+  // within replace-after.
   bool IsUsable(const Shard& shard, const cluster::ShardMember& member) const;
   // Returns whether the member is a live voter with data, so that a quorum can rely on it.
   bool IsWorking(const Shard& shard, const cluster::ShardMember& member) const;
@@ -77,7 +84,8 @@ class Survey {
   // Returns whether the shard may change, and has neither a learner nor a change in progress.
   bool IsSettled(const Shard& shard) const;
   // Returns whether the shard is settled, and has just the wanted replicas, all usable and working.
-  bool IsSound(const Shard& shard) const;
+  // The replica on the node `except` need not work.
+  bool IsSound(const Shard& shard, cluster::NodeId except = 0) const;
   bool IsPurged(const Shard& shard) const;
 
   // Returns the median size of the shard's replicas, which does not depend on who leads.

@@ -36,7 +36,11 @@ bool IsHeardByOthers(const cluster::ClusterStatus& status, const cluster::Member
 std::string ObstacleToMoves(const ShardMap& map, std::uint64_t since) {
   for (const auto& [number, shard] : map.shards()) {
     since = std::max(since, shard.is_sealed ? shard.sealed_since + ShardMap::kRetirementNanos
-                                            : shard.progress_at);
+                                            : shard.members_since);
+    for (const cluster::ShardMember& member : shard.members) {
+      if (!member.voter && shard.leader != 0)
+        since = std::max(since, map.now() - map.outages().NanosOf(number, member.node));
+    }
   }
   return map.now() < since + Survey::kStalledNanos ? "" : "no replica is moving";
 }

@@ -197,10 +197,8 @@ bool ShardMap::Refresh(std::uint64_t now) {
   bool has_changed = RefreshNodes();
   has_changed |= RefreshTree();
   has_changed |= RefreshMembers();
-  for (auto& [number, shard] : shards_) {
-    has_changed |= RefreshLeader(shard);
-    RefreshProgress(shard);
-  }
+  for (auto& [number, shard] : shards_) has_changed |= RefreshLeader(shard);
+  outages_.Update(*this);
   return has_changed;
 }
 
@@ -224,12 +222,11 @@ bool ShardMap::RefreshNodes() {
 bool ShardMap::RefreshTree() {
   const auto is_retired = [this](const auto& entry) { return IsRetired(entry.first); };
   bool has_changed = std::erase_if(shards_, is_retired) > 0;
-  std::erase_if(progress_, is_retired);
   const auto add = [&](ShardNumber number) {
     if (IsRetired(number)) return;
     const auto [entry, is_new] = shards_.try_emplace(number);
     Shard& shard = entry->second;
-    if (is_new) shard = {.number = number, .members_since = now_, .progress_at = now_};
+    if (is_new) shard = {.number = number, .members_since = now_};
     const bool is_newly_sealed = !shard.is_sealed && sealed_.contains(number);
     if (is_newly_sealed) {
       shard.is_sealed = true;
@@ -259,8 +256,7 @@ bool ShardMap::RefreshMembers() {
         continue;
       shard.revision = replica.revision;
       shard.members = replica.members;
-      shard.members_since = shard.progress_at = now_;
-      progress_.erase(shard.number);
+      shard.members_since = now_;
       has_changed = true;
     }
   }
@@ -303,20 +299,6 @@ bool ShardMap::RefreshLeader(Shard& shard) const {
   shard.leader = leader;
   shard.has_unheard_leader = has_unheard_leader;
   return has_changed;
-}
-
-void ShardMap::RefreshProgress(Shard& shard) {
-  for (const ShardMember& member : shard.members) {
-    const ReplicaReport* replica = member.voter ? nullptr : ReportOf(shard, member);
-    if (replica == nullptr) continue;
-    // A snapshot that keeps starting again makes no progress, so only new maxima count.
-    Progress& best = progress_[shard.number];
-    if (replica->applied_index > best.applied_index ||
-        replica->snapshot_bytes_done > best.snapshot_bytes)
-      shard.progress_at = now_;
-    best.applied_index = std::max(best.applied_index, replica->applied_index);
-    best.snapshot_bytes = std::max(best.snapshot_bytes, replica->snapshot_bytes_done);
-  }
 }
 
 const ShardMap::Node* ShardMap::FindNode(NodeId node) const {

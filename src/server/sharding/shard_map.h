@@ -23,6 +23,7 @@
 #include "server_base/membership.h"
 #include "server_base/shard_status.h"
 #include "server_base/slots.h"
+#include "sharding/outages.h"
 
 namespace beachdb::sharding {
 
@@ -65,8 +66,6 @@ class ShardMap {
     std::uint64_t revision = 0;
     std::vector<cluster::ShardMember> members = {};  // empty until a replica has reported them
     std::uint64_t members_since = 0;
-    // The latest time at which the members have changed, or a learner has made progress.
-    std::uint64_t progress_at = 0;
     bool has_committed = false;  // see ReplicaReport::has_committed
     bool is_sealed = false;
     std::uint64_t sealed_since = 0;
@@ -98,6 +97,7 @@ class ShardMap {
   std::uint64_t now() const { return now_; }  // of the latest Refresh
   const cluster::ShardingSettings& settings() const { return settings_; }
   const cluster::LinkTable& links() const { return links_; }
+  const Outages& outages() const { return outages_; }
   // Returns the members of the root, and any other nodes that report.
   const std::map<cluster::NodeId, Node>& nodes() const { return nodes_; }
   // Returns the shards that are not retired, including the sealed ones.
@@ -126,18 +126,11 @@ class ShardMap {
   std::vector<cluster::ShardNumber> LatestRetired() const;
 
  private:
-  // The furthest that the learners of a shard have come with its current members.
-  struct Progress {
-    std::uint64_t applied_index = 0;
-    std::uint64_t snapshot_bytes = 0;
-  };
-
   void NoteSeal(cluster::ShardNumber shard);
   bool RefreshNodes();
   bool RefreshTree();
   bool RefreshMembers();
   bool RefreshLeader(Shard& shard) const;
-  void RefreshProgress(Shard& shard);
 
   cluster::NodeId self_;
   std::uint64_t now_;
@@ -148,7 +141,7 @@ class ShardMap {
   std::map<cluster::NodeId, Node> nodes_;
   std::set<cluster::NodeId> unlinked_;  // The links of these nodes have failed since their reports.
   std::map<cluster::ShardNumber, Shard> shards_;
-  std::map<cluster::ShardNumber, Progress> progress_;
+  Outages outages_;
   std::set<cluster::ShardNumber> sealed_;  // excludes the retired shards
   std::set<cluster::ShardNumber> retired_;
 };
