@@ -91,11 +91,8 @@ const ShardingStatus::Node* FindShardedNode(const ShardingStatus& status, cluste
 }
 
 std::vector<ShardFacts> FactsOfShards(const ShardingStatus& status) {
-  const auto staying = std::ranges::count_if(status.nodes, [&](const ShardingStatus::Node& node) {
-    return std::ranges::count(status.settings.draining, node.id) == 0;
-  });
   const std::size_t voters_wanted =
-      std::min<std::size_t>(status.settings.replicas, static_cast<std::size_t>(staying));
+      std::min<std::size_t>(status.settings.replicas, status.nodes.size());
   std::vector<ShardFacts> shards;
   for (const ShardingStatus::Shard& shard : status.shards) {
     if (shard.number != cluster::kRootShard)

@@ -77,6 +77,9 @@ class BalancerRound {
   bool IsFree(const Shard& shard) const { return !changing_.contains(shard.number); }
   bool IsBusy(NodeId node) const { return busy_.contains(node); }
   bool IsPurging(const Shard& shard) const { return shard.leader != 0 && !survey_.IsPurged(shard); }
+  bool IsLeaving(const ShardMember& member) const {
+    return std::ranges::count(survey_.staying_nodes(), member.node) == 0;
+  }
   NodeId SourceOf(const Shard& shard) const {
     const auto found = sources_.find(shard.number);
     return found == sources_.end() ? 0 : found->second;
@@ -174,8 +177,22 @@ class BalancerRound {
     if (shard.members.size() > survey_.replicas_wanted()) {
       if (const std::optional<NodeId> surplus = SurplusVoterOf(shard))
         Start(kRemove, shard, *surplus);
+    } else if (IsOnAllStayingNodes(shard)) {
+      RemoveLeavingVoter(shard);
     } else if (survey_.UsableCount(shard) < survey_.replicas_wanted()) {
       AddReplica(shard);
+    }
+  }
+
+  bool IsOnAllStayingNodes(const Shard& shard) const {
+    return std::ranges::all_of(survey_.staying_nodes(),
+                               [&](NodeId node) { return shard.Find(node) != nullptr; });
+  }
+
+  // Lets a cluster shrink below its number of replicas, where no node can take the leaving one.
+  void RemoveLeavingVoter(const Shard& shard) {
+    for (const ShardMember& member : shard.members) {
+      if (IsLeaving(member) && CanSpare(shard, member)) return Start(kRemove, shard, member.node);
     }
   }
 
@@ -212,13 +229,14 @@ class BalancerRound {
            (member.node != shard.leader || survey_.HasSuccessor(shard));
   }
 
-  // Returns the voter to remove, or nullopt if the shard should wait.
+  // Returns the voter to remove, or nullopt if the shard should wait. An unusable voter goes
+  // first, so that draining never costs the replica of a node that is only restarting.
   std::optional<NodeId> SurplusVoterOf(const Shard& shard) {
     const auto dispensability = [&](const ShardMember& member) {
-      return std::tuple(IsFailing(shard, member), !survey_.IsUsable(shard, member),
-                        survey_.ZonesAfter(shard, member.node, 0), member.node == SourceOf(shard),
-                        member != shard.members.back(), survey_.IsCramped(shard, member.node),
-                        loads_[member.node]);
+      return std::tuple(!survey_.IsUsable(shard, member), IsFailing(shard, member),
+                        IsLeaving(member), survey_.ZonesAfter(shard, member.node, 0),
+                        member.node == SourceOf(shard), member != shard.members.back(),
+                        survey_.IsCramped(shard, member.node), loads_[member.node]);
     };
     const ShardMember& member = *std::ranges::max_element(shard.members, {}, dispensability);
     if (!CanSpare(shard, member)) return std::nullopt;

@@ -119,16 +119,21 @@ void ExplainMember(const Survey& survey, const ShardMap::Shard& shard, const Sha
   }
 }
 
+// Returns the number of replicas that a shard can have when the draining nodes have left.
+std::size_t ReplicasAfterDraining(const Survey& survey) {
+  return std::min(survey.replicas_wanted(), survey.staying_nodes().size());
+}
+
 // Returns whether the shard needs another replica that no node can take.
 bool LacksNodeForReplica(const Survey& survey, const ShardMap::Shard& shard) {
-  const std::size_t wanted = survey.replicas_wanted();
-  return survey.UsableCount(shard) < wanted && shard.members.size() <= wanted &&
+  const std::size_t wanted = ReplicasAfterDraining(survey);
+  return survey.UsableCount(shard) < wanted && shard.members.size() <= survey.replicas_wanted() &&
          survey.MovesOf(shard, 0, 0).empty();
 }
 
 void ExplainReplicaCount(const Survey& survey, const ShardMap::Shard& shard,
                          ShardStatements& problems) {
-  const std::size_t wanted = survey.replicas_wanted();
+  const std::size_t wanted = ReplicasAfterDraining(survey);
   if (LacksNodeForReplica(survey, shard)) {
     problems.Add(shard.number,
                  "needs another replica, but no other member that its leader reaches has the "

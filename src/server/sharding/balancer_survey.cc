@@ -57,14 +57,16 @@ std::size_t VoterCount(const ShardMap::Shard& shard) {
 }
 
 Survey::Survey(const ShardMap& map, const BalancerOptions& options) : map_(map), options_(options) {
+  std::size_t members = 0;
   for (const auto& [id, node] : map.nodes()) {
+    if (node.is_member) ++members;
     if (node.is_member && !node.is_draining) staying_nodes_.push_back(id);
     if (node.live && IsUsableNode(id) &&
         std::ranges::none_of(node.report.replicas, ShowsTroubledNode))
       accepting_nodes_.push_back(id);
   }
-  replicas_wanted_ = std::max<std::size_t>(
-      1, std::min<std::size_t>(map.settings().replicas, staying_nodes_.size()));
+  replicas_wanted_ =
+      std::max<std::size_t>(1, std::min<std::size_t>(map.settings().replicas, members));
   for (const auto& [number, shard] : map.shards()) {
     bytes_[number] = MedianBytesOf(map, shard);
     if (shard.is_sealed) continue;

@@ -36,6 +36,7 @@ class Survey {
   const std::vector<const Shard*>& leaves() const { return leaves_; }  // the unsealed shards
   // Returns the members of the root that are not draining.
   const std::vector<cluster::NodeId>& staying_nodes() const { return staying_nodes_; }
+  // Returns the number of replicas of a shard. A draining node counts until it has left the root.
   std::size_t replicas_wanted() const { return replicas_wanted_; }
 
   bool IsLive(cluster::NodeId node) const;
