@@ -56,6 +56,7 @@ class BalancerRound {
     for (const Shard* shard : shards) Repair(*shard);
     if (!map_.settings().balances) return std::move(steps_);
 
+    busy_.merge(awaited_);  // No optional step may take the memory or the space of a repair.
     for (const Shard* shard : shards) {
       if (!IsFree(*shard) || !survey_.IsSound(*shard)) continue;
       StartBestOf(survey_.IsPurged(*shard) ? MovesToNewZones(*shard) : Separations(*shard));
@@ -200,13 +201,28 @@ class BalancerRound {
   // those in a new zone.
   void AddReplica(const Shard& shard) {
     std::vector<Move> moves = survey_.MovesOf(shard, 0, 0);
-    if (moves.empty()) return;
+    if (moves.empty()) return FreeMemoryFor(shard);
     const auto drawback = [&](const Move& move) {
       return std::pair(survey_.FailedAt(move.to), SIZE_MAX - survey_.ZonesAfter(shard, 0, move.to));
     };
     const auto least = drawback(std::ranges::min(moves, {}, drawback));
     std::erase_if(moves, [&](const Move& move) { return drawback(move) != least; });
-    StartBestOf(std::move(moves));
+    StartBestOf(moves);
+    if (!IsFree(shard)) return;
+    for (const Move& move : moves) awaited_.insert(move.to);
+  }
+
+  // The only spare memory may be on nodes that already have the shard. Another shard then moves
+  // there, unless a move is about to free some memory anyway.
+  void FreeMemoryFor(const Shard& shard) {
+    const std::vector<NodeId> nodes = survey_.NodesWithoutMemoryFor(shard);
+    for (const auto& [moving, source] : sources_) {
+      if (std::ranges::count(nodes, source) > 0) return;
+    }
+    for (const Move& move : survey_.MovesThatFreeMemoryFor(shard)) {
+      if (IsFree(*move.shard) && !IsBusy(move.shard->leader) && !IsBusy(move.to))
+        return StartMove(move);
+    }
   }
 
   // Returns whether the voter does not work, and is not expected to recover by itself. A voter that
@@ -280,7 +296,7 @@ class BalancerRound {
       if (survey_.leaves().size() + splits_ >= cluster::kShardsMax) return;
       if (!IsFree(*shard) || !survey_.IsSound(*shard) || !survey_.IsPurged(*shard) ||
           (splits_ >= survey_.MissingShards() && !survey_.IsTooLarge(*shard)) ||
-          !survey_.CheckSplitLimits(*shard).ok())
+          !survey_.CheckOptionalSplit(*shard, splits_).ok())
         continue;
       reserved_.insert(shard->number);
       if (std::ranges::none_of(shard->members,
@@ -376,6 +392,7 @@ class BalancerRound {
   std::set<ShardNumber> changing_;  // These shards have a step that the map does not show yet.
   std::set<ShardNumber> reserved_;  // An earlier rule needs these shards, so rule 5 leaves them.
   std::set<NodeId> busy_;           // These nodes take part in a snapshot or a split.
+  std::set<NodeId> awaited_;        // A repair waits for one of these nodes.
   std::set<NodeId> transferring_;
 };
 

@@ -5,7 +5,8 @@
 // 2. Add a replica to a shard that has too few usable ones, or that could be in more zones. A
 //    replica stops being usable when it has not worked for replace-after (outages.h).
 // 3. Remove a surplus voter, or a draining one if every other node has a replica.
-// 4. Split the widest shard while there are too few shards, and any shard that is too large.
+// 4. Split the widest shard while there are too few shards, and any shard that is too large, but
+//    leave enough memory for repairs.
 // 5. Add a replica on an emptier node. Rule 3 then completes the move.
 // 6. Even out the leaderships, among voters that rank no worse (server_base/leader_choice.h).
 //

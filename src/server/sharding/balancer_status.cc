@@ -128,7 +128,7 @@ std::size_t ReplicasAfterDraining(const Survey& survey) {
 bool LacksNodeForReplica(const Survey& survey, const ShardMap::Shard& shard) {
   const std::size_t wanted = ReplicasAfterDraining(survey);
   return survey.UsableCount(shard) < wanted && shard.members.size() <= survey.replicas_wanted() &&
-         survey.MovesOf(shard, 0, 0).empty();
+         survey.MovesOf(shard, 0, 0).empty() && survey.MovesThatFreeMemoryFor(shard).empty();
 }
 
 void ExplainReplicaCount(const Survey& survey, const ShardMap::Shard& shard,
@@ -176,7 +176,7 @@ std::vector<std::string> AdviceOnShards(const Survey& survey) {
   ShardStatements advice;
   for (const ShardMap::Shard* shard : survey.ShardsToSplit()) {
     if (!survey.IsPurged(*shard)) continue;
-    if (const Status limits = survey.CheckSplitLimits(*shard); !limits.ok())
+    if (const Status limits = survey.CheckOptionalSplit(*shard); !limits.ok())
       advice.Add(shard->number, "{}", limits.error().message());
   }
   for (const ShardNumber shard : ShardsWhosePurgeWaits(survey.map(), survey.options())) {
@@ -194,7 +194,7 @@ std::uint64_t CountBlockedShards(const Survey& survey) {
   }
   if (!survey.map().settings().balances) return blocked.size();
   for (const ShardMap::Shard* shard : survey.ShardsToSplit()) {
-    if (survey.IsPurged(*shard) && !survey.CheckSplitLimits(*shard).ok())
+    if (survey.IsPurged(*shard) && !survey.CheckOptionalSplit(*shard).ok())
       blocked.insert(shard->number);
   }
   return blocked.size();

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/strings.h"
+#include "base/try.h"
 
 namespace beachdb::sharding {
 namespace {
@@ -97,7 +98,11 @@ bool Survey::AcceptsReplicas(NodeId node) const {
 }
 
 bool Survey::CanAdd(const Shard& shard, NodeId node) const {
-  return shard.Find(node) == nullptr && AcceptsReplicas(node) && SpareReplicas(node) > 0 &&
+  return HasSpaceFor(shard, node) && SpareReplicas(node) > 0;
+}
+
+bool Survey::HasSpaceFor(const Shard& shard, NodeId node) const {
+  return shard.Find(node) == nullptr && AcceptsReplicas(node) &&
          map_.FindNode(node)->report.free_bytes > BytesToAdd(shard);
 }
 
@@ -245,6 +250,27 @@ std::vector<Survey::Move> Survey::MovesOf(const Shard& shard, NodeId from,
   return moves;
 }
 
+std::vector<NodeId> Survey::NodesWithoutMemoryFor(const Shard& shard) const {
+  std::vector<NodeId> nodes;
+  for (const NodeId node : staying_nodes_) {
+    if (SpareReplicas(node) == 0 && HasSpaceFor(shard, node) && IsReliable(node))
+      nodes.push_back(node);
+  }
+  return nodes;
+}
+
+std::vector<Survey::Move> Survey::MovesThatFreeMemoryFor(const Shard& shard) const {
+  std::vector<Move> moves;
+  for (const NodeId from : NodesWithoutMemoryFor(shard)) {
+    for (const Shard* other : leaves_) {
+      if (other->Find(from) == nullptr || !IsSound(*other)) continue;
+      for (const Move& move : MovesOf(*other, from, ZonesAfter(*other, 0, 0)))
+        moves.push_back(move);
+    }
+  }
+  return moves;
+}
+
 std::size_t Survey::MissingShards() const {
   const std::size_t wanted = std::bit_ceil(static_cast<std::size_t>(
       std::ranges::count_if(staying_nodes_, [this](NodeId id) { return IsUsableNode(id); })));
@@ -316,6 +342,40 @@ Status Survey::CheckSplitLimits(const Shard& shard) const {
     }
     takers.push_back(*taker);
   }
+  return OkStatus();
+}
+
+Status Survey::CheckOptionalSplit(const Shard& shard, std::size_t splits) const {
+  RETURN_IF_ERROR(CheckSplitLimits(shard));
+  struct Capacity {
+    std::size_t nodes = 0;
+    std::uint64_t replicas = 0;
+  };
+  const std::uint64_t shards = leaves_.size() + splits + 1;
+  Capacity all;
+  Capacity largest_node{.nodes = 1};
+  std::map<std::string_view, Capacity> zones;
+  for (const auto& [id, node] : map_.nodes()) {
+    if (!IsUsableNode(id)) continue;
+    const std::uint64_t replicas = std::min(node.report.replicas_max, shards);
+    largest_node.replicas = std::max(largest_node.replicas, replicas);
+    for (Capacity* sum : {&all, &zones[node.report.zone]}) {
+      ++sum->nodes;
+      sum->replicas += replicas;
+    }
+  }
+  const auto check_loss = [&](std::string_view what, Capacity lost) -> Status {
+    if (all.replicas - lost.replicas >= shards * std::min(replicas_wanted_, all.nodes - lost.nodes))
+      return OkStatus();
+    return Error(Code::kInvalidArgument,
+                 fmt::format("cannot split, because the cluster would then lack the memory to "
+                             "repair the loss of a {}. Raise the option memory, or add a node.",
+                             what));
+  };
+  RETURN_IF_ERROR(check_loss("node", largest_node));
+  // With fewer zones, the loss of one takes the quorums that a repair needs.
+  if (zones.size() < 3) return OkStatus();
+  for (const auto& [name, zone] : zones) RETURN_IF_ERROR(check_loss("zone", zone));
   return OkStatus();
 }
 

@@ -99,6 +99,10 @@ class Survey {
   // Returns the possible moves away from `from` that leave the shard in at least `zones` zones. If
   // `from` is 0, the moves only add a replica. Otherwise they go only to reliable nodes.
   std::vector<Move> MovesOf(const Shard& shard, cluster::NodeId from, std::size_t zones) const;
+  // Returns the nodes that lack only the memory for a replica of the shard.
+  std::vector<cluster::NodeId> NodesWithoutMemoryFor(const Shard& shard) const;
+  // Returns the moves of other shards that would free that memory.
+  std::vector<Move> MovesThatFreeMemoryFor(const Shard& shard) const;
 
   // Returns the shards that should split, whether or not they can now.
   std::vector<const Shard*> ShardsToSplit() const;
@@ -108,6 +112,11 @@ class Survey {
   // Returns an error if a limit on shards, memory or space forbids the split. Its message completes
   // a sentence whose subject is the shard, and adds the remedy.
   Status CheckSplitLimits(const Shard& shard) const;
+
+  // Works like CheckSplitLimits for a split that the balancer chooses, after `splits` others.
+  // Shards never merge, so the memory must also suffice for the repairs after the loss of a node or
+  // a zone.
+  Status CheckOptionalSplit(const Shard& shard, std::size_t splits = 0) const;
 
   // Returns whether the node holds the shard and its sibling, and lacks the space to purge both.
   bool IsCramped(const Shard& shard, cluster::NodeId node) const;
@@ -120,6 +129,8 @@ class Survey {
   std::string NameOf(cluster::NodeId node) const;
 
  private:
+  // Works like CanAdd, but ignores the memory.
+  bool HasSpaceFor(const Shard& shard, cluster::NodeId node) const;
   std::uint64_t ParentBytesOf(const Shard& shard) const;
 
   const ShardMap& map_;
