@@ -122,6 +122,7 @@ class DeferringFileSystem final : public FileSystem {
     return base_->LockBeside(path);
   }
   Result<std::uint64_t> FreeSpace(Path path) override { return base_->FreeSpace(path); }
+  Result<std::uint64_t> TotalSpace(Path path) override { return base_->TotalSpace(path); }
   std::size_t OpenFilesMax() const override { return base_->OpenFilesMax(); }
 
  private:

@@ -82,5 +82,10 @@ TEST_F(DeferredSyncsTest, AFileThatCannotBeOpenedOrSyncedFailsTheDirectory) {
   }
 }
 
+TEST(DeferringEnvironmentTest, ReportsTheSizeOfTheRealDisk) {
+  const auto environment = DeferringEnvironment::Over(SystemEnvironment());
+  EXPECT_GT(*environment->file_system().TotalSpace(testing::TempDir()), 0u);
+}
+
 }  // namespace
 }  // namespace beachdb

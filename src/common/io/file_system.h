@@ -231,6 +231,11 @@ class FileSystem {
   // Returns the free space in bytes on the file system that contains `path`, or UINT64_MAX if it is
   // unknown.
   [[nodiscard]] virtual Result<std::uint64_t> FreeSpace(const std::string& path) = 0;
+  // Returns the size in bytes of the file system that contains `path`. The default returns 0, which
+  // means that the size is unknown.
+  [[nodiscard]] virtual Result<std::uint64_t> TotalSpace(const std::string& /*path*/) {
+    return std::uint64_t{0};
+  }
   // Returns how many files this process may have open at once. The default reports no limit.
   [[nodiscard]] virtual std::size_t OpenFilesMax() const {
     return std::numeric_limits<std::size_t>::max();

@@ -244,6 +244,16 @@ class RealFileSystem final : public FileSystem {
     return static_cast<std::uint64_t>(info.f_bavail) * block;
   }
 
+  Result<std::uint64_t> TotalSpace(const std::string& path) override {
+    struct statvfs info {};
+    if (StatFileSystem(path, info) != 0) {
+      if (IsMissingCall(errno)) return std::uint64_t{0};
+      return PosixError("statvfs " + path, errno);
+    }
+    const std::uint64_t block = info.f_frsize != 0 ? info.f_frsize : info.f_bsize;
+    return static_cast<std::uint64_t>(info.f_blocks) * block;
+  }
+
  private:
   PosixPath At(const std::string& path) const {
     return entered_ >= 0 ? PosixPath(entered_, prefix_, path) : PosixPath(path);

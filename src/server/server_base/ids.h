@@ -34,6 +34,8 @@ inline constexpr std::uint32_t kShardsVersion = 2;
 inline constexpr std::uint32_t kReceiptsVersion = 3;
 // A cluster needs this version before its idle shards sleep.
 inline constexpr std::uint32_t kSleepVersion = 3;
+// From this version on, the nodes of a sharded cluster report the sizes of their disks.
+inline constexpr std::uint32_t kDiskSizeVersion = 3;
 
 struct LogPosition {
   std::uint64_t index = 0;

@@ -98,6 +98,9 @@ struct ShardsReport {
   std::string cluster_address = {};  // of the port for Redis Cluster clients; empty if it is off
   std::uint64_t free_bytes = 0;      // on the disk, beyond the reserves of the replicas
   std::uint64_t replicas_max = 0;    // that the node's memory allows
+  // The size of the disk, or 0 if it is unknown. A known size follows the other fields in a
+  // message, which needs kDiskSizeVersion.
+  std::uint64_t disk_bytes = 0;
 
   friend bool operator==(const ShardsReport&, const ShardsReport&) = default;
   static void Fields(auto& self, auto& visit) {

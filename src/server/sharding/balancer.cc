@@ -31,8 +31,8 @@ constexpr std::uint64_t kRemovalDelayNanos = 5'000'000'000;
 // One round of the balancer's rules (see balancer.h).
 //
 // The rules come to rest, because each optional step improves the first of these that it changes:
-// the number of shards, the number of zones of a shard, the number of cramped nodes, the sum of the
-// squared loads of the nodes, and the sum of their squared numbers of leaderships.
+// the number of shards, the number of zones of a shard, the number of cramped nodes, the loads of
+// the nodes from the highest down, and the sum of their squared numbers of leaderships.
 class BalancerRound {
  public:
   using Shard = ShardMap::Shard;
@@ -97,7 +97,7 @@ class BalancerRound {
     const bool is_moving = shard.members.size() > survey_.replicas_wanted();
     for (const ShardMember& member : shard.members) {
       if (survey_.IsUsable(shard, member) && !(is_moving && member.node == SourceOf(shard))) {
-        loads_[member.node] += survey_.WeightOf(shard);
+        loads_[member.node] += survey_.WeightOf(shard, member.node);
         shards_of_[member.node].push_back(&shard);
       }
       const ReplicaReport* replica = map_.ReportOf(shard, member);
@@ -115,7 +115,7 @@ class BalancerRound {
     switch (step.what) {
       case kAdd:
         busy_.insert({step.node, shard.leader});
-        loads_[step.node] += survey_.WeightOf(shard);
+        loads_[step.node] += survey_.WeightOf(shard, step.node);
         Unload(shard, SourceOf(shard));
         break;
       case kRemove:
@@ -134,7 +134,7 @@ class BalancerRound {
   }
 
   void Unload(const Shard& shard, NodeId node) {
-    if (std::erase(shards_of_[node], &shard) > 0) loads_[node] -= survey_.WeightOf(shard);
+    if (std::erase(shards_of_[node], &shard) > 0) loads_[node] -= survey_.WeightOf(shard, node);
   }
 
   void Start(ShardStep::What what, const Shard& shard, NodeId node) {
@@ -155,12 +155,14 @@ class BalancerRound {
     const Shard& shard = *moves.front().shard;
     reserved_.insert(shard.number);
     if (IsBusy(shard.leader)) return;
-    std::ranges::stable_sort(moves, {}, [this](const Move& move) {
-      return std::pair(loads_[move.to], UINT64_MAX - loads_[move.from]);
+    const auto load_after = [&](NodeId to) { return loads_[to] + survey_.WeightOf(shard, to); };
+    std::ranges::stable_sort(moves, {}, [&](const Move& move) {
+      return std::pair(load_after(move.to), UINT64_MAX - loads_[move.from]);
     });
-    const std::uint64_t load_limit = loads_[moves.front().to] + survey_.WeightOf(shard);
+    const NodeId emptiest = moves.front().to;
+    const std::uint64_t load_limit = load_after(emptiest) + survey_.WeightOf(shard, emptiest);
     for (const Move& move : moves) {
-      if (!IsBusy(move.to) && loads_[move.to] <= load_limit) return StartMove(move);
+      if (!IsBusy(move.to) && load_after(move.to) <= load_limit) return StartMove(move);
     }
   }
 
@@ -343,10 +345,11 @@ class BalancerRound {
     const std::uint64_t load_limit = high - high / 20;
     if (low >= load_limit) return best;
     for (const Shard* shard : shards_of_[from]) {
-      const std::uint64_t weight = survey_.WeightOf(*shard);
-      if (low + weight > load_limit) continue;
-      const std::uint64_t peak = std::max(high - weight, low + weight);
-      if (peak >= best_peak || (mean && (low + weight / 2 > *mean || high - weight / 2 < *mean)))
+      const std::uint64_t added = survey_.WeightOf(*shard, to);
+      const std::uint64_t freed = survey_.WeightOf(*shard, from);
+      if (low + added > load_limit) continue;
+      const std::uint64_t peak = std::max(high - freed, low + added);
+      if (peak >= best_peak || (mean && (low + added / 2 > *mean || high - freed / 2 < *mean)))
         continue;
       if (!IsFree(*shard) || reserved_.contains(shard->number) || IsBusy(shard->leader) ||
           !survey_.CanAdd(*shard, to) || !survey_.IsSound(*shard, from) ||

@@ -7,7 +7,7 @@
 // 3. Remove a surplus voter, or a draining one if every other node has a replica.
 // 4. Split the widest shard while there are too few shards, and any shard that is too large, but
 //    leave enough memory for repairs.
-// 5. Add a replica on an emptier node. Rule 3 then completes the move.
+// 5. Add a replica on a node whose replicas fill less of its disk. Rule 3 then completes the move.
 // 6. Even out the leaderships, among voters that rank no worse (server_base/leader_choice.h).
 //
 // ShardingSettings::balances switches off rules 4 to 6 and the moves between zones. Repairs and

@@ -17,8 +17,9 @@ using cluster::ReplicaReport;
 using cluster::ShardMember;
 using cluster::ShardNumber;
 
-// Small shards still cost threads and memory, so they are spread by their number.
-constexpr std::uint64_t kShardWeightMin = std::uint64_t{1} << 30;
+// Small shards still cost memory and CPU time, so they are spread by their number.
+constexpr double kShardWeightMin = std::uint64_t{1} << 30;
+constexpr double kShardWeightMax = std::uint64_t{1} << 50;  // keeps the sums from overflowing
 
 // A node on which a new replica has failed is avoided for this many times replace-after.
 constexpr std::uint64_t kAvoidanceFactor = 10;
@@ -51,13 +52,25 @@ std::uint64_t MedianBytesOf(const ShardMap& map, const ShardMap::Shard& shard) {
   return sizes.empty() ? 0 : sizes[(sizes.size() - 1) / 2];
 }
 
+double MeanDiskBytesOf(const ShardMap& map) {
+  double bytes = 0;
+  int disks = 0;
+  for (const auto& [id, node] : map.nodes()) {
+    if (!node.live || node.report.disk_bytes == 0) continue;
+    bytes += static_cast<double>(node.report.disk_bytes);
+    ++disks;
+  }
+  return bytes / std::max(disks, 1);
+}
+
 }  // namespace
 
 std::size_t VoterCount(const ShardMap::Shard& shard) {
   return static_cast<std::size_t>(std::ranges::count(shard.members, true, &ShardMember::voter));
 }
 
-Survey::Survey(const ShardMap& map, const BalancerOptions& options) : map_(map), options_(options) {
+Survey::Survey(const ShardMap& map, const BalancerOptions& options)
+    : map_(map), options_(options), mean_disk_bytes_(MeanDiskBytesOf(map)) {
   std::size_t members = 0;
   for (const auto& [id, node] : map.nodes()) {
     if (node.is_member) ++members;
@@ -235,8 +248,12 @@ std::uint64_t Survey::ParentBytesOf(const Shard& shard) const {
   return bytes;
 }
 
-std::uint64_t Survey::WeightOf(const Shard& shard) const {
-  return std::max(kShardWeightMin, IsPurged(shard) ? BytesOf(shard) : ParentBytesOf(shard) / 2);
+std::uint64_t Survey::WeightOf(const Shard& shard, NodeId node) const {
+  auto weight = static_cast<double>(IsPurged(shard) ? BytesOf(shard) : ParentBytesOf(shard) / 2);
+  const ShardMap::Node* found = map_.FindNode(node);
+  if (found != nullptr && found->report.disk_bytes != 0)
+    weight *= mean_disk_bytes_ / static_cast<double>(found->report.disk_bytes);
+  return static_cast<std::uint64_t>(std::clamp(weight, kShardWeightMin, kShardWeightMax));
 }
 
 std::vector<Survey::Move> Survey::MovesOf(const Shard& shard, NodeId from,

@@ -93,8 +93,9 @@ class Survey {
   std::uint64_t BytesOf(const Shard& shard) const { return bytes_.at(shard.number); }
   // Returns the free space that a node needs to take a replica of the shard.
   std::uint64_t BytesToAdd(const Shard& shard) const { return BytesOf(shard) / 4 * 5; }
-  // Returns what the shard adds to a node's load: its size after any purge, and at least 1 GiB.
-  std::uint64_t WeightOf(const Shard& shard) const;
+  // Returns what the shard adds to the node's load. That is its size after any purge, scaled from
+  // the node's disk to one of the mean size, and at least 1 GiB.
+  std::uint64_t WeightOf(const Shard& shard, cluster::NodeId node) const;
 
   // Returns the possible moves away from `from` that leave the shard in at least `zones` zones. If
   // `from` is 0, the moves only add a replica. Otherwise they go only to reliable nodes.
@@ -138,6 +139,7 @@ class Survey {
   std::vector<const Shard*> leaves_;
   std::vector<cluster::NodeId> staying_nodes_;
   std::size_t replicas_wanted_ = 0;
+  const double mean_disk_bytes_;
   std::map<cluster::ShardNumber, std::uint64_t> bytes_;
   std::map<cluster::NodeId, std::uint64_t> replica_counts_;
   std::vector<cluster::NodeId> accepting_nodes_;  // sorted

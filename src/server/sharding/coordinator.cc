@@ -99,6 +99,8 @@ cluster::ShardsReport MakeOwnReport(const ShardingContext& context, const Holdin
                                .cluster_address = context.cluster_address,
                                .free_bytes = holdings.free_bytes,
                                .replicas_max = ReplicasMax(context.service.settings)};
+  if (context.root.status()->version >= cluster::kDiskSizeVersion)
+    report.disk_bytes = holdings.disk_bytes;
   if (!map.IsRetired(cluster::kRootShard)) {
     report.replicas.push_back(ReportOfSealedRoot(context.root));
     if (holdings.split.contains(cluster::kRootShard)) report.sealed.push_back(cluster::kRootShard);

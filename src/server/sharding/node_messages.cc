@@ -9,7 +9,7 @@
 namespace beachdb::sharding {
 namespace {
 
-template <std::size_t kKind = 0>
+template <std::size_t kKind = 1>
 std::optional<NodeMessage> DecodeNodeFields(std::size_t kind, std::string_view fields) {
   if constexpr (kKind < std::variant_size_v<NodeMessage>) {
     if (kind != kKind) return DecodeNodeFields<kKind + 1>(kind, fields);
@@ -17,6 +17,18 @@ std::optional<NodeMessage> DecodeNodeFields(std::size_t kind, std::string_view f
       return NodeMessage(*std::move(message));
   }
   return std::nullopt;
+}
+
+// Only a report has an optional field at its end.
+std::optional<NodeMessage> DecodeShardsReport(cluster::Decoder decoder) {
+  cluster::ShardsReport report;
+  decoder(report);
+  if (!decoder.rest().empty()) {
+    decoder(report.disk_bytes);
+    if (report.disk_bytes == 0) return std::nullopt;
+  }
+  if (!decoder.ok() || !decoder.rest().empty()) return std::nullopt;
+  return NodeMessage(std::move(report));
 }
 
 bool HasKnownValues(const NodeMessage& message) {
@@ -34,6 +46,9 @@ bool HasKnownValues(const NodeMessage& message) {
 }  // namespace
 
 std::string EncodeNodeMessage(const NodeMessage& message) {
+  const auto* const report = std::get_if<cluster::ShardsReport>(&message);
+  if (report != nullptr && report->disk_bytes != 0)
+    return cluster::Encode(message.index(), *report, report->disk_bytes);
   return std::visit([&](const auto& fields) { return cluster::Encode(message.index(), fields); },
                     message);
 }
@@ -43,6 +58,7 @@ std::optional<NodeMessage> DecodeNodeMessage(std::string_view bytes) {
   std::size_t kind = 0;
   decoder(kind);
   if (!decoder.ok()) return std::nullopt;
+  if (kind == 0) return DecodeShardsReport(decoder);
   std::optional<NodeMessage> message = DecodeNodeFields(kind, decoder.rest());
   if (message && !HasKnownValues(*message)) message.reset();
   return message;

@@ -30,6 +30,13 @@ TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
   }
 }
 
+TEST(NodeMessagesTest, TheSizeOfTheDiskFollowsAReportOfVersionTwo) {
+  const NodeMessage report = cluster::ShardsReport{.disk_bytes = 9};
+  EXPECT_EQ(EncodeNodeMessage(report), EncodeNodeMessage(cluster::ShardsReport()) + '\x09');
+  EXPECT_TRUE(DecodeNodeMessage(EncodeNodeMessage(report)) == report);
+  EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(report) + '\x09'));
+}
+
 TEST(NodeMessagesTest, TheBytesAreAsDocumentedAndUnknownKindsAreRefused) {
   EXPECT_EQ(EncodeNodeMessage(RemovalNotice{5, 3}), "\x03\x05\x03");
   EXPECT_FALSE(DecodeNodeMessage("\x7f\x05"));

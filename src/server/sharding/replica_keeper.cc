@@ -492,6 +492,7 @@ Status ReplicaKeeper::ApplyShares() {
   ASSIGN_OR_RETURN(const std::uint64_t free_bytes, root.db.fs().FreeSpace(root.directory));
   state_.free_bytes =
       std::min(free_bytes - std::min(free_bytes, shares.root.reserve_bytes), kFreeBytesMax);
+  ASSIGN_OR_RETURN(state_.disk_bytes, root.db.fs().TotalSpace(root.directory));
   return OkStatus();
 }
 

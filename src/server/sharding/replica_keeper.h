@@ -51,6 +51,7 @@ struct Holdings {
   // The sealed shards, including the root, from which this node has no children left to create.
   std::set<cluster::ShardNumber> split = {};
   std::uint64_t free_bytes = 0;            // see ShardsReport
+  std::uint64_t disk_bytes = 0;            // see ShardsReport
   std::vector<std::string> problems = {};  // see ShardingStatus
 };
 
