@@ -145,7 +145,15 @@ Result<std::optional<ShardsFile>> ReadShardsFile(FileSystem& fs, const std::stri
 }
 
 Status WriteShardsFile(FileSystem& fs, const std::string& directory, const ShardsFile& file) {
-  return ReplaceFileDurably(fs, directory, kShardsName, EncodeShardsFile(file));
+  RETURN_IF_ERROR(ReplaceFileDurably(fs, directory, kShardsName, EncodeShardsFile(file)));
+  return ReserveShardsFile(fs, directory, file);
+}
+
+Status ReserveShardsFile(FileSystem& fs, const std::string& directory, const ShardsFile& file) {
+  constexpr std::uint64_t kLineBytesMax = 64;  // A deletion or a retirement adds at most one line.
+  const Status reserved =
+      ReserveReplacement(fs, directory, kShardsName, EncodeShardsFile(file).size() + kLineBytesMax);
+  return reserved.ok() || reserved.error().code() == Code::kNoSpace ? OkStatus() : reserved;
 }
 
 }  // namespace beachdb::cluster

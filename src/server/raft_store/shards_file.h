@@ -56,7 +56,10 @@ Result<ShardsFile> DecodeShardsFile(std::string_view contents);
 
 // Returns nullopt if the data directory has no such file.
 Result<std::optional<ShardsFile>> ReadShardsFile(FileSystem& fs, const std::string& directory);
-// Replaces the file atomically and durably.
+// Replaces the file atomically and durably, and calls ReserveShardsFile.
 Status WriteShardsFile(FileSystem& fs, const std::string& directory, const ShardsFile& file);
+// Reserves the space for the version after `file`, so that a node with a full disk can still give
+// up a replica. A lack of space is no error, so call this again after freeing some.
+Status ReserveShardsFile(FileSystem& fs, const std::string& directory, const ShardsFile& file);
 
 }  // namespace beachdb::cluster

@@ -12,12 +12,32 @@
 #include "io/labelled_file.h"
 
 namespace beachdb {
+namespace {
+
+// An existing file keeps its disk blocks, which another program could otherwise take.
+Result<std::unique_ptr<File>> OpenReplacementOf(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(const NameKind kind, fs.KindOf(path + ".new"));
+  return fs.Open(path + ".new",
+                 kind == NameKind::kFile ? OpenMode::kReadWrite : OpenMode::kReplace);
+}
+
+}  // namespace
+
+Status ReserveReplacement(FileSystem& fs, const std::string& directory, std::string_view name,
+                          std::uint64_t bytes) {
+  ASSIGN_OR_RETURN(const auto file, OpenReplacementOf(fs, JoinPath(directory, name)));
+  return file->Allocate(bytes);
+}
 
 Status ReplaceFileDurably(FileSystem& fs, const std::string& directory, std::string_view name,
                           std::string_view contents) {
   const std::string path = JoinPath(directory, name);
+  ASSIGN_OR_RETURN(const auto file, OpenReplacementOf(fs, path));
+  ASSIGN_OR_RETURN(const std::uint64_t reserved, file->Size());
+  RETURN_IF_ERROR(file->WriteAt(0, contents));
+  if (reserved > contents.size()) RETURN_IF_ERROR(file->Truncate(contents.size()));
   // FAILPOINT: member_file_sync
-  RETURN_IF_ERROR(fs.WriteFileSynced(path + ".new", contents, "member_file_sync"));
+  RETURN_IF_ERROR(SyncStep("member_file_sync", [&] { return file->Sync(); }));
   // FAILPOINT: member_file_rename
   RETURN_IF_ERROR(Step("member_file_rename", [&] { return fs.Rename(path + ".new", path); }));
   // FAILPOINT: member_directory_sync

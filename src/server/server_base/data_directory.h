@@ -19,6 +19,9 @@ inline constexpr std::string_view kSendFolderPrefix = "snapshot-send-";
 // Replaces the file `name` in `directory` atomically and durably.
 Status ReplaceFileDurably(FileSystem& fs, const std::string& directory, std::string_view name,
                           std::string_view contents);
+// Allocates the disk space for the next ReplaceFileDurably of that file, with up to `bytes` bytes.
+Status ReserveReplacement(FileSystem& fs, const std::string& directory, std::string_view name,
+                          std::uint64_t bytes);
 
 // Returns the directory of the current database, which is `directory` unless ENGINE names another.
 Result<std::string> EnginePath(FileSystem& fs, const std::string& directory);

@@ -119,7 +119,7 @@ Status ReplicaDirectories::Recover() {
   RETURN_IF_ERROR(fs_.CreateDirectory(FolderPath()));
   // FAILPOINT: shards_recover_sync
   RETURN_IF_ERROR(SyncStep("shards_recover_sync", [&] { return fs_.SyncDirectory(directory_); }));
-  if (!has_file) RETURN_IF_ERROR(Store(file_));
+  RETURN_IF_ERROR(has_file ? ReserveShardsFile(fs_, directory_, file_) : Store(file_));
   is_stored_ = true;
   RETURN_IF_ERROR(cluster::RemoveMarker(fs_, directory_, cluster::kShardsPendingName));
   for (const cluster::ShardNumber shard : found) {
@@ -212,6 +212,7 @@ Status ReplicaDirectories::Remove(cluster::ShardNumber shard) {
     return has_no_files ? RemoveTree(fs_, PathOf(shard)) : SetAside(shard);
   }
   RETURN_IF_ERROR(RemoveTree(fs_, PathOf(shard)));
+  RETURN_IF_ERROR(ReserveShardsFile(fs_, directory_, file_));
   // FAILPOINT: shards_remove_sync
   RETURN_IF_ERROR(SyncStep("shards_remove_sync", [&] { return fs_.SyncDirectory(FolderPath()); }));
   return RemoveTree(fs_, MarkerPathOf(shard));
