@@ -22,6 +22,8 @@ namespace {
 constexpr std::uint64_t kIndexWaitNanos = 10'000'000'000;
 constexpr std::uint64_t kIndexPollNanos = 5'000'000;
 constexpr std::uint64_t kResumeWaitNanos = 30'000'000'000;
+// A fetch cannot succeed if this many attempts in a row have failed without getting further.
+constexpr int kFutileAttemptsMax = 3;
 // The log is kept for this long after a transfer, while the other node installs the snapshot.
 constexpr std::uint64_t kInstallWaitNanos = 5'000'000'000;
 
@@ -73,6 +75,8 @@ class SnapshotSender::Transfer {
     return index_;
   }
 
+  bool can_succeed() const { return futile_attempts_ < kFutileAttemptsMax; }
+
  private:
   void Interrupt() REQUIRES(mu_) {
     if (channel_ != nullptr) channel_->Cancel();
@@ -81,7 +85,9 @@ class SnapshotSender::Transfer {
 
   void Run() {
     while (std::shared_ptr<Channel> channel = TakeChannel()) {
+      has_got_further_ = false;
       const Status answered = Answer(*channel);
+      futile_attempts_ = answered.ok() || has_got_further_ ? 0 : futile_attempts_ + 1;
       if (!answered.ok()) {
         sender_.logger_.Warning(fmt::format("sending a snapshot to node {} was interrupted: {}",
                                             IdText(node_), answered.error().message()));
@@ -213,6 +219,7 @@ class SnapshotSender::Transfer {
       if (!SleepUntil(now + kIndexPollNanos)) return Cancelled();
     }
     RETURN_IF_ERROR(RemoveTree(fs_, path_));
+    futile_attempts_ = 0;
     const std::shared_ptr<Db> db = sender_.db_.Current();
     {
       MutexLock lock(mu_);
@@ -240,6 +247,8 @@ class SnapshotSender::Transfer {
       return Error(Code::kInvalidArgument, "the requested piece is not part of the snapshot");
     if (const std::pair end(request.file, request.offset + request.size); end > furthest_) {
       furthest_ = end;
+      has_got_further_ = true;
+      futile_attempts_ = 0;
       NoteProgress();
     }
     const std::string path = JoinPath(path_, listing_->files[request.file].name);
@@ -277,13 +286,16 @@ class SnapshotSender::Transfer {
   const std::string path_;               // of the checkpoint
   std::unique_ptr<net::Poller> poller_;  // is null once the thread has finished
 
-  // Only the transfer's thread uses these four fields.
+  // Only the transfer's thread uses these five fields.
   std::optional<SnapshotListing> listing_;  // set while the checkpoint is complete
   std::unique_ptr<File> file_;              // the file of the latest piece
   std::pair<std::uint32_t, std::uint64_t>
       furthest_;  // the file and the offset that pieces have reached
   // A checkpoint holds disk space and the log, so it is kept only while its transfer gets further.
   std::uint64_t resume_until_ = 0;
+  bool has_got_further_ = false;  // in the current attempt
+
+  std::atomic<int> futile_attempts_{0};
 
   mutable Mutex mu_;
   std::shared_ptr<Channel> channel_ GUARDED_BY(mu_);
@@ -338,7 +350,7 @@ std::optional<std::uint64_t> SnapshotSender::OldestIndex() const {
   MutexLock lock(mu_);
   for (const auto& [node, transfer] : transfers_) {
     const std::optional<std::uint64_t> index = transfer->index();
-    if (index && (!oldest || *index < *oldest)) oldest = index;
+    if (index && transfer->can_succeed() && (!oldest || *index < *oldest)) oldest = index;
   }
   return oldest;
 }

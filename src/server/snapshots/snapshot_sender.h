@@ -35,7 +35,8 @@ class SnapshotSender {
 
   // Returns an index that is at most that of every checkpoint that exists or is being made, or
   // nullopt if there is none. The log must keep the entries after it. The index of a completed
-  // transfer still counts for five seconds, in which the other node installs the snapshot.
+  // transfer still counts for five seconds, in which the other node installs the snapshot. A
+  // checkpoint does not count while its fetch keeps failing at the same point.
   std::optional<std::uint64_t> OldestIndex() const;
 
   // Returns the corruption that this node has found in its own database after another node had

@@ -66,6 +66,26 @@ CLUSTER_TEST(CatchingUpTest, AFetchThatAlwaysFailsHoldsNeitherTheLogNorOldData) 
   AwaitVoters(4, 10 * kSecond);
 }
 
+CLUSTER_TEST(CatchingUpTest, AFetchThatFailsWhileItWritesDoesNotHoldTheLog) {
+  Form(3);
+  Pass(5000);  // The snapshots with which the followers have joined hold the log for this long.
+  WriteBeyondTheLog(*this, "key");
+  const int late = AddNode();
+  machine(late).faults().Inject({.ops = {FileOp::kWrite}, .name = ".sst"});
+  Start(late);
+  WaitUntil("the fetch has failed", [&] {
+    return Ask(late, "BEACH.CLUSTER STATUS").find("failed to fetch") != std::string::npos;
+  });
+  Overwrite(*this, 0, 30);
+  for (int i = 0; i < 3; ++i) {
+    WaitUntil(
+        "the log is short", [&] { return StatusOf(i).log_bytes < 8 * settings.raft_log_size; },
+        5 * kSecond);
+  }
+  machine(late).faults().Heal();
+  AwaitVoters(4, 10 * kSecond);
+}
+
 CLUSTER_TEST(CatchingUpTest, ALeaderWhoseSnapshotIsRejectedFindsItsDamageAndHandsOver) {
   Form(3);
   WriteBeyondTheLog(*this, "key");
