@@ -143,6 +143,155 @@ TEST(BalancerTest, ComesToRestAfterRandomFaults) {
   }
 }
 
+NodeId AnyNodeOf(ClusterModel& model) { return 1 + model.random().Uniform(model.nodes.size()); }
+
+// Returns a cluster that has just grown to `size` nodes with unequal disks.
+ClusterModel GrowingModel(std::uint64_t seed, std::size_t size) {
+  Random random(seed);
+  const std::uint64_t zones = 1 + random.Uniform(4);
+  const auto draw = [&] {
+    return ClusterModel::Node{.zone = std::to_string(random.Uniform(zones)),
+                              .disk_bytes = (1 + random.Uniform(3)) * 1000 * kModelGiB};
+  };
+  const ModelNodes first = {draw(), draw(), draw()};
+  ClusterModel model(seed, first, random.Uniform(3) * 100 * kModelGiB);
+  model.loses_steps = true;
+  model.options.replace_after_nanos = 20 * ClusterModel::kRoundNanos;
+  while (model.nodes.size() < size) model.Join(draw());
+  return model;
+}
+
+// Returns a number that grows with every step of the balancer, and with every new leader.
+std::uint64_t ChangesIn(const ClusterModel& model) {
+  auto changes = static_cast<std::uint64_t>(model.StepCount());
+  for (const auto& [number, shard] : model.shards) changes += shard.term;
+  return changes;
+}
+
+bool RegainsAllReplicas(ClusterModel& model) {
+  const auto is_whole = [&](const auto& entry) {
+    const ClusterModel::Shard& shard = entry.second;
+    return shard.leader != 0 && model.VotersReachedBy(shard, shard.leader).size() >= 3;
+  };
+  for (int round = 0; round < 1000; ++round) {
+    model.RunRound();
+    if (std::ranges::all_of(model.shards, is_whole)) return true;
+  }
+  return false;
+}
+
+TEST(BalancerTest, ComesToRestUnderAnyFixedSetOfBrokenLinks) {
+  for (CampaignSeeds seeds(SampleSize(60, 3)); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    ClusterModel model = GrowingModel(*seed, 3 + *seed % 5);
+    model.Run(static_cast<int>(model.random().Uniform(100)));
+    if (model.random().OneIn(3)) model.settings.draining = {AnyNodeOf(model)};
+    const std::uint64_t links = 1 + model.random().Uniform(model.nodes.size());
+    while (model.broken_links.size() < links) {
+      const std::pair link{AnyNodeOf(model), AnyNodeOf(model)};
+      if (link.first != link.second) model.broken_links.insert(link);
+    }
+    bool rests = false;
+    for (int attempt = 0; attempt < 5 && !rests; ++attempt) {
+      const std::uint64_t before = ChangesIn(model);
+      model.Run(250);  // A failed node is tried again within this time.
+      rests = ChangesIn(model) == before;
+    }
+    ASSERT_TRUE(rests);
+  }
+}
+
+TEST(BalancerTest, ReplacesAReplicaWhateverHasStoppedIt) {
+  using enum cluster::Condition;
+  constexpr cluster::Condition kTroubles[] = {kDiskFull, kLogHangs, kEngineHangs, kDamaged};
+  for (CampaignSeeds seeds(SampleSize(100, 6)); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    ClusterModel model = GrowingModel(*seed, 5 + *seed / 6 % 4);
+    model.Run(static_cast<int>(model.random().Uniform(200)));
+    model.settings.balances = model.random().OneIn(2);
+    model.nodes[AnyNodeOf(model)].catches_up = false;
+    const NodeId sick = AnyNodeOf(model);
+    const std::uint64_t fault = *seed % 6;
+    if (fault < 4) model.nodes[sick].condition = kTroubles[fault];
+    model.nodes[sick].is_up = fault != 4;
+    for (const auto& [id, node] : model.nodes) {
+      if (fault == 5 && id != sick) model.broken_links.insert({sick, id});
+    }
+    ASSERT_TRUE(RegainsAllReplicas(model)) << fmt::format("{}", model.Describe().problems);
+  }
+}
+
+TEST(BalancerTest, SplitsLeaveTheMemoryToRepairTheLossOfANodeOrAZone) {
+  for (CampaignSeeds seeds(SampleSize(60, 3)); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    const bool has_zones = *seed % 2 == 0;
+    const auto nth = [&](std::uint64_t n) {
+      return ClusterModel::Node{.zone = has_zones ? std::to_string(n % 3) : "",
+                                .replicas_max = 2 + *seed / 2 % 4};
+    };
+    ClusterModel model(*seed, {nth(0), nth(1), nth(2)}, kModelGiB);
+    while (model.nodes.size() < 5 + *seed % 7) model.Join(nth(model.nodes.size()));
+    ASSERT_GT(model.RunUntilRest(), 0);
+    const NodeId lost = AnyNodeOf(model);
+    for (auto& [id, node] : model.nodes)
+      node.is_up = has_zones ? node.zone != model.nodes[lost].zone : id != lost;
+    ASSERT_TRUE(RegainsAllReplicas(model)) << fmt::format("{}", model.Describe().problems);
+  }
+}
+
+TEST(BalancerTest, ReplicasFillEqualFractionsOfUnequalDisks) {
+  ClusterModel model(1, ModelNodes(3, {.disk_bytes = 4000 * kModelGiB}), 1000 * kModelGiB);
+  for (int i = 0; i < 3; ++i) model.Join({.disk_bytes = 1000 * kModelGiB});
+  ASSERT_GT(model.RunUntilRest(), 0);
+  for (const auto& [id, node] : model.nodes)
+    EXPECT_NEAR(static_cast<double>(model.BytesOn(id)) / static_cast<double>(node.disk_bytes), 0.2,
+                0.04)
+        << "node " << id;
+}
+
+TEST(BalancerTest, AStuckReplicaIsReplacedAfterTheDelayWhoeverRunsTheBalancer) {
+  ClusterModel model = RestedModel(4, kModelGiB);
+  model.steps.clear();
+  model.nodes[1].condition = cluster::Condition::kDiskFull;
+  model.Run(55);
+  EXPECT_EQ(model.steps[StepKind::kAdd], 0);
+  model.RestartBalancer();
+  model.Run(10);
+  EXPECT_GT(model.steps[StepKind::kAdd], 0);
+}
+
+TEST(BalancerTest, ALearnerThatStaysBehindDelaysOtherRepairsOnlyBriefly) {
+  ClusterModel model = RestedModel(3, kModelGiB);
+  model.settings.balances = false;
+  model.options = {};
+  const NodeId slow = model.Join({.replicas_max = 1, .catches_up = false});
+  for (auto& [number, shard] : model.shards) shard.leader = 1;
+  model.Send({StepKind::kAdd, 4, slow, model.shards[4].revision});
+  model.Run(5);
+  model.shards[5].lost.insert(2);
+  model.Run(50);
+  EXPECT_EQ(model.VotersReachedBy(model.shards[5], 1).size(), 3U);
+  EXPECT_TRUE(Mentions(model.Describe().problems, "is new and makes no progress"));
+}
+
+TEST(BalancerTest, DrainingKeepsTheReplicasOfANodeThatRestarts) {
+  for (const std::size_t size : {3U, 4U, 5U}) {
+    SCOPED_TRACE(fmt::format("{} nodes", size));
+    ClusterModel model = RestedModel(size, kModelGiB);
+    const std::uint64_t bytes = model.BytesOn(1);
+    model.nodes[1].is_up = false;
+    model.settings.draining = {2};
+    model.Run(size == 3 ? 200 : 55);  // Of three nodes, none can replace the silent one.
+    EXPECT_EQ(model.BytesOn(1), bytes);
+    for (const auto& [number, shard] : model.shards) EXPECT_GE(shard.members.size(), 3U);
+    model.nodes[1].is_up = true;
+    ASSERT_GT(model.RunUntilRest(), 0);
+    model.Run(20);
+    EXPECT_FALSE(model.nodes.contains(2));
+    ExpectTidy(model);
+  }
+}
+
 TEST(BalancerTest, BalancesThirtyTwoNodesWith256Shards) {
   if (SampleSize(1, 0) == 0) GTEST_SKIP() << "a sanitizer adds nothing to this test";
   ModelNodes nodes;

@@ -32,6 +32,7 @@ class ClusterModel {
     std::uint64_t replicas_max = 1000;
     bool is_up = true;
     cluster::Condition condition = cluster::Condition::kFit;  // of its replicas that have a leader
+    bool catches_up = true;  // Otherwise its learners apply entries, but keep their lag.
   };
   struct Shard {
     std::vector<cluster::ShardMember> members = {};
@@ -132,12 +133,22 @@ class ClusterModel {
   static bool Holds(const Shard& shard, NodeId node) {
     return std::ranges::count(shard.members, node, &cluster::ShardMember::node) > 0;
   }
+  bool AreLinked(NodeId one, NodeId other) const {
+    return !broken_links.contains({one, other}) && !broken_links.contains({other, one});
+  }
+  // Returns the working voters that have a link to the node `leader`.
+  std::vector<NodeId> VotersReachedBy(const Shard& shard, NodeId leader) const {
+    std::vector<NodeId> voters = WorkingVoters(shard);
+    std::erase_if(voters, [&](NodeId node) { return !AreLinked(leader, node); });
+    return voters;
+  }
   const ShardMap& map() const { return map_; }
   cluster::ShardingStatus Describe() const { return DescribeShards(map_, options); }
   Random& random() { return random_; }
 
   std::map<NodeId, Node> nodes;  // the members of the root
   std::map<ShardNumber, Shard> shards;
+  std::set<std::pair<NodeId, NodeId>> broken_links;  // The balancer still hears both ends.
   cluster::ShardingSettings settings;
   BalancerOptions options{.replace_after_nanos = 60 * kRoundNanos};
   std::uint64_t skew_percent = 0;   // A split may give a child this much more than half.
@@ -154,7 +165,8 @@ class ClusterModel {
   };
 
   bool Works(const Shard& shard, NodeId node) const {
-    return nodes.contains(node) && nodes.at(node).is_up && !shard.lost.contains(node);
+    return nodes.contains(node) && nodes.at(node).is_up && !shard.lost.contains(node) &&
+           cluster::VerdictOf(nodes.at(node).condition) != cluster::Verdict::kStuck;
   }
   std::vector<NodeId> WorkingVoters(const Shard& shard, NodeId except = 0) const {
     std::vector<NodeId> working;
@@ -164,13 +176,42 @@ class ClusterModel {
     }
     return working;
   }
-  bool HasQuorum(const Shard& shard, NodeId except = 0) const {
+  bool HasQuorum(const Shard& shard, NodeId except) const {
     const auto voters = std::ranges::count_if(
         shard.members, [&](const auto& member) { return member.voter && member.node != except; });
     return std::ssize(WorkingVoters(shard, except)) > voters / 2;
   }
-  void Elect(Shard& shard, NodeId except = 0) {
-    const std::vector<NodeId> candidates = WorkingVoters(shard, except);
+  bool CanLead(const Shard& shard, NodeId node) const {
+    return Works(shard, node) &&
+           std::ssize(VotersReachedBy(shard, node)) >
+               std::ranges::count(shard.members, true, &cluster::ShardMember::voter) / 2;
+  }
+  cluster::LeaderRank RankOf(const Shard& shard, NodeId node) const {
+    std::vector<NodeId> voters;
+    for (const cluster::ShardMember& member : shard.members) {
+      if (member.voter) voters.push_back(member.node);
+    }
+    return map_.links().RankOf(node, nodes.at(node).condition, voters);
+  }
+  // Returns the followers with the best rank.
+  std::vector<NodeId> Successors(const Shard& shard) const {
+    std::vector<NodeId> voters = VotersReachedBy(shard, shard.leader);
+    std::erase_if(voters,
+                  [&](NodeId node) { return node == shard.leader || !CanLead(shard, node); });
+    if (voters.empty()) return voters;
+    const auto rank = [&](NodeId node) { return RankOf(shard, node); };
+    const cluster::LeaderRank best = rank(std::ranges::min(voters, {}, rank));
+    std::erase_if(voters, [&](NodeId node) { return rank(node) != best; });
+    return voters;
+  }
+  void HandOverIfOutranked(Shard& shard) {
+    const std::vector<NodeId> best = Successors(shard);
+    if (!best.empty() && RankOf(shard, best.front()) < RankOf(shard, shard.leader) &&
+        random_.OneIn(2))
+      Elect(shard, best);
+  }
+  void Elect(Shard& shard, std::vector<NodeId> candidates) {
+    std::erase_if(candidates, [&](NodeId node) { return !CanLead(shard, node); });
     if (candidates.empty()) return;
     shard.leader = candidates[random_.Uniform(candidates.size())];
     ++shard.term;
@@ -217,7 +258,7 @@ class ClusterModel {
         shard.fetched = 0;
         break;
       case ShardStep::What::kRemove:
-        if (step.node == shard.leader) return Elect(shard, step.node);
+        if (step.node == shard.leader) return Elect(shard, Successors(shard));
         std::erase_if(shard.members, [&](const auto& member) { return member.node == step.node; });
         shard.lost.erase(step.node);
         ++shard.revision;
@@ -236,13 +277,15 @@ class ClusterModel {
   }
 
   void Advance(Shard& shard) {
-    if (!HasQuorum(shard) || (shard.leader != 0 && !Works(shard, shard.leader))) {
+    if (shard.leader != 0 && !CanLead(shard, shard.leader)) {
       shard.leader = 0;
       return;
     }
-    if (shard.leader == 0) return Elect(shard);
+    if (shard.leader == 0) return Elect(shard, WorkingVoters(shard));
+    if (!broken_links.empty()) HandOverIfOutranked(shard);
     cluster::ShardMember& newest = shard.members.back();
-    if (!newest.voter && Works(shard, newest.node) && ++shard.fetched >= 2 && random_.OneIn(2)) {
+    if (!newest.voter && Works(shard, newest.node) && AreLinked(shard.leader, newest.node) &&
+        nodes.at(newest.node).catches_up && ++shard.fetched >= 2 && random_.OneIn(2)) {
       newest.voter = true;
       ++shard.revision;
     }
@@ -255,7 +298,8 @@ class ClusterModel {
       return {.shard = number, .generation = member.generation, .state = State::kDeleted};
     const std::uint64_t bytes = shard.is_purged ? shard.owned_bytes : shard.parent_bytes;
     const auto node = nodes.find(member.node);
-    const bool has_leader = shard.leader != 0 && node != nodes.end();
+    const bool has_leader =
+        shard.leader != 0 && node != nodes.end() && AreLinked(shard.leader, member.node);
     return {.shard = number,
             .generation = member.generation,
             .state = member.voter ? State::kHeld : State::kEmpty,
@@ -265,6 +309,8 @@ class ClusterModel {
             .revision = shard.revision,
             .members = shard.members,
             .members_are_settled = member.node == shard.leader,
+            .commit_index = round_ + 100,
+            .applied_index = member.voter ? round_ + 100 : round_,
             .has_committed = shard.leader != 0,
             .snapshot_bytes_done = member.voter ? 0 : shard.fetched,
             .bytes = bytes + bytes / 100 * random_.Uniform(noise_percent + 1),
@@ -273,12 +319,27 @@ class ClusterModel {
             .is_sealed = shard.is_sealed};
   }
 
+  cluster::LinkTable Links() const {
+    std::vector<cluster::MemberStatus> members;
+    for (const auto& [id, node] : nodes) {
+      cluster::NodeHealth health;
+      for (const auto& [other_id, other] : nodes) {
+        if (!other.is_up || !AreLinked(id, other_id)) health.silent_voters.push_back(other_id);
+      }
+      members.push_back({.member = {id, true, {}},
+                         .live = node.is_up,
+                         .report = cluster::NodeReport{.health = health}});
+    }
+    return cluster::LinkTable(members);
+  }
+
   void Report() {
     const std::uint64_t now = round_ * kRoundNanos;
     cluster::Membership root;
     root.sharding = settings;
     for (const auto& [id, node] : nodes) root.members.push_back({id, true, {}});
     map_.SetRoot(root, now);
+    map_.SetLinks(Links());
     cluster::ShardsReport common{.layout = {}, .retired = map_.LatestRetired()};
     if (!map_.IsRetired(cluster::kRootShard)) common.sealed.push_back(cluster::kRootShard);
     std::map<NodeId, std::vector<cluster::ReplicaReport>> replicas;
@@ -293,6 +354,7 @@ class ClusterModel {
       report.replicas = std::move(replicas[id]);
       report.zone = node.zone;
       report.free_bytes = node.disk_bytes - std::min(node.disk_bytes, BytesOn(id));
+      report.disk_bytes = node.disk_bytes;
       report.replicas_max = node.replicas_max;
       EXPECT_TRUE(map_.NoteReport(id, std::move(report), now).ok());
     }

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <ostream>
 #include <string>
 #include <utility>
 #include <vector>
@@ -142,6 +143,8 @@ struct Breakdown {
   std::function<bool(ShardedCluster&, int sick, const std::shared_ptr<bool>& healed)> begin;
 };
 
+void PrintTo(const Breakdown& breakdown, std::ostream* out) { *out << breakdown.name; }
+
 std::vector<Breakdown> Breakdowns() {
   return {{"Dead",
            [](auto& sim, int sick, auto&) {
@@ -210,7 +213,7 @@ TEST_P(RepairPropertyTest, EveryShardRegainsItsWorkingReplicas) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Breakdowns, RepairPropertyTest, testing::ValuesIn(Breakdowns()),
-                         [](const auto& info) { return std::string(info.param.name); });
+                         testing::PrintToStringParamName());
 
 SHARDED_TEST(RepairTest, ANodeWhoseFetchesFailIsPassedOver) {
   FormFixed();
