@@ -11,13 +11,12 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "commands/geo/search_options.h"
-#include "commands/lists/sort_options.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/command_docs.h"
 #include "service/errors.h"
+#include "service/request_keys.h"
 
 namespace beachdb::service {
 namespace {
@@ -97,8 +96,7 @@ FlagWords FlagsOf(const CommandDescription& command) {
   if (command.spec->timeout != Timeout::kNone) flags.emplace_back("blocking");
   if (command.spec->has(kBeforeLogin)) flags.emplace_back("no_auth");
   // Clients that see this flag find the keys with COMMAND GETKEYS.
-  if (AreMovable(command.keys) || command.name == "sort" ||
-      geo::FirstStoreOption(*command.spec) != 0)
+  if (AreMovable(command.keys) || FirstStoreOption(*command.spec) != 0)
     flags.emplace_back("movablekeys");
   return flags;
 }
@@ -191,7 +189,8 @@ void WriteCommandInfo(const CommandDescription& command, protocol::Reply& reply)
   reply.Array(0);
   if (keys.first == 0) {
     reply.Array(0);
-  } else if (const std::size_t from = geo::FirstStoreOption(*command.spec); from != 0) {
+  } else if (const std::size_t from = FirstStoreOption(*command.spec);
+             from != 0 && command.name != "sort") {
     WriteKeySpec(keys, command.key_flags, reply.Array(3));
     WriteDestinationSpec("STORE", from, reply);
     WriteDestinationSpec("STOREDIST", from, reply);
@@ -308,17 +307,16 @@ Status CommandGetKeys(Call& call) {
   const FlagWords first_flags = SplitFlags(command.key_flags);
   const FlagWords later_flags =
       command.second_key_flags.empty() ? first_flags : SplitFlags(command.second_key_flags);
-  const auto write_key = [&](std::size_t i, const FlagWords& flags) {
+  const FlagWords store_flags = SplitFlags(kReplacesValue);
+  const std::size_t store = FindStoreKey(*spec, args);
+  call.reply.Array(keys.count() + (store != 0 ? 1 : 0));
+  VisitRequestKeys(*spec, args, KeyForm::kAsSent, [&](std::size_t i, std::string_view key) {
+    if (call.reply.overflowed()) return;
     if (with_flags) call.reply.Array(2);
-    call.reply.Bytes(args[i]);
-    if (with_flags) WriteFlagWords(flags, call.reply);
-  };
-  const std::size_t destination =
-      spec->name == "sort" ? FindSortDestination(args) : geo::FindRadiusDestination(*spec, args);
-  call.reply.Array(keys.count() + (destination != 0 ? 1 : 0));
-  for (std::size_t i = keys.Front(); i != 0 && !call.reply.overflowed(); i = keys.After(i))
-    write_key(i, i == keys.Front() ? first_flags : later_flags);
-  if (destination != 0) write_key(destination, SplitFlags(kReplacesValue));
+    call.reply.Bytes(key);
+    const FlagWords& flags = i == keys.Front() ? first_flags : later_flags;
+    if (with_flags) WriteFlagWords(i == store ? store_flags : flags, call.reply);
+  });
   return OkStatus();
 }
 

@@ -26,6 +26,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/request_keys.h"
 
 namespace beachdb::service {
 namespace geo {
@@ -214,7 +215,7 @@ Status ReplyPlaces(Call& call, const SearchOptions& options, const std::vector<P
 
 // Checks the destination of GEORADIUS, which is not among the keys in the command table.
 Status CheckRadiusDestination(const Call& call) {
-  const std::size_t i = FindRadiusDestination(*call.command.spec, call.args);
+  const std::size_t i = FindStoreKey(*call.command.spec, call.args);
   if (i == 0) return OkStatus();
   RETURN_IF_ERROR(call.AsLimit(CheckKey(call.command.database, call.args[i])));
   return call.user().Check(Right::kWrite, call.args[i]);

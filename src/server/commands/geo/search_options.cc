@@ -9,6 +9,7 @@
 #include "commands/option_parser.h"
 #include "commands/sorted_sets/scores.h"
 #include "service/errors.h"
+#include "service/request_keys.h"
 
 namespace beachdb::service::geo {
 namespace {
@@ -43,7 +44,7 @@ class SearchParser {
       return std::size_t{3};
     }
     // The key that is written must be the one whose rights were checked.
-    parsed_.destination = FindRadiusDestination(*call_.command.spec, call_.args);
+    parsed_.destination = FindStoreKey(*call_.command.spec, call_.args);
     if (name_.starts_with("georadiusbymember")) {
       RETURN_IF_ERROR(CenterOnMember(2));
       if (set_.size() > 0) RETURN_IF_ERROR(ParseCircle(3));
@@ -171,24 +172,6 @@ Result<double> ParseUnit(const Call& call, std::size_t i) {
 
 Result<SearchOptions> ParseSearchOptions(const Call& call, const types::SortedSet& set) {
   return SearchParser(call, set).Parse();
-}
-
-std::size_t FirstStoreOption(const CommandSpec& spec) {
-  if (spec.name == "georadius") return kAfterPositionAndRadius;
-  return spec.name == "georadiusbymember" ? kAfterMemberAndRadius : 0;
-}
-
-std::size_t FindRadiusDestination(const CommandSpec& spec, Arguments args) {
-  const std::size_t first = FirstStoreOption(spec);
-  std::size_t found = 0;
-  for (OptionParser options(args, first); first != 0 && !options.done();) {
-    if (options.TakeValue("store") || options.TakeValue("storedist")) {
-      found = options.index();
-    } else {
-      options.Skip();
-    }
-  }
-  return found;
 }
 
 }  // namespace beachdb::service::geo

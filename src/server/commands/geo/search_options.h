@@ -32,11 +32,4 @@ struct SearchOptions {
 // Looks up a member that serves as the centre in `set`. If the set is empty, `area` is meaningless.
 Result<SearchOptions> ParseSearchOptions(const Call& call, const types::SortedSet& set);
 
-// Returns the index from which the command may have STORE or STOREDIST followed by a key. Returns 0
-// unless the command is GEORADIUS or GEORADIUSBYMEMBER.
-std::size_t FirstStoreOption(const CommandSpec& spec);
-// Returns the index of the key after the last such option, or 0 if there is none. The command table
-// cannot describe this key, so the request does not carry its database prefix.
-std::size_t FindRadiusDestination(const CommandSpec& spec, Arguments args);
-
 }  // namespace beachdb::service::geo

@@ -35,16 +35,4 @@ Result<SortOptions> ParseSortOptions(std::string_view command, protocol::Argumen
   return parsed;
 }
 
-std::size_t FindSortDestination(protocol::Arguments args) {
-  std::size_t found = 0;
-  for (OptionParser options(args, 2); !options.done();) {
-    if (options.TakeValue("store")) {
-      found = options.index();
-    } else if (!options.Take("limit", 2) && !options.TakeValue("by") && !options.TakeValue("get")) {
-      options.Skip();
-    }
-  }
-  return found;
-}
-
 }  // namespace beachdb::service

@@ -1,7 +1,6 @@
 // Parses the arguments of SORT and SORT_RO.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -26,9 +25,5 @@ struct SortOptions {
 
 // Accepts STORE only if `command` is "sort". The result points into `args`.
 Result<SortOptions> ParseSortOptions(std::string_view command, protocol::Arguments args);
-
-// Returns the index of the key after the last STORE of a SORT request, or 0 if there is none. The
-// command table cannot describe this key, so the request does not carry its database prefix.
-std::size_t FindSortDestination(protocol::Arguments args);
 
 }  // namespace beachdb::service

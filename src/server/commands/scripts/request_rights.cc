@@ -5,13 +5,13 @@
 #include <string>
 #include <string_view>
 
-#include "commands/geo/search_options.h"
 #include "commands/lists/sort_options.h"
 #include "protocol/batch_steps.h"
 #include "protocol/words.h"
 #include "service/auth/login.h"
 #include "service/command_docs.h"
 #include "service/notify/client_tracking.h"
+#include "service/request_keys.h"
 
 namespace beachdb::service {
 namespace {
@@ -37,8 +37,7 @@ bool MaySort(const User& user, const CommandSpec& spec, Arguments args) {
     const std::size_t star = pattern.find('*');
     return star == std::string_view::npos || user.May(Right::kRead, pattern.substr(0, star));
   };
-  return (!options->store || user.May(Right::kWrite, *options->store)) &&
-         may_read(options->by.value_or("")) && std::ranges::all_of(options->gets, may_read);
+  return may_read(options->by.value_or("")) && std::ranges::all_of(options->gets, may_read);
 }
 
 // The arguments are "from to", followed by options. Without them, the range has all keys.
@@ -61,7 +60,7 @@ bool MayWriteBatch(const User& user, std::string_view batch) {
   return protocol::VisitBatch(batch, check).ok();
 }
 
-// Checks the channels, ranges and keys that the command table does not describe.
+// Checks the channels, ranges, patterns and batches that the command table does not describe.
 bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments args) {
   const std::string_view name = spec.name;
   if (name == "publish" || name == "spublish") return user.May(Right::kWrite, args[1]);
@@ -71,8 +70,6 @@ bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments a
     return !protocol::Lower(args[1]).ends_with("numsub") || MayReadAll(user, args.subspan(2));
   if (name == "flushall" || name == "flushdb") return user.May(Right::kWrite, "");
   if (name == "sort" || name == "sort_ro") return MaySort(user, spec, args);
-  if (const std::size_t i = geo::FindRadiusDestination(spec, args); i != 0)
-    return user.May(Right::kWrite, args[i]);
   if (name == "beach.range" || name == "beach.count" || name == "beach.open")
     return MayUseRange(user, Right::kRead, args);
   if (name == "beach.delrange") return MayUseRange(user, Right::kWrite, args);
@@ -87,11 +84,11 @@ bool MayRunRequest(const User& user, const CommandSpec& spec, Arguments args) {
   if (!CheckCommandRight(&user, spec).ok()) return false;
   const SubcommandDoc* const subcommand = args.size() > 1 ? FindSubcommand(spec, args[1]) : nullptr;
   if (subcommand != nullptr && (subcommand->flags & kDocAdmin) != 0) return false;
-  const KeyIndexes keys = spec.KeysOf(args);
-  for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
-    if (!CheckKeyRight(user, spec, i, args[i]).ok()) return false;
-  }
-  return MayUseOtherArguments(user, spec, args);
+  bool may_use_keys = true;
+  VisitRequestKeys(spec, args, KeyForm::kAsSent, [&](std::size_t i, std::string_view key) {
+    may_use_keys = may_use_keys && CheckKeyRight(user, spec, i, key).ok();
+  });
+  return may_use_keys && MayUseOtherArguments(user, spec, args);
 }
 
 }  // namespace beachdb::service

@@ -10,6 +10,7 @@
 #include "protocol/words.h"
 #include "service/keyspace.h"
 #include "service/pipeline.h"
+#include "service/request_keys.h"
 #include "service/scan_arguments.h"
 #include "service/stored_options.h"
 
@@ -112,8 +113,9 @@ Placement PlacementOfKeys(const cluster::Layout& layout, const CommandSpec& spec
   if (const std::optional<int> target = TargetDatabaseOf(spec, args)) {
     include(slot_of(*target, keys.count()));
   } else if (layout.IsHashed(database)) {
-    for (std::size_t i = keys.After(keys.Front()); i != 0; i = keys.After(i))
-      include(slot_of(database, i));
+    VisitRequestKeys(spec, args, form, [&](std::size_t i, std::string_view key) {
+      if (i != keys.Front()) include(cluster::HashSlot(key));
+    });
   }
   if (placement.slots.size() > 1)
     placement.kind = MaySpanSlots(spec) ? Placement::Kind::kKeys : Placement::Kind::kCrossSlot;
