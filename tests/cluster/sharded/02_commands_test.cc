@@ -275,6 +275,22 @@ SHARDED_TEST(SpanningTest, ClientsNeedNoQuorumOfTheRoot) {
   Start(kOutsider);
 }
 
+SHARDED_TEST(ScriptDatabaseTest, AScriptHasTheSlotOfTheDatabaseInWhichItBegins) {
+  node(AddNode()).settings.redis_cluster_port = Port(0) + 1000;
+  FormFixed();
+  const std::string script = R"lua(EVAL "return redis.call('SET', 'k', 3)" 0)lua";
+  const std::string leaving = R"lua(EVAL "redis.call('SELECT', 3) redis.call('DEL', 'k')" 0)lua";
+  for (const std::uint64_t port : {Port(0), Port(0) + 1000}) {
+    RespClient client(clients, port, 10 * kSecond);
+    EXPECT_THAT(client.Ask("MULTI\nPUBLISH c m\nSELECT 3\n" + script + "\nSELECT 1\nEXEC"),
+                testing::EndsWith("[0 OK OK OK]"));
+    EXPECT_THAT(client.Ask(leaving), StartsWith("-CROSSSLOT"));
+    EXPECT_THAT(client.Ask(fmt::format("MULTI\n{0}\nSELECT 3\n{0}\nEXEC", script)),
+                HasSubstr("QUEUED, -CROSSSLOT"));
+    EXPECT_EQ(client.Ask("EXISTS k\nSELECT 3\nGETDEL k"), "0, OK, \"3\"");
+  }
+}
+
 SHARDED_TEST(ClusterPortTest, OnlyTheLeaderOfASlotAnswers) {
   const auto cluster_port = [](int i) { return Port(i) + 1000; };
   for (int i = 0; i < 4; ++i) node(AddNode()).settings.redis_cluster_port = cluster_port(i);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <string_view>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -201,8 +202,16 @@ Placement PlacementOf(const cluster::Layout& layout, const Pipeline& pipeline, s
                        KeyForm::kAsStored);
   };
   Placement placement = placement_of(index);
-  for (std::size_t i = index + 1; i < pipeline.After(index); ++i)
+  bool has_script = false;
+  for (std::size_t i = index + 1; i < pipeline.After(index); ++i) {
+    const Command& member = pipeline.commands()[i];
+    // A transaction without keys runs where its first script would run alone.
+    if (member.spec != nullptr && member.spec->has(kScripting) &&
+        !std::exchange(has_script, true) && placement.kind == Placement::Kind::kSlot &&
+        !placement.has_key)
+      placement = AtHomeSlot(member.database);
     placement = Enclose(placement, placement_of(i));
+  }
   return placement;
 }
 
