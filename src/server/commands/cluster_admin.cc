@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/subcommands.h"
@@ -70,16 +71,24 @@ Result<cluster::Layout> LayoutArguments(const Call& call, std::size_t end) {
 Status AuditRequests(Call& call, const cluster::Layout& layout) {
   constexpr std::uint64_t kAuditNanos = 10 * kSecond;
   Service& service = call.service;
-  if (!service.shard_audit.Begin(layout))
-    return TryAgain("another dry run is watching this node; repeat this one in ten seconds");
+  ShardAudit& audit = service.shard_audit;
+  const std::uint64_t earlier_requests = audit.requests;
+  audit.dry_runs.Add();
   const std::function<bool()> is_abandoned = AbandonmentOf(call);
   const std::uint64_t end = service.clock.MonotonicNanos() + kAuditNanos;
   const auto is_complete = [&] { return service.clock.MonotonicNanos() >= end; };
   while (!is_complete() && !is_abandoned() && !service.stopping)
     service.clock.SleepNanos(50 * kMillisecond);
-  const std::string findings = service.shard_audit.End();
+  audit.dry_runs.Subtract();
   if (!is_complete()) return TryAgain("the dry run was interrupted; repeat it");
-  return Call::Replied(call.reply.Text(findings));
+  const std::uint64_t now = service.clock.MonotonicNanos();
+  const ShardAudit::Report report = audit.ReportFor(layout, now);
+  JsonObject json;
+  json.Add("requests", audit.requests - earlier_requests);
+  json.Raw("refused", report.refused).Raw("pipelines", report.pipelines);
+  json.Add("counted_seconds",
+           (service.is_sharded() ? kAuditNanos : now - service.started) / kSecond);
+  return Call::Replied(call.reply.Text(json.Text()));
 }
 
 Status CarryOutShardingRequest(Call& call, ShardingRequest request) {

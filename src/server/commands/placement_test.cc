@@ -20,7 +20,10 @@ using enum Placement::Kind;
 Placement Place(Arguments args, int database) {
   cluster::Layout layout;
   layout.kinds[0] = layout.kinds[1] = cluster::Layout::kHashed;
-  return PlacementOf(layout, *BuiltinCommands().Find(args[0]), args, database, KeyForm::kAsSent);
+  const CommandSpec& spec = *BuiltinCommands().Find(args[0]);
+  const Placement placement = PlacementOf(layout, spec, args, database, KeyForm::kAsSent);
+  EXPECT_TRUE(MayBeRefused(spec) || !placement.is_refused()) << "the dry run misses " << spec.name;
+  return placement;
 }
 
 Placement Place(const std::string& line, int database) {

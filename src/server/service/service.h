@@ -166,7 +166,7 @@ struct Service {
   SlowLog slow_log;
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters
-  ShardAudit shard_audit;
+  ShardAudit shard_audit{commands};
 
  private:
   // The shards come last, because they use the other fields.

@@ -232,7 +232,7 @@ Outcome ShardCluster(const Common& common, const ClusterArguments& arguments, Co
   words.emplace_back("DRY-RUN");
   NodeConnection node(common, 0);
   const auto ask = [&node](const Client::Words& request) { return node.Ask(request); };
-  return PrintShardingDryRun(common, ask, words, console);
+  return PrintShardingDryRun(common, ask, words, arguments.since, console);
 }
 
 Outcome SplitShard(const Common& common, const ClusterArguments& arguments, Console& console) {

@@ -18,6 +18,7 @@ struct ClusterArguments {
   std::uint64_t voters = 0;  // the minimum number of voters that `status` requires
   bool balanced = false;     // let `status` require that the shards are balanced
   std::vector<std::string> hashed_databases;  // for `shard`
+  std::uint64_t since = UINT64_MAX;           // `shard` ignores older requests; in seconds
   std::string shard;                          // for the commands that name one shard
   std::string source;                         // the member that `move` takes the replica from
   std::string balance;                        // "on" or "off"

@@ -110,8 +110,8 @@ void AddShardingCommands(CLI::App& cluster, CommandLine& line) {
       "  beach --connect db1:6379 cluster shard --hash 0,3 --yes\n\n"
       "The keys of a hashed database spread over all shards, and an atomic request may use only\n"
       "one hash slot. Every other database stays whole on one shard. The choice is permanent.\n"
-      "Without --yes, the command watches ten seconds of requests on all members, and lists those\n"
-      "that would be refused. It then exits with 1 if there are any.",
+      "Without --yes, the command watches for ten seconds, and lists the requests since the start\n"
+      "of each member that would be refused. It then exits with 1 if there are any.",
       ShardCluster);
   shard
       ->add_option("--hash", arguments.hashed_databases,
@@ -120,6 +120,8 @@ void AddShardingCommands(CLI::App& cluster, CommandLine& line) {
       ->allow_extra_args(false)
       ->type_name("DATABASES")
       ->required();
+  AddSeconds(*shard, "--since", "ignore the requests that are older than this time, such as 2h",
+             [&arguments](std::uint64_t seconds) { arguments.since = seconds; });
   shard->add_flag("--yes", arguments.yes, "turn sharding on, which cannot be undone");
 
   AddClusterCommand(cluster, line, "split", "split a shard into two",

@@ -1,5 +1,6 @@
 #include "tools/beach/cluster_dry_run.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <future>
 #include <memory>
@@ -17,6 +18,8 @@
 namespace beachdb::tools {
 namespace {
 
+constexpr std::uint64_t kWatchedSeconds = 10;
+
 std::string DryRunText(nlohmann::json& value) {
   return value.is_string() ? EscapeBytes(value.get<std::string>(), 400) : value.dump();
 }
@@ -33,53 +36,102 @@ Result<std::string> AskOtherMember(Common common, std::string address,
   return member->AskText(request);
 }
 
+// Returns a time in the largest unit of which it has at least two.
+std::string DryRunDuration(std::uint64_t seconds) {
+  constexpr std::uint64_t kMinute = 60, kHour = 60 * kMinute, kDay = 24 * kHour;
+  if (seconds >= 2 * kDay) return Counted(seconds / kDay, "day");
+  if (seconds >= 2 * kHour) return Counted(seconds / kHour, "hour");
+  return seconds >= 2 * kMinute ? Counted(seconds / kMinute, "minute") : Counted(seconds, "second");
+}
+
 struct DryRunFindings {
-  // Adds the reply of one member. Findings of the same kind keep their first example.
+  // Adds the reply of one member.
   Status Add(const Result<std::string>& reply) {
     RETURN_IF_ERROR(reply);
     ASSIGN_OR_RETURN(nlohmann::json report, ParseReport(*reply));
     ++members;
     requests += DryRunCount(report["requests"]);
-    for (nlohmann::json& finding : report["refused"]) {
-      if (finding.is_object()) Merge(finding);
-    }
+    // A member of release 0.4.0 reports no times, and counts only while it is being watched.
+    counted_seconds = std::min(counted_seconds,
+                               std::max(kWatchedSeconds, DryRunCount(report["counted_seconds"])));
+    for (nlohmann::json& finding : report["refused"]) Merge(finding, refused);
+    for (nlohmann::json& finding : report["pipelines"]) Merge(finding, pipelines);
     return OkStatus();
   }
 
-  void Merge(nlohmann::json& finding) {
-    for (nlohmann::json& known : refused) {
-      if (known["command"] != finding["command"] || known["database"] != finding["database"] ||
-          known["reason"] != finding["reason"])
-        continue;
-      known["count"] = DryRunCount(known["count"]) + DryRunCount(finding["count"]);
+  // Findings of the same kind keep the example of the one that was seen last.
+  void Merge(nlohmann::json& finding, nlohmann::json& list) const {
+    if (!finding.is_object()) return;
+    const std::uint64_t seconds_ago = DryRunCount(finding["seconds_ago"]);
+    if (seconds_ago >= since) return;
+    finding["seconds_ago"] = seconds_ago;
+    for (nlohmann::json& known : list) {
+      const auto differs = [&](const char* name) {
+        return finding.contains(name) && known[name] != finding[name];
+      };
+      if (differs("command") || differs("database") || differs("reason")) continue;
+      if (seconds_ago < DryRunCount(known["seconds_ago"])) known.swap(finding);
+      for (const char* name : {"count", "open"}) {
+        if (finding.contains(name))
+          known[name] = DryRunCount(known[name]) + DryRunCount(finding[name]);
+      }
       return;
     }
-    refused.push_back(finding);
+    list.push_back(finding);
   }
 
+  std::uint64_t since;                    // Older findings are ignored.
+  std::uint64_t counted_seconds = since;  // All members have counted for this long.
   std::uint64_t members = 0;
   std::uint64_t requests = 0;
   nlohmann::json refused = nlohmann::json::array();
+  nlohmann::json pipelines = nlohmann::json::array();
 };
 
-void PrintDryRunFindings(DryRunFindings& findings, Console& console) {
+// Returns the sentences that say when a finding was last seen, and who has sent what.
+std::string DryRunSighting(nlohmann::json& finding) {
+  const std::uint64_t open = DryRunCount(finding["open"]);
+  return fmt::format(
+      "{}. The client {} sent: {}",
+      open > 0 ? "It is in progress for " + Counted(open, "client")
+               : "It was last seen " + DryRunDuration(DryRunCount(finding["seconds_ago"])) + " ago",
+      DryRunText(finding["client"]), DryRunText(finding["example"]));
+}
+
+void PrintDryRunPipelines(nlohmann::json& pipelines, Console& console) {
+  if (pipelines.empty()) return;
+  console.WriteLine("Warning: these pipelines would wait for a commit whenever the shard changes:");
+  for (nlohmann::json& finding : pipelines) {
+    console.WriteLine(fmt::format("- A pipeline with writes changed slots in database {}, {}. {}",
+                                  DryRunText(finding["database"]),
+                                  Counted(DryRunCount(finding["count"]), "time"),
+                                  DryRunSighting(finding)));
+  }
   console.WriteLine(
-      fmt::format("Watched {} on {} for ten seconds. {}", Counted(findings.requests, "request"),
-                  Counted(findings.members, "member"),
-                  findings.refused.empty() ? "A sharded cluster would refuse none."
-                                           : "A sharded cluster would refuse these:"));
+      "If they need their order only within each slot, set the option pipeline-order to slot, or "
+      "let their clients send BEACH.ORDER SLOT.");
+}
+
+void PrintDryRunFindings(DryRunFindings& findings, Console& console) {
+  console.WriteLine(fmt::format(
+      "Checked all requests of the last {} on {}, including {} in the last ten seconds. {}",
+      DryRunDuration(findings.counted_seconds), Counted(findings.members, "member"),
+      Grouped(findings.requests),
+      findings.refused.empty() ? "A sharded cluster would refuse none."
+                               : "A sharded cluster would refuse these:"));
   for (nlohmann::json& finding : findings.refused) {
     console.WriteLine(fmt::format(
-        "- {} in database {}, {}, because {}. The client {} sent: {}",
-        DryRunText(finding["command"]), DryRunText(finding["database"]),
-        Counted(DryRunCount(finding["count"]), "time"),
+        "- {} in database {}, {}, because {}. {}", DryRunText(finding["command"]),
+        DryRunText(finding["database"]), Counted(DryRunCount(finding["count"]), "time"),
         finding["reason"] == "cross-slot" ? "it spans slots" : "no node would have all data",
-        DryRunText(finding["client"]), DryRunText(finding["example"])));
+        DryRunSighting(finding)));
   }
   if (!findings.refused.empty()) {
     console.WriteLine(
-        "Give the keys of each such request one {hash tag}, or leave their database whole.");
+        "Give the keys of each such request one {hash tag}, or leave their database whole.\n"
+        "To ignore the requests from before a correction, add --since with a time, such as 2h.");
   }
+  PrintDryRunPipelines(findings.pipelines, console);
   console.WriteLine(
       "The dry run cannot see the undeclared keys of scripts, or the keys that SORT looks up.\n"
       "Nothing has changed. To turn sharding on, which cannot be undone, add --yes.");
@@ -88,7 +140,7 @@ void PrintDryRunFindings(DryRunFindings& findings, Console& console) {
 }  // namespace
 
 Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Client::Words& request,
-                            Console& console) {
+                            std::uint64_t since, Console& console) {
   ASSIGN_OR_RETURN(const std::string status_text, ask({"BEACH.CLUSTER", "STATUS", "JSON"}));
   ASSIGN_OR_RETURN(nlohmann::json status, ParseReport(status_text));
   Common login = common;
@@ -100,7 +152,7 @@ Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Clie
     others.emplace_back(address,
                         std::async(std::launch::async, AskOtherMember, login, address, request));
   }
-  DryRunFindings findings;
+  DryRunFindings findings{std::max(since, kWatchedSeconds)};
   RETURN_IF_ERROR(findings.Add(ask(request)));
   Status completeness = OkStatus();
   for (auto& [address, reply] : others) {
@@ -112,7 +164,9 @@ Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Clie
   if (common.json) {
     const nlohmann::json report = {{"members", findings.members},
                                    {"requests", findings.requests},
-                                   {"refused", findings.refused}};
+                                   {"refused", findings.refused},
+                                   {"pipelines", findings.pipelines},
+                                   {"counted_seconds", findings.counted_seconds}};
     console.WriteLine(report.dump());
   } else {
     PrintDryRunFindings(findings, console);

@@ -2,6 +2,7 @@
 // that a sharded cluster would refuse.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -13,9 +14,10 @@ namespace beachdb::tools {
 // Sends a request to the node that --connect names, and returns the text of its reply.
 using AskNode = std::function<Result<std::string>(const Client::Words&)>;
 
-// Sends `request` to every member, and prints their findings. Returns the exit code 1
-// (kExitNotFound) if a request would be refused, and an error if a member could not be watched.
+// Sends `request` to every member, and prints their findings of the last `since` seconds. Returns
+// the exit code 1 (kExitNotFound) if a request would be refused, and an error if a member could not
+// be watched.
 Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Client::Words& request,
-                            Console& console);
+                            std::uint64_t since, Console& console);
 
 }  // namespace beachdb::tools

@@ -32,19 +32,20 @@ says 0 "redis-cli -p $port " start "$port"
 says 1 "is running with PORT=$port" start $((port + 1))
 BEACHDB_CLUSTER_DIR=$work/other says 1 "another process uses port $port" start "$port"
 
-# The dry run must also see the requests that another member receives.
+# The dry run must also see the earlier requests of another member, unless --since excludes them.
+exec 3<> "/dev/tcp/127.0.0.1/$((port + 1))"
+# Unlike the shell's own printf, the program sends all lines in one packet.
+env printf 'SET a 1\r\nSET b 1\r\nRENAME a b\r\n' >&3
+for _ in 1 2 3; do read -r -u 3 _; done
+exec 3>&-
 beach_at 1 cluster shard --hash 0 > "$work/dry-run" 2>&1 &
 dry_run=$!
-exec 3<> "/dev/tcp/127.0.0.1/$((port + 1))"
-while process_runs "$dry_run"; do
-  printf 'RENAME a b\r\n' >&3
-  read -r -u 3 _
-  sleep 0.1
-done
-exec 3>&-
-if wait "$dry_run" || ! grep -q 'rename in database 0.*sent: rename a b' "$work/dry-run"; then
+beach_at 1 cluster shard --hash 0 --since 10 > "$work/since" 2>&1 ||
+  fail "the dry run lists an old request: $(cat "$work/since")"
+if wait "$dry_run" || ! grep -q 'rename in database 0.*seconds ago.*sent: rename a b' "$work/dry-run"; then
   fail "the dry run does not list RENAME: $(cat "$work/dry-run")"
 fi
+grep -q pipeline-order "$work/dry-run" || fail "the dry run misses the pipeline: $(cat "$work/dry-run")"
 
 says 1 "NODES must be a number" start "$port" 2
 says 0 "Sharded: 4 shards" start "$port" 4

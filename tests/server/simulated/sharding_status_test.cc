@@ -79,29 +79,6 @@ FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyWellFormedRequestsReachTheCluster) {
   EXPECT_TRUE(got[5].what == kReplace && got[5].from == "d");
 }
 
-FAKE_CLUSTER_TEST(ShardingStatusTest, AuditCountsTheRequestsThatWouldBeRefused) {
-  service::ShardAudit& audit = service().shard_audit;
-  ASSERT_TRUE(audit.Begin(sharding.view.settings.layout));
-  EXPECT_FALSE(audit.Begin({}));
-  RespClient client = Connect();
-  for (const char* line : {"MSET a 1 b 2", "RENAME {a}1 {a}2", "RENAME a b", "RENAME c d",  //
-                           "MULTI", "SET a secret", "SET b secret", "EXEC",                 //
-                           "WATCH a", "MULTI", "SET b 1", "EXEC",                           //
-                           "MULTI", "SET b 1", "EXEC", "SELECT 1", "RENAME a b"})
-    client.Ask(line);
-  const std::string findings = audit.End();
-  EXPECT_THAT(findings, HasSubstr(R"([{"command":"exec","database":0,"reason":"cross-slot",)"
-                                  R"("count":2,"example":"set a; set b; exec")"));
-  EXPECT_THAT(findings, HasSubstr(R"({"command":"rename","database":0,"reason":"cross-slot",)"
-                                  R"("count":2,"example":"rename a b")"));
-  EXPECT_THAT(findings, Not(HasSubstr(R"("database":1)")));
-  EXPECT_THAT(findings, Not(HasSubstr("mset")));
-
-  service().sharding = &sharding;
-  EXPECT_EQ(Ask("BEACH.CLUSTER SHARD 0 DRY-RUN"), R"("{"requests":0,"refused":[]}")");
-  EXPECT_TRUE(sharding.requests.empty());
-}
-
 FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyTheClusterPortShowsEachLeaderAsAMaster) {
   service().sharding = &sharding;
   const auto describe = [&](std::string_view subcommand) {

@@ -96,6 +96,7 @@ void Session::Reset() {
   replies = Replies::kOn;
   sync = {};
   transaction_.Reset();
+  if (audit_ != nullptr) audit_->NoteNoWatch();
   login_.by_password = false;  // A client with a certificate falls back to the user that it names.
   login_.Invalidate();
   scans_.reset();
@@ -290,9 +291,7 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   if (spec != nullptr)
     (allowed.ok() ? service_.metrics.Of(*spec).calls : service_.metrics.Of(*spec).rejected).Add();
   const std::size_t index = pipeline.commands().size();
-  const bool is_shown = !service_.monitors->empty() && allowed.ok() && !transaction_.Queues(*spec);
-  const bool is_audited =
-      service_.shard_audit.is_running() && allowed.ok() && !transaction_.Queues(*spec);
+  const bool runs = allowed.ok() && !transaction_.Queues(*spec);
   if (answered_here || !allowed.ok()) {
     std::string answer;
     protocol::Reply reply(answer, dialect);
@@ -303,8 +302,10 @@ bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
     Add(*spec, request, pipeline);
     if (spec->has(kPops)) has_popped_ = true;
   }
-  if (is_shown && !needs_preparation) ShowToMonitors(*spec, args, pipeline, index + 1);
-  if (is_audited) service_.shard_audit.Note({*spec, args, database_, pipeline, index, address_});
+  if (runs && !service_.monitors->empty() && !needs_preparation)
+    ShowToMonitors(*spec, args, pipeline, index + 1);
+  if (runs && audit_ != nullptr) audit_->NoteRequest(*spec, pipeline, index);
+  if (!is_watching() && audit_ != nullptr) audit_->NoteNoWatch();
   if (replies == Replies::kSkipNext || tracking != nullptr) AdvanceModes(spec, pipeline);
   pipeline.closed = pipeline.closed || pipeline.commands().size() >= Pipeline::kCommandsMax ||
                     pipeline.size() >= Pipeline::kBytesMax;
@@ -408,6 +409,7 @@ void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
   if (const auto selected = std::exchange(pipeline.outcome.selected, std::nullopt);
       selected && selected->command > selected_at_)
     SetDatabase(selected->database);
+  if (pipeline.done() && audit_ != nullptr) audit_->NoteEnd(pipeline);
   activity_->NoteTransaction(transaction_.queued_count());
   const std::uint64_t nanos = now - pipeline.timing.sent;
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(nanos);
@@ -418,6 +420,7 @@ void Session::NoteAnswered(Pipeline& pipeline, std::uint64_t now) {
 
 void Session::NoteLate(const Pipeline& pipeline, std::size_t from, std::uint64_t sent,
                        std::uint64_t now) {
+  if (audit_ != nullptr) audit_->NoteEnd(pipeline);
   service_.metrics.latencies[static_cast<std::size_t>(pipeline.route)].Add(now - sent);
   if (now - sent <= service_.settings.slow_request) return;
   service_.slow_log.Add(pipeline, from, "The request passed its deadline.\n",

@@ -21,6 +21,7 @@
 #include "service/pipeline.h"
 #include "service/service.h"
 #include "service/session/transaction_state.h"
+#include "service/sharded/session_audit.h"
 
 namespace beachdb::service {
 
@@ -176,6 +177,9 @@ class Session {
   // The total number of bytes after the first '*' in the patterns of subscriptions_.
   std::size_t wildcard_bytes_ = 0;
   Charge subscriptions_charge_;
+  // It is null on a standalone server, whose idle connections should not pay for it.
+  const std::unique_ptr<SessionAudit> audit_ =
+      service_.cluster != nullptr ? std::make_unique<SessionAudit>(service_, address_) : nullptr;
 };
 
 }  // namespace beachdb::service

@@ -225,6 +225,16 @@ Placement Enclose(const Placement& enclosing, const Placement& member) {
   return AtKeySlot(member.slots.first);
 }
 
+bool MayBeRefused(const CommandSpec& spec) {
+  using enum KeylessRule;
+  if (spec.keys.first != 0) {
+    return (spec.keys.last != spec.keys.first && !MaySpanSlots(spec)) || spec.name == "move" ||
+           FirstStoreOption(spec) != 0;
+  }
+  const KeylessRule rule = KeylessRuleOf(spec).value_or(kUnsupported);
+  return rule == kUnsupported || rule == kBatch || rule == kExplain || spec.is(Special::kExec);
+}
+
 bool HasPlacement(const CommandSpec& spec) {
   return spec.keys.first != 0 || KeylessRuleOf(spec).has_value();
 }

@@ -26,6 +26,8 @@ struct Placement {
     kUnsupported,  // A sharded cluster refuses it with UnsupportedWhenSharded.
   };
 
+  bool is_refused() const { return kind == Kind::kCrossSlot || kind == Kind::kUnsupported; }
+
   Kind kind = Kind::kNode;
   cluster::SlotRange slots = {};  // For kKeys, the range from the lowest to the highest slot.
   // It is false if kSlot is only a default, as for PUBLISH or a script without keys. Such a command
@@ -44,6 +46,8 @@ Placement PlacementOf(const cluster::Layout& layout, const Pipeline& pipeline, s
 // result is kSlot, kCrossSlot or kUnsupported. REQUIRES: `enclosing` is one of those too.
 Placement Enclose(const Placement& enclosing, const Placement& member);
 
+// Returns false if PlacementOf refuses no request of the command, whatever the layout is.
+bool MayBeRefused(const CommandSpec& spec);
 // Returns whether PlacementOf knows the command. A command without keys needs a row in its table.
 bool HasPlacement(const CommandSpec& spec);
 

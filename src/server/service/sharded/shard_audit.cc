@@ -1,102 +1,83 @@
 #include "service/sharded/shard_audit.h"
 
-#include <vector>
+#include <algorithm>
 
 #include "base/json_object.h"
-#include "service/keyspace.h"
-#include "service/pipeline.h"
+#include "service/sharded/placement.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
-namespace {
 
-// Appends the name and the keys of a command. The other arguments may be secret.
-void AppendAuditExample(const CommandSpec& spec, Arguments args, KeyForm form, std::string& text) {
-  constexpr std::size_t kExampleBytesMax = 200;
-  if (text.size() >= kExampleBytesMax) return;
-  text.append(text.empty() ? "" : "; ").append(spec.name);
-  const KeyIndexes keys = spec.keys.first == 0 ? KeyIndexes() : spec.KeysOf(args);
-  for (std::size_t i = keys.Front(); i != 0 && text.size() < kExampleBytesMax; i = keys.After(i)) {
-    const std::string_view key = form == KeyForm::kAsStored ? ClientKey(args[i]) : args[i];
-    text.append(" ").append(key.substr(0, kExampleBytesMax / 2));
+bool ShardAudit::Kind::HoldsFor(const cluster::Layout& layout) const {
+  for (int each = 0; each < cluster::Layout::kDatabases; ++each) {
+    if ((databases >> each & 1) != 0 && !layout.IsHashed(each)) return if_any_whole;
   }
+  return if_all_hashed;
 }
 
-std::string AuditExampleOf(const ShardAudit::Request& request) {
-  const Pipeline& pipeline = request.pipeline;
-  std::string text;
-  for (std::size_t i = request.index + 1; i < pipeline.After(request.index); ++i) {
-    const Command& member = pipeline.commands()[i];
-    if (member.spec != nullptr)
-      AppendAuditExample(*member.spec, pipeline.ArgsOf(member), KeyForm::kAsStored, text);
-  }
-  AppendAuditExample(request.spec, request.args, KeyForm::kAsSent, text);
-  return text;
+ShardAudit::ShardAudit(const CommandTable& commands) : commands_(commands) {
+  for (const CommandSpec& spec : commands.all()) examined_.push_back(MayBeRefused(spec));
 }
 
-}  // namespace
-
-bool ShardAudit::Begin(const cluster::Layout& layout) {
+ShardAudit::Kind ShardAudit::Note(Kind kind, std::uint64_t now, std::string_view client,
+                                  const std::function<std::string()>& example) {
   MutexLock lock(mu_);
-  if (is_running_.exchange(true)) return false;
-  layout_ = layout;
-  return true;
-}
-
-Placement ShardAudit::Place(const Request& request) {
-  const CommandSpec& spec = request.spec;
-  const std::uint64_t connection = request.pipeline.connection;
-  Placement placement =
-      spec.is(Special::kExec)
-          ? PlacementOf(layout_, request.pipeline, request.index)
-          : PlacementOf(layout_, spec, request.args, request.database, KeyForm::kAsSent);
-  const auto watch = watched_.find(connection);
-  const bool is_watching = watch != watched_.end();
-  if (is_watching && (spec.is(Special::kWatch) || spec.is(Special::kExec)))
-    placement = Enclose(watch->second, placement);
-  if (spec.is(Special::kWatch)) {
-    if (placement.kind == Placement::Kind::kSlot) watched_[connection] = placement;
-  } else if (is_watching && (spec.is(Special::kExec) || spec.is(Special::kUnwatch) ||
-                             spec.is(Special::kDiscard) || spec.name == "reset")) {
-    watched_.erase(watch);
+  if (findings_.size() >= kExactFindingsMax && !findings_.contains(kind))
+    kind = {kind.command, kind.database, kind.reason};
+  Finding& finding = findings_[kind];
+  ++finding.count;
+  finding.seen_at = now;
+  // After some clients have been corrected, the example must name one that has not.
+  if (now >= finding.next_example_at) {
+    finding.next_example_at = now + kSecond;
+    finding.example = example();
+    finding.client = client;
   }
-  return placement;
+  return kind;
 }
 
-void ShardAudit::Note(const Request& request) {
+void ShardAudit::Open(const Kind& kind) {
   MutexLock lock(mu_);
-  if (!is_running()) return;
-  ++requests_;
-  const Placement::Kind kind = Place(request).kind;
-  if (kind != Placement::Kind::kCrossSlot && kind != Placement::Kind::kUnsupported) return;
-  Finding& finding = findings_[{request.spec.name, request.database, kind}];
-  if (finding.count++ > 0) return;
-  finding.example = AuditExampleOf(request);
-  finding.client = request.client;
+  ++findings_[kind].open;
 }
 
-std::string ShardAudit::End() {
+void ShardAudit::Close(const Kind& kind, std::uint64_t now) {
   MutexLock lock(mu_);
-  is_running_ = false;
-  std::vector<std::string> refused;
-  refused.reserve(findings_.size());
-  for (const auto& [key, finding] : findings_) {
-    const auto& [command, database, kind] = key;
-    refused.push_back(
-        JsonObject()
-            .Add("command", command)
-            .Add("database", database)
-            .Add("reason", kind == Placement::Kind::kCrossSlot ? "cross-slot" : "unsupported")
-            .Add("count", finding.count)
-            .Add("example", finding.example)
-            .Add("client", finding.client)
-            .Text());
+  Finding& finding = findings_[kind];
+  --finding.open;
+  finding.seen_at = now;
+}
+
+ShardAudit::Report ShardAudit::ReportFor(const cluster::Layout& layout, std::uint64_t now) const {
+  std::map<Kind, Finding> sums;
+  {
+    MutexLock lock(mu_);
+    for (const auto& [kind, finding] : findings_) {
+      if (!kind.HoldsFor(layout)) continue;
+      Finding& sum = sums[{kind.command, kind.database, kind.reason}];
+      sum.count += finding.count;
+      sum.open += finding.open;
+      const std::uint64_t seen_at = finding.open > 0 ? now : std::min(finding.seen_at, now);
+      if (seen_at < sum.seen_at) continue;
+      sum.seen_at = seen_at;
+      sum.example = finding.example;
+      sum.client = finding.client;
+    }
   }
-  std::string json =
-      JsonObject().Add("requests", requests_).Raw("refused", JsonArray(refused)).Text();
-  requests_ = 0;
-  findings_.clear();
-  watched_.clear();
-  return json;
+  std::vector<std::string> refused, pipelines;
+  for (const auto& [kind, sum] : sums) {
+    const bool is_refused = kind.reason != Reason::kPipeline;
+    JsonObject json;
+    if (is_refused) json.Add("command", kind.command);
+    json.Add("database", kind.database);
+    if (is_refused)
+      json.Add("reason", kind.reason == Reason::kCrossSlot ? "cross-slot" : "unsupported");
+    json.Add("count", sum.count).Add("example", sum.example).Add("client", sum.client);
+    json.Add("seconds_ago", (now - sum.seen_at) / kSecond);
+    if (is_refused) json.Add("open", sum.open);
+    (is_refused ? refused : pipelines).push_back(json.Text());
+  }
+  return {JsonArray(refused), JsonArray(pipelines)};
 }
 
 }  // namespace beachdb::service

@@ -1,59 +1,82 @@
-// Watches the requests of a node for a while before the cluster is sharded, and counts those that a
-// sharded cluster would refuse. It cannot see the keys that a script or SORT finds while it runs.
+// Counts the requests of a node that a sharded cluster would refuse or slow down, from the node's
+// start on. The hashed databases are not chosen yet, so each finding says for which layouts it
+// holds. Each session reports its requests through session_audit.h.
 //
 // Thread safety: thread-safe.
 #pragma once
 
-#include <atomic>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 #include <string_view>
-#include <tuple>
+#include <vector>
 
 #include "base/mutex.h"
 #include "server_base/slots.h"
-#include "service/sharded/placement.h"
+#include "service/command_spec.h"
+#include "service/status/relaxed_atomic.h"
 
 namespace beachdb::service {
 
 class ShardAudit {
  public:
-  // A request that a session has accepted, and has added to `pipeline` as the command `index`. The
-  // commands of a transaction are given only as a part of their EXEC.
-  struct Request {
-    const CommandSpec& spec;
-    Arguments args;  // as the client has sent them
-    int database;
-    const Pipeline& pipeline;
-    std::size_t index;
-    std::string_view client;  // its address
+  // Once there are this many findings, a new kind of request counts for every layout. The commands
+  // and the databases then limit the number of findings.
+  static constexpr std::size_t kExactFindingsMax = 1024;
+
+  enum class Reason : std::uint8_t { kCrossSlot, kUnsupported, kPipeline };
+  // Describes the requests that one finding counts.
+  struct Kind {
+    bool HoldsFor(const cluster::Layout& layout) const;
+    friend auto operator<=>(const Kind&, const Kind&) = default;
+
+    std::string_view command;
+    int database = 0;
+    Reason reason = Reason::kCrossSlot;
+    std::uint16_t databases = 0;  // has one bit for each database of the request's keys
+    bool if_all_hashed = true;    // The finding holds if all those databases are hashed.
+    bool if_any_whole = true;     // The finding holds if one of them is whole.
   };
 
-  // Returns false if another audit is running.
-  bool Begin(const cluster::Layout& layout) EXCLUDES(mu_);
-  bool is_running() const { return is_running_.load(std::memory_order_relaxed); }
-  void Note(const Request& request) EXCLUDES(mu_);
-  // Returns the findings, as the JSON object that docs/reference/cluster-clients.md describes.
-  std::string End() EXCLUDES(mu_);
+  explicit ShardAudit(const CommandTable& commands);
+
+  // Returns false if no layout refuses the command outside a transaction. It takes no lock.
+  bool Examines(const CommandSpec& spec) const { return examined_[commands_.IndexOf(spec)]; }
+  // Counts a request, and returns the kind of its finding. All times are monotonic nanoseconds.
+  Kind Note(Kind kind, std::uint64_t now, std::string_view client,
+            const std::function<std::string()>& example) EXCLUDES(mu_);
+  // A wait or a watch counts as seen at every moment between these two calls.
+  // REQUIRES: Note has returned `kind`.
+  void Open(const Kind& kind) EXCLUDES(mu_);
+  void Close(const Kind& kind, std::uint64_t now) EXCLUDES(mu_);
+
+  // The JSON arrays that docs/reference/cluster-clients.md describes.
+  struct Report {
+    std::string refused;
+    std::string pipelines;
+  };
+  Report ReportFor(const cluster::Layout& layout, std::uint64_t now) const EXCLUDES(mu_);
+
+  RelaxedAtomic dry_runs;  // in progress
+  RelaxedAtomic requests;  // It counts only during dry runs, because all reactors share it.
 
  private:
   struct Finding {
     std::uint64_t count = 0;
+    std::uint64_t open = 0;
+    std::uint64_t seen_at = 0;
+    std::uint64_t next_example_at = 0;
     std::string example;
     std::string client;
   };
 
-  Placement Place(const Request& request) REQUIRES(mu_);
-
-  std::atomic<bool> is_running_{false};
-  Mutex mu_;
-  cluster::Layout layout_ GUARDED_BY(mu_);
-  std::uint64_t requests_ GUARDED_BY(mu_) = 0;
-  // The key is the command, its database and the kind of its refusal, so the size is bounded.
-  std::map<std::tuple<std::string_view, int, Placement::Kind>, Finding> findings_ GUARDED_BY(mu_);
-  std::map<std::uint64_t, Placement> watched_ GUARDED_BY(mu_);  // by connection
+  const CommandTable& commands_;
+  std::vector<bool> examined_;
+  mutable Mutex mu_;
+  std::map<Kind, Finding> findings_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service
