@@ -68,6 +68,7 @@ std::span<const CommandRow> SettleCommands();
 std::span<const CommandRow> ReceiptCommands();
 std::span<const CommandRow> FollowCommands();
 std::span<const CommandRow> ClusterAdminCommands();
+std::span<const CommandRow> SharedStateCommands();
 std::span<const CommandRow> RedisClusterCommands();
 
 // Each function below returns one family of commands, which may fill a subfolder.

@@ -10,8 +10,6 @@ namespace beachdb::server {
 
 service::PipelineRef PipelineOf(const ServerCommand& command, service::Shard& shard,
                                 std::function<void(std::string_view)> on_end) {
-  static const service::UserRef kServer =
-      std::make_shared<service::User>(service::User{.name = "beachd", .admin = true});
   service::Service& service = shard.service;
   // No connection takes the pipeline back, so it is destroyed once it is answered or dropped.
   service::PipelineRef pipeline(new service::Pipeline(0, service.memory),
@@ -21,7 +19,7 @@ service::PipelineRef PipelineOf(const ServerCommand& command, service::Shard& sh
                                 });
   pipeline->SetShard(shard.shared_from_this());
   pipeline->route = service::Route::kWrite;
-  pipeline->client.login = {.user = kServer, .generation = service.users.generation()};
+  pipeline->client.login = service::ServerLogin(service.users);
   const std::vector<std::string_view> args(command.words.begin(), command.words.end());
   pipeline->AddStored({.spec = service.commands.Find(args[0]),
                        .database = static_cast<std::uint8_t>(command.database),

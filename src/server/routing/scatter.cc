@@ -172,7 +172,8 @@ void Scatter::GiveUp(const Error& why) {
   for (Span& span : spans_) {
     for (const cluster::ShardNumber shard : span.returned) Fail(span, shard, why);
     if (span.is_in_round && EndRound(span)) continue;
-    const bool is_partial = span.rounds > 0 && pipeline_.commands()[span.index].spec->writes();
+    const CommandSpec& spec = *pipeline_.commands()[span.index].spec;
+    const bool is_partial = span.rounds > 0 && (spec.writes() || spec.name == "config");
     held_.Refuse(pipeline_, span.index,
                  is_partial ? UnknownOutcome("it has not finished on all shards") : why);
   }

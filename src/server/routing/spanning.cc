@@ -39,7 +39,7 @@ constexpr SpanningRule kSpanningRules[] = {
     {"beach.write", NewOnEveryShard},  // Its batch has nothing but one range delete.
     {"flushdb", NewOnEveryShard, Unchanged::kInWholeDatabase},
     {"flushall", NewOnEveryShard},
-    {"config", NewOnEveryShard},
+    {"config", NewSharedChange},
     {"script", NewScriptManagement},
     {"function", NewScriptManagement},
     {"beach.cluster", NewSpanningAdministration},

@@ -14,18 +14,6 @@
 namespace beachdb::service {
 namespace {
 
-// Returns a shard's answer, or its error. The error keeps its prefix, such as TRYAGAIN, so that the
-// client gets the same text as from a single server.
-Result<Answer> AnswerOfShard(std::string_view bytes) {
-  Result<Answer> answer = protocol::DecodeAnswer(bytes);
-  if (!answer.ok() || answer->status.ok()) return answer;
-  constexpr std::size_t kTagAndCodeSize = 2;
-  bytes.remove_prefix(kTagAndCodeSize);
-  std::string_view message;
-  if (!GetLengthPrefixed(bytes, message)) return answer->status.error();
-  return Error(answer->status.error().code(), std::string(message));
-}
-
 bool HasUnknownOutcome(const Error& error) {
   return protocol::ErrorWord(error.message()) == "UNKNOWN";
 }
@@ -55,6 +43,16 @@ Coverage CoverageOfDatabase(const SpanningContext& context) {
 Coverage CoverageOfListing(const SpanningContext& context) {
   return context.pipeline.client.on_cluster_port ? context.service.led_shards.Current()
                                                  : CoverageOfDatabase(context);
+}
+
+Result<Answer> AnswerOfShard(std::string_view bytes) {
+  Result<Answer> answer = protocol::DecodeAnswer(bytes);
+  if (!answer.ok() || answer->status.ok()) return answer;
+  constexpr std::size_t kTagAndCodeSize = 2;
+  bytes.remove_prefix(kTagAndCodeSize);
+  std::string_view message;
+  if (!GetLengthPrefixed(bytes, message)) return answer->status.error();
+  return Error(answer->status.error().code(), std::string(message));
 }
 
 void WriteScalar(const Answer& answer, protocol::Reply& reply) {

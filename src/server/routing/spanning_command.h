@@ -32,6 +32,9 @@ Coverage CoverageOfDatabase(const SpanningContext& context);
 // Returns the slots that KEYS and the counts cover, which depend on the port (see led_shards.h).
 Coverage CoverageOfListing(const SpanningContext& context);
 
+// Returns a shard's answer, or its error. The error keeps its prefix, such as TRYAGAIN, so that the
+// client gets the same text as from a single server.
+Result<Answer> AnswerOfShard(std::string_view bytes);
 // Writes an answer that is a string, an integer or a null.
 void WriteScalar(const Answer& answer, protocol::Reply& reply);
 
@@ -78,6 +81,11 @@ NewSpanning NewSpanningRandomKey(const SpanningContext& context);
 NewSpanning NewOnEveryShard(const SpanningContext& context);
 // Runs SCRIPT or FUNCTION. It returns null for the subcommands that any one shard can answer.
 NewSpanning NewScriptManagement(const SpanningContext& context);
+
+// spanning_shared.cc
+// Changes the functions or the stored options. Before cluster version 3, each shard runs the
+// command.
+NewSpanning NewSharedChange(const SpanningContext& context);
 
 // spanning_scan.cc
 NewSpanning NewSpanningKeys(const SpanningContext& context);

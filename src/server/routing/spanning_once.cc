@@ -13,6 +13,7 @@
 #include "service/errors.h"
 #include "service/keyspace.h"
 #include "service/scan_arguments.h"
+#include "service/sharded/shared_state.h"
 
 namespace beachdb::service {
 namespace {
@@ -223,11 +224,13 @@ NewSpanning NewOnEveryShard(const SpanningContext& context) {
 
 NewSpanning NewScriptManagement(const SpanningContext& context) {
   const std::string subcommand = protocol::Lower(ArgumentsOf(context)[1]);
-  if (subcommand == "load" || subcommand == "flush" || subcommand == "restore")
-    return NewOnEveryShard(context);
-  // FUNCTION DELETE can then complete a change that has failed on some shards.
-  if (subcommand == "show" || subcommand == "delete")
+  // Before cluster version 3, FUNCTION DELETE completes a change that has failed on some shards.
+  if (subcommand == "show" || (subcommand == "delete" && !OrdersSharedState(context.service)))
     return MakeSpanning<SameOnShards>(context, SameOnShards::Needed::kAny);
+  if (subcommand == "load" || subcommand == "flush" || subcommand == "restore" ||
+      subcommand == "delete")
+    return CommandOf(context).spec->name == "function" ? NewSharedChange(context)
+                                                       : NewOnEveryShard(context);
   if (subcommand == "exists") return MakeSpanning<ScriptsOnAllShards>(context);
   return std::unique_ptr<SpanningCommand>();
 }

@@ -101,6 +101,9 @@ struct Shard : std::enable_shared_from_this<Shard> {
   RelaxedAtomic is_following;
   SharedJobOptions job_options;
   StoredOptions stored_options{*this};  // sets `keyspace_events` and `job_options`
+  // Counts the changes of the shared state that this replica has made as the leader of the first
+  // shard (see sharded/shared_state.h).
+  RelaxedAtomic shared_changes;
   // An election, a lost link to a member or a lack of space. Only the sequencer changes it.
   RecentFailure recent_failure;
   KeyCounts key_counts{*this};

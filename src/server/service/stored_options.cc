@@ -4,24 +4,26 @@
 #include <cstddef>
 #include <iterator>
 #include <memory>
+#include <set>
 #include <string_view>
 
 #include <fmt/format.h>
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "base/try.h"
 #include "protocol/words.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/notify/key_events.h"
 #include "service/service.h"
+#include "service/sharded/shared_state.h"
 
 namespace beachdb::service {
 namespace {
 
 constexpr std::string_view kStoredOptionNames[] = {kEventsOption, "job-queues", "job-queues-hold",
                                                    "job-queues-trust-close"};
-constexpr std::string_view kStoredOptionPrefix = "\xff\xffno";
 // A follower reads the records again after each batch that has this prefix.
 static_assert(kStoredOptionPrefix.starts_with(kEventStatePrefix));
 
@@ -61,7 +63,21 @@ Status WriteStoredOption(Call& call, const Setting& setting, const std::string& 
     return InvalidArgument(fmt::format("{} needs cluster version {}; upgrade all nodes",
                                        setting.name, cluster::kReceiptsVersion));
   }
+  RETURN_IF_ERROR(NoteSharedChange(call));
   return call.Put(KeyOfStoredOption(setting.name), {value});
+}
+
+void ApplyOptionRecord(const Call& call, std::string_view key, std::optional<std::string> value) {
+  constexpr auto kSource = StoredOptions::Source::kCluster;
+  const auto* const name = std::ranges::find(kStoredOptionNames, key, KeyOfStoredOption);
+  if (name == std::end(kStoredOptionNames)) return;
+  const Setting& setting = SettingNamed(*name);
+  if (value && !OptionValue{setting.name, *value}.is_valid()) return;
+  StoredOptions& options = call.shard().stored_options;
+  call.OnRollback(
+      [&options, &setting, before = options.Exchange(kSource, setting, std::move(value))] {
+        options.Exchange(kSource, setting, before);
+      });
 }
 
 bool OptionValue::is_valid() const {
@@ -125,9 +141,11 @@ Status StoredOptions::Load() {
   const std::shared_ptr<Db> db = shard_.db.Current();
   Iterator record =
       db->NewIterator(ScanOptions{.fill_cache = false, .prefix = kStoredOptionPrefix});
+  std::set<std::string_view> absent(std::begin(kStoredOptionNames), std::end(kStoredOptionNames));
   for (record.SeekToFirst(); record.Valid(); record.Next()) {
     const auto* const name = std::ranges::find(kStoredOptionNames, record.key(), KeyOfStoredOption);
     if (name == std::end(kStoredOptionNames)) continue;
+    absent.erase(*name);
     const std::string value(record.value());
     const Setting& setting = SettingNamed(*name);
     if (service.cluster != nullptr && OptionValue{setting.name, value}.is_valid()) {
@@ -144,7 +162,11 @@ Status StoredOptions::Load() {
                       service.cluster != nullptr ? "it is invalid" : "this server is standalone"));
     }
   }
-  return record.status();
+  // Only the import of a shard deletes a record. The root's values have no records.
+  if (!record.status().ok() || !shard_.layout) return record.status();
+  for (const std::string_view name : absent)
+    Exchange(Source::kCluster, SettingNamed(name), std::nullopt);
+  return OkStatus();
 }
 
 }  // namespace beachdb::service

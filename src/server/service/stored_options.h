@@ -1,12 +1,14 @@
 // The options on which all nodes of a cluster must agree: notify-keyspace-events, job-queues,
-// job-queues-hold and job-queues-trust-close. A cluster runs their CONFIG SET on the leader of each
-// shard, which stores the value with the data. A stored value overrides the node's own.
+// job-queues-hold and job-queues-trust-close. A cluster runs their CONFIG SET on the leader, which
+// stores the value with the data, and shards share it (see sharded/shared_state.h). A stored value
+// overrides the node's own.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -19,12 +21,17 @@ namespace beachdb::service {
 
 struct Shard;
 
+inline constexpr std::string_view kStoredOptionPrefix = "\xff\xffno";
+
 bool IsStoredOption(const Setting& setting);
 // Returns whether the request is a CONFIG SET or GET that names only stored options.
 bool ConcernsStoredOptions(const CommandSpec& spec, Arguments args);
 // Writes the option's record. Returns an error if the cluster version is too low for the option, or
 // if the call is not part of a turn.
 Status WriteStoredOption(Call& call, const Setting& setting, const std::string& value);
+// Puts a record that the call has written or deleted into force, until the call is rolled back. It
+// ignores a record that is no valid option.
+void ApplyOptionRecord(const Call& call, std::string_view key, std::optional<std::string> value);
 
 struct OptionValue {
   std::string name;

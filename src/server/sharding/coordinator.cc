@@ -158,6 +158,7 @@ void Coordinator::Stop() {
   links_.Detach(cluster::ShardFrame::To::kObserver);
   thread_.Stop();
   backups_.Stop();
+  shared_state_.Reset();
   observers_.reset();
   holdings_.reset();
   keeper_.Stop();
@@ -202,6 +203,7 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
     root_duties_.Advance();
     AllowPurges();
     ShareOptions();
+    shared_state_.Advance(map_, now_);
     backups_.Sweep();
   }
 

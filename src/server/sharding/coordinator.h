@@ -25,6 +25,7 @@
 #include "sharding/root_duties.h"
 #include "sharding/shard_map.h"
 #include "sharding/sharding_context.h"
+#include "sharding/shared_state_repair.h"
 #include "sharding/sleep_supervisor.h"
 
 namespace beachdb::sharding {
@@ -94,6 +95,7 @@ class Coordinator {
   std::optional<Observers> observers_;
   std::optional<SleepSupervisor> sleep_;
   LeaderDuties leader_duties_{links_, map_};
+  SharedStateRepair shared_state_{context_.service};
   RootDuties root_duties_{context_, map_};
   std::set<cluster::NodeId> linked_;           // excludes this node
   std::vector<cluster::NodeId> reporters_;     // The reports of these nodes have just arrived.

@@ -21,7 +21,8 @@ class ReadOnlyTest(MigrationTest):
         source("RPUSH", "k", "a")
         self.follow(source, target).catch_up()
         for name, arity, flags, *_ in target("COMMAND"):
-            if b"write" not in flags or name in (b"beach.follow", b"beach.sweep", b"beach.confirm", b"beach.return", b"function"):
+            if b"write" not in flags or name in (b"beach.follow", b"beach.sweep", b"beach.confirm", b"beach.return",
+                                                 b"beach.function", b"beach.shared", b"function"):
                 continue
             with self.subTest(name):
                 self.assertEqual(reply_to(target, name, *["1"] * (abs(arity) - 1)), "READONLY")

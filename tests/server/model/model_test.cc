@@ -131,6 +131,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   succeeded.insert({"sync", "psync", "beach.page", "beach.confirm", "beach.return"});
+  succeeded.insert({"beach.function", "beach.shared"});
   const int version = peer.Version();
   for (const Row& row : AllRows()) {
     EXPECT_TRUE(row.since > version || succeeded.contains(row.command()))

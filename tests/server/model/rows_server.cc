@@ -77,6 +77,8 @@ Family ServerFamily() {
       {"BEACH.FOLLOW END a", kPattern, kOk},
       {"BEACH.PAGE HOLD", kPattern, "-ERR.*"},
       {"BEACH.CONFIRM a RECEIVED 1", kPattern, "-ERR.*"},
+      {"BEACH.FUNCTION FLUSH", kPattern, "-ERR.*"},
+      {"BEACH.SHARED EXPORT 1", kPattern, "-ERR.*"},
       {"BEACH.RETURN a 1", kPattern, "-ERR.*"},
       {"BEACH.RECEIPTS LIST", kPattern, R"(\["0" \[\]\])"},
       // Redis has no equivalent of these two, so the model only sends forms that must fail.
@@ -205,6 +207,8 @@ Family ServerFamily() {
       {"BEACH.STORED 1 w:key"},
       {"BEACH.PAGE HOLD"},
       {"BEACH.CONFIRM w:key RECEIVED 1", Need::kAdmin},
+      {"BEACH.FUNCTION FLUSH", Need::kAdmin},
+      {"BEACH.SHARED EXPORT 1", Need::kAdmin},
       {"BEACH.RETURN w:key 1", Need::kAdmin},
       {"BEACH.IMPORT <w> x x"},
       {"BEACH.COMPACT", Need::kAdmin},

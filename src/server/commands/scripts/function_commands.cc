@@ -1,4 +1,4 @@
-// Implements FCALL, FCALL_RO and FUNCTION.
+// Implements FCALL, FCALL_RO, FUNCTION and BEACH.FUNCTION.
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -22,8 +22,10 @@
 #include "rdb_keys/stored_libraries.h"
 #include "service/auth/login.h"
 #include "service/call.h"
+#include "service/command_docs.h"
 #include "service/errors.h"
 #include "service/limits/work.h"
+#include "service/sharded/shared_state.h"
 
 namespace beachdb::service {
 namespace {
@@ -56,30 +58,43 @@ Status InstallLibrary(Call& call, std::string_view name, std::string_view text) 
   return AddLibrary(call, name, text, functions);
 }
 
+const CommandSpec& FunctionSpecOf(const Call& call) {
+  return *call.service.commands.Find("function");
+}
+
+// Returns whether a change succeeds if it has already been made. A client of Redis Cluster sends
+// the same change to every master, although the first one makes it for all.
+bool MayRepeatChange(const Call& call) { return call.command.spec->name == "beach.function"; }
+
 Status FunctionLoad(Call& call) {
   for (std::size_t i = 2; i + 1 < call.args.size(); ++i) {
     if (!call.Is(i, "replace"))
       return InvalidArgument("Unknown option given: " + EscapeBytes(call.args[i]));
   }
   ASSIGN_OR_RETURN(const rdb_keys::LibraryText parts, rdb_keys::ParseLibraryText(call.args.back()));
-  ASSIGN_OR_RETURN(const bool existed, DeleteLibrary(call, parts.name));
-  if (existed && call.args.size() == 3)
+  ASSIGN_OR_RETURN(const std::optional<std::string_view> stored, ReadLibraryText(call, parts.name));
+  if (stored && call.args.size() == 3 && !(MayRepeatChange(call) && stored == call.args.back()))
     return InvalidArgument(fmt::format("Library '{}' already exists", parts.name));
+  RETURN_IF_ERROR(NoteSharedChange(call));
+  RETURN_IF_ERROR(DeleteLibrary(call, parts.name));
   RETURN_IF_ERROR(CompleteFunctionIndex(call));
   RETURN_IF_ERROR(InstallLibrary(call, parts.name, call.args.back()));
+  RETURN_IF_ERROR(CheckSharedStateSize(call));
   return Call::Replied(call.reply.Bytes(parts.name));
 }
 
 Status FunctionDelete(Call& call) {
   ASSIGN_OR_RETURN(const bool existed, DeleteLibrary(call, call.args[2]));
-  return existed ? call.ReplyOk() : InvalidArgument("Library not found");
+  if (existed) RETURN_IF_ERROR(NoteSharedChange(call));
+  return existed || MayRepeatChange(call) ? call.ReplyOk() : InvalidArgument("Library not found");
 }
 
 // Test suites flush before each test, so that needs no right and no write if there is no library.
 Status FlushLibraries(Call& call) {
   ASSIGN_OR_RETURN(const bool has_libraries, HasLibraries(call));
   if (!has_libraries) return OkStatus();
-  RETURN_IF_ERROR(call.CheckAdmin());
+  RETURN_IF_ERROR(CheckAdminSubcommand(call.user(), FunctionSpecOf(call), call.args[1]));
+  RETURN_IF_ERROR(NoteSharedChange(call));
   return DeleteAllLibraries(call);
 }
 
@@ -135,9 +150,12 @@ Status FunctionRestore(Call& call) {
   RETURN_IF_ERROR(CompleteFunctionIndex(call));
   RETURN_IF_ERROR(VisitPayload(call, [&](std::string_view name, std::string_view text) -> Status {
     ASSIGN_OR_RETURN(const std::optional<std::string_view> stored, ReadLibraryText(call, name));
+    if (stored == text && MayRepeatChange(call)) return OkStatus();
     if (stored) return InvalidArgument(fmt::format("Library {} already exists", name));
     return InstallLibrary(call, name, text);
   }));
+  RETURN_IF_ERROR(NoteSharedChange(call));
+  RETURN_IF_ERROR(CheckSharedStateSize(call));
   return call.ReplyOk();
 }
 
@@ -243,7 +261,13 @@ Status CallFunction(Call& call) {
 }
 
 Status RunFunctionCommand(Call& call) {
-  ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
+  // BEACH.FUNCTION needs the rights of FUNCTION, and the leader has checked none for it.
+  const CommandSpec& spec = FunctionSpecOf(call);
+  RETURN_IF_ERROR(CheckCommandRight(call.pipeline.client.login.user.get(), spec));
+  ASSIGN_OR_RETURN(const SubcommandDoc* const doc, ResolveSubcommand(spec, call.args));
+  const std::string_view subcommand = doc->name;
+  if ((doc->flags & kDocAdmin) != 0)
+    RETURN_IF_ERROR(CheckAdminSubcommand(call.user(), spec, subcommand));
   if (subcommand == "load") return FunctionLoad(call);
   if (subcommand == "delete") return FunctionDelete(call);
   if (subcommand == "flush") return FunctionFlush(call);
@@ -269,6 +293,7 @@ std::span<const CommandRow> FunctionCommands() {
       {{"fcall", -3, kWrite, kKeys, CallFunction, kByName, kScripting}, {"scripting", 0, "Runs a function of a library atomically.", kFunctionCost, kExchangesValue}},
       {{"fcall_ro", -3, kWrite, kKeys, CallFunction, kByName, kScripting | kOnlyReads}, {"scripting", kDocReads, "Runs a function that has the flag no-writes.", kFunctionCost, kReadsValue}},
       {{"function", -2, kWrite, kNoKey, RunFunctionCommand, "subcommand [argument ...]"}, {"scripting", 0, "Manages the libraries of functions.", "Depends on the subcommand"}},
+      {{"beach.function", -2, kWrite, kNoKey, RunFunctionCommand, "form [argument ...]", kAdmin | kServerOnly | kNotInScripts}, {"beach", kDocWrites, "Works like FUNCTION, but accepts a change that has already been made. Only the server runs it.", "The cost of FUNCTION"}},
   };
   // clang-format on
   return kCommands;

@@ -54,4 +54,9 @@ Status CheckAdminSubcommand(const User& user, const CommandSpec& spec,
                                      user.name, spec.name, protocol::Lower(subcommand)));
 }
 
+Login ServerLogin(const Users& users) {
+  static const UserRef kServer = std::make_shared<User>(User{.name = "beachd", .admin = true});
+  return {.user = kServer, .generation = users.generation()};
+}
+
 }  // namespace beachdb::service

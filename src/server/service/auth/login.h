@@ -74,4 +74,7 @@ inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size
   return user.Check(writes ? Right::kWrite : Right::kRead, key);
 }
 
+// Returns the login with which the server runs commands in its own name.
+Login ServerLogin(const Users& users);
+
 }  // namespace beachdb::service

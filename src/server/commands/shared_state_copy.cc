@@ -1,0 +1,37 @@
+// Implements BEACH.SHARED, with which the nodes copy the state that all shards share.
+#include <cstdint>
+#include <string>
+
+#include "base/try.h"
+#include "commands/table.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "service/sharded/shared_state.h"
+
+namespace beachdb::service {
+namespace {
+
+Status CopySharedState(Call& call) {
+  if (call.Is(1, "import")) {
+    ASSIGN_OR_RETURN(const std::uint64_t newer, ImportSharedState(call, call.args[2]));
+    return call.ReplyInteger(static_cast<std::int64_t>(newer));
+  }
+  ASSIGN_OR_RETURN(const std::int64_t revision, call.Integer(2));
+  if (!call.Is(1, "export") || revision < 1) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::string copy,
+                   ExportSharedState(call, static_cast<std::uint64_t>(revision)));
+  return Call::Replied(call.reply.Bytes(copy));
+}
+
+}  // namespace
+
+std::span<const CommandRow> SharedStateCommands() {
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"beach.shared", 3, Route::kWrite, kNoKey, CopySharedState, "EXPORT revision|IMPORT copy", kAdmin | kServerOnly | kNotInScripts}, {"beach", kDocWrites, "Copies the functions and the stored options between shards. Only the server runs it.", "O(n) for n bytes in all libraries"}},
+  };
+  // clang-format on
+  return kCommands;
+}
+
+}  // namespace beachdb::service
