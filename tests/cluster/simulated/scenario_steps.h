@@ -51,11 +51,10 @@ inline int LeaveAFollowerBehind(SimCluster& sim) {
   return behind;
 }
 
-// Flips a bit in the middle of each table file of a running node. A second call repairs them.
-inline void DamageTables(SimCluster& sim, int i) {
-  FileSystem& fs = sim.machine(i).file_system();
-  const std::string folder = sim.ShardOf(i).db.path() + "/";
-  const std::vector<std::string> names = *fs.List(sim.ShardOf(i).db.path());
+// Flips a bit in the middle of each table file of a database. A second call repairs them.
+inline void DamageTablesIn(FileSystem& fs, const std::string& database) {
+  const std::string folder = database + "/";
+  const std::vector<std::string> names = *fs.List(database);
   for (const std::string& name : names) {
     if (!name.ends_with(".sst") || *fs.FileSize(folder + name) < 10'000) continue;
     const auto file = *fs.Open(folder + name, OpenMode::kReadWrite);
@@ -65,6 +64,10 @@ inline void DamageTables(SimCluster& sim, int i) {
     byte[0] ^= 1;
     ASSERT_TRUE(file->WriteAt(middle, byte).ok());
   }
+}
+
+inline void DamageTables(SimCluster& sim, int i) {
+  DamageTablesIn(sim.machine(i).file_system(), sim.ShardOf(i).db.path());
 }
 
 // Makes the next write to a table wait until `healed` is set. The engine then repeats its flush.
