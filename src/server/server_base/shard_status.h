@@ -52,7 +52,7 @@ struct ReplicaReport {
   State state = State::kEmpty;
   Condition condition = Condition::kStarting;
   std::uint64_t term = 0;
-  NodeId leader = 0;
+  NodeId leader = 0;  // 0 unless the replica hears it
   // The members as far as the replica knows them, in the order in which they were added.
   std::uint64_t revision = 0;  // see Membership::revision
   std::vector<ShardMember> members = {};

@@ -66,7 +66,7 @@ void ExplainMissingLeader(const Survey& survey, const ShardMap::Shard& shard,
                  "has no replica that this node hears of, so its slots are unavailable. A split "
                  "takes a moment to create them. If this lasts, start the missing members and "
                  "check their free space. A shard whose replicas are all lost needs a restore.");
-  } else if (shard.has_unheard_leader) {
+  } else if (shard.unheard_leader != 0) {
     problems.Add(shard.number,
                  "has a leader that this node does not hear, so its slots are unavailable here. If "
                  "this lasts, check the network, and send clients to another node.");

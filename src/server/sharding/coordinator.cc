@@ -27,15 +27,6 @@ using cluster::ShardNumber;
 constexpr std::uint64_t kReportInterval = 100 * service::kMillisecond;
 constexpr auto kStoredByCluster = service::StoredOptions::Source::kCluster;
 
-// Returns whether the node says that it does not hear this one. A link that works in only one
-// direction still delivers reports and digests for several seconds.
-bool IsUnheardBy(const cluster::ClusterStatus& root, NodeId node) {
-  return std::ranges::any_of(root.members, [&](const cluster::MemberStatus& other) {
-    return other.member.id == node && other.live && other.report && other.report->health &&
-           std::ranges::count(other.report->health->silent_voters, root.self) > 0;
-  });
-}
-
 // Answers an observer's read for a replica that this node has not opened. The observer would
 // otherwise wait until the read's deadline. It repeats its other requests by itself.
 void ReturnRead(cluster::SharedLinks& links, const LinkEvent& frame) {
@@ -135,8 +126,7 @@ Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {
   observers_.emplace(context_, map_.self(), [this] { thread_.Notify(); });
   observers_->Begin(layout_, root_seal_index, context_.root.TakeOpenWatches());
   // A node that has served the root stays ready while the root's children elect their leaders.
-  is_ready_ = root_seal_index && context_.root.ready();
-  ready_until_ = is_ready_ ? now_ + context_.StallNanos() : 0;
+  if (root_seal_index && context_.root.ready()) readiness_.Extend();
   map_.SetRoot(context_.root.members(), now_);
   map_.Refresh(now_);
   published_map_.Set(std::make_shared<const ShardMap>(map_));
@@ -209,10 +199,10 @@ std::uint64_t Coordinator::Iterate(const Input& input) {
 
   std::vector<service::PipelineRef> answered;
   const bool has_work = observers_->Step(answered);
-  const bool was_ready = is_ready_;
-  if (reports || !is_ready_) UpdateReadiness();
+  const bool was_ready = readiness_.is_ready();
+  if (reports || !readiness_.is_ready()) readiness_.Update(*observers_);
   // The router needs the children of a sealed shard before it gets that shard's pipelines back.
-  if (observers_->TakeChange() || is_ready_ != was_ready) PublishView();
+  if (observers_->TakeChange() || readiness_.is_ready() != was_ready) PublishView();
   if (!answered.empty()) context_.complete(answered);
   links_.Flush();
 
@@ -270,6 +260,8 @@ void Coordinator::OnMessage(NodeId from, NodeMessage message, std::string_view b
   } else if (const auto* options = std::get_if<OptionsNotice>(&message)) {
     context_.service.shard().stored_options.Merge(kStoredByCluster, options->values);
     has_leaders_options_ = true;
+  } else if (const auto* serving = std::get_if<ServingNotice>(&message)) {
+    readiness_.OnNotice(from, *serving);
   } else if (const auto* notice = std::get_if<RemovalNotice>(&message)) {
     const std::uint64_t generation = holdings_->file.GenerationOf(notice->shard);
     if (notice->generation < generation) context_.service.NoteHazard("outdated-notice");
@@ -384,32 +376,9 @@ void Coordinator::UpdateObservers() {
   observers_->Update(map_, sources);
 }
 
-bool Coordinator::ReachesLeaders() const {
-  const std::shared_ptr<const cluster::ClusterStatus> root = context_.root.status();
-  bool reaches_one = false;
-  for (const auto& [number, shard] : map_.shards()) {
-    if (shard.is_sealed) continue;
-    if (shard.has_unheard_leader ||
-        (shard.leader != 0 && (!observers_->IsReady(number) || IsUnheardBy(*root, shard.leader))))
-      return false;
-    reaches_one = reaches_one || shard.leader != 0 || (is_ready_ && map_.IsBeingCreated(number));
-  }
-  return reaches_one;
-}
-
-// An election or a split only delays requests, so it must not take the node out of service.
-void Coordinator::UpdateReadiness() {
-  if (context_.root.status()->role == cluster::Role::kRemoved) {
-    ready_until_ = 0;
-  } else if (ReachesLeaders()) {
-    ready_until_ = now_ + context_.StallNanos();
-  }
-  is_ready_ = now_ < ready_until_;
-}
-
 void Coordinator::PublishView() {
   context_.service.PublishShardView(std::make_shared<const service::ShardView>(
-      service::ShardView{layout_, observers_->Routes(), is_ready_}));
+      service::ShardView{layout_, observers_->Routes(), readiness_.is_ready()}));
 }
 
 }  // namespace beachdb::sharding

@@ -21,6 +21,7 @@
 #include "sharding/loop_thread.h"
 #include "sharding/node_messages.h"
 #include "sharding/observers.h"
+#include "sharding/readiness.h"
 #include "sharding/replica_keeper.h"
 #include "sharding/root_duties.h"
 #include "sharding/shard_map.h"
@@ -75,9 +76,6 @@ class Coordinator {
   // Copies the stored options to the root, whose values hold for the node. The leader of the first
   // shard that has one also sends them to the other nodes, which may have no replica.
   void ShareOptions();
-  // Returns whether this node reaches a leader, and misses none that other nodes reach.
-  bool ReachesLeaders() const;
-  void UpdateReadiness();
   void PublishView();
 
   const ShardingContext& context_;
@@ -93,6 +91,7 @@ class Coordinator {
   ShardMap map_;
   std::shared_ptr<const Holdings> holdings_;
   std::optional<Observers> observers_;
+  Readiness readiness_{context_, map_};
   std::optional<SleepSupervisor> sleep_;
   LeaderDuties leader_duties_{links_, map_};
   SharedStateRepair shared_state_{context_.service};
@@ -107,8 +106,6 @@ class Coordinator {
   std::uint64_t periodic_at_ = 0;
   std::uint64_t sweep_at_ = 0;
   std::uint64_t next_warning_at_ = 0;
-  std::uint64_t ready_until_ = 0;
-  bool is_ready_ = false;
   bool has_leaders_options_ = false;
 };
 

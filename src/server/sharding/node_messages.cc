@@ -38,6 +38,8 @@ bool HasKnownValues(const NodeMessage& message) {
     return request->step <= BackupStep::kEnd;
   if (const auto* reply = std::get_if<BackupReply>(&message))
     return reply->next <= BackupStep::kEnd && reply->state <= BackupReply::State::kFailed;
+  if (const auto* serving = std::get_if<ServingNotice>(&message))
+    return serving->slots <= cluster::kSlots;
   if (const auto* options = std::get_if<OptionsNotice>(&message))
     return std::ranges::all_of(options->values, &service::OptionValue::is_valid);
   return true;

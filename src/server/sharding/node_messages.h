@@ -99,10 +99,20 @@ struct Heartbeat {
   static void Fields(auto& self, auto& visit) { visit(self.checksum); }
 };
 
+// A node tells all nodes how many slots it serves (see readiness.h).
+struct ServingNotice {
+  static constexpr std::uint32_t kVersion = 3;  // The receiver needs this protocol version.
+
+  std::uint64_t slots = 0;
+
+  friend bool operator==(const ServingNotice&, const ServingNotice&) = default;
+  static void Fields(auto& self, auto& visit) { visit(self.slots); }
+};
+
 // New kinds go at the end.
 using NodeMessage =
     std::variant<cluster::ShardsReport, cluster::ShardStep, PrepareSplit, RemovalNotice,
-                 BackupRequest, BackupReply, OptionsNotice, Heartbeat>;
+                 BackupRequest, BackupReply, OptionsNotice, Heartbeat, ServingNotice>;
 
 std::string EncodeNodeMessage(const NodeMessage& message);
 // Returns nullopt if the message is malformed or of an unknown kind. ShardMap::NoteReport checks

@@ -15,6 +15,7 @@ TEST(NodeMessagesTest, EachKindSurvivesEncodingAndNoPartOfItIsAccepted) {
                             .zone = "a"},
       cluster::ShardStep{cluster::ShardStep::What::kSplit, 5, 0, 9},
       PrepareSplit{5},
+      ServingNotice{cluster::kSlots},
       Heartbeat{0xfedc'ba98},
       OptionsNotice{{{"job-queues", "rq"}}},
       RemovalNotice{5, 3},
@@ -44,6 +45,7 @@ TEST(NodeMessagesTest, TheBytesAreAsDocumentedAndUnknownKindsAreRefused) {
   EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(BackupReply{.state = BackupReply::State{4}})));
   EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(OptionsNotice{{{"port", "1"}}})));
   EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(OptionsNotice{{{"job-queues-hold", "0"}}})));
+  EXPECT_FALSE(DecodeNodeMessage(EncodeNodeMessage(ServingNotice{cluster::kSlots + 1})));
   EXPECT_TRUE(DecodeNodeMessage("\x01\x03\x05\x01\x09"));
   EXPECT_FALSE(DecodeNodeMessage("\x01\x04\x05\x01\x09"));
 }

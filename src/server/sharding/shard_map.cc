@@ -275,7 +275,7 @@ bool ShardMap::RefreshLeader(Shard& shard) const {
   // A silent node may have reached a term that no other node will ever see, so it does not count.
   std::uint64_t term = 0;
   NodeId leader = 0;
-  bool has_unheard_leader = false;
+  NodeId unheard_leader = 0;
   for (const ShardMember& member : shard.members) {
     const ReplicaReport* replica = ReportOf(shard, member);
     if (replica == nullptr || replica->state == ReplicaReport::State::kDeleted ||
@@ -284,20 +284,23 @@ bool ShardMap::RefreshLeader(Shard& shard) const {
     if (replica->term > term) {
       term = replica->term;
       leader = 0;
-      has_unheard_leader = false;
+      unheard_leader = 0;
     }
     if (replica->leader == member.node) leader = member.node;
     const Node* followed = FindNode(replica->leader);
-    has_unheard_leader |= replica->leader != 0 && (followed == nullptr || !followed->live);
+    // A replica of version 2 also names a leader that it no longer hears.
+    if (replica->leader != 0 && replica->condition != cluster::Condition::kNoLeader &&
+        (followed == nullptr || !followed->live))
+      unheard_leader = replica->leader;
   }
   if (term == 0) term = shard.term;
-  has_unheard_leader &= leader == 0;
-  const bool has_changed = term != shard.term || leader != shard.leader ||
-                           has_unheard_leader != shard.has_unheard_leader;
+  if (leader != 0) unheard_leader = 0;
+  const bool has_changed =
+      term != shard.term || leader != shard.leader || unheard_leader != shard.unheard_leader;
   if (leader != shard.leader) shard.leader_since = now_;
   shard.term = term;
   shard.leader = leader;
-  shard.has_unheard_leader = has_unheard_leader;
+  shard.unheard_leader = unheard_leader;
   return has_changed;
 }
 

@@ -61,8 +61,8 @@ class ShardMap {
     std::uint64_t term = 0;      // the latest one that a live member reports
     cluster::NodeId leader = 0;  // 0 if no live node says that it leads in that term
     std::uint64_t leader_since = 0;
-    // It is true if `leader` is 0, but a live member follows a leader that this node does not hear.
-    bool has_unheard_leader = false;
+    // If `leader` is 0, this is a leader that a live member hears and this node does not, or 0.
+    cluster::NodeId unheard_leader = 0;
     std::uint64_t revision = 0;
     std::vector<cluster::ShardMember> members = {};  // empty until a replica has reported them
     std::uint64_t members_since = 0;

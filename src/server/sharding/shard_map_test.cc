@@ -91,7 +91,7 @@ TEST_F(ShardMapTest, LeaderIsALiveNodeThatClaimsTheLatestTerm) {
   EXPECT_EQ(map_.FindShard(2)->leader, 2U);
   Hear(1, {Held(2, 5, 3)});
   EXPECT_EQ(map_.FindShard(2)->leader, 0U);
-  EXPECT_TRUE(map_.FindShard(2)->has_unheard_leader);
+  EXPECT_EQ(map_.FindShard(2)->unheard_leader, 3U);
   Hear(3, {Held(2, 5, 3)});
   EXPECT_EQ(map_.FindShard(2)->leader, 3U);
   EXPECT_FALSE(map_.Refresh(now_));

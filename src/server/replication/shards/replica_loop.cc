@@ -160,7 +160,8 @@ void ReplicaLoop::Publish() {
       .state = group.members().members.empty() ? State::kEmpty : State::kHeld,
       .condition = condition,
       .term = group.state().term,
-      .leader = group.state().leader,
+      // The core of a member that does not campaign remembers a failed leader for ever.
+      .leader = peers_.IsLive(group.state().leader) ? group.state().leader : 0,
       .revision = group.members().revision,
       .members_are_settled = group.members_are_settled(),
       .commit_index = group.state().commit,

@@ -35,8 +35,7 @@ struct ShardView {
 
   cluster::Layout layout;
   std::vector<ShardRoute> shards = {};  // They cover each slot once, in ascending order.
-  // It is false if this node reaches no leader, or misses one that other nodes reach. Clients
-  // should then use another node.
+  // It is false if this node serves no slots, or fewer than another node, which clients should use.
   bool is_ready = false;
 };
 
