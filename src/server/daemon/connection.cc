@@ -10,6 +10,7 @@
 #include "protocol/frame.h"
 #include "service/errors.h"
 #include "service/notify/client_tracking.h"
+#include "service/notify/lost_shards.h"
 #include "service/notify/monitors.h"
 #include "service/time_units.h"
 
@@ -590,10 +591,8 @@ bool Connection::SendInvalidations() {
 }
 
 bool Connection::SweepTracking() {
-  // A node that has lost its cluster does not learn of writes, so the client must not trust its
-  // cache. The client's next read then gets an error that sends it to another node.
-  if (!service_.FollowsCluster())
-    service_.tracking->InvalidateAllFor(*session_.tracking->tracker());
+  // The client's next read of a lost key gets an error that sends it to another node.
+  if (service::CachesLostKeys(service_, *session_.tracking)) session_.tracking->InvalidateAll();
   return invalidations_due_ <= loop_.now;
 }
 
@@ -602,8 +601,8 @@ void Connection::ForgetMessageGaps() {
 }
 
 bool Connection::MissesMessages() const {
-  return !session_.subscriptions().empty() &&
-         (message_gaps_ != service_.message_gaps || !service_.FollowsCluster());
+  return !session_.subscriptions().empty() && (message_gaps_ != service_.message_gaps ||
+                                               service::AwaitsLostMessages(service_, session_));
 }
 
 void Connection::SendMonitorLines() {

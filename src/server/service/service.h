@@ -155,7 +155,8 @@ struct Service {
   RelaxedAtomic broadcasts_pending;
   RelaxedAtomic undelivered_bytes;  // of the pub/sub messages in those broadcasts
   RelaxedAtomic stale_readers;      // the number of connections that have sent READONLY
-  // Counts the times that this node has skipped log entries, and with them pub/sub messages.
+  // Counts the times that this node has missed pub/sub messages, in skipped entries or a lost
+  // shard.
   RelaxedAtomic message_gaps;
   const std::unique_ptr<Tracking> tracking;
   const std::unique_ptr<Monitors> monitors;

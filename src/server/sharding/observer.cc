@@ -247,9 +247,13 @@ void Observer::PublishState() {
     shared.serving.availability.Set(
         service::TryAgain(why + "; try another node, or see: beach cluster status"));
     context_.service.logger.Warning("refusing reads and writes: " + why);
+    // The shard may still work for other nodes, and a script can publish to any channel from it.
+    context_.service.message_gaps.Add();
   } else {
     context_.service.logger.Info(fmt::format("this node serves shard {} again", route_.number));
   }
+  route_.is_lost = refuses;
+  has_changed_ = true;
   shared.serving.unavailable = refuses;
   context_.callbacks.wake_readers();
 }

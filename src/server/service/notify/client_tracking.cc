@@ -67,9 +67,11 @@ bool ClientTracking::BeforeRun(const Pipeline& pipeline) {
   // A blocking command is the last of its pipeline (see Session::Admit). Invalidations cannot wait
   // for its reply, so AfterRun invalidates the keys that it has read.
   if (pipeline.client.tracker == nullptr || pipeline.WaitMsAt(pipeline.next)) return false;
-  return VisitReadKeys(
-      pipeline, pipeline.next, pipeline.commands().size(),
-      [this](std::string_view key) { service_.tracking->NoteRead(*tracker_, key); });
+  const bool reads =
+      VisitReadKeys(pipeline, pipeline.next, pipeline.commands().size(),
+                    [this](std::string_view key) { service_.tracking->NoteRead(*tracker_, key); });
+  if (reads) read_slots_ |= BitsOf(cluster::SlotsOf(pipeline.shard->number));
+  return reads;
 }
 
 void ClientTracking::AfterRun(Pipeline& pipeline, std::size_t from) {
@@ -84,6 +86,22 @@ void ClientTracking::AfterRun(Pipeline& pipeline, std::size_t from) {
       tracking.NoteExpiry(*tracker_, key, expires_at_ms);
     });
   }
+}
+
+ClientTracking::SlotBits ClientTracking::BitsOf(cluster::SlotRange slots) {
+  constexpr std::size_t kSlotsPerBit = cluster::kSlots / cluster::kShardsMax;
+  const SlotBits all = ~SlotBits();
+  return (all << (slots.first / kSlotsPerBit)) & ~(all << (slots.last / kSlotsPerBit + 1));
+}
+
+// A BCAST client may read through other connections.
+bool ClientTracking::MayCache(cluster::SlotRange slots) const {
+  return options_->broadcast || (read_slots_ & BitsOf(slots)).any();
+}
+
+void ClientTracking::InvalidateAll() {
+  service_.tracking->InvalidateAllFor(*tracker_);
+  read_slots_.reset();
 }
 
 std::vector<std::string> ClientTracking::Take(const User* user, std::uint64_t& work) {

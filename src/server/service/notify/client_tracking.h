@@ -6,6 +6,7 @@
 // Thread safety: none. Only the thread that owns the connection uses it.
 #pragma once
 
+#include <bitset>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -72,10 +73,19 @@ class ClientTracking {
   // may read. An empty string invalidates all keys. The cost is added to `work`.
   std::vector<std::string> Take(const User* user, std::uint64_t& work);
 
+  // Returns whether the client may have cached a key of these slots.
+  bool MayCache(cluster::SlotRange slots) const;
+  // Queues an invalidation of all keys.
+  void InvalidateAll();
+
   // True from CLIENT CACHING until the end of the next command or transaction.
   bool has_caching_command = false;
 
  private:
+  // Each bit stands for an equal range of the slots.
+  using SlotBits = std::bitset<cluster::kShardsMax>;
+  static SlotBits BitsOf(cluster::SlotRange slots);
+
   // Calls `visit` with each key that the commands in [from, to) are known to read. If there are too
   // many, it stops and invalidates all keys instead. Returns whether a command may read any key.
   template <typename Visit>
@@ -86,6 +96,7 @@ class ClientTracking {
   const std::shared_ptr<Tracker> tracker_;
   std::shared_ptr<const TrackingOptions> options_ = std::make_shared<TrackingOptions>();
   Charge prefixes_charge_;
+  SlotBits read_slots_;  // since the last call of InvalidateAll
 };
 
 }  // namespace beachdb::service

@@ -7,6 +7,7 @@
 
 #include "base/hash.h"
 #include "base/try.h"
+#include "protocol/words.h"
 #include "service/call.h"
 #include "service/sharded/ownership.h"
 #include "service/write/proposal.h"
@@ -101,6 +102,19 @@ std::string FormatEventClasses(std::uint64_t classes) {
     if ((classes & event_class) != 0) letters += letter;
   }
   return letters;
+}
+
+std::optional<EventChannel> ParseEventChannel(std::string_view channel) {
+  constexpr std::string_view kByKey = "__keyspace@", kByEvent = "__keyevent@", kSeparator = "__:";
+  const bool is_by_key = channel.starts_with(kByKey);
+  if (!is_by_key && !channel.starts_with(kByEvent)) return std::nullopt;
+  channel.remove_prefix(kByKey.size());
+  const std::size_t end = channel.find(kSeparator);
+  const std::int64_t database = protocol::ParseInteger(channel.substr(0, end)).value_or(-1);
+  if (end == std::string_view::npos || database < 0 || database >= kDatabases) return std::nullopt;
+  channel.remove_prefix(end + kSeparator.size());
+  return EventChannel{static_cast<int>(database),
+                      is_by_key ? std::optional(channel) : std::nullopt};
 }
 
 Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key) {

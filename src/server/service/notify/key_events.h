@@ -50,6 +50,13 @@ inline bool WantsExpiryEvents(std::uint64_t classes) {
   return (classes & kExpiredEvent) != 0 && (classes & (kKeyspaceChannel | kKeyeventChannel)) != 0;
 }
 
+struct EventChannel {
+  int database = 0;
+  std::optional<std::string_view> key;  // is empty if the messages name the keys
+};
+// Returns nullopt unless `channel` carries keyspace notifications.
+std::optional<EventChannel> ParseEventChannel(std::string_view channel);
+
 // Publishes an event of the stored key `key`, unless it is foreign. Use Call::Notify, which first
 // checks the class.
 Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key);

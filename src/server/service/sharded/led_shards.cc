@@ -2,8 +2,7 @@
 
 #include <algorithm>
 
-#include "protocol/words.h"
-#include "service/keyspace.h"
+#include "service/notify/key_events.h"
 
 namespace beachdb::service {
 
@@ -40,18 +39,11 @@ std::vector<cluster::SlotRange> LedShards::LedSince(std::uint64_t time) const {
 }
 
 bool LedShards::IsEventOfOtherNode(std::string_view channel, std::string_view text) const {
-  constexpr std::string_view kByKey = "__keyspace@", kByEvent = "__keyevent@", kSeparator = "__:";
-  const bool is_by_key = channel.starts_with(kByKey);
-  if (!is_by_key && !channel.starts_with(kByEvent)) return false;
-  channel.remove_prefix(kByKey.size());
-  const std::size_t end = channel.find(kSeparator);
-  const std::int64_t database = protocol::ParseInteger(channel.substr(0, end)).value_or(-1);
-  if (end == std::string_view::npos || database < 0 || database >= kDatabases) return false;
-  const std::string_view key = is_by_key ? channel.substr(end + kSeparator.size()) : text;
-
+  const std::optional<EventChannel> events = ParseEventChannel(channel);
+  if (!events) return false;
   MutexLock lock(mu_);
   if (!layout_) return false;
-  const cluster::Slot slot = layout_->SlotOf(static_cast<int>(database), key);
+  const cluster::Slot slot = layout_->SlotOf(events->database, events->key.value_or(text));
   return std::ranges::none_of(led_until_, [slot](const auto& entry) {
     return entry.second == kForever && cluster::SlotsOf(entry.first).Contains(slot);
   });
