@@ -34,32 +34,23 @@ struct SlotTable {
   std::uint64_t epoch = 0;
 };
 
-// Returns the leader. If clients cannot reach it, any other node serves the slots too, and all
-// nodes make the same choice. REQUIRES: there is a master.
-SlotMaster& MasterOf(const ShardingStatus::Shard& shard, std::vector<SlotMaster>& masters) {
-  const auto find = [&](cluster::NodeId id) {
-    return std::ranges::find(masters, id, &SlotMaster::id);
-  };
-  auto found = find(shard.leader);
-  for (const cluster::ShardMember& member : shard.members) {
-    if (found == masters.end() && member.voter) found = find(member.node);
-  }
-  return found == masters.end() ? masters.front() : *found;
-}
-
+// Returns an empty table if this node cannot name the master of every slot.
 SlotTable SlotTableOf(const ShardingStatus& status) {
   SlotTable table;
   for (const ShardingStatus::Node& node : status.nodes) {
     const std::optional<Endpoint> endpoint = ParseEndpoint(node.report.cluster_address);
-    if (!node.live || !endpoint) continue;
+    const bool has_slots =
+        std::ranges::count(status.shards, node.id, &ShardingStatus::Shard::master) > 0;
+    if (!endpoint || !(node.live || has_slots)) continue;
     table.masters.push_back(
         {node.id, *endpoint, ParseEndpoint(node.addresses.peer).value_or(Endpoint()).port});
   }
-  if (table.masters.empty()) return table;
   for (const ShardingStatus::Shard& shard : status.shards) {
     if (shard.is_sealed) continue;
     const SlotRange slots = cluster::SlotsOf(shard.number);
-    std::vector<SlotRange>& ranges = MasterOf(shard, table.masters).slots;
+    const auto master = std::ranges::find(table.masters, shard.master, &SlotMaster::id);
+    if (master == table.masters.end()) return {};
+    std::vector<SlotRange>& ranges = master->slots;
     if (!ranges.empty() && ranges.back().last + 1 == slots.first) {
       ranges.back().last = slots.last;
     } else {
@@ -68,7 +59,10 @@ SlotTable SlotTableOf(const ShardingStatus& status) {
     if (shard.leader == 0) table.slots_without_leader += slots.size();
     table.epoch = std::max(table.epoch, shard.term);
   }
-  return table;
+  // A node that has just been cut off stays ready for a few seconds.
+  const bool is_cut_off =
+      table.masters.size() == 1 && table.slots_without_leader == cluster::kSlots;
+  return is_cut_off ? SlotTable() : table;
 }
 
 // Each node has three elements. Redis 7 adds a fourth, which go-redis 8 rejects.
@@ -134,14 +128,16 @@ std::string SlotTableInfo(const SlotTable& table) {
 Status DescribeShardedCluster(const Service& service, std::string_view subcommand,
                               protocol::Reply& reply) {
   const auto status = ShardingStatusOf(service);
-  const SlotTable table = status == nullptr ? SlotTable() : SlotTableOf(*status);
+  const SlotTable table =
+      status == nullptr || !service.FollowsCluster() ? SlotTable() : SlotTableOf(*status);
   if (subcommand == "info") return Call::Replied(reply.Text(SlotTableInfo(table)));
   if (status == nullptr) {
     return TryAgain(
         "the cluster is not sharded yet; run `beach cluster shard`, or use the main port with "
         "redis-cluster-mode");
   }
-  if (table.masters.empty()) return TryAgain("this node knows no live member of a cluster");
+  if (table.masters.empty())
+    return TryAgain("this node does not know the current masters; ask another node");
   if (subcommand == "slots") WriteSlotRanges(table, reply);
   if (subcommand == "shards") WriteSlotMasters(table, service.settings, reply);
   if (subcommand == "nodes")

@@ -145,6 +145,7 @@ struct ShardingStatus {
     std::uint64_t revision = 0;
     std::vector<ShardMember> members = {};
     bool is_sealed = false;  // The shard has split, and is not retired yet.
+    NodeId master = 0;       // on redis-cluster-port; 0 if it is unknown
   };
 
   NodeId self = 0;

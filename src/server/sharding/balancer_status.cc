@@ -240,7 +240,8 @@ ShardingStatus DescribeShards(const ShardMap& map, const BalancerOptions& option
                              .term = shard.term,
                              .revision = shard.revision,
                              .members = shard.members,
-                             .is_sealed = shard.is_sealed});
+                             .is_sealed = shard.is_sealed,
+                             .master = shard.master});
   }
   std::ranges::stable_sort(status.shards, {}, [](const ShardingStatus::Shard& shard) {
     return cluster::SlotsOf(shard.number).first;

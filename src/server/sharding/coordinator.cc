@@ -120,6 +120,9 @@ Coordinator::Coordinator(const ShardingContext& context, const ShardsFile& file)
       map_(file.node, now_),
       holdings_(keeper_.holdings()) {
   for (const ShardNumber shard : file.LatestRetired()) map_.Retire(shard);
+  for (const auto& [shard, entry] : file.shards) {
+    if (!map_.IsRetired(shard)) context.service.led_shards.NoteEarlier(shard, now_);
+  }
 }
 
 Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {

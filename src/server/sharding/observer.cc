@@ -129,6 +129,7 @@ void Observer::NoteMembers(const ShardMap::Shard* shard) {
   }
   has_changed_ = std::exchange(route_.leader, shard->leader) != shard->leader || has_changed_;
   route_.leader_since = shard->leader_since;
+  has_changed_ = std::exchange(route_.master, shard->master) != shard->master || has_changed_;
 
   const bool is_new_leader = shard->leader != 0 && shard->term > leadership_.term;
   if (is_new_leader) {

@@ -197,7 +197,11 @@ bool ShardMap::Refresh(std::uint64_t now) {
   bool has_changed = RefreshNodes();
   has_changed |= RefreshTree();
   has_changed |= RefreshMembers();
-  for (auto& [number, shard] : shards_) has_changed |= RefreshLeader(shard);
+  for (auto& [number, shard] : shards_) {
+    has_changed |= RefreshLeader(shard);
+    const NodeId master = ChooseMaster(shard);
+    has_changed |= std::exchange(shard.master, master) != master;
+  }
   outages_.Update(*this);
   return has_changed;
 }
@@ -302,6 +306,33 @@ bool ShardMap::RefreshLeader(Shard& shard) const {
   shard.leader = leader;
   shard.unheard_leader = unheard_leader;
   return has_changed;
+}
+
+// Any node serves all slots, so another one can stand in for a leader.
+NodeId ShardMap::ChooseMaster(const Shard& shard) const {
+  const auto has_port = [this](NodeId id) {
+    const Node* node = FindNode(id);
+    return node != nullptr && node->is_member && !node->report.cluster_address.empty();
+  };
+  const auto may_stand_in = [&](NodeId id) { return has_port(id) && FindNode(id)->live; };
+  const NodeId leader = shard.leader != 0 ? shard.leader : shard.unheard_leader;
+  if (has_port(leader)) return leader;
+  if (leader == 0) {
+    // The slots stay where they are during an election or a split.
+    if (may_stand_in(shard.master)) return shard.master;
+    const Shard* parent =
+        shard.number == cluster::kRootShard ? nullptr : FindShard(cluster::ParentOf(shard.number));
+    if (parent != nullptr && may_stand_in(parent->master)) return parent->master;
+  } else if (const Node* node = FindNode(leader); node == nullptr || !node->has_reported) {
+    return 0;  // The leader may have the port, and a stand-in would then not list the slots.
+  }
+  for (const ShardMember& member : shard.members) {
+    if (member.voter && may_stand_in(member.node)) return member.node;
+  }
+  for (const auto& [id, node] : nodes_) {
+    if (may_stand_in(id)) return id;
+  }
+  return 0;
 }
 
 const ShardMap::Node* ShardMap::FindNode(NodeId node) const {

@@ -63,6 +63,8 @@ class ShardMap {
     std::uint64_t leader_since = 0;
     // If `leader` is 0, this is a leader that a live member hears and this node does not, or 0.
     cluster::NodeId unheard_leader = 0;
+    // The node that advertises and lists the shard's slots on redis-cluster-port, or 0.
+    cluster::NodeId master = 0;
     std::uint64_t revision = 0;
     std::vector<cluster::ShardMember> members = {};  // empty until a replica has reported them
     std::uint64_t members_since = 0;
@@ -87,7 +89,7 @@ class ShardMap {
   // Records that the shard and its ancestors are retired. REQUIRES: cluster::CanSplit(shard).
   void Retire(cluster::ShardNumber shard);
   // Derives the answers below from the inputs. Returns whether a shard has appeared or gone, or has
-  // changed its seal, leader, term or members, or whether a node has become live or silent.
+  // changed its seal, leader, master, term or members, or whether a node has become live or silent.
   bool Refresh(std::uint64_t now);
   // Returns whether a report or a link may have caused such a change since the last Refresh. Most
   // reports differ from the previous one only in their counters.
@@ -131,6 +133,7 @@ class ShardMap {
   bool RefreshTree();
   bool RefreshMembers();
   bool RefreshLeader(Shard& shard) const;
+  cluster::NodeId ChooseMaster(const Shard& shard) const;
 
   cluster::NodeId self_;
   std::uint64_t now_;

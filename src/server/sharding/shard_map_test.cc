@@ -100,6 +100,21 @@ TEST_F(ShardMapTest, LeaderIsALiveNodeThatClaimsTheLatestTerm) {
   EXPECT_EQ(map_.FindShard(2)->leader, 0U);
 }
 
+TEST_F(ShardMapTest, MasterIsTheLeaderWhileAnyMemberHearsItAndOtherwiseALiveVoter) {
+  const auto master_after = [this](cluster::NodeId node, const ReplicaReport& replica) {
+    const ShardsReport report{.layout = {}, .replicas = {replica}, .cluster_address = "a:1"};
+    EXPECT_TRUE(map_.NoteReport(node, report, now_).ok());
+    map_.Refresh(now_);
+    return map_.FindShard(2)->master;
+  };
+  EXPECT_EQ(master_after(1, Held(2, 5, 3)), 0U) << "the leader's address is unknown";
+  EXPECT_EQ(master_after(3, Held(2, 5, 3)), 3U);
+  EXPECT_EQ(master_after(1, Held(2, 6)), 3U) << "an election moves no slots";
+  map_.NoteLinkDown(3);
+  EXPECT_EQ(master_after(1, Held(2, 6, 3)), 3U);
+  EXPECT_EQ(master_after(1, Held(2, 6)), 1U);
+}
+
 TEST_F(ShardMapTest, TermOfASilentCandidateDoesNotHideTheLeader) {
   Hear(3, {Held(2, 9)});
   now_ += ShardMap::kLiveNanos;

@@ -18,6 +18,7 @@ inline cluster::ShardingStatus HealthySharding() {
   status.shards = {{.number = 4, .leader = 2, .term = 1, .members = members},
                    {.number = 5, .leader = 2, .term = 1, .members = members},
                    {.number = 3, .leader = 1, .term = 2, .members = members}};
+  for (cluster::ShardingStatus::Shard& shard : status.shards) shard.master = shard.leader;
   for (const cluster::ShardMember& member : members) {
     const std::string host = "node" + std::to_string(member.node);
     cluster::ShardsReport report{.layout = {}, .cluster_address = host + ":7379"};

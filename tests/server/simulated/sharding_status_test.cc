@@ -102,6 +102,7 @@ FAKE_CLUSTER_TEST(ShardingStatusTest, OnlyTheClusterPortShowsEachLeaderAsAMaster
   // Another voter stands in for a leader that has failed.
   sharding.view.nodes[1].live = false;
   sharding.view.shards[0].leader = sharding.view.shards[1].leader = 0;
+  sharding.view.shards[0].master = sharding.view.shards[1].master = 1;
   EXPECT_EQ(describe("slots"), "*1\r\n" + range(":0\r\n:16383\r\n", 1));
   EXPECT_THAT(describe("info"), HasSubstr("cluster_state:ok"));
   EXPECT_THAT(describe("info"), HasSubstr("cluster_slots_fail:8192"));

@@ -192,7 +192,7 @@ SIM_TEST(SpanningTest, TheClusterPortCoversTheShardsThatTheNodeLeads) {
   service::LedShards& led = service().led_shards;
   const auto lead = [&](cluster::ShardNumber number) {
     for (service::ShardRoute& route : sharded.children.view.shards)
-      route.leader = route.number == number ? kSelf : kOther;
+      route.master = route.leader = route.number == number ? kSelf : kOther;
     led.Note(sharded.children.view, kSelf, world.clock().MonotonicNanos());
   };
   lead(2);

@@ -25,6 +25,7 @@ struct ShardRoute {
   std::shared_ptr<Shard> readable = {};
   cluster::NodeId leader = 0;      // 0 if this node knows none
   std::uint64_t leader_since = 0;  // in monotonic nanoseconds
+  cluster::NodeId master = 0;      // on redis-cluster-port; 0 if it is unknown
   bool is_lost = false;  // This node has reached no leader for seconds, and refuses the slots.
 };
 
