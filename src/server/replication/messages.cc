@@ -45,10 +45,19 @@ void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
   const auto* const result = std::get_if<ForwardResult>(&message);
   if (result != nullptr && !result->tickets.empty())
     encoder(ExtensionTag::kTickets, result->tickets);
+  const auto* const observe = std::get_if<Observe>(&message);
+  if (observe != nullptr && observe->filters) encoder(ExtensionTag::kFilters, *observe->filters);
 }
 
 // Returns false if an extension has invalid content.
 bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
+  auto* const observe = std::get_if<Observe>(&message);
+  if (observe != nullptr && decoder.TakeIf(ExtensionTag::kFilters)) {
+    NameFilters& filters = observe->filters.emplace();
+    decoder(filters);
+    return filters.channels.is_valid() && filters.shard_channels.is_valid() &&
+           filters.keys.is_valid();
+  }
   auto* const result = std::get_if<ForwardResult>(&message);
   if (result == nullptr || !decoder.TakeIf(ExtensionTag::kTickets)) return true;
   decoder(result->tickets);

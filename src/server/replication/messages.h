@@ -16,6 +16,7 @@
 #include "replication/shards/shard_frame.h"
 #include "replication/time/cluster_clock.h"
 #include "server_base/cluster_control.h"
+#include "server_base/name_filter.h"
 #include "service/command_spec.h"
 #include "service/write/wait.h"
 
@@ -289,6 +290,19 @@ struct ShardingChange {
   }
 };
 
+// The names whose messages and writes an observer wants.
+struct NameFilters {
+  static constexpr std::uint32_t kVersion = 3;  // The source needs this protocol version.
+
+  NameFilter channels;
+  NameFilter shard_channels;
+  NameFilter keys;  // without the prefixes of their databases
+
+  static void Fields(auto& self, auto& visit) {
+    visit(self.channels, self.shard_channels, self.keys);
+  }
+};
+
 // Subscribes an observer to the digests of a replica, or renews its subscription.
 struct Observe {
   std::uint64_t process = 0;                // see ForwardId
@@ -298,6 +312,9 @@ struct Observe {
   std::uint64_t received_bytes = 0;         // the size of this subscription's digests so far
   std::uint64_t barrier = 0;                // the observer's open barrier, or 0
   std::uint64_t wanted_time_ms = 0;         // see TimeRequest
+  // This extension counts only in the first request of a subscription that reaches the source.
+  // Without it, the observer gets all names.
+  std::optional<NameFilters> filters = {};
 
   static void Fields(auto& self, auto& visit) {
     visit(self.process, self.subscription, self.index, self.wants_keys, self.received_bytes,

@@ -62,6 +62,12 @@ bool Service::FollowsCluster() const {
   return view == nullptr || view->is_ready;
 }
 
+void Service::WakeObservers() const {
+  const std::shared_ptr<const ShardView> view = shard_view();
+  if (view == nullptr) return;
+  for (const ShardRoute& route : view->shards) route.observer->queue->Wake();
+}
+
 bool Service::ready() const {
   if (stopping) return false;
   const std::shared_ptr<const ShardView> view = shard_view();

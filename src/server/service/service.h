@@ -105,6 +105,8 @@ struct Service {
   // Returns whether this node gets its cluster's writes and messages. Otherwise its clients should
   // use another node.
   bool FollowsCluster() const;
+  // Tells the observers of all shards that the clients want more names (see notify/wanted_names.h).
+  void WakeObservers() const;
 
   // Return the maximum number of connections on the main, HTTP and Sentinel ports. The limits
   // are chosen so that a quarter of the process's file descriptors remain for the storage engine.

@@ -1,8 +1,12 @@
 #include "replication/observers/digest_entry.h"
 
+#include <algorithm>
+
 #include "base/try.h"
 #include "beachdb/write_batch.h"
 #include "protocol/batch_steps.h"
+#include "replication/messages.h"
+#include "service/keyspace.h"
 #include "service/notify/tracking.h"
 #include "service/shard.h"
 #include "service/sharded/ownership.h"
@@ -10,10 +14,24 @@
 namespace beachdb::cluster {
 namespace {
 
+bool WantsMessage(DigestFilter filter, const Entry::Message& message) {
+  return filter.names == nullptr ||
+         (message.is_sharded ? filter.names->shard_channels : filter.names->channels)
+             .Matches(message.channel);
+}
+
+bool WantsKey(DigestFilter filter, std::string_view stored) {
+  return filter.names == nullptr || filter.names->keys.Matches(service::ClientKey(stored));
+}
+
+bool WantsWrite(DigestFilter filter, const protocol::BatchStep& step) {
+  return service::IsTrackable(step.key) &&
+         (step.what == protocol::BatchStep::What::kDeleteRange || WantsKey(filter, step.key));
+}
+
 Status AddWithoutValue(const protocol::BatchStep& step, const service::Shard& shard,
                        WriteBatch& keys) {
   using What = protocol::BatchStep::What;
-  if (!service::IsTrackable(step.key)) return OkStatus();
   if (step.what == What::kDeleteRange)
     return service::IsForeignRange(shard, step.key) ? OkStatus()
                                                     : keys.DeleteRange(step.key, step.value);
@@ -25,16 +43,33 @@ Status AddWithoutValue(const protocol::BatchStep& step, const service::Shard& sh
 
 }  // namespace
 
+bool HasWantedName(const Entry& entry, DigestFilter filter) {
+  const auto is_wanted = [&](const Entry::Message& message) {
+    return WantsMessage(filter, message);
+  };
+  if (std::ranges::any_of(entry.messages, is_wanted)) return true;
+  if (!filter.wants_keys || entry.batch.empty()) return false;
+  if (filter.names == nullptr || filter.names->keys.matches_everything()) return true;
+  bool has_key = false;
+  protocol::VisitWrites(entry.batch, [&](const protocol::BatchStep& step) {
+    has_key = has_key || WantsWrite(filter, step);
+  });
+  return has_key;
+}
+
 Result<Payload> ReduceEntry(Entry entry, DigestFilter filter, const service::Shard& shard) {
   std::erase_if(entry.forwards,
                 [&](const ForwardResult& result) { return result.id.process != filter.process; });
   std::erase_if(entry.watched,
                 [&](const WatchedKey& key) { return key.process != filter.process; });
+  std::erase_if(entry.messages,
+                [&](const Entry::Message& message) { return !WantsMessage(filter, message); });
+  std::erase_if(entry.cleaned, [&](std::string_view key) { return !WantsKey(filter, key); });
   WriteBatch keys;
   Status added;
   if (filter.wants_keys && !entry.batch.empty()) {
     protocol::VisitWrites(entry.batch, [&](const protocol::BatchStep& step) {
-      if (added.ok()) added = AddWithoutValue(step, shard, keys);
+      if (added.ok() && WantsWrite(filter, step)) added = AddWithoutValue(step, shard, keys);
     });
   }
   RETURN_IF_ERROR(added);

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/try.h"
-#include "replication/observers/digest_entry.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -23,7 +22,7 @@ void DigestFeed::OnObserve(NodeId from, const Observe& request) {
   Subscriber& subscriber = found->second;
   if (is_new || subscriber.request.process != request.process ||
       subscriber.request.subscription != request.subscription) {
-    subscriber = {.request = {}, .sent_bytes = request.received_bytes};
+    subscriber = {.request = {}, .names = request.filters, .sent_bytes = request.received_bytes};
     if (request.index) {
       subscriber.sent = LogPosition{*request.index, 0};
       subscriber.needed = IndexRange{0, scanned_.index}.After(*request.index);
@@ -116,14 +115,15 @@ Status DigestFeed::Scan(std::uint64_t applied) {
 
   // The first scan, and one after a snapshot, leave the details to the digests.
   const bool skips = before.term == 0 || before.index < log_.base().index;
-  IndexRange for_all = skips ? IndexRange{before.index + 1, applied} : IndexRange();
-  IndexRange writes;
+  const IndexRange for_all = skips ? IndexRange{before.index + 1, applied} : IndexRange();
+  std::map<NodeId, IndexRange> wanted;
   std::map<std::uint64_t, IndexRange> forwards;  // by process
   for (std::uint64_t index = before.index + 1; !skips && index <= applied; ++index) {
     ASSIGN_OR_RETURN(const LogEntry entry, log_.Read(index));
     ASSIGN_OR_RETURN(const Entry content, ContentOf(entry));
-    if (!content.messages.empty()) for_all.Add({index, index});
-    if (!content.batch.empty()) writes.Add({index, index});
+    for (const auto& [node, subscriber] : subscribers_) {
+      if (HasWantedName(content, subscriber.filter())) wanted[node].Add({index, index});
+    }
     for (const ForwardResult& result : content.forwards)
       forwards[result.id.process].Add({index, index});
   }
@@ -132,7 +132,7 @@ Status DigestFeed::Scan(std::uint64_t applied) {
   for (auto& [node, subscriber] : subscribers_) {
     if (!subscriber.sent) continue;
     IndexRange needed = for_all;
-    if (subscriber.request.wants_keys) needed.Add(writes);
+    if (const auto own = wanted.find(node); own != wanted.end()) needed.Add(own->second);
     subscriber.is_urgent = subscriber.is_urgent || seals || !needed.empty();
     if (const auto own = forwards.find(subscriber.request.process); own != forwards.end())
       needed.Add(own->second);
@@ -162,7 +162,7 @@ Status DigestFeed::AddEntries(const Subscriber& subscriber, Digest& digest,
   // These limits let the loop return to its peers soon. Older entries come from the disk.
   constexpr std::size_t kReadBytesMax = 1u << 20;
   constexpr std::size_t kEntryBytesMin = 512;
-  const DigestFilter filter{subscriber.request.process, subscriber.request.wants_keys};
+  const DigestFilter filter = subscriber.filter();
   std::size_t bytes = 0;
   for (std::uint64_t index = subscriber.needed.first; index <= subscriber.needed.last; ++index) {
     ASSIGN_OR_RETURN(const LogEntry entry, log_.Read(index));

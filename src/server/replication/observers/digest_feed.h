@@ -2,8 +2,8 @@
 // digest_subscription.h for their end).
 //
 // The feed decodes each entry once, and notes for each subscriber the range of entries that it
-// needs. Only that range is read again for its digest, so an idle observer costs nothing per entry.
-// A digest leaves at once for a message, a wanted key, a new term, a seal, a barrier or a wanted
+// needs. Only that range is read again for its digest.
+// A digest leaves at once for a wanted message or key, a new term, a seal, a barrier or a wanted
 // time, and otherwise within 100 ms. The record of a forward can wait, because the leader replies.
 //
 // The feed stores no entries. A subscriber that does not acknowledge its digests gets no more, and
@@ -22,6 +22,7 @@
 #include "raft_store/raft_log.h"
 #include "replication/messages.h"
 #include "replication/node_context.h"
+#include "replication/observers/digest_entry.h"
 
 namespace beachdb::cluster {
 
@@ -65,7 +66,12 @@ class DigestFeed {
     std::uint64_t last = 0;
   };
   struct Subscriber {
-    Observe request;  // the latest one
+    DigestFilter filter() const {
+      return {request.process, request.wants_keys, names ? &*names : nullptr};
+    }
+
+    Observe request;                        // the latest one
+    std::optional<NameFilters> names = {};  // from the first request
     std::uint64_t heard_at = 0;
     // The position of the latest digest, or the subscriber's own with the term 0.
     std::optional<LogPosition> sent = {};

@@ -227,6 +227,42 @@ TEST_F(DigestFeedTest, AFirstTrackingClientMissesNoKeyOfADigestInTransit) {
   EXPECT_EQ(service_.message_gaps, 0);
 }
 
+TEST_F(DigestFeedTest, NewNamesMissNothingOfAFilteredDigestInTransit) {
+  service::Tracker tracker(1, /*broadcast=*/false);
+  service_.tracking->Add(tracker, /*no_loop=*/false, {});
+  subscription_.AllowFilters();
+  Exchange();
+  service_.channels.Add({.name = "other"}, 1);
+  Apply({.messages = {{"other", "first"}, {"news", "second"}}});
+  SendDigests();
+  EXPECT_EQ(in_transit_.at(0).find("first"), std::string::npos);
+  ReceiveDigest();
+  Exchange();
+  EXPECT_THAT(host_.messages, ElementsAre("first", "second"));
+
+  service_.tracking->NoteRead(tracker, kOwnKey);
+  Put(kOwnKey);
+  Publish("third");
+  SendDigests();
+  ReceiveDigest();
+  Exchange();
+  EXPECT_EQ(service_.tracking->Take(tracker).size(), 1);
+  service_.tracking->Remove(tracker, {});
+}
+
+TEST_F(DigestFeedTest, NamesThatChangeDuringEveryRoundTripDoNotStopTheDigests) {
+  subscription_.AllowFilters();
+  for (std::size_t round = 0; round < 30; ++round) {
+    Publish("hello");
+    SendRequest();
+    SendDigests();
+    world_.SleepNanos(2 * kSecond);
+    service_.channels.Add({.name = std::to_string(round)}, 1);
+    while (!in_transit_.empty()) ReceiveDigest();
+    ASSERT_GE(host_.messages.size(), round);
+  }
+}
+
 TEST_F(DigestFeedTest, AReducedEntryHasNoValuesAndNoForwardsOfOthers) {
   WriteBatch batch;
   ASSERT_TRUE(batch.PutExpiringMs(kOwnKey, "secret", 5000).ok());

@@ -49,26 +49,21 @@ void DigestSubscription::OnLinkChange(NodeId node) {
   if (node == source_) RestartAfterLoss();
 }
 
-bool DigestSubscription::CheckKeys() {
-  if (!client_.NeedsKeys()) return true;
-  keys_needed_at_ = context_.Now();
-  if (std::exchange(request_.wants_keys, true)) return true;
+bool DigestSubscription::CheckWants() {
+  using enum DigestWants::Progress;
+  if (!wants_.Update(received_bytes_ > 0 ? kAnswered : kUnanswered)) return true;
+  request_.wants_keys = wants_.wants_keys();
   Restart();
   return false;
 }
 
 std::optional<Observe> DigestSubscription::TakeRequest() {
-  // Clients that use WATCH need keys only for moments, and must not restart the subscription often.
-  constexpr std::uint64_t kUnneededKeysNanos = 10 * kSecond;
   // A request is lost if the source's replica has not started yet.
   constexpr std::uint64_t kRetryNanos = 100 * kMillisecond;
   if (source_ == 0) return std::nullopt;
   const SharedState& shared = context_.shared;
   const std::uint64_t now = context_.Now();
-  if (CheckKeys() && request_.wants_keys && now >= keys_needed_at_ + kUnneededKeysNanos) {
-    request_.wants_keys = false;
-    Restart();
-  }
+  CheckWants();
 
   // One barrier is open at a time. The next one covers all requests that have arrived meanwhile.
   if (shared.barriers.HasPassed(request_.barrier)) request_.barrier = 0;
@@ -87,13 +82,14 @@ std::optional<Observe> DigestSubscription::TakeRequest() {
   request_.received_bytes = received_bytes_;
   if (needs_barrier) request_.barrier = barrier;
   request_.wanted_time_ms = wanted_ms > shared.sequencer.applied_time_ms ? wanted_ms : 0;
+  request_.filters = received_bytes_ == 0 ? wants_.Filters() : std::nullopt;
   requested_at_ = now;
   return request_;
 }
 
 bool DigestSubscription::OnDigest(NodeId from, const Digest& digest, std::size_t bytes) {
   if (from != source_ || digest.process != context_.process ||
-      digest.subscription != request_.subscription || !CheckKeys())
+      digest.subscription != request_.subscription || !CheckWants())
     return false;
   const bool follows = digest.after ? position_ && *digest.after == position_->index
                                     : !position_ || digest.index >= position_->index;

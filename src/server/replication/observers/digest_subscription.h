@@ -4,8 +4,9 @@
 // Invariants:
 //   1. An accepted digest starts at the position, or says that it skips entries. Nothing can
 //      therefore overtake the record of a forward.
-//   2. No digest without keys is accepted while keys are needed. The subscription starts again from
-//      the same position instead, so a first watch or tracking client misses no write.
+//   2. No digest is accepted that may lack a message or a key that the clients want now. The
+//      subscription starts again from the same position instead, so a new subscriber, watch or
+//      tracked key misses nothing, and need not wait for the source.
 //
 // Thread safety: none.
 #pragma once
@@ -17,6 +18,7 @@
 #include "replication/forwarding/client_side.h"
 #include "replication/messages.h"
 #include "replication/node_context.h"
+#include "replication/observers/digest_wants.h"
 
 namespace beachdb::cluster {
 
@@ -36,6 +38,7 @@ class DigestSubscription {
   // None is due while the source sleeps.
   bool IsCurrent() const;
 
+  void AllowFilters() { wants_.AllowFilters(); }
   // `source` may be 0, which pauses the subscription.
   void SetSource(NodeId source);
   void OnLinkChange(NodeId node);  // The digests that were under way are lost.
@@ -53,8 +56,8 @@ class DigestSubscription {
   void RestartAfterLoss();
   // Expects digests again, if the source has slept.
   void EndSleep();
-  // Returns false if the subscription lacks the keys that are needed, and restarts it.
-  bool CheckKeys();
+  // Returns false if the clients' wants have changed, and restarts the subscription.
+  bool CheckWants();
   void Publish(const Digest& digest);
 
   const NodeContext& context_;
@@ -68,7 +71,7 @@ class DigestSubscription {
   Observe request_{.process = context_.process};  // the latest one
   std::optional<std::uint64_t> requested_at_;     // empty if the request is not sent yet
   std::uint64_t received_bytes_ = 0;              // in this subscription
-  std::uint64_t keys_needed_at_ = 0;
+  DigestWants wants_{context_, client_};
 };
 
 }  // namespace beachdb::cluster

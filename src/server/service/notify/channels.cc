@@ -5,12 +5,15 @@
 
 namespace beachdb::service {
 
-void Channels::Add(const Subscription& subscription, std::uint64_t connection) {
+bool Channels::Add(const Subscription& subscription, std::uint64_t connection) {
   MutexLock lock(mu_);
   if (!connections_.contains(subscription)) ++counts_[static_cast<std::size_t>(subscription.kind)];
   Subscribers& subscribers = connections_[subscription];
   subscribers.all.insert(connection);
   subscribers.audience.reset();
+  const auto& [kind, name] = subscription;
+  return kind == Subscription::Kind::kPattern ? WantedOf(kind).AddPrefix(protocol::GlobPrefix(name))
+                                              : WantedOf(kind).AddName(name);
 }
 
 void Channels::Remove(const Subscription& subscription, std::uint64_t connection) {
@@ -28,6 +31,26 @@ void Channels::Remove(const Subscription& subscription, std::uint64_t connection
 std::size_t Channels::CountDistinct(Subscription::Kind kind) const {
   MutexLock lock(mu_);
   return counts_[static_cast<std::size_t>(kind)];
+}
+
+std::shared_ptr<const WantedNames::Snapshot> Channels::Wanted(Subscription::Kind kind,
+                                                              std::uint64_t now) {
+  using enum Subscription::Kind;
+  MutexLock lock(mu_);
+  const auto sharded = connections_.lower_bound({kShardChannel});
+  const auto begin = kind == kShardChannel ? sharded : connections_.begin();
+  const auto end = kind == kShardChannel ? connections_.end() : sharded;
+  return WantedOf(kind).Get(now, [begin, end] {
+    cluster::NameFilter filter;
+    std::size_t visited = 0;
+    for (auto at = begin; at != end; ++at) {
+      if (++visited > cluster::NameFilter::kNamesMax) return cluster::NameFilter::Everything();
+      const std::string& name = at->first.name;
+      at->first.kind == kPattern ? filter.AddPrefix(protocol::GlobPrefix(name))
+                                 : filter.AddName(name);
+    }
+    return filter;
+  });
 }
 
 Audiences Channels::AudiencesOf(std::string_view channel, bool is_sharded, std::uint64_t& work,

@@ -13,6 +13,7 @@
 
 #include "base/mutex.h"
 #include "service/limits/budget.h"
+#include "service/notify/wanted_names.h"
 
 namespace beachdb::service {
 
@@ -51,7 +52,8 @@ using Audiences = std::vector<std::shared_ptr<const Audience>>;
 
 class Channels {
  public:
-  void Add(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
+  // Returns whether the observers must ask their sources for more messages.
+  bool Add(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   void Remove(const Subscription& subscription, std::uint64_t connection) EXCLUDES(mu_);
   // Returns the subscribers of the channel and of all patterns that match it, and adds the cost of
   // the search to `work`. If `work` exceeds `work_max`, the search stops early and returns only the
@@ -66,6 +68,9 @@ class Channels {
   std::optional<Subscription> From(const Subscription& first) const EXCLUDES(mu_);
   // Returns the number of distinct names of this kind that have a subscriber.
   std::size_t CountDistinct(Subscription::Kind kind) const EXCLUDES(mu_);
+  // Returns the filter of the shard channels, or that of the channels and patterns.
+  std::shared_ptr<const WantedNames::Snapshot> Wanted(Subscription::Kind kind, std::uint64_t now)
+      EXCLUDES(mu_);
 
  private:
   struct Subscribers {
@@ -75,10 +80,16 @@ class Channels {
     std::shared_ptr<const Audience> audience;
   };
 
+  WantedNames& WantedOf(Subscription::Kind kind) REQUIRES(mu_) {
+    return kind == Subscription::Kind::kShardChannel ? wanted_shard_channels_ : wanted_channels_;
+  }
+
   mutable Mutex mu_;
   std::map<Subscription, Subscribers> connections_ GUARDED_BY(mu_);
   // The number of entries in connections_, for each Subscription::Kind.
   std::array<std::size_t, 3> counts_ GUARDED_BY(mu_) = {};
+  WantedNames wanted_channels_ GUARDED_BY(mu_);
+  WantedNames wanted_shard_channels_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

@@ -29,7 +29,14 @@ void Tracking::Add(Tracker& tracker, bool no_loop, const Prefixes& prefixes) {
     ++tracker_count_;
   }
   tracker.no_loop_ = no_loop;
-  for (const std::string& prefix : prefixes) prefixes_[prefix].trackers[tracker.number_] = &tracker;
+  bool wants_more = false;
+  for (const std::string& prefix : prefixes) {
+    prefixes_[prefix].trackers[tracker.number_] = &tracker;
+    wants_more = wanted_.AddPrefix(prefix) || wants_more;
+  }
+  if (!wants_more) return;
+  const MutexUnlock unlock(mu_);
+  service_.WakeObservers();
 }
 
 void Tracking::Remove(Tracker& tracker, const Prefixes& prefixes) {
@@ -47,6 +54,16 @@ void Tracking::Remove(Tracker& tracker, const Prefixes& prefixes) {
 Tracking::Counts Tracking::counts() const {
   MutexLock lock(mu_);
   return {trackers_.size(), table_.size(), table_.readers(), prefixes_.size()};
+}
+
+std::shared_ptr<const WantedNames::Snapshot> Tracking::Wanted(std::uint64_t now) {
+  MutexLock lock(mu_);
+  return wanted_.Get(now, [this]() REQUIRES(mu_) {
+    if (prefixes_.size() > cluster::NameFilter::kNamesMax) return cluster::NameFilter::Everything();
+    cluster::NameFilter filter = table_.Filter();
+    for (const auto& [name, prefix] : prefixes_) filter.AddPrefix(name);
+    return filter;
+  });
 }
 
 // ---- queues -------------------------------------------------------------------------------------
@@ -93,6 +110,9 @@ void Tracking::NoteRead(const Tracker& tracker, std::string_view stored) {
   if (tracker.number_ == 0) return;
   table_.AddReader(ClientKey(stored), tracker.number_);
   FinishChange();
+  if (!wanted_.AddName(ClientKey(stored))) return;
+  const MutexUnlock unlock(mu_);
+  service_.WakeObservers();
 }
 
 void Tracking::NoteExpiry(const Tracker& tracker, std::string_view stored,
@@ -309,6 +329,16 @@ TrackedKeys::Record TrackedKeys::Remove(std::string_view key) {
   by_age_.erase(slot->second.age);
   slots_.erase(slot);
   return record;
+}
+
+cluster::NameFilter TrackedKeys::Filter() const {
+  if (readers_ == 0) return {};
+  if (size() > cluster::NameFilter::kNamesMax) return cluster::NameFilter::Everything();
+  cluster::NameFilter filter;
+  for (const auto& [key, slot] : slots_) {
+    if (!slot.record.readers.empty()) filter.AddName(key);
+  }
+  return filter;
 }
 
 std::size_t TrackedKeys::bytes() const {

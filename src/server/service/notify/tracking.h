@@ -28,6 +28,7 @@
 
 #include "base/mutex.h"
 #include "service/limits/budget.h"
+#include "service/notify/wanted_names.h"
 #include "service/service.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/write_set.h"
@@ -63,6 +64,8 @@ class TrackedKeys {
   std::size_t readers() const { return readers_; }  // the total over all keys
   // Returns an estimate of the table's memory usage.
   std::size_t bytes() const;
+  // Returns a filter that matches every key with a reader.
+  cluster::NameFilter Filter() const;
 
  private:
   struct Slot {
@@ -160,6 +163,8 @@ class Tracking {
   void Maintain() EXCLUDES(mu_);
 
   Counts counts() const EXCLUDES(mu_);
+  // Returns the filter of the registered keys and prefixes, without the prefixes of databases.
+  std::shared_ptr<const WantedNames::Snapshot> Wanted(std::uint64_t now) EXCLUDES(mu_);
 
  private:
   struct Prefix {
@@ -199,6 +204,7 @@ class Tracking {
   std::map<std::string, Prefix, std::less<>> prefixes_ GUARDED_BY(mu_);
   std::vector<std::string> prefixes_with_unsent_ GUARDED_BY(mu_);
   bool batch_deletes_range_ GUARDED_BY(mu_) = false;
+  WantedNames wanted_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
 };
 

@@ -455,7 +455,7 @@ Status Session::Subscribe(const Subscription& subscription) {
   wildcard_bytes_ += WildcardBytesOf(subscription);
   subscriptions_.insert(subscription);
   activity_->Subscriptions(subscription.kind).Add();
-  service_.channels.Add(subscription, id_);
+  if (service_.channels.Add(subscription, id_)) service_.WakeObservers();
   return OkStatus();
 }
 
