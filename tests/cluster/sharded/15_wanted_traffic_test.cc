@@ -95,6 +95,24 @@ SHARDED_TEST(WantedTrafficTest, ManyChangingNamesLoseNothingAndCostLittle) {
   EXPECT_LT(sent() - before, kRounds * subscribe.size() * 3);
 }
 
+// The flood exceeds the window of digests by more than a replica's share of the log.
+SHARDED_TEST(WantedTrafficTest, ALaggingObserverGetsAsMuchLogAsAFollower) {
+  constexpr int kMessages = 60;
+  settings.raft_log_size = 4u << 20;
+  FormFixed();
+  const int leader = LeaderOf(4);
+  RespClient client = Connect(kOutsider), publisher = Connect(leader);
+  client.Ask("SUBSCRIBE a");
+  Pass(200);
+  Block(kOutsider, leader);
+  for (int n = 0; n < kMessages; ++n)
+    EXPECT_EQ(publisher.AskWords({"PUBLISH", "a", std::string(100'000, 'm')}), "0");
+  Pass(700);
+  Heal();
+  for (int n = 0; n < kMessages; ++n)
+    ASSERT_THAT(client.Read(), StartsWith(R"(["message")")) << "message " << n;
+}
+
 SHARDED_TEST(WantedTrafficTest, ANodeGetsEverythingFromSourcesOfVersion2) {
   for (int i = 0; i < kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
   FormFixed();

@@ -39,6 +39,13 @@ void DigestFeed::OnObserve(NodeId from, const Observe& request) {
   subscriber.heard_at = context_.Now();
 }
 
+std::uint64_t DigestFeed::IndexAcknowledged() const {
+  std::uint64_t index = UINT64_MAX;
+  for (const auto& [node, subscriber] : subscribers_)
+    index = std::min(index, subscriber.request.index.value_or(UINT64_MAX));
+  return index;
+}
+
 void DigestFeed::NoteHistory(std::uint64_t now) {
   constexpr std::size_t kSecondsKept = 60;
   if (now < history_at_) return;

@@ -49,6 +49,8 @@ class DigestFeed {
   // Returns the index that this replica had applied a minute ago. The log should keep the entries
   // after it, so that the observers of another replica can continue here.
   std::uint64_t IndexNeeded() const { return history_.front(); }
+  // Returns the lowest position that a subscriber has acknowledged, or UINT64_MAX without any.
+  std::uint64_t IndexAcknowledged() const;
 
  private:
   // The log indexes from `first` to `last`, both included.

@@ -66,7 +66,8 @@ void LogRetention::Sweep(std::optional<std::uint64_t> held_index) {
   std::erase_if(meters_, [&](const auto& meter) { return members.Find(meter.first) == nullptr; });
   std::uint64_t through =
       std::min({durable, held_index.value_or(UINT64_MAX), IndexNeededByArchive(),
-                FirstIndexWithin(observed_index_, size_max)});
+                FirstIndexWithin(observed_index_, size_max),
+                FirstIndexWithin(subscribed_index_, kLiveFactor * size_max)});
   for (const Member& member : members.members)
     through = std::min(through, IndexNeededBy(member.id, held_index));
   group_.DropLogThrough(context_.shared.loop.low_on_space ? durable : through);

@@ -4,6 +4,7 @@
 // grows further only for a member that gets on with a snapshot, or whose lag shrinks. For the
 // archive, the log grows to the option archive-buffer, if the disk has enough free space. A
 // shard's replica keeps a minute of entries for its observers, within its share of raft-log-size.
+// For a subscribed observer, the log grows as for a live member.
 //
 // Only the Raft loop uses this class.
 #pragma once
@@ -35,6 +36,7 @@ class LogRetention {
   void Sweep(std::optional<std::uint64_t> held_index);
 
   void KeepForObservers(std::uint64_t after_index) { observed_index_ = after_index; }
+  void KeepForSubscribers(std::uint64_t after_index) { subscribed_index_ = after_index; }
 
   // Returns whether the disk has too little room for the next flushes and log files.
   bool low_on_space() const { return low_on_space_; }
@@ -55,6 +57,7 @@ class LogRetention {
   TaskThread& housekeeping_;
   std::map<NodeId, CatchUpMeter> meters_;
   std::uint64_t observed_index_ = UINT64_MAX;
+  std::uint64_t subscribed_index_ = UINT64_MAX;
   std::atomic<bool> low_on_space_{false};
   Status reported_;  // the latest outcome of the slow work; only the other thread uses it
 };

@@ -147,7 +147,10 @@ std::vector<NodeId> ReplicaLoop::ReportReceivers() const {
   return nodes;
 }
 
-void ReplicaLoop::DoPeriodicWork() { raft_->retention().KeepForObservers(feed_->IndexNeeded()); }
+void ReplicaLoop::DoPeriodicWork() {
+  raft_->retention().KeepForObservers(feed_->IndexNeeded());
+  raft_->retention().KeepForSubscribers(feed_->IndexAcknowledged());
+}
 
 void ReplicaLoop::Publish() {
   using State = ReplicaReport::State;
