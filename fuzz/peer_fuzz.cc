@@ -36,14 +36,11 @@ class ScriptedStream final : public net::Stream {
   std::string_view input_;
 };
 
-class SizeChecker final : public PeerHandler {
+class SizeChecker final : public MessageHandler {
  public:
-  void OnLinkUp(const PeerIdentity&) override {}
-  void OnLinkDown(NodeId) override {}
   void OnMessage(NodeId, std::string_view message) override {
     CHECK(message.size() <= kFuzzMessageMax);
   }
-  void OnChannel(std::unique_ptr<Channel>) override {}
 };
 
 void RunConnection(Handshake& handshake, const PeerIdentity& self, const PeerSecurity& security) {
@@ -58,7 +55,7 @@ void RunConnection(Handshake& handshake, const PeerIdentity& self, const PeerSec
   SizeChecker checker;
   Link link(handshake.TakeStream(), self, handshake.peer(), {.message_max = kFuzzMessageMax}, {});
   link.Deliver(checker);
-  while (link.is_open()) link.Receive(checker, {});
+  while (link.is_open()) link.Receive(checker);
 }
 
 void FuzzPeer(std::string_view input) {

@@ -2,7 +2,7 @@
 // I/O and all waiting go through it, so the simulation can replace the real network.
 //
 // Network and Poller::Wake are thread-safe. Every other object declared in this file may be used by
-// only one thread at a time.
+// only one thread at a time, except that a stream without TLS may be read during its other calls.
 //
 // Failures are returned as kIoError with the operating system's reason. kShutDown means that the
 // peer has closed its side of the connection.

@@ -339,7 +339,7 @@ void Server::StopThreads(const std::function<void()>& after_clients) {
   if (archive_ != nullptr) archive_->Stop();
   // The node's threads wake the workers, and the sequencer's thread uses the node.
   if (node_ != nullptr) {
-    sharding_->StopThreads();  // It comes first, because the root sends the replicas' last replies.
+    sharding_->StopThreads();  // It comes first, because the replicas use the root's links.
     node_->StopThreads();
   }
   // The workers hand pipelines to each other, so all of them stop before any is destroyed.

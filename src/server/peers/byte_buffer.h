@@ -10,6 +10,7 @@
 #include <new>
 #include <span>
 #include <string_view>
+#include <utility>
 
 namespace beachdb::cluster::peers {
 
@@ -43,6 +44,18 @@ class ByteBuffer {
   void Commit(std::size_t bytes) { end_ += bytes; }
   void Append(std::string_view bytes) {
     Commit(bytes.copy(Reserve(bytes.size()).data(), bytes.size()));
+  }
+  // Moves all bytes of `other` to the end of this queue, without a copy if this one is empty.
+  void TakeFrom(ByteBuffer& other) {
+    if (empty()) {
+      std::swap(block_, other.block_);
+      std::swap(capacity_, other.capacity_);
+      begin_ = other.begin_;
+      end_ = other.end_;
+    } else {
+      Append(other.view());
+    }
+    other.begin_ = other.end_ = 0;
   }
 
   // Removes bytes from the front. Views of them stay valid until the next Reserve or Append.

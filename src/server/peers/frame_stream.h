@@ -1,5 +1,7 @@
 // A non-blocking stream with its input and output buffers. It passes from the handshake to a link
-// or a channel, together with any bytes that have arrived early. Thread safety: none.
+// or a channel, together with any bytes that have arrived early.
+//
+// Thread safety: the input and the output are as independent as those of the stream.
 #pragma once
 
 #include <cstddef>

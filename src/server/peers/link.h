@@ -2,25 +2,30 @@
 // link that fails only records the reason, so that it can fail while its messages are being
 // delivered. The transport removes it later.
 //
-// Thread safety: none. No call blocks.
+// Thread safety: any thread may send, close and ask for the state. One thread, the reader, polls
+// and reads the socket, and one, the keeper, runs the timers. They may be the same. No call waits
+// for the peer, and the two mutexes are never held together.
 #pragma once
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "beachdb/result.h"
 #include "net/network.h"
 #include "peers/byte_buffer.h"
+#include "peers/flows.h"
 #include "peers/frame_stream.h"
 #include "peers/peer_identity.h"
+#include "peers/send_queue.h"
 #include "peers/transport.h"
 #include "peers/wire.h"
 
@@ -68,7 +73,7 @@ class SendWindow {
   std::size_t written_ = 0;
 };
 
-class Link {
+class Link final : public FlowSender {
  public:
   struct Options {
     std::uint64_t tag = 0;  // identifies the connection to the poller
@@ -81,62 +86,103 @@ class Link {
   Link(std::unique_ptr<FrameStream> frames, const PeerIdentity& self, PeerIdentity peer,
        Options options, Instant now);
 
-  const PeerIdentity& peer() const { return peer_; }
-  std::uint64_t tag() const { return options_.tag; }
-  bool is_open() const { return status_.ok(); }
-  const Status& status() const { return status_; }
-  std::size_t queued() const { return queued_ + frames_->out().size(); }
+  const PeerIdentity& peer() const { return peer_; }  // as of the handshake
+  ClusterId peer_cluster() const { return peer_cluster_; }
+  const Options& options() const { return options_; }
+  bool is_open() const { return is_open_; }
+  Status status() const EXCLUDES(mu_);
+  // Closes the link if `status` is an error. A closed link delivers no more messages.
+  void Close(const Status& status) EXCLUDES(mu_);
+
+  bool Send(FlowMessage&& message) override EXCLUDES(mu_);
+  void Flush() override EXCLUDES(mu_);
+  std::size_t Queued(FlowId flow) const override EXCLUDES(mu_);
+  // Returns the bytes that the socket has not taken yet, without the bulk queues of other flows.
+  std::size_t QueuedForOwner() const EXCLUDES(mu_);
+
+  // ---- for the reader ----
+  // Returns whether the reader must call FlushAndWatch before it waits.
+  bool needs_poller() const { return writer_ == Writer::kReader || !is_open(); }
+  // Writes a bounded number of bytes, and tells the poller which events the link waits for.
+  void FlushAndWatch(net::Poller& poller) EXCLUDES(mu_);
+  // Reads a bounded number of bytes, and delivers the messages that they complete. Returns whether
+  // any bytes have arrived.
+  bool Receive(MessageHandler& handler);
+  // Delivers the messages that have already been read.
+  void Deliver(MessageHandler& handler);
+
+  // ---- for the keeper ----
+  // Sets the reader's poller, which the link wakes when needs_poller() becomes true.
+  void SetPoller(std::shared_ptr<net::Poller> poller) EXCLUDES(mu_);
   std::uint64_t AgeAt(Instant now) const { return now.real - opened_at_; }
   std::uint64_t SilenceAt(Instant now) const { return now.polled - heard_at_; }
-
-  void Send(Transport::Priority priority, std::string message);
-  // Writes a bounded number of bytes, and asks the poller to report when more can be written.
-  void Flush(net::Poller& poller);
-  // Reads a bounded number of bytes, and delivers the messages that they complete.
-  void Receive(PeerHandler& handler, Instant now);
-  // Delivers the messages that have already been read.
-  void Deliver(PeerHandler& handler);
-  // Queues a keepalive if the link is idle, and closes the link if the peer is silent.
-  void CheckTimers(Instant now);
+  void NoteHeard(Instant now) { heard_at_ = now.polled; }
+  // Sends a keepalive if the link is idle, and closes the link if the peer is silent.
+  void CheckTimers(Instant now) EXCLUDES(mu_);
   // Tells the peer this node's cluster, or closes the link if the peer belongs to another one.
-  void AnnounceCluster();
-  // Closes the link if `status` is an error. A closed link delivers no more messages.
-  void Close(const Status& status);
+  void AnnounceCluster() EXCLUDES(mu_);
 
  private:
-  // The messages of one priority.
+  // Names the thread that is responsible for the queued bytes.
+  enum class Writer : std::uint8_t {
+    kNone,    // The next thread that flushes writes them.
+    kActive,  // A thread is in WriteQueued, and owns the output of `frames_`.
+    kReader,  // The reader writes them when the socket is writable.
+  };
+  // The incoming message of one priority.
   struct Lane {
     FrameType piece;
     FrameType end;
-    std::deque<std::string> waiting = {};
-    std::size_t framed = 0;  // the bytes of the first waiting message that are already in frames
     ByteBuffer arriving = {};
   };
 
-  // Returns how many more bytes, including frame headers, the output buffer may take.
-  std::size_t OutputSpace() const;
-  void FillOutput();
-  void ApplyWindow();
-  Status OnFrame(const Frame& frame, PeerHandler& handler);
+  void CloseLocked(const Error& error) REQUIRES(mu_);
+  std::size_t Unsent() const REQUIRES(mu_) { return queue_.bytes() + framed_.size() + writing_; }
+  // Returns the size that the send window allows for `framed_`.
+  std::size_t FramedMax() const REQUIRES(mu_);
+  // These two functions unlock the mutex during each system call.
+  void WriteQueued() REQUIRES(mu_);
+  Result<std::size_t> WriteOnce() REQUIRES(mu_);
+  void LimitUnsent(std::size_t window) REQUIRES(stream_mu_);
+  Result<std::size_t> ReadOnce() EXCLUDES(stream_mu_);
+  Status OnFrame(const Frame& frame, MessageHandler& handler);
+  Status CheckCluster() const;
+  // Adapts the window and returns it. Queues a keepalive if one is due.
+  std::size_t CheckOutput(Instant now) EXCLUDES(mu_);
+  Status CheckStream(std::size_t window) EXCLUDES(stream_mu_);
 
   const std::unique_ptr<FrameStream> frames_;
   const PeerIdentity& self_;
-  PeerIdentity peer_;
+  const PeerIdentity peer_;
   const Options options_;
-  Status status_;
+  std::atomic<ClusterId> peer_cluster_;
+
+  // The reader owns this state.
   std::array<Lane, 2> lanes_{{{FrameType::kUrgentPiece, FrameType::kUrgentEnd},
                               {FrameType::kBulkPiece, FrameType::kBulkEnd}}};
-  std::size_t queued_ = 0;  // the bytes that wait in the lanes, with one header for each message
+
+  // The keeper owns these times.
   const std::uint64_t opened_at_;  // real time
   std::uint64_t heard_at_;         // polled time
-  std::uint64_t wrote_at_;         // real time, as of the latest CheckTimers
-  bool has_written_ = false;       // since the latest CheckTimers
+  std::uint64_t wrote_at_;         // the real time of the last CheckTimers before the latest write
   std::uint64_t checked_at_;       // the real time of the latest CheckTimers
-  SendWindow window_;
-  std::size_t unsent_limit_ = 0;  // the window that the stream was last given
+
+  Mutex stream_mu_;  // is held for each call of the stream, except for a read without TLS
+  std::size_t unsent_limit_ GUARDED_BY(stream_mu_) = 0;  // the window that the stream has
+
+  mutable Mutex mu_;  // is also held to change the two atomic fields
+  std::atomic<bool> is_open_{true};
+  std::atomic<Writer> writer_{Writer::kReader};
+  bool has_written_ GUARDED_BY(mu_) = false;  // since the latest CheckTimers
+  Status status_ GUARDED_BY(mu_);
+  std::shared_ptr<net::Poller> poller_ GUARDED_BY(mu_);
+  SendQueue queue_ GUARDED_BY(mu_);
+  ByteBuffer framed_ GUARDED_BY(mu_);        // the frames for the next write
+  std::size_t writing_ GUARDED_BY(mu_) = 0;  // the size of the output of `frames_`
+  SendWindow window_ GUARDED_BY(mu_);
 };
 
-using Links = std::map<NodeId, std::unique_ptr<Link>>;
+using Links = std::map<NodeId, std::shared_ptr<Link>>;
 
 // Returns the link to `node` if it is open, and otherwise nullptr.
 Link* FindOpen(const Links& links, NodeId node);

@@ -94,6 +94,18 @@ TEST(PeerLoopbackTest, ADiallerClosesItsLinkWhenItNoLongerTrustsThePeer) {
   EXPECT_TRUE(nodes.RunUntil([&] { return a.downs > 0; }, kRealTimeout));
 }
 
+TEST(PeerLoopbackTest, ManyThreadsWriteToAConnectionWhileItIsRead) {
+  for (const PeerSecurity& security : {PeerSecurity{.secret = "secret"}, NewTlsSecurity()}) {
+    TestNodes nodes(net::PosixNetwork());
+    TestNode &a = nodes.Add(1, security), &b = nodes.Add(2, security);
+    ASSERT_TRUE(a->StartThreads().ok() && b->StartThreads().ok());
+    ASSERT_TRUE(nodes.Link(a, b, kRealTimeout));
+    for (int round = 0; round < 5; ++round)
+      ASSERT_TRUE(nodes.ExchangeFlows(a, b, 200, kRealTimeout));
+    EXPECT_EQ(a.flows.seen().links, 1u);
+  }
+}
+
 // The real network, except that it counts calls, that Connect can be made to block, and that every
 // name has the addresses that the test sets.
 class ObservedNetwork final : public net::Network {

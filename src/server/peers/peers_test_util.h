@@ -12,6 +12,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "peers/flows_test_util.h"
 #include "peers/transport.h"
 #include "peers/wire.h"
 #include "sim/sim_disk.h"
@@ -62,6 +63,7 @@ struct TestNode final : PeerHandler {
   Logger logger{[this](LogLevel level, std::string_view line) {
     if (level == LogLevel::kWarning) warnings.emplace_back(line);
   }};
+  TestFlows flows;
   std::unique_ptr<Transport> transport;
 };
 
@@ -77,7 +79,7 @@ class TestNodes {
     node.self = {{config.cluster}, config.node, nodes_.size(), listeners[0]->address().ToString()};
     if (!config.advertised.empty()) node.self.address = config.advertised;
     node.transport = *Transport::Start(network_, std::move(listeners), node.self, config.security,
-                                       nodes_.size(), node.logger, node);
+                                       nodes_.size(), node.logger, node, {&node.flows});
     return node;
   }
   TestNode& Add(NodeId node, const PeerSecurity& security) {
@@ -106,6 +108,19 @@ class TestNodes {
   bool Link(const TestNode& from, const TestNode& to, std::uint64_t nanos = 2 * kSecond) {
     from.Dial(to);
     return AwaitLink(from, to, nanos);
+  }
+  // Sends `count` messages in all flows of both nodes at once. Returns whether the last ones
+  // arrive.
+  bool ExchangeFlows(TestNode& a, TestNode& b, int count, std::uint64_t nanos = 2 * kSecond) {
+    {
+      const auto from_a = a.flows.SendOnThreads(network_, count);
+      const auto from_b = b.flows.SendOnThreads(network_, count);
+    }
+    const auto have_arrived = [&] {
+      const TestFlows::Seen at_a = a.flows.seen(), at_b = b.flows.seen();
+      return at_a.received == at_b.sent && at_b.received == at_a.sent;
+    };
+    return RunUntil(have_arrived, nanos);
   }
 
   std::uint64_t round_nanos = 5 * kMilli;

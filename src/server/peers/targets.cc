@@ -52,7 +52,7 @@ std::string Targets::ErrorOfName(const State& name) const {
     if (state.found == self_.node) {
       reason = "the address leads to this node itself";
     } else if (const Link* const link = FindOpen(links_, state.found)) {
-      if (count == 1 || link->peer().group.cluster != 0) return {};
+      if (count == 1 || link->peer_cluster() != 0) return {};
       reason = "the node has not joined a cluster";
     }
     if (count == 1 || reason.empty()) return reason;

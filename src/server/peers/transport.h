@@ -5,8 +5,8 @@
 // Messages of one priority arrive in order and at most once. Whenever a message may have been lost,
 // both nodes get OnLinkUp before any later message of the other node arrives.
 //
-// Thread safety: one thread uses the transport, and no call other than Poll blocks. Any thread may
-// call Wake.
+// Thread safety: one thread, the owner, uses the transport, and no call other than Poll blocks. Any
+// thread may call Wake, and may use the links through flows.h.
 #pragma once
 
 #include <cstddef>
@@ -20,21 +20,26 @@
 #include "beachdb/result.h"
 #include "net/network.h"
 #include "peers/channel.h"
+#include "peers/flows.h"
 #include "peers/group_links.h"
 #include "peers/peer_identity.h"
 
 namespace beachdb::cluster {
 
-// Poll calls these functions, which may in turn call the transport.
-class PeerHandler {
+class MessageHandler {
  public:
-  virtual ~PeerHandler() = default;
+  virtual ~MessageHandler() = default;
 
+  // `message` is valid only during the call.
+  virtual void OnMessage(NodeId from, std::string_view message) = 0;
+};
+
+// Poll calls these functions, which may in turn call the transport.
+class PeerHandler : public MessageHandler {
+ public:
   // Reports a new link, which replaces any earlier link to that node.
   virtual void OnLinkUp(const PeerIdentity& peer) = 0;
   virtual void OnLinkDown(NodeId peer) = 0;
-  // `message` is valid only during the call.
-  virtual void OnMessage(NodeId from, std::string_view message) = 0;
   // Hands over a connection that a peer has made with Channel::Open.
   virtual void OnChannel(std::unique_ptr<Channel> channel) = 0;
 };
@@ -54,11 +59,16 @@ class Transport : public GroupLinks {
     friend bool operator==(const Target&, const Target&) = default;
   };
 
-  // The network, the logger and the handler must outlive the transport.
+  // The network, the logger and the handlers must outlive the transport.
   static Result<std::unique_ptr<Transport>> Start(
       net::Network& network, std::vector<std::unique_ptr<net::Listener>> listeners,
       PeerIdentity self, PeerSecurity security, std::uint64_t seed, const Logger& logger,
-      PeerHandler& handler);
+      PeerHandler& handler, FlowOptions flows = {});
+
+  // Lets the transport's own threads make and read the links from now on, so that the flows do not
+  // depend on the owner. Poll still calls the owner's handler. A second call has no effect.
+  // REQUIRES: the node has its cluster, and the caller is not the handler.
+  virtual Status StartThreads() = 0;
 
   // Sets the cluster of a node that had none. Until then, the node accepts peers of any cluster.
   // Afterwards it closes the links to other clusters. Every node accepts a peer without a cluster.
@@ -97,7 +107,7 @@ class Transport : public GroupLinks {
   void Flush() override = 0;
 
   // Flushes, waits up to `nanos` for input or for Wake, and passes what has arrived to the handler.
-  // It returns after 100 ms at the latest, because the transport has timers of its own.
+  // Until StartThreads, it returns after 100 ms at the latest, because it runs the timers.
   virtual void Poll(std::uint64_t nanos) = 0;
   virtual void Wake() = 0;
 };

@@ -213,7 +213,7 @@ struct ThrottledLink {
   std::string Run(int millis, std::size_t bytes) {
     std::string sent;
     for (int i = 0; i < millis; ++i) {
-      link.Flush(poller);
+      link.FlushAndWatch(poller);
       sent.append(stream->unsent, 0, bytes);
       stream->unsent.erase(0, bytes);
       now += kMilli;
@@ -232,10 +232,10 @@ struct ThrottledLink {
 TEST(LinkTest, AHeartbeatWaitsLittleBehindALargeMessageAtAnySpeed) {
   for (const std::size_t bytes_per_milli : {500, 3'000, 15'000}) {
     ThrottledLink slow;
-    slow.link.Send(Priority::kBulk, Pattern(2000 * bytes_per_milli));
+    slow.link.Send({.priority = Priority::kBulk, .head = Pattern(2000 * bytes_per_milli)});
     for (int beat = 0; beat < 5; ++beat) {
       EXPECT_EQ(slow.Run(70, bytes_per_milli).size(), 70 * bytes_per_milli);
-      slow.link.Send(Priority::kUrgent, "heartbeat");
+      slow.link.Send({.priority = Priority::kUrgent, .head = "heartbeat"});
       EXPECT_NE(slow.Run(110, bytes_per_milli).find("heartbeat"), std::string::npos);
     }
   }
@@ -244,9 +244,9 @@ TEST(LinkTest, AHeartbeatWaitsLittleBehindALargeMessageAtAnySpeed) {
 TEST(LinkTest, TheWindowOpensOnAFastLinkAndClosesWhenItIsIdle) {
   ThrottledLink fast;
   fast.stream->is_instant = true;
-  fast.link.Send(Priority::kBulk, Pattern(1u << 20));
+  fast.link.Send({.priority = Priority::kBulk, .head = Pattern(1u << 20)});
   fast.Run(1, 0);
-  EXPECT_EQ(fast.link.queued(), 0u);
+  EXPECT_EQ(fast.link.QueuedForOwner(), 0u);
   EXPECT_LE(fast.stream->writes, 12);
   EXPECT_GE(fast.stream->limit, FrameStream::kBatchBytes);
   fast.Run(600, 0);
@@ -269,10 +269,10 @@ PEERS_TEST(LinkTest, LimitsAndDamageCloseTheLink, 1) {
     Link link(std::make_unique<FrameStream>(*listener->Accept()), handler.self, {{kCluster}, 2},
               {.message_max = 100, .queued_max = 1000}, {});
     WriteAll(*remote, input);
-    link.Send(Priority::kBulk, Pattern(900));
+    link.Send({.priority = Priority::kBulk, .head = Pattern(900)});
     EXPECT_TRUE(link.is_open());
-    for (int i = 0; i < 50; ++i) link.Receive(handler, {});
-    link.Send(Priority::kBulk, Pattern(100));
+    for (int i = 0; i < 50; ++i) link.Receive(handler);
+    link.Send({.priority = Priority::kBulk, .head = Pattern(100)});
     EXPECT_THAT(link.status().ToString(), HasSubstr(reason));
   }
   EXPECT_THAT(handler.messages, testing::IsEmpty());

@@ -32,15 +32,17 @@ const char* DescribeStranger(std::string_view in) {
 
 }  // namespace
 
-void AppendFrame(ByteBuffer& out, FrameType type, std::string_view payload) {
-  CHECK(payload.size() <= kPayloadMax);
-  const std::size_t size = kHeaderSize + payload.size();
+void AppendFrame(ByteBuffer& out, FrameType type, std::string_view head, std::string_view tail) {
+  const std::size_t payload_size = head.size() + tail.size();
+  CHECK(payload_size <= kPayloadMax);
+  const std::size_t size = kHeaderSize + payload_size;
   char* const frame = out.Reserve(size).data();
   const std::uint32_t word =
-      static_cast<std::uint32_t>(payload.size()) | static_cast<std::uint32_t>(type) << 24;
+      static_cast<std::uint32_t>(payload_size) | static_cast<std::uint32_t>(type) << 24;
   StoreFixed32(frame + 4, word);
   StoreFixed32(frame + 8, ~word);
-  payload.copy(frame + kHeaderSize, payload.size());
+  head.copy(frame + kHeaderSize, head.size());
+  tail.copy(frame + kHeaderSize + head.size(), tail.size());
   StoreFixed32(frame, crc32c::Value({frame + 4, size - 4}));
   out.Commit(size);
 }

@@ -51,8 +51,10 @@ struct Frame {
   std::string_view payload;
 };
 
-// REQUIRES: `payload` has at most kPayloadMax bytes.
-void AppendFrame(ByteBuffer& out, FrameType type, std::string_view payload);
+// Appends a frame whose payload is `head` and `tail`. REQUIRES: they have at most kPayloadMax
+// bytes.
+void AppendFrame(ByteBuffer& out, FrameType type, std::string_view head,
+                 std::string_view tail = {});
 
 // Returns the frame at the start of `in`, or nullopt if it is incomplete. Returns kCorruption if it
 // is damaged or its payload is larger than `payload_max`. The caller checks the type.

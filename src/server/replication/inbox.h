@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "replication/wake_batch.h"
 
 namespace beachdb::cluster {
 
@@ -27,8 +28,10 @@ class Inbox {
       has_input_ = true;
       if (!std::exchange(asleep_, false)) return;
     }
-    MutexLock lock(wake_mu_);
-    if (wake_) wake_();
+    WakeBatch::Wake(this, [this] {
+      MutexLock lock(wake_mu_);
+      if (wake_) wake_();
+    });
   }
 
   // Works like Post, but leaves a sleeping owner asleep until the next Post or Notify.

@@ -46,9 +46,9 @@ Status RootLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
                       const AppliedState& applied) {
   service::Service& service = context_.service;
   context_.shared.loop.diverged = identity_.get().diverged;
-  ASSIGN_OR_RETURN(transport_,
-                   Transport::Start(context_.network, std::move(listeners), Self(), security_,
-                                    service.environment.Seed(), service.logger, *this));
+  ASSIGN_OR_RETURN(transport_, Transport::Start(context_.network, std::move(listeners), Self(),
+                                                security_, service.environment.Seed(),
+                                                service.logger, *this, {&shared_links_}));
   peers_.emplace(context_, *transport_);
   context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
   shared_links_.SetSelf(Self());
@@ -111,20 +111,16 @@ void RootLoop::TellSequencer(PeerEvent event) {
 void RootLoop::OnLinkUp(const PeerIdentity& peer) {
   peers_->NoteLinkUp(peer);
   TellSequencer({PeerEvent::What::kLinkUp, peer.node});
-  peers_->VersionOf(peer.node) >= kShardsVersion ? shared_links_.OnLinkUp(peer)
-                                                 : shared_links_.OnLinkDown(peer.node);
   parts_ != nullptr ? Greet(peer.node) : JoinClusterOfPeer();
 }
 
 void RootLoop::OnLinkDown(NodeId peer) {
   peers_->NoteLinkDown(peer);
   TellSequencer({PeerEvent::What::kLinkDown, peer});
-  shared_links_.OnLinkDown(peer);
   if (parts_ != nullptr) parts_->raft->OnLinkDown(peer);
 }
 
 void RootLoop::OnChannel(std::unique_ptr<Channel> channel) {
-  if (channel->peer().group.group != kRootShard) return shared_links_.OnChannel(std::move(channel));
   if (parts_ != nullptr) parts_->raft->OnChannel(std::move(channel));
 }
 
@@ -143,8 +139,6 @@ void RootLoop::OnMessage(NodeId from, std::string_view bytes) {
 }
 
 void RootLoop::Handle(NodeId from, const PeerMessage& message) {
-  if (const auto* frame = std::get_if<ShardFrame>(&message))
-    return shared_links_.OnFrame(from, *frame);
   RaftLoop& raft = *parts_->raft;
   raft.Handle(from, message);
   if (std::holds_alternative<NodeReport>(message) ||
@@ -197,11 +191,11 @@ void RootLoop::Run() {
   }
   while (!shared.stopping && !shared.failed) {
     UpdateBans();
-    const bool has_frames = shared_links_.MoveTo(*transport_);
+    ShareLinks();
     const std::uint64_t nanos = parts_ != nullptr
                                     ? parts_->raft->PlanSleep()
                                     : periodic_at_ - std::min(periodic_at_, context_.Now());
-    transport_->Poll(!has_frames && nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
+    transport_->Poll(nanos > 0 && shared.loop_inbox.PrepareToSleep() ? nanos : 0);
     shared.loop.progress.Advance();
     LoopInput input = shared.loop_inbox.Take();
     parts_ != nullptr ? parts_->raft->Iterate(input) : IterateWithoutCluster(input);
@@ -210,7 +204,7 @@ void RootLoop::Run() {
   // Send the last replies to forwarded writes.
   LoopInput last = shared.loop_inbox.Take();
   parts_->relay.Send(last.messages, parts_->group.members());
-  shared_links_.MoveTo(*transport_);
+  shared_links_.Flush();
   transport_->Flush();
 }
 
@@ -249,6 +243,12 @@ void RootLoop::UpdateBans() {
   if (parts_ == nullptr) return;
   const std::optional<ShardingSettings>& settings = parts_->group.members().sharding;
   if (settings && settings->banned != banned_) transport_->Ban(banned_ = settings->banned);
+}
+
+void RootLoop::ShareLinks() {
+  if (parts_ == nullptr || !shared_links_.is_used()) return;
+  if (const Status started = transport_->StartThreads(); !started.ok())
+    context_.Fail(started.error());
 }
 
 // ---- periodic work ------------------------------------------------------------------------------

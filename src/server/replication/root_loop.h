@@ -1,6 +1,6 @@
 // The thread of a node's first Raft group, which is its only one without sharding. Besides running
 // raft_loop.h, it owns the sockets, dials the peers, and joins, forms or rejoins the cluster. In a
-// sharded cluster it also carries the frames of shared_links.h.
+// sharded cluster it leaves the sockets to the transport's threads, so that no shard waits for it.
 #pragma once
 
 #include <cstddef>
@@ -96,6 +96,8 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
   void IterateWithoutCluster(const LoopInput& input);
   void PublishWithoutCluster();
   void UpdateBans();
+  // Starts the transport's threads once the shards use the links.
+  void ShareLinks();
   void UpdateTargets();
   // Notes whether the option job-queues waits for the cluster version, and logs when that begins.
   void CheckJobQueues();

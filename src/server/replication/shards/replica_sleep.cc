@@ -48,8 +48,8 @@ void ReplicaSleep::NoteActivity() {
   TellMembers(SleepNotice::What::kAwake);
   std::vector<OutgoingMessage> notices;
   feed_.Resume(notices);
-  // This also flushes the notices to the members.
   context_.links->SendToObservers(context_.shard.number, notices);
+  context_.links->Flush();  // The members must hear of it before this replica uses its disk.
   raft_.ResumeTimers();
 }
 
