@@ -40,14 +40,23 @@ Status Admission::Listen(std::unique_ptr<net::Listener> listener) {
 }
 
 void Admission::OnConnected(Connector::Outcome outcome, Instant now) {
-  if (!outcome.stream.ok()) return targets_.OnFailed(outcome.id, outcome.stream.error().message());
-  if (*outcome.stream == nullptr) return targets_.OnLookedUp(outcome.id, outcome.ips);
-  auto handshake = Handshake::Dial(std::move(*outcome.stream), outcome.address.host, Purpose::kLink,
-                                   self_, security_);
-  if (!handshake.ok()) return targets_.OnFailed(outcome.id, handshake.error().message());
+  const Connector::Request& request = outcome.request;
+  if (!outcome.stream.ok()) return OnDialFailed(request, outcome.stream.error().message());
+  if (*outcome.stream == nullptr) return targets_.OnLookedUp(request.id, outcome.ips);
+  const std::uint64_t tag = ++last_tag_;
+  const bool is_side = request.side.sides != 0;
+  auto handshake = Handshake::Dial(std::move(*outcome.stream), request.address.host,
+                                   is_side ? Purpose::kSide : Purpose::kLink, self_, security_,
+                                   is_side ? request.side : Spread{tag, sides_.offered()});
+  if (!handshake.ok()) return OnDialFailed(request, handshake.error().message());
   (*handshake)->Begin();
-  pending_[++last_tag_] = {std::move(*handshake), outcome.address.host, now.polled, outcome.id};
-  Settle(last_tag_);
+  pending_[tag] = {std::move(*handshake), request.address.host, now.polled, request};
+  Settle(tag);
+}
+
+void Admission::OnDialFailed(const Connector::Request& request, const std::string& reason) {
+  if (request.side.sides != 0) return sides_.OnDialFailed(request.side.link, reason);
+  targets_.OnFailed(request.id, reason);
 }
 
 void Admission::AcceptFrom(std::uint64_t tag, Port& port, Instant now) {
@@ -61,7 +70,8 @@ void Admission::AcceptFrom(std::uint64_t tag, Port& port, Instant now) {
     }
     if (*stream == nullptr) return;
     const std::string remote = (*stream)->peer();
-    auto handshake = Handshake::Answer(std::move(*stream), self_, security_);
+    auto handshake =
+        Handshake::Answer(std::move(*stream), self_, security_, {.sides = sides_.offered()});
     if (!handshake.ok()) {
       problems_.Report("cannot accept a peer connection: " + handshake.error().message());
       continue;
@@ -80,14 +90,14 @@ void Admission::EvictOne() {
   std::map<std::string, int> per_host;
   std::size_t incoming = 0;
   for (const auto& [tag, pending] : pending_) {
-    if (pending.target != 0) continue;
+    if (pending.is_open_attempt()) continue;
     ++per_host[pending.host];
     ++incoming;
   }
   if (incoming < kIncomingMax) return;
   std::tuple<int, int, std::uint64_t> victim{0, 0, 0};
   for (const auto& [tag, pending] : pending_) {
-    if (pending.target != 0) continue;
+    if (pending.is_open_attempt()) continue;
     const Step step = pending.handshake->step();
     const int progress = step == Step::kClosing ? -1 : static_cast<int>(step);
     victim = std::min(victim, std::tuple(-per_host[pending.host], progress, tag));
@@ -99,10 +109,10 @@ void Admission::EvictOne() {
   pending_.erase(evicted);
 }
 
-std::unique_ptr<Handshake> Admission::OnReady(std::uint64_t tag, Instant now) {
+Admitted Admission::OnReady(std::uint64_t tag, Instant now) {
   if (const auto port = ports_.find(tag); port != ports_.end()) AcceptFrom(tag, port->second, now);
   const auto found = pending_.find(tag);
-  if (found == pending_.end()) return nullptr;
+  if (found == pending_.end()) return {};
   Pending& pending = found->second;
   Handshake& handshake = *pending.handshake;
   handshake.Advance();
@@ -111,13 +121,15 @@ std::unique_ptr<Handshake> Admission::OnReady(std::uint64_t tag, Instant now) {
     // This node may have joined a cluster or gained a link while it waited for the arbiter.
     const Status status = CheckPeer(handshake, now);
     if (status.ok()) {
-      targets_.OnReached(pending.target, handshake.peer());
-      return std::move(pending_.extract(found).mapped().handshake);
+      targets_.OnReached(pending.request.id, handshake.peer());
+      Admitted admitted{std::move(pending.handshake), std::move(pending.request)};
+      pending_.erase(found);
+      return admitted;
     }
     handshake.Refuse(status.error().message());
   }
   Settle(tag);
-  return nullptr;
+  return {};
 }
 
 Status Admission::CheckPeer(const Handshake& handshake, Instant now) const {
@@ -179,11 +191,10 @@ void Admission::Settle(std::uint64_t tag) {
 void Admission::ReportFailure(Pending& pending) {
   const Handshake& handshake = *pending.handshake;
   pending.is_reported = true;
-  const std::uint64_t target = std::exchange(pending.target, 0);
   if (handshake.failure() == Handshake::Failure::kRedundant) {
-    targets_.OnReached(target, handshake.peer());
+    targets_.OnReached(pending.request.id, handshake.peer());
   } else if (handshake.is_dialler()) {
-    targets_.OnFailed(target, handshake.reason());
+    OnDialFailed(pending.request, handshake.reason());
   } else if (handshake.failure() == Handshake::Failure::kRefused) {
     // An incoming connection that merely ends is not logged, because health checks do that.
     problems_.Report(fmt::format("cannot accept a peer connection from {}: {}", pending.host,

@@ -1,5 +1,5 @@
 // Runs the handshakes of a transport's incoming and outgoing connections, and decides which of them
-// become links or channels.
+// become links, side connections or channels.
 //
 // Two nodes may dial each other at the same time, and a node may dial while its peer still holds a
 // dead link. Two rules make both cases end with one new link:
@@ -25,6 +25,7 @@
 #include "peers/link.h"
 #include "peers/peer_identity.h"
 #include "peers/problem_log.h"
+#include "peers/side_connections.h"
 #include "peers/targets.h"
 
 namespace beachdb::cluster::peers {
@@ -32,28 +33,34 @@ namespace beachdb::cluster::peers {
 // Returns the reason that a banned node gets for its refusal.
 Error BanError(NodeId node);
 
+struct Admitted {
+  std::unique_ptr<Handshake> handshake = {};
+  Connector::Request request = {};  // if this node has dialled
+};
+
 class Admission {
  public:
-  // The limit on handshakes other than the attempts of targets.
+  // The limit on handshakes other than this node's open attempts.
   static constexpr std::size_t kIncomingMax = 128;
 
   // `self` always holds this node's current cluster. All references must outlive the object.
   Admission(net::Poller& poller, const PeerIdentity& self, const PeerSecurity& security,
-            const Links& links, Targets& targets, ProblemLog& problems)
+            const Links& links, Targets& targets, SideConnections& sides, ProblemLog& problems)
       : poller_(poller),
         self_(self),
         security_(security),
         links_(links),
         targets_(targets),
+        sides_(sides),
         problems_(problems) {}
 
   // Takes over a listener. Listeners and handshakes use poller tags that this class assigns.
   Status Listen(std::unique_ptr<net::Listener> listener);
-  // Starts the handshake of a target's attempt, or records the attempt's other outcome.
+  // Starts the handshake of an attempt, or records the attempt's other outcome.
   void OnConnected(Connector::Outcome outcome, Instant now);
   // Serves the listener or handshake with `tag`, if it still exists. Returns the handshake if it
   // has succeeded, and the caller must then install its link before the next call.
-  std::unique_ptr<Handshake> OnReady(std::uint64_t tag, Instant now);
+  Admitted OnReady(std::uint64_t tag, Instant now);
   // Ends handshakes that take too long, and resumes listeners that have failed.
   void CheckTimers(Instant now);
   // Refuses these nodes, also in the handshakes that have already begun.
@@ -66,13 +73,16 @@ class Admission {
   };
   struct Pending {
     std::unique_ptr<Handshake> handshake;
-    std::string host;          // the remote host
-    std::uint64_t started_at;  // polled time
-    std::uint64_t target = 0;  // the number of the target that waits for the outcome, or 0
+    std::string host;                 // the remote host
+    std::uint64_t started_at;         // polled time
+    Connector::Request request = {};  // Its ID is the number of a target, or 0.
     bool is_reported = false;
+
+    bool is_open_attempt() const { return handshake->is_dialler() && !is_reported; }
   };
 
   void AcceptFrom(std::uint64_t tag, Port& port, Instant now);
+  void OnDialFailed(const Connector::Request& request, const std::string& reason);
   void EvictOne();
   Status CheckPeer(const Handshake& handshake, Instant now) const;
   void Decide(Pending& pending, Instant now);
@@ -85,6 +95,7 @@ class Admission {
   const PeerSecurity& security_;
   const Links& links_;
   Targets& targets_;
+  SideConnections& sides_;
   ProblemLog& problems_;
   std::map<std::uint64_t, Port> ports_;
   std::map<std::uint64_t, Pending> pending_;  // by tag, and thus by age

@@ -49,12 +49,12 @@ class Connector::Shared {
   Outcome Attempt(const Request& request) {
     if (request.is_lookup) {
       Result<std::vector<std::string>> ips = network_.LookUp(request.address.host);
-      if (!ips.ok()) return {request.id, request.address, ips.error()};
-      return {request.id, request.address, std::unique_ptr<net::Stream>(), std::move(*ips)};
+      if (!ips.ok()) return {request, ips.error()};
+      return {request, std::unique_ptr<net::Stream>(), std::move(*ips)};
     }
     net::Address dialled = request.address;
     if (!request.ip.empty()) dialled.host = request.ip;
-    return {request.id, request.address, network_.Connect(dialled, kTimeoutNanos)};
+    return {request, network_.Connect(dialled, kTimeoutNanos)};
   }
 
   std::optional<Request> AwaitRequest() EXCLUDES(mu_) {

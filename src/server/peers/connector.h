@@ -13,6 +13,7 @@
 #include "beachdb/result.h"
 #include "net/address.h"
 #include "net/network.h"
+#include "peers/wire.h"
 
 namespace beachdb::cluster::peers {
 
@@ -21,15 +22,15 @@ class Connector {
   static constexpr std::size_t kThreadsMax = 32;
 
   struct Request {
-    std::uint64_t id;
-    net::Address address;
+    std::uint64_t id = 0;
+    net::Address address = {};
     std::string ip = {};     // if not empty, is dialled in place of the address's host
     bool is_lookup = false;  // only resolves the host
+    Spread side = {};        // names the side connection, if the attempt is for one
   };
 
   struct Outcome {
-    std::uint64_t id;
-    net::Address address;
+    Request request;
     Result<std::unique_ptr<net::Stream>> stream;  // null after a successful lookup
     std::vector<std::string> ips = {};            // the result of a lookup
   };
@@ -39,7 +40,7 @@ class Connector {
   // Does not wait for attempts in progress, because a name lookup cannot be interrupted.
   ~Connector();
 
-  // Starts an attempt, whose outcome TakeOutcomes returns later under the request's ID.
+  // Starts an attempt, whose outcome TakeOutcomes returns later.
   Status Start(Request request);
   std::vector<Outcome> TakeOutcomes();
 

@@ -49,12 +49,13 @@ class FlowSender {
 // precede the messages of the new one.
 class FlowHandler {
  public:
-  static constexpr std::size_t kReadersMax = 1;
+  static constexpr std::size_t kReadersMax = 17;
   using Senders = std::vector<std::shared_ptr<FlowSender>>;
 
   virtual ~FlowHandler() = default;
 
   // Reports a new link with its connections, which replaces any earlier link to that node.
+  // The first connection also carries the owner's messages. A flow must stay on one connection.
   virtual void OnLinkUp(const PeerIdentity& peer, const Senders& senders) = 0;
   virtual void OnLinkDown(NodeId peer) = 0;
   // Returns false if the message is for the transport's owner. It is valid only during the call.
@@ -66,8 +67,13 @@ class FlowHandler {
   virtual void OfferChannel(std::unique_ptr<Channel>& channel) = 0;
 };
 
+inline constexpr std::uint32_t kSideConnectionsVersion = 3;
+
 struct FlowOptions {
   FlowHandler* handler = nullptr;
+  // The number of side connections (see side_connections.h) that this node offers for each link,
+  // and of the threads that read them. It must be below kReadersMax, and 0 without a handler.
+  std::uint8_t sides = 0;
 };
 
 }  // namespace beachdb::cluster

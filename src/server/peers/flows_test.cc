@@ -83,7 +83,7 @@ PEERS_TEST(FlowsTest, TheBacklogOfAStalledOwnerIsBoundedAndItsLossIsReported, 1)
 }
 
 PEERS_TEST(FlowsTest, ABanEndsTheFlowsAndTheMessagesThatWait, 2) {
-  TestNode &a = nodes.Add({1}), &b = nodes.Add({2});
+  TestNode &a = nodes.Add({.node = 1, .sides = 2}), &b = nodes.Add({.node = 2, .sides = 2});
   LinkWithThreads(nodes, a, b);
   b.is_paused = true;
   a->Send(2, Priority::kUrgent, "waits");
@@ -93,6 +93,60 @@ PEERS_TEST(FlowsTest, ABanEndsTheFlowsAndTheMessagesThatWait, 2) {
   nodes.RunFor(20 * kMilli);
   EXPECT_EQ(b.flows.seen().connections, 0u);
   EXPECT_THAT(b.messages, testing::IsEmpty());
+}
+
+PEERS_TEST(SideConnectionsTest, LinkUpPrecedesEveryGapOnAnyConnection, 6) {
+  TestNode &a = nodes.Add({.node = 1, .sides = 3}), &b = nodes.Add({.node = 2, .sides = 3});
+  CheckFlowsUnderResets(network, nodes, a, b);
+}
+
+PEERS_TEST(SideConnectionsTest, TheSmallerOfferCountsAndEachConnectionHasItsOwnReader, 1) {
+  for (const std::uint8_t sides : {0, 2, 16}) {
+    TestNode &a = nodes.Add({.node = 1, .sides = 3}), &b = nodes.Add({.node = 2, .sides = sides});
+    LinkWithThreads(nodes, a, b);
+    nodes.RunFor(6 * kSecond);
+    EXPECT_TRUE(nodes.ExchangeFlows(a, b, 1));
+    for (const TestFlows::Seen& seen : {a.flows.seen(), b.flows.seen()}) {
+      EXPECT_EQ(seen.links, 1u);
+      EXPECT_EQ(seen.connections, 1 + std::min<std::size_t>(sides, 3));
+      EXPECT_EQ(seen.readers.size(), seen.connections);
+    }
+  }
+}
+
+PEERS_TEST(SideConnectionsTest, TheyOpenOnlyWhenEitherNodeAsksAndNoMessageIsLost, 2) {
+  for (const bool dialler_asks : {true, false}) {
+    TestNode &a = nodes.Add({.node = 1, .sides = 2}), &b = nodes.Add({.node = 2, .sides = 2});
+    ASSERT_TRUE(nodes.Link(a, b));
+    EXPECT_FALSE(nodes.ExchangeFlows(a, b, 20, 6 * kSecond));
+    ASSERT_TRUE((dialler_asks ? a : b)->StartThreads().ok());
+    EXPECT_TRUE(nodes.ExchangeFlows(a, b, 20));
+    EXPECT_EQ(a.flows.seen().links, 1u);
+  }
+}
+
+PEERS_TEST(SideConnectionsTest, TheLastMessagesOfAStoppingNodeArrive, 4) {
+  TestNode &a = nodes.Add({.node = 1, .sides = 1}), &b = nodes.Add({.node = 2, .sides = 1});
+  LinkWithThreads(nodes, a, b);
+  ASSERT_TRUE(nodes.ExchangeFlows(a, b, 1));
+  // The end of the first connection arrives while the side connection still has unread messages.
+  b.flows.before_message = [&network] { network.clock().SleepNanos(20 * kMilli); };
+  for (int i = 0; i < 3; ++i) a.flows.Send(1);
+  nodes.RunFor(5 * kMilli);
+  a.transport.reset();
+  ASSERT_TRUE(nodes.RunUntil([&] { return b.downs > 0; }, 90 * kMilli));
+  EXPECT_EQ(b.flows.seen().received, a.flows.seen().sent);
+}
+
+PEERS_TEST(SideConnectionsTest, ALinkEndsIfTheyCannotBeOpened, 1) {
+  TestNode &a = nodes.Add({.node = 1, .sides = 2}), &b = nodes.Add({.node = 2, .sides = 2});
+  ASSERT_TRUE(nodes.Link(a, b));
+  network.FailAccepts(1000);
+  LinkWithThreads(nodes, a, b);
+  EXPECT_TRUE(nodes.RunUntil([&] { return a.downs > 0 && b.downs > 0; }, 4 * kSecond));
+  network.FailAccepts(0);
+  ASSERT_TRUE(nodes.AwaitLink(a, b));
+  EXPECT_TRUE(nodes.ExchangeFlows(a, b, 1));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <string>
@@ -63,6 +64,8 @@ class TestFlows final : public FlowHandler {
     return threads;
   }
 
+  std::function<void()> before_message;  // may be empty, and may wait
+
  private:
   static constexpr std::uint8_t kMark = '#';
 
@@ -89,6 +92,7 @@ class TestFlows final : public FlowHandler {
                    std::string_view message) override {
     Decoder decoder(message);
     if (!decoder.TakeIf(kMark)) return false;
+    if (before_message) before_message();
     std::uint64_t flow = 0, number = 0, links = 0, padding = 0;
     decoder(flow, number, links, padding);
     EXPECT_EQ(decoder.rest().size(), padding);

@@ -29,7 +29,7 @@ Status CheckCompatible(const PeerIdentity& self, const PeerIdentity& peer, Purpo
   const PeerIdentity& low = self.node < peer.node ? self : peer;
   const PeerIdentity& high = self.node < peer.node ? peer : self;
   const bool one_is_new = self.group.cluster == 0 || peer.group.cluster == 0;
-  if (self.group.cluster != peer.group.cluster && !(one_is_new && purpose == Purpose::kLink)) {
+  if (self.group.cluster != peer.group.cluster && !(one_is_new && purpose != Purpose::kChannel)) {
     return Refusal(fmt::format(
         "the nodes belong to different clusters ({} is in {}, and {} is in {}): check "
         "cluster-peers and the data directories",
@@ -52,8 +52,9 @@ Status CheckCompatible(const PeerIdentity& self, const PeerIdentity& peer, Purpo
 Result<std::unique_ptr<Handshake>> Handshake::Dial(std::unique_ptr<net::Stream> plain,
                                                    const std::string& host, Purpose purpose,
                                                    const PeerIdentity& self,
-                                                   const PeerSecurity& security) {
+                                                   const PeerSecurity& security, Spread spread) {
   std::unique_ptr<Handshake> handshake(new Handshake());
+  handshake->own_.spread = spread;
   handshake->is_dialler_ = true;
   handshake->own_.purpose = purpose;
   handshake->plain_ = plain.get();
@@ -67,8 +68,9 @@ Result<std::unique_ptr<Handshake>> Handshake::Dial(std::unique_ptr<net::Stream> 
 
 Result<std::unique_ptr<Handshake>> Handshake::Answer(std::unique_ptr<net::Stream> plain,
                                                      const PeerIdentity& self,
-                                                     const PeerSecurity& security) {
+                                                     const PeerSecurity& security, Spread spread) {
   std::unique_ptr<Handshake> handshake(new Handshake());
+  handshake->own_.spread = spread;
   handshake->plain_ = plain.get();
   if (security.tls_server) {
     ASSIGN_OR_RETURN(plain, security.tls_server->Accept(std::move(plain)));
@@ -177,6 +179,7 @@ Status Handshake::OnHello(std::string_view payload) {
   peer_hello_ = payload;
   peer_ = std::move(hello.sender);
   peer_.version = hello.version_max;
+  peer_spread_ = hello.spread;
   step_ = Step::kProof;
   if (is_dialler_) {
     if (hello.purpose != own_.purpose) return Refusal("the hellos name different purposes");

@@ -59,10 +59,11 @@ class Handshake {
   static Result<std::unique_ptr<Handshake>> Dial(std::unique_ptr<net::Stream> plain,
                                                  const std::string& host, Purpose purpose,
                                                  const PeerIdentity& self,
-                                                 const PeerSecurity& security);
+                                                 const PeerSecurity& security, Spread spread = {});
   static Result<std::unique_ptr<Handshake>> Answer(std::unique_ptr<net::Stream> plain,
                                                    const PeerIdentity& self,
-                                                   const PeerSecurity& security);
+                                                   const PeerSecurity& security,
+                                                   Spread spread = {});
 
   // Sends the dialler's first bytes.
   void Begin();
@@ -88,6 +89,8 @@ class Handshake {
   Purpose purpose() const { return own_.purpose; }
   bool is_arbiter() const;
   bool peer_has_link() const { return peer_has_link_; }
+  Spread peer_spread() const { return peer_spread_; }
+  Spread dialler_spread() const { return is_dialler_ ? own_.spread : peer_spread_; }
 
   // REQUIRES: the step is kDone. No other function that uses the connection may be called later.
   std::unique_ptr<FrameStream> TakeStream() { return std::move(frames_); }
@@ -116,6 +119,7 @@ class Handshake {
   Hello own_;
   std::string peer_hello_;
   PeerIdentity peer_;
+  Spread peer_spread_;
   bool peer_has_link_ = false;
   Step step_ = Step::kStart;
   Failure failure_ = Failure::kNone;

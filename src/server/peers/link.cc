@@ -207,7 +207,12 @@ Status Link::OnFrame(const Frame& frame, MessageHandler& handler) {
     return Error(Code::kIoError, "the peer has refused the connection: " +
                                      EscapeBytes(frame.payload, kHandshakePayloadMax));
   }
-  if (frame.type == FrameType::kJoined && frame.payload.size() == sizeof(ClusterId)) {
+  if (frame.type == FrameType::kSpread && !options_.is_side) {
+    peer_spreads_ = true;
+    return OkStatus();
+  }
+  if (frame.type == FrameType::kJoined && !options_.is_side &&
+      frame.payload.size() == sizeof(ClusterId)) {
     const ClusterId cluster = LoadFixed64(frame.payload.data());
     if (peer_cluster_ == 0 || peer_cluster_ == cluster) {
       peer_cluster_ = cluster;
@@ -257,6 +262,14 @@ void Link::AnnounceCluster() {
   PutFixed64(payload, self_.group.cluster);
   MutexLock lock(mu_);
   AppendFrame(framed_, FrameType::kJoined, payload);
+}
+
+void Link::AskToSpread() {
+  {
+    MutexLock lock(mu_);
+    AppendFrame(framed_, FrameType::kSpread, {});
+  }
+  Flush();
 }
 
 Link* FindOpen(const Links& links, NodeId node) {

@@ -78,11 +78,13 @@ class Link final : public FlowSender {
   struct Options {
     std::uint64_t tag = 0;  // identifies the connection to the poller
     bool uses_tls = false;
+    bool is_side = false;  // see side_connections.h
     std::size_t message_max = Transport::kMessageMax;
     std::size_t queued_max = Transport::kQueuedMax;
   };
 
   // `self` must outlive the link, and always holds this node's current cluster.
+  // If `frames` is null, messages wait for SetStream.
   Link(std::unique_ptr<FrameStream> frames, const PeerIdentity& self, PeerIdentity peer,
        Options options, Instant now);
 
@@ -110,8 +112,12 @@ class Link final : public FlowSender {
   bool Receive(MessageHandler& handler);
   // Delivers the messages that have already been read.
   void Deliver(MessageHandler& handler);
+  bool peer_spreads() const { return peer_spreads_; }  // A Spread frame has arrived.
 
   // ---- for the keeper ----
+  bool has_stream() const { return frames_ != nullptr; }
+  // REQUIRES: the link has no stream and no reader yet.
+  void SetStream(std::unique_ptr<FrameStream> frames) { frames_ = std::move(frames); }
   // Sets the reader's poller, which the link wakes when needs_poller() becomes true.
   void SetPoller(std::shared_ptr<net::Poller> poller) EXCLUDES(mu_);
   std::uint64_t AgeAt(Instant now) const { return now.real - opened_at_; }
@@ -121,6 +127,7 @@ class Link final : public FlowSender {
   void CheckTimers(Instant now) EXCLUDES(mu_);
   // Tells the peer this node's cluster, or closes the link if the peer belongs to another one.
   void AnnounceCluster() EXCLUDES(mu_);
+  void AskToSpread() EXCLUDES(mu_);
 
  private:
   // Names the thread that is responsible for the queued bytes.
@@ -151,7 +158,7 @@ class Link final : public FlowSender {
   std::size_t CheckOutput(Instant now) EXCLUDES(mu_);
   Status CheckStream(std::size_t window) EXCLUDES(stream_mu_);
 
-  const std::unique_ptr<FrameStream> frames_;
+  std::unique_ptr<FrameStream> frames_;
   const PeerIdentity& self_;
   const PeerIdentity peer_;
   const Options options_;
@@ -160,6 +167,7 @@ class Link final : public FlowSender {
   // The reader owns this state.
   std::array<Lane, 2> lanes_{{{FrameType::kUrgentPiece, FrameType::kUrgentEnd},
                               {FrameType::kBulkPiece, FrameType::kBulkEnd}}};
+  bool peer_spreads_ = false;
 
   // The keeper owns these times.
   const std::uint64_t opened_at_;  // real time

@@ -48,8 +48,9 @@ LinkKeeper::LinkKeeper(net::Network& network, std::shared_ptr<net::Poller> polle
       now_{.real = network.clock().MonotonicNanos()},
       problems_(logger, network.clock()),
       connector_(network, poller_),
+      sides_(network, *poller_, self_, flows),
       targets_(self_, links_, problems_, seed),
-      admission_(*poller_, self_, security_, links_, targets_, problems_) {}
+      admission_(*poller_, self_, security_, links_, targets_, sides_, problems_) {}
 
 LinkKeeper::~LinkKeeper() {
   for (const auto& [node, link] : links_) {
@@ -123,6 +124,7 @@ void LinkKeeper::ReadClock(std::uint64_t waited_nanos) {
 }
 
 std::uint64_t LinkKeeper::Dial() {
+  sides_.Dial(connector_, now_);
   MutexLock lock(mu_);
   return targets_.Dial(connector_, now_.real);
 }
@@ -137,16 +139,18 @@ Link* LinkKeeper::LinkWith(std::uint64_t tag) const {
 // The mutex is held from the admission until the link is in the map, so that no ban misses it.
 void LinkKeeper::ServeHandshake(LinkHandler& handler, std::uint64_t tag) {
   MutexLock lock(mu_);
-  const std::unique_ptr<Handshake> handshake = admission_.OnReady(tag, now_);
+  const Admitted admitted = admission_.OnReady(tag, now_);
+  Handshake* const handshake = admitted.handshake.get();
   if (handshake == nullptr) return;
-  if (handshake->purpose() == Purpose::kLink) return InstallLink(handler, *handshake, tag);
+  if (handshake->purpose() == Purpose::kLink) return InstallLink(handler, admitted, tag);
   if (const Status status = HandOver(handler, *handshake, tag); !status.ok()) {
     problems_.Report(fmt::format("cannot use a connection with {}: {}", handshake->peer().address,
                                  status.error().message()));
   }
 }
 
-void LinkKeeper::InstallLink(LinkHandler& handler, Handshake& handshake, std::uint64_t tag) {
+void LinkKeeper::InstallLink(LinkHandler& handler, const Admitted& admitted, std::uint64_t tag) {
+  Handshake& handshake = *admitted.handshake;
   const PeerIdentity& peer = handshake.peer();
   const Link::Options options{.tag = tag, .uses_tls = security_.tls_server.has_value()};
   const auto link = std::make_shared<Link>(handshake.TakeStream(), self_, peer, options, now_);
@@ -161,7 +165,7 @@ void LinkKeeper::InstallLink(LinkHandler& handler, Handshake& handshake, std::ui
   logger_.Info(fmt::format("linked to node {} at {}", IdText(peer.node), peer.address));
   if (flows_ != nullptr) {
     flows_->EndRead(kPollingReader);
-    flows_->OnLinkUp(peer, {link});
+    flows_->OnLinkUp(peer, sides_.Add(link, handshake, admitted.request, now_));
   }
   handler.OnLinkUp(peer, link);
   MessageSorter sorter(*link, flows_, handler);
@@ -172,6 +176,7 @@ Status LinkKeeper::HandOver(LinkHandler& handler, Handshake& handshake, std::uin
   MutexUnlock unlock(mu_);
   std::unique_ptr<FrameStream> frames = handshake.TakeStream();
   RETURN_IF_ERROR(frames->Watch(*poller_, tag, {}));
+  if (handshake.purpose() == Purpose::kSide) return sides_.Install(handshake, std::move(frames));
   ASSIGN_OR_RETURN(auto channel, NewChannel(network_, std::move(frames), handshake.peer()));
   if (flows_ != nullptr) flows_->OfferChannel(channel);
   if (channel != nullptr) handler.OnChannel(std::move(channel));
@@ -181,6 +186,7 @@ Status LinkKeeper::HandOver(LinkHandler& handler, Handshake& handshake, std::uin
 void LinkKeeper::CheckTimers() {
   timers_due_at_ = now_.real + kTimerNanos;
   for (const auto& [node, link] : links_) link->CheckTimers(now_);
+  sides_.CheckTimers(now_);
   MutexLock lock(mu_);
   admission_.CheckTimers(now_);
 }
@@ -188,13 +194,14 @@ void LinkKeeper::CheckTimers() {
 void LinkKeeper::Retire(Link& link) {
   link.Close(Error(Code::kShutDown, "the link is no longer used"));
   link.FlushAndWatch(*poller_);
+  sides_.Remove(link.peer().node);
 }
 
 bool LinkKeeper::RemoveClosedLinks(LinkHandler& handler) {
   const std::size_t before = links_.size();
   for (auto next = links_.begin(); next != links_.end();) {
     const NodeId node = next->first;
-    if (next->second->is_open()) {
+    if (sides_.Settle(node, now_) == SideConnections::State::kEnding || next->second->is_open()) {
       ++next;
       continue;
     }

@@ -15,6 +15,7 @@
 #include "peers/flows.h"
 #include "peers/link.h"
 #include "peers/problem_log.h"
+#include "peers/side_connections.h"
 #include "peers/targets.h"
 
 namespace beachdb::cluster::peers {
@@ -40,6 +41,7 @@ class LinkKeeper {
   // Works like Transport::Poll, but leaves the flushing to the senders. It waits up to
   // `slack_nanos` beyond its timers, so that regular input saves their wake-ups.
   void Poll(LinkHandler& handler, std::uint64_t nanos, std::uint64_t slack_nanos) EXCLUDES(mu_);
+  void OpenSideConnections() { sides_.Enable(); }
 
   // Any thread may call the remaining functions.
   void Wake() { poller_->Wake(); }
@@ -58,7 +60,7 @@ class LinkKeeper {
   std::uint64_t Dial() EXCLUDES(mu_);
   Link* LinkWith(std::uint64_t tag) const;
   void ServeHandshake(LinkHandler& handler, std::uint64_t tag) EXCLUDES(mu_);
-  void InstallLink(LinkHandler& handler, Handshake& handshake, std::uint64_t tag) REQUIRES(mu_);
+  void InstallLink(LinkHandler& handler, const Admitted& admitted, std::uint64_t tag) REQUIRES(mu_);
   Status HandOver(LinkHandler& handler, Handshake& handshake, std::uint64_t tag) REQUIRES(mu_);
   void CheckTimers() EXCLUDES(mu_);
   // Closes the link and stops reading it. Its socket closes when the last sender lets go of it.
@@ -76,6 +78,7 @@ class LinkKeeper {
   std::uint64_t timers_due_at_ = 0;  // real time
   ProblemLog problems_;
   Connector connector_;
+  SideConnections sides_;
 
   mutable Mutex mu_;  // is not held while a link is read or a handler runs
   // Only Poll adds and removes links, under the mutex. Its thread therefore needs none to read the

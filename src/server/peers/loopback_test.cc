@@ -97,7 +97,8 @@ TEST(PeerLoopbackTest, ADiallerClosesItsLinkWhenItNoLongerTrustsThePeer) {
 TEST(PeerLoopbackTest, ManyThreadsWriteToAConnectionWhileItIsRead) {
   for (const PeerSecurity& security : {PeerSecurity{.secret = "secret"}, NewTlsSecurity()}) {
     TestNodes nodes(net::PosixNetwork());
-    TestNode &a = nodes.Add(1, security), &b = nodes.Add(2, security);
+    TestNode& a = nodes.Add({.node = 1, .security = security, .sides = 1});
+    TestNode& b = nodes.Add({.node = 2, .security = security, .sides = 1});
     ASSERT_TRUE(a->StartThreads().ok() && b->StartThreads().ok());
     ASSERT_TRUE(nodes.Link(a, b, kRealTimeout));
     for (int round = 0; round < 5; ++round)

@@ -35,6 +35,7 @@ struct NodeConfig {
   PeerSecurity security = {};
   std::string host = "127.0.0.1";
   std::string advertised = {};  // The default is the address of the listener.
+  std::uint8_t sides = 0;
 };
 
 // A transport that records what it reports.
@@ -78,8 +79,9 @@ class TestNodes {
     node.port = listeners[0]->address().port;
     node.self = {{config.cluster}, config.node, nodes_.size(), listeners[0]->address().ToString()};
     if (!config.advertised.empty()) node.self.address = config.advertised;
-    node.transport = *Transport::Start(network_, std::move(listeners), node.self, config.security,
-                                       nodes_.size(), node.logger, node, {&node.flows});
+    node.transport =
+        *Transport::Start(network_, std::move(listeners), node.self, config.security, nodes_.size(),
+                          node.logger, node, {&node.flows, config.sides});
     return node;
   }
   TestNode& Add(NodeId node, const PeerSecurity& security) {

@@ -24,6 +24,7 @@ class OwnedTransport final : public Transport, private peers::LinkThread::Owner 
 
   Status StartThreads() override {
     if (has_thread_) return OkStatus();
+    keeper_->OpenSideConnections();
     RETURN_IF_ERROR(thread_.Start(network_));
     has_thread_ = true;
     thread_.WakeOwner();  // The new thread may have consumed a call of Wake.

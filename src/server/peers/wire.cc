@@ -13,6 +13,8 @@ namespace beachdb::cluster::peers {
 namespace {
 
 constexpr std::size_t kHelloFixedSize = 72;
+constexpr std::size_t kSpreadSize = 10;
+constexpr char kSpreadTag = 1;
 
 // Describes a sender whose first bytes are not the magic. The text does not quote the bytes,
 // because the log shows each distinct text once.
@@ -83,7 +85,12 @@ std::string EncodeHello(const Hello& hello) {
   out.push_back(hello.has_secret ? 1 : 0);
   out.append(hello.nonce.data(), hello.nonce.size());
   PutFixed16(out, static_cast<std::uint16_t>(hello.sender.address.size()));
-  return out + hello.sender.address;
+  out += hello.sender.address;
+  if (hello.spread.sides == 0) return out;
+  out.push_back(kSpreadTag);
+  PutFixed64(out, hello.spread.link);
+  out.push_back(static_cast<char>(hello.spread.sides));
+  return out;
 }
 
 Result<Hello> DecodeHello(std::string_view payload) {
@@ -108,11 +115,15 @@ Result<Hello> DecodeHello(std::string_view payload) {
   hello.has_secret = bytes[37] == 1;
   payload.copy(hello.nonce.data(), hello.nonce.size(), 38);
   const std::size_t address_size = LoadFixed16(bytes + 70);
-  if ((hello.purpose != Purpose::kLink && hello.purpose != Purpose::kChannel) ||
+  if (hello.purpose < Purpose::kLink || hello.purpose > Purpose::kSide ||
       (bytes[37] != 0 && !hello.has_secret) || address_size > payload.size() - kHelloFixedSize) {
     return malformed;
   }
   hello.sender.address = payload.substr(kHelloFixedSize, address_size);
+  const std::string_view rest = payload.substr(kHelloFixedSize + address_size);
+  if (rest.size() >= kSpreadSize && rest[0] == kSpreadTag)
+    hello.spread = {LoadFixed64(rest.data() + 1), static_cast<std::uint8_t>(rest[9])};
+  if (hello.purpose == Purpose::kSide && hello.spread.sides == 0) return malformed;
   RETURN_IF_ERROR(ValidateIdentity(hello.sender));
   return hello;
 }

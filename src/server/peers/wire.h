@@ -44,6 +44,7 @@ enum class FrameType : std::uint8_t {
   kUrgentEnd,
   kBulkPiece,
   kBulkEnd,
+  kSpread,
 };
 
 struct Frame {
@@ -64,7 +65,15 @@ Result<std::optional<Frame>> ParseFrame(std::string_view in, std::size_t payload
 // the magic, the error says which protocol the bytes seem to belong to.
 Result<bool> ParseMagic(std::string_view in);
 
-enum class Purpose : std::uint8_t { kLink = 1, kChannel };
+enum class Purpose : std::uint8_t { kLink = 1, kChannel, kSide };
+
+// The part of a hello that concerns side connections. It is sent only if `sides` is not 0.
+struct Spread {
+  std::uint64_t link = 0;  // a number for the link that is unique in the dialler's process
+  // The number of side connections that the sender offers. The dialler of a side connection sends
+  // the position of that connection instead, counted from 1.
+  std::uint8_t sides = 0;
+};
 
 struct Hello {
   std::uint32_t version_min = kOldestVersion;
@@ -73,11 +82,12 @@ struct Hello {
   bool has_secret = false;
   std::array<char, 32> nonce = {};
   PeerIdentity sender;
+  Spread spread = {};
 };
 
 std::string EncodeHello(const Hello& hello);
 // Returns kNotSupported if the sender has no version in common with this build. Bytes after the
-// address are ignored, so that later versions can add fields.
+// known fields are ignored, so that later versions can add fields.
 Result<Hello> DecodeHello(std::string_view payload);
 
 // Checks that a hello can carry `identity`.

@@ -30,6 +30,17 @@ TEST(PeerWireTest, EveryFlippedBitIsDetectedAndEveryPrefixIsIncomplete) {
   }
 }
 
+TEST(PeerWireTest, ASideConnectionMustNameItsLinkAndPosition) {
+  Hello side{.purpose = Purpose::kSide, .sender = kExampleHello.sender};
+  const std::string unnamed = EncodeHello(side);
+  side.spread = {.link = 7, .sides = 2};
+  const std::string named = EncodeHello(side);
+  EXPECT_EQ(named, unnamed + std::string("\1\7\0\0\0\0\0\0\0\2", 10));
+  EXPECT_EQ(EncodeHello(*DecodeHello(named + "a later field")), named);
+  for (std::size_t size = unnamed.size(); size < named.size(); ++size)
+    EXPECT_FALSE(DecodeHello(named.substr(0, size)).ok()) << size;
+}
+
 TEST(PeerWireTest, AHelloMayGrowButNotShrink) {
   Hello newer = kExampleHello;
   newer.version_max = kProtocolVersion + 1;

@@ -42,13 +42,22 @@ PeerIdentity RootLoop::Self() const {
           context_.version};
 }
 
+// The number of reactors follows the processors. A small node gains more from the larger batches of
+// a single connection.
+std::uint8_t RootLoop::SidesOffered() const {
+  const std::uint64_t reactors = context_.service.settings.reactors;
+  if (reactors < 2 || context_.version < kSideConnectionsVersion) return 0;
+  return static_cast<std::uint8_t>(std::min<std::uint64_t>(reactors, FlowHandler::kReadersMax - 1));
+}
+
 Status RootLoop::Open(std::vector<std::unique_ptr<net::Listener>> listeners,
                       const AppliedState& applied) {
   service::Service& service = context_.service;
   context_.shared.loop.diverged = identity_.get().diverged;
-  ASSIGN_OR_RETURN(transport_, Transport::Start(context_.network, std::move(listeners), Self(),
-                                                security_, service.environment.Seed(),
-                                                service.logger, *this, {&shared_links_}));
+  ASSIGN_OR_RETURN(transport_,
+                   Transport::Start(context_.network, std::move(listeners), Self(), security_,
+                                    service.environment.Seed(), service.logger, *this,
+                                    {&shared_links_, SidesOffered()}));
   peers_.emplace(context_, *transport_);
   context_.shared.loop_inbox.SetWake([this] { transport_->Wake(); });
   shared_links_.SetSelf(Self());

@@ -87,6 +87,8 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
   void Describe(ClusterStatus& status) const override;
 
   PeerIdentity Self() const;
+  // Returns the number of side connections that this node offers for each link.
+  std::uint8_t SidesOffered() const;
   Status OpenGroup(const AppliedState& applied);
   Status JoinCluster(ClusterId cluster);
   // Joins the cluster of a linked peer, if this node has none and MayJoinWith allows it.

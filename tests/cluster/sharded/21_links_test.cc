@@ -57,5 +57,24 @@ void ExpectServiceWhileTheRootHangs(ShardedCluster& sim) {
 
 SHARDED_TEST(LinksTest, AHungSyncOfTheRootStopsNoShard) { ExpectServiceWhileTheRootHangs(*this); }
 
+SHARDED_TEST(LinksTest, AHungSyncOfTheRootStopsNoSideConnection) {
+  settings.reactors = 3;
+  ExpectServiceWhileTheRootHangs(*this);
+}
+
+SHARDED_TEST(LinksTest, NodesOfDifferentSizesShardAndRestartUnderLoad) {
+  settings.reactors = 4;
+  Form(3);
+  SteadyLoad load(*this, {0});
+  Shard();
+  AwaitBalanced();
+  for (const int i : {1, 2}) {
+    node(i).settings.reactors = static_cast<std::uint64_t>(i);
+    Restart(i);
+    AwaitSettled();
+  }
+  load.Finish();
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

@@ -22,6 +22,13 @@ std::string HeadOfFrame(const ShardFrame& frame) {
                 frame.bytes.size());
 }
 
+// The shards use the side connections if there are any, and leave the first one to the nodes.
+const std::shared_ptr<FlowSender>& SenderOf(const FlowHandler::Senders& senders,
+                                            ShardNumber shard) {
+  const std::size_t sides = senders.size() - 1;
+  return senders[shard == 0 || sides == 0 ? 0 : 1 + shard % sides];
+}
+
 }  // namespace
 
 void SharedLinks::Attach(ShardFrame::To to, Receiver receiver) {
@@ -90,7 +97,7 @@ bool SharedLinks::Send(NodeId to, Priority priority, const ShardFrame& frame,
   MutexLock lock(stripe.mu);
   const auto link = stripe.links.find(to);
   if (link == stripe.links.end()) return false;
-  const std::shared_ptr<FlowSender>& sender = link->second.front();
+  const std::shared_ptr<FlowSender>& sender = SenderOf(link->second, frame.shard);
   if (!sender->Send(std::move(message))) return false;
   if (std::ranges::count(stripe.unflushed, sender) == 0) {
     stripe.unflushed.push_back(sender);
@@ -129,7 +136,7 @@ std::size_t SharedLinks::Queued(NodeId node, ShardNumber shard) const {
   const Stripe& stripe = stripes_[shard % kStripes];
   MutexLock lock(stripe.mu);
   const auto link = stripe.links.find(node);
-  return link != stripe.links.end() ? link->second.front()->Queued(shard) : 0;
+  return link != stripe.links.end() ? SenderOf(link->second, shard)->Queued(shard) : 0;
 }
 
 }  // namespace beachdb::cluster

@@ -83,6 +83,17 @@ TEST_F(SharedLinksTest, AShardIsAFlowInWhichTheFramesBetweenReplicasYield) {
   EXPECT_EQ(sender->flushes, 1);
 }
 
+TEST_F(SharedLinksTest, TheShardsAreSpreadOverTheSideConnections) {
+  const auto even = std::make_shared<RecordingSender>(), odd = std::make_shared<RecordingSender>();
+  links.OnLinkUp(peer, {sender, even, odd});
+  for (const ShardNumber shard : {4, 5, 6, 7, 4}) ASSERT_TRUE(SendTo(shard));
+  ASSERT_TRUE(links.Send(kPeer, Priority::kUrgent, {.to = To::kNode}));
+  EXPECT_EQ(sender->messages.size(), 1u);
+  EXPECT_EQ(even->messages.size(), 3u);
+  EXPECT_EQ(odd->messages.size(), 2u);
+  EXPECT_EQ(links.Queued(kPeer, 4), 2u);
+}
+
 TEST_F(SharedLinksTest, FramesAreLostWithTheirLinkAndEachReceiverHearsOfIt) {
   std::vector<std::string> events;
   links.AttachReplica(2, 1, RecordIn(events));
