@@ -330,6 +330,8 @@ inline constexpr FailpointInfo kFailpoints[] = {
      "the file SHARDS that a start has read is durable before any replica is removed"},
     {"continued_mark_sync", FailpointKind::kSync, "server/raft_store/log_file_writer.cc",
      "a Raft log file durably names its successor, so a missing newest file is noticed"},
+    {"node_log_restore_sync", FailpointKind::kSync, "server/raft_store/node_log_recovery.cc",
+     "the records that a node log has restored are durable before their file stops naming it"},
     {"marker_create_sync", FailpointKind::kSync, "server/raft_store/missing_files.cc",
      "a marker is durable before the change that it explains"},
     {"marker_remove_sync", FailpointKind::kSync, "server/raft_store/missing_files.cc",

@@ -102,8 +102,8 @@ Status LogFileWriter::Put(std::string_view bytes, const std::function<void()>& b
 }
 
 Status LogFileWriter::Sync() {
-  if (buffer_.empty()) return OkStatus();
-  RETURN_IF_ERROR(file_->WriteAt(written_, buffer_));
+  if (!std::exchange(has_shared_bytes_, false) && buffer_.empty()) return OkStatus();
+  if (!buffer_.empty()) RETURN_IF_ERROR(file_->WriteAt(written_, buffer_));
   // FAILPOINT: raft_log_sync
   RETURN_IF_ERROR(SyncStep("raft_log_sync", [&] { return file_->Sync(); }));
   written_ += buffer_.size();
@@ -125,6 +125,20 @@ Status LogFileWriter::MarkContinued() {
   RETURN_IF_ERROR(Mark(RaftRecordType::kContinuedMark));
   // FAILPOINT: continued_mark_sync
   return SyncStep("continued_mark_sync", [&] { return file_->Sync(); });
+}
+
+Status LogFileWriter::NameNodeLog(std::uint64_t id) {
+  names_node_log_ = id != 0;
+  return WriteNodeLogMark(*file_, tail_.header, id);
+}
+
+Status LogFileWriter::Share(NodeLog::Writer& node_log) {
+  RETURN_IF_ERROR(file_->WriteAt(written_, buffer_));
+  node_log.Write({tail_.header.group.group, tail_.header.salt, written_, buffer_});
+  has_shared_bytes_ = true;
+  written_ += buffer_.size();
+  buffer_.clear();
+  return OkStatus();
 }
 
 }  // namespace beachdb::cluster

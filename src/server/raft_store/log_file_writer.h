@@ -12,6 +12,7 @@
 #include "io/file_system.h"
 #include "raft_store/log_layout.h"
 #include "raft_store/log_replay.h"
+#include "raft_store/node_log.h"
 
 namespace beachdb::cluster {
 
@@ -37,12 +38,20 @@ class LogFileWriter {
   // full, it is written and synced, and `between_pieces` is called. REQUIRES: the record fits.
   Status Add(RaftRecord& record, std::string_view payload,
              const std::function<void()>& between_pieces);
-  // Writes and syncs the buffered bytes, if there are any.
+  // Writes the buffered bytes, and syncs the file if it has changed.
   Status Sync();
   // Writes a mark after the last record, without a sync. REQUIRES: all records are synced.
   Status Mark(RaftRecordType type);
   // Ends the file durably with the mark which says that another file follows.
   Status MarkContinued();
+
+  // The next four functions make records durable in a node log.
+  bool names_node_log() const { return names_node_log_; }
+  // Takes effect with the next Sync. REQUIRES: `id` is 0 only if the file is synced.
+  Status NameNodeLog(std::uint64_t id);
+  // Writes the buffered bytes to the file, without a sync, and to the node log.
+  Status Share(NodeLog::Writer& node_log);
+  void NoteSharedAreDurable() { tail_.synced = tail_.end; }
 
  private:
   Status Put(std::string_view bytes, const std::function<void()>& between_pieces);
@@ -52,6 +61,8 @@ class LogFileWriter {
   LogTail tail_;
   std::uint64_t written_;  // the offset of buffer_
   std::string buffer_;
+  bool names_node_log_ = false;
+  bool has_shared_bytes_ = false;  // They are written, but not synced.
 };
 
 }  // namespace beachdb::cluster

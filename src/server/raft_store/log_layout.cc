@@ -98,7 +98,7 @@ std::optional<RaftRecord> LoadRaftRecord(const char* bytes, const RaftFileHeader
                           .unsynced = LoadFixed32(bytes + 48),
                           .type = static_cast<RaftRecordType>(bytes[52]),
                           .generation = LoadFixed32(bytes + 52) >> 8};
-  if (record.type < RaftRecordType::kData || record.type > RaftRecordType::kContinuedMark ||
+  if (record.type < RaftRecordType::kData || record.type > RaftRecordType::kNodeLogMark ||
       record.length > kMaxRaftPayload || record.unsynced > offset - kRaftFileHeaderSize) {
     return std::nullopt;
   }

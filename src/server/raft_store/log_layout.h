@@ -77,6 +77,9 @@ enum class RaftRecordType : std::uint8_t {
   kMembers = 2,
   kSyncedMark = 3,
   kContinuedMark = 4,  // also proves that the next file was durable
+  // This mark is stored at the end of the file instead, and proves nothing. Its index is the ID of
+  // the node log that may have records which the file lacks, or 0 (see node_log.h).
+  kNodeLogMark = 5,
 };
 
 struct RaftRecord {

@@ -118,7 +118,7 @@ Status CheckLogTail(LogFileReader& reader, const std::string& directory, Replaye
     if (!found) return OkStatus();
     offset = *found;
     ASSIGN_OR_RETURN(const std::optional<RaftRecord> record, reader.RecordAt(offset));
-    if (!record) continue;
+    if (!record || record->type == RaftRecordType::kNodeLogMark) continue;
     if (record->type == RaftRecordType::kContinuedMark)
       return MissingLogFile(directory, tail.header.number + 1, tail.header.number);
     tail.synced = std::max(tail.synced, offset - record->unsynced);

@@ -40,9 +40,16 @@ RaftLog::RaftLog(Environment& environment, std::string directory, GroupId group,
       spares_(environment, directory_, options.file_bytes) {}
 
 RaftLog::~RaftLog() {
+  // After an error, the log is exactly as a crash would leave it.
+  if (intact_) static_cast<void>(Close());
+}
+
+Status RaftLog::Close() {
+  RETURN_IF_ERROR(SyncFile());
+  if (writer_->names_node_log()) RETURN_IF_ERROR(writer_->NameNodeLog(0));
   // The mark lets the next Open report damage to the last write instead of taking it for a torn
-  // write. If it cannot be written, the log is exactly as a crash would leave it.
-  if (intact_) static_cast<void>(writer_->Mark(RaftRecordType::kSyncedMark));
+  // write.
+  return writer_->Mark(RaftRecordType::kSyncedMark);
 }
 
 Status RaftLog::Recover() {
@@ -52,6 +59,7 @@ Status RaftLog::Recover() {
   // FAILPOINT: raft_recover_directory_sync
   RETURN_IF_ERROR(
       SyncStep("raft_recover_directory_sync", [&] { return fs.SyncDirectory(directory_); }));
+  RETURN_IF_ERROR(RestoreFromNodeLog(fs, directory_));
   ASSIGN_OR_RETURN(ReplayedLog log, ReplayRaftLog(fs, directory_, group_, options_.applied_index));
   RETURN_IF_ERROR(spares_.Load());
   if (log.outline.files().empty()) {
@@ -130,7 +138,7 @@ Status RaftLog::ReserveFile(std::uint64_t bytes) {
 
 void RaftLog::Append(LogEntry entry, std::uint64_t commit) {
   CHECK(base().index < entry.index && entry.index <= last_index() + 1);
-  CHECK(entry.payload->size() <= kMaxRaftPayload);
+  CHECK(entry.payload->size() <= kMaxRaftPayload && !has_begun_sync_);
   while (!unsynced_.empty() && unsynced_.back().entry.index >= entry.index) {
     unsynced_bytes_ -= RaftRecordSize(unsynced_.back().entry.payload->size());
     unsynced_.pop_back();
@@ -143,10 +151,48 @@ void RaftLog::Append(LogEntry entry, std::uint64_t commit) {
 
 Status RaftLog::Sync(const std::function<void()>& between_pieces) {
   if (unsynced_.empty()) return OkStatus();
-  intact_ = false;
-  RETURN_IF_ERROR(WriteUnsynced(between_pieces));
-  intact_ = true;
+  if (is_durable_in_node_log()) {
+    writer_->NoteSharedAreDurable();
+  } else {
+    intact_ = false;
+    if (!has_begun_sync_) RETURN_IF_ERROR(WriteUnsynced(between_pieces));
+    RETURN_IF_ERROR(SyncFile());
+  }
+  has_begun_sync_ = false;
   CacheSynced();
+  return OkStatus();
+}
+
+Status RaftLog::SyncFile() {
+  intact_ = false;
+  RETURN_IF_ERROR(writer_->Sync());
+  intact_ = true;
+  if (node_log_) node_log_->NoteFileSynced();
+  return OkStatus();
+}
+
+void RaftLog::UseNodeLog(NodeLog& node_log, std::function<void()> wake) {
+  node_log_.emplace(node_log, std::move(wake));
+}
+
+Status RaftLog::BeginSync() {
+  const LogTail& tail = writer_->tail();
+  const bool is_one_write = unsynced_bytes_ <= options_.piece_bytes &&
+                            tail.size == tail.header.size &&
+                            tail.end + unsynced_bytes_ + kRaftRecordHeaderSize <=
+                                std::min(tail.size, options_.file_bytes);
+  if (!node_log_ || unsynced_.empty() || !is_one_write || is_file_overdue() ||
+      !node_log_->MayWrite(unsynced_bytes_))
+    return OkStatus();
+  intact_ = false;
+  if (writer_->names_node_log()) {
+    RETURN_IF_ERROR(WriteUnsynced([] {}));
+    RETURN_IF_ERROR(writer_->Share(*node_log_));
+    has_begun_sync_ = true;
+  } else {
+    RETURN_IF_ERROR(writer_->NameNodeLog(node_log_->log_id()));
+  }
+  intact_ = true;
   return OkStatus();
 }
 
@@ -165,7 +211,7 @@ Status RaftLog::WriteUnsynced(const std::function<void()>& between_pieces) {
     outline_.AddRecord(record, previous_checksum);
     reserved_bytes_ -= std::min(reserved_bytes_, bytes);
   }
-  return writer_->Sync();
+  return OkStatus();
 }
 
 Status RaftLog::MakeSpaceFor(std::uint64_t bytes, const std::function<void()>& between_pieces) {

@@ -30,6 +30,7 @@
 #include "raft_store/log_file_writer.h"
 #include "raft_store/log_layout.h"
 #include "raft_store/log_outline.h"
+#include "raft_store/node_log.h"
 #include "raft_store/spare_files.h"
 #include "server_base/ids.h"
 
@@ -79,6 +80,20 @@ class RaftLog {
   // the log, but must not change it.
   Status Sync(const std::function<void()>& between_pieces = [] {});
 
+  // Lets the log share its syncs with the other replicas of its node. `wake` announces a change of
+  // awaits_node_log() or is_file_overdue(). The node log must outlive this one.
+  void UseNodeLog(NodeLog& node_log, std::function<void()> wake);
+  // Passes the buffered entries to the node log if that can take them, and does not block. Sync
+  // must be the next call that changes this log.
+  Status BeginSync();
+  bool awaits_node_log() const { return NodeLogStateIs(NodeLog::Writer::State::kPending); }
+  // Returns whether the node log has made the buffered entries durable, so that Sync needs no I/O.
+  bool is_durable_in_node_log() const { return NodeLogStateIs(NodeLog::Writer::State::kDurable); }
+  // Returns whether the node log waits for a call of SyncFile.
+  bool is_file_overdue() const { return node_log_ && node_log_->is_overdue(); }
+  // Makes the durable entries independent of the node log.
+  Status SyncFile();
+
   // Returns an entry, whether it is synced or not. REQUIRES: base().index < index <= last_index().
   Result<LogEntry> Read(std::uint64_t index);
 
@@ -113,7 +128,13 @@ class RaftLog {
   Status Rotate();
   // Starts the next file unless a record of `bytes` belongs in the current one.
   Status MakeSpaceFor(std::uint64_t bytes, const std::function<void()>& between_pieces);
+  // Passes the buffered entries to the writer.
   Status WriteUnsynced(const std::function<void()>& between_pieces);
+  bool NodeLogStateIs(NodeLog::Writer::State state) const {
+    return has_begun_sync_ && node_log_->state() == state;
+  }
+  // Leaves the files as a clean stop does.
+  Status Close();
   // Moves the buffered entries, which are now durable, to the cache.
   void CacheSynced();
   void TrimCache();
@@ -128,6 +149,8 @@ class RaftLog {
   std::unique_ptr<LogFileWriter> writer_;
   std::optional<LogFileReader> reader_;  // the file that Read used last
   bool intact_ = false;                  // The log is open, and no write has failed.
+  std::optional<NodeLog::Writer> node_log_;
+  bool has_begun_sync_ = false;  // The file and the node log have the buffered entries.
 
   std::vector<Unsynced> unsynced_;    // consecutive entries, which hide those of outline_
   std::uint64_t unsynced_bytes_ = 0;  // the size of their records

@@ -44,15 +44,44 @@ struct Model {
   }
 };
 
+// Says whether the log shares its syncs with that of a second replica.
+enum class Syncs : std::uint8_t { kOwn, kShared };
+
 struct Store {
-  std::unique_ptr<RaftLog> log;
-  std::unique_ptr<VoteFile> votes;
+  void Close() {
+    log.reset();
+    votes.reset();
+    neighbor.reset();
+    node_log.reset();
+  }
+
+  Syncs syncs = Syncs::kOwn;
+  std::unique_ptr<NodeLog> node_log = {};
+  std::unique_ptr<RaftLog> neighbor = {};
+  std::unique_ptr<RaftLog> log = {};
+  std::unique_ptr<VoteFile> votes = {};
 
   Status Open(Environment& world) {
-    *this = {};
+    Close();
     ASSIGN_OR_RETURN(log, RaftLog::Open(world, "/raft", {7, 1}, kOptions));
     ASSIGN_OR_RETURN(votes, VoteFile::Open(world.file_system(), "/raft", {7, 1}));
-    return OkStatus();
+    if (syncs == Syncs::kOwn) return OkStatus();
+    ASSIGN_OR_RETURN(neighbor, RaftLog::Open(world, "/neighbor", {7, 2}, kOptions));
+    node_log = std::make_unique<NodeLog>(world, Logger([](LogLevel, std::string_view) {}),
+                                         NodeLogOptions{"/", 7, 1024, [] {}});
+    log->UseNodeLog(*node_log, [] {});
+    neighbor->UseNodeLog(*node_log, [] {});
+    return RemoveOtherNodeLogs(world.file_system(), "/", node_log->id());
+  }
+
+  // Lets the node log commit the buffered entries together with one of the neighbor.
+  Status Share() const {
+    const auto payload = std::make_shared<const std::string>(100, 'n');
+    neighbor->Append({neighbor->last_index() + 1, 1, EntryKind::kData, payload}, 0);
+    RETURN_IF_ERROR(neighbor->BeginSync());
+    RETURN_IF_ERROR(log->BeginSync());
+    node_log->Commit();
+    return neighbor->Sync();
   }
 
   bool Matches(const Model& model) const {
@@ -101,23 +130,28 @@ struct Period {
 
 class Round {
  public:
-  Round(const DiskImage& image, std::vector<Model> allowed, Random& random)
-      : random_(random), disk_(image), periods_{{0, std::move(allowed)}} {}
+  Round(const DiskImage& image, std::vector<Model> allowed, Random& random, Syncs syncs)
+      : random_(random),
+        disk_(image),
+        // Each process needs another ID for its node log.
+        world_(faults_, syncs == Syncs::kShared ? random.Next() : 1),
+        store_{syncs},
+        periods_{{0, std::move(allowed)}} {}
 
   Status Run(int operations) {
     RETURN_IF_ERROR(Reopen());
     for (int i = 0; i < operations; ++i) {
-      if (random_.OneIn(4)) InjectFault();
+      if (random_.OneIn(shares() ? 12 : 4)) InjectFault();
       const bool done = Operate().ok();
       const bool injected = faults_.FaultCount() > faults_seen_;
       faults_seen_ = faults_.FaultCount();
       if (!done && !injected) return Error(Code::kIoError, "an operation failed without a fault");
-      if (!done) store_ = {};
+      if (!done) store_.Close();
       faults_.Heal();
       if (!done || random_.OneIn(12)) RETURN_IF_ERROR(Reopen());
       if (!store_.Matches(live_)) return Error(Code::kCorruption, "the open log is wrong");
     }
-    store_ = {};
+    store_.Close();
     return OkStatus();
   }
 
@@ -135,7 +169,7 @@ class Round {
       const DiskImage cut = history.Cut(policy, random_.Next());
       SimDisk after(cut);
       TestWorld world(after);
-      RETURN_IF_ERROR(Store()
+      RETURN_IF_ERROR(Store{store_.syncs}
                           .Recover(world, periods_[period].allowed)
                           .WithContext(fmt::format("cut {} at {}: ", policy.ToString(), event)));
       if (event != chosen) continue;
@@ -146,6 +180,7 @@ class Round {
   }
 
  private:
+  bool shares() const { return store_.syncs == Syncs::kShared; }
   void Allow(std::vector<Model> models) {
     periods_.push_back({disk_.event_count(), std::move(models)});
   }
@@ -190,7 +225,7 @@ class Round {
       ++term_;
     }
     for (std::uint64_t count = 1 + random_.Uniform(4); count > 0; --count, ++index) {
-      const std::size_t size = random_.Uniform(random_.OneIn(12) ? 3000 : 500);
+      const std::size_t size = random_.Uniform(random_.OneIn(12) ? 3000 : shares() ? 80 : 500);
       const LogEntry entry{
           index, term_, random_.OneIn(4) ? EntryKind::kMembers : EntryKind::kData,
           std::make_shared<const std::string>(size, static_cast<char>(random_.Next()))};
@@ -209,6 +244,7 @@ class Round {
       models.back().Append(entry, commit);
     }
     Allow(std::move(models));
+    if (shares()) RETURN_IF_ERROR(store_.Share());
     bool readable = true;
     RETURN_IF_ERROR(store_.log->Sync([&] { readable = readable && store_.Matches(live_); }));
     if (!readable) return Error(Code::kCorruption, "the log is wrong between two pieces");
@@ -251,7 +287,7 @@ class Round {
   Random& random_;
   SimDisk disk_;
   FaultFileSystem faults_{disk_};
-  TestWorld world_{faults_};
+  TestWorld world_;
   Store store_;
   std::vector<Period> periods_;
   Model durable_;
@@ -261,13 +297,13 @@ class Round {
   std::uint64_t faults_seen_ = 0;
 };
 
-Status RunRounds(std::uint64_t seed, int rounds) {
+Status RunRounds(std::uint64_t seed, int rounds, Syncs syncs = Syncs::kOwn) {
   Random random(seed);
   DiskImage image;
   std::vector<Model> allowed(1);
   for (int i = 0; i < rounds; ++i) {
-    Round round(image, allowed, random);
-    RETURN_IF_ERROR(round.Run(25));
+    Round round(image, allowed, random, syncs);
+    RETURN_IF_ERROR(round.Run(syncs == Syncs::kShared ? 60 : 25));
     RETURN_IF_ERROR(round.CutEverywhere(image, allowed));
   }
   return OkStatus();
@@ -277,8 +313,10 @@ TEST(RaftLogModelTest, EveryPowerCutLeavesWhatWasSynced) {
   const std::uint64_t first = SeedFromEnvironment(1);
   const char* seeds = std::getenv("BEACHDB_RAFT_SEEDS");
   const std::uint64_t count = seeds == nullptr ? 1 : std::strtoull(seeds, nullptr, 10);
-  for (std::uint64_t seed = first; seed < first + count; ++seed)
-    ASSERT_EQ(RunRounds(seed, 3).ToString(), "ok") << "replay with BEACHDB_SEED=" << seed;
+  for (std::uint64_t seed = first; seed < first + count; ++seed) {
+    for (const Syncs syncs : {Syncs::kOwn, Syncs::kShared})
+      ASSERT_EQ(RunRounds(seed, 3, syncs).ToString(), "ok") << "replay with BEACHDB_SEED=" << seed;
+  }
 }
 
 // Returns the seed at which the search for a violation starts. Some syncs are needed only in rare
@@ -291,11 +329,13 @@ std::uint64_t FirstSeedFor(std::string_view sync) {
 
 TEST(RaftLogModelTest, SkippingAnySyncIsNoticed) {
   for (const FailpointInfo& info : kFailpoints) {
-    if (info.kind != FailpointKind::kSync || !info.name.starts_with("raft_")) continue;
+    const bool shares = info.name.starts_with("node_log_");
+    if (info.kind != FailpointKind::kSync || !(shares || info.name.starts_with("raft_"))) continue;
     ASSERT_TRUE(ArmFailpoint(info.name, {.action = FailpointAction::kSkip}).ok());
     Status outcome;
     std::uint64_t seed = FirstSeedFor(info.name) - 1;
-    while (outcome.ok() && seed < 60) outcome = RunRounds(++seed, 1);
+    while (outcome.ok() && seed < 60)
+      outcome = RunRounds(++seed, 1, shares ? Syncs::kShared : Syncs::kOwn);
     DisarmFailpoints();
     EXPECT_FALSE(outcome.ok()) << info.name << " can be skipped: give it a test, or remove it";
     std::puts(fmt::format("{}, seed {}: {}", info.name, seed, outcome.ToString()).c_str());

@@ -15,8 +15,10 @@
 #include "raft_store/log_file_reader.h"
 #include "raft_store/log_replay.h"
 #include "raft_store/member_directory.h"
+#include "raft_store/node_log_recovery.h"
 #include "raft_store/raft_files.h"
 #include "raft_store/vote_file.h"
+#include "server_base/codec.h"
 #include "server_base/ids.h"
 
 namespace beachdb::tools {
@@ -77,6 +79,7 @@ class RaftDumper {
     ASSIGN_OR_RETURN(auto reader, cluster::LogFileReader::Open(fs_, path));
     const cluster::RaftFileHeader& header = reader.header();
     if (!group_) group_ = header.group;
+    node_log_ = 0;
     out_(DumpLine("header")
              .Text("cluster", cluster::IdText(header.group.cluster))
              .Number("group", header.group.group)
@@ -89,10 +92,18 @@ class RaftDumper {
     for (std::uint64_t end = cluster::kRaftFileHeaderSize;;) {
       ASSIGN_OR_RETURN(const std::optional<std::uint64_t> offset, reader.FindRecord(end));
       if (!offset) return OkStatus();
-      if (*offset > end)
-        out_(DumpLine("invalid").Number("offset", end).Number("bytes", *offset - end));
       ASSIGN_OR_RETURN(const auto record, reader.RecordAt(*offset));
       if (!record) return Error(Code::kBusy, path + " changed while it was read; stop the node");
+      if (record->type == cluster::RaftRecordType::kNodeLogMark) {
+        node_log_ = record->index;
+        out_(DumpLine("mark")
+                 .Number("offset", *offset)
+                 .Text("type", "node_log")
+                 .Text("id", node_log_ != 0 ? cluster::IdText(node_log_) : "none"));
+        return OkStatus();
+      }
+      if (*offset > end)
+        out_(DumpLine("invalid").Number("offset", end).Number("bytes", *offset - end));
       RETURN_IF_ERROR(DumpRecord(reader, *offset, *record, checksum));
       checksum = record->checksum;
       end = *offset + cluster::RaftRecordSize(record->length);
@@ -121,9 +132,22 @@ class RaftDumper {
              .Number("bytes", record.length)
              .Text("checksum", valid ? "ok" : "mismatch"));
     if (valid) {
-      Report((members ? DumpMembers(payload) : DumpData(payload))
+      const bool is_node_log = reader.header().group.group == cluster::kNodeLogGroup;
+      Report((is_node_log ? DumpWrite(payload)
+              : members   ? DumpMembers(payload)
+                          : DumpData(payload))
                  .WithContext(fmt::format("{} at offset {}: ", reader.path(), offset)));
     }
+    return OkStatus();
+  }
+
+  Status DumpWrite(std::string_view payload) {
+    const auto write = cluster::Decode<cluster::SharedWrite>(payload);
+    if (!write) return Error(Code::kCorruption, "the entry of the node log is malformed");
+    out_(DumpLine::PartOf("write")
+             .Number("shard", write->shard)
+             .Number("offset", write->offset)
+             .Number("bytes", write->bytes.size()));
     return OkStatus();
   }
 
@@ -229,7 +253,12 @@ class RaftDumper {
   // Prints what the node would recover, by the rules that the node itself applies.
   Status DumpOutcome() {
     if (!group_) return OkStatus();  // No header is readable, which has been reported.
-    ASSIGN_OR_RETURN(const auto log, cluster::ReplayRaftLog(fs_, directory_, *group_));
+    const std::string caveat =
+        node_log_ == 0 ? ""
+                       : fmt::format("unless the node restores the records from its node log {}: ",
+                                     cluster::IdText(node_log_));
+    ASSIGN_OR_RETURN(const auto log,
+                     cluster::ReplayRaftLog(fs_, directory_, *group_).WithContext(caveat));
     if (log.outline.files().empty()) return OkStatus();
     out_(DumpLine("log")
              .Number("base_index", log.outline.base().index)
@@ -244,6 +273,7 @@ class RaftDumper {
   const std::string directory_;
   const DumpSink& out_;
   std::optional<cluster::GroupId> group_;
+  std::uint64_t node_log_ = 0;  // the one that the latest file names
   std::uint64_t records_ = 0;
   std::uint64_t problems_ = 0;
   std::string last_problem_;
