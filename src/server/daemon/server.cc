@@ -425,8 +425,9 @@ service::PipelineQueue* Server::QueueOf(const service::Pipeline& pipeline) {
 void Server::SubmitAll(std::vector<service::PipelineRef>& pipelines) {
   for (auto first = pipelines.begin(); first != pipelines.end();) {
     service::PipelineQueue* const queue = QueueOf(**first);
-    const auto last = std::find_if(
-        first, pipelines.end(), [&](const auto& pipeline) { return QueueOf(*pipeline) != queue; });
+    const auto has_queue = [&](const auto& pipeline) { return QueueOf(*pipeline) == queue; };
+    // Each queue gets all of its pipelines at once, so that a shard commits them together.
+    const auto last = std::stable_partition(first, pipelines.end(), has_queue);
     queue->Add({std::exchange(first, last), last});
   }
   pipelines.clear();

@@ -1,9 +1,11 @@
 #include "routing/shard_parts.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
 #include "service/errors.h"
+#include "service/notify/tracking.h"
 #include "service/session/session.h"
 
 namespace beachdb::service {
@@ -15,6 +17,19 @@ bool CanReadLocally(const Pipeline& pipeline, const ShardRoute& route, DispatchC
          !MayMissBarrier(pipeline, *route.readable) &&
          (pipeline.routing.served_by == 0 ||
           pipeline.routing.served_by == context.loop.Self(context.service));
+}
+
+// The observer keeps the watches and the waits, which must outlive a leadership. It also holds a
+// reply back until the node has queued the write's invalidations.
+bool CanWriteLocally(const Pipeline& pipeline, const ShardRoute& route, DispatchContext& context) {
+  const Service& service = context.service;
+  // A replica whose disk hangs does not notice that it has been replaced.
+  if (route.leader != context.loop.Self(service)) return false;
+  return pipeline.route == Route::kWrite && route.readable != nullptr && route.readable->leads &&
+         route.readable->log.Available().ok() && !service.tracking->IsInUse() &&
+         !pipeline.WaitMsAt(pipeline.next) &&
+         std::ranges::none_of(pipeline.commands(),
+                              [](const Command& command) { return command.watch != nullptr; });
 }
 
 }  // namespace
@@ -33,6 +48,11 @@ PipelineRef NewPartOf(const Pipeline& parent, const DispatchContext& context) {
 
 Part PartOnShard(DispatchContext& context, PipelineRef pipeline, const ShardRoute& route) {
   pipeline->evaluation = {};  // An earlier part may have run on another shard.
+  pipeline->routing.is_direct = CanWriteLocally(*pipeline, route, context);
+  if (pipeline->routing.is_direct) {
+    pipeline->SetShard(route.readable);
+    return {context, std::move(pipeline), Part::Target::kLeader};
+  }
   const bool is_local = CanReadLocally(*pipeline, route, context);
   pipeline->SetShard(is_local ? route.readable : route.observer);
   if (is_local) pipeline->routing.served_by = context.loop.Self(context.service);

@@ -225,6 +225,8 @@ class Pipeline {
     // For a read on an observer, the node that should answer it, or 0 for any. When the read
     // completes, it names the node that has answered.
     std::uint64_t served_by = 0;
+    // The write has bypassed the observer, so a replica that does not lead returns it.
+    bool is_direct = false;
     std::shared_ptr<const PolledKeyCounts> key_counts;  // for INFO (see key_count_poll.h), or null
   } routing;
 

@@ -73,7 +73,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // The queue of the sequencer, or of the observer. It is set like `group`.
   PipelineQueue* queue = nullptr;
 
-  // The next seven fields concern a sharded cluster (see dispatch/router.h). The first two are set
+  // The next eight fields concern a sharded cluster (see dispatch/router.h). The first two are set
   // like `group`.
   // An observer has no database. Its queue takes all pipelines, and forwards them to a replica.
   bool is_observer = false;
@@ -84,6 +84,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // It is cleared before a seal, a deletion or a divergence. A read checks it after it has taken
   // its state, and returns to the router if it is false.
   std::atomic<bool> serves_reads{true};
+  std::atomic<bool> leads{false};      // The sequencer runs the writes that it gets.
   std::atomic<bool> may_purge{false};  // The sweeper may delete the keys of other shards.
   std::atomic<bool> is_purged{false};  // The database has no keys of other shards.
   RelaxedAtomic commands;  // A replica counts the commands that it runs, to report its load.

@@ -36,6 +36,24 @@ SHARDED_TEST(SlowReplicaTest, AFullDiskDelaysNoRead) {
   machine(slow).faults().LimitSpace(1ULL << 40);
 }
 
+// The hung replica still takes itself for the leader.
+SHARDED_TEST(SlowReplicaTest, WritesBypassALocalLeaderThatHasBeenReplaced) {
+  FormFixed();
+  const int hung = LeaderOf(6), other = FollowerOf(6);
+  const std::string increment = "INCR " + KeyIn(6, "counter");
+  ASSERT_EQ(Ask(hung, increment), "1");
+  machine(hung).StallDisk();
+  EXPECT_EQ(Ask(other, increment), "2");
+  const std::uint64_t old_term = ReportOf(hung, 6).value().term;
+  WaitUntil("the shard has a new leader", [&] {
+    const cluster::ReplicaReport report = ReportOf(other, 6).value();
+    return report.term > old_term && report.leader != 0;
+  });
+  Pass(kPromptMs);
+  EXPECT_EQ(Ask(hung, increment), "3");
+  machine(hung).ResumeDisk();
+}
+
 // Without a leader, a stale read goes to any member, which may not have created its replica yet.
 SHARDED_TEST(SlowReplicaTest, AReadIsAnsweredIfItArrivesBeforeTheReplicaExists) {
   FormFixed();

@@ -108,6 +108,7 @@ void ReplicatedSequencer::SetLeadership(Leadership leadership) {
   leadership_ = leadership;
   const std::uint64_t own_term = leadership.leader == context_.id ? leadership.term : 0;
   turns_.SetTerm(own_term);
+  shard_.leads = own_term != 0;
   receiver_.Reset(is_sealed_ ? 0 : own_term);
   watches_.NoteLeaderHasForgotten();
   TakeBackRunnable();
@@ -195,7 +196,8 @@ void ReplicatedSequencer::RefuseWaiting() const {
     service::PipelineRef pipeline = output_.waiting->Pop();
     if (pipeline->is_forwarded() || !pipeline->Take()) continue;
     const Error why = service::TryAgain("this node does not lead the shard");
-    for (; !pipeline->done(); pipeline->next = pipeline->After(pipeline->next))
+    for (; !pipeline->routing.is_direct && !pipeline->done();
+         pipeline->next = pipeline->After(pipeline->next))
       pipeline->Refuse(pipeline->next, why, pipeline->replies);
     output_.answered->push_back(std::move(pipeline));
   }

@@ -2,8 +2,8 @@
 // commands of this node's clients. On the leader they run in turns (see leader_turns.h), and a
 // follower forwards them (see forwarder.h). While there is no leader, the commands wait.
 //
-// In a sharded cluster, the clients write through observers. The sequencer of a shard's replica
-// then runs only forwards and the sweeper's commands, and that of the sealed root runs no commands.
+// In a sharded cluster, only observers forward writes. A shard's replica that does not lead returns
+// a client's commands to the router, and the sealed root runs no commands.
 //
 // Thread safety: none. One thread calls Step.
 #pragma once

@@ -37,10 +37,11 @@ bool MayMissBarrier(const Pipeline& pipeline, const Shard& replica);
 
 class Part {
  public:
-  // Says what Pipeline::shard is. Only a sharded cluster has the last three.
+  // Says what Pipeline::shard is. Only a sharded cluster has the last four.
   enum class Target : std::uint8_t {
     kOnlyShard,  // It has all data of the server.
     kReplica,    // It is a local replica, which returns the reads that it cannot serve.
+    kLeader,     // It is a local replica, which returns the writes if it no longer leads.
     kObserver,   // It sends writes to the leader, and reads to a replica.
     kNode,       // It is the root, and the commands touch no data.
   };

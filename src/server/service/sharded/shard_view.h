@@ -17,7 +17,7 @@ struct Shard;
 struct ShardRoute {
   cluster::ShardNumber number = 0;
   cluster::SlotRange slots;
-  // Takes all writes, and the reads that no local replica can serve. It has no database.
+  // Takes the commands that no local replica can serve. It has no database.
   std::shared_ptr<Shard> observer;
   // The local replica, or null if this node has none that is a voter.
   std::shared_ptr<Shard> replica = {};
