@@ -53,6 +53,8 @@ class Reactor {
   void Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream, Port port = Port::kMain);
   // Passes pipelines that a worker has run back to their connections. Leaves the vector empty.
   void OnComplete(std::vector<service::PipelineRef>& pipelines) EXCLUDES(mu_);
+  // Runs `task` later on the reactor's thread. The task must not block.
+  void Post(std::function<void()> task) EXCLUDES(mu_);
   // Runs `act` later on the reactor's thread, if the connection still exists then.
   void WithConnection(std::uint64_t connection, std::function<void(Connection&)> act);
   // Delivers published messages to the subscribers on this reactor. A large broadcast is spread
@@ -76,7 +78,6 @@ class Reactor {
     std::vector<std::function<void()>> tasks;
   };
 
-  void Post(std::function<void()> task) EXCLUDES(mu_);
   std::span<const net::Poller::Ready> Wait() EXCLUDES(mu_);
   // Sets asleep_ if `wants_to` is true and the inbox is empty, and returns its new value.
   bool FallAsleep(bool wants_to) EXCLUDES(mu_);

@@ -267,6 +267,11 @@ Status Server::StartSharding() {
           },
       .complete = std::bind_front(&Server::Complete, this),
       .wake_readers = std::bind_front(&Server::WakeReactors, this),
+      .reactors = reactors_.size(),
+      .run_on_reactor =
+          [this](std::size_t index, std::function<void()> task) {
+            reactors_[index]->Post(std::move(task));
+          },
       .on_fatal = context_.on_fatal,
       .on_applied = context_.on_applied};
   ASSIGN_OR_RETURN(context.addresses, AdvertisedAddresses(service_.settings));

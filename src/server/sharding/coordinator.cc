@@ -138,9 +138,8 @@ Status Coordinator::Start(std::optional<std::uint64_t> root_seal_index) {
   links_.Attach(cluster::ShardFrame::To::kNode, [this](LinkEvent event) {
     thread_.Post([&](Input& input) { input.for_node.push_back(std::move(event)); });
   });
-  links_.Attach(cluster::ShardFrame::To::kObserver, [this](LinkEvent event) {
-    thread_.Post([&](Input& input) { input.for_observers.push_back(std::move(event)); });
-  });
+  links_.Attach(cluster::ShardFrame::To::kObserver,
+                [this](LinkEvent event) { observers_->Post(std::move(event)); });
   RETURN_IF_ERROR(sleep_.emplace(context_, map_).Start());
   RETURN_IF_ERROR(keeper_.Start());
   return thread_.Start("beachd-shards", std::bind_front(&Coordinator::Iterate, this));
@@ -167,12 +166,10 @@ void Coordinator::NoteLocalChange() {
   thread_.Post([](Input& input) { input.has_local_change = true; });
 }
 
-// Most iterations only pass writes and digests through the observers, and skip the map.
 std::uint64_t Coordinator::Iterate(const Input& input) {
   now_ = context_.Now();
   const bool is_periodic = now_ >= periodic_at_;
   if (is_periodic) periodic_at_ = now_ + kReportInterval;
-  for (const LinkEvent& event : input.for_observers) observers_->OnEvent(event);
 
   const bool reports = is_periodic || input.has_local_change;
   if (reports || !input.for_node.empty()) {

@@ -1,6 +1,6 @@
 // The thread that connects the parts of a sharded node. It exchanges reports with the other nodes,
-// keeps the map, runs the observers, and publishes the router's view. It never waits for the disk,
-// and leaves all such work to the keeper.
+// keeps the map, updates the observers, and publishes the router's view. It never waits for the
+// disk, and leaves all such work to the keeper.
 //
 // Thread safety: one thread calls Start, Stop and the destructor. The other functions are
 // thread-safe, and do not block.
@@ -55,7 +55,6 @@ class Coordinator {
  private:
   struct Input {
     std::vector<cluster::LinkEvent> for_node;
-    std::vector<cluster::LinkEvent> for_observers;
     bool has_local_change = false;
   };
 

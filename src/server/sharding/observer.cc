@@ -70,6 +70,7 @@ void Observer::OnMessage(cluster::NodeId from, std::string_view bytes) {
     context_.service.logger.Warning("ignoring a malformed message from node " +
                                     cluster::IdText(from));
   } else if (const auto* digest = std::get_if<cluster::Digest>(&*message)) {
+    needs_step_ = needs_step_ || !subscription_.has_answer() || digest->sealed;
     if (!subscription_.OnDigest(from, *digest, bytes.size()) || !digest->sealed) return;
     const auto [index, lower, upper] = *digest->sealed;
     const cluster::ShardNumber number = route_.number;
@@ -114,11 +115,7 @@ void Observer::Update(const ShardMap& map, const LocalReplica* local) {
   const std::shared_ptr<service::Shard> replica = local != nullptr ? local->shard : nullptr;
   has_changed_ = std::exchange(route_.replica, replica) != replica || has_changed_;
   local_ = local != nullptr && local->is_usable() ? *local : LocalReplica();
-  if (route_.readable != nullptr && route_.readable != local_.shard) {
-    route_.readable = nullptr;
-    has_changed_ = true;
-    subscription_.SetSource(0);
-  }
+  if (route_.readable != nullptr && route_.readable != local_.shard) subscription_.SetSource(0);
   NoteMembers(map.FindShard(number));
 }
 
@@ -179,6 +176,13 @@ cluster::NodeId Observer::ChooseSource() {
   // Any replica may know of a seal, or of the last entries of a leader that has failed.
   if (local_.shard != nullptr) return context_.id;
   return IsLinkedVoter(subscription_.source()) ? subscription_.source() : AnyVoter();
+}
+
+void Observer::UpdateSource() {
+  const cluster::NodeId source = ChooseSource();
+  // By invariant 2, the routers must stop reading locally before another source sends a digest.
+  needs_step_ = route_.readable != nullptr && source != context_.id;
+  subscription_.SetSource(needs_step_ ? 0 : source);
 }
 
 cluster::NodeId Observer::ChooseReader(const service::Pipeline& pipeline) const {
@@ -261,7 +265,16 @@ void Observer::PublishState() {
 }
 
 void Observer::Step(std::vector<service::PipelineRef>& answered) {
+  needs_step_ = false;
   Sweep();
+  if (!is_sealed()) {
+    UpdateSource();
+    PublishState();
+  }
+  Serve(answered);
+}
+
+void Observer::Serve(std::vector<service::PipelineRef>& answered) {
   if (subscription_.position()) client_.forwarder().OnApplied(*subscription_.position());
   for (const service::PipelineRef& pipeline : context_.shard.waiters.TakeInterrupted())
     client_.forwarder().OnInterrupted(*pipeline);
@@ -269,14 +282,12 @@ void Observer::Step(std::vector<service::PipelineRef>& answered) {
     while (!reads_.empty()) writes_.Push(reads_.Pop());
     client_.ReturnWaiting();
   } else {
-    subscription_.SetSource(ChooseSource());
     client_.watches().Advance();
     SendWrites();
     SendReads();
     // A request must not wait behind large forwards, or the source would forget the subscription.
     if (const std::optional<cluster::Observe> request = subscription_.TakeRequest())
       Send(subscription_.source(), Priority::kUrgent, cluster::EncodeMessage(*request));
-    PublishState();
   }
 
   for (const cluster::OutgoingMessage& message : output_.to_loop.messages)

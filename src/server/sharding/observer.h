@@ -1,7 +1,7 @@
 // The client side of one shard on this node. An observer has no data. It forwards its clients'
-// writes to the shard's leader, which may be this node, and sends their reads there unless the node
-// has a replica. Digests of the shard's log tell it what became of the writes, which messages were
-// published, and which keys have changed.
+// writes to the shard's leader, unless they go to it directly, and sends their reads there unless
+// the node has a replica. Digests of the shard's log tell it what became of the writes, which
+// messages were published, and which keys have changed.
 //
 // The digests come from one source: the local replica if that is in step, and otherwise the leader.
 //
@@ -37,12 +37,13 @@
 namespace beachdb::sharding {
 
 struct ObserverInput {
+  std::vector<cluster::LinkEvent> events;
   std::vector<service::PipelineRef> pipelines;
   // These observers have a new barrier, a wanted time or an interrupted wait.
   std::vector<std::shared_ptr<service::Shard>> woken;
 };
 
-// Collects the input of all observers of a node.
+// Collects the input of the observers of one reactor.
 struct ObserverInbox : cluster::Inbox<ObserverInput> {};
 
 // The side of an observer that other threads use: the log and the queue of its service::Shard. A
@@ -112,7 +113,11 @@ class Observer {
   // `local` may be null.
   void Update(const ShardMap& map, const LocalReplica* local);
   // Sends what is due, and appends the pipelines that go back to their connections.
+  void Serve(std::vector<service::PipelineRef>& answered);
+  // Works like Serve, but may also change the source, the route and the readiness.
   void Step(std::vector<service::PipelineRef>& answered);
+  // Returns whether something has happened that only Step handles.
+  bool needs_step() const { return needs_step_; }
 
  private:
   using Priority = cluster::SharedLinks::Priority;
@@ -130,6 +135,7 @@ class Observer {
   cluster::NodeId AnyVoter() const;
   bool IsLocalReplicaInStep();
   cluster::NodeId ChooseSource();
+  void UpdateSource();
   // Returns the node that should answer the read, or 0 if it must wait.
   cluster::NodeId ChooseReader(const service::Pipeline& pipeline) const;
   bool MayForward() const;
@@ -163,6 +169,7 @@ class Observer {
   std::uint64_t sweep_at_ = 0;
   std::uint64_t sweeps_ = 0;
   bool has_changed_ = false;
+  bool needs_step_ = false;
 };
 
 }  // namespace beachdb::sharding

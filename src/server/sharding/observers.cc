@@ -4,19 +4,23 @@
 #include <utility>
 
 #include "replication/shards/shared_links.h"
-#include "sharding/observer.h"
+#include "sharding/observer_group.h"
 
 namespace beachdb::sharding {
 
 Observers::Observers(const ShardingContext& context, cluster::NodeId self,
-                     std::function<void()> wake)
-    : context_(context), self_(self), inbox_(std::make_shared<ObserverInbox>()), linked_{self} {
-  inbox_->SetWake(std::move(wake));
+                     const std::function<void()>& wake)
+    : context_(context) {
+  for (std::size_t reactor = 0; reactor < context.reactors; ++reactor)
+    groups_.emplace_back(std::make_shared<ObserverGroup>(context, self, reactor, wake))->Open();
 }
 
 Observers::~Observers() {
-  inbox_->SetWake(nullptr);
-  for (const auto& shard : inbox_->Take().woken) shard->waiters.TakeInterrupted();
+  for (const auto& group : groups_) group->Close();
+}
+
+ObserverGroup& Observers::GroupOf(cluster::ShardNumber shard) const {
+  return *groups_[shard % groups_.size()];
 }
 
 void Observers::Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index,
@@ -27,94 +31,72 @@ void Observers::Begin(const cluster::Layout& layout, std::optional<std::uint64_t
 }
 
 void Observers::AddChildren(const Succession& parent) {
-  for (const cluster::ShardNumber shard : {parent.lower, parent.upper}) {
-    observers_[shard] =
-        std::make_unique<Observer>(context_, self_, inbox_, linked_, layout_, shard, parent);
-    active_.insert(shard);
-  }
+  for (const cluster::ShardNumber shard : {parent.lower, parent.upper})
+    routes_[shard] = GroupOf(shard).Add(layout_, shard, parent);
   has_changed_ = true;
 }
 
-// The parent's messages have reached the reactors, so those of its children cannot overtake them.
-void Observers::FollowSeal(Observer& parent) {
-  const std::optional<Succession> succession = parent.TakeSuccession();
-  if (!succession) return;
-  seals_.insert(parent.route().number);
-  AddChildren(*succession);
+void Observers::NoteChanges(Observer& observer) {
+  const cluster::ShardNumber shard = observer.route().number;
+  if (std::optional<Succession> succession = observer.TakeSuccession()) {
+    routes_.erase(shard);
+    seals_.insert(shard);
+    successions_.push_back(*std::move(succession));
+  } else if (!observer.is_sealed() && observer.TakeChange()) {
+    routes_[shard] = observer.route();
+    has_changed_ = true;
+  }
 }
 
-void Observers::OnEvent(const cluster::LinkEvent& event) {
-  using What = cluster::LinkEvent::What;
-  if (event.what == What::kFrame) {
-    const auto found = observers_.find(event.shard);
-    if (found == observers_.end()) return;
-    active_.insert(event.shard);
-    found->second->OnMessage(event.node, event.bytes);
-    return FollowSeal(*found->second);
+// The parent's messages have reached the reactors, so those of its children cannot overtake them.
+bool Observers::FollowSeals() {
+  const std::vector<Succession> parents = std::exchange(successions_, {});
+  for (const Succession& parent : parents) AddChildren(parent);
+  return !parents.empty();
+}
+
+void Observers::Post(cluster::LinkEvent event) const {
+  if (event.what == cluster::LinkEvent::What::kFrame) {
+    ObserverGroup& group = GroupOf(event.shard);
+    return group.Post(std::move(event));
   }
-  if (event.what == What::kLinkUp) linked_.insert(event.node);
-  if (event.what == What::kLinkDown) linked_.erase(event.node);
-  for (const auto& [shard, observer] : observers_) {
-    active_.insert(shard);
-    observer->OnLinkChange(event.node);
-  }
+  for (const auto& group : groups_) group->Post({event.what, event.node});
 }
 
 void Observers::Update(const ShardMap& map, const LocalReplicas& replicas) {
-  // Children sort after their parents, so the loop also reaches those that it adds.
-  for (const auto& [shard, observer] : observers_) {
-    const auto local = replicas.find(shard);
-    active_.insert(shard);
-    observer->Update(map, local != replicas.end() ? &local->second : nullptr);
-    FollowSeal(*observer);
-  }
+  const ObserverGroup::Visit update = [&](Observer& observer) {
+    const auto local = replicas.find(observer.route().number);
+    observer.Update(map, local != replicas.end() ? &local->second : nullptr);
+    NoteChanges(observer);
+  };
+  do {
+    for (const auto& group : groups_) group->Update(update);
+  } while (FollowSeals());
   if (std::erase_if(seals_, [&](cluster::ShardNumber shard) { return map.IsRetired(shard); }) > 0)
     has_changed_ = true;
 }
 
 bool Observers::Step(std::vector<service::PipelineRef>& answered) {
-  ObserverInput input = inbox_->Take();
-  // A reactor with an outdated view may still use the Shard of a sealed observer that is gone.
-  for (service::PipelineRef& pipeline : input.pipelines) {
-    if (const auto found = observers_.find(pipeline->shard->number); found != observers_.end()) {
-      active_.insert(found->first);
-      found->second->Add(std::move(pipeline));
-    } else if (pipeline->Take()) {
-      answered.push_back(std::move(pipeline));
-    }
-  }
-  for (const std::shared_ptr<service::Shard>& shard : input.woken) {
-    if (observers_.contains(shard->number)) {
-      active_.insert(shard->number);
-    } else {
-      shard->waiters.TakeInterrupted();
-    }
-  }
-
-  for (const cluster::ShardNumber shard : std::exchange(active_, {})) {
-    Observer& observer = *observers_.at(shard);
-    observer.Step(answered);
-    has_changed_ = observer.TakeChange() || has_changed_;
-    if (observer.is_finished()) observers_.erase(shard);
-  }
+  bool has_work = false;
+  for (const auto& group : groups_)
+    has_work |= group->Step(answered, [this](Observer& observer) { NoteChanges(observer); });
   context_.root.links().Flush();
-  return !inbox_->PrepareToSleep();
+  return FollowSeals() || has_work;
 }
 
 bool Observers::TakeChange() { return std::exchange(has_changed_, false); }
 
 std::vector<service::ShardRoute> Observers::Routes() const {
   std::vector<service::ShardRoute> routes;
-  for (const auto& [shard, observer] : observers_) {
-    if (!observer->is_sealed()) routes.push_back(observer->route());
-  }
+  routes.reserve(routes_.size());
+  for (const auto& [shard, route] : routes_) routes.push_back(route);
   std::ranges::sort(routes, {}, [](const service::ShardRoute& route) { return route.slots.first; });
   return routes;
 }
 
 bool Observers::IsReady(cluster::ShardNumber shard) const {
-  const auto found = observers_.find(shard);
-  return found != observers_.end() && found->second->route().observer->log.ready();
+  const auto found = routes_.find(shard);
+  return found != routes_.end() && found->second.observer->log.ready();
 }
 
 }  // namespace beachdb::sharding

@@ -1,9 +1,9 @@
 // The observers of one node (see observer.h). There is one for each shard that takes commands, and
-// all of the node's clients write through them. An observer that sees its shard's seal is succeeded
-// by those of the two children.
+// they are divided among the reactors (see observer_group.h). An observer that sees its shard's
+// seal is succeeded by those of the two children.
 //
-// Thread safety: none. The coordinator's thread calls all functions. Any thread may use the
-// service::Shard of a route, also after this object is gone.
+// Thread safety: any thread may call Post, and the coordinator's thread calls the other functions.
+// Any thread may use the service::Shard of a route, also after this object is gone.
 #pragma once
 
 #include <cstdint>
@@ -25,7 +25,7 @@
 namespace beachdb::sharding {
 
 class Observer;
-struct ObserverInbox;
+class ObserverGroup;
 
 // A replica on this node that is a voter. It may be sealed.
 struct LocalReplica {
@@ -54,7 +54,8 @@ struct Succession {
 class Observers {
  public:
   // `wake` makes the coordinator's thread call Step. It is thread-safe, and does not block.
-  Observers(const ShardingContext& context, cluster::NodeId self, std::function<void()> wake);
+  Observers(const ShardingContext& context, cluster::NodeId self,
+            const std::function<void()>& wake);
   ~Observers();
 
   // Starts to observe the children of the root. If this node has just applied the root's seal,
@@ -64,13 +65,13 @@ class Observers {
   void Begin(const cluster::Layout& layout, std::optional<std::uint64_t> root_seal_index,
              std::vector<cluster::OpenWatch> watches);
 
-  // Handles an event of the receiver for ShardFrame::To::kObserver.
-  void OnEvent(const cluster::LinkEvent& event);
+  // Queues an event of the receiver for ShardFrame::To::kObserver.
+  void Post(cluster::LinkEvent event) const;
   // Takes the leaders and the sources from the map. Call this whenever ShardMap::Refresh reports a
   // change or the set of replicas changes, and also ten times per second. The observers hold the
   // replicas until a later call omits them.
   void Update(const ShardMap& map, const LocalReplicas& replicas);
-  // Does the work that the calls above and the clients have caused, and flushes the links. Appends
+  // Does the work that the calls above have caused, and flushes the links. Appends
   // the pipelines that must go back to their reactors. Call it after those calls and after `wake`.
   // Returns whether it must be called again before the thread sleeps.
   bool Step(std::vector<service::PipelineRef>& answered);
@@ -87,17 +88,17 @@ class Observers {
 
  private:
   void AddChildren(const Succession& parent);
-  // Adds the observers of the children, if `parent` has just seen its seal.
-  void FollowSeal(Observer& parent);
+  ObserverGroup& GroupOf(cluster::ShardNumber shard) const;
+  // Copies the observer's route, and notes a seal that it has just seen.
+  void NoteChanges(Observer& observer);
+  // Adds the observers of the children of those seals, and returns whether there were any.
+  bool FollowSeals();
 
   const ShardingContext& context_;
-  const cluster::NodeId self_;
-  const std::shared_ptr<ObserverInbox> inbox_;
+  std::vector<std::shared_ptr<ObserverGroup>> groups_;
   cluster::Layout layout_;
-  std::set<cluster::NodeId> linked_;  // includes this node
-  // A sealed observer stays until it has answered or returned all of its pipelines.
-  std::map<cluster::ShardNumber, std::unique_ptr<Observer>> observers_;
-  std::set<cluster::ShardNumber> active_;  // The next Step runs only these observers.
+  std::map<cluster::ShardNumber, service::ShardRoute> routes_;  // of the observers without a seal
+  std::vector<Succession> successions_;
   std::set<cluster::ShardNumber> seals_;
   bool has_changed_ = false;
 };

@@ -65,6 +65,9 @@ struct ShardingContext {
   // Returns pipelines to their reactors, and leaves the vector empty.
   std::function<void(std::vector<service::PipelineRef>&)> complete = {};
   std::function<void()> wake_readers = {};
+  std::size_t reactors = 1;
+  // Queues a task for the reactor with that index.
+  std::function<void(std::size_t, std::function<void()>)> run_on_reactor = {};
   std::function<void(const Error&)> on_fatal = {};  // may be empty
   std::function<void(cluster::ShardNumber, const cluster::LogEntry&)> on_applied =
       {};  // may be empty
