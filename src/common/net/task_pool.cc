@@ -17,6 +17,21 @@ void PoolTask::Wake() { pool_.Wake(*this); }
 
 void PoolTask::Stop() { pool_.Remove(*this); }
 
+TaskPool::BlockingScope::BlockingScope(TaskPool& pool) : pool_(pool) {
+  Worker* claimed = nullptr;
+  {
+    MutexLock lock(pool_.mu_);
+    ++pool_.threads_blocked_;
+    claimed = pool_.ClaimWorker();
+  }
+  if (claimed != nullptr) claimed->wakeup.NotifyAll();
+}
+
+TaskPool::BlockingScope::~BlockingScope() {
+  MutexLock lock(pool_.mu_);
+  --pool_.threads_blocked_;
+}
+
 TaskPool::TaskPool(Network& network, Logger logger, TaskPoolOptions options)
     : network_(network),
       clock_(network.clock()),
@@ -84,9 +99,20 @@ void TaskPool::Enqueue(PoolTask& task) {
   queue_.push_back(&task);
 }
 
+bool TaskPool::MayWakeThread() const {
+  if (idle_.empty()) return false;
+  const std::size_t busy = workers_.size() - idle_.size();
+  if (busy - std::min(busy, threads_blocked_) < options_.concurrency) return true;
+  const auto is_slow = [this, now = Now()](const Worker& worker) {
+    return now - std::min(now, worker.busy_since) >= options_.long_step_nanos;
+  };
+  return busy - static_cast<std::size_t>(std::ranges::count_if(workers_, is_slow)) <
+         options_.concurrency;
+}
+
 TaskPool::Worker* TaskPool::ClaimWorker() {
   if (!HasBacklog()) return nullptr;
-  if (idle_.empty()) {
+  if (!MayWakeThread()) {
     SetTimer(Now() + options_.long_step_nanos);
     return nullptr;
   }
@@ -116,13 +142,15 @@ void TaskPool::Work(Worker& worker, std::uint64_t thread_number) {
   MutexLock lock(mu_);
   --threads_waking_;
   while (worker.thread_number == thread_number) {
-    if (!queue_.empty()) {
+    worker.busy_since = PoolTask::kNever;
+    idle_.push_back(&worker);
+    if (!queue_.empty() && MayWakeThread()) {
+      idle_.pop_back();
       RunStep(worker);
       continue;
     }
-    worker.busy_since = PoolTask::kNever;
+    if (!queue_.empty()) SetTimer(Now() + options_.long_step_nanos);
     worker.is_idle = true;
-    idle_.push_back(&worker);
     while (worker.is_idle && !stopping_) network_.Wait(mu_, worker.wakeup);
     if (stopping_) return;
     --threads_waking_;
@@ -194,6 +222,7 @@ std::uint64_t TaskPool::ReplaceSlowThreads(std::uint64_t now) {
       oldest_step = std::min(oldest_step, worker.busy_since);
       continue;
     }
+    if (!idle_.empty()) continue;
     const Status started = StartThread(worker);
     if (!started.ok() && !lacks_threads_) {
       logger_.Warning(std::string("work is waiting for the threads named ") + options_.name +

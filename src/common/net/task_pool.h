@@ -61,10 +61,25 @@ struct TaskPoolOptions {
   // A step that has run for this time keeps no other task waiting any longer.
   std::uint64_t long_step_nanos = 10'000'000;
   std::function<void()> prepare_thread = {};  // runs first on each thread, and may be empty
+  // At most this many steps run at once, not counting those that are long or in a BlockingScope.
+  // With a low limit, one thread runs many short steps in a row, which saves a wake-up for each.
+  std::size_t concurrency = SIZE_MAX;
 };
 
 class TaskPool {
  public:
+  // A step holds this object while it waits for the disk, so that other steps can run meanwhile.
+  class BlockingScope {
+   public:
+    explicit BlockingScope(TaskPool& pool);
+    BlockingScope(const BlockingScope&) = delete;
+    BlockingScope& operator=(const BlockingScope&) = delete;
+    ~BlockingScope();
+
+   private:
+    TaskPool& pool_;
+  };
+
   TaskPool(Network& network, Logger logger, TaskPoolOptions options);
   TaskPool(const TaskPool&) = delete;
   TaskPool& operator=(const TaskPool&) = delete;
@@ -93,6 +108,8 @@ class TaskPool {
   void Enqueue(PoolTask& task) REQUIRES(mu_);
   // Returns whether a task is queued for which no thread is on its way.
   bool HasBacklog() const REQUIRES(mu_) { return queue_.size() > threads_waking_; }
+  // Returns whether the limit of concurrency lets one of the idle threads work.
+  bool MayWakeThread() const REQUIRES(mu_);
   // Finds a thread for the backlog, and returns its worker if the caller must notify it.
   Worker* ClaimWorker() REQUIRES(mu_);
 
@@ -120,6 +137,7 @@ class TaskPool {
   std::vector<Worker> workers_ GUARDED_BY(mu_);
   std::vector<Worker*> idle_ GUARDED_BY(mu_);  // The last one has the warmest CPU caches.
   std::size_t threads_waking_ GUARDED_BY(mu_) = 0;
+  std::size_t threads_blocked_ GUARDED_BY(mu_) = 0;
   std::uint64_t threads_started_ GUARDED_BY(mu_) = 0;
   std::map<std::uint64_t, std::unique_ptr<Thread>> replaced_ GUARDED_BY(mu_);  // by number
   std::vector<std::unique_ptr<Thread>> ended_ GUARDED_BY(mu_);  // are yet to be joined

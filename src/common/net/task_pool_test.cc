@@ -1,6 +1,7 @@
 #include "net/task_pool.h"
 
 #include <deque>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -63,17 +64,42 @@ struct PoolWorld : Network {
 };
 
 // Runs `body` with a pool of two threads, in many orders of the threads.
-void WithPool(const std::function<void(PoolWorld&, TaskPool&)>& body) {
+void WithPool(const std::function<void(PoolWorld&, TaskPool&)>& body, std::size_t concurrency = 2) {
   for (std::uint64_t seed = 1; seed <= 30 && !testing::Test::HasFailure(); ++seed) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     PoolWorld sim(seed);
     sim.world.Run([&] {
       const Logger logger([&](LogLevel, std::string_view line) { sim.logged.emplace_back(line); });
-      TaskPool pool(sim, logger, {.name = "test", .threads = 2});
+      TaskPool pool(sim, logger, {.name = "test", .threads = 2, .concurrency = concurrency});
       ASSERT_TRUE(pool.Start().ok());
       body(sim, pool);
     });
   }
+}
+
+TEST(TaskPoolTest, OnlyABlockedOrLongStepLetsAnotherExceedTheConcurrency) {
+  const auto check = [](PoolWorld& sim, TaskPool& pool) {
+    const auto steps_during = [&](std::uint64_t ms, bool blocks) {
+      int steps = sim.steps = 0;
+      PoolTask other(pool, sim.Counting());
+      PoolTask first(pool, [&] {
+        other.Wake();
+        std::optional<TaskPool::BlockingScope> scope;
+        if (blocks) scope.emplace(pool);
+        sim.Pass(ms);
+        steps = sim.steps;
+        return PoolTask::kNever;
+      });
+      first.Wake();
+      sim.Pass(100);
+      EXPECT_EQ(sim.steps, 1);
+      return steps;
+    };
+    EXPECT_EQ(steps_during(5, false), 0);
+    EXPECT_EQ(steps_during(5, true), 1);
+    EXPECT_EQ(steps_during(25, false), 1);
+  };
+  WithPool(check, 1);
 }
 
 TEST(TaskPoolTest, NoWakeIsLostAndNoTaskRunsTwiceAtOnce) {
