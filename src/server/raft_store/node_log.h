@@ -33,6 +33,9 @@ namespace beachdb::cluster {
 
 class RaftLog;
 
+// A replica uses the node log from this cluster version on.
+inline constexpr std::uint32_t kNodeLogVersion = 3;
+
 struct NodeLogOptions {
   std::string folder;  // holds the directories of the replicas
   ClusterId cluster = 0;
@@ -81,6 +84,10 @@ class NodeLog {
   std::uint64_t id() const { return id_; }
   // Makes all pending writes durable, or refuses them, and wakes their writers.
   void Commit() EXCLUDES(mu_);
+  // REQUIRES: this process has opened every replica.
+  Status RemoveEarlierLogs() const {
+    return RemoveOtherNodeLogs(environment_.file_system(), options_.folder, id_);
+  }
 
  private:
   // Returns the last entry that no file needs.

@@ -71,7 +71,7 @@ struct Store {
                                          NodeLogOptions{"/", 7, 1024, [] {}});
     log->UseNodeLog(*node_log, [] {});
     neighbor->UseNodeLog(*node_log, [] {});
-    return RemoveOtherNodeLogs(world.file_system(), "/", node_log->id());
+    return node_log->RemoveEarlierLogs();
   }
 
   // Lets the node log commit the buffered entries together with one of the neighbor.

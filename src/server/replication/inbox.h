@@ -47,6 +47,12 @@ class Inbox {
     Post([](Input& /*input*/) {});
   }
 
+  // Wakes the owner even if it waits for something other than input.
+  void Interrupt() EXCLUDES(wake_mu_) {
+    MutexLock lock(wake_mu_);
+    if (wake_) wake_();
+  }
+
   Input Take() EXCLUDES(mu_) {
     MutexLock lock(mu_);
     asleep_ = has_input_ = false;

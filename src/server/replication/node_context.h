@@ -13,6 +13,7 @@
 
 namespace beachdb::cluster {
 
+class ReplicaOutput;
 class SharedLinks;
 struct ReplicaPools;
 
@@ -70,6 +71,7 @@ struct NodeContext {
   Logger logger = service.logger;  // In a replica, it names the shard in each line.
   // These fields are set only in a shard's replica.
   SharedLinks* links = nullptr;
+  ReplicaOutput* output = nullptr;
   ReplicaPools* pools = nullptr;
   std::uint64_t generation = 0;  // see Member::generation
 };

@@ -7,8 +7,11 @@
 
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
 #include "raft_store/missing_files.h"
 #include "raft_store/replica_directory.h"
+#include "replication/shards/replica_output.h"
 #include "service/time_units.h"
 
 namespace beachdb::sharding {
@@ -46,6 +49,9 @@ ReplicaKeeper::ReplicaKeeper(const ShardingContext& context, ShardsFile file,
                              std::function<void()> on_change)
     : context_(context),
       on_change_(std::move(on_change)),
+      output_(std::make_shared<cluster::ReplicaOutput>(
+          context.service, JoinPath(context.service.shard().directory, kShardsFolder),
+          context.root.status()->cluster, context.pools, context.root.links())),
       directories_(context.service.shard().db.fs(), context.service.shard().directory, file),
       thread_(context.network, context.service.clock) {
   holdings_.Set(std::make_shared<const Holdings>(Holdings{std::move(file)}));
@@ -110,6 +116,7 @@ std::uint64_t ReplicaKeeper::RunRound(Requests requests) {
     OpenHeld();
     ExpirePreparations();
     RemoveClosed();
+    RemoveEarlierNodeLogs();
     if (context_.Now() >= measure_at_) Measure();
   }
   for (const std::string& path : directories_.TakeSetAside()) {
@@ -221,6 +228,7 @@ cluster::ReplicaOptions ReplicaKeeper::OptionsOf(ShardNumber shard, std::uint64_
                                                  bool is_new) const {
   const Shares shares = SharesForAnother();
   return {.pools = &context_.pools,
+          .output = output_,
           .shard = shard,
           .generation = generation,
           .cluster = context_.root.status()->cluster,
@@ -458,6 +466,17 @@ void ReplicaKeeper::RemoveClosed() {
            Attempt(fmt::format("remove the files of shard {}", entry.first),
                    [&] { return directories_.Remove(entry.first); });
   });
+}
+
+// A replica that is missing or damaged may return at a later start, and then needs its node log.
+void ReplicaKeeper::RemoveEarlierNodeLogs() {
+  const auto is_unopened = [this](const auto& listed) {
+    return listed.second.state == ShardsFile::State::kHeld && !state_.open.contains(listed.first);
+  };
+  if (has_removed_node_logs_ || std::ranges::any_of(directories_.file().shards, is_unopened))
+    return;
+  has_removed_node_logs_ = Attempt("remove its earlier node logs",
+                                   [this] { return output_->node_log().RemoveEarlierLogs(); });
 }
 
 // ---- resources ----------------------------------------------------------------------------------

@@ -124,6 +124,7 @@ class ReplicaKeeper {
   // Stops a replica that is no longer held. RemoveClosed removes its files once nothing uses them.
   void Dismiss(cluster::ShardNumber shard);
   void RemoveClosed();
+  void RemoveEarlierNodeLogs();
   Status ApplyShares();
   void Measure();
   GroupCounts CountGroups() const;
@@ -131,6 +132,7 @@ class ReplicaKeeper {
 
   const ShardingContext& context_;
   const std::function<void()> on_change_;
+  const std::shared_ptr<cluster::ReplicaOutput> output_;
   cluster::Published<std::shared_ptr<const Holdings>> holdings_;
 
   // Only the keeper's thread uses the following fields, until it has stopped.
@@ -147,6 +149,7 @@ class ReplicaKeeper {
   Attempts attempts_{context_, [this] { Wake(); }};
   std::uint64_t measure_at_ = 0;
   bool has_released_root_ = false;
+  bool has_removed_node_logs_ = false;
 
   LoopThread<Requests> thread_;
 };

@@ -11,6 +11,7 @@
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
 #include "raft_store/set_aside.h"
+#include "replication/shards/replica_output.h"
 #include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {
@@ -351,13 +352,32 @@ Status RaftGroup::StoreVote() {
   return vote_->Store(vote);
 }
 
+void RaftGroup::BeginPersist() {
+  SharedState& shared = context_.shared;
+  if (shared.failed) return;
+  // Release 0.4.0 refuses a directory of this version. The term must be durable before its entries.
+  if (has_unsynced_entries_ && identity_.get().version >= kNodeLogVersion &&
+      Vote{state().term, state().vote} == vote_->vote() && !shared.loop.low_on_space) {
+    context_.output->FlushSoon(context_.shard.number);
+    sync_began_at_ = context_.Now();
+    Check(log_->BeginSync());
+  } else if (!has_unsynced_entries_ && log_->is_file_overdue()) {
+    const net::TaskPool::BlockingScope syncs(context_.pools->raft_loops);
+    Check(log_->SyncFile());
+  }
+}
+
 // The loop blocks here on purpose. A leader whose disk has stalled sends no heartbeats, and is
 // therefore replaced.
 void RaftGroup::Persist() {
   if (unconfirmed_ == 0 || context_.shared.failed) return;
   if (has_unsynced_entries_ || Vote{state().term, state().vote} != vote_->vote()) {
-    links_.Flush();  // The followers write the entries while the leader does.
-    const std::uint64_t began = context_.Now();
+    std::optional<net::TaskPool::BlockingScope> syncs;
+    if (!log_->is_durable_in_node_log()) {
+      links_.Flush();  // The followers write the entries while the leader does.
+      if (context_.pools != nullptr) syncs.emplace(context_.pools->raft_loops);
+    }
+    const std::uint64_t began = std::exchange(sync_began_at_, {}).value_or(context_.Now());
     std::uint64_t pieces = 1;
     const auto between_pieces = [&] {
       ++pieces;

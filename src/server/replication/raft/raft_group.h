@@ -128,6 +128,9 @@ class RaftGroup {
   void AnnounceCommit(NodeId to);
   // Makes everything that is buffered durable, and tells the core.
   void Persist();
+  // Lets the node log do the sync of a replica, if it can. While RaftLog::awaits_node_log() holds,
+  // the loop must stand still, and Persist must be its next call.
+  void BeginPersist();
   // Passes newly committed entries and any change of leadership to the sequencer. A follower's
   // sequencer is not woken for the entries (see CommitPacing).
   void PassCommitted();
@@ -165,6 +168,7 @@ class RaftGroup {
   Ready ready_;
   std::uint64_t unconfirmed_ = 0;  // the latest Ready::number that is not persisted yet, or 0
   bool has_unsynced_entries_ = false;
+  std::optional<std::uint64_t> sync_began_at_;  // is set by BeginPersist
   const Payload empty_payload_ = std::make_shared<const std::string>();
   std::deque<ProposedEntry> waiting_;
   Status log_space_;

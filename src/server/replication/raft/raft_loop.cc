@@ -168,6 +168,11 @@ void RaftLoop::Tick() {
 }
 
 void RaftLoop::Iterate(LoopInput& input) {
+  BeginIteration(input);
+  EndIteration(input);
+}
+
+void RaftLoop::BeginIteration(LoopInput& input) {
   RaftGroup& group = *group_;
   now_ = context_.Now();
   if (now_ >= tick_at_) Tick();
@@ -183,7 +188,10 @@ void RaftLoop::Iterate(LoopInput& input) {
   time_.Advance();
   group.SendWaiting();
   pacing_.Advance();
+}
 
+void RaftLoop::EndIteration(LoopInput& input) {
+  RaftGroup& group = *group_;
   group.Persist();
   group.PassCommitted();
   group.SendWaiting();

@@ -118,6 +118,9 @@ class RaftLoop {
   std::uint64_t PlanSleep();
   // Runs the steps from 2 on.
   void Iterate(LoopInput& input);
+  // These two functions are the halves of Iterate. The second one starts with step 4.
+  void BeginIteration(LoopInput& input);
+  void EndIteration(LoopInput& input);
 
   bool IsPeriodicWorkDue() const { return context_.Now() >= periodic_at_; }
   // Returns whether this member is fit, and has no work that its timers must finish.

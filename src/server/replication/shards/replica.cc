@@ -69,6 +69,7 @@ Status Replica::OpenGroup(service::Service& service, net::Network& network) {
               .version = options_.version,
               .logger = Logger(log),
               .links = &links_,
+              .output = options_.output.get(),
               .pools = options_.pools,
               .generation = options_.generation});
 

@@ -24,6 +24,7 @@ class Watchdog;
 
 struct ReplicaOptions {
   ReplicaPools* pools = nullptr;
+  std::shared_ptr<ReplicaOutput> output = {};
   ShardNumber shard = 0;
   std::uint64_t generation = 0;
   ClusterId cluster = 0;

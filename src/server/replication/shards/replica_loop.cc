@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "net/task_pool.h"
+#include "replication/shards/replica_output.h"
 
 namespace beachdb::cluster {
 
@@ -26,7 +27,10 @@ Status ReplicaLoop::Open(const AppliedState& applied, const PeerSecurity& securi
 }
 
 std::uint64_t ReplicaLoop::Step() {
-  if (!has_ended()) std::exchange(has_begun_, true) ? Iterate() : Begin();
+  if (!has_ended() && !std::exchange(has_begun_, true)) Begin();
+  if (!has_ended() && !input_) BeginIteration();
+  if (has_ended() || raft_->group().log().awaits_node_log()) return net::PoolTask::kNever;
+  EndIteration();
   if (has_ended()) return net::PoolTask::kNever;
   if (sleep_->is_asleep()) {
     return context_.shared.loop_inbox.PrepareToSleep() ? net::PoolTask::kNever
@@ -38,23 +42,31 @@ std::uint64_t ReplicaLoop::Step() {
 }
 
 void ReplicaLoop::Begin() {
+  raft_->group().log().UseNodeLog(context_.output->node_log(),
+                                  [&inbox = context_.shared.loop_inbox] { inbox.Interrupt(); });
   raft_->group().core().CampaignIfAlone();
   raft_->group().Drain();
 }
 
-void ReplicaLoop::Iterate() {
+void ReplicaLoop::BeginIteration() {
   SharedState& shared = context_.shared;
   shared.loop.progress.Advance();
-  LoopInput input = shared.loop_inbox.Take();
+  LoopInput& input = input_.emplace(shared.loop_inbox.Take());
   for (LinkEvent& event : input.link_events) OnEvent(event);
   sleep_->Advance(input);
-  raft_->Iterate(input);
-  if (shared.failed) return;
+  raft_->BeginIteration(input);
+  raft_->group().BeginPersist();
+}
+
+void ReplicaLoop::EndIteration() {
+  raft_->EndIteration(*input_);
+  input_.reset();
+  if (context_.shared.failed) return;
   std::vector<OutgoingMessage> messages;
   reads_->Advance(messages);
   if (const Status fed = feed_->Advance(messages); !fed.ok()) context_.Fail(fed.error());
-  // This also flushes the messages to the other replicas.
   context_.links->SendToObservers(context_.shard.number, messages);
+  context_.output->FlushSoon(context_.shard.number);
 }
 
 // ---- input --------------------------------------------------------------------------------------

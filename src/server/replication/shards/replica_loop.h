@@ -73,7 +73,8 @@ class ReplicaLoop final : private RaftLoop::Owner {
  private:
   bool has_ended() const { return context_.shared.stopping || context_.shared.failed; }
   void Begin();
-  void Iterate();
+  void BeginIteration();
+  void EndIteration();
   void OnEvent(LinkEvent& event);
   void OnLinkChange(const LinkEvent& event);
   void OnFrame(const LinkEvent& frame);
@@ -97,6 +98,7 @@ class ReplicaLoop final : private RaftLoop::Owner {
   ReplicaLinks links_{context_, generations_};
   PeerTable peers_{context_, links_};
   bool has_begun_ = false;
+  std::optional<LoopInput> input_;  // of the iteration that has begun, which may await the node log
   std::unique_ptr<RaftLoop> raft_;
   std::optional<DigestFeed> feed_;
   std::optional<RemoteReadServer> reads_;

@@ -8,7 +8,7 @@
 namespace beachdb::cluster {
 namespace {
 
-// A Raft loop spends most of its time in syncs, of which a disk completes many at once.
+// Many loops may sync votes or large entries, and a disk completes many syncs at once.
 constexpr std::size_t kRaftThreadsMin = 16;
 // A few long scripts should not make the other sequencers wait for a new thread.
 constexpr std::size_t kSequencerThreadsMin = 4;
@@ -18,8 +18,15 @@ constexpr std::size_t kSequencerThreadsMin = 4;
 ReplicaPools::ReplicaPools(Environment& environment, net::Network& network, const Logger& logger,
                            std::size_t processors, std::size_t compaction_threads,
                            const EnginePools::PrepareThread& prepare_engine_thread)
-    : raft_loops(network, logger, {"shard-raft", std::max(kRaftThreadsMin, processors)}),
-      sequencers(network, logger, {"shard-sequence", std::max(kSequencerThreadsMin, processors)}),
+    : concurrency((processors + 1) / 2),
+      raft_loops(network, logger,
+                 {.name = "shard-raft",
+                  .threads = std::max(kRaftThreadsMin, processors),
+                  .concurrency = concurrency}),
+      sequencers(network, logger,
+                 {.name = "shard-sequence",
+                  .threads = std::max(kSequencerThreadsMin, processors),
+                  .concurrency = concurrency}),
       upkeep(network, logger,
              {.name = "shard-upkeep", .threads = 4, .long_step_nanos = 50 * service::kMillisecond}),
       passes(network, logger,

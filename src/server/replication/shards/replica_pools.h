@@ -19,6 +19,8 @@ struct ReplicaPools {
   // Starts the threads unless they run. A node that never holds a replica needs none of them.
   Status Start();
 
+  // The Raft loops use this many processors at most, and so do the sequencers.
+  const std::size_t concurrency;
   net::TaskPool raft_loops;
   net::TaskPool sequencers;
   net::TaskPool upkeep;  // maintains the Raft logs, and runs the sweepers

@@ -5,7 +5,7 @@
 #include <utility>
 #include <variant>
 
-#include "replication/shards/shared_links.h"
+#include "replication/shards/replica_output.h"
 #include "service/errors.h"
 #include "service/notify/key_events.h"
 #include "service/write/follow_guard.h"
@@ -69,8 +69,10 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
 
 void ReplicatedSequencer::PostToLoop() {
   LoopInput& own = output_.to_loop;
-  if (context_.links != nullptr && !own.messages.empty())
+  if (context_.links != nullptr && !own.messages.empty()) {
     context_.links->SendToObservers(context_.shard.number, own.messages);
+    context_.output->FlushSoon(context_.shard.number);
+  }
   if (own.proposals.empty() && own.messages.empty()) return;
   context_.shared.loop_inbox.Post([&own](LoopInput& input) {
     std::move(own.proposals.begin(), own.proposals.end(), std::back_inserter(input.proposals));
