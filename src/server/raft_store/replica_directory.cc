@@ -31,7 +31,8 @@ AppliedState FirstStateOf(const ReplicaDirectory& child, const SealRecord& recor
           ShardRecord{child.shard, record.seal.layout, start.index, record.seal.bytes}};
 }
 
-// Without the offset, the child's first leader would step its time to the system clocks.
+// Without the offset, a restart right after the split would step the child's time to the system
+// clocks.
 Status InheritClock(FileSystem& fs, const std::string& parent, const std::string& child) {
   const Result<std::int64_t> ahead_ms = ReadClockFile(fs, parent);
   if (!ahead_ms.ok() && ahead_ms.error().code() != Code::kCorruption) return ahead_ms.error();

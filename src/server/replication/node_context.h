@@ -74,6 +74,9 @@ struct NodeContext {
   ReplicaOutput* output = nullptr;
   ReplicaPools* pools = nullptr;
   std::uint64_t generation = 0;  // see Member::generation
+  // If a split has just created the replica, this is the parent's estimate of the time at that
+  // moment. Otherwise it is 0.
+  std::uint64_t parent_time_ms = 0;
 };
 
 }  // namespace beachdb::cluster

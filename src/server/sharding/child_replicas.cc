@@ -39,7 +39,7 @@ Status RunConcurrently(net::Network& network, std::size_t count,
 // Opening a replica takes many syncs too, so it is a part of the filling.
 Status FillChild(const ShardingContext& context, const service::Shard& parent,
                  ChildReplica& child) {
-  const cluster::ReplicaOptions& options = child.options;
+  cluster::ReplicaOptions options = child.options;
   // The parent's flush and the name of the checkpoint are outside the directory, and so are synced.
   RETURN_IF_ERROR(parent.db.Current()->Checkpoint(options.directory));
   ASSIGN_OR_RETURN(
@@ -47,6 +47,7 @@ Status FillChild(const ShardingContext& context, const service::Shard& parent,
       cluster::MakeChildDirectory({options.directory, options.cluster, options.node, options.shard},
                                   parent.directory, options.engine));
   if (!is_wanted) return OkStatus();
+  options.parent_time_ms = parent.log.EstimatedMs();
   ASSIGN_OR_RETURN(child.replica, cluster::Replica::Open(context.service, context.network,
                                                          context.root.links(), options));
   return OkStatus();

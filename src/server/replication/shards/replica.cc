@@ -71,7 +71,11 @@ Status Replica::OpenGroup(service::Service& service, net::Network& network) {
               .links = &links_,
               .output = options_.output.get(),
               .pools = options_.pools,
-              .generation = options_.generation});
+              .generation = options_.generation,
+              .parent_time_ms = options_.parent_time_ms});
+  // The parent's time runs on while the files are opened.
+  if (options_.parent_time_ms != 0)
+    shared().loop.time_offset_micros = options_.parent_time_ms * 1000 - context().TtlNow() / 1000;
 
   ASSIGN_OR_RETURN(NodeIdentity identity, ReadIdentity(shard_->db.fs()));
   ASSIGN_OR_RETURN(AppliedState applied, OpenDatabase(identity));

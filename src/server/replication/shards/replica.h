@@ -40,6 +40,7 @@ struct ReplicaOptions {
   std::uint32_t version = kProtocolVersion;  // see NodeOptions
   Clock* ttl_clock = nullptr;                // see NodeOptions
   PeerSecurity security = {};
+  std::uint64_t parent_time_ms = 0;  // see NodeContext
 };
 
 class Replica final : public GroupNode {

@@ -29,11 +29,11 @@ TimeKeeper::TimeKeeper(const NodeContext& context, RaftGroup& group, PeerTable& 
       group_(group),
       peers_(peers),
       housekeeping_(housekeeping),
-      clock_(group.TakeAppendedTime().value_or(LeaderTime()), ReadSystemClockAtStart()) {
+      clock_(group.TakeAppendedTime().value_or(LeaderTime()), EstimateTimeAtStart()) {
   context_.shared.loop.time_offset_micros = clock_.offset_micros();
 }
 
-std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
+std::uint64_t TimeKeeper::EstimateTimeAtStart() {
   const service::Shard& shard = context_.shard;
   const Result<std::int64_t> ahead_ms = ReadClockFile(shard.db.fs(), shard.directory);
   if (!ahead_ms.ok()) {
@@ -42,6 +42,12 @@ std::uint64_t TimeKeeper::ReadSystemClockAtStart() {
   }
   stored_ahead_ms_ =
       ahead_ms.ok() ? std::clamp(*ahead_ms, -kUnboundedMs, kUnboundedMs) : kUnboundedMs;
+  // The file may not show a recent jump of the clock yet, which a split would take for downtime.
+  if (context_.parent_time_ms != 0) {
+    return std::max<std::uint64_t>(
+        context_.parent_time_ms,
+        context_.shared.loop.ClusterMs(context_.TtlNow()) - kStoredErrorMsMax);
+  }
   const std::int64_t time_ms =
       static_cast<std::int64_t>(WallMs()) - stored_ahead_ms_ - kStoredErrorMsMax;
   return static_cast<std::uint64_t>(std::max<std::int64_t>(time_ms, 0));

@@ -58,7 +58,7 @@ class TimeKeeper {
   std::uint64_t MonotonicMs() const { return context_.TtlNow() / kMillisecond; }
   // Returns whether this node leads, and has determined the time in its term.
   bool keeps_time() const;
-  std::uint64_t ReadSystemClockAtStart();
+  std::uint64_t EstimateTimeAtStart();
   void TakeOver();
   void RequestEntry();
   std::optional<ClockInterval> IntervalOf(NodeId node) const;
