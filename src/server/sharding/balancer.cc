@@ -289,7 +289,9 @@ class BalancerRound {
     if (sibling == nullptr || !IsFree(*sibling) ||
         sibling->members.size() > survey_.replicas_wanted())
       return {};
-    return survey_.SeparationsOf(shard);
+    std::vector<Move> moves = survey_.SeparationsOf(shard);
+    std::erase_if(moves, [this](const Move& move) { return !survey_.Allows(move); });
+    return moves;
   }
 
   // Applies rule 4.
@@ -321,7 +323,6 @@ class BalancerRound {
         reach == Reach::kTowardsMean ? std::optional(total / nodes.size()) : std::nullopt;
     std::ranges::stable_sort(nodes, {}, [this](NodeId node) { return loads_[node]; });
     for (const NodeId to : nodes) {
-      if (!survey_.IsReliable(to)) continue;
       std::optional<Move> move;
       std::vector<NodeId> fullest_first = nodes;
       std::ranges::stable_sort(fullest_first, std::greater(),
@@ -352,7 +353,7 @@ class BalancerRound {
       if (peak >= best_peak || (mean && (low + added / 2 > *mean || high - freed / 2 < *mean)))
         continue;
       if (!IsFree(*shard) || reserved_.contains(shard->number) || IsBusy(shard->leader) ||
-          !survey_.CanAdd(*shard, to) || !survey_.IsSound(*shard, from) ||
+          !survey_.Allows({shard, from, to}) || !survey_.IsSound(*shard, from) ||
           !survey_.IsPurged(*shard) ||
           survey_.ZonesAfter(*shard, from, to) < survey_.ZonesAfter(*shard, 0, 0))
         continue;

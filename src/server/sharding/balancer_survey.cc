@@ -128,11 +128,6 @@ std::uint64_t Survey::FailedAt(NodeId node) const {
   return has_failed && is_recent ? learner.removed_at : 0;
 }
 
-bool Survey::IsReliable(NodeId node) const {
-  return FailedAt(node) == 0 && std::ranges::none_of(map_.links().UnheardBy(node),
-                                                     [this](NodeId id) { return IsLive(id); });
-}
-
 std::uint64_t Survey::SpareReplicas(NodeId node) const {
   const ShardMap::Node* found = map_.FindNode(node);
   const std::uint64_t limit = found == nullptr ? 0 : found->report.replicas_max;
@@ -193,12 +188,16 @@ cluster::LeaderRank Survey::RankOf(const Shard& shard, const ShardMember& member
   return map_.links().RankOf(member.node, map_.ReportOf(shard, member)->condition, voters);
 }
 
+bool Survey::ReachesWorkingVoters(const Shard& shard, NodeId node) const {
+  return std::ranges::all_of(shard.members, [&](const ShardMember& member) {
+    return map_.links().AreLinked(node, member.node) || !IsWorking(shard, member);
+  });
+}
+
 bool Survey::HasSuccessor(const Shard& shard) const {
   return std::ranges::any_of(shard.members, [&](const ShardMember& next) {
     return next.node != shard.leader && IsWorking(shard, next) &&
-           std::ranges::all_of(shard.members, [&](const ShardMember& other) {
-             return !IsWorking(shard, other) || map_.links().AreLinked(next.node, other.node);
-           });
+           ReachesWorkingVoters(shard, next.node);
   });
 }
 
@@ -256,12 +255,18 @@ std::uint64_t Survey::WeightOf(const Shard& shard, NodeId node) const {
   return static_cast<std::uint64_t>(std::clamp(weight, kShardWeightMin, kShardWeightMax));
 }
 
+bool Survey::Allows(const Move& move) const {
+  const cluster::LinkTable& links = map_.links();
+  if (!CanAdd(*move.shard, move.to) || !links.AreLinked(move.shard->leader, move.to)) return false;
+  return move.from == 0 || (FailedAt(move.to) == 0 && ReachesWorkingVoters(*move.shard, move.to) &&
+                            links.UnheardBy(move.to).size() <= links.UnheardBy(move.from).size());
+}
+
 std::vector<Survey::Move> Survey::MovesOf(const Shard& shard, NodeId from,
                                           std::size_t zones) const {
   std::vector<Move> moves;
   for (const NodeId to : staying_nodes_) {
-    if (CanAdd(shard, to) && map_.links().AreLinked(shard.leader, to) &&
-        (from == 0 || IsReliable(to)) && ZonesAfter(shard, from, to) >= zones)
+    if (Allows({&shard, from, to}) && ZonesAfter(shard, from, to) >= zones)
       moves.push_back({&shard, from, to});
   }
   return moves;
@@ -270,7 +275,8 @@ std::vector<Survey::Move> Survey::MovesOf(const Shard& shard, NodeId from,
 std::vector<NodeId> Survey::NodesWithoutMemoryFor(const Shard& shard) const {
   std::vector<NodeId> nodes;
   for (const NodeId node : staying_nodes_) {
-    if (SpareReplicas(node) == 0 && HasSpaceFor(shard, node) && IsReliable(node))
+    if (SpareReplicas(node) == 0 && HasSpaceFor(shard, node) && FailedAt(node) == 0 &&
+        map_.links().AreLinked(shard.leader, node))
       nodes.push_back(node);
   }
   return nodes;

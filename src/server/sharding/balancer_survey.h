@@ -51,9 +51,6 @@ class Survey {
   // Returns when a new replica on the node was given up after replace-after, or 0 if that has not
   // happened recently.
   std::uint64_t FailedAt(cluster::NodeId node) const;
-  // Returns whether the balancer may give the node a replica that no repair needs. The node must
-  // hear all live nodes, and must not have failed recently.
-  bool IsReliable(cluster::NodeId node) const;
   // Returns how many more replicas the node's memory allows.
   std::uint64_t SpareReplicas(cluster::NodeId node) const;
   const std::string& ZoneOf(cluster::NodeId node) const;
@@ -97,8 +94,11 @@ class Survey {
   // the node's disk to one of the mean size, and at least 1 GiB.
   std::uint64_t WeightOf(const Shard& shard, cluster::NodeId node) const;
 
-  // Returns the possible moves away from `from` that leave the shard in at least `zones` zones. If
-  // `from` is 0, the moves only add a replica. Otherwise they go only to reliable nodes.
+  // Returns whether the new node can take the replica from the leader. If `from` is 0, the move
+  // only adds a replica. Otherwise it gives one up, so the new node must also have links to all
+  // working voters, hear as many nodes as the old one, and not have failed recently.
+  bool Allows(const Move& move) const;
+  // Returns the allowed moves away from `from` that leave the shard in at least `zones` zones.
   std::vector<Move> MovesOf(const Shard& shard, cluster::NodeId from, std::size_t zones) const;
   // Returns the nodes that lack only the memory for a replica of the shard.
   std::vector<cluster::NodeId> NodesWithoutMemoryFor(const Shard& shard) const;
@@ -130,6 +130,7 @@ class Survey {
   std::string NameOf(cluster::NodeId node) const;
 
  private:
+  bool ReachesWorkingVoters(const Shard& shard, cluster::NodeId node) const;
   // Works like CanAdd, but ignores the memory.
   bool HasSpaceFor(const Shard& shard, cluster::NodeId node) const;
   std::uint64_t ParentBytesOf(const Shard& shard) const;
