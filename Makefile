@@ -244,6 +244,7 @@ bench-sharding: ## sharded clusters of three to six nodes, beside Valkey's clust
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
+	@$(if $(REDIS_BENCHMARK),,scripts/setup/install-conda-packages clients redis-py redis-server)
 	@scripts/build release beach beachd bench_load
 	@scripts/bench/bench-sharding $(ARGS)
 

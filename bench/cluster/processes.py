@@ -110,6 +110,15 @@ class Node:
         fields = Path(f"/proc/{self._process.pid}/stat").read_text().rpartition(")")[2].split()
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
+    def thread_seconds(self) -> dict[tuple[int, str], float]:
+        """Returns the CPU time of each running thread, by its ID and its name."""
+        seconds = {}
+        for task in Path(f"/proc/{self.pid}/task").iterdir():
+            with suppress(FileNotFoundError, ProcessLookupError):  # The thread may have just ended.
+                name = (task / "comm").read_text().strip()
+                seconds[int(task.name), name] = int((task / "schedstat").read_text().split()[0]) / 1e9
+        return seconds
+
     def written_bytes(self) -> int:
         """Returns the number of bytes that the running process has sent to the storage layer."""
         return int(Path(f"/proc/{self.pid}/io").read_text().partition("\nwrite_bytes:")[2].split()[0])

@@ -11,6 +11,7 @@ from command_line import built_program, prepare_run
 from main import describe_commit, describe_machine, first_line
 from processes import BenchError
 from report import progress
+from sharding_commands import measure_commands
 from sharding_costs import measure_idle, measure_scaling, measure_throughput
 from sharding_options import ShardingOptions, parse_sharding_options
 from sharding_pauses import measure_failover, measure_large_key, measure_pauses
@@ -24,6 +25,7 @@ MEASUREMENTS: dict[str, Callable[[ShardingOptions, Path, ShardingReport], None]]
     "failover": measure_failover,
     "large-key": measure_large_key,
     "throughput": measure_throughput,
+    "commands": measure_commands,
     "idle": measure_idle,
     "valkey": compare_with_valkey,
 }
@@ -43,6 +45,8 @@ def main() -> int:
     options = parse_sharding_options()
     servers = [options.beachd, *([options.valkey] if "valkey" in options.sections else [])]
     programs = [*servers, built_program("beach"), options.bench_load]
+    if "commands" in options.sections:
+        programs.append(options.redis_benchmark)
     prepare_run("bench-sharding", "bench-sharding", programs, [options.directory])
 
     description = describe_run(options, servers)

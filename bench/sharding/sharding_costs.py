@@ -7,7 +7,7 @@ from functools import partial
 from pathlib import Path
 from statistics import median
 
-from cluster_clients import run_cluster_load
+from cluster_clients import key_in, run_cluster_load
 from load import LoadGenerator, LoadResult
 from processes import Node, await_idle
 from report import Target, kilo, progress
@@ -19,7 +19,10 @@ from systems import BeachDb, call
 BYTES_TARGET = Target(0.6, 0.52)
 CPU_TARGET = Target(0.7, 0.55)
 THROUGHPUT_TARGET = Target(-math.inf, 0.8)
-IDLE_TARGET = Target(math.inf, 3, "%")
+IDLE_TARGET = Target(3, 2, "%")
+SLEEPING_FAILOVER_TARGET = Target(1, 0.5, " s")
+IDLE_REPLICAS = 64
+IDLE_SECONDS = 5  # A cluster counts as idle after this time without requests.
 CONNECTIONS = 256
 SHARDS_OF_SIX_NODES = 8
 
@@ -110,16 +113,35 @@ def measure_throughput(options: ShardingOptions, directory: Path, report: Shardi
         report.add(name, rate / unsharded, THROUGHPUT_TARGET, f"{kilo(rate)} / {kilo(unsharded)} a second")
 
 
+def _fail_over_sleeping_shard(cluster: ShardedBeachDb, number: int) -> float:
+    shard = cluster.shards()[number % IDLE_REPLICAS]
+    leader = shard.leader
+    assert leader is not None, "the cluster is balanced"
+    time.sleep(IDLE_SECONDS)
+    begin = time.monotonic()
+    leader.kill()
+    call(cluster.running()[0], "SET", key_in(shard.slots), "value")
+    seconds = time.monotonic() - begin
+    leader.start()
+    cluster.await_balanced()
+    return seconds
+
+
 def measure_idle(options: ShardingOptions, directory: Path, report: ShardingReport) -> None:
-    percentages = []
-    with ShardedBeachDb(options.beachd, directory, options.beachd_options) as cluster:
+    percentages, threads = [], []
+    with ShardedBeachDb(options.beachd, directory, ["--memory", "4gb", *options.beachd_options]) as cluster:
         cluster.shard()
-        cluster.split_to(8)
-        await_idle(cluster.nodes, seconds=10)
+        for replicas in (4, IDLE_REPLICAS):
+            cluster.split_to(replicas)
+            time.sleep(IDLE_SECONDS)
+            threads.append(max(len(node.thread_seconds()) for node in cluster.nodes))
         for _ in range(options.rounds):
             begin, before = time.monotonic(), [node.cpu_seconds() for node in cluster.nodes]
             time.sleep(options.ms / 1000)
             used = max(node.cpu_seconds() - first for node, first in zip(cluster.nodes, before, strict=True))
             percentages.append(100 * used / (time.monotonic() - begin))
-    name = "CPU of the busiest idle node with eight replicas"
-    report.add(name, median(percentages), IDLE_TARGET, spread(percentages, "percent of a core"))
+        failovers = [_fail_over_sleeping_shard(cluster, number) for number in range(options.rounds)]
+    node = f"idle node with {IDLE_REPLICAS} replicas"
+    report.add(f"CPU of the busiest {node}", median(percentages), IDLE_TARGET, spread(percentages, "percent of a core"))
+    report.add(f"threads of an {node}, times four replicas", threads[1] / threads[0], None, f"{threads[1]} threads")
+    report.add_median(f"failover of a sleeping shard of an {node}", failovers, SLEEPING_FAILOVER_TARGET)

@@ -11,13 +11,15 @@ SECTIONS = {
     "failover": "the time from kill -9 of a shard's leader until a node without a replica completes a write",
     "large-key": "the errors and the longest pause of clients while a shard with one large key moves",
     "throughput": "the write rate of four shards on three nodes, compared with a cluster without sharding",
-    "idle": "the CPU time of an idle node with eight replicas",
+    "commands": "the same for six loads of redis-benchmark, and the share of each thread",
+    "idle": "the CPU time and the threads of an idle node with 64 replicas, and the failover of a sleeping shard",
     "valkey": "throughput, a resharding and failovers, compared with Valkey's cluster",
 }
 
 ENVIRONMENT = """environment:
   BEACHDB_BIN_DIR  the folder of beachd, beach and bench_load (bin)
   VALKEY           valkey-server 9, with valkey-cli in its folder (the one that `make bench-sharding` installs)
+  REDIS_BENCHMARK  redis-benchmark (the one that `make bench-sharding` installs)
   DIR              the folder for the data, which needs about 15 GB for the large key (build)
   ROUNDS, MS       the defaults of --rounds and --ms"""
 
@@ -34,6 +36,7 @@ class ShardingOptions:
     beachd: str
     bench_load: str
     valkey: str
+    redis_benchmark: str
     directory: str
 
 
@@ -56,5 +59,6 @@ def parse_sharding_options() -> ShardingOptions:
         beachd=built_program("beachd"),
         bench_load=built_program("bench_load"),
         valkey=os.environ.get("VALKEY") or "build/conda/valkey-server/bin/valkey-server",
+        redis_benchmark=os.environ.get("REDIS_BENCHMARK") or "build/conda/clients/bin/redis-benchmark",
         directory=data_folder(),
     )

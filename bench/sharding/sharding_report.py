@@ -16,8 +16,11 @@ class ShardingReport:
         self._figures = Table(["measurement", "measured", "required", "goal", "meets", "details"])
         self.comparison = Table(["measurement", "system", "result"])
 
-    def add(self, name: str, measured: float, target: Target, details: str) -> None:
+    def add(self, name: str, measured: float, target: Target | None, details: str) -> None:
         """Adds a figure. An infinite required value means that the figure has only a goal."""
+        if target is None:
+            self._figures.rows.append([name, f"{measured:.2f}", "-", "-", "-", details])
+            return
         required, verdict = f"{target.required:g}{target.unit}", target.verdict(measured)
         if math.isinf(target.required):
             required, verdict = "-", verdict.replace("required", "-")
