@@ -147,7 +147,12 @@ bool RaftLoop::IsIdle() const {
 }
 
 std::uint64_t RaftLoop::PlanSleep() {
-  ticks_slept_ = IsIdle() ? Core::kHeartbeatTicks : 1;
+  // Followers that run their ticks together would often time out together, and split their votes.
+  const NodeId leader = group_->state().leader;
+  const bool misses_leader =
+      leader != context_.id &&
+      context_.Now() - peers_.HeardAt(leader) > 2 * group_->TickNanos() * Core::kHeartbeatTicks;
+  ticks_slept_ = IsIdle() && !misses_leader ? Core::kHeartbeatTicks : 1;
   const std::uint64_t due =
       std::min(tick_at_ + (ticks_slept_ - 1) * group_->TickNanos(), periodic_at_);
   return group_->has_work() ? 0 : due - std::min(due, context_.Now());
@@ -236,7 +241,8 @@ void RaftLoop::SuspendTimers() {
 void RaftLoop::ResumeTimers() {
   context_.shared.loop.is_asleep = false;
   const std::uint64_t now = context_.Now();
-  tick_at_ = now + group_->TickNanos();
+  // The followers wake together, but must not tick together.
+  tick_at_ = now + context_.process % group_->TickNanos();
   periodic_at_ = now + kPeriod;
   // The time of the sleep must not count as silence, or as a time without a leader.
   for (const Member& member : group_->members().members) peers_.NoteHeard(member.id, now);
