@@ -203,7 +203,9 @@ void Tracking::EndBatch() {
   {
     MutexLock lock(mu_);
     SendPrefixMessages();
-    if (!std::exchange(batch_deletes_range_, false)) return;
+    // The batches of several shards may overlap, and each one may have skipped its keys. The flag
+    // therefore stays set until all keys are invalidated.
+    if (!batch_deletes_range_) return;
   }
   InvalidateAll();
 }
@@ -211,6 +213,7 @@ void Tracking::EndBatch() {
 void Tracking::InvalidateAll() {
   const auto message = std::make_shared<const Invalidation>(service_.memory);
   MutexLock lock(mu_);
+  batch_deletes_range_ = false;
   DiscardTable();
   for (const auto& [number, tracker] : trackers_) Queue(*tracker, message);
 }
