@@ -232,6 +232,20 @@ SHARDED_TEST(SleepTest, ATtlRunsOnThroughSleepAFailoverAJumpOfTheClocksAndAResta
   expect_ttl();
 }
 
+SHARDED_TEST(SleepTest, ATimeThatIsALittleBehindCatchesUpInItsSleep) {
+  FormFixed();
+  AwaitSleep();
+  for (int i = 0; i < size(); ++i) machine(i).SetClockError(100);
+  const std::uint64_t began_ms = NowMs();
+  Pass(3000);
+  EXPECT_TRUE(IsAsleep(5));
+  const std::uint64_t end = LogEndOf(*this, 5);
+  AwaitSleep();
+  EXPECT_GE(NowMs() - began_ms, 15'000u) << "the time may run only 0.5% faster";
+  EXPECT_EQ(LogEndOf(*this, 5), end + 1);
+  EXPECT_GE(StatusOf(FollowerOf(5), 5).clock_lead_ms, -15);
+}
+
 SHARDED_TEST(SleepTest, AnUnconfirmedJobReturnsInAnIdleShard) {
   settings.job_queues = "*queue";
   settings.job_queues_hold = 4 * kSecond;

@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "raft_store/offline_shards.h"
+#include "replication/time/time_keeper.h"
 #include "tests/cluster/sharded/shard_contents.h"
 
 namespace beachdb::cluster_test {
@@ -373,8 +374,11 @@ bool ShardedCluster::IsAsleep(ShardNumber shard) {
 void ShardedCluster::AwaitSleep() {
   WaitFor("all shards sleep", [this] {
     std::vector<ShardNumber> awake = Leaves();
-    std::erase_if(awake, [this](ShardNumber shard) { return IsAsleep(shard); });
-    return awake.empty() ? "" : fmt::format("the shards {} are awake", awake);
+    std::erase_if(awake, [this](ShardNumber shard) {
+      return IsAsleep(shard) && StatusOf(LeaderOf(shard), shard).clock_lead_ms >=
+                                    -cluster::TimeKeeper::kRestErrorMsMax;
+    });
+    return awake.empty() ? "" : fmt::format("the shards {} are awake or correct their time", awake);
   });
 }
 

@@ -134,6 +134,7 @@ class RaftLoop {
   MembershipChanges& changes() { return changes_; }
   ShardChanges& shard_changes() { return shard_changes_; }
   AdminCalls& admin() { return admin_; }
+  TimeKeeper& time_keeper() { return time_; }
   LogRetention& retention() { return retention_; }
   const NodeHealth& health() const { return health_; }
   Role role() const;

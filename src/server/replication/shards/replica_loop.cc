@@ -33,7 +33,7 @@ std::uint64_t ReplicaLoop::Step() {
   EndIteration();
   if (has_ended()) return net::PoolTask::kNever;
   if (sleep_->is_asleep()) {
-    return context_.shared.loop_inbox.PrepareToSleep() ? net::PoolTask::kNever
+    return context_.shared.loop_inbox.PrepareToSleep() ? sleep_->NextStepAt()
                                                        : net::PoolTask::kAtOnce;
   }
   const std::uint64_t nanos = raft_->PlanSleep();

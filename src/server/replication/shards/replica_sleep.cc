@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "net/task_pool.h"
 #include "replication/shards/shared_links.h"
 
 namespace beachdb::cluster {
@@ -53,7 +54,17 @@ void ReplicaSleep::NoteActivity() {
   raft_.ResumeTimers();
 }
 
+std::uint64_t ReplicaSleep::NextStepAt() const {
+  if (!raft_.time_keeper().IsBehind()) return net::PoolTask::kNever;
+  // All such leaders of the node share one wake-up.
+  return (context_.Now() / RaftLoop::kPeriod + 1) * RaftLoop::kPeriod;
+}
+
 void ReplicaSleep::Advance(const LoopInput& input) {
+  if (TimeKeeper& time = raft_.time_keeper(); is_asleep() && time.IsBehind()) {
+    time.SteerAlone();
+    if (!time.IsBehind()) NoteActivity();
+  }
   const SharedState& shared = context_.shared;
   const Marks marks{group_.leadership(), group_.state().last_index, shared.barriers.requested(),
                     shared.comparison.checksum.Get().index};

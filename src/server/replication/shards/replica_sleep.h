@@ -34,6 +34,9 @@ class ReplicaSleep {
       : context_(context), raft_(raft), group_(raft.group()), peers_(peers), feed_(feed) {}
 
   bool is_asleep() const { return context_.shared.loop.is_asleep; }
+  // Returns when a sleeping replica needs its next step. Only a leader whose time is a little
+  // behind needs any, until it has caught up. It then wakes the followers to tell them the time.
+  std::uint64_t NextStepAt() const;
 
   // The loop calls one of these two functions before it handles an event.
   void OnMessage(NodeId from, const PeerMessage& message);

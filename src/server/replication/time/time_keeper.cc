@@ -214,7 +214,15 @@ void TimeKeeper::Sweep() {
 bool TimeKeeper::IsAtRest() const {
   // A follower's time is behind by the delay of the leader's reports, which it cannot correct.
   return clock_.is_in_step() && !OffsetToStore() &&
-         (!group_.leads() || std::abs(difference_ms_) <= kRestErrorMsMax);
+         (!group_.leads() ||
+          (difference_ms_ >= -kRestErrorMsMax && difference_ms_ < kClockDifferenceMsMin));
+}
+
+// The followers and the file CLOCK miss this correction, which can only make a TTL end later.
+void TimeKeeper::SteerAlone() {
+  const std::uint64_t before_ms = clock_.offset_micros() / 1000;
+  clock_.Steer(context_.TtlNow(), difference_ms_);
+  difference_ms_ -= MsBetween(before_ms, clock_.offset_micros() / 1000);
 }
 
 std::optional<std::int64_t> TimeKeeper::OffsetToStore() const {

@@ -20,7 +20,7 @@ namespace beachdb::cluster {
 
 class TimeKeeper {
  public:
-  // A group sleeps only while its time is this close to the system clocks. It must be woken when
+  // A sleeping group corrects its time only if it differs by more than this. It must be woken when
   // this node's system clock has moved by more than this against the monotonic clock.
   static constexpr std::int64_t kRestErrorMsMax = 10;
 
@@ -39,8 +39,12 @@ class TimeKeeper {
   void Advance();
   // Compares the time with the system clocks. The loop calls this ten times per second.
   void Sweep();
-  // Returns whether the time needs no correction, and the file CLOCK is up to date.
+  // Returns whether SteerAlone can make any correction that is due, and CLOCK is up to date.
   bool IsAtRest() const;
+  // Returns whether this node leads with a time that is behind, as after each split or restart.
+  bool IsBehind() const { return group_.leads() && difference_ms_ > kRestErrorMsMax; }
+  // Takes the place of Sweep while the group sleeps and IsBehind. It uses the latest comparison.
+  void SteerAlone();
 
   void Describe(ClusterStatus& status) const;
 
