@@ -23,8 +23,8 @@ int LoseAMemberBeforeItsSeal(ShardedCluster& sim, ShardNumber shard) {
   const int leader = sim.LeaderOf(shard);
   const int lost = sim.FollowerOf(shard), slow = sim.FollowerOf(shard, 1);
   std::vector<RespClient> writers;
-  writers.reserve(24);
-  while (writers.size() < 24) writers.push_back(sim.Connect(leader));
+  writers.reserve(2);
+  while (writers.size() < 2) writers.push_back(sim.Connect(leader));
   sim.AtSeal(shard, [&sim, lost](int /*applier*/) { sim.machine(lost).Kill(); });
   // The delay leaves time between the readiness of the lost member and the seal.
   sim.DelayLink(slow, leader, 100);
@@ -34,8 +34,9 @@ int LoseAMemberBeforeItsSeal(ShardedCluster& sim, ShardNumber shard) {
            sim.ReportOf(lost, shard).value_or(cluster::ReplicaReport()).is_prepared;
   });
   sim.Block(leader, lost);
+  // Each write alone exceeds the log's limit, because the seal may overtake all but the first.
   for (std::size_t n = 0; n < writers.size(); ++n)
-    writers[n].SendBytes(RespRequest({"SET", KeyIn(8, "filler"), RandomLetters(24u << 10, n)}));
+    writers[n].SendBytes(RespRequest({"SET", KeyIn(8, "filler"), RandomLetters(288u << 10, n)}));
   sim.AwaitSeal(shard);
   sim.Crash(lost);
   sim.DelayLink(slow, leader, 0);
@@ -286,6 +287,8 @@ void FillDisksAtTheSeal(ShardedCluster& sim) {
     for (int i = 0; i < 3; ++i) {
       sim.node(i).may_fail = true;
       sim.machine(i).faults().LimitSpace(0);
+      // The other program must get the space of the ballast before the children do.
+      sim.machine(i).SetSyncTime(5 * kMillisecond);
     }
   });
   const RespClient admin = sim.BeginSplit(4, 0);
