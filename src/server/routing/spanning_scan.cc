@@ -1,6 +1,8 @@
 // Runs KEYS and SCAN over several shards. A cursor stands for a key, as on a single server, so it
 // stays valid on every node and across splits. On redis-cluster-port it also holds the slots that
 // the scan covers (see led_shards.h).
+#include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 
@@ -10,6 +12,7 @@
 #include "routing/spanning_pages.h"
 #include "service/scan_arguments.h"
 #include "service/session/cursors.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {
@@ -103,11 +106,28 @@ class ScanOfShards final : public KeysOfShards {
   bool has_begun_ = false;
 };
 
+// A client may ask a shard's new master just before a change of the leader, and the former one just
+// after it. The former masters therefore list the shard for a little longer.
+Coverage CoverageOfKeys(const SpanningContext& context) {
+  constexpr std::uint64_t kOverlapNanos = 5 * kSecond;
+  Coverage coverage = CoverageOfListing(context);
+  if (!context.pipeline.client.on_cluster_port) return coverage;
+  const std::uint64_t now = context.service.clock.MonotonicNanos();
+  const Coverage recent = context.service.led_shards.Recent(now);
+  // The context's view may be older than the masters that `coverage` stems from.
+  const std::shared_ptr<const ShardView> latest = context.service.shard_view();
+  for (const ShardRoute& route : (latest != nullptr ? *latest : context.view).shards) {
+    if (now < route.leader_since + kOverlapNanos && Covers(recent, route.slots))
+      coverage.push_back(route.slots);
+  }
+  return coverage;
+}
+
 }  // namespace
 
 NewSpanning NewSpanningKeys(const SpanningContext& context) {
   auto keys = std::make_unique<KeysOfShards>(context, KeyFilter{ArgumentsOf(context)[1]});
-  keys->Begin({.range = {}, .shards = ShardsOf(context, CoverageOfListing(context))});
+  keys->Begin({.range = {}, .shards = ShardsOf(context, CoverageOfKeys(context))});
   return std::unique_ptr<SpanningCommand>(std::move(keys));
 }
 

@@ -46,10 +46,11 @@ std::shared_ptr<const ShardView> Service::shard_view() const {
 }
 
 void Service::PublishShardView(std::shared_ptr<const ShardView> view) {
-  if (view != nullptr && cluster != nullptr)
-    led_shards.Note(*view, cluster->status()->self, clock.MonotonicNanos());
+  const cluster::NodeId self = cluster != nullptr ? cluster->status()->self : 0;
   {
+    // A thread that has seen the new masters must also get the new view.
     MutexLock lock(view_mu_);
+    if (view != nullptr && cluster != nullptr) led_shards.Note(*view, self, clock.MonotonicNanos());
     shard_view_.swap(view);
     has_shard_view_ = true;
   }

@@ -313,6 +313,7 @@ SHARDED_TEST(ClusterPortTest, OnlyTheLeaderOfASlotAnswers) {
       EXPECT_EQ(Ask(i, "SET " + key + " 1"), "OK") << "the main port never redirects";
     }
   }
+  Pass(5000);  // A former leader lists its shard for this long.
   for (int i = 0; i < size(); ++i) {
     const std::string keys = RespClient(clients, cluster_port(i), 10 * kSecond).Ask("KEYS *");
     for (const ShardNumber shard : Leaves())

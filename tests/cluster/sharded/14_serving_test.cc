@@ -277,6 +277,19 @@ SHARDED_TEST(ServingTest, AScanIsCompleteIfAMasterRestartsBeforeItsTurn) {
   EXPECT_THAT(AskClusterPort(*this, leader, "SCAN 0"), HasSubstr(KeyIn(4, "listed")));
 }
 
+SHARDED_TEST(ServingTest, KeysIsCompleteIfALeaderChangesBetweenTwoMasters) {
+  FormWithClusterPorts(*this);
+  Pass(5000);
+  const int former = LeaderOf(4), next = FollowerOf(4);
+  const auto lists_key = HasSubstr(KeyIn(4, "listed"));
+  ASSERT_THAT(AskClusterPort(*this, next, "KEYS *"), testing::Not(lists_key));
+  Operate("TRANSFER " + PeerAddress(next) + " SHARD 4", former);
+  Pass(1000);
+  EXPECT_THAT(AskClusterPort(*this, former, "KEYS *"), lists_key);
+  Pass(5000);
+  EXPECT_THAT(AskClusterPort(*this, former, "KEYS *"), testing::Not(lists_key));
+}
+
 SHARDED_TEST(ServingTest, ANodeThatIsCutOffDescribesNoTopology) {
   FormWithClusterPorts(*this);
   Isolate(0);
