@@ -7,6 +7,22 @@
 #include "service/session/downloads.h"
 
 namespace beachdb::service {
+namespace {
+
+// Returns the number of descriptors that a sharded node keeps open for its replicas and its links.
+// Unlike those of table files, they cannot be closed when the process runs out.
+std::uint64_t DescriptorsOfShards(const Service& service) {
+  constexpr std::uint64_t kPerReplica = 10;  // for its locks, its manifest and its logs
+  const std::shared_ptr<const ShardView> view = service.shard_view();
+  if (view == nullptr || service.cluster == nullptr) return 0;
+  const auto replicas = static_cast<std::uint64_t>(std::ranges::count_if(
+      view->shards, [](const ShardRoute& route) { return route.replica != nullptr; }));
+  // A link has at most one side connection for each reactor.
+  return replicas * kPerReplica +
+         service.cluster->status()->members.size() * (1 + service.settings.reactors);
+}
+
+}  // namespace
 
 Options EngineOptions(const Settings& settings, Environment& environment,
                       const Logger::Sink& sink) {
@@ -78,8 +94,8 @@ bool Service::ready() const {
 std::uint64_t Service::ConnectionsMax() const {
   constexpr std::uint64_t kSpareMin = 32;
   const std::uint64_t files = environment.file_system().OpenFilesMax();
-  const std::uint64_t reserved =
-      std::max(files / 4, kSpareMin) + HttpConnectionsMax() + SentinelConnectionsMax();
+  const std::uint64_t reserved = std::max(files / 4, kSpareMin) + HttpConnectionsMax() +
+                                 SentinelConnectionsMax() + DescriptorsOfShards(*this);
   return std::min<std::uint64_t>(settings.max_connections, files > reserved ? files - reserved : 1);
 }
 

@@ -76,5 +76,16 @@ SHARDED_TEST(LinksTest, NodesOfDifferentSizesShardAndRestartUnderLoad) {
   load.Finish();
 }
 
+SHARDED_TEST(LinksTest, ClientsLeaveDescriptorsForTheLinksAndTheReplicas) {
+  settings.max_connections = UINT64_MAX;
+  FormFixed();
+  const std::uint64_t before = ServiceOf(kOutsider).ConnectionsMax();
+  EXPECT_EQ(before - ServiceOf(0).ConnectionsMax(), 40u) << "node 0 has four replicas";
+  GrowTo(5);
+  AwaitSettled();
+  EXPECT_EQ(before - ServiceOf(kOutsider).ConnectionsMax(),
+            1 + ServiceOf(kOutsider).settings.reactors);
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test
