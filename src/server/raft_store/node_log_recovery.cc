@@ -1,6 +1,7 @@
 #include "raft_store/node_log_recovery.h"
 
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <fmt/format.h>
@@ -10,7 +11,9 @@
 #include "format/file_names.h"
 #include "raft_store/log_file_reader.h"
 #include "raft_store/log_replay.h"
+#include "raft_store/member_directory.h"
 #include "raft_store/raft_files.h"
+#include "raft_store/set_aside.h"
 #include "server_base/codec.h"
 #include "server_base/data_directory.h"
 
@@ -22,6 +25,36 @@ constexpr std::string_view kNodeLogPrefix = "log-";
 // Entries never use the last bytes of a file, which are kept for a final mark.
 std::uint64_t NodeLogMarkOffset(const RaftFileHeader& header) {
   return (header.size - kRaftRecordHeaderSize) / 8 * 8;
+}
+
+struct MarkedFile {
+  std::string path;
+  RaftFileHeader header;
+  std::uint64_t node_log = 0;
+};
+
+// Returns the newest file of the Raft log in `directory`, if that has the mark of a node log.
+Result<std::optional<MarkedFile>> FindMarkedFile(FileSystem& fs, const std::string& directory) {
+  ASSIGN_OR_RETURN(const std::vector<std::uint64_t> numbers, ListRaftFiles(fs, directory));
+  if (numbers.empty()) return std::optional<MarkedFile>();
+  const std::string path = RaftFilePath(directory, numbers.back());
+  ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, path));
+  ASSIGN_OR_RETURN(const std::optional<RaftRecord> mark,
+                   reader.RecordAt(NodeLogMarkOffset(reader.header())));
+  if (!mark || mark->type != RaftRecordType::kNodeLogMark) return std::optional<MarkedFile>();
+  return std::optional(MarkedFile{path, reader.header(), mark->index});
+}
+
+// Returns the ID of the node log that the replica at `path` needs, or 0.
+Result<std::uint64_t> NodeLogOfReplica(FileSystem& fs, const std::string& path) {
+  ASSIGN_OR_RETURN(const NameKind kind, fs.KindOf(path));
+  ASSIGN_OR_RETURN(const bool has_log,
+                   kind != NameKind::kFile ? fs.Exists(RaftDirectory(path)) : false);
+  if (!has_log) return std::uint64_t{0};
+  const Result<std::optional<MarkedFile>> marked = FindMarkedFile(fs, RaftDirectory(path));
+  // No node log could repair a file whose header is damaged.
+  if (!marked.ok() && marked.error().code() != Code::kCorruption) return marked.error();
+  return marked.ok() && *marked ? (*marked)->node_log : std::uint64_t{0};
 }
 
 Result<LogOutline> ReadNodeLog(FileSystem& fs, const std::string& path, ClusterId cluster) {
@@ -77,18 +110,12 @@ Status WriteNodeLogMark(File& file, const RaftFileHeader& header, std::uint64_t 
 }
 
 Status RestoreFromNodeLog(FileSystem& fs, const std::string& directory) {
-  ASSIGN_OR_RETURN(const std::vector<std::uint64_t> numbers, ListRaftFiles(fs, directory));
-  if (numbers.empty()) return OkStatus();
-  const std::string path = RaftFilePath(directory, numbers.back());
-  ASSIGN_OR_RETURN(LogFileReader reader, LogFileReader::Open(fs, path));
-  const RaftFileHeader& header = reader.header();
-  ASSIGN_OR_RETURN(const std::optional<RaftRecord> mark,
-                   reader.RecordAt(NodeLogMarkOffset(header)));
-  if (!mark || mark->type != RaftRecordType::kNodeLogMark) return OkStatus();
-
+  ASSIGN_OR_RETURN(const std::optional<MarkedFile> marked, FindMarkedFile(fs, directory));
+  if (!marked) return OkStatus();
+  const auto& [path, header, id] = *marked;
   ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReadWrite));
-  if (mark->index != 0) {
-    const std::string log = NodeLogPath(DirectoryAbove(DirectoryAbove(directory)), mark->index);
+  if (id != 0) {
+    const std::string log = NodeLogPath(DirectoryAbove(DirectoryAbove(directory)), id);
     RETURN_IF_ERROR(RepeatWrites(fs, log, header, *file)
                         .WithContext(fmt::format("{} needs the node log {}: ", path, log)));
     // FAILPOINT: node_log_restore_sync
@@ -101,9 +128,15 @@ Status RestoreFromNodeLog(FileSystem& fs, const std::string& directory) {
 Status RemoveOtherNodeLogs(FileSystem& fs, const std::string& folder, std::uint64_t id) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(folder));
   const std::string own = NodeLogPath(folder, id);
+  std::set<std::string> kept{own};
+  for (const std::string& name : names) {
+    if (name.find(kOldReplicaInfix) == std::string::npos) continue;
+    ASSIGN_OR_RETURN(const std::uint64_t needed, NodeLogOfReplica(fs, JoinPath(folder, name)));
+    kept.insert(NodeLogPath(folder, needed));
+  }
   for (const std::string& name : names) {
     const std::string path = JoinPath(folder, name);
-    if (name.starts_with(kNodeLogPrefix) && path.size() == own.size() && path != own)
+    if (name.starts_with(kNodeLogPrefix) && path.size() == own.size() && !kept.contains(path))
       RETURN_IF_ERROR(RemoveTree(fs, path));
   }
   return OkStatus();

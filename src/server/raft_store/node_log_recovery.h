@@ -38,7 +38,8 @@ Status WriteNodeLogMark(File& file, const RaftFileHeader& header, std::uint64_t 
 // place, if the node log is missing or damaged.
 Status RestoreFromNodeLog(FileSystem& fs, const std::string& directory);
 
-// Removes all node logs but that with `id`. REQUIRES: this process has opened every replica.
+// Removes all node logs but that with `id` and those that a set-aside replica needs.
+// REQUIRES: this process has opened every replica.
 Status RemoveOtherNodeLogs(FileSystem& fs, const std::string& folder, std::uint64_t id);
 
 }  // namespace beachdb::cluster

@@ -108,6 +108,21 @@ TEST_F(NodeLogTest, AClosedReplicaNeedsNoNodeLog) {
   EXPECT_EQ(logs_[0]->last_index(), 2);
 }
 
+TEST_F(NodeLogTest, AReplicaThatIsSetAsideKeepsItsNodeLog) {
+  ASSERT_TRUE(Write(0));
+  Crash();
+  const std::string unneeded = NodeLogPath("/shards", node_log_.id() + 2);
+  ASSERT_TRUE(disk_.CreateDirectory(unneeded).ok());
+  ASSERT_TRUE(disk_.CreateDirectory("/shards/4.old-1").ok());
+  ASSERT_TRUE(disk_.Rename("/shards/2", "/shards/2.old-1").ok());
+  ASSERT_EQ(Open(1), "ok");
+  ASSERT_TRUE(RemoveOtherNodeLogs(disk_, "/shards", node_log_.id() + 1).ok());
+  EXPECT_FALSE(*disk_.Exists(unneeded));
+  ASSERT_TRUE(disk_.Rename("/shards/2.old-1", "/shards/2").ok());
+  ASSERT_EQ(Open(0), "ok");
+  EXPECT_EQ(logs_[0]->last_index(), 2);
+}
+
 TEST_F(NodeLogTest, AStuckReplicaNeitherGrowsTheLogNorStopsAnother) {
   ASSERT_TRUE(Write(0));
   for (int i = 0; i < 100; ++i) Write(1);

@@ -18,6 +18,9 @@
 
 namespace beachdb::cluster {
 
+// A replica that its node has set aside has the name N.old-K in shards/.
+inline constexpr std::string_view kOldReplicaInfix = ".old-";
+
 // Stores the beginning of `cause` durably. The note moves aside together with the Raft log.
 Status WriteDamageNote(FileSystem& fs, const std::string& directory, std::string_view cause);
 // Returns the stored cause, or nullopt if there is no note.

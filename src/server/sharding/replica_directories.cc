@@ -13,6 +13,7 @@
 #include "format/file_names.h"
 #include "format/member_files.h"
 #include "raft_store/missing_files.h"
+#include "raft_store/set_aside.h"
 #include "server_base/data_directory.h"
 
 namespace beachdb::sharding {
@@ -20,7 +21,6 @@ namespace {
 
 constexpr std::string_view kBallastSuffix = ".ballast";
 constexpr std::string_view kUnusedSuffix = ".unused";
-constexpr std::string_view kOldInfix = ".old-";
 
 Error DamagedShardsFile(const std::string& directory, std::string_view fault) {
   return {Code::kCorruption,
@@ -89,7 +89,7 @@ Status ReplicaDirectories::MarkUnused(cluster::ShardNumber shard) {
 // The new name is in the same folder, which may be a volume of its own.
 Status ReplicaDirectories::SetAside(cluster::ShardNumber shard) {
   for (int number = 1;; ++number) {
-    std::string path = fmt::format("{}{}{}", PathOf(shard), kOldInfix, number);
+    std::string path = fmt::format("{}{}{}", PathOf(shard), cluster::kOldReplicaInfix, number);
     ASSIGN_OR_RETURN(const bool is_taken, fs_.Exists(path));
     if (is_taken) continue;
     // FAILPOINT: shards_set_aside
@@ -129,7 +129,7 @@ Status ReplicaDirectories::Recover() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(FolderPath()));
   set_aside_.clear();
   for (const std::string& name : names) {
-    if (name.find(kOldInfix) != std::string::npos)
+    if (name.find(cluster::kOldReplicaInfix) != std::string::npos)
       set_aside_.push_back(JoinPath(FolderPath(), name));
   }
   return OkStatus();
