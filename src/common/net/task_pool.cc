@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/try.h"
+#include "net/pool_wakes.h"
 
 namespace beachdb::net {
 
@@ -82,7 +83,7 @@ void TaskPool::Wake(PoolTask& task) {
     claimed = ClaimWorker();
   }
   // The thread would otherwise wake up only to wait for the lock.
-  if (claimed != nullptr) claimed->wakeup.NotifyAll();
+  if (claimed != nullptr) PoolWakes::Notify(claimed->wakeup);
 }
 
 void TaskPool::Remove(PoolTask& task) {

@@ -4,6 +4,7 @@
 #include <iterator>
 
 #include "base/try.h"
+#include "net/pool_wakes.h"
 #include "service/notify/tracking.h"
 #include "service/time_units.h"
 
@@ -25,6 +26,15 @@ void Reactor::Post(std::function<void()> task) {
   {
     MutexLock lock(mu_);
     inbox_.tasks.push_back(std::move(task));
+    if (!std::exchange(asleep_, false)) return;
+  }
+  poller_->Wake();
+}
+
+void Reactor::WakeObservers(std::function<void()> serve) {
+  {
+    MutexLock lock(mu_);
+    observer_task_.swap(serve);
     if (!std::exchange(asleep_, false)) return;
   }
   poller_->Wake();
@@ -97,10 +107,12 @@ void Reactor::Run() {
     for (const std::uint64_t id : for_next_iteration_) Schedule(id);
     Receive(ready);
     if (service_.tracking->NanosUntilDue() == 0) service_.tracking->Maintain();
+    ServeObservers();
     ProcessInbox();
     DeliverSlice();
     if (loop_.now >= sweep_at_) Sweep();
-    ServeAndFlush();
+    Serve();
+    Flush();
     if (timer_) timer_at_ = timer_(loop_.now);
   }
 }
@@ -119,7 +131,7 @@ std::span<const net::Poller::Ready> Reactor::Wait() {
 
 bool Reactor::FallAsleep(bool wants_to) {
   MutexLock lock(mu_);
-  asleep_ = wants_to && inbox_.pipelines.empty() && inbox_.tasks.empty();
+  asleep_ = wants_to && inbox_.pipelines.empty() && inbox_.tasks.empty() && !observer_task_;
   return asleep_;
 }
 
@@ -141,6 +153,15 @@ void Reactor::Receive(std::span<const net::Poller::Ready> ready) {
         connection->Receive();
     }
   }
+}
+
+void Reactor::ServeObservers() {
+  std::function<void()> task;
+  {
+    MutexLock lock(mu_);
+    task.swap(observer_task_);
+  }
+  if (task) task();
 }
 
 void Reactor::ProcessInbox() {
@@ -205,7 +226,8 @@ std::uint64_t Reactor::StopDelay() const {
   return std::ranges::any_of(connections_, delays_stop) ? service::kSecond : 0;
 }
 
-void Reactor::ServeAndFlush() {
+void Reactor::Serve() {
+  const net::PoolWakes together;
   for_next_iteration_.clear();
   has_work_ = false;
   for (Connection* connection : scheduled_) {
@@ -218,6 +240,10 @@ void Reactor::ServeAndFlush() {
   if (!loop_.confirmer.idle() && !gathering_.holds_writes()) loop_.confirmer.Send();
   if (!loop_.outgoing.empty()) submit_(loop_.outgoing);
   loop_.EndIteration();
+  ServeObservers();
+}
+
+void Reactor::Flush() {
   for (Connection* connection : scheduled_) {
     connection->scheduled = false;
     if (connection->Flush(*poller_)) {

@@ -53,8 +53,9 @@ class Reactor {
   void Adopt(std::uint64_t id, std::unique_ptr<net::Stream> stream, Port port = Port::kMain);
   // Passes pipelines that a worker has run back to their connections. Leaves the vector empty.
   void OnComplete(std::vector<service::PipelineRef>& pipelines) EXCLUDES(mu_);
-  // Runs `task` later on the reactor's thread. The task must not block.
-  void Post(std::function<void()> task) EXCLUDES(mu_);
+  // Runs `serve` once, before or after the connections are served, unless a later call replaces it.
+  // A forward and its reply therefore take no iterations of their own, which would split batches.
+  void WakeObservers(std::function<void()> serve) EXCLUDES(mu_);
   // Runs `act` later on the reactor's thread, if the connection still exists then.
   void WithConnection(std::uint64_t connection, std::function<void(Connection&)> act);
   // Delivers published messages to the subscribers on this reactor. A large broadcast is spread
@@ -78,6 +79,7 @@ class Reactor {
     std::vector<std::function<void()>> tasks;
   };
 
+  void Post(std::function<void()> task) EXCLUDES(mu_);
   std::span<const net::Poller::Ready> Wait() EXCLUDES(mu_);
   // Sets asleep_ if `wants_to` is true and the inbox is empty, and returns its new value.
   bool FallAsleep(bool wants_to) EXCLUDES(mu_);
@@ -88,7 +90,9 @@ class Reactor {
   void DeliverSlice();
   void Sweep();
   std::uint64_t StopDelay() const;
-  void ServeAndFlush();
+  void ServeObservers() EXCLUDES(mu_);
+  void Serve();
+  void Flush();
   // Schedules a connection to be served in this iteration, and returns it. Returns nullptr if the
   // connection no longer exists.
   Connection* Schedule(std::uint64_t id);
@@ -121,6 +125,7 @@ class Reactor {
   std::atomic<std::uint64_t> stop_delay_{service::kSecond};
   Mutex mu_;
   Inbox inbox_ GUARDED_BY(mu_);
+  std::function<void()> observer_task_ GUARDED_BY(mu_);
   // True while the reactor sleeps and no other thread has woken it yet.
   bool asleep_ GUARDED_BY(mu_) = false;
 };

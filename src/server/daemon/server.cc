@@ -270,7 +270,7 @@ Status Server::StartSharding() {
       .reactors = reactors_.size(),
       .run_on_reactor =
           [this](std::size_t index, std::function<void()> task) {
-            reactors_[index]->Post(std::move(task));
+            reactors_[index]->WakeObservers(std::move(task));
           },
       .on_fatal = context_.on_fatal,
       .on_applied = context_.on_applied};

@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include "net/pool_wakes.h"
+
 namespace beachdb::cluster {
 
 class WakeBatch {
@@ -19,6 +21,7 @@ class WakeBatch {
   WakeBatch& operator=(const WakeBatch&) = delete;
   ~WakeBatch() {
     Current() = nullptr;  // An outer batch may outlive the objects that these functions use.
+    const net::PoolWakes together;
     for (const Postponed& one : postponed_) one.wake();
     Current() = outer_;
   }

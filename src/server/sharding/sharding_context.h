@@ -66,7 +66,7 @@ struct ShardingContext {
   std::function<void(std::vector<service::PipelineRef>&)> complete = {};
   std::function<void()> wake_readers = {};
   std::size_t reactors = 1;
-  // Queues a task for the reactor with that index.
+  // Gives the reactor with that index a task, which replaces any that it has not begun.
   std::function<void(std::size_t, std::function<void()>)> run_on_reactor = {};
   std::function<void(const Error&)> on_fatal = {};  // may be empty
   std::function<void(cluster::ShardNumber, const cluster::LogEntry&)> on_applied =
