@@ -252,7 +252,7 @@ void Observer::PublishState() {
   if (refuses) {
     shared.serving.availability.Set(
         service::TryAgain(why + "; try another node, or see: beach cluster status"));
-    context_.service.logger.Warning("refusing reads and writes: " + why);
+    context_.service.logger.Warning("refusing the requests for one shard: " + why);
     // The shard may still work for other nodes, and a script can publish to any channel from it.
     context_.service.message_gaps.Add();
   } else {
