@@ -29,8 +29,11 @@ bool IsClusterWhole(const cluster::ClusterStatus& root) {
 
 Status WriteProbe(const service::Shard& root) {
   const std::string path = cluster::RaftDirectory(root.directory) + "/PROBE.tmp";
-  RETURN_IF_ERROR(root.db.fs().WriteFileSynced(path, "probe\n"));
-  return root.db.fs().RemoveFile(path);
+  FileSystem& fs = root.db.fs();
+  ASSIGN_OR_RETURN(const auto file, fs.Open(path, OpenMode::kReplace));
+  RETURN_IF_ERROR(file->WriteAt(0, "probe\n"));
+  RETURN_IF_ERROR(file->Sync());
+  return fs.RemoveFile(path);
 }
 
 }  // namespace

@@ -38,8 +38,12 @@ constexpr struct {
     {"server/snapshots/download.cc", "fs_.RemoveFile("},         // the file is fetched again
     {"server/raft_store/offline.cc", "fs_.RemoveFile("},         // offline_step_sync follows
     {"server/raft_store/offline.cc", "fs_.Rename("},
-    {"server/snapshots/old_engines.cc", "fs.Rename("},      // engine_move_sync follows
-    {"server/archive/timeline_file.cc", "fs.RemoveFile("},  // the file may return
+    {"server/snapshots/old_engines.cc", "fs.Rename("},            // engine_move_sync follows
+    {"server/archive/timeline_file.cc", "fs.RemoveFile("},        // the file may return
+    {"server/raft_store/node_log.cc", "log_->Sync("},             // calls LogFileWriter::Sync
+    {"server/server_base/data_directory.cc", "file->Truncate("},  // member_file_sync follows
+    {"server/sharding/sleep_supervisor.cc", "file->Sync("},       // the probe holds no data
+    {"server/sharding/sleep_supervisor.cc", "fs.RemoveFile("},
 };
 
 std::string Trimmed(const std::string& text) {
