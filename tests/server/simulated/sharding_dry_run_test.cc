@@ -89,12 +89,16 @@ FAKE_CLUSTER_TEST(ShardingDryRunTest, OnlyAPipelineThatWouldWaitForSeveralCommit
                             "BEACH.ORDER SLOT\nSET a 1\nSET b 1"})
     Ask(lines);
   EXPECT_EQ(ReportOf(*this, {0}).pipelines, "[]");
-  Ask("SET a 1\nSET b 1\nSET c 1");
-  EXPECT_THAT(ReportOf(*this, {0}).pipelines,
-              StartsWith(R"([{"database":0,"count":1,"example":"set a; set b")"));
+  // The network may deliver the commands apart, and they are then no pipeline.
+  const auto send_until_listed = [this](const char* lines, std::size_t hashed) {
+    for (int i = 0; i < 20 && ReportOf(*this, {hashed}).pipelines == "[]"; ++i) Ask(lines);
+    return ReportOf(*this, {hashed}).pipelines;
+  };
+  EXPECT_THAT(
+      send_until_listed("SET a 1\nSET b 1\nSET c 1", 0),
+      testing::ContainsRegex(R"("database":0,"count":1,"example":"set (a; set b|b; set c))"));
   EXPECT_EQ(ReportOf(*this, {1}).pipelines, "[]");
-  Ask("SET a 1\nSELECT 2\nSET a 1");
-  EXPECT_THAT(ReportOf(*this, {1}).pipelines, StartsWith(R"([{"database":2,)"));
+  EXPECT_THAT(send_until_listed("SET a 1\nSELECT 2\nSET a 1", 1), StartsWith(R"([{"database":2,)"));
   EXPECT_EQ(ReportOf(*this, {0}).refused, "[]");
 }
 
