@@ -113,6 +113,17 @@ def measure_throughput(options: ShardingOptions, directory: Path, report: Shardi
         report.add(name, rate / unsharded, THROUGHPUT_TARGET, f"{kilo(rate)} / {kilo(unsharded)} a second")
 
 
+def _busiest_cpu_percent(cluster: ShardedBeachDb) -> float:
+    """Measures one idle period. The threads' times are exact, while that of a process has steps of 10 ms."""
+    before = [node.thread_seconds() for node in cluster.nodes]
+    time.sleep(IDLE_SECONDS)
+    used = max(
+        sum(seconds - first.get(thread, 0) for thread, seconds in node.thread_seconds().items())
+        for node, first in zip(cluster.nodes, before, strict=True)
+    )
+    return 100 * used / IDLE_SECONDS
+
+
 def _fail_over_sleeping_shard(cluster: ShardedBeachDb, number: int) -> float:
     shard = cluster.shards()[number % IDLE_REPLICAS]
     leader = shard.leader
@@ -128,18 +139,14 @@ def _fail_over_sleeping_shard(cluster: ShardedBeachDb, number: int) -> float:
 
 
 def measure_idle(options: ShardingOptions, directory: Path, report: ShardingReport) -> None:
-    percentages, threads = [], []
+    threads = []
     with ShardedBeachDb(options.beachd, directory, ["--memory", "4gb", *options.beachd_options]) as cluster:
         cluster.shard()
         for replicas in (4, IDLE_REPLICAS):
             cluster.split_to(replicas)
             time.sleep(IDLE_SECONDS)
             threads.append(max(len(node.thread_seconds()) for node in cluster.nodes))
-        for _ in range(options.rounds):
-            begin, before = time.monotonic(), [node.cpu_seconds() for node in cluster.nodes]
-            time.sleep(options.ms / 1000)
-            used = max(node.cpu_seconds() - first for node, first in zip(cluster.nodes, before, strict=True))
-            percentages.append(100 * used / (time.monotonic() - begin))
+        percentages = [_busiest_cpu_percent(cluster) for _ in range(options.rounds)]
         failovers = [_fail_over_sleeping_shard(cluster, number) for number in range(options.rounds)]
     node = f"idle node with {IDLE_REPLICAS} replicas"
     report.add(f"CPU of the busiest {node}", median(percentages), IDLE_TARGET, spread(percentages, "percent of a core"))

@@ -49,7 +49,7 @@ def parse_sharding_options() -> ShardingOptions:
     )
     parser.add_numbers(
         ("rounds", os.environ.get("ROUNDS", "3"), "number of rounds of each load, and of moves, splits and backups"),
-        ("ms", os.environ.get("MS", "3000"), "length of one load, or of one idle period"),
+        ("ms", os.environ.get("MS", "3000"), "length of one load"),
         ("keys", "1000000", "number of keys that a cluster holds"),
         ("failovers", "10", "number of times that a leader is killed"),
         ("large-key-mb", "1000", "megabytes of the large key"),
