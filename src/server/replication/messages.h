@@ -410,8 +410,8 @@ struct SourceSleep {
 };
 
 // The order is part of the protocol, and the messages from HealthReport on need version 2.
-// Those from SleepNotice on need version 3. A ForwardResult with no commands means that the leader
-// had no memory for the forward.
+// SleepNotice and all later messages need version 3. A ForwardResult with no commands means that
+// the leader had no memory for the forward.
 using PeerMessage =
     std::variant<RaftFrame, NodeReport, SnapshotOffer, ReadRequest, ReadReply, JoinRequest,
                  ChangeRequest, ChangeRefusal, NotMember, SharedCursor, Forward, ForwardResult,

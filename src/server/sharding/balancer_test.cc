@@ -281,7 +281,7 @@ TEST(BalancerTest, DrainingKeepsTheReplicasOfANodeThatRestarts) {
     const std::uint64_t bytes = model.BytesOn(1);
     model.nodes[1].is_up = false;
     model.settings.draining = {2};
-    model.Run(size == 3 ? 200 : 55);  // Of three nodes, none can replace the silent one.
+    model.Run(size == 3 ? 200 : 55);  // A cluster of three has no spare node for a repair.
     EXPECT_EQ(model.BytesOn(1), bytes);
     for (const auto& [number, shard] : model.shards) EXPECT_GE(shard.members.size(), 3U);
     model.nodes[1].is_up = true;

@@ -88,7 +88,7 @@ struct DryRunFindings {
   nlohmann::json pipelines = nlohmann::json::array();
 };
 
-// Returns the sentences that say when a finding was last seen, and who has sent what.
+// Describes when a finding was last seen, with an example request and the client that sent it.
 std::string DryRunSighting(nlohmann::json& finding) {
   const std::uint64_t open = DryRunCount(finding["open"]);
   return fmt::format(
