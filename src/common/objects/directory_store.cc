@@ -58,13 +58,14 @@ class DirectoryStore final : public ObjectStore {
     return creation;
   }
 
-  Result<std::optional<std::string>> Read(const std::string& name, std::size_t bytes_max) override {
+  Result<std::optional<std::string>> ReadRange(const std::string& name, std::uint64_t offset,
+                                               std::size_t bytes_max) override {
     RETURN_IF_ERROR(CheckObjectName(name));
     RETURN_IF_ERROR(StartRequest());
     ASSIGN_OR_RETURN(const std::string file, FileOf(name));
     ASSIGN_OR_RETURN(const bool exists, IsObject(file));
     if (!exists) return std::optional<std::string>();
-    Result<std::string> bytes = ReadStart(file, bytes_max);
+    Result<std::string> bytes = ReadPart(file, offset, bytes_max);
     if (!bytes.ok()) {
       RETURN_IF_ERROR(UnlessDeleted(file, bytes.error()));
       return std::optional<std::string>();
@@ -316,16 +317,18 @@ class DirectoryStore final : public ObjectStore {
 
   // ---- reading ----------------------------------------------------------------------------------
 
-  Result<std::string> ReadStart(const std::string& name, std::size_t bytes_max) {
+  Result<std::string> ReadPart(const std::string& name, std::uint64_t offset,
+                               std::size_t bytes_max) {
     ASSIGN_OR_RETURN(const auto file, fs_.Open(PathOf(name), OpenMode::kRead));
     ASSIGN_OR_RETURN(const std::uint64_t size, file->Size());
-    const std::size_t wanted = std::min<std::uint64_t>(size, bytes_max);
+    if (offset >= size) return std::string();
+    const std::size_t wanted = std::min<std::uint64_t>(size - offset, bytes_max);
     RETURN_IF_ERROR(CheckObjectSize(name, wanted));
     std::string bytes(wanted, '\0');
-    ASSIGN_OR_RETURN(const std::size_t read, file->ReadAt(0, bytes));
+    ASSIGN_OR_RETURN(const std::size_t read, file->ReadAt(offset, bytes));
     if (read == wanted) return bytes;
     return Error(Code::kIoError, fmt::format("read {}: expected {} bytes, but the file ends at {}",
-                                             file->path(), wanted, read));
+                                             file->path(), offset + wanted, offset + read));
   }
 
   // ---- listing ----------------------------------------------------------------------------------

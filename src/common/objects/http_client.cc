@@ -76,6 +76,12 @@ class ReplyCollector {
   }
 
   bool AddBody(std::string_view bytes) {
+    if (reply_.status == 200 && reply_.Header("content-range").empty()) {
+      const std::size_t unwanted =
+          std::min<std::uint64_t>(request_.range_offset - dropped_bytes_, bytes.size());
+      bytes.remove_prefix(unwanted);
+      dropped_bytes_ += unwanted;
+    }
     const std::size_t limit = succeeded() ? request_.reply_bytes_max : kErrorBodyBytesMax;
     if (reply_.body.empty()) {
       const std::size_t announced = WholeNumber(reply_.Header("content-length")).value_or(0);
@@ -90,6 +96,7 @@ class ReplyCollector {
   const HttpRequest& request_;
   HttpReply reply_;
   std::size_t header_bytes_ = 0;
+  std::uint64_t dropped_bytes_ = 0;
   bool headers_ended_ = false;
 };
 

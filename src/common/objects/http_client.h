@@ -43,6 +43,9 @@ struct HttpRequest {
   std::vector<std::string> headers;
   std::string_view body;            // for PUT
   std::size_t reply_bytes_max = 0;  // for the body of a successful reply
+  // This many bytes are dropped from the start of a reply that holds a whole object, which is how a
+  // server answers if it ignores a range.
+  std::uint64_t range_offset = 0;
 };
 
 struct HttpReply {

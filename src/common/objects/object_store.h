@@ -40,9 +40,14 @@ class ObjectStore {
 
   // Durably stores a new object. Other callers see either all of it or nothing.
   virtual Result<Creation> Create(const std::string& name, std::string_view bytes) = 0;
-  // Returns the first `bytes_max` bytes of an object, or nullopt if it does not exist.
-  virtual Result<std::optional<std::string>> Read(const std::string& name,
-                                                  std::size_t bytes_max) = 0;
+  // Returns `bytes_max` bytes of an object from `offset` on, or nullopt if it does not exist. The
+  // result is shorter or empty only if the object ends earlier.
+  virtual Result<std::optional<std::string>> ReadRange(const std::string& name,
+                                                       std::uint64_t offset,
+                                                       std::size_t bytes_max) = 0;
+  Result<std::optional<std::string>> Read(const std::string& name, std::size_t bytes_max) {
+    return ReadRange(name, 0, bytes_max);
+  }
   // Returns, in ascending order, the first `count_max` objects at any depth below `folder` whose
   // names are greater than `after`. `folder` is empty or ends in "/". The names are complete.
   virtual Result<std::vector<ObjectInfo>> List(const std::string& folder, const std::string& after,

@@ -31,6 +31,8 @@ constexpr std::size_t kPageKeysMax = 1000;
 constexpr std::size_t kSpareKeys = 100;
 // A page of 1,000 keys of 1,024 escaped bytes needs about half of this size.
 constexpr std::size_t kPageBytesMax = 8u << 20;
+// No object reaches this offset, and a range from it still fits the signed numbers of a store.
+constexpr std::uint64_t kOffsetMax = std::uint64_t{1} << 62;
 // This header holds the SHA-256 of an empty body.
 constexpr char kNoPayload[] =
     "x-amz-content-sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
@@ -54,17 +56,18 @@ bool IsNoSuchKey(const HttpReply& reply) {
   return reply.status == 404 && ParseErrorDocument(reply.body).code == "NoSuchKey";
 }
 
-// Checks that a reply with the status 206 holds the first `wanted` bytes, or else the whole object.
-Status CheckRange(const HttpReply& reply, std::size_t wanted) {
+// Checks that a partial reply holds `wanted` bytes from `offset` on, or else the object's rest.
+Status CheckRange(const HttpReply& reply, std::uint64_t offset, std::size_t wanted) {
   const std::string_view range = reply.Header("content-range");
   const std::size_t size = reply.body.size();
-  const std::string start = fmt::format("bytes 0-{}/", size - 1);
+  const std::string start = fmt::format("bytes {}-{}/", offset, offset + size - 1);
   if (range.starts_with(start) && !reply.is_cut_off &&
-      (size == wanted || WholeNumber(range.substr(start.size())) == size)) {
+      (size == wanted || WholeNumber(range.substr(start.size())) == offset + size)) {
     return OkStatus();
   }
-  return Error(Code::kIoError, fmt::format("expected the first {} bytes, but got {} bytes as '{}'",
-                                           wanted, size, EscapeBytes(range)));
+  return Error(Code::kIoError,
+               fmt::format("expected {} bytes at offset {}, but got {} bytes as '{}'", wanted,
+                           offset, size, EscapeBytes(range)));
 }
 
 bool HasPlus(std::string_view text) { return text.find('+') != std::string_view::npos; }
@@ -121,24 +124,33 @@ class S3Store final : public ObjectStore {
     return creation;
   }
 
-  Result<std::optional<std::string>> Read(const std::string& name, std::size_t bytes_max) override {
+  Result<std::optional<std::string>> ReadRange(const std::string& name, std::uint64_t offset,
+                                               std::size_t bytes_max) override {
     RETURN_IF_ERROR(CheckObjectName(name));
-    const bool whole = bytes_max > kObjectBytesMax;
-    // A range cannot be empty.
-    const std::size_t wanted = std::clamp<std::size_t>(bytes_max, 1, kObjectBytesMax);
-    HttpRequest request{
-        .method = "GET", .url = UrlOf(name), .headers = {kNoPayload}, .reply_bytes_max = wanted};
-    if (!whole) request.headers.push_back(fmt::format("Range: bytes=0-{}", wanted - 1));
+    offset = std::min(offset, kOffsetMax);
+    const bool whole = offset == 0 && bytes_max > kObjectBytesMax;
+    // A range cannot be empty, and one more byte than the limit reveals an object that exceeds it.
+    const std::size_t wanted = std::clamp<std::size_t>(bytes_max, 1, kObjectBytesMax + 1);
+    HttpRequest request{.method = "GET",
+                        .url = UrlOf(name),
+                        .headers = {kNoPayload},
+                        .reply_bytes_max = wanted,
+                        .range_offset = offset};
+    if (!whole) {
+      request.headers.push_back(fmt::format("Range: bytes={}-{}", offset, offset + wanted - 1));
+    }
     std::optional<std::string> bytes;
     const Status sent = requests_.Send(request, [&](HttpReply& reply) -> Result<bool> {
-      if (reply.status == 416 && !whole) {  // Only an empty object has no first byte.
+      if (reply.status == 416 && !whole) {  // The object ends before the range.
         bytes.emplace();
         return true;
       }
       if (reply.status != 200 && reply.status != 206) return IsNoSuchKey(reply);
-      if (reply.status == 206) RETURN_IF_ERROR(CheckRange(reply, wanted));
-      // A store may ignore the range, and the rest of the object is then cut off on purpose.
-      if (whole && reply.is_cut_off) RETURN_IF_ERROR(CheckObjectSize(name, wanted + 1));
+      // A store may ignore the range, and the client has then cut it out of the whole object.
+      if (reply.status == 206 || !reply.Header("content-range").empty()) {
+        RETURN_IF_ERROR(CheckRange(reply, offset, wanted));
+      }
+      RETURN_IF_ERROR(CheckObjectSize(name, reply.body.size()));
       if (reply.body.size() > bytes_max) reply.body.resize(bytes_max);
       bytes = std::move(reply.body);
       return true;

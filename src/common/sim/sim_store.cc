@@ -244,13 +244,18 @@ Result<objects::Creation> SimStore::Create(const std::string& name, std::string_
   return creation;
 }
 
-Result<std::optional<std::string>> SimStore::Read(const std::string& name, std::size_t bytes_max) {
+Result<std::optional<std::string>> SimStore::ReadRange(const std::string& name,
+                                                       std::uint64_t offset,
+                                                       std::size_t bytes_max) {
   ASSIGN_OR_RETURN(const Plan plan, Begin(StoreOp::kRead, name, 0));
   std::optional<std::string> bytes;
   {
     MutexLock lock(bucket_.mu_);
     const auto found = bucket_.objects_.find(name);
-    if (found != bucket_.objects_.end()) bytes = found->second.substr(0, bytes_max);
+    if (found != bucket_.objects_.end()) {
+      bytes =
+          found->second.substr(std::min<std::uint64_t>(offset, found->second.size()), bytes_max);
+    }
   }
   RETURN_IF_ERROR(End(plan, bytes ? bytes->size() : 0));
   return bytes;

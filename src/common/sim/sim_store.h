@@ -124,7 +124,8 @@ class SimStore final : public objects::ObjectStore {
   void AfterRequest(Hook hook);
 
   Result<objects::Creation> Create(const std::string& name, std::string_view bytes) override;
-  Result<std::optional<std::string>> Read(const std::string& name, std::size_t bytes_max) override;
+  Result<std::optional<std::string>> ReadRange(const std::string& name, std::uint64_t offset,
+                                               std::size_t bytes_max) override;
   Result<std::vector<objects::ObjectInfo>> List(const std::string& folder, const std::string& after,
                                                 std::size_t count_max) override;
   Status Delete(const std::string& name) override;

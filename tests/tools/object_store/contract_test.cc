@@ -135,6 +135,20 @@ TEST_P(ContractTest, AReadReturnsTheFirstBytesOfAnObjectOfAnySize) {
   EXPECT_EQ(Get("other", 0), "(missing)");
 }
 
+TEST_P(ContractTest, ARangeIsShortOrEmptyOnlyBeyondTheEnd) {
+  const std::string bytes = "0123456789";
+  Put("a", bytes);
+  for (const std::size_t offset : std::vector<std::size_t>{0, 1, 9, 10, 11, SIZE_MAX}) {
+    for (const std::size_t wanted :
+         std::vector<std::size_t>{0, 1, 9, 10, ObjectStore::kWholeObject}) {
+      const Result<std::optional<std::string>> got = store().ReadRange("a", offset, wanted);
+      ASSERT_EQ(Outcome(got), "ok") << wanted << " at " << offset;
+      EXPECT_EQ(*got, bytes.substr(std::min(offset, bytes.size()), wanted)) << offset;
+    }
+    EXPECT_EQ(*store().ReadRange("other", offset, 1), std::nullopt);
+  }
+}
+
 TEST_P(ContractTest, NamesWithSpecialCharactersComeBackAsTheyWere) {
   const Names names = {"f/ a b ", "f/%41", "f/&amp;<x>", "f/.hidden", "f/a=b?c#d", "f/~*'(", "f/é"};
   for (const std::string& name : names) Put(name, name);

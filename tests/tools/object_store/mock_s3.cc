@@ -357,10 +357,13 @@ std::string MockS3::GetObject(const std::string& key, const MockRequest& request
   const std::string& bytes = found->second;
   const std::string range = request.Header("range");
   if (range.empty()) return HttpBytes(200, bytes);
-  if (bytes.empty()) return ErrorBytes(416, "InvalidRange");
-  const std::string part = bytes.substr(0, std::stoull(Halves(range, "bytes=0-").second) + 1);
+  const std::size_t first = std::stoull(Halves(range, "bytes=").second);
+  const std::size_t last = std::stoull(Halves(range, "-").second);
+  if (first >= bytes.size()) return ErrorBytes(416, "InvalidRange");
+  const std::string part = bytes.substr(first, last - first + 1);
   return HttpBytes(206, part,
-                   fmt::format("Content-Range: bytes 0-{}/{}\r\n", part.size() - 1, bytes.size()));
+                   fmt::format("Content-Range: bytes {}-{}/{}\r\n", first, first + part.size() - 1,
+                               bytes.size()));
 }
 
 // A token is the last key, after a character that alternates between "/" and "+". Both occur in the
