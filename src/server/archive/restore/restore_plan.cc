@@ -243,6 +243,21 @@ std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const R
 
 }  // namespace
 
+Status RestoreRequest::SetMoment(const Moment& moment) {
+  const ArchivePosition* const named = std::get_if<ArchivePosition>(&moment);
+  if (named == nullptr) {
+    time_ms = std::get<std::uint64_t>(moment);
+    return OkStatus();
+  }
+  if (timeline && *timeline != named->timeline) {
+    return RefusedRestore(fmt::format("the position {} is not in timeline {}: omit --timeline",
+                                      PositionText(*named), TimelineText(*timeline)));
+  }
+  timeline = named->timeline;
+  position = *named;
+  return OkStatus();
+}
+
 const RestorableRange& RangeOfBase(const LogSurvey& survey, const BaseSummary& base) {
   const auto range =
       std::ranges::lower_bound(survey.ranges, base.number, {}, &RestorableRange::last_base);

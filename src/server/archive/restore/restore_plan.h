@@ -9,24 +9,39 @@
 #include <string>
 #include <vector>
 
+#include "archive/restore/moment.h"
 #include "archive/survey.h"
 #include "beachdb/result.h"
 
 namespace beachdb::archive {
 
 struct RestoreRequest {
-  // Without a time, the request is for the latest state, or for the state of `base` itself.
+  // Sets `time_ms` or `position`. A position also sets `timeline`, and the call returns
+  // kInvalidArgument if that was set to another one.
+  Status SetMoment(const Moment& moment);
+  bool has_moment() const { return time_ms || position; }
+
+  // Without a time or a position, the request is for the latest state, or for that of `base`.
   std::optional<std::uint64_t> time_ms = {};
   std::optional<std::uint64_t> timeline = {};
   std::optional<std::uint64_t> base = {};
+  std::optional<ArchivePosition> position = {};
 };
 
 struct RestorePlan {
+  // Returns whether the state includes this batch, which follows the base. If it does not, it
+  // includes no later batch either.
+  bool Includes(std::uint64_t position, std::uint64_t time_ms) const {
+    return replays && position <= until_position.value_or(UINT64_MAX) &&
+           time_ms <= until_ms.value_or(UINT64_MAX);
+  }
+
   LogSurvey survey;
   BaseSummary base;
   RestorableRange range;  // the one that has the base
   bool replays = false;   // whether the restore applies the batches after the base
   std::optional<std::uint64_t> until_ms;
+  std::optional<std::uint64_t> until_position;
   std::vector<std::string> warnings;
   std::shared_ptr<const RestorePlan> parent;  // restores the state of an inherited base
 };
