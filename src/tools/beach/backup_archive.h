@@ -1,16 +1,20 @@
-// The commands `beach backup list`, `verify`, `restore` and `prune` for an archive, which is the
-// continuous backup of a server or the backups in a bucket. backup.cc has them for a repository.
+// What the subcommands of `beach backup` share for an archive, which is the continuous backup of a
+// server or the backups in a bucket. backup.cc has the subcommands for a repository.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "archive/restore/moment.h"
+#include "archive/restore/restore.h"
 #include "archive/survey.h"
 #include "objects/object_store.h"
 #include "tools/beach/commands.h"
+#include "tools/cli/progress.h"
 
 namespace beachdb::tools {
 
@@ -27,6 +31,33 @@ struct SurveyedArchive {
 // if there are none.
 Result<SurveyedArchive> OpenArchive(const std::string& address,
                                     std::optional<std::uint64_t> timeline);
+
+std::uint64_t SystemTimeMs();
+// Parses the time or position that the user has given for an option, such as "--at".
+Result<archive::Moment> ParseMomentOption(const std::string& option, const std::string& text);
+// Returns the state that --at, --timeline and --id choose.
+Result<archive::RestoreRequest> RestoreRequestOf(const BackupArguments& arguments);
+
+// Shows one progress line for each stage of a restore or a check.
+class StageProgress {
+ public:
+  StageProgress(const Console& console, std::string what)
+      : console_(console), what_(std::move(what)) {}
+
+  void Show(const archive::RestoreProgress& done);
+
+ private:
+  const Console& console_;
+  const std::string what_;
+  std::optional<Progress> line_;
+  archive::RestoreProgress::Stage stage_ = {};
+  std::uint64_t bytes_ = 0;
+};
+
+// `progress` must outlive the options.
+archive::RestoreOptions RestoreOptionsWith(StageProgress& progress);
+// Prints the warnings on stderr, and returns them as a JSON array.
+std::string SayWarnings(const std::vector<std::string>& warnings);
 
 Outcome ListArchive(const Common& common, const BackupArguments& arguments, Console& console);
 Outcome VerifyArchive(const Common& common, const BackupArguments& arguments, Console& console);

@@ -1,0 +1,140 @@
+// Implements `beach backup verify` for an archive.
+#include <stdlib.h>
+
+#include <cerrno>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "archive/restore/time_text.h"
+#include "archive/restore/verify.h"
+#include "base/json_object.h"
+#include "base/strings.h"
+#include "base/try.h"
+#include "format/file_names.h"
+#include "io/environment.h"
+#include "io/posix_error.h"
+#include "text/encodings.h"
+#include "text/numbers.h"
+#include "tools/beach/backup_archive.h"
+#include "types/checker.h"
+#include "types/snapshot_records.h"
+
+namespace beachdb::tools {
+namespace {
+
+// Creates a directory that only this user can read, because a trial restore holds all data.
+Result<std::string> MakeScratchDirectory(std::string parent) {
+  const char* const variable = ::getenv("TMPDIR");
+  if (parent.empty()) parent = variable != nullptr && *variable != '\0' ? variable : "/tmp";
+  std::string path = JoinPath(parent, "beach-XXXXXX");
+  if (::mkdtemp(path.data()) != nullptr) return path;
+  const int error = errno;
+  return PosixError("creating a directory for the trial restore in " + parent, error);
+}
+
+Result<std::vector<std::string>> FindBadCollections(const Db& db) {
+  types::SnapshotRecords records(db);
+  ASSIGN_OR_RETURN(types::CollectionsReport report, types::CheckAllCollections(records));
+  return std::move(report.problems);
+}
+
+Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& arguments,
+                                                    const Console& console) {
+  ASSIGN_OR_RETURN(const archive::RestoreRequest request, RestoreRequestOf(arguments));
+  ASSIGN_OR_RETURN(const SurveyedArchive opened,
+                   OpenArchive(arguments.repository, request.timeline));
+  StageProgress progress(console, "verifying");
+  archive::ArchiveCheck check{.restore = RestoreOptionsWith(progress),
+                              .check_database = FindBadCollections};
+  if (arguments.latest || request.has_moment() || request.base) check.only = request;
+  if (arguments.no_restore) return archive::VerifyArchive(*opened.store, opened.logs, check);
+  ASSIGN_OR_RETURN(check.scratch, MakeScratchDirectory(arguments.temp_directory));
+  Result<archive::ArchiveCheckReport> report =
+      archive::VerifyArchive(*opened.store, opened.logs, check);
+  const Status removed = PosixFileSystem().RemoveDirectory(check.scratch);
+  if (!report.ok() && report.error().code() == Code::kNoSpace) {
+    return Error(Code::kNoSpace, report.error().message() +
+                                     ": name another place with --temp-dir, or add --no-restore");
+  }
+  if (report.ok() && !removed.ok()) return removed.error();
+  return report;
+}
+
+std::string ArchiveCheckJson(const archive::ArchiveCheckReport& report,
+                             const std::string& warnings) {
+  std::vector<std::string> restores;
+  restores.reserve(report.restores.size());
+  for (const archive::TrialRestore& trial : report.restores) {
+    restores.push_back(JsonObject()
+                           .Add("timeline", archive::TimelineText(trial.log.timeline))
+                           .Add("log", trial.log.log)
+                           .Add("id", trial.base)
+                           .Add("time", archive::TimeText(trial.time_ms))
+                           .Add("time_ms", trial.time_ms)
+                           .Add("entries", trial.entries)
+                           .Text());
+  }
+  std::vector<std::string> problems;
+  for (const archive::ArchiveProblem& problem : report.problems) {
+    JsonObject json;
+    json.Add("object", problem.object).Add("message", problem.message);
+    const std::optional<archive::TimeSpan>& span = problem.affects;
+    const bool has_end = span && span->to_ms != archive::TimeSpan::kNoEnd;
+    json.Raw("from_ms", span ? std::to_string(span->from_ms) : "null");
+    json.Raw("to_ms", has_end ? std::to_string(span->to_ms) : "null");
+    problems.push_back(json.Text());
+  }
+  return JsonObject()
+      .Add("ok", report.problems.empty())
+      .Add("bases", report.bases)
+      .Add("files", report.files)
+      .Add("segments", report.segments)
+      .Add("bytes", report.bytes)
+      .Raw("restores", JsonArray(restores))
+      .Raw("problems", JsonArray(problems))
+      .Raw("warnings", warnings)
+      .Text();
+}
+
+void PrintArchiveCheck(const archive::ArchiveCheckReport& report, Console& console) {
+  for (const archive::ArchiveProblem& problem : report.problems) {
+    std::string line = "damaged: " + problem.message;
+    if (const std::optional<archive::TimeSpan>& span = problem.affects) {
+      const bool has_end = span->to_ms != archive::TimeSpan::kNoEnd;
+      line += fmt::format("; it affects restores from {} to {}", archive::TimeText(span->from_ms),
+                          has_end ? archive::TimeText(span->to_ms) : "the latest state");
+    }
+    console.WriteLine(ForTerminal(line));
+  }
+  for (const archive::TrialRestore& trial : report.restores) {
+    console.WriteLine(fmt::format(
+        "restored and verified {} as of {}: {}", archive::TimelineAndShardText(trial.log),
+        archive::TimeText(trial.time_ms), Counted(trial.entries, "entry")));
+  }
+  std::string summary =
+      report.problems.empty() ? "all is well" : Counted(report.problems.size(), "problem");
+  if (report.bases > 0) {
+    summary += fmt::format(": {}, {}, {}, {}", Counted(report.bases, "base"),
+                           Counted(report.files, "file"), Counted(report.segments, "segment"),
+                           FormatBytes(report.bytes));
+  }
+  console.WriteLine(summary);
+}
+
+}  // namespace
+
+Outcome VerifyArchive(const Common& common, const BackupArguments& arguments, Console& console) {
+  ASSIGN_OR_RETURN(const archive::ArchiveCheckReport report, RunArchiveCheck(arguments, console));
+  const std::string warnings_json = SayWarnings(report.warnings);
+  if (common.json) {
+    console.WriteLine(ArchiveCheckJson(report, warnings_json));
+  } else {
+    PrintArchiveCheck(report, console);
+  }
+  return report.problems.empty() ? kExitDone : kExitNotFound;
+}
+
+}  // namespace beachdb::tools
