@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/check.h"
-#include "objects/aws_settings.h"
-#include "objects/s3_address.h"
+#include "objects/aws/aws_settings.h"
+#include "objects/s3/s3_address.h"
 #include "sim/sim_disk.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

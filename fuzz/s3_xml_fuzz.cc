@@ -5,8 +5,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "objects/s3_failure.h"
-#include "objects/s3_xml.h"
+#include "objects/s3/s3_failure.h"
+#include "objects/s3/s3_xml.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace beachdb::objects;

@@ -1,9 +1,9 @@
 #include "objects/open_store.h"
 
 #include "objects/ascii.h"
-#include "objects/aws_settings.h"
+#include "objects/aws/aws_settings.h"
 #include "objects/directory_store.h"
-#include "objects/s3_store.h"
+#include "objects/s3/s3_store.h"
 
 namespace beachdb::objects {
 

@@ -22,7 +22,7 @@
 #include "base/random.h"
 #include "objects/open_store.h"
 #include "objects/outcome_test_util.h"
-#include "objects/s3_store.h"
+#include "objects/s3/s3_store.h"
 #include "sim/sim_store.h"
 #include "tests/support/scratch.h"
 #include "tests/support/test_world.h"

@@ -21,7 +21,7 @@
 
 #include "net/network.h"
 #include "net/tls.h"
-#include "objects/aws_settings.h"
+#include "objects/aws/aws_settings.h"
 
 namespace beachdb::objects {
 

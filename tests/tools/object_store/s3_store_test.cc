@@ -1,5 +1,5 @@
 // Tests how the S3 client handles the replies and failures of a store, against a mock on loopback.
-#include "objects/s3_store.h"
+#include "objects/s3/s3_store.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -25,7 +25,7 @@
 
 #include "objects/number_folders.h"
 #include "objects/outcome_test_util.h"
-#include "objects/s3_requests.h"
+#include "objects/s3/s3_requests.h"
 #include "tests/support/scratch.h"
 #include "tests/tools/object_store/mock_s3.h"
 

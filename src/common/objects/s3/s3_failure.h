@@ -5,8 +5,8 @@
 #include <string>
 
 #include "beachdb/result.h"
-#include "objects/aws_settings.h"
-#include "objects/http_client.h"
+#include "objects/aws/aws_settings.h"
+#include "objects/http/http_client.h"
 
 namespace beachdb::objects {
 

@@ -1,5 +1,5 @@
 // Tests the addresses of stores and the URLs that are built from them. No request is sent.
-#include "objects/s3_address.h"
+#include "objects/s3/s3_address.h"
 
 #include <string>
 

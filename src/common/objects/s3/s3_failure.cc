@@ -1,4 +1,4 @@
-#include "objects/s3_failure.h"
+#include "objects/s3/s3_failure.h"
 
 #include <cstddef>
 #include <string_view>
@@ -7,7 +7,7 @@
 
 #include "base/strings.h"
 #include "objects/ascii.h"
-#include "objects/s3_xml.h"
+#include "objects/s3/s3_xml.h"
 
 namespace beachdb::objects {
 namespace {

@@ -1,4 +1,4 @@
-#include "objects/profile_file.h"
+#include "objects/aws/profile_file.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -7,8 +7,8 @@
 
 #include "beachdb/result.h"
 #include "io/environment.h"
-#include "objects/aws_settings.h"
-#include "objects/http_client.h"
+#include "objects/aws/aws_settings.h"
+#include "objects/http/http_client.h"
 #include "objects/object_store.h"
 
 namespace beachdb::objects {

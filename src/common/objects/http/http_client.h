@@ -18,7 +18,7 @@
 
 #include "base/mutex.h"
 #include "beachdb/result.h"
-#include "objects/aws_settings.h"
+#include "objects/aws/aws_settings.h"
 
 namespace beachdb::objects {
 

@@ -14,9 +14,9 @@
 #include "base/random.h"
 #include "beachdb/result.h"
 #include "io/environment.h"
-#include "objects/aws_settings.h"
-#include "objects/http_client.h"
-#include "objects/s3_failure.h"
+#include "objects/aws/aws_settings.h"
+#include "objects/http/http_client.h"
+#include "objects/s3/s3_failure.h"
 
 namespace beachdb::objects {
 

@@ -1,5 +1,5 @@
 // Tests where the settings come from, and that no error repeats a secret.
-#include "objects/aws_settings.h"
+#include "objects/aws/aws_settings.h"
 
 #include <string>
 #include <utility>
@@ -7,8 +7,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "objects/aws/profile_file.h"
 #include "objects/outcome_test_util.h"
-#include "objects/profile_file.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 

@@ -13,7 +13,7 @@
 #include <string_view>
 
 #include "beachdb/result.h"
-#include "objects/aws_settings.h"
+#include "objects/aws/aws_settings.h"
 
 namespace beachdb::objects {
 

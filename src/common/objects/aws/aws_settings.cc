@@ -1,4 +1,4 @@
-#include "objects/aws_settings.h"
+#include "objects/aws/aws_settings.h"
 
 #include <unistd.h>
 
@@ -13,7 +13,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "objects/ascii.h"
-#include "objects/profile_file.h"
+#include "objects/aws/profile_file.h"
 
 namespace beachdb::objects {
 namespace {

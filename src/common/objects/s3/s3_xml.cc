@@ -1,4 +1,4 @@
-#include "objects/s3_xml.h"
+#include "objects/s3/s3_xml.h"
 
 #include <expat.h>
 

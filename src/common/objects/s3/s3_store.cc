@@ -1,4 +1,4 @@
-#include "objects/s3_store.h"
+#include "objects/s3/s3_store.h"
 
 #include <algorithm>
 #include <array>
@@ -18,9 +18,9 @@
 #include "objects/ascii.h"
 #include "objects/number_folders.h"
 #include "objects/object_names.h"
-#include "objects/s3_address.h"
-#include "objects/s3_requests.h"
-#include "objects/s3_xml.h"
+#include "objects/s3/s3_address.h"
+#include "objects/s3/s3_requests.h"
+#include "objects/s3/s3_xml.h"
 
 namespace beachdb::objects {
 namespace {

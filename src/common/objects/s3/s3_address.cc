@@ -1,4 +1,4 @@
-#include "objects/s3_address.h"
+#include "objects/s3/s3_address.h"
 
 #include <cstdint>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "objects/http_client.h"
+#include "objects/http/http_client.h"
 
 #include <algorithm>
 #include <array>

@@ -1,5 +1,5 @@
 // Tests the parsers for the XML replies of S3.
-#include "objects/s3_xml.h"
+#include "objects/s3/s3_xml.h"
 
 #include <string>
 

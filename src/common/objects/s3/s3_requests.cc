@@ -1,4 +1,4 @@
-#include "objects/s3_requests.h"
+#include "objects/s3/s3_requests.h"
 
 #include <algorithm>
 #include <utility>
