@@ -201,6 +201,7 @@ void Reactor::Sweep() {
   if (service_.cluster == nullptr) {
     service::Shard& shard = service_.shard();
     shard.health.NoteClockLead(shard.log.ClockLeadMs());
+    service_.host.WakeSequencer(shard);  // An idle server must record a jump of its clock too.
   }
   const std::uint64_t timeout =
       std::min<std::uint64_t>(service_.settings.stall_timeout, service_.settings.scan_timeout);

@@ -36,6 +36,8 @@ inline constexpr std::uint32_t kReceiptsVersion = 3;
 inline constexpr std::uint32_t kSleepVersion = 3;
 // From this version on, the nodes of a sharded cluster report the sizes of their disks.
 inline constexpr std::uint32_t kDiskSizeVersion = 3;
+// From this version on, entries have dates, and the leader writes the records of clock_records.h.
+inline constexpr std::uint32_t kDatesVersion = 3;
 
 struct LogPosition {
   std::uint64_t index = 0;

@@ -9,7 +9,6 @@
 
 #include "base/check.h"
 #include "base/strings.h"
-#include "server_base/time_stamp.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
 #include "service/notify/tracking.h"
@@ -236,12 +235,6 @@ void Proposal::BuildBatch() {
   // WriteBatch.
   CHECK(built.ok());
   writes_in_batch_ = batch.count();
-}
-
-void Proposal::AddTimeStamp() {
-  if (batch.empty()) return;
-  const Status added = batch.Delete(TimeStampKey(service_.clock.WallMicros() / 1000));
-  CHECK(added.ok());
 }
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {

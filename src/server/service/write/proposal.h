@@ -63,8 +63,6 @@ class Proposal {
   void Park(PipelineRef pipeline);
 
   void BuildBatch();  // Appends the writes to `batch`.
-  // Appends the system time to `batch` for the archive, unless the batch is empty.
-  void AddTimeStamp();
 
   // Finishes a proposal whose batch is committed and applied. It runs the commands' side effects,
   // delivers their pub/sub messages, and appends the pipelines to `answered`.

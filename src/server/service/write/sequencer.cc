@@ -5,6 +5,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
+#include "server_base/time_stamp.h"
 #include "service/errors.h"
 
 namespace beachdb::service {
@@ -39,6 +41,7 @@ bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
   for (PipelineRef& pipeline : waiters.TakeInterrupted()) {
     if (waiters.Remove(*pipeline)) waiting.Push(std::move(pipeline));
   }
+  RecordClocks();
   if (waiting.empty() && !waiters.has_ready()) return false;
 
   Proposal proposal(shard_);
@@ -53,6 +56,28 @@ bool Sequencer::Step(FairQueue& waiting, std::vector<PipelineRef>& answered) {
   }
   log_.EndTurn();
   return true;
+}
+
+void Sequencer::RecordClocks() {
+  Clock& clock = service_.clock;
+  clocks_.Observe({.before_ms = clock.MonotonicNanos() / kMillisecond,
+                   .date_ms = clock.WallMicros() / 1000,
+                   .after_ms = clock.MonotonicNanos() / kMillisecond,
+                   .lead_ms = log_.ClockLeadMs()});
+  if (!clocks_.is_due() || !shard_.health.halted().ok()) return;
+  Proposal proposal(shard_);
+  clocks_.AddTo(proposal.batch);
+  proposal.batch.CountAsDeletion();
+  proposal.sync = true;
+  AddTimeStamp(proposal.batch);
+  // Write reports a failure, and the next step tries again.
+  if (Write(proposal).ok()) clocks_.NoteWritten();
+}
+
+void Sequencer::AddTimeStamp(WriteBatch& batch) const {
+  if (shard_.archive == nullptr || batch.empty()) return;
+  const Status added = batch.Delete(TimeStampKey(clocks_.date_ms()));
+  CHECK(added.ok());
 }
 
 void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
@@ -74,7 +99,7 @@ void Sequencer::Evaluate(Proposal& proposal, FairQueue& waiting) {
 void Sequencer::BuildBatch(Proposal& proposal) const {
   proposal.BuildBatch();
   if (!proposal.puts) proposal.batch.CountAsDeletion();
-  if (shard_.archive != nullptr) proposal.AddTimeStamp();
+  AddTimeStamp(proposal.batch);
 }
 
 Status Sequencer::Write(const Proposal& proposal) {

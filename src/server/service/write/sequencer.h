@@ -35,6 +35,7 @@
 #include <cstdint>
 #include <vector>
 
+#include "server_base/clock_records.h"
 #include "server_base/standalone_log.h"
 #include "service/limits/fair_queue.h"
 #include "service/pipeline.h"
@@ -52,6 +53,10 @@ class Sequencer {
   bool Step(FairQueue& waiting, std::vector<PipelineRef>& answered);
 
  private:
+  // Reads the date of the next turn, and writes the records of the clocks if they are due.
+  void RecordClocks();
+  // Appends that date for the archive, unless the batch is empty.
+  void AddTimeStamp(WriteBatch& batch) const;
   void Evaluate(Proposal& proposal, FairQueue& waiting);
   void BuildBatch(Proposal& proposal) const;
   Status Write(const Proposal& proposal);
@@ -62,6 +67,7 @@ class Sequencer {
   StandaloneLog& log_;
   Service& service_;
   Shard& shard_;
+  ClockRecorder clocks_{*shard_.db.Current(), service_.logger};
   FreeSpaceMeter free_space_;
   bool unsynced_ = false;  // True if the database may contain writes that are not durable yet.
   std::uint64_t apply_nanos_ = 0;  // how long the latest batch took to be written and synced
