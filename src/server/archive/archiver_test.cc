@@ -326,7 +326,7 @@ TEST(ArchiverTest, SegmentHasOneEventOfEachKind) {
   });
 }
 
-TEST(ArchiverTest, WrongClockMakesAGapAfterTheLastGoodWrite) {
+TEST(ArchiverTest, WrongClockMakesAStepAfterTheLastGoodWrite) {
   OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     for (int i = 0; i < 5; ++i) site.WriteAtRandom(site.leader());
     const std::uint64_t last_good = node.log->last();
@@ -334,9 +334,13 @@ TEST(ArchiverTest, WrongClockMakesAGapAfterTheLastGoodWrite) {
     for (int i = 0; i < 5; ++i) site.WriteAtRandom(site.leader());
     site.Pass(5, Load::kIdle);
     const LogSurvey survey = site.Survey();
-    ASSERT_EQ(survey.gaps.size(), 1u);
-    EXPECT_EQ(survey.gaps.front().after.position, last_good);
-    EXPECT_EQ(node.archiver->status().gaps, 1u);
+    EXPECT_TRUE(survey.gaps.empty());
+    std::vector<std::uint64_t> positions;
+    for (const auto& object : site.bucket.Objects()) {
+      if (const auto step = ParseClockStepName(node.log_id(), object.first))
+        positions.push_back(step->position);
+    }
+    EXPECT_THAT(positions, ElementsAre(last_good));
     site.CheckNothingIsMissing();
   });
 }

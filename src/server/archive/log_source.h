@@ -43,7 +43,7 @@ inline bool SameHistory(bool is_cluster, std::uint64_t a, std::uint64_t b) {
 
 struct TimedBatch {
   std::uint64_t position = 0;
-  // The time by the system clock. It is 0 for a batch without a time stamp, which must then get the
+  // The date (see DateMs). It is 0 for a batch without a time stamp, which must then get the
   // time of the batch before it.
   std::uint64_t time_ms = 0;
   std::string bytes;  // as WriteBatch::bytes returns them
@@ -96,6 +96,9 @@ class LogSource {
   // Returns the position of the shard's seal, if it has one. Read returns the seal as a batch,
   // which may be empty, and no batch after it.
   virtual std::optional<std::uint64_t> seal_position() { return std::nullopt; }
+  // Reads the clock that dates the batches, or returns nullopt if that is this machine's system
+  // clock. The call takes no lock.
+  virtual std::optional<std::uint64_t> DateMs() { return std::nullopt; }
 
   // Returns the point after the latest batch that is durable, committed and applied. Its position
   // is above 0.

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "archive/clock_steps.h"
 #include "archive/text_object.h"
 
 namespace beachdb::archive {
@@ -174,7 +175,7 @@ std::optional<std::uint64_t> ParseAgeListName(LogId log, std::string_view name) 
 
 bool IsObjectOfLog(LogId log, std::string_view name) {
   return ParseSegmentName(log, name) || ParseBaseName(log, name) || ParsePieceName(log, name) ||
-         ParseEventName(log, name) || ParseAgeListName(log, name);
+         ParseEventName(log, name) || ParseClockStepName(log, name) || ParseAgeListName(log, name);
 }
 
 }  // namespace beachdb::archive

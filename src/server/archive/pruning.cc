@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "archive/clock_steps.h"
 #include "base/try.h"
 
 namespace beachdb::archive {
@@ -84,7 +85,8 @@ Status PruneEvents(const LogCatalog& catalog, const NeedsOfBases& needs) {
     ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
     if (!object) return OkStatus();
     const std::optional<LogEvent> event = ParseEventName(catalog.log(), object->name);
-    if (event && event->position < needs.position)
+    const std::optional<ClockStep> step = ParseClockStepName(catalog.log(), object->name);
+    if ((event && event->position < needs.position) || (step && step->position < needs.segment))
       RETURN_IF_ERROR(catalog.store().Delete(object->name));
   }
 }

@@ -25,6 +25,7 @@ SegmentPacker::SegmentPacker(LogSource& source, const SourceIdentity& identity,
       child_(identity.child),
       log_(head.log),
       segment_bytes_(segment_bytes),
+      gap_end_ms_(head.is_gap() ? head.last_time_ms : 0),
       read_bytes_(kPackerReadBytes),
       after_(head.last),
       previous_time_ms_(head.last_time_ms),
@@ -39,8 +40,10 @@ void SegmentPacker::StartDraft() {
   log_bytes_ = 0;
   first_write_.reset();
   events_.clear();
+  step_.reset();
+  read_bytes_ = kPackerReadBytes;
   changes_members_ = false;
-  meets_wrong_time_ = false;
+  meets_step_ = false;
   meets_lost_batches_ = false;
 }
 
@@ -49,7 +52,7 @@ std::size_t SegmentPacker::size() const {
 }
 
 bool SegmentPacker::is_full() const {
-  return size() >= segment_bytes_ || meets_wrong_time_ || meets_lost_batches_;
+  return size() >= segment_bytes_ || meets_step_ || meets_lost_batches_;
 }
 
 bool SegmentPacker::is_due() const {
@@ -82,24 +85,36 @@ Result<SourceRead::Outcome> SegmentPacker::Read(Extent extent) {
       return read.outcome;
     }
     if (read.last.position <= last_.position) break;
-    const std::size_t wrong = FindWrongTime(read.batches);
-    if (wrong == read.batches.size()) {
+    const std::size_t step = FindStep(read.batches);
+    if (step == 0 && !read.batches.empty()) {
+      meets_step_ = true;
+    } else if (step == read.batches.size() || limit == 1) {
       RETURN_IF_ERROR(Add(read));
-    } else if (wrong == 0 || limit == 1) {
-      meets_wrong_time_ = true;
     } else {
-      // Only the end of a read has a history, so shorter reads must find the last good batch.
+      // Only the end of a read has a history, so shorter reads must find the batch before the step.
       read_bytes_ = limit / 2;
     }
   }
   return kRead;
 }
 
-std::size_t SegmentPacker::FindWrongTime(const std::vector<TimedBatch>& batches) const {
+std::optional<ClockJump> SegmentPacker::JumpBefore(const TimedBatch& batch,
+                                                   std::uint64_t time_ms) const {
+  if (batch.time_ms == 0) return std::nullopt;
+  if (const std::optional<ClockJump> jump = JumpOfBatch(batch.bytes))
+    return ClockJump{std::max(jump->from_ms, time_ms), std::min(jump->to_ms, batch.time_ms)};
+  // No server records a jump that happens while all of them are down.
+  const std::uint64_t tolerance_ms = time_ms == gap_end_ms_ ? kClockStepMs : kClockJitterMs;
+  if (batch.time_ms + tolerance_ms < time_ms) return ClockJump{time_ms, batch.time_ms};
+  return std::nullopt;
+}
+
+std::size_t SegmentPacker::FindStep(const std::vector<TimedBatch>& batches) const {
   std::uint64_t time_ms = last_time_ms_;
   for (std::size_t i = 0; i < batches.size(); ++i) {
-    if (batches[i].time_ms != 0 && batches[i].time_ms + kClockStepMs < time_ms) return i;
-    time_ms = std::max(time_ms, batches[i].time_ms);
+    const bool steps = JumpBefore(batches[i], time_ms).has_value();
+    if (steps && (i > 0 || first_write_)) return i;
+    time_ms = steps ? batches[i].time_ms : std::max(time_ms, batches[i].time_ms);
   }
   return batches.size();
 }
@@ -110,6 +125,10 @@ Status SegmentPacker::Add(const SourceRead& read) {
     if (!events.ok()) {
       StartDraft();
       return events.error().WithContext(fmt::format("the batch at position {}: ", batch.position));
+    }
+    if (const auto jump = first_write_ ? std::nullopt : JumpBefore(batch, last_time_ms_)) {
+      step_ = ClockStep{after_.position, jump->from_ms, jump->to_ms};
+      builder_ = SegmentBuilder(log_, after_, jump->to_ms);
     }
     last_time_ms_ = builder_.Add(batch.position, batch.time_ms, batch.bytes);
     if (!first_write_)
@@ -130,7 +149,7 @@ Status SegmentPacker::Add(const SourceRead& read) {
 
 PackedSegment SegmentPacker::Take() {
   const bool was_full = is_full();
-  PackedSegment segment{std::move(builder_).Finish(last_), events_, first_write_, was_full};
+  PackedSegment segment{std::move(builder_).Finish(last_), events_, first_write_, was_full, step_};
   after_ = last_;
   previous_time_ms_ = last_time_ms_;
   StartDraft();

@@ -11,14 +11,17 @@
 #include <optional>
 #include <vector>
 
+#include "archive/clock_steps.h"
 #include "archive/log_source.h"
 #include "archive/names.h"
 #include "archive/segment.h"
 #include "beachdb/result.h"
+#include "server_base/clock_records.h"
 
 namespace beachdb::archive {
 
-// A time that steps back by more than this shows that a clock was wrong.
+// A writer dates gaps and bases while earlier writes may still be on their way to the log. Only a
+// difference beyond this limit between such a time and a batch shows that a clock was wrong.
 inline constexpr std::uint64_t kClockStepMs = 60'000;
 
 // The position and the time of a batch with writes.
@@ -31,7 +34,8 @@ struct PackedSegment {
   EncodedSegment encoded;
   std::vector<LogEvent> events = {};
   std::optional<WriteMark> first_write = {};
-  bool is_full = false;  // More batches are probably waiting.
+  bool is_full = false;                // More batches are probably waiting.
+  std::optional<ClockStep> step = {};  // It comes before the first batch.
 };
 
 class SegmentPacker {
@@ -57,16 +61,16 @@ class SegmentPacker {
   bool is_due() const;
   // Returns whether the draft cannot grow any more.
   bool is_full() const;
-  // Returns whether the time of the next batch is too early, so that only a gap can follow.
-  bool meets_wrong_time() const { return meets_wrong_time_; }
   Point last() const { return last_; }
   const std::optional<WriteMark>& first_write() const { return first_write_; }
 
  private:
   void StartDraft();
   std::size_t size() const;
-  // Returns the index of the first batch whose time is too early, or the number of batches.
-  std::size_t FindWrongTime(const std::vector<TimedBatch>& batches) const;
+  // Returns the jump of the clock between the log's time `time_ms` and `batch`, if there is one.
+  std::optional<ClockJump> JumpBefore(const TimedBatch& batch, std::uint64_t time_ms) const;
+  // Returns the index of the first batch that must start another segment, or the number of batches.
+  std::size_t FindStep(const std::vector<TimedBatch>& batches) const;
   Status Add(const SourceRead& read);
 
   LogSource& source_;
@@ -74,8 +78,9 @@ class SegmentPacker {
   const std::optional<ChildShard> child_;
   const LogId log_;
   const std::size_t segment_bytes_;
-  std::size_t read_bytes_;      // the limit of one read
-  bool is_in_history_ = false;  // The source has accepted `after_`.
+  const std::uint64_t gap_end_ms_;  // 0 unless the packer has started after a gap
+  std::size_t read_bytes_;          // the limit of one read
+  bool is_in_history_ = false;      // The source has accepted `after_`.
 
   Point after_;
   std::uint64_t previous_time_ms_;
@@ -86,7 +91,8 @@ class SegmentPacker {
   std::optional<WriteMark> first_write_;
   std::vector<LogEvent> events_;
   bool changes_members_ = false;
-  bool meets_wrong_time_ = false;
+  std::optional<ClockStep> step_;
+  bool meets_step_ = false;
   bool meets_lost_batches_ = false;
 };
 

@@ -31,8 +31,6 @@ constexpr std::string_view kGapOfLostBatches =
     "the server no longer has the next writes: check the store, or raise archive-buffer";
 constexpr std::string_view kGapOfFullDisk = "the server's disk was nearly full";
 constexpr std::string_view kGapOfRecovery = "the shard was recovered after the loss of its quorum";
-constexpr std::string_view kGapOfWrongClock =
-    "the time of the writes has stepped back by more than a minute: check the clocks";
 
 }  // namespace
 
@@ -139,7 +137,7 @@ Result<std::optional<SegmentHeader>> SegmentWriter::FindHead() const {
 
 Status SegmentWriter::ReadHead() {
   const std::uint64_t nanos = context_.Nanos();
-  const std::uint64_t time_ms = context_.WallMs();
+  const std::uint64_t time_ms = context_.OwnWallMs();
   ASSIGN_OR_RETURN(const std::optional<SegmentHeader> head, FindHead());
   if (head_ && !head && !seal_) {
     // Someone has emptied the archive, and probably removed the description too.
@@ -160,7 +158,7 @@ Status SegmentWriter::ReadHead() {
 bool SegmentWriter::IsHeadOld() const {
   // The monotonic clock stands still while a machine is suspended.
   return context_.Nanos() - head_read_nanos_ >= kHeadAgeMaxMs * 1'000'000 ||
-         context_.WallMs() >= head_read_ms_ + kHeadAgeMaxMs;
+         context_.OwnWallMs() >= head_read_ms_ + kHeadAgeMaxMs;
 }
 
 void SegmentWriter::Advance() {
@@ -285,7 +283,6 @@ Status SegmentWriter::PrepareSegment() {
     next_step_nanos_ = 0;
     return OkStatus();
   }
-  if (packer_->meets_wrong_time() && !packer_->first_write()) return PrepareGap(kGapOfWrongClock);
   const std::uint64_t due_nanos = upload_nanos_ ? *upload_nanos_ + interval_nanos_ : 0;
   if (context_.Nanos() < due_nanos && !packer_->is_full() && !is_wanted && !is_stopping_ &&
       !seal_) {
@@ -305,7 +302,7 @@ Status SegmentWriter::PrepareGap(std::string_view cause) {
   if (latest.position <= after.position) return OkStatus();
   const std::uint64_t previous_ms = head_ ? head_->last_time_ms : 0;
   const std::uint64_t end_ms =
-      now_ms + kClockStepMs < previous_ms ? now_ms : std::max(now_ms, previous_ms);
+      now_ms + kClockJitterMs < previous_ms ? now_ms : std::max(now_ms, previous_ms);
   PackedSegment gap{EncodeGap(catalog_.log(), after, latest, previous_ms, end_ms)};
   if (head_) gap.events.push_back({previous_ms, after.position, LogEventKind::kGap});
   gap_cause_ = cause;
@@ -434,6 +431,8 @@ Result<objects::Creation> SegmentWriter::Create(const PackedSegment& segment) co
   }
   for (const LogEvent& event : segment.events)
     RETURN_IF_ERROR(context_.store.Create(EventName(catalog_.log(), event), {}));
+  if (segment.step)
+    RETURN_IF_ERROR(context_.store.Create(ClockStepName(catalog_.log(), *segment.step), {}));
   return context_.store.Create(SegmentName(catalog_.log(), segment.encoded.header.after.position),
                                segment.encoded.bytes);
 }
