@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/try.h"
 #include "kv/batch_format.h"
+#include "server_base/clock_records.h"
 #include "server_base/codec.h"
 
 namespace beachdb::cluster {
@@ -141,7 +142,9 @@ Status WriteAppliedState(Db& db, const AppliedState& state) {
 
 Status ResetAppliedState(Db& db, const AppliedState& state) {
   WriteBatch batch;
+  ASSIGN_OR_RETURN(const std::optional<std::string> lead, db.Get(kClockLeadKey));
   RETURN_IF_ERROR(batch.DeleteRange(kStatePrefix, kStateEnd));
+  if (lead) RETURN_IF_ERROR(batch.Put(kClockLeadKey, *lead));
   return WriteStateWith(batch, db, state);
 }
 

@@ -84,6 +84,7 @@ Result<AppliedState> ReadAppliedState(const Db& db);
 Status WriteAppliedState(Db& db, const AppliedState& state);
 
 // Works like WriteAppliedState, and in the same write deletes all other keys under kStatePrefix.
+// Only kClockLeadKey stays, because it belongs to the expiry times of the data.
 Status ResetAppliedState(Db& db, const AppliedState& state);
 
 // Applies consecutive entries, starting at the one after state.position, as one atomic write, and

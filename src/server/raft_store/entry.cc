@@ -35,24 +35,33 @@ bool HasTickets(const Entry& entry) {
 }
 
 // Returns the oldest version that can hold the entry. The entries that end a shard have no other
-// content, and so always have version 2.
+// content than the date of a seal, and always have version 2.
 std::uint32_t VersionOfEntry(const Entry& entry) {
   if (entry.seal || entry.empties_root) return kShardsVersion;
   if (HasTickets(entry)) return kReceiptsVersion;
+  if (entry.date_ms != 0) return kDatesVersion;
   return entry.watched.empty() && entry.cleaned.empty() ? kFirstVersion : kShardsVersion;
 }
 
 void EncodeEntryExtensions(Encoder& encoder, const Entry& entry) {
-  if (!HasTickets(entry)) return;
-  encoder(ExtensionTag::kTickets);
-  for (const ForwardResult& result : entry.forwards) encoder(result.tickets);
+  if (HasTickets(entry)) {
+    encoder(ExtensionTag::kTickets);
+    for (const ForwardResult& result : entry.forwards) encoder(result.tickets);
+  }
+  if (entry.date_ms != 0) encoder(ExtensionTag::kDate, entry.date_ms);
 }
 
-bool DecodeEntryExtensions(Decoder& decoder, Entry& entry) {
+bool DecodeEntryTickets(Decoder& decoder, Entry& entry) {
   if (!decoder.TakeIf(ExtensionTag::kTickets)) return true;
   for (ForwardResult& result : entry.forwards) decoder(result.tickets);
   return HasTickets(entry) &&
          std::ranges::all_of(entry.forwards, &ForwardResult::has_valid_tickets);
+}
+
+bool DecodeEntryDate(Decoder& decoder, Entry& entry) {
+  if (!decoder.TakeIf(ExtensionTag::kDate)) return true;
+  decoder(entry.date_ms);
+  return entry.date_ms != 0;
 }
 
 bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
@@ -65,12 +74,13 @@ bool DecodeEntryFields(Decoder& decoder, std::uint32_t version, Entry& entry) {
   if (!std::ranges::all_of(entry.watched, is_known)) return false;
   if (version > kShardsVersion) {
     decoder(entry.cleaned);
-    return std::ranges::is_sorted(entry.cleaned) && DecodeEntryExtensions(decoder, entry) &&
-           VersionOfEntry(entry) == version;
+    return std::ranges::is_sorted(entry.cleaned) && DecodeEntryTickets(decoder, entry) &&
+           DecodeEntryDate(decoder, entry) && VersionOfEntry(entry) == version;
   }
   if (decoder.rest().empty()) return !entry.watched.empty();
   decoder(entry.seal, entry.empties_root);
-  if (entry.seal) return entry.seal->is_valid() && !entry.empties_root;
+  if (entry.seal)
+    return entry.seal->is_valid() && !entry.empties_root && DecodeEntryDate(decoder, entry);
   if (entry.empties_root) return true;
   decoder(entry.cleaned);
   return !entry.cleaned.empty() && std::ranges::is_sorted(entry.cleaned);
@@ -108,6 +118,7 @@ Payload EncodeEntry(const Entry& entry) {
   } else if (entry.seal || entry.empties_root || !entry.cleaned.empty()) {
     encoder(entry.seal, entry.empties_root);
     if (!entry.cleaned.empty()) encoder(entry.cleaned);
+    if (entry.seal) EncodeEntryExtensions(encoder, entry);
   }
   return std::make_shared<const std::string>(std::move(bytes));
 }

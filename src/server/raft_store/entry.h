@@ -31,7 +31,7 @@ struct LogEntry {
 
 // From version 3 on, an entry or a message may end with extensions, in the order of their tags.
 // Each is its tag followed by its fields, and is omitted if it has no content.
-enum class ExtensionTag : std::uint8_t { kTickets = 1, kFilters = 2 };
+enum class ExtensionTag : std::uint8_t { kTickets = 1, kFilters = 2, kDate = 3 };
 
 // Identifies one attempt to forward a pipeline to the leader.
 struct ForwardId {
@@ -146,6 +146,9 @@ struct Entry {
   // The sorted client keys whose writes in `batch` no client can see, such as the deletion of a key
   // that has expired. Watches ignore those writes.
   std::vector<std::string_view> cleaned = {};
+  // The time by the system clocks of a majority, or 0 before kDatesVersion. It is encoded in an
+  // extension, and it may decrease along the log.
+  std::uint64_t date_ms = 0;
 
   static void Fields(auto& self, auto& visit) {
     visit(self.time_ms, self.number, self.forwards, self.messages, self.compare, self.batch);

@@ -137,8 +137,12 @@ struct RaftLoopState {
     const std::uint64_t offset = system_time_offset_micros;
     return offset == 0 ? 0 : (now / 1000 + offset) / 1000;
   }
+  // Returns the time by the system clocks of a majority (see time/date_clock.h). Until the node has
+  // compared them, it is the time by its own.
+  std::uint64_t DateMs(std::uint64_t now) const { return (now / 1000 + date_offset_micros) / 1000; }
 
   std::atomic<std::uint64_t> time_offset_micros{0};
+  std::atomic<std::uint64_t> date_offset_micros{0};
   std::atomic<std::uint64_t> system_time_offset_micros{0};
   std::atomic<std::uint64_t> time_term{0};  // the latest term in which this node has kept the time
   std::atomic<std::int64_t> clock_lead_ms{0};  // see LogView::ClockLeadMs

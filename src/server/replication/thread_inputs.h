@@ -48,16 +48,11 @@ struct AdminCall {
 
 // Consecutive applied entries of the Raft log, for the archive.
 struct LogSlice {
-  struct TimedEntry {
-    LogEntry entry;
-    std::uint64_t system_ms = 0;  // the entry's time by this node's system clock
-  };
-
   LogPosition base;  // of the log
   std::uint64_t applied_index = 0;
   // The list starts with the requested entry, or with the next one if that is the base. It is empty
   // if the requested entry is before the base, or is not applied yet.
-  std::vector<TimedEntry> entries = {};
+  std::vector<LogEntry> entries = {};
 };
 
 struct SliceRequest {

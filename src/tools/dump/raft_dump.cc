@@ -192,7 +192,10 @@ class RaftDumper {
   Status DumpData(std::string_view payload) {
     if (payload.empty()) return OkStatus();
     ASSIGN_OR_RETURN(const cluster::Entry entry, cluster::DecodeEntry(payload));
-    out_(DumpLine::PartOf("data").Number("time_ms", entry.time_ms).Number("number", entry.number));
+    DumpLine data = DumpLine::PartOf("data");
+    data.Number("time_ms", entry.time_ms).Number("number", entry.number);
+    if (entry.date_ms != 0) data.Number("date_ms", entry.date_ms);
+    out_(data);
     for (const cluster::ForwardResult& forward : entry.forwards) {
       DumpLine line = DumpLine::PartOf("forward");
       line.Text("process", cluster::IdText(forward.id.process))

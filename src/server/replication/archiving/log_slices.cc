@@ -10,8 +10,6 @@
 namespace beachdb::cluster {
 
 void LogSlices::Advance(const std::vector<SliceRequest>& requests) {
-  if (context_.shard.archive == nullptr) return;
-  NoteClocks();
   for (const SliceRequest& request : requests) {
     // The loop is about to end, which cancels the request.
     if (context_.shared.failed) return;
@@ -19,12 +17,6 @@ void LogSlices::Advance(const std::vector<SliceRequest>& requests) {
     if (!slice.ok()) return context_.Fail(slice.error());
     request.finish(*std::move(slice));
   }
-}
-
-void LogSlices::NoteClocks() {
-  // A delay between the two readings makes entries seem earlier, so no restore lacks one.
-  const std::uint64_t system_ms = context_.service.clock.WallMicros() / 1000;
-  offsets_.Note(context_.shared.loop.ClusterMs(context_.TtlNow()), system_ms);
 }
 
 Result<LogSlice> LogSlices::Read(const SliceRequest& request) {
@@ -50,8 +42,7 @@ Result<LogSlice> LogSlices::Read(const SliceRequest& request) {
     // The caller knows the requested entry already, so a slice always goes beyond it.
     const bool is_new = index > first;
     bytes += is_new ? entry.payload->size() : 0;
-    const std::uint64_t system_ms = offsets_.SystemMsOf(TimeOf(entry));
-    slice.entries.push_back({std::move(entry), system_ms});
+    slice.entries.push_back(std::move(entry));
     const bool is_full = bytes >= kBytesMax || slice.entries.size() >= kEntriesMax;
     if (is_new && (is_full || context_.Now() >= deadline)) break;
   }

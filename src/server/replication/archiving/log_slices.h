@@ -6,7 +6,6 @@
 
 #include <vector>
 
-#include "replication/archiving/clock_offsets.h"
 #include "replication/node_context.h"
 #include "replication/raft/raft_group.h"
 
@@ -14,21 +13,16 @@ namespace beachdb::cluster {
 
 class LogSlices {
  public:
-  // REQUIRES: the TimeKeeper has published the cluster's time.
-  LogSlices(const NodeContext& context, RaftGroup& group) : context_(context), group_(group) {
-    NoteClocks();
-  }
+  LogSlices(const NodeContext& context, RaftGroup& group) : context_(context), group_(group) {}
 
   // Answers the requests. The loop calls this in each iteration.
   void Advance(const std::vector<SliceRequest>& requests);
 
  private:
-  void NoteClocks();
   Result<LogSlice> Read(const SliceRequest& request);
 
   const NodeContext& context_;
   RaftGroup& group_;
-  ClockOffsets offsets_;
 };
 
 }  // namespace beachdb::cluster

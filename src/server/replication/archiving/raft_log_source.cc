@@ -23,13 +23,21 @@ archive::Point PointOfEntry(const LogEntry& entry) {
 archive::Point PointInSlice(const LogSlice& slice, std::uint64_t index) {
   if (index == slice.base.index)
     return {index, archive::ClusterHistory(slice.base.term, std::nullopt)};
-  return PointOfEntry(slice.entries[index - slice.entries.front().entry.index].entry);
+  return PointOfEntry(slice.entries[index - slice.entries.front().index]);
+}
+
+// Returns the date of an entry. A cluster with a member of release 0.4.0 logs only its own time,
+// which is `lead_ms` ahead of the system clocks at present.
+std::uint64_t DateOfEntry(const Entry& entry, std::int64_t lead_ms) {
+  if (entry.date_ms != 0 || entry.time_ms == 0) return entry.date_ms;
+  return entry.time_ms - static_cast<std::uint64_t>(lead_ms);
 }
 
 // Appends the entries of `slice` that follow `read.last`, until they exceed `bytes_max`.
-Status AddSliceTo(const LogSlice& slice, std::size_t bytes_max, archive::SourceRead& read) {
+Status AddSliceTo(const LogSlice& slice, std::size_t bytes_max, std::int64_t lead_ms,
+                  archive::SourceRead& read) {
   const LogEntry* last = nullptr;
-  for (const auto& [entry, system_ms] : slice.entries) {
+  for (const LogEntry& entry : slice.entries) {
     if (read.log_bytes > bytes_max) break;
     if (entry.index <= read.last.position) continue;
     last = &entry;
@@ -38,12 +46,12 @@ Status AddSliceTo(const LogSlice& slice, std::size_t bytes_max, archive::SourceR
     if (entry.kind != EntryKind::kData) continue;
     const Result<Entry> content = DecodeEntry(*entry.payload);
     if (!content.ok()) return content.error().WithContext(fmt::format("entry {}: ", entry.index));
+    const std::uint64_t date_ms = DateOfEntry(*content, lead_ms);
     if (!content->batch.empty()) {
-      read.batches.push_back({entry.index, system_ms, std::string(content->batch)});
+      read.batches.push_back({entry.index, date_ms, std::string(content->batch)});
     } else if (content->seal) {
       // The time of this batch is the time of the split.
-      read.batches.push_back(
-          {entry.index, content->time_ms != 0 ? system_ms : 0, std::string(WriteBatch().bytes())});
+      read.batches.push_back({entry.index, date_ms, std::string(WriteBatch().bytes())});
     }
   }
   if (last != nullptr) read.last = PointOfEntry(*last);
@@ -106,6 +114,21 @@ std::optional<std::uint64_t> RaftLogSource::seal_position() {
   return seal ? std::optional(seal->index) : std::nullopt;
 }
 
+std::optional<std::uint64_t> RaftLogSource::DateMs() {
+  const RaftLoopState& loop = context_.shared.loop;
+  if (loop.date_offset_micros == 0) return std::nullopt;  // The loop has not started yet.
+  return loop.DateMs(context_.TtlNow());
+}
+
+std::int64_t RaftLogSource::MeasureLeadMs() {
+  const SharedState& shared = context_.shared;
+  const std::uint64_t now = context_.TtlNow();
+  // A node that catches up takes the time of old entries for the cluster's time.
+  if (shared.serving.ready)
+    lead_ms_ = static_cast<std::int64_t>(shared.loop.ClusterMs(now) - shared.loop.DateMs(now));
+  return lead_ms_;
+}
+
 Status RaftLogSource::StartNewTimeline() {
   return Error(Code::kNotSupported, "the timeline of a cluster is its ID, which does not change");
 }
@@ -132,9 +155,8 @@ Result<RaftLogSource::SliceRef> RaftLogSource::Fetch(std::uint64_t first) {
 }
 
 Result<RaftLogSource::SliceRef> RaftLogSource::SliceAround(std::uint64_t index) {
-  if (MutexLock lock(mu_); unfinished_ != nullptr &&
-                           unfinished_->entries.front().entry.index <= index &&
-                           index < unfinished_->entries.back().entry.index)
+  if (MutexLock lock(mu_); unfinished_ != nullptr && unfinished_->entries.front().index <= index &&
+                           index < unfinished_->entries.back().index)
     return unfinished_;
   return Fetch(index);
 }
@@ -170,9 +192,8 @@ Result<archive::SourceRead> RaftLogSource::Read(archive::Point after, std::size_
   }
   if (read.outcome != Outcome::kRead) return read;
 
-  RETURN_IF_ERROR(AddSliceTo(*slice, bytes_max, read));
-  const bool has_more =
-      !slice->entries.empty() && slice->entries.back().entry.index > read.last.position;
+  RETURN_IF_ERROR(AddSliceTo(*slice, bytes_max, MeasureLeadMs(), read));
+  const bool has_more = !slice->entries.empty() && slice->entries.back().index > read.last.position;
   MutexLock lock(mu_);
   unfinished_ = has_more ? slice : nullptr;
   last_read_ = read.last;

@@ -8,6 +8,7 @@
 // Errors: after Cancel, the functions that need the loop return kShutDown.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -31,6 +32,7 @@ class RaftLogSource final : public archive::LogSource {
   Status StartNewTimeline() override;
   bool leads() override { return context_.shared.serving.status.Get()->role == Role::kLeader; }
   std::optional<std::uint64_t> seal_position() override;
+  std::optional<std::uint64_t> DateMs() override;
   Result<archive::Point> Latest() override EXCLUDES(mu_);
   Result<archive::SourceRead> Read(archive::Point after, std::size_t bytes_max) override
       EXCLUDES(mu_);
@@ -48,8 +50,11 @@ class RaftLogSource final : public archive::LogSource {
   std::optional<archive::Point> KnownLatest() EXCLUDES(mu_);
   // Reads the identity from the database. A snapshot does not change it.
   Result<archive::SourceIdentity> ReadIdentity() const;
+  // Returns how far the cluster's time is ahead of the dates, as last seen by a ready node.
+  std::int64_t MeasureLeadMs();
 
   const NodeContext& context_;
+  std::atomic<std::int64_t> lead_ms_{0};
   Mutex mu_;
   CondVar answered_;
   bool cancelled_ GUARDED_BY(mu_) = false;

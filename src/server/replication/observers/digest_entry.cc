@@ -77,6 +77,7 @@ Result<Payload> ReduceEntry(Entry entry, DigestFilter filter, const service::Sha
   entry.batch = keys.empty() ? std::string_view() : keys.bytes();
   if (keys.empty()) entry.cleaned.clear();
   entry.compare.reset();
+  entry.date_ms = 0;
   return EncodeEntry(entry);
 }
 

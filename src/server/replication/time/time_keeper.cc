@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "raft_store/clock_file.h"
+#include "replication/time/date_clock.h"
 
 namespace beachdb::cluster {
 namespace {
@@ -14,8 +15,6 @@ namespace {
 // The file CLOCK is rewritten before it is wrong by more than this. A restart assumes the worst
 // case.
 constexpr std::int64_t kStoredErrorMsMax = 50;
-// No system clock is this far from the cluster's time. It stands for an unknown bound.
-constexpr std::int64_t kUnboundedMs = std::int64_t{1} << 60;
 
 std::int64_t MsBetween(std::uint64_t earlier_ms, std::uint64_t later_ms) {
   return std::clamp(static_cast<std::int64_t>(later_ms - earlier_ms), -kUnboundedMs, kUnboundedMs);
@@ -31,6 +30,8 @@ TimeKeeper::TimeKeeper(const NodeContext& context, RaftGroup& group, PeerTable& 
       housekeeping_(housekeeping),
       clock_(group.TakeAppendedTime().value_or(LeaderTime()), EstimateTimeAtStart()) {
   context_.shared.loop.time_offset_micros = clock_.offset_micros();
+  context_.shared.loop.date_offset_micros =
+      context_.ttl_clock.WallMicros() - context_.TtlNow() / 1000;
 }
 
 std::uint64_t TimeKeeper::EstimateTimeAtStart() {
@@ -164,16 +165,19 @@ void TimeKeeper::OnRequest(const TimeRequest& request) const {
 // ---- the system clocks --------------------------------------------------------------------------
 
 std::optional<ClockInterval> TimeKeeper::IntervalOf(NodeId node) const {
-  const std::uint64_t time_ms = clock_.Estimate(context_.TtlNow()).now_ms;
+  const std::uint64_t now = context_.TtlNow();
+  const std::uint64_t time_ms = clock_.Estimate(now).now_ms;
   if (node == context_.id) {
-    const std::int64_t ahead_ms = MsBetween(time_ms, WallMs());
-    return ClockInterval{ahead_ms - 1, ahead_ms + 1};
+    // The thread may pause between any two of these readings.
+    const std::uint64_t wall_ms = WallMs();
+    return ClockInterval{MsBetween(clock_.Estimate(context_.TtlNow()).now_ms, wall_ms) - 1,
+                         MsBetween(time_ms, wall_ms) + 1};
   }
   const auto found = reports_.find(node);
   if (found == reports_.end()) return std::nullopt;
   const Peer& peer = found->second;
   const auto ahead_if_sent_at = [&](std::uint64_t at) {
-    return MsBetween(time_ms, peer.wall_ms + (MonotonicMs() - at));
+    return MsBetween(time_ms, peer.wall_ms + (now / kMillisecond - at));
   };
   return ClockInterval{ahead_if_sent_at(peer.received_at) - 1,
                        peer.sent_after != 0 ? ahead_if_sent_at(peer.sent_after) + 1 : kUnboundedMs};
@@ -191,6 +195,7 @@ bool TimeKeeper::CompareClocks() {
     shared.loop.system_time_offset_micros = 0;
     return false;
   }
+  PublishDate(clocks);
   difference_ms_ = AgreedDifferenceMs(clocks, members.majority());
   shared.loop.system_time_offset_micros =
       difference_ms_ >= kClockDifferenceMsMin
@@ -199,6 +204,27 @@ bool TimeKeeper::CompareClocks() {
   shared.loop.clock_lead_ms =
       std::abs(difference_ms_) >= kClockDifferenceMsMin ? -difference_ms_ : 0;
   return true;
+}
+
+void TimeKeeper::PublishDate(const std::vector<ClockInterval>& clocks) {
+  RaftLoopState& loop = context_.shared.loop;
+  const std::uint64_t before = context_.TtlNow();
+  const std::uint64_t wall_micros = context_.ttl_clock.WallMicros();
+  const std::uint64_t now = context_.TtlNow();
+  // A pause between the readings would look like a jump of the system clock.
+  if (has_date_ && now - before > kMillisecond) return;
+  const std::uint64_t time_ms = clock_.Estimate(now).now_ms;
+  const std::int64_t own_ms = MsBetween(time_ms, wall_micros / 1000);
+  const std::int64_t published_ms = MsBetween(time_ms, loop.DateMs(now));
+  // If the clocks disagree from the start, the cluster's time decides between them.
+  const std::int64_t date_ms =
+      ChooseDateMs({own_ms, std::exchange(has_date_, true) ? published_ms : 0}, clocks,
+                   group_.members().majority());
+  if (date_ms == own_ms) {
+    loop.date_offset_micros = wall_micros - now / 1000;
+  } else {
+    loop.date_offset_micros += static_cast<std::uint64_t>(date_ms - published_ms) * 1000;
+  }
 }
 
 void TimeKeeper::Sweep() {

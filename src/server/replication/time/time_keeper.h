@@ -1,6 +1,6 @@
 // Owns the cluster's time on this node. It feeds the clock of cluster_clock.h with log entries and
 // the peers' reports, publishes it to the other threads, and has the leader log the time when a
-// read needs that.
+// read needs that. It also publishes the clock of date_clock.h.
 //
 // Only the Raft loop uses this class.
 #pragma once
@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "replication/messages.h"
 #include "replication/raft/peer_table.h"
@@ -68,6 +69,7 @@ class TimeKeeper {
   std::optional<ClockInterval> IntervalOf(NodeId node) const;
   // Publishes how the system clocks differ from the time. Returns false if too few are known.
   bool CompareClocks();
+  void PublishDate(const std::vector<ClockInterval>& clocks);
   // Returns the number that the file CLOCK should get, if it is outdated.
   std::optional<std::int64_t> OffsetToStore() const;
   void StoreSystemClock();
@@ -82,6 +84,7 @@ class TimeKeeper {
   ClusterClock clock_;
   std::map<NodeId, Peer> reports_;
   std::int64_t difference_ms_ = 0;  // see AgreedDifferenceMs
+  bool has_date_ = false;           // The clocks of a majority have been known.
 
   // A request for an entry is repeated after another entry has arrived, or after a while.
   std::uint64_t requested_at_index_ = 0;

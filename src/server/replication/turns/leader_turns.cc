@@ -154,6 +154,7 @@ void LeaderTurns::SetTerm(std::uint64_t term) {
   proposed_time_ms_ = wanted_time_ms_ = 0;
   wants_comparison_ = wants_step_ = false;
   ttls_.reset();
+  clocks_.reset();
 }
 
 void LeaderTurns::NoteRequests(const SequencerInput& input) {
@@ -178,6 +179,25 @@ LeaderTurns::Ttls LeaderTurns::ReadTtls() {
   if (marker.ok()) return ttls_.emplace(marker->has_value() ? Ttls::kNever : Ttls::kUsed);
   context_.logger.Warning("cannot read the cluster's state: " + marker.error().message());
   return ttls_.emplace(Ttls::kUnknown);
+}
+
+bool LeaderTurns::ObserveClocks(std::uint64_t now, std::uint64_t time_ms) {
+  const AppliedState& state = applier_.state();
+  const std::uint64_t read_ms = context_.shared.loop.DateMs(now);
+  if (state.members.version < kDatesVersion) {
+    previous_date_ms_ = read_ms;
+    return false;
+  }
+  if (!clocks_) {
+    clocks_.emplace(applier_.db(), context_.logger).ContinueAfterDate(previous_date_ms_);
+    // The archive does not compare the first batch of a shard with the last one of its parent.
+    if (previous_date_ms_ == 0 && state.shard) clocks_->ContinueAfterTime(state.time_ms);
+  }
+  clocks_->Observe({.before_ms = now / kMillisecond,
+                    .date_ms = read_ms,
+                    .after_ms = now / kMillisecond,
+                    .lead_ms = static_cast<std::int64_t>(time_ms - read_ms)});
+  return clocks_->is_due();
 }
 
 bool LeaderTurns::AdvanceHold() {
@@ -206,7 +226,9 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
         "stepping the cluster's time forward by {} ms, to the system clocks", system_ms - now_ms));
     now_ms = system_ms;
   }
-  const bool needs_entry = std::exchange(wanted_time_ms_, 0) > logged_ms() || steps ||
+  // The records of the clocks get an entry of their own.
+  const bool records = ObserveClocks(now, now_ms) && !is_held;
+  const bool needs_entry = std::exchange(wanted_time_ms_, 0) > logged_ms() || steps || records ||
                            wants_comparison_ ||
                            (turns_.empty() && now_ms >= logged_ms() + kIdleEntryMs);
   if (!needs_entry && (is_held || (runnable.empty() && !shard_.waiters.has_ready()))) return false;
@@ -221,7 +243,11 @@ bool LeaderTurns::Begin(service::FairQueue& runnable) {
   service::FairQueue nothing;
   if (!is_held) last_commands_number_ = turn.number;
   const bool saw_new_expiry =
-      !is_held && RunCommands(turn.proposal, steps ? nothing : runnable, now_ms);
+      !is_held && !records && RunCommands(turn.proposal, steps ? nothing : runnable, now_ms);
+  if (records && clocks_) {
+    clocks_->AddTo(turn.proposal.batch);
+    clocks_->NoteWritten();  // The entry can fail only with the term.
+  }
   const std::vector<Change>& changes = turn.proposal.writes.changes();
   if (needs_entry || saw_new_expiry || !turn.proposal.batch.empty() ||
       std::any_of(changes.begin(), changes.end(), Publishes)) {
@@ -263,8 +289,10 @@ bool LeaderTurns::RunCommands(service::Proposal& proposal, service::FairQueue& r
 
 void LeaderTurns::Propose(Turn& turn, std::uint64_t now_ms) {
   const service::Proposal& proposal = turn.proposal;
-  Entry entry{
-      .time_ms = now_ms, .number = turn.number, .forwards = ForwardReceiver::RecordsOf(proposal)};
+  Entry entry{.time_ms = now_ms,
+              .number = turn.number,
+              .forwards = ForwardReceiver::RecordsOf(proposal),
+              .date_ms = date_ms()};
   for (const Change& change : proposal.writes.changes()) {
     if (Publishes(change)) entry.messages.push_back({change.key, change.value, change.is_sharded});
   }
@@ -293,6 +321,8 @@ bool LeaderTurns::ProposeEnd(std::uint64_t now_ms) {
     if (std::exchange(has_proposed_seal_, true)) return false;
     entry.seal = seal_;
     entry.time_ms = proposed_time_ms_ = now_ms;  // The children start with this time.
+    ObserveClocks(context_.TtlNow(), now_ms);
+    entry.date_ms = date_ms();
   }
   ++last_number_;
   output_.to_loop.proposals.push_back({term_, EncodeEntry(entry)});
@@ -302,6 +332,7 @@ bool LeaderTurns::ProposeEnd(std::uint64_t now_ms) {
 // ---- finishing a turn ---------------------------------------------------------------------------
 
 bool LeaderTurns::OnApplied(const LogEntry& entry, const Entry& content) {
+  if (content.date_ms != 0) previous_date_ms_ = content.date_ms;
   if (!turns_.empty() && entry.term > turns_.front().term) Fail(Failure::kNotApplied);
   if (turns_.empty() || entry.term != turns_.front().term) return false;
   while (!turns_.empty() && turns_.front().number <= content.number) CommitOldest();

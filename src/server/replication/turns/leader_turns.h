@@ -27,6 +27,7 @@
 #include "replication/forwarding/watch_keeper.h"
 #include "replication/node_context.h"
 #include "replication/turns/applier.h"
+#include "server_base/clock_records.h"
 #include "service/write/proposal.h"
 
 namespace beachdb::cluster {
@@ -110,6 +111,10 @@ class LeaderTurns {
   // Tells a hold the state of the turns, and returns whether commands must wait for it.
   bool AdvanceHold();
   Ttls ReadTtls();
+  // Reads the date of the next entry, whose time is `time_ms`, at the monotonic time `now`. Returns
+  // whether the records of the clocks are due.
+  bool ObserveClocks(std::uint64_t now, std::uint64_t time_ms);
+  std::uint64_t date_ms() const { return clocks_ ? clocks_->date_ms() : 0; }
   // Returns whether all members understand Entry::watched and WatchesBegun.
   bool knows_watched_keys() const { return applier_.state().members.version >= 2; }
   // Runs the turn's commands, and builds its batch. Returns whether they have seen a key expire.
@@ -143,6 +148,9 @@ class LeaderTurns {
   bool wants_emptying_ = false;
   bool has_proposed_emptying_ = false;
   std::optional<Ttls> ttls_;  // is read once in each term
+  std::optional<ClockRecorder>
+      clocks_;                          // is unset at the start of a term, and before kDatesVersion
+  std::uint64_t previous_date_ms_ = 0;  // of the latest entry, or 0 if it is unknown
 };
 
 }  // namespace beachdb::cluster
