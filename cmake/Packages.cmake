@@ -65,7 +65,7 @@ set(BEACHDB_PACKAGES_text json)
 set(BEACHDB_PACKAGES_net ssl crypto)
 set(BEACHDB_PACKAGES_objects curl expat crypto)
 set(BEACHDB_PACKAGES_sim context)
-set(BEACHDB_PACKAGES_archive lz4)
+set(BEACHDB_PACKAGES_archive lz4 crypto)
 set(BEACHDB_PACKAGES_rdb isal lzf)
 set(BEACHDB_PACKAGES_consensus raft)  # from RaftShim.cmake
 set(BEACHDB_PACKAGES_peers crypto)

@@ -8,6 +8,7 @@
 
 #include "archive/base_ages.h"
 #include "archive/base_record.h"
+#include "archive/encryption/key_set.h"
 #include "archive/log_description.h"
 #include "archive/names.h"
 #include "archive/restore/time_text.h"
@@ -23,6 +24,9 @@ void TryObject(std::string_view text) {
   if (const auto description = DecodeLogDescription(text); description.ok())
     CHECK(EncodeLogDescription(*description) == text);
   if (const auto ages = DecodeAgeList(text); ages.ok()) CHECK(EncodeAgeList(*ages) == text);
+  if (const auto set = DecodeKeySet(text); set.ok()) CHECK(EncodeKeySet(*set) == text);
+  if (const auto file = ParseKeyFile(text, "key"); file.ok()) CHECK(!file->keys.empty());
+  CHECK(!DecryptChunks({}, "fuzz", std::string(text)).ok());
 }
 
 void TryName(std::string_view name) {

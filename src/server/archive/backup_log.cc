@@ -29,9 +29,10 @@ Result<std::string> FindForeignName(FileSystem& fs, const std::string& directory
   ASSIGN_OR_RETURN(const bool exists, fs.Exists(directory));
   if (!exists) return std::string();
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(directory));
-  // An interrupted first backup may have left the first two names.
+  // An interrupted first backup may have left the first three names.
   const auto foreign = std::ranges::find_if(names, [](const std::string& name) {
-    return name != objects::kTemporaryFolder && name + "/" != kLogsFolder && name != "lost+found";
+    return name != objects::kTemporaryFolder && name + "/" != kLogsFolder &&
+           name + "/" != kKeysFolder && name != "lost+found";
   });
   return foreign == names.end() ? std::string() : *foreign;
 }

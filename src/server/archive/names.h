@@ -36,6 +36,7 @@ std::string TimelineAndShardText(LogId log);
 std::string LogText(LogId log);
 std::optional<LogId> ParseLogText(std::string_view text);
 
+inline constexpr std::string_view kKeysFolder = "keys/";  // see encryption/key_set.h
 inline constexpr std::string_view kLogsFolder = "logs/";
 std::string DescriptionName(LogId log);
 std::optional<LogId> ParseDescriptionName(std::string_view name);

@@ -200,6 +200,11 @@ Status Checkpoint(Call& call) {
 
 // This function and the next return the description of the new backup, in JSON.
 Result<std::string> BackUpDatabase(Call& call) {
+  if (!call.service.settings.archive_key_file.empty()) {
+    return InvalidArgument(
+        "archive-key-file is set, but a repository on the server's machine cannot be encrypted: "
+        "run beach backup create with --key-file, and with --download or a bucket");
+  }
   ASSIGN_OR_RETURN(const std::string repository, AbsolutePathArgument(call));
   ASSIGN_OR_RETURN(const BackupInfo made, CreateBackup(*call.db(), repository,
                                                        {.environment = &call.service.environment}));

@@ -11,7 +11,6 @@
 #include "daemon/cluster_config.h"
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
-#include "objects/open_store.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
@@ -262,8 +261,7 @@ Status Server::StartSharding() {
           },
       .open_store =
           [this](const std::string& address) {
-            return context_.open_store ? context_.open_store()
-                                       : objects::OpenStore(address, context_.environment);
+            return OpenServerStore(service_, address, context_.open_store);
           },
       .complete = std::bind_front(&Server::Complete, this),
       .wake_readers = std::bind_front(&Server::WakeReactors, this),

@@ -10,6 +10,7 @@
 #include "archive/admission.h"
 #include "archive/archiver.h"
 #include "archive/archiver_options.h"
+#include "archive/encryption/encrypted_store.h"
 #include "archive/feed_source.h"
 #include "base/try.h"
 #include "format/file_names.h"
@@ -53,19 +54,29 @@ void AddArchiveOfShard(cluster::ShardNumber shard, const ArchiveStatus& one, Arc
 
 }  // namespace
 
+Result<std::unique_ptr<objects::ObjectStore>> OpenServerStore(const service::Service& service,
+                                                              const std::string& address,
+                                                              const StoreOpener& replacement) {
+  Environment& environment = service.environment;
+  ASSIGN_OR_RETURN(std::unique_ptr<objects::ObjectStore> store,
+                   replacement ? replacement() : objects::OpenStore(address, environment));
+  return archive::WithArchiveKeys(
+      std::move(store),
+      archive::KeysFromFile(environment.file_system(), service.settings.archive_key_file),
+      service.clock);
+}
+
 ServerArchive::ServerArchive(service::Shard& shard, net::Network& network, StoreOpener open_store)
     : service_(shard.service),
       shard_(shard),
       network_(network),
       logger_(service_.logger),
-      open_store_(std::move(open_store)),
+      open_store_([&service = service_, replacement = std::move(open_store)] {
+        return OpenServerStore(service, service.settings.archive, replacement);
+      }),
       threads_(std::make_shared<archive::ArchiverThreads>(network, logger_,
                                                           archive::ArchiverThreads::Use::kShared)) {
   idle_status_.url = service_.settings.archive;
-  if (open_store_) return;
-  open_store_ = [this] {
-    return objects::OpenStore(service_.settings.archive, service_.environment);
-  };
 }
 
 ServerArchive::ServerArchive(service::Shard& shard, ServerArchive& root)

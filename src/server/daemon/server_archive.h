@@ -33,6 +33,12 @@ namespace beachdb::server {
 // Returns a new client of the archive's store. It must be thread-safe.
 using StoreOpener = std::function<Result<std::unique_ptr<objects::ObjectStore>>()>;
 
+// Opens the store of the archive or of a backup, and applies the option archive-key-file to it.
+// `replacement` supplies the store instead, unless it is empty.
+Result<std::unique_ptr<objects::ObjectStore>> OpenServerStore(const service::Service& service,
+                                                              const std::string& address,
+                                                              const StoreOpener& replacement);
+
 class ServerArchive final : public ArchiveView {
  public:
   // If `open_store` is empty, the store is the one that the option `archive` names.

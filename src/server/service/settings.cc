@@ -158,6 +158,9 @@ constexpr Setting kSettings[] = {
     Text("archive", "URL", &Settings::archive, kAtStart,
          "Keeps a continuous backup at this address, which is s3://bucket/prefix or a directory. "
          "All nodes of a cluster need the same value."),
+    Text("archive-key-file", "FILE", &Settings::archive_key_file, kAtStart,
+         "Encrypts the archive, and the backups of a sharded cluster, with the keys in this file. "
+         "Create it with openssl rand -hex 32, and give all nodes of a cluster the same keys."),
     Duration("archive-interval", &Settings::archive_interval, 10 * kMillisecond,
              "Time between two uploads of the latest writes to the archive."),
     LongDuration("archive-base-interval", &Settings::archive_base_interval, kSecond,

@@ -60,6 +60,7 @@ struct Settings {
   RelaxedAtomic pipeline_order;  // 0 for the order of the connection, 1 for that of each slot
 
   std::string archive;
+  std::string archive_key_file;
   RelaxedAtomic archive_interval = kSecond;
   RelaxedAtomic archive_base_interval = 21'600 * kSecond;  // 6 hours
   RelaxedAtomic archive_keep = 604'800 * kSecond;          // 7 days

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "archive/backup_log.h"
+#include "archive/encryption/key_set.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -38,6 +39,7 @@ class BackupRun {
   Result<std::string> Run() {
     RETURN_IF_ERROR(CheckDirectory());
     ASSIGN_OR_RETURN(store_, context_.open_store(request_.address));
+    RETURN_IF_ERROR(PrepareEncryption());
     std::string obstacle;
     for (const std::uint64_t hold_ms : kHoldMsOfAttempts) {
       if (!obstacle.empty()) context_.service.clock.SleepNanos(kBackupPauseNanos);
@@ -76,6 +78,22 @@ class BackupRun {
         fmt::format("{} is neither empty ({}) nor a directory of a sharded cluster's backups: name "
                     "a new directory that all nodes share",
                     EscapeBytes(address, 1000), EscapeBytes(name)));
+  }
+
+  // Stores the data key before any upload, so that a node without the key file refuses its part.
+  Status PrepareEncryption() const {
+    constexpr std::uint32_t kEncryptionVersion = 3;
+    const archive::KeySource keys = archive::KeysFromFile(
+        context_.service.environment.file_system(), context_.service.settings.archive_key_file);
+    if (!keys) return OkStatus();
+    if (context_.root.members().version < kEncryptionVersion) {
+      return service::InvalidArgument(fmt::format(
+          "an encrypted backup needs cluster version {}: finish the upgrade of all nodes",
+          kEncryptionVersion));
+    }
+    ASSIGN_OR_RETURN(const archive::KeyFile file, keys());
+    RETURN_IF_ERROR(archive::EstablishDataKey(*store_, file, std::nullopt));
+    return OkStatus();
   }
 
   Status CheckWanted() const {

@@ -16,6 +16,7 @@
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
+#include "tools/beach/backup_keys.h"
 #include "tools/beach/database.h"
 #include "tools/beach/upload_backup.h"
 #include "tools/cli/progress.h"
@@ -48,6 +49,8 @@ void PrintProblems(const std::vector<std::string>& problems, Console& console) {
 
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(const bool is_uploaded, IsUploadedBackup(common, arguments));
+  if (common.remote != nullptr)
+    RETURN_IF_ERROR(CheckKeysOfServerBackup(*common.remote, arguments, is_uploaded));
   auto opened = OpenDatabase(common, IfMissing::kRefuse);
   if (!opened.ok() && opened.error().code() == Code::kBusy && !IsHeldByServer(opened.error())) {
     return Error(
@@ -58,8 +61,7 @@ Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Con
   ASSIGN_OR_RETURN(DatabaseUse db, std::move(opened));
   const auto make = [&]() -> Result<std::string> {
     if (is_uploaded) {
-      ASSIGN_OR_RETURN(const BackupInfo sent,
-                       UploadBackup(common, db, arguments.repository, console));
+      ASSIGN_OR_RETURN(const BackupInfo sent, UploadBackup(common, db, arguments, console));
       return sent.ToJson();
     }
     if (common.remote != nullptr)

@@ -12,12 +12,14 @@
 #include "io/environment.h"
 #include "net/network.h"
 #include "objects/open_store.h"
+#include "tools/beach/backup_keys.h"
 
 namespace beachdb::tools {
 namespace {
 
 // Returns the name of an option in the arguments that only an archive has, or nullptr.
 const char* OptionOfArchives(const BackupArguments& arguments) {
+  if (!arguments.key_file.empty()) return "--key-file";
   if (arguments.at) return "--at";
   if (arguments.timeline) return "--timeline";
   if (arguments.part.count > 1) return "--part";
@@ -43,6 +45,11 @@ Result<bool> NamesArchive(const BackupArguments& arguments) {
     return option != nullptr || std::any_of(names->begin(), names->end(), is_of_archive);
   }
   if (option == nullptr) return false;
+  if (!arguments.key_file.empty()) {
+    return Error(Code::kInvalidArgument, address +
+                                             " is a repository, which is never encrypted: omit "
+                                             "--key-file and BEACH_ARCHIVE_KEY_FILE");
+  }
   return Error(
       Code::kInvalidArgument,
       fmt::format("{} needs an archive, but {} is a repository of backups: choose a backup "
@@ -50,13 +57,14 @@ Result<bool> NamesArchive(const BackupArguments& arguments) {
                   option, address));
 }
 
-Result<SurveyedArchive> OpenArchive(const std::string& address,
+Result<SurveyedArchive> OpenArchive(const BackupArguments& arguments,
                                     std::optional<std::uint64_t> timeline) {
   // Many threads allocate the replies of the store. If each had an arena of its own, each would
   // keep the memory of its largest replies, which together is several times the read-ahead.
   ::mallopt(M_ARENA_MAX, 1);
+  const std::string& address = arguments.repository;
   SurveyedArchive opened;
-  ASSIGN_OR_RETURN(opened.store, objects::OpenStore(address, SystemEnvironment()));
+  ASSIGN_OR_RETURN(opened.store, OpenBackupStore(arguments));
   ASSIGN_OR_RETURN(opened.logs, archive::SurveyArchive(*opened.store, timeline));
   if (!opened.logs.empty()) return opened;
   const std::string url = opened.store->url();

@@ -29,7 +29,7 @@ struct SurveyedArchive {
 
 // Opens an archive, and surveys all of its logs or those of one timeline. Returns kInvalidArgument
 // if there are none.
-Result<SurveyedArchive> OpenArchive(const std::string& address,
+Result<SurveyedArchive> OpenArchive(const BackupArguments& arguments,
                                     std::optional<std::uint64_t> timeline);
 
 std::uint64_t SystemTimeMs();

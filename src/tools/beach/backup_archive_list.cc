@@ -215,7 +215,7 @@ void PrintShardedTimeline(const ShardedTimeline& timeline, Console& console) {
 }  // namespace
 
 Outcome ListArchive(const Common& common, const BackupArguments& arguments, Console& console) {
-  ASSIGN_OR_RETURN(SurveyedArchive opened, OpenArchive(arguments.repository, arguments.timeline));
+  ASSIGN_OR_RETURN(SurveyedArchive opened, OpenArchive(arguments, arguments.timeline));
   // The base of one shard is no backup. The log 0 lists the backups, and the shards that they lack.
   std::erase_if(opened.logs,
                 [](const archive::LogSurvey& log) { return log.is_shard_of_backups(); });

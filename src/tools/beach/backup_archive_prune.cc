@@ -39,12 +39,11 @@ Result<archive::Removal> RemoveFromArchive(const BackupArguments& arguments,
       &net::PosixNetwork(),
       [&progress](const archive::Removal& done) { progress.Show(done.objects, 0, 0); }};
   if (arguments.keep == 0) {
-    ASSIGN_OR_RETURN(const SurveyedArchive all, OpenArchive(arguments.repository, std::nullopt));
+    ASSIGN_OR_RETURN(const SurveyedArchive all, OpenArchive(arguments, std::nullopt));
     return archive::RemoveTimeline(*all.store, all.logs, *arguments.timeline, SystemTimeMs(),
                                    options);
   }
-  ASSIGN_OR_RETURN(const SurveyedArchive opened,
-                   OpenArchive(arguments.repository, arguments.timeline));
+  ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(arguments, arguments.timeline));
   ASSIGN_OR_RETURN(const archive::LogId log, LogToPrune(opened));
   return archive::RemoveOldBackups(*opened.store, log, arguments.keep, options);
 }

@@ -106,8 +106,7 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
 
 Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(const archive::RestoreRequest request, RestoreRequestOf(arguments));
-  ASSIGN_OR_RETURN(const SurveyedArchive opened,
-                   OpenArchive(arguments.repository, request.timeline));
+  ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(arguments, request.timeline));
   ASSIGN_OR_RETURN(const archive::TimelinePlan whole,
                    archive::PlanTimeline(opened.logs, request, SystemTimeMs()));
   NoteOtherOwner(arguments.directory);

@@ -44,8 +44,7 @@ Result<std::vector<std::string>> FindBadCollections(const Db& db) {
 Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& arguments,
                                                     const Console& console) {
   ASSIGN_OR_RETURN(const archive::RestoreRequest request, RestoreRequestOf(arguments));
-  ASSIGN_OR_RETURN(const SurveyedArchive opened,
-                   OpenArchive(arguments.repository, request.timeline));
+  ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(arguments, request.timeline));
   StageProgress progress(console, "verifying");
   archive::ArchiveCheck check{.restore = RestoreOptionsWith(progress),
                               .check_database = FindBadCollections};

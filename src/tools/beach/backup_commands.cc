@@ -10,6 +10,7 @@
 #include "archive/names.h"
 #include "archive/text_object.h"
 #include "base/strings.h"
+#include "tools/beach/backup_keys.h"
 #include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
@@ -89,6 +90,7 @@ void AddBackupCreate(CLI::App& parent, CommandLine& line) {
       ->required();
   command.add_flag("--download", line.backup.download,
                    "store the server's backup in a directory of this machine; requires --connect");
+  AddKeyFileOption(command, line.backup);
   AddBackupCommand(command, line, true, CreateBackup);
 }
 
@@ -191,6 +193,7 @@ CLI::App& AddBackupSubcommand(CLI::App& parent, CommandLine& line, const char* n
       .add_option("REPOSITORY", line.backup.repository,
                   "a directory of backups, or an archive: s3://bucket/prefix or a directory")
       ->required();
+  AddKeyFileOption(command, line.backup);
   return command;
 }
 
@@ -223,6 +226,7 @@ void AddBackup(CLI::App& app, CommandLine& line) {
   AddBackupVerify(*command, line);
   AddBackupRestore(*command, line);
   AddBackupPrune(*command, line);
+  AddBackupRotateKey(*command, line);
 }
 
 }  // namespace beachdb::tools

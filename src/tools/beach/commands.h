@@ -147,6 +147,7 @@ struct BackupArguments {
   std::uint64_t keep = 0;  // the number of backups that `backup prune` keeps
   bool download = false;   // `backup create` stores the server's backup on this machine
   // The remaining fields apply only to an archive.
+  std::string key_file;           // is empty unless the archive is encrypted
   std::optional<std::string> at;  // the time to restore or to verify, as the user wrote it
   std::optional<std::uint64_t> timeline;
   std::optional<std::uint64_t> events;  // the number of events that `backup list` shows

@@ -13,6 +13,7 @@
 #include "io/environment.h"
 #include "net/network.h"
 #include "objects/open_store.h"
+#include "tools/beach/backup_keys.h"
 #include "tools/beach/pinned_checkpoint.h"
 #include "tools/beach/remote.h"
 #include "tools/beach/server_checkpoint.h"
@@ -28,10 +29,12 @@ Status CheckMayBecomeArchive(const std::string& directory) {
     return Error(Code::kInvalidArgument, directory + " is not a directory: name one");
   ASSIGN_OR_RETURN(const std::string name, archive::FindForeignName(PosixFileSystem(), directory));
   if (name.empty()) return OkStatus();
-  return Error(Code::kInvalidArgument,
-               fmt::format("{} is neither empty ({}) nor a directory of downloaded backups: name "
-                           "a directory that does not exist yet",
-                           directory, name));
+  return Error(
+      Code::kInvalidArgument,
+      fmt::format(
+          "{} is neither empty ({}) nor a directory of downloaded or encrypted backups: name "
+          "a directory that does not exist yet",
+          directory, name));
 }
 
 // `time_ms` is a time at or after the last write of the checkpoint.
@@ -105,14 +108,14 @@ Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& argum
                  "backup on this machine");
   }
   ASSIGN_OR_RETURN(const bool is_archive, archive::HoldsLogDescription(PosixFileSystem(), address));
-  if (!is_archive && arguments.download) RETURN_IF_ERROR(CheckMayBecomeArchive(address));
-  return is_archive || arguments.download;
+  const bool needs_archive = arguments.download || !arguments.key_file.empty();
+  if (!is_archive && needs_archive) RETURN_IF_ERROR(CheckMayBecomeArchive(address));
+  return is_archive || needs_archive;
 }
 
-Result<BackupInfo> UploadBackup(const Common& common, DatabaseUse& db, const std::string& address,
-                                const Console& console) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<objects::ObjectStore> store,
-                   objects::OpenStore(address, SystemEnvironment()));
+Result<BackupInfo> UploadBackup(const Common& common, DatabaseUse& db,
+                                const BackupArguments& arguments, const Console& console) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<objects::ObjectStore> store, OpenBackupStore(arguments));
   if (common.remote != nullptr) return UploadServerBackup(common.remote->client(), *store, console);
   ASSIGN_OR_RETURN(PinnedTables pinned, PinnedTables::Of(db.local()));
   const std::uint64_t time_ms = pinned.clock().WallMicros() / 1000;

@@ -18,7 +18,7 @@ Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& argum
 
 // Adds a backup of the local database or of the server to the archive at `address`. It sends only
 // the tables that the newest backup lacks. Returns kBusy if another backup was added meanwhile.
-Result<BackupInfo> UploadBackup(const Common& common, DatabaseUse& db, const std::string& address,
-                                const Console& console);
+Result<BackupInfo> UploadBackup(const Common& common, DatabaseUse& db,
+                                const BackupArguments& arguments, const Console& console);
 
 }  // namespace beachdb::tools

@@ -73,3 +73,19 @@ exits 0 OK redis-cli -p "$first_port" FLUSHALL
 for node in 1 2 3; do stop_node "$node"; done
 before=$("$beach" backup list "$work/archive" | awk '$1 == "flushall" { print $NF }')
 restore_two before-flush "$work/archive" 900 --at "$before"
+
+step "an encrypted backup needs the key on every node"
+use_cluster "$work/before-flush" "$first_port"
+export BEACH_ARCHIVE_KEY_FILE=$work/key
+openssl rand -hex 32 > "$work/key"
+start_node 1 join --archive-key-file "$work/key"
+start_node 2 join
+await_balance 2
+exits 2 'without encryption' beach_at 2 backup create "$work/encrypted"
+exits 2 'is encrypted: name its key file' beach_at 1 backup create "$work/encrypted"
+stop_node 2
+start_node 2 join --archive-key-file "$work/key"
+await_balance 2
+exits 0 'backup 1 in' beach_at 2 backup create "$work/encrypted"
+if grep -rq MANIFEST "$work/encrypted"; then fail "an object is plain"; fi
+exits 0 'shard 7.*all is well' "$beach" backup verify "$work/encrypted" --temp-dir "$work"
