@@ -4,15 +4,18 @@
 #include <ctime>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "archive/restore/expiry_clock.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "file_views/event_file.h"
+#include "io/environment.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
@@ -141,12 +144,17 @@ Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Co
     ASSIGN_OR_RETURN(const BackupList list, beachdb::ListBackups(arguments.repository));
     if (!list.backups.empty()) id = list.backups.back().id;
   }
-  const Status restored = [&] {
+  const Result<std::vector<std::string>> restored = [&] {
     Progress progress(console, "restoring", "MiB");
-    return beachdb::RestoreBackup(arguments.repository, id, arguments.directory,
-                                  OptionsWith(progress));
+    Options options;
+    options.environment = &SystemEnvironment();
+    return archive::RestoreWithSystemClock(
+        arguments.directory, options, [&](const std::string& folder) {
+          return beachdb::RestoreBackup(arguments.repository, id, folder, OptionsWith(progress));
+        });
   }();
   RETURN_IF_ERROR(restored);
+  SayWarnings(*restored);
   if (common.json) {
     console.WriteLine(JsonObject().Add("id", id).Bytes("directory", arguments.directory).Text());
   } else {

@@ -11,6 +11,7 @@
 
 #include "archive/catalog.h"
 #include "archive/restore/base_reader.h"
+#include "archive/restore/expiry_clock.h"
 #include "archive/restore/restore_target.h"
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_text.h"
@@ -133,6 +134,8 @@ class Restorer {
               state.shard_number()));
     }
     if (plan_.replays) RETURN_IF_ERROR(Replay(db));
+    ASSIGN_OR_RETURN(const auto warnings, AdoptSystemClock(db, catalog_, report_.position));
+    report_.warnings.insert(report_.warnings.end(), warnings.begin(), warnings.end());
     RETURN_IF_ERROR(RemoveClusterState(db));
     return db.Flush();
   }

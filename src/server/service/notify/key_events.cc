@@ -15,9 +15,6 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::string_view kByTimePrefix = "\xff\xffx";
-constexpr std::string_view kExpiryIndexEnd = "\xff\xffz";
-
 // The order is the one in which Redis prints the letters.
 constexpr std::pair<char, EventClass> kEventLetters[] = {
     {'g', kGenericEvent},    {'$', kStringEvent},    {'l', kListEvent},    {'s', kSetEvent},
@@ -149,7 +146,9 @@ Status NoteKeyChange(Call& call, const Change& change) {
   return is_new ? PublishKeyEvent(call, "new", change.key) : OkStatus();
 }
 
-std::string ExpiryIndexKey(std::uint64_t ms) { return types::KeyWithId(kByTimePrefix, ms); }
+std::string ExpiryIndexKey(std::uint64_t ms) {
+  return types::KeyWithId(types::kExpiryByTimePrefix, ms);
+}
 
 Status AddToExpiryIndex(Call& call, std::string_view key) {
   if (!WantsExpiryEvents(call.shard().keyspace_events) || !call.shard().Owns(key))
@@ -198,7 +197,7 @@ Status DropExpiryIndex(Call& call) {
   if (WantsExpiryEvents(call.shard().keyspace_events)) return OkStatus();
   call.SetFlag(call.shard().has_expiry_index, 0);
   RETURN_IF_ERROR(call.Delete(kExpiryIndexStateKey));
-  return call.records().DeleteRange(kByTimePrefix, kExpiryIndexEnd);
+  return call.records().DeleteRange(types::kExpiryByTimePrefix, types::kExpiryIndexEnd);
 }
 
 Status LoadKeyEventState(Shard& shard) {

@@ -17,6 +17,7 @@
 
 #include "beachdb/result.h"
 #include "service/command_spec.h"
+#include "types/expiry_index.h"
 
 namespace beachdb::service {
 
@@ -65,8 +66,8 @@ Status PublishKeyEvent(Call& call, std::string_view event, std::string_view key)
 Status NoteKeyChange(Call& call, const Change& change);
 
 inline constexpr std::string_view kEventStatePrefix = "\xff\xffn";
-inline constexpr std::string_view kExpiryIndexStateKey = "\xff\xffni";
-inline constexpr std::string_view kExpiryByKeyPrefix = "\xff\xffy";
+using types::kExpiryByKeyPrefix;
+using types::kExpiryIndexStateKey;
 // Returns the first key of the index whose time is at least `ms`.
 std::string ExpiryIndexKey(std::uint64_t ms);
 

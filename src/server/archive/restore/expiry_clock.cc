@@ -1,0 +1,82 @@
+#include "archive/restore/expiry_clock.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "archive/clock_steps.h"
+#include "archive/restore/restore_target.h"
+#include "base/try.h"
+#include "format/file_names.h"
+#include "io/environment.h"
+#include "raft_store/applied_state.h"
+#include "server_base/clock_records.h"
+#include "types/expiry_shift.h"
+
+namespace beachdb::archive {
+namespace {
+
+Result<std::vector<std::string>> RemoveClockLead(Db& db, std::int64_t lead_ms) {
+  if (lead_ms != 0) RETURN_IF_ERROR(types::ShiftExpiryTimes(db, -lead_ms));
+  RETURN_IF_ERROR(db.Delete(kClockLeadKey));
+  if (lead_ms < 1000) return std::vector<std::string>();
+  return std::vector{fmt::format(
+      "the expiry times were moved {} s back, because the server's system clock had been set back: "
+      "if that clock was wrong, keys expire too early, so restore a state from before the change",
+      lead_ms / 1000)};
+}
+
+// The copy of a single shard is not converted, because no server accepts it.
+Result<std::int64_t> LeadOfCopy(const std::string& directory, const Options& options) {
+  ASSIGN_OR_RETURN(const Db db, Db::OpenReadOnly(directory, options));
+  ASSIGN_OR_RETURN(const std::int64_t lead_ms, ReadClockLead(db));
+  if (lead_ms == 0) return lead_ms;
+  ASSIGN_OR_RETURN(const cluster::AppliedState state, cluster::ReadAppliedState(db));
+  return state.shard || state.seal ? std::int64_t{0} : lead_ms;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogCatalog& catalog,
+                                                  std::uint64_t position) {
+  ASSIGN_OR_RETURN(const std::int64_t stored_ms, ReadClockLead(db));
+  if (stored_ms == 0) return std::vector<std::string>();
+  // If the system clock has since returned towards the expiry clock, the latter was right.
+  ASSIGN_OR_RETURN(const std::vector<ClockStep> steps, ReadClockSteps(catalog));
+  auto lead_ms = static_cast<std::uint64_t>(stored_ms);
+  for (const ClockStep& step : steps) {
+    if (step.position >= position) lead_ms += step.from_ms - step.to_ms;
+  }
+  return RemoveClockLead(
+      db, std::clamp(static_cast<std::int64_t>(lead_ms), std::min<std::int64_t>(stored_ms, 0),
+                     std::max<std::int64_t>(stored_ms, 0)));
+}
+
+Result<std::vector<std::string>> RestoreWithSystemClock(
+    const std::string& directory, Options options,
+    const std::function<Status(const std::string& folder)>& copy) {
+  RETURN_IF_ERROR(copy(directory));
+  ASSIGN_OR_RETURN(const std::int64_t lead_ms, LeadOfCopy(directory, options));
+  if (lead_ms == 0) return std::vector<std::string>();
+
+  // The rename turns the copy into an unfinished restore, which the target clears.
+  FileSystem& fs = options.environment->file_system();
+  RETURN_IF_ERROR(
+      fs.Rename(JoinPath(directory, kCurrentName), JoinPath(directory, kRestoringName)));
+  RETURN_IF_ERROR(fs.SyncDirectory(directory));
+  RestoreTarget target(fs, directory);
+  RETURN_IF_ERROR(target.Begin(0));
+  RETURN_IF_ERROR(copy(target.work()));
+  options.log_owner = LogOwner::kCaller;
+  ASSIGN_OR_RETURN(Db db, Db::Open(target.work(), options));
+  RETURN_IF_ERROR(db.SetClockMs([] { return std::uint64_t{0}; }));
+  ASSIGN_OR_RETURN(std::vector<std::string> warnings, RemoveClockLead(db, lead_ms));
+  // A new cluster would otherwise continue at the time of the old expiry clock.
+  RETURN_IF_ERROR(db.DeleteRange(cluster::kStatePrefix, cluster::kStateEnd));
+  RETURN_IF_ERROR(db.Flush());
+  RETURN_IF_ERROR(db.Close());
+  RETURN_IF_ERROR(target.Publish());
+  return warnings;
+}
+
+}  // namespace beachdb::archive

@@ -1,0 +1,30 @@
+// Converts the expiry times of a restored database to the system clock, which judges them from then
+// on. The original judged them by its expiry clock (see server_base/clock_records.h). If the two
+// clocks agreed, as they usually do, the conversion costs one lookup.
+//
+// Both functions return the warnings for the operator.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "archive/catalog.h"
+#include "beachdb/db.h"
+
+namespace beachdb::archive {
+
+// Converts a database that has the state at `position` of a log. The requirements are those of
+// types::ShiftExpiryTimes.
+Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogCatalog& catalog,
+                                                  std::uint64_t position);
+
+// Restores the backup of a repository into `directory`, and converts it. `copy` must restore the
+// backup into an empty folder, and may be called twice. An interrupted conversion leaves a
+// directory that cannot be opened.
+Result<std::vector<std::string>> RestoreWithSystemClock(
+    const std::string& directory, Options options,
+    const std::function<Status(const std::string& folder)>& copy);
+
+}  // namespace beachdb::archive
