@@ -65,6 +65,7 @@ class Archiver final : public ArchiveView {
   ArchiverThreads own_threads_;
   WriterState state_;
   const WriterContext context_;
+  const std::uint64_t start_nanos_;
   bool runs_ = false;
   std::optional<std::uint64_t> deadline_nanos_;  // of the last uploads
 };

@@ -70,17 +70,14 @@ TEST(ArchiverTest, BacklogIsUploadedWithoutPauses) {
   });
 }
 
-TEST(ArchiverTest, StatusShowsTheOldestWriteWhileTheStoreHasNeverAnswered) {
+TEST(ArchiverTest, TheLagCountsFromTheStartWhileTheStoreHasNeverAnswered) {
   OnSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     site.SetOutage(StoreOutage::kHangs);
+    const std::uint64_t start_ms = site.WallMs();
     StartAndSettle(site);
-    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, 0u);
-    site.WriteAtRandom(site.leader());
-    const std::uint64_t written_ms = node.log->entries.back().time_ms;
-    site.Pass(3);
-    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, written_ms);
+    EXPECT_LE(node.archiver->status().oldest_unarchived_ms - start_ms, 1u);
     site.Pass(100);
-    EXPECT_EQ(node.archiver->status().oldest_unarchived_ms, written_ms);
+    EXPECT_LE(node.archiver->status().oldest_unarchived_ms - start_ms, 1u);
     EXPECT_THAT(node.archiver->status().problem, HasSubstr("timed out"));
 
     site.SetOutage(StoreOutage::kNone);

@@ -130,7 +130,7 @@ bool BaseScheduler::IsSurveyDue(const LogFacts& facts) const {
            (facts.outside_changes != surveyed_changes_ && age >= kSurveySoonNanos);
   // The other nodes only keep their status up to date.
   if (IsBaseDue(facts))
-    return age >= (facts.base_position == 0 ? kSurveySoonNanos : kSurveyWhileDueNanos);
+    return age >= (facts.needs_base() ? kSurveySoonNanos : kSurveyWhileDueNanos);
   return facts.outside_changes != seen_changes_ && age >= kSurveyRarelyNanos;
 }
 
@@ -159,7 +159,10 @@ void BaseScheduler::PublishSurvey(const LogSurvey& survey) const {
   context_.state.Update([&](WriterFacts& all) {
     LogFacts& facts = all.log;
     if (facts.id != log()) return;
-    if (!facts.needs_base()) facts.gap_time_ms = gap_time_ms;
+    if (!facts.needs_base()) {
+      facts.gap_time_ms = gap_time_ms;
+      facts.gap_nanos = context_.Nanos();
+    }
     // The thread of the segments may have recorded a gap since the survey began.
     facts.gap_end = std::max(facts.gap_end, gap_end);
     facts.base_position = base.position;

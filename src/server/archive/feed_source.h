@@ -51,6 +51,7 @@ class FeedSource final : public LogSource {
   std::optional<SourceIdentity> identity() override EXCLUDES(mu_);
   Status StartNewTimeline() override EXCLUDES(mu_);
   bool leads() override { return true; }
+  std::uint64_t last_write() override { return db_->GetSnapshot().seqno(); }
   Result<Point> Latest() override EXCLUDES(mu_);
   Result<SourceRead> Read(Point after, std::size_t bytes_max) override EXCLUDES(feed_mu_, mu_);
   void Release(Point point) override EXCLUDES(mu_);

@@ -100,6 +100,9 @@ class LogSource {
   // clock. The call takes no lock.
   virtual std::optional<std::uint64_t> DateMs() { return std::nullopt; }
 
+  // Returns the position of the latest batch with writes that this process has applied, or 0. It
+  // changes before those writes are acknowledged, and the call never waits.
+  virtual std::uint64_t last_write() = 0;
   // Returns the point after the latest batch that is durable, committed and applied. Its position
   // is above 0.
   virtual Result<Point> Latest() = 0;

@@ -61,6 +61,10 @@ class ModelNode final : public LogSource {
   std::optional<SourceIdentity> identity() override { return id; }
   Status StartNewTimeline() override;
   bool leads() override { return is_leader; }
+  std::uint64_t last_write() override {
+    const std::uint64_t position = log->WriteUpTo(applied);
+    return position > snapshot ? position : 0;
+  }
   Result<Point> Latest() override { return PointAt(applied); }
   Result<SourceRead> Read(Point after, std::size_t bytes_max) override;
   void Release(Point point) override;

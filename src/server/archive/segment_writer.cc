@@ -8,6 +8,8 @@
 #include <fmt/format.h>
 
 #include "archive/admission.h"
+#include "archive/lag_watch.h"
+#include "archive/log_head.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
 #include "raft_store/offline.h"
@@ -21,6 +23,7 @@ constexpr int kPollsBeforeTakeover = 1;
 // A node that has the batches needs a pause after a failure and two polls to take over.
 constexpr int kPollsBeforeGap = 6;
 static_assert(kPollsBeforeGap * kHeadPollNanos > kStoreBackoffMaxNanos + 2 * kHeadPollNanos);
+constexpr int kPollsBeforeIdle = 2 * kPollsBeforeGap;
 constexpr std::uint64_t kLeaderBehindNanosMax = 60 * kOneSecondNanos;
 constexpr std::uint64_t kIdentityPollNanos = kOneSecondNanos / 10;
 constexpr std::uint64_t kSegmentBackoffMinNanos = kOneSecondNanos / 10;
@@ -57,7 +60,9 @@ Result<std::uint64_t> SegmentWriter::Step() {
   if (seal_ && !was_sealed) knows_head_ = false;
   next_step_nanos_ = std::min(context_.Nanos() + interval_nanos_, context_.NextPollNanos());
 
+  const bool had_backlog = !std::exchange(backlog_, OkStatus()).ok();
   const Status stepped = TryStep();
+  if (had_backlog == backlog_.ok()) context_.state.Report(WriterTask::kBacklog, backlog_);
   Publish();
   if (stepped.ok()) return next_step_nanos_;
   knows_head_ = false;
@@ -144,10 +149,15 @@ Status SegmentWriter::ReadHead() {
     is_registered_ = false;
     RETURN_IF_ERROR(Register());
   }
+  const bool is_own_segment = !ready_.empty() && head == ready_.front().encoded.header;
+  if (head && head_ && head != head_ && !is_own_segment) {
+    ASSIGN_OR_RETURN(const std::optional<SegmentHeader> gap, FindGapSince(catalog_, *head_, *head));
+    if (gap) NoteGap(*gap);
+  }
   knows_head_ = true;
   head_read_nanos_ = nanos;
   head_read_ms_ = time_ms;
-  if (!ready_.empty() && head == ready_.front().encoded.header) {
+  if (is_own_segment) {
     Advance();
   } else if (head != head_) {
     Adopt(head);
@@ -168,18 +178,11 @@ void SegmentWriter::Advance() {
   head_ = head;
   poll_nanos_.reset();
   still_polls_ = 0;
-  const std::uint64_t begin_ms =
-      head.after.position == 0 ? head.last_time_ms : head.previous_time_ms;
-  // A shard's log has no time before its first write.
-  const std::uint64_t earliest_ms = begin_ms != 0 ? begin_ms : context_.WallMs();
+  if (head.is_gap()) NoteGap(head);
   context_.state.Update([&](WriterFacts& facts) {
     ++facts.segments;
     facts.uploaded_bytes += bytes;
-    if (!head.is_gap()) return;
-    if (head.after.position > 0) ++facts.gaps;
-    if (!facts.log.needs_base())
-      facts.log.gap_time_ms = facts.lag.oldest ? facts.lag.oldest->time_ms : earliest_ms;
-    facts.log.gap_end = head.last.position;
+    if (head.is_gap() && head.after.position > 0) ++facts.gaps;
   });
   AcceptHead();
   if (!head.is_gap()) return;
@@ -233,15 +236,53 @@ void SegmentWriter::Publish() const {
   if (wakes_bases) context_.state.Wake(WriterThread::kBases);
 }
 
+// ---- the lag ------------------------------------------------------------------------------------
+
+void SegmentWriter::NoteGap(const SegmentHeader& gap) const {
+  const std::uint64_t begin_ms = gap.after.position == 0 ? gap.last_time_ms : gap.previous_time_ms;
+  const std::uint64_t now_nanos = context_.Nanos();
+  context_.state.Update([&](WriterFacts& facts) {
+    if (!facts.log.needs_base()) {
+      facts.log.gap_time_ms = facts.lag.oldest ? facts.lag.oldest->time_ms : begin_ms;
+      facts.log.gap_nanos = facts.lag.oldest ? facts.lag.seen_nanos : now_nanos;
+    }
+    facts.log.gap_end = std::max(facts.log.gap_end, gap.last.position);
+  });
+}
+
 void SegmentWriter::SetLag(std::optional<WriteMark> oldest, std::optional<Point> scanned) const {
-  const LagFacts lag{oldest, scanned, context_.Nanos()};
-  context_.state.Update([&](WriterFacts& facts) { facts.lag = lag; });
+  LagFacts lag{oldest, scanned, oldest ? context_.Nanos() : read_nanos_, context_.Nanos()};
+  context_.state.Update([&](WriterFacts& facts) {
+    if (oldest && facts.lag.oldest && oldest->position <= facts.lag.oldest->position)
+      lag.seen_nanos = facts.lag.seen_nanos;
+    facts.lag = lag;
+  });
+}
+
+Status SegmentWriter::SetLagOfDraft() const {
+  LagFacts lag{packer_->first_write(), packer_->last()};
+  // A draft that is due may end before the first write.
+  if (!lag.oldest && packer_->is_due()) {
+    const LagFacts known = context_.state.facts().lag;
+    if (known.set_nanos != 0 && HasNoLagUpTo(known, packer_->last().position)) lag = known;
+    if (!lag.oldest) RETURN_IF_ERROR(ScanForWrite(context_, lag));
+  }
+  SetLag(lag.oldest, lag.scanned);
+  return OkStatus();
+}
+
+void SegmentWriter::SetLagOfLostBatches() const {
+  const LagFacts known = context_.state.facts().lag;
+  // The first of the writes may have been seen before it was lost.
+  if (known.set_nanos != 0 && known.oldest && known.oldest->position > head_->last.position) return;
+  SetLag(WriteMark{head_->last.position + 1, head_->last_time_ms}, {});
 }
 
 // ---- choosing the next segment ------------------------------------------------------------------
 
 Status SegmentWriter::Prepare() {
   using enum SourceRead::Outcome;
+  read_nanos_ = context_.Nanos();
   if (!packer_) {
     ASSIGN_OR_RETURN(const bool may_write, MayWrite());
     return may_write ? PrepareFirstSegment() : OkStatus();
@@ -271,7 +312,7 @@ Status SegmentWriter::PrepareFirstSegment() {
 
 Status SegmentWriter::PrepareSegment() {
   if (!head_is_own_) AcceptHead();
-  SetLag(packer_->first_write(), packer_->last());
+  RETURN_IF_ERROR(SetLagOfDraft());
   const std::uint64_t head = head_->last.position;
   const bool is_wanted = head < wanted_position_ && wanted_position_ <= packer_->last().position;
   if (!packer_->is_due() && !is_wanted) return OkStatus();
@@ -311,33 +352,40 @@ Status SegmentWriter::PrepareGap(std::string_view cause) {
 }
 
 Status SegmentWriter::PrepareGapOrPause() {
+  SetLagOfLostBatches();
   Status space = context_.source.CheckSpaceAfterLoss();
   is_paused_ = is_paused_ || !space.ok();
   // A server that stops records the gap, because its next process could not continue the timeline
   // after a head that the feed has given up.
   if (space.ok() || is_stopping_)
     return PrepareGap(is_paused_ ? kGapOfFullDisk : kGapOfLostBatches);
-  // The lag watch cannot find the writes that are lost.
-  if (!context_.state.facts().lag.oldest)
-    SetLag(WriteMark{head_->last.position + 1, context_.WallMs()}, {});
   return space;
 }
 
 Status SegmentWriter::AwaitBatchesOfOthers() {
   behind_nanos_.reset();
-  std::optional<WriteMark> oldest = context_.state.facts().lag.oldest;
-  if (oldest && oldest->position <= head_->last.position) {
-    oldest.reset();
-    SetLag({}, {});
-  }
-  // A node that has joined an idle cluster lacks only entries without writes. The others see no
-  // reason to archive those, so it must not conclude that they are gone.
-  if (!oldest && !leads_) return OkStatus();
-  // A recovery skips many positions, so no node has them. The head may be ahead of the survivor.
   ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
+  // A node that has got a snapshot in an idle cluster lacks only entries without writes, which the
+  // others see no reason to archive. If they held a write, the leader would have moved the head.
+  const bool must_continue = leads_ || context_.source.last_write() > head_->last.position;
+  if (!must_continue && still_polls_ >= kPollsBeforeIdle) {
+    SetLag({}, latest);
+    return OkStatus();
+  }
+  // The other nodes have had no reason to write so far, so their time begins now.
+  if (std::exchange(may_be_idle_, !must_continue) && must_continue) still_polls_ = 0;
+  SetLagOfLostBatches();
+  // A recovery skips many positions, so no node has them. The head may be ahead of the survivor.
   if (leads_ && latest.position > head_->last.position + cluster::kRecoveryGap / 2)
     return PrepareGap(kGapOfRecovery);
-  ASSIGN_OR_RETURN(const bool is_stuck, HeadStandsStill(kPollsBeforeGap));
+  ASSIGN_OR_RETURN(const bool is_stuck,
+                   HeadStandsStill(must_continue ? kPollsBeforeGap : kPollsBeforeIdle));
+  if (still_polls_ > 0) {
+    backlog_ = Error(Code::kNotRetained,
+                     fmt::format("this node no longer has its log after position {}: unless "
+                                 "another node uploads it, a gap and a new base follow",
+                                 head_->last.position));
+  }
   if (!is_stuck) return OkStatus();
   has_taken_over_ = !leads_;
   return PrepareGap(kGapOfLostBatches);

@@ -61,7 +61,12 @@ class SegmentWriter {
   void Adopt(const std::optional<SegmentHeader>& head);
   void AcceptHead();
   void Publish() const;
+  // Makes a base due, and keeps the lag until it exists.
+  void NoteGap(const SegmentHeader& gap) const;
   void SetLag(std::optional<WriteMark> oldest, std::optional<Point> scanned) const;
+  Status SetLagOfDraft() const;
+  // Sets the lag when the source cannot read the batches after the head.
+  void SetLagOfLostBatches() const;
 
   // These functions may add a segment to `ready_`.
   Status Prepare();
@@ -105,12 +110,15 @@ class SegmentWriter {
   std::deque<PackedSegment> ready_;            // up to two segments that follow the head
   std::optional<SegmentPacker> packer_;        // follows them; unset if the log has no segment
   std::string_view gap_cause_;                 // of the gap in `ready_`
+  std::uint64_t read_nanos_ = 0;               // when Prepare last began to read the source
   std::optional<std::uint64_t> upload_nanos_;  // when the latest upload began
 
   bool is_paused_ = false;  // stays true until the gap is the head
+  Status backlog_;  // is an error while the head stands still before batches that this node lacks
   bool has_taken_over_ = false;
   std::optional<std::uint64_t> poll_nanos_;  // when the next poll is due
   int still_polls_ = 0;
+  bool may_be_idle_ = false;  // Those polls have waited for batches that may hold no write.
   std::optional<std::uint64_t> behind_nanos_;  // since when the head is ahead of the leader's log
 };
 

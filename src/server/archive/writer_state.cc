@@ -12,8 +12,9 @@ namespace beachdb::archive {
 namespace {
 
 // Each text completes "the archive cannot", in the order of WriterTask.
-constexpr std::array<std::string_view, 4> kWriterTaskTexts = {
-    "store new writes", "make a base backup", "read the server's log", "delete old objects"};
+constexpr std::array<std::string_view, 5> kWriterTaskTexts = {
+    "store new writes", "find the next writes", "make a base backup", "read the server's log",
+    "delete old objects"};
 
 std::string WriterProblemText(std::size_t task, const Error& error) {
   return fmt::format("the archive cannot {}: {}", kWriterTaskTexts[task], error.message());

@@ -41,8 +41,9 @@ struct LogFacts {
 
   // The thread of the bases sets these fields, and the other one also does at a gap.
   std::uint64_t wanted_position = 0;  // A base waits until the head has reached this position.
-  std::uint64_t gap_end = 0;          // the `last` of the latest gap
+  std::uint64_t gap_end = 0;          // the `last` of the latest gap, or 0 before the first survey
   std::uint64_t gap_time_ms = 0;      // the time of the first write that no base has made up for
+  std::uint64_t gap_nanos = 0;  // when this process learnt of that write, by the monotonic clock
   std::uint64_t base_position = 0;
   std::uint64_t base_time_ms = 0;
   bool base_is_inherited = false;
@@ -69,6 +70,8 @@ struct LagFacts {
   std::optional<WriteMark> oldest;
   // If there is no such write, none exists up to this point.
   std::optional<Point> scanned;
+  // When `oldest` was found, or else when the search for it began, by the monotonic clock.
+  std::uint64_t seen_nanos = 0;
   // When the thread of the segments last set these fields, by the monotonic clock, or 0.
   std::uint64_t set_nanos = 0;
 };
@@ -88,7 +91,7 @@ struct WriterFacts {
 
 enum class WriterThread : std::uint8_t { kSegments, kBases, kLag };
 // The tasks that can have a problem, from the most to the least urgent.
-enum class WriterTask : std::uint8_t { kSegments, kBases, kLag, kPruning };
+enum class WriterTask : std::uint8_t { kSegments, kBacklog, kBases, kLag, kPruning };
 
 class WriterState {
  public:
@@ -138,7 +141,7 @@ class WriterState {
   WriterFacts facts_ GUARDED_BY(mu_);
   net::Poller* sleeper_ GUARDED_BY(mu_) = nullptr;  // is set during SleepUntil
   bool woken_ GUARDED_BY(mu_) = false;
-  std::array<Status, 4> outcomes_ GUARDED_BY(mu_);  // by task
+  std::array<Status, 5> outcomes_ GUARDED_BY(mu_);  // by task
   bool exits_ GUARDED_BY(mu_) = false;
 };
 

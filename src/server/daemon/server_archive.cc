@@ -52,6 +52,12 @@ void AddArchiveOfShard(cluster::ShardNumber shard, const ArchiveStatus& one, Arc
   node.uploads_base = node.uploads_base || one.uploads_base;
 }
 
+// Returns the latest time that a replica's log can restore, or UINT64_MAX if it lacks no write.
+std::uint64_t LastRestorableMs(const ArchiveStatus& one) {
+  if (one.oldest_unarchived_ms == 0) return UINT64_MAX;
+  return std::max(one.restorable_to_ms, one.ends_in_gap ? 0 : one.oldest_unarchived_ms - 1);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<objects::ObjectStore>> OpenServerStore(const service::Service& service,
@@ -255,9 +261,14 @@ ArchiveStatus ServerArchive::status() const {
     current.restorable_from_ms = current.restorable_to_ms = 0;
     current.last_base_ms = UINT64_MAX;
   }
-  for (const ServerArchive* replica : replicas_)
-    AddArchiveOfShard(replica->shard_.number, replica->status(), current);
-  if (!replicas_.empty() && current.last_base_ms == 0)
+  std::uint64_t last_ms = UINT64_MAX;
+  for (const ServerArchive* replica : replicas_) {
+    const ArchiveStatus one = replica->status();
+    AddArchiveOfShard(replica->shard_.number, one, current);
+    last_ms = std::min(last_ms, LastRestorableMs(one));
+  }
+  current.restorable_to_ms = std::min(current.restorable_to_ms, last_ms);
+  if (!replicas_.empty() && (current.last_base_ms == 0 || last_ms < current.restorable_from_ms))
     current.restorable_from_ms = current.restorable_to_ms = 0;
   return current;
 }

@@ -114,6 +114,7 @@ enum class SleepPermit : std::uint8_t {
 // The sequencer writes these fields.
 struct SequencerState {
   std::atomic<std::uint64_t> applied_index{0};
+  std::atomic<std::uint64_t> written_index{0};  // of the last applied entry that has a batch
   std::atomic<std::uint64_t> applied_term{0};
   std::atomic<std::uint64_t> applied_time_ms{0};
   std::atomic<std::uint32_t> applied_version{0};  // the cluster version

@@ -1,6 +1,7 @@
 #include "reports/archive_report.h"
 
 #include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <ctime>
 #include <utility>
@@ -20,7 +21,8 @@ constexpr std::size_t kArchiveTextBytesMax = 1000;
 std::uint64_t ArchiveLagMs(const Shard& shard, const ArchiveStatus& status) {
   if (status.oldest_unarchived_ms == 0) return 0;
   const std::uint64_t now_ms = shard.service.clock.WallMicros() / 1000;
-  return now_ms - std::min(now_ms, status.oldest_unarchived_ms);
+  // A lag of 0 would say that the write is archived.
+  return now_ms > status.oldest_unarchived_ms ? now_ms - status.oldest_unarchived_ms : 1;
 }
 
 std::string ArchiveTimeText(std::uint64_t time_ms) {
@@ -104,7 +106,7 @@ std::string WithArchiveText(const Shard& shard, std::string text) {
   if (!text.ends_with('\n')) text += '\n';
   text += fmt::format("archive: {}, timeline {}, {}, lag {:.1f} s{}\n",
                       EscapeBytes(status.url, kArchiveTextBytesMax), ArchiveTimelineText(status),
-                      range, static_cast<double>(ArchiveLagMs(shard, status)) / 1000,
+                      range, std::ceil(static_cast<double>(ArchiveLagMs(shard, status)) / 100) / 10,
                       status.uploads_base ? ", uploading a base" : "");
   if (!status.problem.empty())
     text += "problem: " + EscapeBytes(status.problem, kArchiveTextBytesMax) + "\n";

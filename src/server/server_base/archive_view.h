@@ -11,11 +11,13 @@ struct ArchiveStatus {
   std::string url;
   std::string problem;  // why the archive makes no progress, and the remedy; empty if it works
   std::uint64_t timeline = 0;
-  std::uint64_t position = 0;              // of the last archived batch
-  std::uint64_t oldest_unarchived_ms = 0;  // the time of the oldest write that is not archived
+  std::uint64_t position = 0;  // of the last archived batch
+  // The time of the oldest write that a restore may lack, or 0 if it has all that this server has.
+  std::uint64_t oldest_unarchived_ms = 0;
   // The latest range of time that can be restored without a gap.
   std::uint64_t restorable_from_ms = 0;
   std::uint64_t restorable_to_ms = 0;
+  bool ends_in_gap = false;  // No later time can be restored until there is a new base.
   std::uint64_t last_base_ms = 0;
   bool uploads_base = false;
   // These fields count since the start of the process.

@@ -33,6 +33,7 @@ class RaftLogSource final : public archive::LogSource {
   bool leads() override { return context_.shared.serving.status.Get()->role == Role::kLeader; }
   std::optional<std::uint64_t> seal_position() override;
   std::optional<std::uint64_t> DateMs() override;
+  std::uint64_t last_write() override { return context_.shared.sequencer.written_index; }
   Result<archive::Point> Latest() override EXCLUDES(mu_);
   Result<archive::SourceRead> Read(archive::Point after, std::size_t bytes_max) override
       EXCLUDES(mu_);

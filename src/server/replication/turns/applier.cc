@@ -148,6 +148,7 @@ bool Applier::ApplySome(const OnApplied& on_applied) {
   }
   PublishState();
   for (std::size_t i = 0; i < entries.size(); ++i) {
+    if (!contents[i].batch.empty()) context_.shared.sequencer.written_index = entries[i].index;
     if (context_.callbacks.on_applied) context_.callbacks.on_applied(entries[i]);
     on_applied(entries[i], contents[i]);
   }
