@@ -160,9 +160,10 @@ Status EngineStats(Call& call) {
                               : fmt::format("shard {} on this node\n{}", shard.number, stats));
     return OkStatus();
   }));
-  return Call::Replied(call.reply.Text(as_json
-                                           ? JsonObject().Raw("shards", JsonArray(reports)).Text()
-                                           : fmt::format("{}", fmt::join(reports, "\n"))));
+  return Call::Replied(call.reply.Text(
+      as_json ? WithArchiveJson(call.service.shard(),
+                                JsonObject().Raw("shards", JsonArray(reports)).Text())
+              : fmt::format("{}", fmt::join(reports, "\n"))));
 }
 
 Status FlushMemTable(Call& call) {
