@@ -29,6 +29,16 @@ constexpr std::uint64_t kUrgentPruningNanos = 10 * kOneSecondNanos;
 // Entries without writes, such as messages of pub/sub, fill segments that only a base can replace.
 constexpr std::uint64_t kIdlePositionsMax = 1'000'000;
 
+// Returns the last range of the nearest ancestor that has one.
+Result<std::optional<RestorableRange>> LastRangeOfAncestors(const LogCatalog& catalog) {
+  for (LogId log = catalog.log(); IsLogOfChild(log);) {
+    log = ParentLogOf(log);
+    ASSIGN_OR_RETURN(const LogSurvey survey, SurveyLog(LogCatalog(catalog.store(), log)));
+    if (!survey.ranges.empty()) return std::optional(survey.ranges.back());
+  }
+  return std::optional<RestorableRange>();
+}
+
 }  // namespace
 
 BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
@@ -76,8 +86,10 @@ Status BaseScheduler::KeepBases() {
 
   facts = context_.state.facts().log;
   if (is_full || facts.id != log() || !facts.makes_bases() || !IsBaseDue(facts)) return OkStatus();
-  // The parent's last segment usually arrives within a second, and then replaces a whole base.
-  if (awaits_parent_ && context_.Nanos() - start_nanos_ < kParentWaitNanos) return OkStatus();
+  if (facts.base_position == 0) {
+    ASSIGN_OR_RETURN(const bool waits, AwaitAncestors());
+    if (waits) return OkStatus();
+  }
   if (!context_.state.threads().BeginUpload()) {
     retry_nanos_ = context_.Nanos() + kSurveySoonNanos;
     return OkStatus();
@@ -103,6 +115,26 @@ Status BaseScheduler::KeepBases() {
   if (code != Code::kConflict) return made;
   context_.logger.Info("the archive has given up a base backup: " + made.error().message());
   return OkStatus();
+}
+
+Result<bool> BaseScheduler::AwaitAncestors() {
+  if (has_left_ancestors_) return false;
+  // The parent's last segment usually arrives within a second, and then replaces a whole base.
+  if (awaits_parent_ && context_.Nanos() - start_nanos_ < kParentWaitNanos) return true;
+  ASSIGN_OR_RETURN(const std::optional<RestorableRange> range, LastRangeOfAncestors(catalog_));
+  if (range) {
+    context_.state.Update([&](WriterFacts& facts) { facts.log.gap_time_ms = range->to_ms; });
+  }
+  if (range && !range->gap) {
+    // The store may have returned just now, so an ancestor's replica may still upload or record it.
+    if (!loss_nanos_) loss_nanos_ = context_.Nanos();
+    if (context_.Nanos() - *loss_nanos_ < 2 * kSealedWaitNanos) return true;
+    context_.state.CountGap(
+        "until this shard's first base, because the writes around its split were not uploaded: "
+        "check the store and the free disk space");
+  }
+  has_left_ancestors_ = true;
+  return false;
 }
 
 bool BaseScheduler::IsBaseDue(const LogFacts& facts) const {

@@ -35,6 +35,9 @@ class BaseScheduler {
   Status Survey();
   void PublishSurvey(const LogSurvey& survey) const;
   Status KeepBases();
+  // Returns whether a log without a usable base may still inherit one. When that ends, it counts
+  // the gap, unless an ancestor's log records it.
+  Result<bool> AwaitAncestors();
   Status MakeBase();
   // Starts a round of pruning if one is due.
   void PlanPruning();
@@ -51,7 +54,9 @@ class BaseScheduler {
   std::uint64_t surveyed_changes_ = 0;         // LogFacts::outside_changes at the latest survey
   std::uint64_t seen_changes_ = 0;             // and at the latest step
   std::string logged_damage_;
-  bool awaits_parent_ = false;  // see LogSurvey
+  bool awaits_parent_ = false;               // see LogSurvey
+  std::optional<std::uint64_t> loss_nanos_;  // since when a loss before this log is unrecorded
+  bool has_left_ancestors_ = false;
 
   GrowingPause survey_backoff_;
   GrowingPause base_backoff_;

@@ -57,7 +57,11 @@ Result<std::uint64_t> SegmentWriter::Step() {
   if (leads_ && !has_led) knows_head_ = false;
   if (leads_) has_taken_over_ = false;
   const bool was_sealed = std::exchange(seal_, context_.source.seal_position()).has_value();
-  if (seal_ && !was_sealed) knows_head_ = false;
+  if (seal_ && !was_sealed) {
+    knows_head_ = false;
+    poll_nanos_.reset();
+    still_polls_ = 0;
+  }
   next_step_nanos_ = std::min(context_.Nanos() + interval_nanos_, context_.NextPollNanos());
 
   const bool had_backlog = !std::exchange(backlog_, OkStatus()).ok();
@@ -182,15 +186,13 @@ void SegmentWriter::Advance() {
   context_.state.Update([&](WriterFacts& facts) {
     ++facts.segments;
     facts.uploaded_bytes += bytes;
-    if (head.is_gap() && head.after.position > 0) ++facts.gaps;
   });
   AcceptHead();
   if (!head.is_gap()) return;
   packer_.emplace(context_.source, identity_, head, context_.options.segment_bytes);
   if (head.after.position > 0) {
-    context_.logger.Warning(fmt::format(
-        "the archive has a gap from position {} to {}, and needs a new base, because {}",
-        head.after.position, head.last.position, gap_cause_));
+    context_.state.CountGap(fmt::format("from position {} to {}, and needs a new base, because {}",
+                                        head.after.position, head.last.position, gap_cause_));
   }
 }
 
@@ -367,7 +369,7 @@ Status SegmentWriter::AwaitBatchesOfOthers() {
   ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
   // A node that has got a snapshot in an idle cluster lacks only entries without writes, which the
   // others see no reason to archive. If they held a write, the leader would have moved the head.
-  const bool must_continue = leads_ || context_.source.last_write() > head_->last.position;
+  const bool must_continue = leads_ || seal_ || context_.source.last_write() > head_->last.position;
   if (!must_continue && still_polls_ >= kPollsBeforeIdle) {
     SetLag({}, latest);
     return OkStatus();
@@ -378,8 +380,8 @@ Status SegmentWriter::AwaitBatchesOfOthers() {
   // A recovery skips many positions, so no node has them. The head may be ahead of the survivor.
   if (leads_ && latest.position > head_->last.position + cluster::kRecoveryGap / 2)
     return PrepareGap(kGapOfRecovery);
-  ASSIGN_OR_RETURN(const bool is_stuck,
-                   HeadStandsStill(must_continue ? kPollsBeforeGap : kPollsBeforeIdle));
+  const int polls = seal_ ? 1 : must_continue ? kPollsBeforeGap : kPollsBeforeIdle;
+  ASSIGN_OR_RETURN(const bool is_stuck, HeadStandsStill(polls));
   if (still_polls_ > 0) {
     backlog_ = Error(Code::kNotRetained,
                      fmt::format("this node no longer has its log after position {}: unless "
@@ -403,7 +405,17 @@ Status SegmentWriter::AwaitOwnLog() {
 }
 
 Status SegmentWriter::LeaveTimeline() const {
+  ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
+  const bool has_lost_writes = latest.position > head_->last.position;
+  if (has_lost_writes) {
+    SetLagOfLostBatches();
+    // The timeline may be another server's, so it gets only the event of a gap. A segment of that
+    // server makes the event void.
+    const LogEvent event{head_->last_time_ms, head_->last.position, LogEventKind::kGap};
+    RETURN_IF_ERROR(context_.store.Create(EventName(catalog_.log(), event), {}));
+  }
   RETURN_IF_ERROR(context_.source.StartNewTimeline());
+  if (has_lost_writes) context_.state.CountGap("until the first base of a new timeline");
   context_.logger.Warning(fmt::format(
       "this server starts a new timeline in the archive, because it cannot continue the "
       "timeline {} after position {}: its directory is a copy, or it no longer has the writes "
@@ -415,7 +427,8 @@ Status SegmentWriter::LeaveTimeline() const {
 
 Result<bool> SegmentWriter::HeadStandsStill(int polls) {
   if (still_polls_ >= polls) return true;
-  const std::uint64_t period = std::max(kHeadPollNanos, 2 * interval_nanos_);
+  const std::uint64_t period =
+      seal_ ? kSealedWaitNanos : std::max(kHeadPollNanos, 2 * interval_nanos_);
   if (!poll_nanos_) poll_nanos_ = context_.Nanos() + period;
   if (context_.Nanos() < *poll_nanos_) return false;
   poll_nanos_.reset();

@@ -93,6 +93,11 @@ void WriterState::Report(WriterTask task, const Status& outcome) {
   }
 }
 
+void WriterState::CountGap(std::string_view details) {
+  Update([](WriterFacts& facts) { ++facts.gaps; });
+  logger_.Warning(fmt::format("the archive has a gap {}", details));
+}
+
 std::string WriterState::problem() const {
   MutexLock lock(mu_);
   for (std::size_t task = 0; task < outcomes_.size(); ++task) {

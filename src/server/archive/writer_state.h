@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "archive/archiver_options.h"
 #include "archive/log_source.h"
@@ -28,6 +29,8 @@ namespace beachdb::archive {
 inline constexpr std::uint64_t kOneSecondNanos = 1'000'000'000;
 // The longest pause after a failure of the store. A node that waits for the others relies on it.
 inline constexpr std::uint64_t kStoreBackoffMaxNanos = 5 * kOneSecondNanos;
+// After a seal, every replica that has the end of the log uploads it within this time.
+inline constexpr std::uint64_t kSealedWaitNanos = kStoreBackoffMaxNanos + kOneSecondNanos;
 
 // Holds what the archiver knows about its current log. A new timeline resets all of it.
 struct LogFacts {
@@ -126,6 +129,8 @@ class WriterState {
   // Records the latest outcome of a task. It logs a failure unless the task's previous outcome had
   // the same code, and logs the first success after a failure. It does nothing after Exit.
   void Report(WriterTask task, const Status& outcome) EXCLUDES(mu_);
+  // Counts and logs a gap. `details` completes "the archive has a gap".
+  void CountGap(std::string_view details) EXCLUDES(mu_);
   // Returns the most urgent problem, or an empty string.
   std::string problem() const EXCLUDES(mu_);
   // Returns whether the latest outcome of a task is kNoSpace.
