@@ -90,7 +90,7 @@ ArchiveStatus Archiver::status() const {
   const WriterFacts facts = state_.facts();
   const LogFacts& log = facts.log;
   // The writes of a cluster are dated by other clocks too, but a reader compares with this one.
-  const std::uint64_t own_ms = context_.environment.clock().WallMicros() / 1000;
+  const std::uint64_t own_ms = context_.OwnWallMs();
   const std::optional<std::uint64_t> lag_ms = LagMsOf(context_, facts, start_nanos_);
   const std::uint64_t oldest_ms = lag_ms ? std::max(own_ms, *lag_ms + 1) - *lag_ms : 0;
   // The steps of a finished archiver no longer run, so they cannot withdraw a problem.

@@ -1,11 +1,39 @@
 #include "archive/log_head.h"
 
 #include <algorithm>
-#include <cstdint>
 
+#include "archive/survey.h"
 #include "base/try.h"
 
 namespace beachdb::archive {
+
+Result<LogHead> FindLogHead(const LogCatalog& catalog, std::optional<std::uint64_t> from) {
+  if (!from) {
+    // The record only shortens the search, so its damage does not matter here.
+    const Result<std::optional<BaseRecord>> base = catalog.NewestBase();
+    if (!base.ok() && base.error().code() != Code::kCorruption) return base.error();
+    from = base.ok() && *base ? (*base)->segment : 0;
+  }
+  Result<std::optional<SegmentHeader>> head = catalog.Head(*from);
+  if (head.ok() && !*head && *from > 0) head = catalog.Head(0);
+  if (head.ok()) return LogHead{*head};
+  if (head.error().code() != Code::kCorruption) return head.error();
+
+  ASSIGN_OR_RETURN(const LogSurvey survey, SurveyLog(catalog));
+  // The survey has read the head again. It may be another one by now, or the first read was faulty.
+  if (!survey.last_segment || (survey.head && survey.head->after.position == *survey.last_segment))
+    return LogHead{survey.head};
+  const BaseSummary base = survey.bases.empty() ? BaseSummary() : survey.bases.back();
+  const bool ends_with_base = base.position > *survey.last_segment || !survey.head;
+  const std::uint64_t time_ms = ends_with_base ? base.time_ms : survey.head->last_time_ms;
+  return LogHead{SegmentHeader{.log = catalog.log(),
+                               .kind = SegmentKind::kGap,
+                               .after = {*survey.last_segment},
+                               .last = {std::max(*survey.last_segment, base.position) + 1},
+                               .previous_time_ms = time_ms,
+                               .last_time_ms = time_ms},
+                 head.error().message()};
+}
 
 Result<std::optional<SegmentHeader>> FindGapSince(const LogCatalog& catalog,
                                                   const SegmentHeader& known,

@@ -33,6 +33,7 @@ constexpr std::uint64_t kRefusalPauseNanos = 10 * kOneSecondNanos;
 constexpr std::string_view kGapOfLostBatches =
     "the server no longer has the next writes: check the store, or raise archive-buffer";
 constexpr std::string_view kGapOfFullDisk = "the server's disk was nearly full";
+constexpr std::string_view kGapOfDamage = "its last segment is damaged: check the store";
 constexpr std::string_view kGapOfRecovery = "the shard was recovered after the loss of its quorum";
 
 }  // namespace
@@ -122,32 +123,20 @@ Status SegmentWriter::Register() {
 
 Status SegmentWriter::ExamineHead() {
   RETURN_IF_ERROR(ReadHead());
-  if (!packer_ || head_is_own_) return OkStatus();
+  if (!packer_ || head_is_own_ || !head_damage_.empty()) return OkStatus();
   ASSIGN_OR_RETURN(const SourceRead::Outcome outcome,
                    packer_->Read(SegmentPacker::Extent::kUntilDue));
   if (outcome == SourceRead::Outcome::kRead) AcceptHead();
   return OkStatus();
 }
 
-Result<std::optional<SegmentHeader>> SegmentWriter::FindHead() const {
-  std::uint64_t from = head_ ? head_->after.position : 0;
-  if (!head_) {
-    // The record only shortens the search, so its damage does not matter here.
-    const Result<std::optional<BaseRecord>> base = catalog_.NewestBase();
-    if (!base.ok() && base.error().code() != Code::kCorruption) return base.error();
-    if (base.ok() && *base) from = (*base)->segment;
-  }
-  Result<std::optional<SegmentHeader>> head = catalog_.Head(from);
-  if (head.ok() && !*head && from > 0) head = catalog_.Head(0);
-  if (head.ok() || head.error().code() != Code::kCorruption) return head;
-  return Error(Code::kCorruption,
-               head.error().message() + ": delete that object, or use another prefix");
-}
-
 Status SegmentWriter::ReadHead() {
   const std::uint64_t nanos = context_.Nanos();
   const std::uint64_t time_ms = context_.OwnWallMs();
-  ASSIGN_OR_RETURN(const std::optional<SegmentHeader> head, FindHead());
+  ASSIGN_OR_RETURN(
+      const LogHead found,
+      FindLogHead(catalog_, head_ ? std::optional(head_->after.position) : std::nullopt));
+  const std::optional<SegmentHeader>& head = found.header;
   if (head_ && !head && !seal_) {
     // Someone has emptied the archive, and probably removed the description too.
     is_registered_ = false;
@@ -164,6 +153,8 @@ Status SegmentWriter::ReadHead() {
   if (is_own_segment) {
     Advance();
   } else if (head != head_) {
+    damaged_head_was_own_ = head && head_is_own_ && head->after.position == head_->after.position;
+    head_damage_ = found.damage;
     Adopt(head);
   }
   return OkStatus();
@@ -180,6 +171,7 @@ void SegmentWriter::Advance() {
   const std::uint64_t bytes = ready_.front().encoded.bytes.size();
   ready_.pop_front();
   head_ = head;
+  head_damage_.clear();
   poll_nanos_.reset();
   still_polls_ = 0;
   if (head.is_gap()) NoteGap(head);
@@ -285,6 +277,7 @@ void SegmentWriter::SetLagOfLostBatches() const {
 Status SegmentWriter::Prepare() {
   using enum SourceRead::Outcome;
   read_nanos_ = context_.Nanos();
+  if (!head_damage_.empty()) return PassDamagedHead();
   if (!packer_) {
     ASSIGN_OR_RETURN(const bool may_write, MayWrite());
     return may_write ? PrepareFirstSegment() : OkStatus();
@@ -364,6 +357,20 @@ Status SegmentWriter::PrepareGapOrPause() {
   return space;
 }
 
+Status SegmentWriter::PassDamagedHead() {
+  if (head_was_foreign_) return ForeignHead();
+  NoteGap(*head_);
+  SetLagOfLostBatches();
+  ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
+  const bool fits_gap = latest.position > head_->last.position;
+  // Without the header, a standalone server cannot tell whether it runs from a copy.
+  if (!identity_.is_cluster && !(damaged_head_was_own_ && fits_gap)) return LeaveTimeline();
+  if (!fits_gap)
+    return Error(Code::kCorruption, head_damage_ + ": a gap and a new base follow the next writes");
+  ASSIGN_OR_RETURN(const bool may_write, MayWrite());
+  return may_write ? PrepareGap(kGapOfDamage) : OkStatus();
+}
+
 Status SegmentWriter::AwaitBatchesOfOthers() {
   behind_nanos_.reset();
   ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
@@ -406,7 +413,7 @@ Status SegmentWriter::AwaitOwnLog() {
 
 Status SegmentWriter::LeaveTimeline() const {
   ASSIGN_OR_RETURN(const Point latest, context_.source.Latest());
-  const bool has_lost_writes = latest.position > head_->last.position;
+  const bool has_lost_writes = latest.position > head_->last.position || !head_damage_.empty();
   if (has_lost_writes) {
     SetLagOfLostBatches();
     // The timeline may be another server's, so it gets only the event of a gap. A segment of that
@@ -418,9 +425,11 @@ Status SegmentWriter::LeaveTimeline() const {
   if (has_lost_writes) context_.state.CountGap("until the first base of a new timeline");
   context_.logger.Warning(fmt::format(
       "this server starts a new timeline in the archive, because it cannot continue the "
-      "timeline {} after position {}: its directory is a copy, or it no longer has the writes "
-      "after that point",
-      TimelineText(timeline()), head_->last.position));
+      "timeline {} after position {}: {}",
+      TimelineText(timeline()), head_->last.position,
+      head_damage_.empty()
+          ? "its directory is a copy, or it no longer has the writes after that point"
+          : head_damage_));
   context_.state.Wake(WriterThread::kSegments);
   return OkStatus();
 }
@@ -486,7 +495,7 @@ Status SegmentWriter::Upload() {
 
 Result<objects::Creation> SegmentWriter::Create(const PackedSegment& segment) const {
   // A restore finds the segments of a shard only through a base.
-  if (head_ && IsOrigin(*head_)) {
+  if (head_ && IsOrigin(*head_) && head_damage_.empty()) {
     const BaseRecord base = InheritedBase(*head_);
     RETURN_IF_ERROR(context_.store.Create(BaseName(base.log, base.number), EncodeBaseRecord(base)));
   }

@@ -21,6 +21,7 @@
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "archive/catalog.h"
@@ -51,7 +52,6 @@ class SegmentWriter {
   Status Register();
   // Finds out whether the head is this server's own, without writing anything.
   Status ExamineHead();
-  Result<std::optional<SegmentHeader>> FindHead() const;
   // Reads the head, and calls Advance or Adopt if it has moved.
   Status ReadHead();
   bool IsHeadOld() const;
@@ -74,6 +74,7 @@ class SegmentWriter {
   Status PrepareSegment();
   Status PrepareGap(std::string_view cause);
   Status PrepareGapOrPause();
+  Status PassDamagedHead();
   Status AwaitBatchesOfOthers();
   Status AwaitOwnLog();
   Status LeaveTimeline() const;
@@ -104,6 +105,8 @@ class SegmentWriter {
   std::optional<SegmentHeader> head_;
   bool head_is_own_ = false;
   bool head_was_foreign_ = false;  // stays true until a head is accepted
+  std::string head_damage_;        // see LogHead
+  bool damaged_head_was_own_ = false;
   std::uint64_t head_read_nanos_ = 0;
   std::uint64_t head_read_ms_ = 0;
 
