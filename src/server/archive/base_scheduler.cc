@@ -224,6 +224,12 @@ Status BaseScheduler::MakeBase() {
   context_.logger.Info(fmt::format(
       "the archive has base {} at position {}: uploaded {} of {}", base.number, base.position,
       FormatBytes(upload_.progress().uploaded_bytes), FormatBytes(base.bytes())));
+  if (const std::uint64_t replaced = upload_.progress().replaced_files; replaced > 0) {
+    context_.logger.Warning(fmt::format(
+        "the archive may be damaged: {} of its tables failed to read back, and base {} has new "
+        "copies: run `beach backup verify`",
+        replaced, base.number));
+  }
   ages_.Add(base.number, base.position);
   has_new_base_ = true;
   return OkStatus();

@@ -38,6 +38,18 @@ Result<bool> BeginsLikeStored(CheckpointFiles& files, const BaseFile& stored) {
   return hasher.head_hash() == stored.head_hash;
 }
 
+// A failed read counts as damage, because it may last, and an upload is right in either case.
+bool IsStoredIntact(const LogCatalog& catalog, const BaseFile& stored) {
+  FileHasher hasher;
+  for (std::uint64_t piece = 0; piece < stored.pieces(); ++piece) {
+    const Result<std::optional<std::string>> bytes = catalog.store().Read(
+        PieceName(catalog.log(), stored.folder, stored.name, piece), stored.PieceSize(piece) + 1);
+    if (!bytes.ok() || !*bytes) return false;
+    hasher.Add(**bytes);
+  }
+  return hasher.hash() == stored.hash;
+}
+
 }  // namespace
 
 // Creates objects on a few threads, so that the latency of the store does not limit an upload.
@@ -160,6 +172,10 @@ Status BaseUpload::Upload(CheckpointFiles& files, const Observer& observer) {
   return read.ok() ? sent : read;
 }
 
+void BaseUpload::RequireCompleteBase() {
+  if (!std::exchange(is_complete_, true)) sent_.clear();
+}
+
 Status BaseUpload::DeleteUselessPieces() {
   // A request of the latest attempt may still take effect.
   std::set<PieceFolder> kept = {folder_};
@@ -198,7 +214,7 @@ Status BaseUpload::ReadPrevious() {
 
 Result<BaseUpload::FilesByName> BaseUpload::FindReusable(const CheckpointSummary& summary) const {
   FilesByName tables = sent_;
-  if (previous_) {
+  if (previous_ && !is_complete_) {
     for (const BaseFile& file : previous_->files) tables.emplace(file.name, file);
   }
   std::erase_if(tables, [&](const auto& entry) {
@@ -225,6 +241,19 @@ Result<BaseUpload::FilesByName> BaseUpload::FindReusable(const CheckpointSummary
   return tables;
 }
 
+Result<bool> BaseUpload::MayReuse(CheckpointFiles& files, const BaseFile& stored) {
+  ASSIGN_OR_RETURN(const bool is_same, BeginsLikeStored(files, stored));
+  // The hash spreads the tables over the bases, and gives every process the same schedule.
+  const bool is_due = stored.hash % kBasesPerCheck == folder_.number % kBasesPerCheck;
+  if (!is_same || !is_due || sent_.contains(stored.name)) return is_same;
+  if (!IsStoredIntact(catalog_, stored)) {
+    ++progress_.replaced_files;
+    return false;
+  }
+  sent_[stored.name] = stored;
+  return true;
+}
+
 Status BaseUpload::UploadFiles(CheckpointFiles& files, const CheckpointSummary& summary,
                                PieceSender& sender, const Observer& observer) {
   ASSIGN_OR_RETURN(const std::vector<CheckpointFile> listed, ListFilesToUpload(files));
@@ -233,8 +262,8 @@ Status BaseUpload::UploadFiles(CheckpointFiles& files, const CheckpointSummary& 
   for (const CheckpointFile& file : listed) {
     if (const auto stored = reusable.find(file.name); stored != reusable.end()) {
       RETURN_IF_ERROR(Observe(sender, observer));
-      ASSIGN_OR_RETURN(const bool is_same, BeginsLikeStored(files, stored->second));
-      if (is_same) {
+      ASSIGN_OR_RETURN(const bool reuses, MayReuse(files, stored->second));
+      if (reuses) {
         files_.push_back(stored->second);
         progress_.reused_bytes += file.size;
         continue;
@@ -297,11 +326,17 @@ Result<BaseRecord> BaseUpload::Record(const BasePlace& place) {
     ASSIGN_OR_RETURN(
         const objects::Creation creation,
         catalog_.store().Create(BaseName(record.log, record.number), EncodeBaseRecord(record)));
-    if (creation == objects::Creation::kCreated) return record;
+    if (creation == objects::Creation::kCreated) {
+      is_complete_ = false;
+      return record;
+    }
   }
   // The record may be this writer's own, if a reply was lost.
   ASSIGN_OR_RETURN(const std::optional<BaseRecord> stored, catalog_.ReadBase(record.number));
-  if (stored == record) return record;
+  if (stored == record) {
+    is_complete_ = false;
+    return record;
+  }
   return Error(Code::kConflict,
                fmt::format("another writer has changed the bases of {} during the upload of base "
                            "{}: try again",

@@ -38,6 +38,7 @@ struct UploadProgress {
   std::uint64_t reused_bytes = 0;    // in tables that the store already had
   std::uint64_t uploaded_bytes = 0;  // in pieces that the store has confirmed
   std::uint64_t uploaded_files = 0;  // the files that were sent and not reused
+  std::uint64_t replaced_files = 0;  // of those, the tables whose stored copy failed its check
 };
 
 // The fields of a base's record that the caller chooses. The format page defines them.
@@ -50,6 +51,8 @@ struct BasePlace {
 class BaseUpload {
  public:
   static constexpr std::size_t kPiecesInFlight = 3;
+  // Each reused table is read back from the store once in this many bases.
+  static constexpr std::uint64_t kBasesPerCheck = 8;
   // Runs on the thread of Upload before each file and each piece. An error ends the upload.
   using Observer = std::function<Status(const UploadProgress&)>;
 
@@ -63,6 +66,9 @@ class BaseUpload {
   // other pieces of its attempts. If the store is full, it deletes those tables too, so that they
   // leave the space to the segments.
   Status Upload(CheckpointFiles& files, const Observer& observer = {});
+
+  // Makes the next base a complete one, which shares no object with an earlier base.
+  void RequireCompleteBase();
 
   // Creates the record, which makes the uploaded files a base, and returns it. Returns kConflict if
   // another writer has made a base since Upload began. After any other error, the record may exist,
@@ -82,6 +88,8 @@ class BaseUpload {
   Status DeleteUselessPieces();
   // Returns the tables of the previous base and of earlier attempts whose pieces all exist.
   Result<FilesByName> FindReusable(const CheckpointSummary& summary) const;
+  // Returns whether the stored table may stand for the checkpoint's file with its name and size.
+  Result<bool> MayReuse(CheckpointFiles& files, const BaseFile& stored);
   Status UploadFiles(CheckpointFiles& files, const CheckpointSummary& summary, PieceSender& sender,
                      const Observer& observer);
   // Reads a file, checks it if `table` is not null, and passes its pieces to `sender`.
@@ -95,8 +103,10 @@ class BaseUpload {
   net::Network& network_;
 
   std::optional<BaseRecord> previous_;
-  PieceFolder folder_;  // of the latest attempt
-  // The tables that were sent for the base `folder_.number`. Some of their pieces may be missing.
+  bool is_complete_ = false;  // stays true until a base is recorded
+  PieceFolder folder_;        // of the latest attempt
+  // The tables that were sent or read back for the base `folder_.number`. Some of their pieces may
+  // be missing.
   FilesByName sent_;
   std::set<PieceFolder> unrecorded_;  // the attempts since the latest call of Record
   std::vector<BaseFile> files_;       // of the latest attempt, sorted by name

@@ -123,6 +123,27 @@ TEST_F(BaseUploadTest, TableWithAMissingPieceOrADamagedRecordIsUploadedAgain) {
   });
 }
 
+TEST_F(BaseUploadTest, ADamagedPieceSpoilsOnlyAFewBasesAndNoCompleteOne) {
+  Simulate([&] {
+    Grow();
+    BaseUpload upload = NewUpload();
+    const BaseFile table = MakeBase(upload).files.front();
+    bucket_.Put(PieceName(kUploaded, table.folder, table.name, 0), std::string(table.size, 'x'));
+    std::uint64_t replaced = 0;
+    for (std::uint64_t i = 0; i < BaseUpload::kBasesPerCheck; ++i) {
+      BaseUpload next = NewUpload();
+      ASSERT_TRUE(next.Upload(*files_).ok() && next.Record({}).ok());
+      replaced += next.progress().replaced_files;
+    }
+    EXPECT_EQ(replaced, 1u);
+    for (std::uint64_t i = 0; i <= BaseUpload::kBasesPerCheck; ++i) {
+      if (i == 1) upload.RequireCompleteBase();
+      MakeBase(upload);
+      EXPECT_EQ(upload.progress().reused_bytes, i == 1 ? 0 : table.size);
+    }
+  });
+}
+
 // Two replicas that start from one snapshot number their tables alike.
 TEST_F(BaseUploadTest, AnotherReplicasTableOfTheSameNameAndSizeIsNotReused) {
   Simulate([&] {
