@@ -86,6 +86,11 @@ void Archiver::Stop() {
 
 bool Archiver::is_finished() const { return state_.facts().is_finished; }
 
+bool Archiver::RequestCompleteBase() {
+  state_.Update([](WriterFacts& facts) { ++facts.requests.made; });
+  return !state_.exits() && !is_finished();
+}
+
 ArchiveStatus Archiver::status() const {
   const WriterFacts facts = state_.facts();
   const LogFacts& log = facts.log;
@@ -103,7 +108,8 @@ ArchiveStatus Archiver::status() const {
           .restorable_to_ms = log.restorable_to_ms,
           .ends_in_gap = log.needs_base(),
           .last_base_ms = log.base_time_ms,
-          .uploads_base = facts.uploads_base,
+          .uploads_base = facts.uploads_base ||
+                          (facts.requests.made > facts.requests.ended && !facts.is_finished),
           .segments = facts.segments,
           .bases = facts.bases,
           .gaps = facts.gaps,

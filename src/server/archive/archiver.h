@@ -6,7 +6,7 @@
 //   ...
 //   archiver.Stop();  // after the last write, while the source still works
 //
-// Thread safety: any thread may call status and is_finished. Only the owner calls the other
+// Thread safety: only the owner calls Start, Stop and BeginStop. Any thread may call the other
 // methods.
 //
 // Lifetime: all arguments of the constructor but the options must outlive the archiver. Stop and
@@ -54,6 +54,7 @@ class Archiver final : public ArchiveView {
   // Returns whether the source's shard is sealed, and the archive needs nothing more from it.
   bool is_finished() const;
   ArchiveStatus status() const override;
+  bool RequestCompleteBase() override;
 
  private:
   // Waits until the writes so far can be restored, and returns false if that takes too long.

@@ -54,6 +54,7 @@ BaseScheduler::BaseScheduler(const WriterContext& context, LogId log)
       prune_backoff_(kOneSecondNanos, kBaseBackoffMaxNanos) {}
 
 void BaseScheduler::Step() {
+  TakeRequests();
   // A new gap shows that the store works again, and makes a base urgent.
   if (failed_gap_end_ && *failed_gap_end_ != context_.state.facts().log.gap_end) {
     failed_gap_end_.reset();
@@ -63,6 +64,26 @@ void BaseScheduler::Step() {
   ages_.Step(context_.state.facts().log);
   if (!pruner_) PlanPruning();
   if (pruner_ && context_.Nanos() >= prune_retry_nanos_) Prune();
+}
+
+void BaseScheduler::TakeRequests() {
+  const BaseRequests requests = context_.state.facts().requests;
+  if (requests.ready > request_.value_or(requests.ended)) {
+    request_ = requests.ready;
+    upload_.RequireCompleteBase();
+    retry_nanos_ = 0;
+  }
+  if (!request_ || context_.source.leads()) return;
+  context_.logger.Warning(
+      "the archive gets no complete base, because this node no longer leads: run `beach backup "
+      "base` again");
+  EndRequests();
+}
+
+void BaseScheduler::EndRequests() {
+  if (request_)
+    context_.state.Update([&](WriterFacts& facts) { facts.requests.ended = *request_; });
+  request_.reset();
 }
 
 Status BaseScheduler::KeepBases() {
@@ -138,7 +159,7 @@ Result<bool> BaseScheduler::AwaitAncestors() {
 }
 
 bool BaseScheduler::IsBaseDue(const LogFacts& facts) const {
-  if (facts.needs_base()) return true;
+  if (facts.needs_base() || request_) return true;
   const SegmentHeader& head = *facts.head;
   const std::uint64_t now_ms = context_.WallMs();
   // A base that a wrong clock has dated in the future would delay all further bases.
@@ -232,6 +253,7 @@ Status BaseScheduler::MakeBase() {
   }
   ages_.Add(base.number, base.position);
   has_new_base_ = true;
+  EndRequests();
   return OkStatus();
 }
 

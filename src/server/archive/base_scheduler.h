@@ -29,6 +29,9 @@ class BaseScheduler {
   LogId log() const { return catalog_.log(); }
 
  private:
+  // Takes up the requests for a complete base, or drops them if this server no longer leads.
+  void TakeRequests();
+  void EndRequests();
   bool IsBaseDue(const LogFacts& facts) const;
   bool IsSurveyDue(const LogFacts& facts) const;
   // Reads the bases and gaps of the log, and publishes them.
@@ -58,6 +61,7 @@ class BaseScheduler {
   std::optional<std::uint64_t> loss_nanos_;  // since when a loss before this log is unrecorded
   bool has_left_ancestors_ = false;
 
+  std::optional<std::uint64_t> request_;  // the count of the requests that the next base ends
   GrowingPause survey_backoff_;
   GrowingPause base_backoff_;
   std::uint64_t retry_nanos_ = 0;

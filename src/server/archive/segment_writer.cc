@@ -56,6 +56,7 @@ Result<std::uint64_t> SegmentWriter::Step() {
   const bool has_led = std::exchange(leads_, context_.source.leads());
   // A follower's head is usually some seconds old.
   if (leads_ && !has_led) knows_head_ = false;
+  if (facts.requests.made > facts.requests.ready) knows_head_ = false;
   if (leads_) has_taken_over_ = false;
   const bool was_sealed = std::exchange(seal_, context_.source.seal_position()).has_value();
   if (seal_ && !was_sealed) {
@@ -69,7 +70,10 @@ Result<std::uint64_t> SegmentWriter::Step() {
   const Status stepped = TryStep();
   if (had_backlog == backlog_.ok()) context_.state.Report(WriterTask::kBacklog, backlog_);
   Publish();
-  if (stepped.ok()) return next_step_nanos_;
+  if (stepped.ok()) {
+    context_.state.Update([&](WriterFacts& all) { all.requests.ready = facts.requests.made; });
+    return next_step_nanos_;
+  }
   knows_head_ = false;
   poll_nanos_.reset();
   return stepped.error();

@@ -79,9 +79,17 @@ struct LagFacts {
   std::uint64_t set_nanos = 0;
 };
 
+// Counts the requests for a complete base that have reached each stage.
+struct BaseRequests {
+  std::uint64_t made = 0;
+  std::uint64_t ready = 0;  // The head, which may be damaged too, has been read again.
+  std::uint64_t ended = 0;
+};
+
 struct WriterFacts {
   LogFacts log;
   LagFacts lag;
+  BaseRequests requests;
   bool is_stopping = false;  // Every node uploads its writes at once.
   bool is_finished = false;  // The shard is sealed, and the archive needs nothing more from it.
   bool uploads_base = false;

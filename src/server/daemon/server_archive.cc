@@ -273,6 +273,11 @@ ArchiveStatus ServerArchive::status() const {
   return current;
 }
 
+bool ServerArchive::RequestCompleteBase() {
+  MutexLock lock(mu_);
+  return archiver_ != nullptr && archiver_->RequestCompleteBase();
+}
+
 void RemoveArchiveLeftovers(service::Shard& shard) {
   const service::Settings& settings = shard.service.settings;
   Status removed;

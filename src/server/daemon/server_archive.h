@@ -69,6 +69,7 @@ class ServerArchive final : public ArchiveView {
   void Stop() EXCLUDES(mu_);
 
   ArchiveStatus status() const override EXCLUDES(mu_);
+  bool RequestCompleteBase() override EXCLUDES(mu_);
 
  private:
   // Works like archive::MayStartEmpty, but with a timeout.

@@ -39,6 +39,7 @@ constexpr SpanningRule kSpanningRules[] = {
     {"beach.write", NewOnEveryShard},  // Its batch has nothing but one range delete.
     {"flushdb", NewOnEveryShard, Unchanged::kInWholeDatabase},
     {"flushall", NewOnEveryShard},
+    {"beach.archive", NewOnEveryShard},
     {"config", NewSharedChange},
     {"script", NewScriptManagement},
     {"function", NewScriptManagement},

@@ -34,6 +34,9 @@ class ArchiveView {
   virtual ~ArchiveView() = default;
   // Any thread may call this function, which never waits for the store or the disk.
   virtual ArchiveStatus status() const = 0;
+  // Asks for a base that reuses no stored table, and returns false if the archive does not run. Any
+  // thread may call it. The request ends with that base, or with the leadership of this server.
+  virtual bool RequestCompleteBase() = 0;
 };
 
 }  // namespace beachdb

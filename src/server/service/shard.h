@@ -69,7 +69,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // shard.
   cluster::ClusterControl* group = nullptr;
   // The continuous backup, or null without the option `archive`. It is set like `group`.
-  const ArchiveView* archive = nullptr;
+  ArchiveView* archive = nullptr;
   // The queue of the sequencer, or of the observer. It is set like `group`.
   PipelineQueue* queue = nullptr;
 

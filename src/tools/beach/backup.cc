@@ -88,6 +88,17 @@ Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Con
   return kExitDone;
 }
 
+Outcome RequestArchiveBase(const Common& common, const BackupArguments& /*arguments*/,
+                           Console& console) {
+  if (common.remote == nullptr)
+    return Error(Code::kInvalidArgument, "only a running server makes a base: use --connect");
+  RETURN_IF_ERROR(common.remote->Ask({"BEACH.ARCHIVE", "BASE"}));
+  console.WriteLine(common.json
+                        ? JsonObject().Add("requested", true).Text()
+                        : "requested a complete base; beach backup list shows it after its upload");
+  return kExitDone;
+}
+
 Outcome ListBackups(const Common& common, const BackupArguments& arguments, Console& console) {
   ASSIGN_OR_RETURN(const bool is_archive, NamesArchive(arguments));
   if (is_archive) return ListArchive(common, arguments, console);

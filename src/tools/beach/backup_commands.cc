@@ -94,6 +94,16 @@ void AddBackupCreate(CLI::App& parent, CommandLine& line) {
   AddBackupCommand(command, line, true, CreateBackup);
 }
 
+void AddBackupBase(CLI::App& parent, CommandLine& line) {
+  CLI::App& command = *AddCommand(
+      parent, "base", "make a server upload a complete base to its archive now",
+      "  beach --connect db1:6379 backup base\n\n"
+      "The base shares no object with earlier ones, so it makes a damaged archive restorable\n"
+      "again. Any node of a cluster passes the request to the leaders of all shards. The command\n"
+      "does not wait for the upload. beach backup list shows the base when it is complete.");
+  AddBackupCommand(command, line, true, RequestArchiveBase);
+}
+
 void AddBackupList(CLI::App& parent, CommandLine& line) {
   CLI::App& command = AddBackupReader(
       parent, line, "list", "list the backups, or the times that an archive can restore",
@@ -227,6 +237,7 @@ void AddBackup(CLI::App& app, CommandLine& line) {
   AddBackupRestore(*command, line);
   AddBackupPrune(*command, line);
   AddBackupRotateKey(*command, line);
+  AddBackupBase(*command, line);
 }
 
 }  // namespace beachdb::tools

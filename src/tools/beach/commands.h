@@ -214,6 +214,8 @@ Outcome Verify(const Common& common, const VerifyArguments& arguments, Console& 
 Outcome Repl(const Common& common, Console& console);
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console);
 // The following commands do not need --db.
+Outcome RequestArchiveBase(const Common& common, const BackupArguments& arguments,
+                           Console& console);
 Outcome ListBackups(const Common& common, const BackupArguments& arguments, Console& console);
 Outcome VerifyBackups(const Common& common, const BackupArguments& arguments, Console& console);
 Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Console& console);

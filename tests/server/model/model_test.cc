@@ -132,6 +132,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   succeeded.insert({"sync", "psync", "beach.page", "beach.confirm", "beach.return"});
   succeeded.insert({"beach.function", "beach.shared"});
+  succeeded.insert("beach.archive");  // The model's server has no archive.
   const int version = peer.Version();
   for (const Row& row : AllRows()) {
     EXPECT_TRUE(row.since > version || succeeded.contains(row.command()))

@@ -516,6 +516,7 @@ SIM_TEST(InspectorQueriesTest, CommandsAreListedByTheirTotalTime) {
 
 struct FixedArchive final : ArchiveView {
   ArchiveStatus status() const override { return fixed; }
+  bool RequestCompleteBase() override { return false; }
   ArchiveStatus fixed;
 };
 

@@ -285,9 +285,10 @@ std::vector<MetricFamily> ParseMetricFamilies(const std::string& text) {
 void AddEmptyArchive(service::Service& service) {
   struct EmptyArchive final : ArchiveView {
     ArchiveStatus status() const override { return {}; }
+    bool RequestCompleteBase() override { return false; }
   };
-  static const EmptyArchive kArchive;
-  service.shard().archive = &kArchive;
+  static EmptyArchive archive;
+  service.shard().archive = &archive;
 }
 
 FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {

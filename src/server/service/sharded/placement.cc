@@ -54,8 +54,8 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
     add(kHomeSlot, {"bgsave", "exec", "publish", "save", "waitaof"});
     add(kDatabase, {"beach.count", "beach.delrange", "beach.open", "beach.range", "dbsize",
                     "flushdb", "keys", "randomkey", "scan"});
-    add(kAllShards, {"beach.close", "beach.next", "beach.page", "beach.shared", "beach.stored",
-                     "beach.function", "flushall", "function", "script"});
+    add(kAllShards, {"beach.archive", "beach.close", "beach.next", "beach.page", "beach.shared",
+                     "beach.stored", "beach.function", "flushall", "function", "script"});
     add(kUnsupported, {"beach.checkpoint", "beach.download", "beach.follow", "beach.sweep"});
     return rules;
   }();
