@@ -25,6 +25,7 @@ const char* OptionOfArchives(const BackupArguments& arguments) {
   if (arguments.part.count > 1) return "--part";
   if (arguments.events) return "--events";
   if (arguments.latest) return "--latest";
+  if (arguments.age_max_ms) return "--max-age";
   if (arguments.no_restore) return "--no-restore";
   return arguments.temp_directory.empty() ? nullptr : "--temp-dir";
 }

@@ -47,7 +47,8 @@ Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& argum
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(arguments, request.timeline));
   StageProgress progress(console, "verifying");
   archive::ArchiveCheck check{.restore = RestoreOptionsWith(progress),
-                              .check_database = FindBadCollections};
+                              .check_database = FindBadCollections,
+                              .age_max_ms = arguments.age_max_ms};
   if (arguments.latest || request.has_moment() || request.base) check.only = request;
   if (arguments.no_restore) return archive::VerifyArchive(*opened.store, opened.logs, check);
   ASSIGN_OR_RETURN(check.scratch, MakeScratchDirectory(arguments.temp_directory));
@@ -60,6 +61,11 @@ Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& argum
   }
   if (report.ok() && !removed.ok()) return removed.error();
   return report;
+}
+
+std::string ProblemKindText(archive::ArchiveProblem::Kind kind) {
+  using Kind = archive::ArchiveProblem::Kind;
+  return kind == Kind::kDamaged ? "damaged" : kind == Kind::kIncomplete ? "incomplete" : "outdated";
 }
 
 std::string ArchiveCheckJson(const archive::ArchiveCheckReport& report,
@@ -80,12 +86,16 @@ std::string ArchiveCheckJson(const archive::ArchiveCheckReport& report,
   for (const archive::ArchiveProblem& problem : report.problems) {
     JsonObject json;
     json.Add("object", problem.object).Add("message", problem.message);
+    json.Add("kind", ProblemKindText(problem.kind));
     const std::optional<archive::TimeSpan>& span = problem.affects;
     const bool has_end = span && span->to_ms != archive::TimeSpan::kNoEnd;
     json.Raw("from_ms", span ? std::to_string(span->from_ms) : "null");
     json.Raw("to_ms", has_end ? std::to_string(span->to_ms) : "null");
     problems.push_back(json.Text());
   }
+  std::vector<std::string> remedies;
+  remedies.reserve(report.remedies.size());
+  for (const std::string& remedy : report.remedies) remedies.push_back(JsonText(remedy));
   return JsonObject()
       .Add("ok", report.problems.empty())
       .Add("bases", report.bases)
@@ -94,14 +104,16 @@ std::string ArchiveCheckJson(const archive::ArchiveCheckReport& report,
       .Add("bytes", report.bytes)
       .Raw("restores", JsonArray(restores))
       .Raw("problems", JsonArray(problems))
+      .Raw("remedies", JsonArray(remedies))
       .Raw("warnings", warnings)
       .Text();
 }
 
 void PrintArchiveCheck(const archive::ArchiveCheckReport& report, Console& console) {
   for (const archive::ArchiveProblem& problem : report.problems) {
-    std::string line = "damaged: " + problem.message;
-    if (const std::optional<archive::TimeSpan>& span = problem.affects) {
+    std::string line = ProblemKindText(problem.kind) + ": " + problem.message;
+    if (const std::optional<archive::TimeSpan>& span = problem.affects;
+        span && problem.kind == archive::ArchiveProblem::Kind::kDamaged) {
       const bool has_end = span->to_ms != archive::TimeSpan::kNoEnd;
       line += fmt::format("; it affects restores from {} to {}", archive::TimeText(span->from_ms),
                           has_end ? archive::TimeText(span->to_ms) : "the latest state");
@@ -113,6 +125,7 @@ void PrintArchiveCheck(const archive::ArchiveCheckReport& report, Console& conso
         "restored and verified {} as of {}: {}", archive::TimelineAndShardText(trial.log),
         archive::TimeText(trial.time_ms), Counted(trial.entries, "entry")));
   }
+  for (const std::string& remedy : report.remedies) console.WriteLine("remedy: " + remedy);
   std::string summary =
       report.problems.empty() ? "all is well" : Counted(report.problems.size(), "problem");
   if (report.bases > 0) {

@@ -1,5 +1,6 @@
 #include "tools/beach/backup_commands.h"
 
+#include <charconv>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -35,6 +36,26 @@ CLI::App& AddBackupReader(CLI::App& parent, CommandLine& line, const char* name,
 CLI::Option* AddAtOption(CLI::App& command, BackupArguments& backup, const char* about) {
   const auto take = [&backup](const std::string& text) { backup.at = text; };
   return command.add_option_function<std::string>("--at", take, about)->type_name("TIME");
+}
+
+CLI::Option* AddMaxAgeOption(CLI::App& command, BackupArguments& backup) {
+  const auto take = [&backup](const std::string& text) {
+    constexpr std::string_view kUnits = "smhd";
+    constexpr std::uint64_t kUnitMs[] = {1000, 60'000, 3'600'000, 86'400'000};
+    std::uint32_t count = 0;
+    const char* const end = text.data() + text.size();
+    const char* const unit = std::from_chars(text.data(), end, count).ptr;
+    if (count == 0 || unit + 1 != end || kUnits.find(*unit) == std::string_view::npos) {
+      throw CLI::ValidationError(
+          "--max-age",
+          "expected a time such as 90s, 10m, 6h or 2d, found '" + EscapeBytes(text, 40) + "'");
+    }
+    backup.age_max_ms = count * kUnitMs[kUnits.find(*unit)];
+  };
+  return command
+      .add_option_function<std::string>(
+          "--max-age", take, "fail if an archive's last write is older than this, such as 10m")
+      ->type_name("AGE");
 }
 
 void AddPartOptions(CLI::App& command, archive::PartChoice& part) {
@@ -132,7 +153,8 @@ void AddBackupVerify(CLI::App& parent, CommandLine& line) {
       "restores the latest state of each timeline into a temporary directory, verifies that\n"
       "database and its collections, and removes it. With --latest, --at or --id, it checks\n"
       "only that one restore. It names each damaged or missing object and the times that it\n"
-      "affects, and then exits with 1.",
+      "affects, and then exits with 1. It also does so if the latest state lacks writes that\n"
+      "the archive knows of. Only --max-age notices a server that has stopped uploading.",
       VerifyBackups);
   BackupArguments& backup = line.backup;
   CLI::Option* id = AddNumber(command, "--id", 1, "verify only this backup or base", backup.id);
@@ -140,6 +162,7 @@ void AddBackupVerify(CLI::App& parent, CommandLine& line) {
   command.add_flag("--latest", backup.latest, "verify only the restore of the latest state")
       ->excludes(id)
       ->excludes(at);
+  AddMaxAgeOption(command, backup)->excludes(id)->excludes(at);
   AddTimelineOption(command, backup, "verify only this timeline of an archive");
   CLI::Option* place =
       command

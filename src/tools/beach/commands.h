@@ -150,10 +150,11 @@ struct BackupArguments {
   std::string key_file;           // is empty unless the archive is encrypted
   std::optional<std::string> at;  // the time to restore or to verify, as the user wrote it
   std::optional<std::uint64_t> timeline;
-  std::optional<std::uint64_t> events;  // the number of events that `backup list` shows
-  bool latest = false;                  // verify only the restore of the latest state
-  bool no_restore = false;              // verify without a trial restore
-  std::string temp_directory;           // the place of the trial restore
+  std::optional<std::uint64_t> events;      // the number of events that `backup list` shows
+  bool latest = false;                      // verify only the restore of the latest state
+  std::optional<std::uint64_t> age_max_ms;  // of the latest state that `backup verify` accepts
+  bool no_restore = false;                  // verify without a trial restore
+  std::string temp_directory;               // the place of the trial restore
   archive::PartChoice part;  // the share of a sharded cluster that `backup restore` restores
 };
 

@@ -92,9 +92,25 @@ TEST_F(BeachArchiveTest, DamageIsNamedAndAFailedRestoreIsNotADatabase) {
   EXPECT_EQ(damaged.exit_code, 1);
   EXPECT_THAT(damaged.out, HasSubstr("damaged: " + name));
   EXPECT_THAT(damaged.out, HasSubstr("it affects restores from"));
+  EXPECT_THAT(damaged.out, HasSubstr("backup base`"));
   ExpectRefusal(3, name, "restore", {target});
   EXPECT_THAT(RunProgram("beach", {"--db", target, "put", "a", "b"}).err, HasSubstr("RESTORING"));
   EXPECT_EQ(JsonOf("restore", {target, "--id", "1"})["commits"], 0);
+}
+
+TEST_F(BeachArchiveTest, AStateThatIsTooOldOrInTheFutureFailsTheCheck) {
+  const auto problems_within = [&](const std::string& age) {
+    return JsonOf("verify", {"--no-restore", "--max-age", age})["problems"];
+  };
+  model.Wait(SystemClock().WallMicros() / 1000 - 5'400'000 - model.now_ms());
+  model.CommitAndUpload(1);
+  EXPECT_EQ(problems_within("2h").size(), 0u);
+  EXPECT_EQ(problems_within("60m")[0]["kind"], "outdated");
+  model.Wait(86'400'000);
+  model.CommitAndUpload(1);
+  EXPECT_THAT(problems_within("2d").dump(), HasSubstr("check the clocks"));
+  for (const char* age : {"10", "0s", "1.5h", "h", "1hh", "99999999999d"})
+    ExpectRefusal(2, "such as 90s", "verify", {"--max-age", age});
 }
 
 TEST_F(BeachArchiveTest, AnEndInAGapGivesAWarningAndAnEndedTimelineIsRemoved) {

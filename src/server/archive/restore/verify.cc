@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <map>
-#include <set>
 #include <string_view>
 #include <utility>
 
@@ -11,6 +11,7 @@
 
 #include "archive/catalog.h"
 #include "archive/restore/base_reader.h"
+#include "archive/restore/latest_state.h"
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_text.h"
 #include "archive/restore/timeline_plan.h"
@@ -66,39 +67,34 @@ std::optional<TimeSpan> TimesOfLostRecord(const LogSurvey& log, std::uint64_t nu
   return span;
 }
 
+std::string_view RemedyOfDamage(const LogSurvey& log) {
+  if (log.description.source == SourceKind::kBackups) {
+    return "delete the damaged pieces, and run `beach backup create`, which then uploads their "
+           "files again";
+  }
+  return "unless `beach backup verify --latest` passes, run `beach --connect ADDRESS backup base`, "
+         "which uploads a complete base; the earlier damage is reported until it is pruned";
+}
+
 class ArchiveVerifier {
  public:
   ArchiveVerifier(objects::ObjectStore& store, const ArchiveCheck& check)
-      : store_(store), check_(check), environment_(*check.restore.database.environment) {}
+      : store_(store),
+        check_(check),
+        environment_(*check.restore.database.environment),
+        now_ms_(environment_.clock().WallMicros() / 1000) {}
 
   Result<ArchiveCheckReport> Run(std::span<const LogSurvey> logs) {
-    const std::uint64_t now_ms = environment_.clock().WallMicros() / 1000;
+    const RestoreRequest request = check_.only.value_or(RestoreRequest());
+    const Result<TimelinePlan> plan = PlanTimeline(logs, request, now_ms_);
     if (check_.only) {
-      ASSIGN_OR_RETURN(const TimelinePlan plan, PlanTimeline(logs, *check_.only, now_ms));
-      report_.warnings = plan.warnings;
-      for (const auto& [shard, one] : plan.shards) RETURN_IF_ERROR(CheckOneRestore(one));
-      return std::move(report_);
+      RETURN_IF_ERROR(plan);
+      report_.warnings = plan->warnings;
+      for (const auto& [shard, one] : plan->shards) RETURN_IF_ERROR(CheckOneRestore(one));
+    } else {
+      RETURN_IF_ERROR(CheckAll(logs));
     }
-    std::set<std::uint64_t> timelines;
-    for (const LogSurvey& log : logs) {
-      RETURN_IF_ERROR(CheckLog(log));
-      if (!log.bases.empty() && !log.is_shard_of_backups())
-        timelines.insert(log.description.id.timeline);
-    }
-    if (timelines.empty())
-      Note({"", "nothing can be restored, because there is no readable base"}, std::nullopt);
-    if (check_.scratch.empty()) return std::move(report_);
-    for (const std::uint64_t timeline : timelines) {
-      const Result<TimelinePlan> plan = PlanTimeline(logs, {.timeline = timeline}, now_ms);
-      if (plan.ok()) {
-        if (plan->is_sharded())
-          report_.warnings.insert(report_.warnings.end(), plan->warnings.begin(),
-                                  plan->warnings.end());
-        for (const auto& [shard, one] : plan->shards) RETURN_IF_ERROR(Try(one));
-      } else {
-        report_.warnings.push_back("no trial restore: " + plan.error().message());
-      }
-    }
+    if (!request.has_moment() && !request.base) JudgeLatest(logs, plan);
     return std::move(report_);
   }
 
@@ -106,13 +102,54 @@ class ArchiveVerifier {
   // Holds the problems of each file that was checked, by the name of its first piece.
   using CheckedFiles = std::map<std::string, std::vector<ObjectProblem>>;
 
+  Status CheckAll(std::span<const LogSurvey> logs) {
+    for (const LogSurvey& log : logs) RETURN_IF_ERROR(CheckLog(log));
+    for (const LogSurvey& summary : SummarizeTimelines(logs)) {
+      const std::uint64_t timeline = summary.description.id.timeline;
+      const Result<TimelinePlan> plan = PlanTimeline(logs, {.timeline = timeline}, now_ms_);
+      if (!plan.ok()) {
+        report_.warnings.push_back(fmt::format("no trial restore of timeline {}: {}",
+                                               TimelineText(timeline), plan.error().message()));
+      }
+      if (!plan.ok() || check_.scratch.empty()) continue;
+      if (plan->is_sharded())
+        report_.warnings.insert(report_.warnings.end(), plan->warnings.begin(),
+                                plan->warnings.end());
+      for (const auto& [shard, one] : plan->shards) RETURN_IF_ERROR(Try(one));
+    }
+    return OkStatus();
+  }
+
+  void JudgeLatest(std::span<const LogSurvey> logs, const Result<TimelinePlan>& latest) {
+    std::vector<ArchiveProblem>& problems = report_.problems;
+    if (latest.ok()) {
+      std::ranges::move(FindUnreachedWrites(logs, *latest), std::back_inserter(problems));
+      if (!check_.age_max_ms) return;
+      if (const auto problem = CheckAgeOfState(*latest, now_ms_, *check_.age_max_ms))
+        problems.push_back(*problem);
+      return;
+    }
+    // Several databases may keep their backups in one place, which then has no latest state.
+    const auto is_of_backups = [](const LogSurvey& log) {
+      return log.description.source == SourceKind::kBackups;
+    };
+    const auto has_base = [](const LogSurvey& log) { return !log.bases.empty(); };
+    if (!check_.age_max_ms && std::ranges::all_of(logs, is_of_backups) &&
+        std::ranges::any_of(SummarizeTimelines(logs), has_base))
+      return;
+    problems.push_back({"", "a restore of the latest state fails: " + latest.error().message(),
+                        std::nullopt, ArchiveProblem::Kind::kIncomplete});
+  }
+
   void Show(RestoreProgress::Stage stage, std::uint64_t bytes, std::uint64_t part,
             std::uint64_t whole) const {
     if (check_.restore.progress) check_.restore.progress({stage, bytes, part, whole});
   }
 
   // Adds a problem, or extends the times of an object that already has one.
-  void Note(const ObjectProblem& problem, std::optional<TimeSpan> affects) {
+  void Note(const LogSurvey& log, const ObjectProblem& problem, std::optional<TimeSpan> affects) {
+    if (affects && std::ranges::count(report_.remedies, RemedyOfDamage(log)) == 0)
+      report_.remedies.emplace_back(RemedyOfDamage(log));
     if (!problem.object.empty()) {
       const auto [known, is_new] = noted_.emplace(problem.object, report_.problems.size());
       if (!is_new) {
@@ -141,7 +178,7 @@ class ArchiveVerifier {
     }
     for (const ObjectProblem& problem : log.problems) {
       const std::optional<std::uint64_t> number = ParseBaseName(log.description.id, problem.object);
-      Note(problem, number ? TimesOfLostRecord(log, *number) : std::nullopt);
+      Note(log, problem, number ? TimesOfLostRecord(log, *number) : std::nullopt);
     }
     return OkStatus();
   }
@@ -197,7 +234,7 @@ class ArchiveVerifier {
     ASSIGN_OR_RETURN(const bool pruned, IsPruned(log, base.number));
     if (pruned) return OkStatus();
     for (const auto& file : checked) {
-      for (const ObjectProblem& problem : file.second) Note(problem, TimesOfBase(log, base));
+      for (const ObjectProblem& problem : file.second) Note(log, problem, TimesOfBase(log, base));
     }
     return OkStatus();
   }
@@ -252,7 +289,7 @@ class ArchiveVerifier {
     ASSIGN_OR_RETURN(const bool pruned, IsPruned(log, newest));
     if (pruned) return OkStatus();
     const std::uint64_t from_ms = std::max(link.previous_time_ms, start.time_ms);
-    Note(*link.problem, TimesBeforePosition(log, range, from_ms, link.last));
+    Note(log, *link.problem, TimesBeforePosition(log, range, from_ms, link.last));
     return OkStatus();
   }
 
@@ -268,7 +305,8 @@ class ArchiveVerifier {
     const std::vector<std::string> messages =
         problems.ok() ? *problems : std::vector<std::string>{problems.error().message()};
     for (const std::string& message : messages) {
-      Note({"", fmt::format("the trial restore of {} at {}: {}",
+      Note(plan.survey,
+           {"", fmt::format("the trial restore of {} at {}: {}",
                             TimelineAndShardText(plan.survey.description.id), TimeText(time_ms),
                             message)},
            TimeSpan{time_ms, time_ms});
@@ -302,6 +340,7 @@ class ArchiveVerifier {
   objects::ObjectStore& store_;
   const ArchiveCheck& check_;
   Environment& environment_;
+  const std::uint64_t now_ms_;
   ArchiveCheckReport report_;
   std::map<std::string, std::size_t> noted_;  // the index of each object's problem
 };

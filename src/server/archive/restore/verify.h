@@ -1,6 +1,7 @@
 // Proves that an archive can be restored. It reads and checks the objects that restores need, and
-// makes a trial restore whose database it verifies. It changes nothing in the archive, and ignores
-// the objects that a server prunes meanwhile.
+// makes a trial restore whose database it verifies. It also requires that the latest state has the
+// newest write that the archive knows of. It changes nothing in the archive, and ignores the
+// objects that a server prunes meanwhile.
 #pragma once
 
 #include <cstdint>
@@ -31,13 +32,19 @@ struct ArchiveCheck {
   std::string scratch = {};
   // An optional further check of the restored database, which returns the problems that it finds.
   std::function<Result<std::vector<std::string>>(const Db&)> check_database = {};
+  // The latest state is a problem if its last write or base is older than this.
+  std::optional<std::uint64_t> age_max_ms = {};
 };
 
 struct ArchiveProblem {
-  std::string object;  // empty for a problem of a trial restore
+  // The last two kinds concern the latest state, although its objects may be intact.
+  enum class Kind : std::uint8_t { kDamaged, kIncomplete, kOutdated };
+
+  std::string object;  // empty if the problem is not that of one object
   std::string message;
   // The span that holds the times whose restore fails, or nullopt if every restore still works.
   std::optional<TimeSpan> affects;
+  Kind kind = Kind::kDamaged;
 };
 
 struct TrialRestore {
@@ -56,6 +63,7 @@ struct ArchiveCheckReport {
   std::vector<TrialRestore> restores;  // those that succeeded
   std::vector<ArchiveProblem> problems;
   std::vector<std::string> warnings;
+  std::vector<std::string> remedies;  // for the damage; the other problems name their own
 };
 
 // Checks `logs`, which is the result of SurveyArchive, and returns the damage in the report. An

@@ -116,6 +116,31 @@ TEST(ArchiveVerifyTest, DamageAffectsOnlyTheTimesUpToTheNextBase) {
   });
 }
 
+TEST(ArchiveVerifyTest, TheLatestStateMustHaveTheNewestKnownWrite) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    const auto is_incomplete = [&](const std::string& cause) {
+      const std::vector<ArchiveProblem> problems = site.Verify().problems;
+      return problems.size() == 1 && problems[0].kind == ArchiveProblem::Kind::kIncomplete &&
+             problems[0].message.find(cause) != std::string::npos;
+    };
+    ModelLog old(site.world, site.store, "/a", kLog, SourceKind::kServer);
+    old.Gap();
+    EXPECT_TRUE(is_incomplete("it has a gap"));
+    old.Base();
+    EXPECT_TRUE(site.Verify().problems.empty());
+
+    ModelLog copy(site.world, site.store, "/b", {0xb2, 0}, SourceKind::kServer, old.now_ms() + 1);
+    old.Wait(100);
+    old.CommitAndUpload(1);
+    EXPECT_TRUE(is_incomplete("several timelines"));
+    site.bucket.Remove(BaseName(copy.id(), 1));
+    EXPECT_TRUE(site.Verify().problems.empty()) << "the copy was abandoned";
+    copy.Wait(200);
+    copy.CommitAndUpload(1);
+    EXPECT_TRUE(is_incomplete("it has no base"));
+  });
+}
+
 TEST(ArchiveVerifyTest, ATrialRestoreFindsWhatTheHashesCannotAndLeavesNothing) {
   RestoreSite::Run(1, [](RestoreSite& site) {
     const ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kServer);
