@@ -1,6 +1,7 @@
 #include "sharding/backup_run.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -185,10 +186,22 @@ class BackupRun {
     }
   }
 
+  // Returns this node's system time, corrected if a majority of the voters contradicts it.
+  std::uint64_t MajorityTimeMs() const {
+    const std::shared_ptr<const cluster::ClusterStatus> root = context_.root.status();
+    std::uint64_t time_ms = context_.service.clock.WallMicros() / 1000;
+    for (const cluster::MemberStatus& node : root->members) {
+      const std::int64_t error_ms = node.clock_offset_ms + root->clock_lead_ms;
+      if (node.member.id == root->self && std::abs(error_ms) >= cluster::kClockDifferenceMsMin)
+        time_ms -= static_cast<std::uint64_t>(error_ms);
+    }
+    return time_ms;
+  }
+
   Status StoreShards() {
     RETURN_IF_ERROR(TakeStep(BackupStep::kFlush));
     RETURN_IF_ERROR(TakeStep(BackupStep::kHold, message_.hold_ms * kMillisecond * 3 / 4));
-    message_.time_ms = context_.service.clock.WallMicros() / 1000;
+    message_.time_ms = MajorityTimeMs();
     RETURN_IF_ERROR(TakeStep(BackupStep::kConfirm));
     return TakeStep(BackupStep::kUpload);
   }
