@@ -80,7 +80,9 @@ Result<SourceIdentity> FeedSource::EstablishTimeline() {
   ASSIGN_OR_RETURN(const std::uint64_t timeline, StoreNewTimeline(home));
   if (had_timeline) {
     logger_.Warning("the archive starts the new timeline " + TimelineText(timeline) + ", because " +
-                    directory_ + " is a copy, or its file TIMELINE was damaged");
+                    directory_ +
+                    " is a copy, or its file TIMELINE was damaged; if this happens after each "
+                    "mount, use a file system that keeps its inode numbers");
   }
   return SourceIdentity{.timeline = timeline, .database = home.database};
 }
