@@ -8,6 +8,7 @@
 
 #include "archive/base_ages.h"
 #include "archive/base_record.h"
+#include "archive/clock_steps.h"
 #include "archive/encryption/key_set.h"
 #include "archive/log_description.h"
 #include "archive/names.h"
@@ -35,6 +36,7 @@ void TryName(std::string_view name) {
   if (const auto after = ParseSegmentName(kLog, name)) CHECK(SegmentName(kLog, *after) == name);
   if (const auto number = ParseBaseName(kLog, name)) CHECK(BaseName(kLog, *number) == name);
   if (const auto event = ParseEventName(kLog, name)) CHECK(EventName(kLog, *event) == name);
+  if (const auto step = ParseClockStepName(kLog, name)) CHECK(ClockStepName(kLog, *step) == name);
   if (const auto id = ParseAgeListName(kLog, name)) CHECK(AgeListName(kLog, *id) == name);
   if (const auto id = ParsePieceName(kLog, name))
     CHECK(PieceName(kLog, id->folder, id->file, id->piece) == name);

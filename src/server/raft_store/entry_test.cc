@@ -80,6 +80,19 @@ TEST(RaftEntryTest, TicketsNeedVersion3AndStayWithTheirForward) {
   EXPECT_FALSE(DecodeEntry(payload + '\2').ok()) << "an unknown extension must not be skipped";
 }
 
+TEST(RaftEntryTest, TheDateIsTheLastExtensionAndASealKeepsItsVersion) {
+  EXPECT_EQ(HexEncode(*EncodeEntry({.time_ms = 5, .date_ms = 9})), "0305000000000000000309");
+  const Entry sealing{.seal = Seal{Layout{std::string(16, 'h')}, 2, 3}};
+  for (Entry entry : {Entry(), EntryWithTicket(), sealing}) {
+    entry.date_ms = 9;
+    const Payload payload = EncodeEntry(entry);
+    EXPECT_EQ(DecodeEntry(*payload).value().date_ms, 9u);
+    EXPECT_EQ(LifeAfter({1, 1, EntryKind::kData, payload}, ShardLife::kOpen).value(),
+              entry.seal ? ShardLife::kSealed : ShardLife::kOpen);
+    EXPECT_FALSE(DecodeEntry(payload->substr(0, payload->size() - 1) + '\0').ok());
+  }
+}
+
 TEST(RaftEntryTest, AnInvalidTicketOrOneWithoutItsReplyIsCorruption) {
   using Damage = void (*)(ForwardResult&);
   const Damage damages[] = {

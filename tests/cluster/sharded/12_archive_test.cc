@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <iterator>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "archive/restore/shard_tree.h"
@@ -67,6 +68,58 @@ TEST(ShardedArchiveTest, SleepingShardsHaveNoLagAndRestoreEveryTime) {
     sim.Mark();
     sim.AwaitArchived(0);
     sim.ExpectMarks();
+  });
+}
+
+TEST(ShardedArchiveTest, OneWrongClockMisdatesNothingThroughSplitsAndSleep) {
+  SimBucket bucket;
+  ArchivedCluster sim(bucket);
+  sim.RunChecked([&sim] {
+    sim.FormArchived();
+    sim.machine(1).SetClockError(3'600'000);
+    sim.Shard();
+    sim.AwaitBalanced();
+    sim.AwaitArchived(0);
+    sim.Pass(3000);
+    sim.machine(1).SetClockError(-3'600'000);
+    sim.AwaitArchived(0);
+    sim.ExpectMarks();
+    for (const auto& object : sim.bucket.Objects())
+      EXPECT_THAT(object.first, testing::Not(HasSubstr("-clock-")));
+    const std::uint64_t before_ms = sim.machine(0).clock().WallMicros() / 1000;
+    sim.BackUp(1);
+    for (const archive::LogSurvey& log : sim.Survey()) {
+      if (log.description.source != archive::SourceKind::kBackups) continue;
+      EXPECT_LT(log.bases.at(0).time_ms + 100 - before_ms, 5000u);
+    }
+    sim.machine(1).SetClockError(0);
+  });
+}
+
+TEST(ShardedArchiveTest, RestoredShardsKeepTheirTtlsAfterACorrectionOfTheClocks) {
+  constexpr std::int64_t kHourMs = 3'600'000;
+  SimBucket bucket;
+  ArchivedCluster old(bucket);
+  old.Run([&] {
+    for (int i = 0; i < 3; ++i) old.machine(old.AddNode()).SetClockError(-2 * kHourMs);
+    for (int i = 0; i < 3; ++i) old.Start(i);
+    old.AwaitVoters(3);
+    for (const std::string& tag : TagsOfShards(8))
+      EXPECT_EQ(old.Ask(0, "SETEX " + tag + " 1850 v"), "OK");
+    // The shards inherit the first correction, and are idle during the second.
+    for (int i = 0; i < 3; ++i) old.machine(i).SetClockError(-kHourMs);
+    old.Pass(2000);
+    old.Shard();
+    old.AwaitBalanced();
+    for (int i = 0; i < 3; ++i) old.machine(i).SetClockError(0);
+    old.Pass(3000);
+  });
+  RestoredCluster restored(bucket);
+  restored.Run([&restored] {
+    restored.Start(restored.AddPart(1, 1));
+    restored.AwaitReplicas(0, 1);
+    for (const std::string& tag : TagsOfShards(8))
+      EXPECT_THAT(restored.Ask(0, "TTL " + tag), testing::MatchesRegex("18[45][0-9]"));
   });
 }
 
