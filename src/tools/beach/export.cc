@@ -264,10 +264,15 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
   options.lower = from;
   options.upper = to;
   options.prefix = prefix;
+  // The scripts and functions sort after all keys, but they belong to no range of keys.
+  const ServerRecords included = (from + to + prefix).empty() || from.starts_with(kServerPrefix) ||
+                                         prefix.starts_with(kServerPrefix)
+                                     ? ServerRecords::kScripts
+                                     : ServerRecords::kNone;
   Exported exported;
   {
     Progress progress(console, "exporting", "records");
-    Records it = db.Walk(options, ScanOrder::kForward, ServerRecords::kScripts);
+    Records it = db.Walk(options, ScanOrder::kForward, included);
     const auto written = WriteRecords(it, arguments.format, database, out, progress);
     if (!written.ok()) {
       const Code code = written.error().code();

@@ -101,6 +101,10 @@ for format in jsonl batches; do
   done
   cli SCRIPT LOAD "return 7" > /dev/null
 done
+cli FUNCTION LOAD $'#!lua name=old\nredis.register_function("f", function() return 7 end)' > /dev/null
+beach --db served export range.batches --from s > /dev/null
+check "a range of keys has no scripts or functions" "0 <exit 1>" grep -ac 'return 7' range.batches
+cli FUNCTION FLUSH > /dev/null
 check "loading into a server twice" "loaded 12 records*" remote load remote.jsonl
 check_same "duplicates nothing" cat expected == contents 0
 check "the server is sound" "all is well*" remote verify
