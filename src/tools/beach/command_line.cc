@@ -43,7 +43,8 @@ prints JSON. Bytes that are not UTF-8 are printed as base64, in a field whose na
 Exit codes: 0 success; 1 key not found, condition not met, diff or compare found a difference,
 verify found corruption, salvage lost data, or a cluster is unhealthy; 2 invalid command line or
 input, or no database in the directory; 3 corruption; 4 I/O error or disk full; 5 another process
-has the database open; 6 the files were written by a newer version.)";
+has the database open; 6 the files were written by a newer version; 7 backup recover failed for
+some keys.)";
 
 void AddCompletion(CLI::App& app, CommandLine& line) {
   CLI::App* command =

@@ -17,6 +17,7 @@ enum ExitCode : int {
   kExitIo = 4,            // an I/O error, or a full disk
   kExitBusy = 5,          // another process has the database open
   kExitNotSupported = 6,  // the files were written by a newer version of BeachDB
+  kExitKeysFailed = 7,    // `backup recover` could not recover some keys
 };
 
 ExitCode ExitCodeOf(Code code);
