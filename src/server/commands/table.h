@@ -48,6 +48,7 @@ std::span<const CommandRow> StringCommands();
 std::span<const CommandRow> SubstringCommands();
 std::span<const CommandRow> KeyCommands();
 std::span<const CommandRow> RdbCommands();
+std::span<const CommandRow> ReplaceCommands();
 std::span<const CommandRow> ExpiryCommands();
 std::span<const CommandRow> ScanCommands();
 std::span<const CommandRow> RandomKeyCommands();

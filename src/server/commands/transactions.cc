@@ -36,14 +36,22 @@ Status WatchKeys(Call& call) {
   return call.ReplyOk();
 }
 
+// BEACH.REPLACE does not count expiry as a change. It could otherwise never replace a large hash
+// whose fields expire all the time.
+bool IgnoresExpiry(const Call& exec) {
+  if (exec.command.members != 1) return false;
+  const CommandSpec* const spec = exec.pipeline.commands()[exec.index() + 1].spec;
+  return spec != nullptr && spec->name == "beach.replace";
+}
+
 // Runs the queued commands of a transaction, unless a watched key has changed or expired. As in
 // Redis, a command that fails does not undo the others. However, the whole transaction fails if its
 // commands together exceed a limit.
 Status Exec(Call& call) {
   const Watch* const watch = call.command.watch.get();
   if (watch != nullptr && watch->lost) return LostWatchError();
-  if (watch != nullptr &&
-      (watch->touches > 0 || watch->broken || call.HasExpired(watch->first_expiry_ms))) {
+  if (watch != nullptr && (watch->touches > 0 || watch->broken ||
+                           (call.HasExpired(watch->first_expiry_ms) && !IgnoresExpiry(call)))) {
     return Call::Replied(call.reply.NullArray());
   }
   call.reply.Array(call.command.members);

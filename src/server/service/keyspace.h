@@ -7,6 +7,7 @@
 //   \xff\xff d <n> key    A key of database n, from 1 to 15. The empty key of database 0 is also
 //                         stored in this form.
 //   \xff\xff a <time>     Never stored, but deleted as a time stamp (see server_base/time_stamp.h).
+//   \xff\xff b ...        The values that BEACH.STAGE builds (see commands/keys/replace.cc).
 //   \xff\xff c ...        Reserved for the cluster, and for server_base/clock_records.h.
 //   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
 //   \xff\xff l, s ...     The libraries of functions, and the stored scripts.

@@ -7,6 +7,7 @@
 #include "rdb_keys/stored_libraries.h"
 #include "types/body_keys.h"
 #include "types/receipt.h"
+#include "types/transfer/contents.h"
 #include "types/transfer/follow_state.h"
 
 namespace beachdb::tools {
@@ -38,8 +39,9 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
     add_prefix("\xff\xffx");
     add_prefix("\xff\xffy");
   }
-  // The names of these stored options show by themselves that the server has written them.
+  // The names of these records show by themselves that the server has written them.
   add_prefix("\xff\xffno:job-queues");
+  add_prefix(types::kStagePrefix);
   ASSIGN_OR_RETURN(const bool has_functions, records.Get(rdb_keys::kLibraryIndexBegin, value));
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
   ASSIGN_OR_RETURN(const bool has_receipts, types::HasReceiptCounter(records));

@@ -131,7 +131,7 @@ TEST(ModelTest, RepliesAndKeysEqualThoseOfRedis) {
   // These commands always fail on a standalone server, or in the forms of their rows.
   succeeded.insert({"asking", "beach.cluster", "cluster", "beach.stored", "beach.import"});
   succeeded.insert({"sync", "psync", "beach.page", "beach.confirm", "beach.return"});
-  succeeded.insert({"beach.function", "beach.shared"});
+  succeeded.insert({"beach.function", "beach.shared", "beach.stage"});
   succeeded.insert("beach.archive");  // The model's server has no archive.
   const int version = peer.Version();
   for (const Row& row : AllRows()) {

@@ -14,6 +14,7 @@
 #include "service/errors.h"
 #include "types/body_size.h"
 #include "types/receipt.h"
+#include "types/transfer/contents.h"
 
 namespace beachdb::service {
 namespace {
@@ -124,7 +125,7 @@ Status DeleteAllBodies(Call& call) {
   ASSIGN_OR_RETURN(const Found counter, call.Find(types::kLastIdKey));
   if (!counter) return OkStatus();
   for (const std::string_view prefix :
-       {types::kBodyPrefix, types::kOwnerPrefix, types::kCleanupPrefix}) {
+       {types::kBodyPrefix, types::kOwnerPrefix, types::kCleanupPrefix, types::kStagePrefix}) {
     const KeyRange range = KeyRange::OfPrefix(prefix);
     RETURN_IF_ERROR(call.records().DeleteRange(range.from, range.to));
   }

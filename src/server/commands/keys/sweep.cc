@@ -19,6 +19,7 @@
 #include "types/body_keys.h"
 #include "types/receipt.h"
 #include "types/stream/stream_group.h"
+#include "types/transfer/contents.h"
 
 namespace beachdb::service {
 namespace {
@@ -75,7 +76,7 @@ Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
   const Found& value = *read;
   // Expired metadata goes with its body. Otherwise a clock that is set back could revive
   // it alone.
-  if (!value && IsClientKey(name))
+  if (!value && (IsClientKey(name) || name.starts_with(types::kStagePrefix)))
     RETURN_IF_ERROR(call.Write({.what = Change::What::kDelete, .key = name, .is_cleanup = true}));
   return value && value->is_metadata && types::MayHaveBody(value->bytes, id);
 }

@@ -25,8 +25,9 @@ enum class KeylessRule : std::uint8_t {
   kDatabase,
   kAllShards,
   kUnsupported,
-  kChannel,  // Argument 1 counts as a key.
-  kBatch,    // Argument 1 is a WriteBatch.
+  kChannel,    // Argument 1 counts as a key.
+  kBatch,      // Argument 1 is a WriteBatch.
+  kNamedSlot,  // Argument 1 is the number of a slot.
   kClusterAdmin,
   kConfig,
   kExplain,
@@ -37,8 +38,10 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
   using enum KeylessRule;
   static const auto kRules = [] {
     std::map<std::string_view, KeylessRule> rules = {
-        {"spublish", kChannel}, {"beach.write", kBatch},     {"beach.cluster", kClusterAdmin},
-        {"config", kConfig},    {"beach.explain", kExplain}, {"beach.receipts", kReceipts}};
+        {"spublish", kChannel},           {"beach.write", kBatch},
+        {"beach.cluster", kClusterAdmin}, {"config", kConfig},
+        {"beach.explain", kExplain},      {"beach.receipts", kReceipts},
+        {"beach.archived", kNamedSlot}};
     const auto add = [&rules](KeylessRule rule, std::initializer_list<std::string_view> names) {
       for (const std::string_view name : names) rules.emplace(name, rule);
     };
@@ -177,6 +180,9 @@ Placement PlacementOf(const cluster::Layout& layout, const CommandSpec& spec, Ar
       return AtKeySlot(layout.SlotOf(database, args[1]));
     case KeylessRule::kBatch:
       return PlacementOfBatch(layout, args[1], database);
+    case KeylessRule::kNamedSlot:  // The handler rejects an invalid number.
+      return AtKeySlot(static_cast<cluster::Slot>(std::clamp<std::int64_t>(
+          protocol::ParseInteger(args[1]).value_or(0), 0, cluster::kSlots - 1)));
     case KeylessRule::kClusterAdmin:
       if (!protocol::Is(args[1], "compare") && !protocol::Is(args[1], "step-time")) return {};
       return {Placement::Kind::kShards};

@@ -75,18 +75,22 @@ Result<Chunk> Chunk::Decode(std::string_view bytes) {
     return MalformedChunk();
   chunk.more = bytes[0] == 1;
   chunk.rows = bytes.substr(1);
-  if (chunk.rows.empty() && chunk.type != Type::kStream) {
+  RETURN_IF_ERROR(chunk.CheckRows());
+  return chunk;
+}
+
+Status Chunk::CheckRows() const {
+  if (rows.empty() && type != Type::kStream) {
     return Error(Code::kInvalidArgument,
-                 fmt::format("a {} needs at least one element", NameOf(chunk.type)));
+                 fmt::format("a {} needs at least one element", NameOf(type)));
   }
-  RETURN_IF_ERROR(chunk.VisitRows([&](Row row) -> Result<bool> {
-    const char* const expected = FaultOfRow(chunk.type, row);
+  return VisitRows([&](Row row) -> Result<bool> {
+    const char* const expected = FaultOfRow(type, row);
     if (expected == nullptr) return true;
     return Error(Code::kInvalidArgument,
                  fmt::format("expected {} in the element of a {} that starts with '{}'", expected,
-                             NameOf(chunk.type), EscapeBytes(row[0])));
-  }));
-  return chunk;
+                             NameOf(type), EscapeBytes(row[0])));
+  });
 }
 
 Status Chunk::VisitRows(const RowVisitor& visit) const {

@@ -47,6 +47,8 @@ struct Chunk {
   // Returns kInvalidArgument unless each row is well formed for the type. The result points into
   // `bytes`.
   static Result<Chunk> Decode(std::string_view bytes);
+  // Returns kInvalidArgument unless each row is well formed. REQUIRES: the type is not kString.
+  Status CheckRows() const;
   Status VisitRows(const RowVisitor& visit) const;
 };
 
