@@ -1,0 +1,71 @@
+// Returns keys of a running server to their earlier contents, unless they have changed again.
+//
+// Small keys form batches. A batch takes two round trips: one reads the digests, and one writes
+// each key on the condition of its digest. Any other key is watched, compared in pages, staged, and
+// then replaced in a transaction.
+//
+// Thread safety: none. Limits: it holds one batch, and one plain string or a few parts of a large
+// key. Errors: a refused or damaged key gets KeyOutcome::kFailed. A function fails only if the
+// server or the source of the contents stays unavailable, or if the server can write nothing.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/random.h"
+#include "undo/decision.h"
+#include "undo/live_server.h"
+
+namespace beachdb::undo {
+
+struct RecoveryOptions {
+  bool is_dry_run = true;  // A dry run reports the same outcomes, but writes nothing.
+  TtlChoice ttl = TtlChoice::kKeep;
+  std::uint64_t seed = 0;  // It must differ between runs.
+  // Receives each key once, in no particular order.
+  std::function<void(const KeyChange&, const KeyResult&)> report;
+  std::function<void(std::uint64_t bytes)> on_staged = [](std::uint64_t /*bytes*/) {};
+};
+
+class KeyRecovery {
+ public:
+  KeyRecovery(LiveServer& server, RecoveryOptions options)
+      : server_(server), options_(std::move(options)), random_(options_.seed) {}
+
+  // Recovers the key now or later. Its contents need to be readable only during the call.
+  Status Add(KeyChange change);
+  // Recovers the keys that are still waiting. Call it after the last Add.
+  Status Flush();
+
+ private:
+  struct Job {
+    enum class State : std::uint8_t { kBatched, kAlone, kDone };
+
+    KeyChange change;
+    State state = State::kBatched;
+    std::optional<KeyResult> sent = {};  // the result of the latest write, whose reply may be lost
+    Request replace = {};                // completes the staged value, if there is one
+  };
+
+  Status TryBatch();
+  // Handles the answer to BEACH.DIGEST, and returns the key's write, which may be empty.
+  Result<Request> PlanBatchedWrite(Job& job, const Answer& digest);
+  Status RecoverAlone(Job& job);
+  // Returns kConflict if the key has changed during the attempt.
+  Status TryAlone(Job& job);
+  // Finishes the job unless the decision needs a write. Returns whether it has done so.
+  bool FinishWithoutWrite(Job& job, const Decision& decision) const;
+  void Finish(Job& job, const KeyResult& result) const;
+
+  LiveServer& server_;
+  const RecoveryOptions options_;
+  Random random_;
+  std::vector<Job> batch_;  // All its keys are in one database.
+  std::size_t batch_bytes_ = 0;
+};
+
+}  // namespace beachdb::undo

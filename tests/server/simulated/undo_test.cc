@@ -1,0 +1,199 @@
+// Tests the recovery of keys together with TTLs and the other features of the server. The model
+// with faults is in tests/cluster/sharded.
+#include <functional>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "tests/server/simulated/collection_checks.h"
+#include "tests/support/past_keys.h"
+#include "undo/archive_guard.h"
+
+namespace beachdb::server_test::undo_test {
+namespace {
+
+using undo::TtlChoice;
+
+// Runs commands that harm some keys, and remembers the states of those keys.
+class Accident {
+ public:
+  Accident(SimServer& sim, const std::vector<std::string>& keys, const std::string& commands)
+      : sim_(sim) {
+    Client client = sim.Native();
+    for (const std::string& key : keys)
+      changes_.push_back({0, key, CopyOfKey(client, key), {}, sim.log.NowMs()});
+    sim.Ask(commands);
+    for (undo::KeyChange& change : changes_) change.after = CopyOfKey(client, change.key);
+  }
+
+  // Returns the outcomes, in the order of the keys' names.
+  std::string Undo(TtlChoice ttl = TtlChoice::kKeep) {
+    const auto hook = [this](Client& client, std::span<const Client::Words> requests) {
+      ++round_trips;
+      if (before_write && (requests.back()[0] == "EXEC" || requests.back()[0] == "BEACH.REPLACE"))
+        before_write(client);
+      return client.Pipeline(requests);
+    };
+    undo::LiveServer server(
+        [&](int /*database*/) { return HookedConnection::Make(sim_.Native(login), hook); },
+        sim_.world.clock());
+    std::map<std::string, std::string> outcomes;
+    const auto report = [&](const undo::KeyChange& change, const undo::KeyResult& result) {
+      constexpr const char* kNames[] = {"restored", "removed",  "done",
+                                        "expired",  "conflict", "failed"};
+      outcomes[change.key] = kNames[static_cast<int>(result.outcome)];
+    };
+    undo::KeyRecovery recovery(server, {is_dry_run, ttl, sim_.world.Seed(), report});
+    for (const undo::KeyChange& change : changes_) EXPECT_TRUE(recovery.Add(change).ok());
+    EXPECT_TRUE(recovery.Flush().ok());
+    std::string text;
+    for (const auto& [key, outcome] : outcomes) text += (text.empty() ? "" : " ") + outcome;
+    return text;
+  }
+
+  bool is_dry_run = false;
+  ClientOptions login;
+  std::function<void(Client&)> before_write;
+  int round_trips = 0;
+
+ private:
+  SimServer& sim_;
+  std::vector<undo::KeyChange> changes_;
+};
+
+SIM_TEST(UndoTest, EachChoiceOfTtlsCanBeRepeatedLater) {
+  const struct {
+    TtlChoice ttl;
+    const char* first;
+    const char* ttls;
+    const char* second;
+  } cases[] = {
+      {TtlChoice::kKeep, "restored expired removed restored", "97, -2, -2, [-2 -2 97]",
+       "done expired expired done"},
+      {TtlChoice::kRemaining, "restored restored restored restored", "100, 2, 1, [-2 1 100]",
+       "done done expired done"},
+      {TtlChoice::kNone, "restored restored restored restored", "-1, -1, -1, [-2 -1 -1]",
+       "done done done done"},
+  };
+  for (const auto& expected : cases) {
+    Ask("FLUSHALL\nHSETEX h PX 1 FIELDS 1 x 1\nHSET h y 1");
+    Pass(1);
+    Ask("SETEX a 100 1\nSETEX b 2 1\nSETEX c 1 1\nHEXPIRE h 1 FIELDS 1 y\n"
+        "HSETEX h EX 100 FIELDS 1 z 1");
+    Accident accident(*this, {"a", "b", "c", "h"}, "EXPIRE a 1\nDEL b\nSET c oops\nHSET h z oops");
+    Pass(3000);
+    EXPECT_EQ(accident.Undo(expected.ttl), expected.first);
+    EXPECT_EQ(Ask("TTL a\nTTL b\nTTL c\nHTTL h FIELDS 3 x y z"), expected.ttls);
+    Pass(1500);
+    EXPECT_EQ(accident.Undo(expected.ttl), expected.second);
+  }
+}
+
+SIM_TEST(UndoTest, OnlyTheContentsAndTtlsDecideAboutAConflict) {
+  Accident accident(*this, {"a", "b", "c", "d", "e", "f"},
+                    "SADD a 1 2 3\nSET b x\nXGROUP CREATE c g 0 MKSTREAM\n"
+                    "XGROUP CREATECONSUMER c g w\nRPUSH d 1 2\nSET e 1\nSADD f 1");
+  Pass(10);
+  Ask("CONFIG SET inline-elements 1\nDEL a\nSADD a 3 2 1\nSET b x\n"
+      "XREADGROUP GROUP g w STREAMS c >\nRPOPLPUSH d d\nEXPIRE e 99\nSET f 1");
+  ASSERT_EQ(Ask("OBJECT ENCODING a"), "\"hashtable\"");
+  for (const bool is_dry_run : {true, false}) {
+    accident.is_dry_run = is_dry_run;
+    EXPECT_EQ(accident.Undo(), "removed removed removed conflict conflict conflict");
+    EXPECT_EQ(Ask("DBSIZE"), is_dry_run ? "6" : "3");
+  }
+  EXPECT_EQ(accident.round_trips, 3);
+}
+
+SIM_TEST(UndoTest, FieldsThatExpireDuringEveryAttemptAreNoConflict) {
+  for (const int fields : {30, 4200}) {
+    Ask("DEL h\nHSET h" + Numbers(2 * fields));
+    for (int i = 1; i < 20; ++i) Ask(fmt::format("HPEXPIRE h {} FIELDS 1 {}", 10 * i, 2 * i));
+    Accident accident(*this, {"h"}, "HSET h 0 oops");
+    accident.before_write = [this](Client& /*client*/) { Pass(10); };
+    EXPECT_EQ(accident.Undo(), "restored");
+    Pass(200);
+    EXPECT_EQ(Ask("HGET h 0\nHLEN h"), fmt::format("\"1\", {}", fields - 19));
+    ExpectSoundCollections(db());
+  }
+}
+
+SIM_TEST(UndoTest, ALargeValueAppearsAtOnceAndLikeAnOrdinaryWrite) {
+  Ask("RPUSH jobs" + Numbers(3000));
+  Accident accident(*this, {"jobs"}, "DEL jobs\nCONFIG SET notify-keyspace-events KAn");
+  RespClient worker = Connect(), subscriber = Connect(), cache = Connect();
+  worker.Send("BLPOP jobs 0");
+  subscriber.Ask("PSUBSCRIBE *");
+  cache.Ask("HELLO 3\nCLIENT TRACKING ON BCAST");
+  accident.before_write = [&](Client& /*client*/) {
+    Pass();
+    EXPECT_EQ(CountRecords(db(), types::kStagePrefix), 1);
+    EXPECT_EQ(Ask("DBSIZE\nKEYS *\nRANDOMKEY"), "0, [], nil");
+    EXPECT_FALSE(worker.HasReply() || subscriber.HasReply() || cache.HasReply());
+    ExpectSoundCollections(db());
+  };
+  EXPECT_EQ(accident.Undo(), "restored");
+  EXPECT_EQ(worker.Read(), R"(["jobs" "0"])");
+  EXPECT_THAT(subscriber.Read(3), testing::MatchesRegex(".*new.*restore.*lpop.*"));
+  EXPECT_EQ(cache.Read(), R"(>["invalidate" ["jobs"]])");
+  EXPECT_EQ(Ask("LLEN jobs\nTTL jobs"), "2999, -1");
+  EXPECT_EQ(CountRecords(db(), types::kStagePrefix), 0);
+}
+
+SIM_TEST(UndoTest, ANewConnectionCannotWriteWithoutItsWatch) {
+  Ask("RPUSH l" + Numbers(3000));
+  Accident accident(*this, {"l"}, "DEL l");
+  accident.before_write = [this](Client& client) {
+    client = Native();
+    Ask("SET l newer");
+  };
+  EXPECT_EQ(accident.Undo(), "conflict");
+  EXPECT_EQ(Ask("GET l"), "\"newer\"");
+  // The abandoned stage goes with its TTL.
+  EXPECT_GT(CountRecords(db(), types::kBodyPrefix), 0);
+  Pass(610'000);
+  EXPECT_EQ(CountRecords(db(), types::kBodyPrefix), 0);
+}
+
+SIM_TEST(UndoTest, AStageThatAFlushHasRemovedIsBuiltAgain) {
+  Ask("SADD s" + Numbers(3000));
+  Accident accident(*this, {"s"}, "DEL s");
+  int attempts = 0;
+  accident.before_write = [&](Client& /*client*/) { Ask(++attempts == 1 ? "FLUSHALL" : "PING"); };
+  EXPECT_EQ(accident.Undo(), "restored");
+  EXPECT_EQ(ExpectSoundCollections(db()).elements, 3000u);
+}
+
+SIM_TEST(UndoTest, ARefusedKeyDoesNotStopTheOthers) {
+  Ask("MSET price:a 1 secret 1 shop:a 1\nRPUSH shop:l" + Numbers(5000) + "\nCOPY shop:l price:l");
+  Accident accident(*this, {"price:a", "price:l", "secret", "shop:a", "shop:l"},
+                    "DEL price:a price:l secret shop:a\nLPOP shop:l");
+  access.users = {{"shop", *service::HashPassword("till", 2), {"price:"}, {"shop:"}}};
+  server->ReplaceAccess(access);
+  accident.login = {.user = "shop", .password = "till"};
+  EXPECT_EQ(accident.Undo(), "failed failed failed restored restored");
+  EXPECT_EQ(CountRecords(db(), "price:") + CountRecords(db(), types::kStagePrefix), 0);
+}
+
+SIM_TEST(UndoTest, TheGuardWaitsOnlyForTheWritesUpToItsTime) {
+  struct LateArchive : ArchiveView {
+    ArchiveStatus status() const override {
+      ArchiveStatus late;
+      late.oldest_unarchived_ms = 5000;
+      return late;
+    }
+    bool RequestCompleteBase() override { return false; }
+  } archive;
+  shard().archive = &archive;
+  undo::LiveServer live([this](int /*database*/) { return HookedConnection::Make(Native()); },
+                        world.clock());
+  EXPECT_TRUE(undo::AwaitArchived(live, 4999).ok());
+  const auto behind = undo::AwaitArchived(live, 5000);
+  shard().archive = nullptr;
+  ASSERT_FALSE(behind.ok());
+  EXPECT_THAT(behind.error().message(), HasSubstr("has not archived"));
+}
+
+}  // namespace
+}  // namespace beachdb::server_test::undo_test
