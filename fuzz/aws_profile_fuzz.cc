@@ -23,7 +23,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   // These values become parts of a request's headers.
   const std::string sent = credentials.access_key_id + credentials.session_token + settings->region;
   CHECK(sent.find_first_of(" \r\n") == std::string::npos);
-  if (const auto url = objects::MakeBucketUrl("tidepool", *settings); url.ok()) {
+  if (const auto url = objects::MakeBucketUrl({"tidepool"}, *settings); url.ok()) {
     CHECK(url->text.starts_with("https://") || url->text.starts_with("http://"));
     CHECK(url->text.find_first_of("@?# \r\n") == std::string::npos);
   }

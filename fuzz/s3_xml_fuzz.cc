@@ -1,10 +1,12 @@
-// Fuzzes the parsers for the XML replies of S3, and the message that an error reply becomes.
+// Fuzzes the parsers for the replies of S3 and of the services for roles, and their messages.
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "base/check.h"
+#include "objects/ascii.h"
+#include "objects/aws/role_keys.h"
 #include "objects/s3/s3_failure.h"
 #include "objects/s3/s3_xml.h"
 
@@ -16,9 +18,17 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   const AwsCredentials credentials{.access_key_id = "KEYID", .secret_access_key = "SECRETKEY"};
   const S3Failure failure =
-      ExplainReply({.status = 400, .body = std::string(xml)}, "us-east-1", credentials);
+      ExplainReply({.method = "PUT"}, {.status = 400, .body = std::string(xml)},
+                   {.region = "us-east-1"}, credentials);
   const std::string& message = failure.error.message();
   CHECK(message.find("SECRETKEY") == std::string::npos);
   CHECK(message.find('\n') == std::string::npos);
+  for (const auto kind : {RoleSource::Kind::kContainer, RoleSource::Kind::kWebIdentity}) {
+    const auto keys = ParseRoleReply(kind, {.status = 200, .body = std::string(xml)}, "TOKEN");
+    CHECK(!keys.ok() ||
+          IsVisibleAscii(keys->credentials.access_key_id + keys->credentials.session_token));
+    const auto refused = ParseRoleReply(kind, {.status = 403, .body = std::string(xml)}, "TOKEN");
+    CHECK(refused.error().message().find("TOKEN") == std::string::npos);
+  }
   return 0;
 }

@@ -21,6 +21,11 @@ inline bool IsWordOf(std::string_view text, std::string_view others) {
   });
 }
 
+// Returns whether `text` has only ASCII characters other than spaces and control characters.
+inline bool IsVisibleAscii(std::string_view text) {
+  return std::all_of(text.begin(), text.end(), [](char c) { return c > ' ' && c <= '~'; });
+}
+
 inline std::string AsciiLower(std::string_view text) {
   std::string lower(text);
   for (char& c : lower) {

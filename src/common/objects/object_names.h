@@ -20,8 +20,8 @@ inline constexpr std::size_t kObjectBytesMax = std::size_t{2} << 30;
 inline constexpr std::string_view kTemporaryFolder = ".unfinished";
 
 // Returns kInvalidArgument unless `name` is printable UTF-8 within the limits above, in which no
-// part between slashes is empty, "." or "..". It also refuses "+", which some versions of libcurl
-// cannot sign. A listing omits the objects whose names break these rules.
+// part between slashes is empty, "." or "..". It also refuses "+", which marks the number folders
+// of a directory. A listing omits the objects whose names break these rules.
 Status CheckObjectName(std::string_view name);
 // Returns kInvalidArgument unless `folder` is empty, or is a valid name followed by "/".
 Status CheckFolderName(std::string_view folder);

@@ -216,7 +216,8 @@ Result<std::string> BackUpDatabase(Call& call) {
 }
 
 Result<std::string> BackUpShards(Call& call) {
-  if (!call.args[1].starts_with("s3:") && !AbsolutePathArgument(call).ok()) {
+  if (!call.args[1].starts_with("s3:") && !call.args[1].starts_with("gs:") &&
+      !AbsolutePathArgument(call).ok()) {
     return InvalidArgument(
         "expected s3://bucket/prefix, or the absolute path of a directory that all nodes share");
   }

@@ -20,6 +20,7 @@
 
 #include "base/check.h"
 #include "base/random.h"
+#include "objects/deferred_store.h"
 #include "objects/open_store.h"
 #include "objects/outcome_test_util.h"
 #include "objects/s3/s3_store.h"
@@ -44,6 +45,13 @@ class ContractTest : public testing::TestWithParam<std::string> {
     if (GetParam() == "Simulated") return std::make_unique<SimStore>(bucket_, system);
     if (GetParam() == "Directory") return *OpenStore(ScratchDirectory(place_) + "/a/", system);
     if (GetParam() == "S3") return *OpenS3Store("s3://tidepool/a b/c", mock_.Variables(), system);
+    if (GetParam() == "Google") {
+      mock_.ImitateGoogle();
+      // This kind also tests the deferred store.
+      const std::string url = "gs://tidepool/a b/c";
+      return MakeDeferredStore(
+          url, [this, url] { return OpenS3Store(url, mock_.Variables(), SystemEnvironment()); });
+    }
     return *OpenStore(fmt::format("{}/{}", ExternalBucket(), place_), system);
   }
 
@@ -274,7 +282,8 @@ TEST_P(ContractTest, CancelEndsAllLaterCallsOfOneClient) {
 TEST_P(ContractTest, AnUnusableAddressIsAnErrorAndNeverAnEmptyStore) {
   std::vector<std::unique_ptr<ObjectStore>> clients;
   SimBucket denying;
-  const MockS3 mock;
+  MockS3 mock;
+  if (GetParam() == "Google") mock.ImitateGoogle();
   if (GetParam() == "Simulated") {
     denying.SetOutage(StoreOutage::kDenies);
     clients.push_back(std::make_unique<SimStore>(denying, SystemEnvironment()));
@@ -303,7 +312,8 @@ Names ExternalKinds() {
 std::string StoreKindName(const testing::TestParamInfo<std::string>& kind) { return kind.param; }
 
 INSTANTIATE_TEST_SUITE_P(Stores, ContractTest,
-                         testing::ValuesIn(Names{"Simulated", "Directory", "S3"}), StoreKindName);
+                         testing::ValuesIn(Names{"Simulated", "Directory", "S3", "Google"}),
+                         StoreKindName);
 INSTANTIATE_TEST_SUITE_P(External, ContractTest, testing::ValuesIn(ExternalKinds()), StoreKindName);
 
 }  // namespace

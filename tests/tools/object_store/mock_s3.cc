@@ -89,9 +89,17 @@ std::pair<std::string, std::string> CanonicalTarget(const MockRequest& request) 
   return {PercentEncode(PercentDecode(Halves(request.target, "?").first), "-._~/"), query};
 }
 
+bool HasHeaders(const MockRequest& request, const std::string& prefix) {
+  const auto first = request.headers.lower_bound(prefix);
+  return first != request.headers.end() && first->first.starts_with(prefix);
+}
+
 // Returns the header Authorization that the request must have. The headers that change a request's
 // meaning must all be signed.
-std::string ExpectedAuthorization(const MockRequest& request, const AwsCredentials& credentials) {
+std::string ExpectedAuthorization(const MockRequest& request, const AwsCredentials& credentials,
+                                  const std::string& prefix) {
+  const bool google = prefix == "x-goog-";
+  const std::string version = google ? "GOOG4" : "AWS4";
   std::string names;
   std::string lines;
   for (const auto& [name, value] : request.headers) {
@@ -103,17 +111,19 @@ std::string ExpectedAuthorization(const MockRequest& request, const AwsCredentia
     lines += fmt::format("{}:{}\n", name, value);
   }
   const auto [path, query] = CanonicalTarget(request);
-  const std::string canonical = fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, query,
-                                            lines, names, request.Header("x-amz-content-sha256"));
-  const std::string time = request.Header("x-amz-date");
+  const std::string canonical =
+      fmt::format("{}\n{}\n{}\n{}\n{}\n{}", request.method, path, query, lines, names,
+                  request.Header(prefix + "content-sha256"));
+  const std::string time = request.Header(prefix + "date");
   const std::string scope =
-      fmt::format("{}/{}/s3/aws4_request", time.substr(0, 8), MockS3::kRegion);
-  std::string key = "AWS4" + credentials.secret_access_key;
+      google ? time.substr(0, 8) + "/auto/storage/goog4_request"
+             : fmt::format("{}/{}/s3/aws4_request", time.substr(0, 8), MockS3::kRegion);
+  std::string key = version + credentials.secret_access_key;
   for (const std::string& part : Split(scope, "/")) key = Mac(key, part);
-  const std::string text = fmt::format("AWS4-HMAC-SHA256\n{}\n{}\n{}", time, scope,
-                                       HexEncode(Digest(EVP_sha256(), canonical)));
-  return fmt::format("AWS4-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
-                     credentials.access_key_id, scope, names, HexEncode(Mac(key, text)));
+  const std::string text = version + fmt::format("-HMAC-SHA256\n{}\n{}\n{}", time, scope,
+                                                 HexEncode(Digest(EVP_sha256(), canonical)));
+  return version + fmt::format("-HMAC-SHA256 Credential={}/{}, SignedHeaders={}, Signature={}",
+                               credentials.access_key_id, scope, names, HexEncode(Mac(key, text)));
 }
 
 MockRequest ParseHead(std::string_view head) {
@@ -265,6 +275,16 @@ void MockS3::SetCredentials(const AwsCredentials& credentials) {
   credentials_ = credentials;
 }
 
+void MockS3::ImitateGoogle() {
+  const std::lock_guard<std::mutex> lock(mu_);
+  is_google_ = true;
+}
+
+void MockS3::ServeInstead(std::function<std::string(const MockRequest&)> service) {
+  const std::lock_guard<std::mutex> lock(mu_);
+  service_ = std::move(service);
+}
+
 void MockS3::Queue(const std::vector<MockFault>& faults) {
   const std::lock_guard<std::mutex> lock(mu_);
   faults_.insert(faults_.end(), faults.begin(), faults.end());
@@ -292,7 +312,7 @@ MockFault MockS3::Answer(MockRequest request) {
   const std::lock_guard<std::mutex> lock(mu_);
   requests_.push_back({request.method, request.target, request.headers});
   arrived_.notify_all();
-  if (const std::optional<std::string> refusal = Refusal(request)) return {*refusal};
+  if (const auto refusal = service_ ? std::nullopt : Refusal(request)) return {*refusal};
   if (faults_.empty()) return {Perform(request)};
   MockFault fault = std::move(faults_.front());
   faults_.pop_front();
@@ -304,23 +324,24 @@ MockFault MockS3::Answer(MockRequest request) {
 
 std::optional<std::string> MockS3::Refusal(const MockRequest& request) const {
   const auto [path, query] = CanonicalTarget(request);
-  const bool has_empty_value = query.ends_with('=') || query.find("=&") != std::string::npos;
-  if (request.target != (query.empty() ? path : fmt::format("{}?{}", path, query)) ||
-      has_empty_value || query.find("%2B") != std::string::npos) {
-    return ErrorBytes(400, "InvalidURI", "Some version of libcurl signs this URL wrongly.");
+  if (request.target != (query.empty() ? path : fmt::format("{}?{}", path, query))) {
+    return ErrorBytes(400, "InvalidURI", "The URL is not in its canonical form.");
   }
+  const bool has_goog = is_google_ && HasHeaders(request, "x-goog-");
+  if (has_goog && HasHeaders(request, "x-amz-")) return ErrorBytes(400, "ExcessHeaderValues");
+  const std::string prefix = has_goog ? "x-goog-" : "x-amz-";
   const std::string authorization = request.Header("authorization");
-  if (authorization.find(kRegion) == std::string::npos) {
+  if (!is_google_ && authorization.find(kRegion) == std::string::npos) {
     return HttpBytes(400, fmt::format("<Error><Code>AuthorizationHeaderMalformed</Code>"
                                       "<Region>{}</Region></Error>",
                                       kRegion));
   }
   const std::string token = request.Header("x-amz-security-token");
   if (token != credentials_.session_token) return ErrorBytes(400, "InvalidToken", token);
-  if (authorization != ExpectedAuthorization(request, credentials_)) {
+  if (authorization != ExpectedAuthorization(request, credentials_, prefix)) {
     return ErrorBytes(403, "SignatureDoesNotMatch", authorization);
   }
-  const std::string hash = request.Header("x-amz-content-sha256");
+  const std::string hash = request.Header(prefix + "content-sha256");
   if (hash != "UNSIGNED-PAYLOAD" && hash != HexEncode(Digest(EVP_sha256(), request.body))) {
     return ErrorBytes(400, "XAmzContentSHA256Mismatch");
   }
@@ -328,6 +349,7 @@ std::optional<std::string> MockS3::Refusal(const MockRequest& request) const {
 }
 
 std::string MockS3::Perform(const MockRequest& request) {
+  if (service_) return service_(request);
   const std::string path = PercentDecode(Halves(request.target, "?").first).substr(1);
   const bool is_virtual = request.Header("host").starts_with("tidepool.");
   if (!is_virtual && !path.starts_with("tidepool/")) return ErrorBytes(404, "NoSuchBucket");
@@ -336,7 +358,7 @@ std::string MockS3::Perform(const MockRequest& request) {
   if (request.method == "GET") {
     return key.empty() ? ListObjects(QueryOf(request)) : GetObject(key, request);
   }
-  objects_.erase(key);
+  if (objects_.erase(key) == 0 && is_google_) return ErrorBytes(404, "NoSuchKey");
   return "HTTP/1.1 204 No Content\r\n\r\n";
 }
 
@@ -344,7 +366,9 @@ std::string MockS3::PutObject(const std::string& key, const MockRequest& request
   if (request.Header("content-md5") != Base64Encode(Digest(EVP_md5(), request.body))) {
     return ErrorBytes(400, "BadDigest");
   }
-  if (request.Header("if-none-match") == "*" && objects_.contains(key)) {
+  const bool must_be_new = is_google_ ? request.Header("x-goog-if-generation-match") == "0"
+                                      : request.Header("if-none-match") == "*";
+  if (must_be_new && objects_.contains(key)) {
     return ErrorBytes(412, "PreconditionFailed");
   }
   objects_[key] = request.body;

@@ -1,5 +1,5 @@
 // A small S3 server on loopback, with the one bucket "tidepool". It verifies every signature with
-// its own code. It also refuses a correct request that some version of libcurl would sign wrongly.
+// its own code. It can also imitate Google Cloud Storage, or stand in for another HTTP service.
 // A test can queue faults, which replace the replies to the next requests.
 //
 // The class is thread-safe.
@@ -10,6 +10,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -66,6 +67,12 @@ class MockS3 {
   // Returns the variables that lead a store to this server, with its present credentials.
   AwsVariables Variables() const;
   void SetCredentials(const AwsCredentials& credentials);
+  // Applies the rules of Google's XML API from now on. It accepts both kinds of signature, refuses
+  // a mix of x-amz and x-goog headers, ignores If-None-Match in an upload, and answers the deletion
+  // of a missing object with 404.
+  void ImitateGoogle();
+  // Lets `service` return the bytes of each reply, in place of S3 and its check of the signature.
+  void ServeInstead(std::function<std::string(const MockRequest&)> service);
 
   void Queue(const std::vector<MockFault>& faults);
   void Put(const std::string& key, const std::string& bytes);
@@ -93,10 +100,12 @@ class MockS3 {
   std::atomic<bool> stopping_ = false;
   std::atomic<std::size_t> connections_ = 0;
 
-  mutable std::mutex mu_;  // guards the four members after `arrived_`
+  mutable std::mutex mu_;  // guards the six members after `arrived_`
   mutable std::condition_variable arrived_;
   AwsCredentials credentials_{"MOCKKEYID", "mock/secret+key", ""};
   std::map<std::string, std::string> objects_;
+  bool is_google_ = false;
+  std::function<std::string(const MockRequest&)> service_;
   std::deque<MockFault> faults_;
   std::vector<MockRequest> requests_;
 

@@ -5,13 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <atomic>
 #include <cstdint>
 #include <cstdlib>
-#include <filesystem>
-#include <fstream>
-#include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -26,8 +21,7 @@
 #include "objects/number_folders.h"
 #include "objects/outcome_test_util.h"
 #include "objects/s3/s3_requests.h"
-#include "tests/support/scratch.h"
-#include "tests/tools/object_store/mock_s3.h"
+#include "tests/tools/object_store/s3_fixture.h"
 
 namespace beachdb::objects {
 namespace {
@@ -38,29 +32,6 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::SizeIs;
 using FaultAct = MockFault::Act;
-
-// The real environment, with a clock whose sleeps take no time.
-class QuickEnvironment final : public Environment, private Clock {
- public:
-  FileSystem& file_system() override { return PosixFileSystem(); }
-  Clock& clock() override { return *this; }
-  Result<std::unique_ptr<Executor>> MakeExecutor(int threads) override {
-    return MakeThreadExecutor(threads);
-  }
-  std::uint64_t Seed() override { return 1; }
-
-  std::atomic<std::uint64_t> now_nanos = 0;
-  std::uint64_t nanos_per_look = 0;
-  std::function<void()> on_sleep;
-
- private:
-  std::uint64_t MonotonicNanos() override { return now_nanos += nanos_per_look; }
-  std::uint64_t WallMicros() override { return now_nanos / 1000; }
-  void SleepNanos(std::uint64_t nanos) override {
-    now_nanos += nanos;
-    if (on_sleep) on_sleep();
-  }
-};
 
 // Returns a page of a listing. It is the last one unless it has a token.
 std::string PageBytes(const std::vector<std::string>& keys, const std::string& token = "") {
@@ -73,38 +44,6 @@ std::string PageBytes(const std::vector<std::string>& keys, const std::string& t
   }
   return HttpBytes(200, xml + "</ListBucketResult>");
 }
-
-class S3StoreTest : public testing::Test {
- protected:
-  void SetUp() override {
-    std::filesystem::create_directories(folder);
-    mock.Put("p/a", "0123456789");
-    Open(mock.Variables());
-  }
-  void TearDown() override { std::filesystem::remove_all(folder); }
-
-  void Open(const AwsVariables& variables, const HttpTimeouts& timeouts = {}) {
-    auto opened = OpenS3Store("s3://tidepool/p", variables, environment, timeouts);
-    ASSERT_EQ(Outcome(opened), "ok");
-    store = std::move(*opened);
-  }
-  std::string WriteFile(const std::string& name, const std::string& text) const {
-    std::string path = fmt::format("{}/{}", folder, name);
-    std::ofstream(path) << text;
-    return path;
-  }
-  // Reads the object "a", and returns its bytes, "(missing)" or the error.
-  std::string ReadA(std::size_t bytes_max = ObjectStore::kWholeObject) const {
-    const Result<std::optional<std::string>> bytes = store->Read("a", bytes_max);
-    return bytes.ok() ? bytes->value_or("(missing)") : Outcome(bytes);
-  }
-
-  const std::string folder =
-      ScratchDirectory(fmt::format("beachdb-s3-{:x}", SystemEnvironment().Seed()));
-  MockS3 mock;
-  QuickEnvironment environment;
-  std::unique_ptr<ObjectStore> store;
-};
 
 // ---- requests -----------------------------------------------------------------------------------
 
@@ -168,6 +107,41 @@ TEST_F(S3StoreTest, ACertificateMustComeFromATrustedAuthorityAndNameTheHost) {
   Open(variables);
   EXPECT_THAT(ReadA(), HasSubstr("check the endpoint"));
   EXPECT_THAT(secure.Requests(), SizeIs(2));
+}
+
+TEST_F(S3StoreTest, OnlyUploadsAskForServerSideEncryption) {
+  const struct {
+    const char* method;
+    const char* key;
+    const char* want;
+  } kCases[] = {{"", "", ""},
+                {"AES256", "", "AES256"},
+                {"aws:kms", "", "aws:kms"},
+                {"", "arn:aws:kms:eu-north-1:1:key/a", "aws:kms"},
+                {"aws:kms:dsse", "alias/a", "aws:kms:dsse"}};
+  AwsVariables variables = mock.Variables();
+  for (const auto& c : kCases) {
+    variables["BEACHDB_S3_SSE"] = c.method;
+    variables["BEACHDB_S3_KMS_KEY"] = c.key;
+    Open(variables);
+    EXPECT_EQ(Outcome(store->Create("b", "x")), "ok");
+    EXPECT_EQ(mock.Requests().back().Header("x-amz-server-side-encryption"), c.want);
+    EXPECT_EQ(mock.Requests().back().Header("x-amz-server-side-encryption-aws-kms-key-id"), c.key);
+    EXPECT_EQ(ReadA(), "0123456789");
+    EXPECT_EQ(mock.Requests().back().Header("x-amz-server-side-encryption"), "");
+  }
+  for (const char* method : {"AES256", "yes"}) {
+    variables["BEACHDB_S3_SSE"] = method;
+    EXPECT_THAT(Outcome(OpenS3Store("s3://tidepool", variables, environment)),
+                HasSubstr("use aws:kms"));
+    EXPECT_THAT(Outcome(OpenS3Store("gs://tidepool", variables, environment)),
+                HasSubstr("unset BEACHDB_S3_SSE"));
+  }
+  variables.erase("BEACHDB_S3_SSE");
+  mock.ImitateGoogle();
+  store = *OpenS3Store("gs://tidepool", variables, environment);
+  EXPECT_EQ(Outcome(store->Create("b", "x")), "ok");
+  EXPECT_EQ(mock.Requests().back().Header("x-goog-encryption-kms-key-name"), "alias/a");
 }
 
 // ---- retries ------------------------------------------------------------------------------------
@@ -331,6 +305,28 @@ TEST_F(S3StoreTest, ALastingErrorIsNotRetriedAndNamesItsRemedy) {
   EXPECT_THAT(ReadA(), HasSubstr("not in the region us-east-1: set AWS_REGION=eu-north-1"));
 }
 
+TEST_F(S3StoreTest, ARefusedUploadNamesTheRemedyThatFitsItsEncryption) {
+  const struct {
+    const char* method;
+    std::string reply;
+    const char* want;
+  } kCases[] = {
+      {"", ErrorBytes(403, "AccessDenied"), "set BEACHDB_S3_SSE"},
+      {"AES256", ErrorBytes(403, "AccessDenied"), "must match the bucket's policy"},
+      {"", ErrorBytes(403, "AccessDenied", "No kms:GenerateDataKey."), "and kms:Decrypt"},
+      {"aws:kms", ErrorBytes(400, "KMS.DisabledException"), "must be enabled"},
+      {"AES256", ErrorBytes(501, "NotImplemented", "No encryption."), "unset BEACHDB_S3_SSE"},
+      {"AES256", ErrorBytes(501, "NotImplemented"), "Backblaze B2"},
+  };
+  AwsVariables variables = mock.Variables();
+  for (const auto& c : kCases) {
+    variables["BEACHDB_S3_SSE"] = c.method;
+    Open(variables);
+    mock.Queue({{c.reply}});
+    EXPECT_THAT(Outcome(store->Create("b", "x")), HasSubstr(c.want));
+  }
+}
+
 TEST_F(S3StoreTest, AMessageHidesTheCredentialsThatAStoreRepeats) {
   mock.SetCredentials({"HUSHID", "HUSHSECRET", std::string(900, 'T')});
   Open(mock.Variables());
@@ -341,35 +337,6 @@ TEST_F(S3StoreTest, AMessageHidesTheCredentialsThatAStoreRepeats) {
   EXPECT_THAT(ReadA(), AllOf(HasSubstr("InvalidToken"), Not(HasSubstr("TTT"))));
 }
 
-TEST_F(S3StoreTest, NewCredentialsInTheFileAreUsedWithoutARestart) {
-  const auto write_keys = [&](const char* id) {
-    return WriteFile("credentials",
-                     fmt::format("[default]\naws_access_key_id={}\naws_secret_access_key=zz", id));
-  };
-  AwsVariables variables = mock.Variables();
-  variables.erase("AWS_ACCESS_KEY_ID");
-  variables.erase("AWS_SECRET_ACCESS_KEY");
-  variables["AWS_SHARED_CREDENTIALS_FILE"] = write_keys("FIRST");
-  Open(variables);
-
-  mock.SetCredentials({"SECOND", "zz", ""});
-  write_keys("SECOND");
-  EXPECT_EQ(ReadA(), "0123456789");
-  EXPECT_EQ(store->requests(), 2u) << "the refusal of the old key causes a reload";
-
-  mock.SetCredentials({"THIRD", "zz", ""});
-  write_keys("THIRD");
-  environment.now_nanos += S3Requests::kCredentialsNanosMax;
-  EXPECT_EQ(ReadA(), "0123456789");
-  EXPECT_EQ(store->requests(), 3u) << "the age of the old key causes a reload";
-
-  WriteFile("credentials", "[defau");
-  environment.now_nanos += S3Requests::kCredentialsNanosMax;
-  EXPECT_EQ(ReadA(), "0123456789") << "a half-written file does not stop a valid key";
-  mock.SetCredentials({"FOURTH", "zz", ""});
-  EXPECT_THAT(ReadA(), AllOf(HasSubstr("SignatureDoesNotMatch"), HasSubstr("credentials: line 1")));
-}
-
 // ---- unusual replies ----------------------------------------------------------------------------
 
 TEST_F(S3StoreTest, AnIgnoredRangeIsCutAndAWrongOneIsRetried) {
@@ -378,6 +345,18 @@ TEST_F(S3StoreTest, AnIgnoredRangeIsCutAndAWrongOneIsRetried) {
   for (const char* range : {"bytes 1-2/10", "bytes 0-1/10", "bytes 0-2/3", "none"}) {
     mock.Queue({{HttpBytes(206, "xx", fmt::format("Content-Range: {}\r\n", range))}});
     EXPECT_EQ(ReadA(3), "012") << range;
+  }
+}
+
+TEST_F(S3StoreTest, AReplyThatStartsAtAnotherOffsetIsNeverTakenForTheRange) {
+  const MockFault whole{HttpBytes(200, std::string(1'000'000, 'x') + "abcde")};
+  mock.Queue({whole, whole, whole});
+  EXPECT_EQ(*store->ReadRange("a", 1'000'001, 3), "bcd");
+  EXPECT_EQ(*store->ReadRange("a", 1'000'003, ObjectStore::kWholeObject), "de");
+  EXPECT_EQ(*store->ReadRange("a", 1'000'005, 3), "");
+  for (const int status : {200, 206}) {
+    mock.Queue({{HttpBytes(status, "012", "Content-Range: bytes 0-2/10\r\n")}});
+    EXPECT_EQ(*store->ReadRange("a", 4, 3), "456");
   }
 }
 
@@ -401,7 +380,7 @@ TEST_F(S3StoreTest, AListingPassesEmptyPagesAndOmitsForeignKeys) {
   const std::vector<MockRequest> requests = mock.Requests();
   ASSERT_THAT(requests, SizeIs(5));
   EXPECT_THAT(requests[3].target, HasSubstr("continuation-token=two"));
-  EXPECT_THAT(requests[4].target, AllOf(HasSubstr("start-after=p%2Fd"), Not(HasSubstr("token"))));
+  EXPECT_THAT(requests[4].target, HasSubstr("continuation-token=thr%2Bee"));
   EXPECT_THAT(*store->List("", "+", 9), SizeIs(1));
 }
 

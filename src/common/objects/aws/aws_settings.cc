@@ -1,10 +1,6 @@
 #include "objects/aws/aws_settings.h"
 
-#include <unistd.h>
-
-#include <algorithm>
 #include <cstddef>
-#include <initializer_list>
 #include <string_view>
 #include <utility>
 
@@ -19,20 +15,9 @@ namespace beachdb::objects {
 namespace {
 
 constexpr std::uint64_t kProfileFileBytesMax = 4u << 20;
-constexpr std::size_t kCredentialBytesMax = 16u << 10;
-constexpr std::size_t kRegionBytesMax = 64;  // libcurl's limit
+constexpr std::size_t kRegionBytesMax = 64;
 
 Error BadSetting(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }
-
-// Returns the first value that is not empty among the entries `names`, or an empty string.
-std::string FirstOf(const std::map<std::string, std::string>& values,
-                    std::initializer_list<const char*> names) {
-  for (const char* name : names) {
-    const auto found = values.find(name);
-    if (found != values.end() && !found->second.empty()) return found->second;
-  }
-  return {};
-}
 
 Error UnsupportedSource(std::string_view source) {
   return BadSetting(
@@ -40,28 +25,6 @@ Error UnsupportedSource(std::string_view source) {
                   "AWS_SECRET_ACCESS_KEY, or let another program keep keys in the file "
                   "AWS_SHARED_CREDENTIALS_FILE",
                   source));
-}
-
-// Returns the credentials in `values`, which are empty if it has no key. `names` are those of the
-// key's ID, the secret and the token.
-Result<AwsCredentials> CredentialsIn(const std::map<std::string, std::string>& values,
-                                     const char* const (&names)[3]) {
-  for (const char* name : names) {
-    const std::string value = FirstOf(values, {name});
-    if (value.size() > kCredentialBytesMax) {
-      return BadSetting(
-          fmt::format("{} is too long: the limit is {}", name, FormatBytes(kCredentialBytesMax)));
-    }
-    if (!std::all_of(value.begin(), value.end(), [](char c) { return c > ' ' && c <= '~'; })) {
-      return BadSetting(
-          fmt::format("{} has a space, a line end or a character outside ASCII: remove it", name));
-    }
-  }
-  AwsCredentials found{.access_key_id = FirstOf(values, {names[0]}),
-                       .secret_access_key = FirstOf(values, {names[1]}),
-                       .session_token = FirstOf(values, {names[2]})};
-  if (found.access_key_id.empty() == found.secret_access_key.empty()) return found;
-  return BadSetting(fmt::format("only one of {} and {} is set: set both", names[0], names[1]));
 }
 
 class SettingsLoader {
@@ -73,6 +36,9 @@ class SettingsLoader {
     AwsSettings settings;
     ASSIGN_OR_RETURN(settings.credentials, FindCredentials());
     ASSIGN_OR_RETURN(settings.region, FindRegion());
+    if (settings.credentials.access_key_id.empty()) {
+      ASSIGN_OR_RETURN(settings.role, FindRole(settings.region));
+    }
     ASSIGN_OR_RETURN(settings.endpoint, FindEndpoint());
     ASSIGN_OR_RETURN(settings.ca_bundle, FindCaBundle());
     ASSIGN_OR_RETURN(settings.addressing, FindAddressing());
@@ -128,10 +94,27 @@ class SettingsLoader {
     return OkStatus();
   }
 
+  // Reads keys that have a file each, as in a mounted Secret. A missing file counts as empty.
+  Result<AwsCredentials> ReadKeyFiles() const {
+    constexpr const char* kNames[] = {"AWS_ACCESS_KEY_ID_FILE", "AWS_SECRET_ACCESS_KEY_FILE",
+                                      "AWS_SESSION_TOKEN_FILE"};
+    AwsVariables contents;
+    for (const char* name : kNames) {
+      const std::string path = FirstOf(variables_, {name});
+      if (path.empty()) continue;
+      if (const Result<bool> exists = fs_.Exists(path); exists.ok() && !*exists) continue;
+      ASSIGN_OR_RETURN(contents[name], ReadSecretFile(fs_, path).WithContext(
+                                           fmt::format("{} must be readable: ", name)));
+    }
+    return CredentialsIn(contents, kNames).WithContext("the contents of the key files: ");
+  }
+
+  // Returns empty credentials if no variable and no file has a key.
   Result<AwsCredentials> FindCredentials() const {
-    ASSIGN_OR_RETURN(AwsCredentials found,
-                     CredentialsIn(variables_, {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY",
-                                                "AWS_SESSION_TOKEN"}));
+    ASSIGN_OR_RETURN(AwsCredentials found, ReadKeyFiles());
+    if (!found.access_key_id.empty()) return found;
+    ASSIGN_OR_RETURN(found, CredentialsIn(variables_, {"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY",
+                                                       "AWS_SESSION_TOKEN"}));
     if (!found.access_key_id.empty()) return found;
     // The keys of a profile with a role are meant to assume that role, not to be used directly.
     if (profile_.contains("role_arn")) return UnsupportedSource(InProfile("role_arn"));
@@ -143,26 +126,28 @@ class SettingsLoader {
                      .WithContext(context));
       if (!found.access_key_id.empty()) return found;
     }
-    return ExplainMissingCredentials();
+    return found;
   }
 
   std::string InProfile(const char* setting) const {
     return fmt::format("{} in the profile '{}'", setting, name_);
   }
 
-  Error ExplainMissingCredentials() const {
+  Result<RoleSource> FindRole(const std::string& region) const {
     for (const char* setting :
          {"credential_process", "sso_session", "sso_start_url", "login_session"}) {
       if (profile_.contains(setting)) return UnsupportedSource(InProfile(setting));
     }
-    for (const char* variable :
-         {"AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI",
-          "AWS_CONTAINER_CREDENTIALS_FULL_URI"}) {
-      if (!FirstOf(variables_, {variable}).empty()) return UnsupportedSource(variable);
+    ASSIGN_OR_RETURN(std::optional<RoleSource> role, FindRoleSource(variables_, region));
+    if (role) return *std::move(role);
+    if (const std::string path = FirstOf(variables_, {"AWS_ACCESS_KEY_ID_FILE"}); !path.empty()) {
+      return BadSetting(fmt::format(
+          "no credentials were found: put a key into {}, or correct AWS_ACCESS_KEY_ID_FILE", path));
     }
     return BadSetting(fmt::format(
-        "no credentials were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or add keys "
-        "to the profile '{}' in {} (the instance metadata service is never asked)",
+        "no credentials were found: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, add keys "
+        "to the profile '{}' in {}, or give the pod or task a role (the instance metadata service "
+        "is never asked)",
         name_, keys_.path));
   }
 
@@ -218,19 +203,6 @@ class SettingsLoader {
 };
 
 }  // namespace
-
-AwsVariables ProcessVariables() {
-  AwsVariables variables;
-  for (char** entry = environ; *entry != nullptr; ++entry) {
-    const std::string_view text = *entry;
-    const std::size_t equals = text.find('=');
-    if (equals == std::string_view::npos) continue;
-    if (text.starts_with("AWS_") || text.starts_with("HOME=")) {
-      variables.emplace(text.substr(0, equals), text.substr(equals + 1));
-    }
-  }
-  return variables;
-}
 
 Result<AwsSettings> LoadAwsSettings(const AwsVariables& variables, FileSystem& fs) {
   return SettingsLoader(variables, fs).Load();

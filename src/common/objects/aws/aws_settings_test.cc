@@ -79,6 +79,12 @@ TEST(AwsSettingsTest, TheCredentialsComeFromOneSourceAndAreNeverMixed) {
   EXPECT_EQ(LoadFromFiles(variables, keys, config)->credentials, (AwsCredentials{"V", "v", "vt"}));
 }
 
+TEST(AwsSettingsTest, KeysComeBeforeARole) {
+  const AwsVariables variables = {{"AWS_WEB_IDENTITY_TOKEN_FILE", "/t"}, {"AWS_ROLE_ARN", "r"}};
+  EXPECT_TRUE(LoadFromFiles(variables, "")->role.has_value());
+  EXPECT_FALSE(LoadFromFiles(variables, kDefaultKeys)->role.has_value());
+}
+
 TEST(AwsSettingsTest, EachSourceOverridesTheMoreGeneralOnes) {
   AwsVariables variables;
   std::string config = "[default]\nregion=file\nendpoint_url=profile\n";
@@ -148,8 +154,9 @@ TEST(AwsSettingsTest, AnErrorNamesItsCauseAndNoSecret) {
       {"", "", kDefaultKeys, "[default]\nrole_arn=x", "role_arn in the profile 'default' is not"},
       {"", "", "", "[default]\ncredential_process=echo SECRET", "credential_process in the"},
       {"", "", "", "[default]\nsso_session=x", "sso_session in the"},
-      {"AWS_WEB_IDENTITY_TOKEN_FILE", "/x", "", "", "AWS_WEB_IDENTITY_TOKEN_FILE is not supported"},
-      {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/x", "", "", "RELATIVE_URI is not supported"},
+      {"AWS_WEB_IDENTITY_TOKEN_FILE", "/x", "", "", "set AWS_ROLE_ARN"},
+      {"AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "x", "", "", "RELATIVE_URI must start with"},
+      {"AWS_ACCESS_KEY_ID_FILE", "/late", "", "", "put a key into /late"},
       {"AWS_REGION", "eu:west", kDefaultKeys, "", "'eu:west' is not a region"},
       {"AWS_CA_BUNDLE", "/missing", kDefaultKeys, "", "correct AWS_CA_BUNDLE"},
       {"", "", kDefaultKeys, "[default]\nservices=own", "needs the section [services own]"},

@@ -11,7 +11,7 @@
 #include "base/try.h"
 #include "objects/ascii.h"
 
-static_assert(LIBCURL_VERSION_NUM >= 0x075801, "libcurl before 7.88.1 cannot sign these requests");
+static_assert(LIBCURL_VERSION_NUM >= 0x075801, "libcurl before 7.88.1 is not supported");
 
 namespace beachdb::objects {
 namespace {
@@ -102,13 +102,9 @@ class ReplyCollector {
 
 using CurlHeaders = std::unique_ptr<curl_slist, void (*)(curl_slist*)>;
 
-Result<CurlHeaders> MakeCurlHeaders(const HttpRequest& request, const AwsCredentials& credentials) {
-  std::vector<std::string> lines = request.headers;
-  if (!credentials.session_token.empty()) {
-    lines.push_back("x-amz-security-token: " + credentials.session_token);
-  }
+Result<CurlHeaders> MakeCurlHeaders(const HttpRequest& request) {
   CurlHeaders headers(nullptr, &curl_slist_free_all);
-  for (const std::string& line : lines) {
+  for (const std::string& line : request.headers) {
     curl_slist* const first = curl_slist_append(headers.get(), line.c_str());
     if (first == nullptr) return Error(Code::kIoError, "libcurl is out of memory");
     if (headers == nullptr) headers.reset(first);
@@ -116,7 +112,7 @@ Result<CurlHeaders> MakeCurlHeaders(const HttpRequest& request, const AwsCredent
   return headers;
 }
 
-Error TransferError(CURLcode code, std::string_view detail) {
+Error TransferError(CURLcode code, std::string_view detail, const HttpOptions& options) {
   // libcurl quotes the URL of a proxy that it cannot parse, including the password.
   if (detail.starts_with("Unsupported proxy")) {
     return {Code::kInvalidArgument,
@@ -134,8 +130,7 @@ Error TransferError(CURLcode code, std::string_view detail) {
       return {Code::kInvalidArgument, message + ": check the endpoint"};
     case CURLE_COULDNT_CONNECT:
     case CURLE_COULDNT_RESOLVE_HOST:
-      return {Code::kIoError,
-              message + ": check that the store runs, and that AWS_ENDPOINT_URL names it"};
+      return {Code::kIoError, message + ": " + options.unreachable_remedy};
     default:
       return {Code::kIoError, std::move(message)};
   }
@@ -152,13 +147,12 @@ std::string_view HttpReply::Header(const std::string& name) const {
 // of libcurl, because a transfer of the easy interface notices a cancellation only once a second.
 class HttpClient::Connection {
  public:
-  Result<HttpReply> Send(const HttpClient& client, const HttpRequest& request,
-                         const AwsCredentials& credentials) {
+  Result<HttpReply> Send(const HttpClient& client, const HttpRequest& request) {
     if (multi_ == nullptr || easy_ == nullptr) return Error(Code::kIoError, "cannot start libcurl");
-    ASSIGN_OR_RETURN(const CurlHeaders headers, MakeCurlHeaders(request, credentials));
+    ASSIGN_OR_RETURN(const CurlHeaders headers, MakeCurlHeaders(request));
     ReplyCollector collector(request);
     SetOptions(client.options_);
-    SetRequest(request, credentials);
+    SetRequest(request);
     Set(CURLOPT_HTTPHEADER, headers.get());
     Set(CURLOPT_HEADERFUNCTION, &ReplyCollector::OnHeader);
     Set(CURLOPT_HEADERDATA, &collector);
@@ -168,7 +162,9 @@ class HttpClient::Connection {
     curl_multi_remove_handle(multi_.get(), easy_.get());
     curl_easy_reset(easy_.get());  // It must not keep pointers to this call's variables.
     if (!code.ok()) return code.error();
-    if (*code != CURLE_OK && !collector.has_stopped()) return TransferError(*code, detail_.data());
+    if (*code != CURLE_OK && !collector.has_stopped()) {
+      return TransferError(*code, detail_.data(), client.options_);
+    }
     return collector.Finish();
   }
 
@@ -192,22 +188,19 @@ class HttpClient::Connection {
     Set(CURLOPT_CONNECTTIMEOUT, static_cast<long>(options.timeouts.connect_seconds));
     Set(CURLOPT_LOW_SPEED_LIMIT, kStallBytesPerSecond);
     Set(CURLOPT_LOW_SPEED_TIME, static_cast<long>(options.timeouts.stall_seconds));
-    Set(CURLOPT_AWS_SIGV4, fmt::format("aws:amz:{}:s3", options.region).c_str());
-    if (!options.use_proxy) Set(CURLOPT_PROXY, "");
     if (!options.ca_bundle.empty()) {
       Set(CURLOPT_CAINFO, options.ca_bundle.c_str());
       Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // The bundle replaces the system's.
     }
   }
 
-  void SetRequest(const HttpRequest& request, const AwsCredentials& credentials) {
+  void SetRequest(const HttpRequest& request) {
     Set(CURLOPT_URL, request.url.c_str());
-    Set(CURLOPT_USERNAME, credentials.access_key_id.c_str());
-    Set(CURLOPT_PASSWORD, credentials.secret_access_key.c_str());
+    if (!request.use_proxy) Set(CURLOPT_PROXY, "");
     Set(CURLOPT_CUSTOMREQUEST, request.method.c_str());
-    if (request.method != "PUT") return;
-    // With CURLOPT_UPLOAD, libcurl 7.88 would wait for "100 Continue" before every body, and it
-    // signs a request wrongly if that header is turned off. This way it waits only above 1 MiB.
+    if (request.method != "PUT" && request.method != "POST") return;
+    // With CURLOPT_UPLOAD, libcurl 7.88 would wait for "100 Continue" before every body.
+    // This way it waits only above 1 MiB.
     Set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
     Set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
   }
@@ -249,9 +242,9 @@ Status HttpClient::CheckRunning() const {
   return OkStatus();
 }
 
-Result<HttpReply> HttpClient::Send(const HttpRequest& request, const AwsCredentials& credentials) {
+Result<HttpReply> HttpClient::Send(const HttpRequest& request) {
   static const CURLcode kStarted = curl_global_init(CURL_GLOBAL_DEFAULT);
-  if (kStarted != CURLE_OK) return TransferError(kStarted, {});
+  if (kStarted != CURLE_OK) return TransferError(kStarted, {}, options_);
   std::unique_ptr<Connection> connection;
   {
     MutexLock lock(mu_);
@@ -261,7 +254,7 @@ Result<HttpReply> HttpClient::Send(const HttpRequest& request, const AwsCredenti
     }
   }
   if (connection == nullptr) connection = std::make_unique<Connection>();
-  Result<HttpReply> reply = connection->Send(*this, request, credentials);
+  Result<HttpReply> reply = connection->Send(*this, request);
   // After a failure, the next attempt looks up the host and reads the CA bundle again. The other
   // idle connections are dropped too, because each of them could cost another timeout.
   std::vector<std::unique_ptr<Connection>> dropped;

@@ -1,4 +1,4 @@
-// Sends HTTP requests with libcurl, which signs them for S3 with Signature Version 4.
+// Sends HTTP requests with libcurl.
 //
 // Thread safety: thread-safe. Each running request has its own connection, which later requests
 // reuse. The client speaks only HTTP and HTTPS, and never follows a redirect.
@@ -18,7 +18,6 @@
 
 #include "base/mutex.h"
 #include "beachdb/result.h"
-#include "objects/aws/aws_settings.h"
 
 namespace beachdb::objects {
 
@@ -29,23 +28,21 @@ struct HttpTimeouts {
 };
 
 struct HttpOptions {
-  std::string region;
-  std::string ca_bundle;  // empty for the system's certificate authorities
-  bool use_proxy = true;  // whether variables such as https_proxy apply
+  std::string ca_bundle;           // empty for the system's certificate authorities
+  std::string unreachable_remedy;  // ends the error about a failed connection
   HttpTimeouts timeouts;
 };
 
 struct HttpRequest {
-  std::string method;  // GET, PUT or DELETE
+  std::string method;  // GET, POST, PUT or DELETE
   std::string url;
-  // Lines such as "Range: bytes=0-9", all of which are signed. libcurl 7.88 signs wrongly if a
-  // value is empty, if a name is repeated or starts with another name, or if a line sets the date.
-  std::vector<std::string> headers;
-  std::string_view body;            // for PUT
-  std::size_t reply_bytes_max = 0;  // for the body of a successful reply
+  std::vector<std::string> headers;  // lines such as "Range: bytes=0-9"
+  std::string_view body;             // for POST and PUT
+  std::size_t reply_bytes_max = 0;   // for the body of a successful reply
   // This many bytes are dropped from the start of a reply that holds a whole object, which is how a
   // server answers if it ignores a range.
   std::uint64_t range_offset = 0;
+  bool use_proxy = true;  // whether variables such as https_proxy apply
 };
 
 struct HttpReply {
@@ -63,8 +60,7 @@ class HttpClient {
   explicit HttpClient(HttpOptions options);
   ~HttpClient();
 
-  Result<HttpReply> Send(const HttpRequest& request, const AwsCredentials& credentials)
-      EXCLUDES(mu_);
+  Result<HttpReply> Send(const HttpRequest& request) EXCLUDES(mu_);
 
   // Makes the running requests fail within about 50 ms, and all later ones at once.
   void Cancel() { cancelled_ = true; }

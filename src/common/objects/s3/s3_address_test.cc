@@ -35,6 +35,7 @@ TEST(S3AddressTest, ABadAddressIsRefusedWithoutBeingRepeated) {
       {"", "the address is empty"},
       {"/file", "expected a directory"},
       {"s3:/tidepool", "must be s3://bucket/prefix"},
+      {"gs:/tidepool", "gs://bucket/prefix"},
       {"ftp://id:hush@localhost/tidepool", "must be s3://bucket/prefix"},
       {"s3://id:hush@tidepool/a", "cannot hold credentials"},
       {"s3://id:hu/hush@tidepool/a", "cannot hold credentials"},
@@ -75,13 +76,26 @@ TEST(S3AddressTest, TheBucketIsInTheHostNameOnlyWhereThatWorks) {
   };
   for (const auto& c : kCases) {
     const Result<BucketUrl> url = MakeBucketUrl(
-        c.bucket, {.region = "eu-west-1", .endpoint = c.endpoint, .addressing = c.addressing});
+        {c.bucket}, {.region = "eu-west-1", .endpoint = c.endpoint, .addressing = c.addressing});
     EXPECT_THAT(url.ok() ? url->text : Outcome(url), testing::EndsWith(c.want));
   }
-  EXPECT_EQ(MakeBucketUrl("abc", {.region = "cn-north-1"})->text,
+  EXPECT_EQ(MakeBucketUrl({"abc"}, {.region = "cn-north-1"})->text,
             "https://abc.s3.cn-north-1.amazonaws.com.cn/");
-  EXPECT_TRUE(MakeBucketUrl("abc", {.endpoint = "http://127.0.0.1:1"})->is_loopback);
-  EXPECT_FALSE(MakeBucketUrl("abc", {.endpoint = "http://127.store.test"})->is_loopback);
+  EXPECT_TRUE(MakeBucketUrl({"abc"}, {.endpoint = "http://127.0.0.1:1"})->is_loopback);
+  EXPECT_FALSE(MakeBucketUrl({"abc"}, {.endpoint = "http://127.store.test"})->is_loopback);
+}
+
+TEST(S3AddressTest, GoogleIsKnownByItsSchemeOrItsHost) {
+  const S3Location location = *ParseS3Url("GS://tidepool/a/");
+  EXPECT_EQ(location.ToString(), "gs://tidepool/a");
+  for (const BucketUrl& url :
+       {*MakeBucketUrl(location, {.region = "us-east-1"}),
+        *MakeBucketUrl({"tidepool"}, {.endpoint = "https://storage.googleapis.com"})}) {
+    EXPECT_EQ(url.text, "https://storage.googleapis.com/tidepool/");
+    EXPECT_EQ(url.dialect, Dialect::kGoogle);
+    EXPECT_EQ(url.region, "auto");
+  }
+  EXPECT_THAT(Outcome(MakeBucketUrl(location, {.role = RoleSource()})), testing::HasSubstr("HMAC"));
 }
 
 TEST(S3AddressTest, AnEndpointIsOnlyHttpOrHttpsAndHasNoPassword) {
@@ -89,7 +103,7 @@ TEST(S3AddressTest, AnEndpointIsOnlyHttpOrHttpsAndHasNoPassword) {
        {"store.test:9000", "file:///tmp", "ftp://store.test", "https://", "http://a:0",
         "http://a:65536", "http://a:", "http://[::1", "http://a b", "http://a/../b",
         "http://a?hush", "https://id:hush@store.test", "https://id:12/hush@store.test"}) {
-    const std::string outcome = Outcome(MakeBucketUrl("tidepool", {.endpoint = endpoint}));
+    const std::string outcome = Outcome(MakeBucketUrl({"tidepool"}, {.endpoint = endpoint}));
     EXPECT_THAT(outcome, testing::HasSubstr("the endpoint must have the form")) << endpoint;
     EXPECT_THAT(outcome, testing::Not(testing::HasSubstr("hush")));
   }

@@ -1,11 +1,11 @@
 #include "objects/s3/s3_failure.h"
 
-#include <cstddef>
+#include <algorithm>
+#include <string>
 #include <string_view>
 
 #include <fmt/format.h>
 
-#include "base/strings.h"
 #include "objects/ascii.h"
 #include "objects/s3/s3_xml.h"
 
@@ -39,9 +39,12 @@ constexpr struct {
     {"OperationAborted",               kTemporary},
     {"RequestTimeout",                 kTemporary},
     {"SlowDown",                       kThrottled},
+    {"KMS.ThrottlingException",        kThrottled},
+    {"ThrottlingException",            kThrottled},
     {"QuotaExceeded",                  kStoreIsFull},
     {"XMinioAdminBucketQuotaExceeded", kStoreIsFull},
     {"InvalidAccessKeyId",             kWrongKeys},
+    {"InvalidSecurity",                kWrongKeys},
     {"InvalidToken",                   kWrongKeys},
     {"SignatureDoesNotMatch",          kWrongKeys},
     {"ExpiredToken",                   kExpiredKeys},
@@ -53,20 +56,72 @@ constexpr struct {
 };
 // clang-format on
 
-Reaction ReactionTo(int status, std::string_view code) {
+bool AsksForEncryption(const HttpRequest& request) {
+  return std::ranges::any_of(request.headers, [](const std::string& line) {
+    return line.starts_with("x-amz-server-side-encryption");
+  });
+}
+
+bool MentionsWord(const ErrorDocument& document, std::string_view word) {
+  return AsciiLower(document.code + document.message + document.details).find(word) !=
+         std::string::npos;
+}
+
+std::string_view RemedyForDenial(const HttpRequest& request, const ErrorDocument& document,
+                                 Dialect dialect) {
+  if (dialect == Dialect::kGoogle) {
+    return MentionsWord(document, "cloud kms")
+               ? "the project's service agent for Cloud Storage needs "
+                 "roles/cloudkms.cryptoKeyEncrypterDecrypter on the key"
+               : "the account of the HMAC key needs roles/storage.objectUser on the bucket";
+  }
+  if (MentionsWord(document, "kms:")) {
+    return "the credentials need kms:GenerateDataKey and kms:Decrypt on the KMS key";
+  }
+  if (request.method == "DELETE") return "the credentials need s3:DeleteObject";
+  if (request.method == "GET") {
+    return "the credentials need s3:ListBucket and s3:GetObject, and kms:Decrypt for a KMS key";
+  }
+  if (AsksForEncryption(request)) {
+    return "the credentials need s3:PutObject, and kms:GenerateDataKey for a KMS key; "
+           "BEACHDB_S3_SSE and BEACHDB_S3_KMS_KEY must match the bucket's policy";
+  }
+  return "the credentials need s3:PutObject; if the bucket's policy demands server-side "
+         "encryption, set BEACHDB_S3_SSE to AES256 or aws:kms";
+}
+
+std::string_view RemedyForMissingFeature(const HttpRequest& request,
+                                         const ErrorDocument& document) {
+  if (request.method != "PUT")
+    return "the store must support ListObjectsV2, ranged reads and conditional writes";
+  if (AsksForEncryption(request) && MentionsWord(document, "encryption")) {
+    return "set up this encryption in the store, or unset BEACHDB_S3_SSE and BEACHDB_S3_KMS_KEY";
+  }
+  return "a store without conditional writes (If-None-Match), such as Backblaze B2, would let two "
+         "writers damage the archive: write to a store that has them or to a directory, and keep "
+         "only a copy here";
+}
+
+Reaction ReactionTo(const HttpRequest& request, int status, const ErrorDocument& document,
+                    Dialect dialect) {
+  const std::string& code = document.code;
   for (const auto& known : kKnownCodes) {
     if (known.code == code) return known.reaction;
   }
   if (status == 507) return kStoreIsFull;
   if (status == 501) {
-    return {Code::kInvalidArgument, Retry::kNever,
-            "the store must support ListObjectsV2 and conditional writes (If-None-Match)"};
+    return {Code::kInvalidArgument, Retry::kNever, RemedyForMissingFeature(request, document)};
   }
   if (status == 429) return kThrottled;
   if (status == 408 || status >= 500) return kTemporary;
+  if (code.starts_with("KMS.")) {
+    return {Code::kInvalidArgument, Retry::kNever,
+            "the KMS key (BEACHDB_S3_KMS_KEY, or the bucket's default) must be enabled, and be in "
+            "the bucket's region"};
+  }
   if (status == 401 || status == 403) {
     return {Code::kInvalidArgument, Retry::kWithNewCredentials,
-            "the credentials need s3:ListBucket, s3:GetObject, s3:PutObject and s3:DeleteObject"};
+            RemedyForDenial(request, document, dialect)};
   }
   if (status / 100 == 3) {
     return {Code::kInvalidArgument, Retry::kNever,
@@ -77,30 +132,20 @@ Reaction ReactionTo(int status, std::string_view code) {
 }
 
 // Returns a printable form of a store's `text`, without the credentials.
-std::string Quotable(std::string text, const AwsCredentials& credentials) {
-  constexpr std::string_view kHidden = "[hidden]";
-  constexpr std::size_t kQuotedBytesMax = 300;
-  for (const std::string* secret :
-       {&credentials.session_token, &credentials.secret_access_key, &credentials.access_key_id}) {
-    if (secret->empty()) continue;
-    for (std::size_t at = text.find(*secret); at != std::string::npos;
-         at = text.find(*secret, at + kHidden.size())) {
-      text.replace(at, secret->size(), kHidden);
-    }
-  }
-  if (text.ends_with('.')) text.pop_back();
-  return EscapeBytes(text, kQuotedBytesMax);
+std::string Quotable(const std::string& text, const AwsCredentials& credentials) {
+  return WithoutSecrets(
+      text, {credentials.session_token, credentials.secret_access_key, credentials.access_key_id});
 }
 
 }  // namespace
 
-S3Failure ExplainReply(const HttpReply& reply, const std::string& region,
+S3Failure ExplainReply(const HttpRequest& request, const HttpReply& reply, const BucketUrl& bucket,
                        const AwsCredentials& credentials) {
   const ErrorDocument document = ParseErrorDocument(reply.body);
   std::string message = fmt::format("the store answered {}", reply.status);
   if (!document.code.empty()) message += " " + Quotable(document.code, credentials);
-  if (!document.message.empty()) {
-    message += fmt::format(" ({})", Quotable(document.message, credentials));
+  for (const std::string* text : {&document.message, &document.details}) {
+    if (!text->empty()) message += fmt::format(" ({})", Quotable(*text, credentials));
   }
 
   std::string actual(reply.Header("x-amz-bucket-region"));
@@ -109,8 +154,8 @@ S3Failure ExplainReply(const HttpReply& reply, const std::string& region,
   const bool misdirected = reply.status / 100 == 3 ||
                            document.code == "AuthorizationHeaderMalformed" ||
                            document.code == "IllegalLocationConstraintException";
-  if (misdirected && actual != region && IsWordOf(actual, "-_")) {
-    message += fmt::format(": the bucket is not in the region {}: set AWS_REGION={}", region,
+  if (misdirected && actual != bucket.region && IsWordOf(actual, "-_")) {
+    message += fmt::format(": the bucket is not in the region {}: set AWS_REGION={}", bucket.region,
                            Quotable(actual, credentials));
     return {.error = Error(Code::kInvalidArgument, message)};
   }
@@ -118,7 +163,7 @@ S3Failure ExplainReply(const HttpReply& reply, const std::string& region,
   if (document.code == "RequestTimeTooSkewed" && !reply.Header("date").empty()) {
     message += ": its time is " + Quotable(std::string(reply.Header("date")), credentials);
   }
-  const Reaction reaction = ReactionTo(reply.status, document.code);
+  const Reaction reaction = ReactionTo(request, reply.status, document, bucket.dialect);
   if (!reaction.remedy.empty()) message += fmt::format(": {}", reaction.remedy);
   return {.error = Error(reaction.code, message), .retry = reaction.retry};
 }

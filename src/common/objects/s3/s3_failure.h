@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "beachdb/result.h"
-#include "objects/aws/aws_settings.h"
+#include "objects/aws/credentials.h"
 #include "objects/http/http_client.h"
+#include "objects/s3/s3_address.h"
 
 namespace beachdb::objects {
 
@@ -22,9 +22,9 @@ struct S3Failure {
   Retry retry = Retry::kNever;
 };
 
-// Explains the reply to a request that was signed for `region` with `credentials`. The message
+// Explains the reply to a request that was signed for `bucket` with `credentials`. The message
 // never holds the credentials, although a store may repeat them in its reply.
-S3Failure ExplainReply(const HttpReply& reply, const std::string& region,
+S3Failure ExplainReply(const HttpRequest& request, const HttpReply& reply, const BucketUrl& bucket,
                        const AwsCredentials& credentials);
 
 }  // namespace beachdb::objects

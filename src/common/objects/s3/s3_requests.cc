@@ -6,37 +6,54 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "objects/s3/s3_signature.h"
 
 namespace beachdb::objects {
+namespace {
 
-S3Requests::S3Requests(const HttpOptions& options, AwsVariables variables,
-                       AwsCredentials credentials, Environment& environment)
-    : region_(options.region),
-      variables_(std::move(variables)),
-      fs_(environment.file_system()),
+S3Failure FailureOf(const Error& error) {
+  return {.error = error, .retry = error.code() == Code::kIoError ? Retry::kSoon : Retry::kNever};
+}
+
+}  // namespace
+
+S3Requests::S3Requests(BucketUrl bucket, const AwsVariables& variables, const AwsSettings& settings,
+                       const HttpTimeouts& timeouts, Environment& environment)
+    : bucket_(std::move(bucket)),
       clock_(environment.clock()),
-      http_(options),
-      credentials_(std::move(credentials)),
-      loaded_at_nanos_(clock_.MonotonicNanos()),
+      credentials_(variables, settings, environment),
+      http_({.ca_bundle = settings.ca_bundle,
+             .unreachable_remedy = "check that the store runs, and that AWS_ENDPOINT_URL names it",
+             .timeouts = timeouts}),
       random_(environment.Seed()) {}
+
+void S3Requests::Cancel() {
+  http_.Cancel();
+  credentials_.Cancel();
+}
 
 Status S3Requests::Send(const HttpRequest& request, const ReplyHandler& handle) {
   const std::uint64_t started = clock_.MonotonicNanos();
+  bool has_renewed = false;
   for (int attempt = 1;; ++attempt) {
     RETURN_IF_ERROR(CheckRunning());
-    const AwsCredentials credentials = RecentCredentials();
-    const std::optional<S3Failure> failure = Attempt(request, handle, credentials);
+    const Result<AwsCredentials> used = credentials_.Recent();
+    std::optional<S3Failure> failure =
+        used.ok() ? Attempt(request, handle, *used) : FailureOf(used.error());
     if (!failure) return OkStatus();
+    if (failure->retry == Retry::kWithNewCredentials) {
+      // STS issues other keys each time, but they have the same permissions.
+      if (has_renewed) return failure->error;
+      const Result<AwsCredentials> renewed = credentials_.Renew();
+      has_renewed = renewed.ok();
+      if (has_renewed && *renewed == *used) return failure->error;
+      if (!has_renewed) {
+        failure = FailureOf(renewed.error().WithContext(failure->error.message() +
+                                                        "; renewing the credentials has failed: "));
+      }
+    }
     const Error& error = failure->error;
     if (failure->retry == Retry::kNever) return error;
-    if (failure->retry == Retry::kWithNewCredentials) {
-      const Result<AwsCredentials> reloaded = ReloadCredentials();
-      if (!reloaded.ok()) {
-        return Error(error.code(), fmt::format("{}; reading the credentials again has failed: {}",
-                                               error.message(), reloaded.error().message()));
-      }
-      if (*reloaded == credentials) return error;
-    }
     if (attempt == kAttemptsMax || clock_.MonotonicNanos() - started >= kRetryNanosMax) {
       if (attempt == 1) return error;
       return Error(error.code(), fmt::format("{} (after {} attempts)", error.message(), attempt));
@@ -47,15 +64,17 @@ Status S3Requests::Send(const HttpRequest& request, const ReplyHandler& handle) 
 
 std::optional<S3Failure> S3Requests::Attempt(const HttpRequest& request, const ReplyHandler& handle,
                                              const AwsCredentials& credentials) {
+  Result<HttpRequest> sent = SignRequest(request, bucket_.dialect, bucket_.region, credentials,
+                                         clock_.WallMicros() / 1'000'000);
+  if (!sent.ok()) return FailureOf(sent.error());
+  // A proxy would look for a loopback address on its own machine.
+  sent->use_proxy = !bucket_.is_loopback;
   ++attempts_;
-  Result<HttpReply> reply = http_.Send(request, credentials);
+  Result<HttpReply> reply = http_.Send(*sent);
   const Result<bool> answered = reply.ok() ? handle(*reply) : Result<bool>(reply.error());
-  if (!answered.ok()) {
-    const bool temporary = answered.error().code() == Code::kIoError;
-    return S3Failure{.error = answered.error(), .retry = temporary ? Retry::kSoon : Retry::kNever};
-  }
+  if (!answered.ok()) return FailureOf(answered.error());
   if (*answered) return std::nullopt;
-  return ExplainReply(*reply, region_, credentials);
+  return ExplainReply(request, *reply, bucket_, credentials);
 }
 
 Status S3Requests::BackOff(int attempt, Retry retry) {
@@ -73,26 +92,6 @@ Status S3Requests::BackOff(int attempt, Retry retry) {
     nanos -= step;
   }
   return OkStatus();
-}
-
-AwsCredentials S3Requests::RecentCredentials() {
-  {
-    MutexLock lock(mu_);
-    if (clock_.MonotonicNanos() - loaded_at_nanos_ < kCredentialsNanosMax) return credentials_;
-  }
-  // A file that is being replaced can be missing or incomplete for a moment. The old credentials
-  // then stay in use, and Send reports the error if the store refuses them.
-  static_cast<void>(ReloadCredentials());
-  MutexLock lock(mu_);
-  return credentials_;
-}
-
-Result<AwsCredentials> S3Requests::ReloadCredentials() {
-  MutexLock lock(mu_);
-  loaded_at_nanos_ = clock_.MonotonicNanos();
-  ASSIGN_OR_RETURN(const AwsSettings settings, LoadAwsSettings(variables_, fs_));
-  credentials_ = settings.credentials;
-  return credentials_;
 }
 
 }  // namespace beachdb::objects

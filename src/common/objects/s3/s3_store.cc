@@ -33,9 +33,6 @@ constexpr std::size_t kSpareKeys = 100;
 constexpr std::size_t kPageBytesMax = 8u << 20;
 // No object reaches this offset, and a range from it still fits the signed numbers of a store.
 constexpr std::uint64_t kOffsetMax = std::uint64_t{1} << 62;
-// This header holds the SHA-256 of an empty body.
-constexpr char kNoPayload[] =
-    "x-amz-content-sha256: e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
 // Returns the header Content-MD5, which the signature covers. It is the only checksum that all
 // stores verify, and a bucket with Object Lock demands a checksum.
@@ -70,8 +67,6 @@ Status CheckRange(const HttpReply& reply, std::uint64_t offset, std::size_t want
                            offset, size, EscapeBytes(range)));
 }
 
-bool HasPlus(std::string_view text) { return text.find('+') != std::string_view::npos; }
-
 // Changes `query` so that it asks for the page after `page`.
 Status AdvanceQuery(const ListPage& page, ListQuery& query) {
   const std::string& token = page.continuation_token;
@@ -79,11 +74,8 @@ Status AdvanceQuery(const ListPage& page, ListQuery& query) {
   if (!has_token && page.objects.empty()) {
     return Error(Code::kIoError, "the listing is incomplete, but the store does not continue it");
   }
-  // The last key can replace a token that has a "+", which some versions of libcurl cannot sign.
-  const bool use_token =
-      has_token && (!HasPlus(token) || page.objects.empty() || HasPlus(page.objects.back().name));
-  query.continuation_token = use_token ? token : std::string();
-  query.start_after = use_token ? std::string() : page.objects.back().name;
+  query.continuation_token = has_token ? token : std::string();
+  query.start_after = has_token ? std::string() : page.objects.back().name;
   query.keys_max = kPageKeysMax;
   return OkStatus();
 }
@@ -98,23 +90,23 @@ Error CopiedNumberFolder(std::string_view name) {
 
 class S3Store final : public ObjectStore {
  public:
-  S3Store(S3Location location, BucketUrl bucket, const HttpOptions& options,
-          const AwsVariables& variables, const AwsCredentials& credentials,
+  S3Store(S3Location location, BucketUrl bucket, std::vector<std::string> encryption_headers,
+          const AwsVariables& variables, const AwsSettings& settings, const HttpTimeouts& timeouts,
           Environment& environment)
       : location_(std::move(location)),
         bucket_(std::move(bucket)),
-        requests_(options, variables, credentials, environment) {}
+        encryption_headers_(std::move(encryption_headers)),
+        requests_(bucket_, variables, settings, timeouts, environment) {}
 
   Result<Creation> Create(const std::string& name, std::string_view bytes) override {
     RETURN_IF_ERROR(CheckObjectName(name));
     RETURN_IF_ERROR(CheckObjectSize(name, bytes.size()));
     ASSIGN_OR_RETURN(const std::string checksum, ChecksumHeader(bytes));
-    const HttpRequest request{
-        .method = "PUT",
-        .url = UrlOf(name),
-        .headers = {checksum, "Content-Type: application/octet-stream", "If-None-Match: *",
-                    "x-amz-content-sha256: UNSIGNED-PAYLOAD"},
-        .body = bytes};
+    HttpRequest request{
+        .method = "PUT", .url = UrlOf(name), .headers = encryption_headers_, .body = bytes};
+    request.headers.insert(request.headers.end(),
+                           {checksum, "Content-Type: application/octet-stream",
+                            CreationPrecondition(bucket_.dialect)});
     Creation creation = Creation::kCreated;
     const Status sent = requests_.Send(request, [&](const HttpReply& reply) -> Result<bool> {
       if (reply.status == 412) creation = Creation::kExists;
@@ -131,11 +123,8 @@ class S3Store final : public ObjectStore {
     const bool whole = offset == 0 && bytes_max > kObjectBytesMax;
     // A range cannot be empty, and one more byte than the limit reveals an object that exceeds it.
     const std::size_t wanted = std::clamp<std::size_t>(bytes_max, 1, kObjectBytesMax + 1);
-    HttpRequest request{.method = "GET",
-                        .url = UrlOf(name),
-                        .headers = {kNoPayload},
-                        .reply_bytes_max = wanted,
-                        .range_offset = offset};
+    HttpRequest request{
+        .method = "GET", .url = UrlOf(name), .reply_bytes_max = wanted, .range_offset = offset};
     if (!whole) {
       request.headers.push_back(fmt::format("Range: bytes={}-{}", offset, offset + wanted - 1));
     }
@@ -170,7 +159,7 @@ class S3Store final : public ObjectStore {
 
   Status Delete(const std::string& name) override {
     RETURN_IF_ERROR(CheckObjectName(name));
-    const HttpRequest request{.method = "DELETE", .url = UrlOf(name), .headers = {kNoPayload}};
+    const HttpRequest request{.method = "DELETE", .url = UrlOf(name)};
     const Status sent = requests_.Send(request, [](const HttpReply& reply) -> Result<bool> {
       return reply.status == 204 || reply.status == 200 || IsNoSuchKey(reply);
     });
@@ -179,11 +168,7 @@ class S3Store final : public ObjectStore {
   }
 
   void Cancel() override { requests_.Cancel(); }
-  std::string url() const override {
-    std::string text = fmt::format("s3://{}/{}", location_.bucket, location_.prefix);
-    text.pop_back();  // the final slash
-    return text;
-  }
+  std::string url() const override { return location_.ToString(); }
   std::uint64_t requests() const override { return requests_.attempts(); }
 
  private:
@@ -196,10 +181,8 @@ class S3Store final : public ObjectStore {
   }
 
   Result<ListPage> FetchPage(const ListQuery& query) {
-    const HttpRequest request{.method = "GET",
-                              .url = ListUrl(bucket_, query),
-                              .headers = {kNoPayload},
-                              .reply_bytes_max = kPageBytesMax};
+    const HttpRequest request{
+        .method = "GET", .url = ListUrl(bucket_, query), .reply_bytes_max = kPageBytesMax};
     ListPage page;
     const Status sent = requests_.Send(request, [&](const HttpReply& reply) -> Result<bool> {
       if (reply.status != 200) return false;
@@ -221,9 +204,7 @@ class S3Store final : public ObjectStore {
     if (count_max == 0 || (after > folder && !after.starts_with(folder))) return OkStatus();
     ListQuery query{.prefix = location_.prefix + folder,
                     .keys_max = std::min(count_max, kPageKeysMax - kSpareKeys) + kSpareKeys};
-    // An earlier start only returns keys that are dropped below.
-    const std::string start = after.substr(0, after.find('+'));
-    if (start > folder) query.start_after = location_.prefix + start;
+    if (after > folder) query.start_after = location_.prefix + after;
     for (std::string previous;;) {
       ASSIGN_OR_RETURN(const ListPage page, FetchPage(query));
       for (const ObjectInfo& object : page.objects) {
@@ -248,6 +229,7 @@ class S3Store final : public ObjectStore {
 
   const S3Location location_;
   const BucketUrl bucket_;
+  const std::vector<std::string> encryption_headers_;
   S3Requests requests_;
 };
 
@@ -260,15 +242,12 @@ Result<std::unique_ptr<ObjectStore>> OpenS3Store(std::string_view url,
   ASSIGN_OR_RETURN(S3Location location, ParseS3Url(url));
   ASSIGN_OR_RETURN(const AwsSettings settings,
                    LoadAwsSettings(variables, environment.file_system()));
-  ASSIGN_OR_RETURN(BucketUrl bucket, MakeBucketUrl(location.bucket, settings));
-  // A proxy would look for a loopback address on its own machine.
-  const HttpOptions options{.region = settings.region,
-                            .ca_bundle = settings.ca_bundle,
-                            .use_proxy = !bucket.is_loopback,
-                            .timeouts = timeouts};
+  ASSIGN_OR_RETURN(BucketUrl bucket, MakeBucketUrl(location, settings));
+  ASSIGN_OR_RETURN(std::vector<std::string> encryption,
+                   ServerSideEncryptionHeaders(bucket.dialect, variables));
   return std::unique_ptr<ObjectStore>(
-      std::make_unique<S3Store>(std::move(location), std::move(bucket), options, variables,
-                                settings.credentials, environment));
+      std::make_unique<S3Store>(std::move(location), std::move(bucket), std::move(encryption),
+                                variables, settings, timeouts, environment));
 }
 
 }  // namespace beachdb::objects

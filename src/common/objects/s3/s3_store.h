@@ -1,5 +1,5 @@
 // An object store below a prefix of an S3 bucket. It uses four operations: PutObject with
-// If-None-Match, GetObject, ListObjectsV2 and DeleteObject.
+// a precondition, GetObject, ListObjectsV2 and DeleteObject.
 #pragma once
 
 #include <memory>
@@ -13,9 +13,9 @@
 
 namespace beachdb::objects {
 
-// Opens "s3://bucket/prefix" with the settings that `variables` lead to, and sends no request. The
-// store uses the real network. It takes only the files of the settings, the clock for its retries
-// and a seed from `environment`, which must outlive it.
+// Opens "s3://bucket/prefix" or "gs://bucket/prefix" with the settings that `variables` lead to,
+// and sends no request. The store uses the real network. It takes only the files of the settings,
+// the clock and a seed from `environment`, which must outlive it.
 Result<std::unique_ptr<ObjectStore>> OpenS3Store(std::string_view url,
                                                  const AwsVariables& variables,
                                                  Environment& environment,

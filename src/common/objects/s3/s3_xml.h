@@ -1,5 +1,4 @@
-// Parses the XML replies of S3 with Expat. A document with a DTD is refused, so no entity can
-// multiply the input or name a file.
+// Parses the XML replies of S3.
 #pragma once
 
 #include <string>
@@ -24,7 +23,8 @@ Result<ListPage> ParseListPage(std::string_view xml);
 struct ErrorDocument {
   std::string code;  // such as "NoSuchKey"
   std::string message;
-  std::string region;  // the bucket's region, in some errors
+  std::string details;  // only from Google
+  std::string region;   // the bucket's region, in some errors
 };
 
 // Returns empty fields unless `xml` is an error document of S3. A proxy may send any other text.
