@@ -44,8 +44,7 @@ Result<Access> LoadAccess(const service::Settings& settings, service::Users* cur
 std::vector<std::string> ConfigWarnings(const service::Settings& settings,
                                         const ContainerLimits& limits = {});
 
-// Checks the archive's address and finds its credentials, but sends no request. Returns OK without
-// the option `archive`.
+// Checks the archive's address, but sends no request. Returns OK without the option `archive`.
 Status CheckArchiveSettings(const service::Settings& settings);
 
 }  // namespace beachdb::server

@@ -57,6 +57,11 @@ await_line log 'has base 1'
 check "a copy starts a new timeline" "*new timeline $(timeline), because copy is a copy*" cat log
 stop_beachd
 
+start_beachd log --dir copy --archive s3://tidepool/shop
+await_line log 'no credentials were found'
+check "a server with data serves without its credentials" spiral redis-cli -p "$port" GET conch
+stop_beachd
+
 check "an empty server refuses to start" "*beach backup restore *backup*<exit 2>" \
   timeout 60 beachd --dir empty --archive backup --bind 127.0.0.1 --port 0 --http-port off
 check "and leaves its directory ready for the restore" "restored *" beach backup restore backup empty --timeline "$original"
