@@ -19,15 +19,22 @@ Result<bool> LogHasBase(const LogCatalog& catalog) {
   return !numbers.usable.empty();
 }
 
+// Returns nullopt if the description is missing or damaged.
+Result<std::optional<LogDescription>> IntactDescription(const LogCatalog& catalog) {
+  Result<std::optional<LogDescription>> read = catalog.ReadDescription();
+  if (read.ok() || read.error().code() != Code::kCorruption) return read;
+  return std::optional<LogDescription>();
+}
+
+}  // namespace
+
 Status RefuseOtherDatabase(objects::ObjectStore& store, const std::string& database) {
   ASSIGN_OR_RETURN(const std::vector<LogId> logs, ListLogs(store));
   std::optional<std::string> other;
   for (const LogId log : logs) {
     const LogCatalog catalog(store, log);
-    const Result<std::optional<LogDescription>> read = catalog.ReadDescription();
-    // The log may be this database's own, and the new log uses none of its names in any case.
-    if (!read.ok() && read.error().code() == Code::kCorruption) continue;
-    ASSIGN_OR_RETURN(const std::optional<LogDescription> description, read);
+    // A damaged log may be this database's own, and a new log uses none of its names in any case.
+    ASSIGN_OR_RETURN(const std::optional<LogDescription> description, IntactDescription(catalog));
     // Any database may add backups, so they neither occupy the archive nor give a right to it.
     if (!description || description->source == SourceKind::kBackups) continue;
     if (description->database == database) return OkStatus();
@@ -43,10 +50,15 @@ Status RefuseOtherDatabase(objects::ObjectStore& store, const std::string& datab
                            store.url(), *other, database));
 }
 
-}  // namespace
-
-Status MayStartEmpty(objects::ObjectStore& store) {
+Status MayStartEmpty(objects::ObjectStore& store, const std::string& database) {
   ASSIGN_OR_RETURN(const std::set<LogId> logs, FindAllLogs(store));
+  if (!database.empty()) {
+    for (const LogId log : logs) {
+      ASSIGN_OR_RETURN(const auto description, IntactDescription(LogCatalog(store, log)));
+      if (description && description->database == database)
+        return RefuseOtherDatabase(store, database);
+    }
+  }
   for (const LogId log : logs) {
     ASSIGN_OR_RETURN(const bool has_base, LogHasBase(LogCatalog(store, log)));
     if (!has_base) continue;
@@ -88,7 +100,8 @@ Status RegisterLog(objects::ObjectStore& store, const LogDescription& descriptio
   return Error(Code::kNotSupported,
                store.url() +
                    " ignores conditional writes (If-None-Match), so two writers could damage the "
-                   "archive: upgrade the store, or use another one");
+                   "archive: write to a store that has them or to a directory; for Google Cloud "
+                   "Storage, use gs://bucket/prefix");
 }
 
 }  // namespace beachdb::archive

@@ -15,8 +15,12 @@ constexpr std::uint64_t kSpareBytesPerLogByte = 4;
 }  // namespace
 
 Result<std::string> ReadDatabaseUuid(const ServedDb& served) {
+  return ReadDatabaseUuid(served.fs(), served.path());
+}
+
+Result<std::string> ReadDatabaseUuid(FileSystem& fs, const std::string& path) {
   ASSIGN_OR_RETURN(const std::string line,
-                   served.fs().ReadFile(JoinPath(served.path(), kIdentityName), kTextLineSizeMax));
+                   fs.ReadFile(JoinPath(path, kIdentityName), kTextLineSizeMax));
   ASSIGN_OR_RETURN(const DatabaseId id, DecodeIdentity(line));
   return FormatDatabaseId(id);
 }

@@ -12,6 +12,8 @@ namespace beachdb::archive {
 
 // Returns the UUID of the current database.
 Result<std::string> ReadDatabaseUuid(const ServedDb& served);
+// Returns the UUID of the database whose files are in `path`.
+Result<std::string> ReadDatabaseUuid(FileSystem& fs, const std::string& path);
 
 // Creates a checkpoint of the current database in `directory`, and returns what it holds.
 Result<CheckpointSummary> CreateCheckpoint(const ServedDb& served, const std::string& directory);

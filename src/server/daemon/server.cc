@@ -174,12 +174,13 @@ bool Server::is_in_lobby() const { return node_ != nullptr && node_->is_in_lobby
 
 Status Server::OpenDatabase() {
   service::Settings& settings = service_.settings;
+  const Options engine = service::EngineOptions(settings, context_.environment, context_.sink);
   if (node_ == nullptr) {
     ASSIGN_OR_RETURN(const auto identity,
                      cluster::ReadNodeIdentity(shard_.db.fs(), shard_.directory));
     if (!identity) {
       RETURN_IF_ERROR(cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory));
-      if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart());
+      if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart(engine));
       RETURN_IF_ERROR(shard_.db.Open());
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
@@ -195,9 +196,7 @@ Status Server::OpenDatabase() {
         settings.dir);
   }
   cluster::NodeOptions options{
-      .engine = service::EngineOptions(settings, context_.environment, context_.sink),
-      .version = context_.peer_version,
-      .ttl_clock = context_.ttl_clock};
+      .engine = engine, .version = context_.peer_version, .ttl_clock = context_.ttl_clock};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
   ASSIGN_OR_RETURN(options.addresses, AdvertisedAddresses(settings));
   {
@@ -205,7 +204,10 @@ Status Server::OpenDatabase() {
     options.security = peer_security_;
   }
   ASSIGN_OR_RETURN(options.peers, ClusterPeers(settings));
-  if (archive_ != nullptr) options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
+  if (archive_ != nullptr) {
+    options.may_start_empty = [this] { return archive_->CheckEmptyStart(); };
+    options.may_start_with_keys = [this] { return archive_->CheckStartWithKeys(); };
+  }
   options.on_database_open = [this] { RemoveLeftoverCheckpoints(shard_); };
   return node_->Open(shard_, context_.network, std::move(options));
 }

@@ -12,9 +12,12 @@
 #include "archive/archiver_options.h"
 #include "archive/encryption/encrypted_store.h"
 #include "archive/feed_source.h"
+#include "archive/source_support.h"
+#include "archive/timeline_file.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "objects/open_store.h"
+#include "raft_store/member_directory.h"
 #include "server_base/data_directory.h"
 #include "service/errors.h"
 #include "service/time_units.h"
@@ -24,6 +27,19 @@ namespace {
 
 std::string ArchiveCheckpointPath(const service::Shard& shard) {
   return JoinPath(shard.directory, "archive-base.tmp");
+}
+
+Result<bool> HasStoredDatabase(const service::Shard& shard) {
+  ASSIGN_OR_RETURN(const std::string engine, EnginePath(shard.db.fs(), shard.directory));
+  return shard.db.fs().Exists(JoinPath(engine, kCurrentName));
+}
+
+// Returns the UUID of the database in the shard's directory, or an empty string if there is none.
+Result<std::string> StoredDatabaseUuid(const service::Shard& shard) {
+  ASSIGN_OR_RETURN(const bool has_database, HasStoredDatabase(shard));
+  if (!has_database) return std::string();
+  ASSIGN_OR_RETURN(const std::string engine, EnginePath(shard.db.fs(), shard.directory));
+  return archive::ReadDatabaseUuid(shard.db.fs(), engine);
 }
 
 void AddArchiveCounts(const ArchiveStatus& one, ArchiveStatus& sum) {
@@ -104,14 +120,16 @@ ServerArchive::~ServerArchive() { Stop(); }
 
 // ---- starting -----------------------------------------------------------------------------------
 
-Status ServerArchive::AskAboutEmptyStart() const {
-  constexpr std::uint64_t kTimeoutSeconds = 4;
+Status ServerArchive::AskStore(Status (*check)(objects::ObjectStore&,
+                                               const std::string& database)) const {
+  constexpr std::uint64_t kTimeoutSeconds = 10;
+  ASSIGN_OR_RETURN(const std::string database, StoredDatabaseUuid(shard_));
   // Only a cancellation ends a request early, and it lasts, so the check needs a client of its own.
   ASSIGN_OR_RETURN(const auto store, open_store_());
   Status verdict;
   std::atomic<bool> finished{false};
   const auto ask = [&] {
-    verdict = archive::MayStartEmpty(*store);
+    verdict = check(*store, database);
     finished = true;
   };
   ASSIGN_OR_RETURN(auto thread, network_.Start("beachd-probe", ask));
@@ -128,31 +146,37 @@ Status ServerArchive::AskAboutEmptyStart() const {
 }
 
 Status ServerArchive::CheckEmptyStart() const {
-  Status verdict = AskAboutEmptyStart();
-  if (verdict.ok() || verdict.error().code() != Code::kConflict) return verdict;
-  return service::InvalidArgument(verdict.error().message());
+  const Status verdict = AskStore(&archive::MayStartEmpty);
+  if (verdict.ok()) return OkStatus();
+  const Error& error = verdict.error();
+  if (error.code() == Code::kConflict) return service::InvalidArgument(error.message());
+  return Error(error.code(),
+               fmt::format("{}; this server has no data and cannot check that its archive is empty "
+                           "too: correct that, or start without --archive",
+                           error.message()));
 }
 
-Status ServerArchive::CheckStandaloneStart() const {
+Status ServerArchive::CheckStartWithKeys() const {
+  const Status verdict = AskStore(&archive::RefuseOtherDatabase);
+  if (verdict.ok()) return OkStatus();
+  const Error& error = verdict.error();
+  if (error.code() == Code::kConflict) return service::InvalidArgument(error.message());
+  if (stopping_) return error;
+  logger_.Warning("starting a cluster without knowing whether the archive is its own: " +
+                  error.message());
+  return OkStatus();
+}
+
+Status ServerArchive::CheckStandaloneStart(const Options& engine) const {
   FileSystem& fs = shard_.db.fs();
   const std::string& directory = shard_.directory;
-  ASSIGN_OR_RETURN(const std::string engine, EnginePath(fs, directory));
-  ASSIGN_OR_RETURN(const bool has_database, fs.Exists(JoinPath(engine, kCurrentName)));
-  if (has_database) return OkStatus();
-  const Status verdict = AskAboutEmptyStart();
-  if (verdict.ok()) return OkStatus();
-  if (verdict.error().code() == Code::kConflict)
-    return service::InvalidArgument(directory + " holds no database: " + verdict.error().message());
-  // Unlike an outage, a refusal lasts until the operator acts.
-  if (verdict.error().code() == Code::kInvalidArgument) {
-    return service::InvalidArgument(
-        fmt::format("{} holds no database, and the server cannot check that its archive is empty "
-                    "too: {}; correct that, or start without --archive",
-                    directory, verdict.error().message()));
-  }
-  service_.logger.Warning("creating a database without knowing whether the archive holds data: " +
-                          verdict.error().message());
-  return OkStatus();
+  ASSIGN_OR_RETURN(const bool has_database, HasStoredDatabase(shard_));
+  if (!has_database) return CheckEmptyStart().WithContext(directory + " holds no database: ");
+  ASSIGN_OR_RETURN(const bool has_archived, archive::HasTimelineFile(fs, directory));
+  if (has_archived) return OkStatus();
+  // A start without the option, as after the installation of a package, leaves an empty database.
+  ASSIGN_OR_RETURN(const bool has_keys, cluster::HoldsKeys(directory, engine));
+  return has_keys ? OkStatus() : CheckEmptyStart().WithContext(directory + " holds no keys: ");
 }
 
 Status ServerArchive::StartStandalone() {

@@ -5,7 +5,7 @@
 // status then describes the whole node.
 //
 // One thread calls the functions in the order of their declarations. Any thread may call status and
-// CheckEmptyStart at any time.
+// the checks at any time.
 #pragma once
 
 #include <atomic>
@@ -47,12 +47,16 @@ class ServerArchive final : public ArchiveView {
   ServerArchive(service::Shard& shard, ServerArchive& root);
   ~ServerArchive() override;
 
-  // Returns kInvalidArgument, with the restore command, if the archive holds data. Returns the
-  // errors of the store, and kIoError if it has not answered within a few seconds.
+  // Checks a directory without keys. Returns kInvalidArgument, with the restore command, if the
+  // archive holds data of another database. Returns the errors of the store, and kIoError if it has
+  // not answered within ten seconds.
   Status CheckEmptyStart() const;
-  // Returns an error if a standalone server would create a database although the archive holds
-  // data, or although the store refuses the server. If the store is away, it only logs a warning.
-  Status CheckStandaloneStart() const;
+  // Checks a directory whose keys a new cluster would serve. Returns kInvalidArgument if the
+  // archive is that of another database. Data never depends on the store, so its errors are only
+  // logged.
+  Status CheckStartWithKeys() const;
+  // Calls CheckEmptyStart, unless the database has keys or has run with an archive.
+  Status CheckStandaloneStart(const Options& engine) const;
 
   // These functions do not wait for the store. REQUIRES: the database is open.
   Status StartStandalone();
@@ -72,8 +76,8 @@ class ServerArchive final : public ArchiveView {
   bool RequestCompleteBase() override EXCLUDES(mu_);
 
  private:
-  // Works like archive::MayStartEmpty, but with a timeout.
-  Status AskAboutEmptyStart() const;
+  // Runs a check of archive/admission.h for the directory's database, with a timeout.
+  Status AskStore(Status (*check)(objects::ObjectStore&, const std::string& database)) const;
   void MaintainFeed() EXCLUDES(mu_);
   void LeaveRoot();
 

@@ -30,10 +30,11 @@ struct NodeOptions {
   std::uint32_t version = kProtocolVersion;  // the newest version that the node claims to know
   Clock* ttl_clock =
       nullptr;  // the source of the cluster's time; the service's clock if it is null
-  // Decides whether `--cluster auto` may form a new cluster without any data. After kIoError the
-  // node reports the message, waits and asks again. Any other error ends the node. The function may
-  // block briefly, runs on a thread of its own after Start, and may be empty.
+  // These functions decide whether a new cluster may start without any data, or with this node's
+  // keys. An error ends the node, except that `--cluster auto` reports kIoError, waits and asks
+  // again. They may block for seconds, and run on any thread. Both or neither are empty.
   std::function<Status()> may_start_empty = {};
+  std::function<Status()> may_start_with_keys = {};
   // Is called once the member's own database is open, which may be after Start. It may be empty.
   std::function<void()> on_database_open = {};
 };

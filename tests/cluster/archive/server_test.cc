@@ -255,24 +255,6 @@ ARCHIVE_TEST(ServerArchiveTest, AnEmptyServerMustBeRestoredAndThenStartsATimelin
   EXPECT_EQ(RestoredSteps(), 15u);
 }
 
-ARCHIVE_TEST(ServerArchiveTest, AnAbsentStoreDelaysAnEmptyServerOnlyBriefly) {
-  StartServer();
-  WriteSteps(0, 3);
-  Stop(0);
-  WipeServer(*this);
-  const auto stored = bucket.Objects();
-  bucket.SetOutage(StoreOutage::kHangs);
-  const std::uint64_t began = NowMs();
-  Start(0);
-  EXPECT_LT(NowMs() - began, 5000u);
-  EXPECT_EQ(Ask(0, "SET other database"), "OK");
-
-  bucket.SetOutage(StoreOutage::kNone);
-  WaitUntil("the server reports the other database",
-            [this] { return ArchiveOf(0).problem.find("another database") != std::string::npos; });
-  EXPECT_TRUE(bucket.Objects() == stored);
-}
-
 ARCHIVE_TEST(ServerArchiveTest, AStoreThatDeniesAccessStopsOnlyAnEmptyServer) {
   StartServer();
   WriteSteps(0, 3);

@@ -61,6 +61,14 @@ Result<bool> IsEmptyFirstNode(const NodeContext& context, const AppliedState& ap
   return !has_keys;
 }
 
+Status CheckArchiveOfNewCluster(const std::string& directory, const NodeOptions& options) {
+  if (!options.may_start_empty) return OkStatus();
+  ASSIGN_OR_RETURN(const bool has_keys, HoldsKeys(directory, options.engine));
+  if (has_keys) return options.may_start_with_keys();
+  return options.may_start_empty().WithContext(
+      "cannot start a new cluster (if other nodes still have the data, use --cluster join): ");
+}
+
 }  // namespace
 
 Status DecideToAwaitPeers(const NodeContext& context, const AppliedState& applied,
@@ -121,6 +129,7 @@ Result<NodeIdentity> EstablishIdentity(service::Shard& shard, net::Network& netw
     shard.service.logger.Warning(why);
     return PrepareToJoin(directory, options.engine).WithContext(why + ": ");
   }
+  RETURN_IF_ERROR(CheckArchiveOfNewCluster(directory, options));
   ASSIGN_OR_RETURN(const NodeIdentity first,
                    InitCluster(directory, options.engine, options.addresses, options.version));
   shard.service.logger.Info("started the new cluster " + IdText(first.cluster));

@@ -148,18 +148,20 @@ class Forming {
   }
   NodeId Founder() const { return NodeWithKeys() != 0 ? NodeWithKeys() : own_.view.front(); }
 
-  // Returns whether the view has data, or has been allowed to start without any.
+  // Returns whether the archive admits the new cluster. If a node has keys, only that node asks.
   bool MayStart() {
-    if (!options_.may_start_empty || NodeWithKeys() != 0) return true;
+    if (!options_.may_start_empty || (NodeWithKeys() != 0 && !own_.has_keys)) return true;
     if (!is_asking_ && answer_.ok() && asked_view_ == own_.view) return true;
     if (!is_asking_ && context_.Now() >= ask_again_at_) {
       is_asking_ = true;
       asked_view_ = own_.view;
-      asker_.Post([this] { arriving_answer_ = options_.may_start_empty(); });
+      const auto& ask = own_.has_keys ? options_.may_start_with_keys : options_.may_start_empty;
+      asker_.Post([this, &ask] { arriving_answer_ = ask(); });
     }
     obstacles_.push_back(
-        fmt::format("All nodes are present, and it checks that the archive holds no data{}{}.",
-                    answer_.ok() ? "" : ": ", answer_.ok() ? "" : answer_.error().message()));
+        fmt::format("All nodes are present, and it checks that the archive {}{}{}.",
+                    own_.has_keys ? "is its own" : "holds no data", answer_.ok() ? "" : ": ",
+                    answer_.ok() ? "" : answer_.error().message()));
     return false;
   }
 
@@ -212,7 +214,7 @@ class Forming {
   Status refusal_;
   std::uint64_t refuse_at_ = 0;
 
-  // The state of the calls of NodeOptions::may_start_empty.
+  // The state of the checks of the archive.
   bool is_asking_ = false;
   std::vector<NodeId> asked_view_;  // An answer counts only while the view stays the same.
   std::uint64_t ask_again_at_ = 0;
