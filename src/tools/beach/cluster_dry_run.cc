@@ -159,7 +159,7 @@ Outcome PrintShardingDryRun(const Common& common, const AskNode& ask, const Clie
     const Status added = findings.Add(reply.get());
     if (added.ok() || !completeness.ok()) continue;
     completeness = added.error().WithContext(
-        fmt::format("the list is incomplete, because the member {} was not watched", address));
+        fmt::format("the list is incomplete, because the member {} was not watched: ", address));
   }
   if (common.json) {
     const nlohmann::json report = {{"members", findings.members},
