@@ -54,6 +54,9 @@ CLUSTER_TEST(MissingFilesTest, ASnapshotSurvivesAStartWithoutItsName) {
   ExpectRefusalUntilReturn(*this, 1, {"/db/ENGINE"}, "/db/ENGINE is missing");
   Crash(1);
   ExpectRefusalUntilReturn(*this, 1, AllPathsBut(machine(1).disk(), "ENGINE"), "/db/ENGINE shows");
+  const std::string engine = ShardOf(1).db.path();
+  Crash(1);
+  ExpectRefusalUntilReturn(*this, 1, {engine}, engine + "/CURRENT is missing");
   ExpectEqualReplicas(*this, 3);
 }
 
