@@ -75,7 +75,7 @@ Status SurveyParent(const LogCatalog& catalog, LogSurvey& survey) {
   const bool has_seal =
       parent.head && cluster::StartOfChild(parent.head->last.position).index >= base.position;
   if (is_open && has_seal) {
-    base.time_ms = parent.ranges.back().to_ms;
+    base.time_ms = parent.EndOf(parent.ranges.back());
     survey.inherited_from_ms = parent.latest_from_ms();
   } else {
     // The parent of a restored shard has no log in this timeline.
@@ -102,8 +102,10 @@ Status SurveyHead(const LogCatalog& catalog, LogSurvey& survey) {
   return OkStatus();
 }
 
-Status SurveyGaps(const LogCatalog& catalog, LogSurvey& survey) {
-  if (survey.bases.empty() || !survey.last_segment) return OkStatus();
+// Returns the gaps at which a restore must stop. Those are the gaps of the survey, and a loss after
+// the head, for which a server that leaves its timeline creates only the event.
+Result<std::vector<SegmentHeader>> SurveyGaps(const LogCatalog& catalog, LogSurvey& survey) {
+  if (survey.bases.empty() || !survey.last_segment) return survey.gaps;
   std::set<std::uint64_t> starts;
   if (survey.head && survey.head->is_gap()) starts.insert(survey.head->after.position);
   ObjectLister lister = catalog.Events();
@@ -122,28 +124,55 @@ Status SurveyGaps(const LogCatalog& catalog, LogSurvey& survey) {
     if (header && header->is_gap() && header->last.position > oldest.position)
       survey.gaps.push_back(*header);
   }
+  std::vector<SegmentHeader> stops = survey.gaps;
+  if (survey.head && starts.contains(survey.head->last.position)) {
+    stops.push_back({.after = survey.head->last,
+                     .last = {UINT64_MAX, 0},
+                     .previous_time_ms = survey.head->last_time_ms});
+  }
+  return stops;
+}
+
+Status SurveySteps(const LogCatalog& catalog, LogSurvey& survey) {
+  if (survey.bases.empty() || !survey.head) return OkStatus();
+  ASSIGN_OR_RETURN(survey.steps, ReadClockSteps(catalog));
+  std::erase_if(survey.steps, [&](const ClockStep& step) {
+    return step.position < survey.bases.front().position ||
+           step.position > survey.head->after.position;
+  });
   return OkStatus();
 }
 
 // Groups the bases by the gap at which a restore from them must stop.
-void SurveyRanges(LogSurvey& survey) {
-  auto gap = survey.gaps.begin();
+void SurveyRanges(const std::vector<SegmentHeader>& gaps, LogSurvey& survey) {
+  auto gap = gaps.begin();
   for (BaseSummary& base : survey.bases) {
-    while (gap != survey.gaps.end() && gap->last.position <= base.position) ++gap;
+    while (gap != gaps.end() && gap->last.position <= base.position) ++gap;
     std::optional<std::uint64_t> stop;
     std::uint64_t to_ms = survey.head ? survey.head->last_time_ms : 0;
-    if (gap != survey.gaps.end()) {
+    if (gap != gaps.end()) {
       stop = gap->after.position;
       to_ms = gap->previous_time_ms;
-      // The base holds no batch of the gap, so none of its batches is later than that.
-      if (!base.is_inherited) base.time_ms = std::min(base.time_ms, to_ms);
     }
+    const auto first_step =
+        std::ranges::lower_bound(survey.steps, base.position, {}, &ClockStep::position);
+    const std::span<const ClockStep> steps(
+        first_step, std::ranges::upper_bound(first_step, survey.steps.end(),
+                                             stop.value_or(UINT64_MAX), {}, &ClockStep::position));
+    // The base holds no batch after the next step or gap, so none of its batches is later than
+    // that.
+    if (!base.is_inherited && (stop || !steps.empty()))
+      base.time_ms = std::min(base.time_ms, steps.empty() ? to_ms : steps.front().from_ms);
     if (survey.ranges.empty() || survey.ranges.back().gap != stop)
       survey.ranges.push_back({base.time_ms, to_ms, base.number, base.number, stop});
     RestorableRange& range = survey.ranges.back();
     range.from_ms = std::min(range.from_ms, base.time_ms);
     range.to_ms = std::max(range.to_ms, base.time_ms);
     range.last_base = base.number;
+    for (const ClockStep& step : steps) {
+      range.from_ms = std::min(range.from_ms, step.to_ms);
+      range.to_ms = std::max(range.to_ms, step.from_ms);
+    }
   }
 }
 
@@ -216,7 +245,21 @@ Result<FoundShardBase> FindShardBase(std::span<const LogSurvey> logs, std::uint6
 
 std::uint64_t LogSurvey::end_ms() const {
   if (!head && bases.empty()) return description.created_ms;
-  return std::max(head ? head->last_time_ms : 0, bases.empty() ? 0 : bases.back().time_ms);
+  const bool has_recent_base =
+      !bases.empty() && (steps.empty() || steps.back().position < bases.back().position);
+  return std::max(head ? head->last_time_ms : 0, has_recent_base ? bases.back().time_ms : 0);
+}
+
+std::uint64_t LogSurvey::EndOf(const RestorableRange& range) const {
+  if (steps.empty()) return range.to_ms;
+  for (const SegmentHeader& gap : gaps) {
+    if (gap.after.position == range.gap) return gap.previous_time_ms;
+  }
+  return end_ms();
+}
+
+std::uint64_t LogSurvey::LastPositionOf(const RestorableRange& range) const {
+  return range.gap.value_or(std::max(bases.back().position, head ? head->last.position : 0));
 }
 
 std::uint64_t LogSurvey::latest_from_ms() const {
@@ -231,9 +274,10 @@ Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {
   RETURN_IF_ERROR(SurveyBases(catalog, survey));
   RETURN_IF_ERROR(SurveyParent(catalog, survey));
   RETURN_IF_ERROR(SurveyHead(catalog, survey));
-  RETURN_IF_ERROR(SurveyGaps(catalog, survey));
+  ASSIGN_OR_RETURN(const std::vector<SegmentHeader> stops, SurveyGaps(catalog, survey));
+  RETURN_IF_ERROR(SurveySteps(catalog, survey));
   RETURN_IF_ERROR(SurveyDescription(catalog, survey));
-  SurveyRanges(survey);
+  SurveyRanges(stops, survey);
   return survey;
 }
 

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "archive/catalog.h"
+#include "archive/clock_steps.h"
 #include "beachdb/result.h"
 
 namespace beachdb::archive {
@@ -23,7 +24,7 @@ struct BaseSummary {
   std::uint64_t number = 0;
   std::uint64_t position = 0;
   // The earliest time that can be restored from this base. It is the record's time, unless the
-  // next gap begins before that time.
+  // next gap or step of the clock begins before that time.
   std::uint64_t time_ms = 0;
   std::uint64_t segment = 0;
   std::uint64_t files = 0;
@@ -34,7 +35,8 @@ struct BaseSummary {
   std::optional<ShardList> sharded = {};
 };
 
-// A span of time, including both ends, in which every moment can be restored.
+// A span of time, including both ends, in which every moment can be restored. If the clock has
+// stepped, the span reaches from the earliest to the latest time that it has shown.
 struct RestorableRange {
   std::uint64_t from_ms = 0;
   std::uint64_t to_ms = 0;
@@ -58,6 +60,7 @@ struct LogSurvey {
   std::optional<std::uint64_t> last_segment;
   std::optional<SegmentHeader> head;
   std::vector<SegmentHeader> gaps;  // those that end after the oldest base, in the log's order
+  std::vector<ClockStep> steps;     // those from the oldest base on, in the log's order
   // The ranges are in the log's order. Their times can overlap after a wrong clock.
   std::vector<RestorableRange> ranges;
   std::vector<ObjectProblem> problems;
@@ -70,6 +73,9 @@ struct LogSurvey {
   std::uint64_t latest_from_ms() const;
   // Returns the time of the last write or base, or that of the log's creation if it has neither.
   std::uint64_t end_ms() const;
+  // These functions return the time and the position of the last state in one of the ranges.
+  std::uint64_t EndOf(const RestorableRange& range) const;
+  std::uint64_t LastPositionOf(const RestorableRange& range) const;
   // Returns whether the log holds one shard of the backups that the log 0 of its timeline lists.
   bool is_shard_of_backups() const;
 };

@@ -118,6 +118,11 @@ Result<archive::RestoreRequest> RestoreRequestOf(const BackupArguments& argument
     ASSIGN_OR_RETURN(const archive::Moment moment, ParseMomentOption("--at", *arguments.at));
     RETURN_IF_ERROR(request.SetMoment(moment));
   }
+  if (request.position && !request.position->IsComplete()) {
+    return Error(
+        Code::kInvalidArgument,
+        "--at: this position lacks some shards: name a time, or a position from beach backup list");
+  }
   return request;
 }
 

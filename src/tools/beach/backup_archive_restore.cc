@@ -43,8 +43,8 @@ std::string RestoredText(const SurveyedArchive& opened, const BackupArguments& a
 }
 
 Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
-                      const SurveyedArchive& opened, const archive::TimelinePlan& plan,
-                      Console& console) {
+                      const SurveyedArchive& opened, const archive::RestoreRequest& request,
+                      const archive::TimelinePlan& plan, Console& console) {
   const auto restore = [&] {
     StageProgress progress(console, "restoring");
     return archive::RestorePartFromArchive(*opened.store, plan, arguments.part, arguments.directory,
@@ -83,8 +83,9 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
   }
   const std::string source =
       plan.backup ? fmt::format("backup {}", *plan.backup) : "timeline " + timeline;
+  const std::string moment = request.position ? archive::PositionText(*request.position) : time;
   const std::string choice = plan.backup    ? fmt::format(" --id {}", *plan.backup)
-                             : arguments.at ? " --at " + time
+                             : arguments.at ? " --at " + moment
                                             : "";
   console.WriteLine(fmt::format(
       "restored part {}/{} of {} as of {} to {}: {} ({}), {}", part.number, part.count, source,
@@ -110,7 +111,7 @@ Outcome RestoreArchive(const Common& common, const BackupArguments& arguments, C
   ASSIGN_OR_RETURN(const archive::TimelinePlan whole,
                    archive::PlanTimeline(opened.logs, request, SystemTimeMs()));
   NoteOtherOwner(arguments.directory);
-  if (whole.is_sharded()) return RestoreShards(common, arguments, opened, whole, console);
+  if (whole.is_sharded()) return RestoreShards(common, arguments, opened, request, whole, console);
   if (arguments.part.count > 1) {
     return Error(Code::kInvalidArgument,
                  "this state is not sharded, so it has no parts: restore it once without --part, "

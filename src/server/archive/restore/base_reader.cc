@@ -51,14 +51,19 @@ Result<std::vector<ObjectProblem>> BaseReader::ReadNextFile(const Sink& sink) {
   FileHasher hasher;
   for (std::uint64_t piece = 0; piece < file.pieces(); ++piece) {
     RETURN_IF_ERROR(RequestMore());
-    ASSIGN_OR_RETURN(const std::optional<std::string> bytes, window_.Take());
+    const std::string name = PieceName(catalog_.log(), file.folder, file.name, piece);
+    RequestWindow::Reply reply = window_.Take();
+    if (!reply.ok() && reply.error().code() == Code::kCorruption) {
+      problems.push_back({name, reply.error().message()});
+      continue;
+    }
+    ASSIGN_OR_RETURN(const std::optional<std::string> bytes, std::move(reply));
     const std::uint64_t size = file.PieceSize(piece);
     if (bytes && bytes->size() == size) {
       hasher.Add(*bytes);
       RETURN_IF_ERROR(sink(piece * kPieceBytes, *bytes));
       continue;
     }
-    const std::string name = PieceName(catalog_.log(), file.folder, file.name, piece);
     if (bytes) {
       const std::string found = bytes->size() > size ? "more" : std::to_string(bytes->size());
       problems.push_back({name, fmt::format("{}: want {} bytes, found {}", name, size, found)});

@@ -11,6 +11,7 @@
 
 #include "archive/catalog.h"
 #include "archive/restore/request_window.h"
+#include "archive/restore/restore_plan.h"
 #include "archive/restore/shard_tree.h"
 #include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
@@ -88,7 +89,7 @@ Status CheckHasEnded(const LogSurvey& log, std::span<const LogSurvey> logs, std:
   const LogDescription& own = log.description;
   const auto replaces_it = [&](const LogSurvey& other) {
     return other.description.id.timeline != own.id.timeline && !other.bases.empty() &&
-           other.description.created_ms > own.created_ms &&
+           IsWrittenLater(other, log) && other.end_ms() >= own.created_ms &&
            (other.description.source != SourceKind::kBackups || own.source == SourceKind::kBackups);
   };
   if (std::none_of(logs.begin(), logs.end(), replaces_it)) {
@@ -96,11 +97,12 @@ Status CheckHasEnded(const LogSurvey& log, std::span<const LogSurvey> logs, std:
                  fmt::format("timeline {} cannot be removed, because no newer timeline has a base",
                              TimelineText(own.id.timeline)));
   }
-  if (now_ms - std::min(now_ms, log.end_ms()) >= kEndedTimelineMs) return OkStatus();
+  const std::uint64_t end_ms = std::max(log.end_ms(), own.created_ms);
+  if (now_ms - std::min(now_ms, end_ms) >= kEndedTimelineMs) return OkStatus();
   return Error(Code::kInvalidArgument,
                fmt::format("timeline {} was written at {}, and may still be in use: stop its "
                            "server, and try again one hour after that time",
-                           TimelineText(own.id.timeline), TimeText(log.end_ms())));
+                           TimelineText(own.id.timeline), TimeText(end_ms)));
 }
 
 // Describes the bases of a log that stay, and what they need.

@@ -31,8 +31,8 @@ struct RemovalOptions {
 };
 
 // Removes all logs of a timeline. `logs` is the survey of the whole archive. Returns
-// kInvalidArgument unless a newer timeline has a base, and this one ended kEndedTimelineMs ago. The
-// timeline of a server or cluster is not replaced by a log of backups.
+// kInvalidArgument unless a timeline with a base was written later, and this one ended
+// kEndedTimelineMs ago. The timeline of a server or cluster is not replaced by a log of backups.
 Result<Removal> RemoveTimeline(objects::ObjectStore& store, std::span<const LogSurvey> logs,
                                std::uint64_t timeline, std::uint64_t now_ms,
                                const RemovalOptions& options);

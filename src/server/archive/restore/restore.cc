@@ -46,8 +46,7 @@ class Restorer {
         plan_(plan),
         parent_(plan.parent ? std::make_unique<Restorer>(store, *plan.parent, options) : nullptr),
         options_(options),
-        fs_(options.database.environment->file_system()),
-        until_ms_(plan.until_ms.value_or(UINT64_MAX)) {
+        fs_(options.database.environment->file_system()) {
     report_.time_ms = plan.base.time_ms;
     report_.position = plan.base.position;
   }
@@ -97,12 +96,7 @@ class Restorer {
         return out->StartWriteback(offset, bytes.size());
       };
       ASSIGN_OR_RETURN(const std::vector<ObjectProblem> problems, reader.ReadNextFile(write));
-      if (!problems.empty()) {
-        return Error(Code::kCorruption,
-                     fmt::format("{}; base {} needs it: choose another base with --id and --at, "
-                                 "and run beach backup verify to find all damage",
-                                 problems.front().message, record.number));
-      }
+      if (!problems.empty()) return BrokenBase(problems.front());
       // FAILPOINT: archive_restore_file_sync
       RETURN_IF_ERROR(SyncStep("archive_restore_file_sync", [&] { return out->Sync(); }));
     }
@@ -143,22 +137,35 @@ class Restorer {
   Status Replay(Db& db) {
     if (parent_ != nullptr) RETURN_IF_ERROR(ReplayParent(db));
     SegmentChain chain(catalog_, *options_.network, plan_.survey, plan_.base);
-    const std::uint64_t span_ms = std::min(until_ms_, plan_.range.to_ms) - plan_.base.time_ms;
-    for (;;) {
+    const std::uint64_t end =
+        std::min(plan_.until_position.value_or(UINT64_MAX), plan_.range.gap.value_or(UINT64_MAX));
+    for (std::uint64_t reached = plan_.base.position; reached < end;) {
       ASSIGN_OR_RETURN(std::optional<ChainLink> link, chain.Next());
       if (!link) break;
       if (link->problem) return BrokenChain(*link);
       if (link->gap) {
-        RETURN_IF_ERROR(StopAtGap(*link->gap));
+        RETURN_IF_ERROR(StopAtUnlistedGap(*link->gap));
         break;
       }
       RETURN_IF_ERROR(Apply(*link->segment, link->after, db));
-      Show({RestoreProgress::Stage::kReadSegments, chain.bytes(),
-            report_.time_ms - plan_.base.time_ms, span_ms});
-      if (link->segment->header().last_time_ms > until_ms_) break;
+      reached = link->last;
+      ShowReplay(chain.bytes());
+      if (!plan_.Includes(reached, link->segment->header().last_time_ms)) break;
     }
+    if (plan_.range.gap && !plan_.until_ms && !plan_.until_position && report_.warnings.empty())
+      WarnOfLoss(plan_.survey.EndOf(plan_.range));
     report_.bytes += chain.bytes();
     return WritePending(db);
+  }
+
+  void ShowReplay(std::uint64_t bytes) const {
+    const bool by_time = plan_.until_ms && plan_.survey.steps.empty();
+    const std::uint64_t start = by_time ? plan_.base.time_ms : plan_.base.position;
+    const std::uint64_t end =
+        by_time ? std::min(*plan_.until_ms, plan_.range.to_ms)
+                : plan_.until_position.value_or(plan_.survey.LastPositionOf(plan_.range));
+    Show({RestoreProgress::Stage::kReadSegments, bytes,
+          (by_time ? report_.time_ms : report_.position) - start, end - start});
   }
 
   Status ReplayParent(Db& db) {
@@ -180,7 +187,7 @@ class Restorer {
   Status Apply(SegmentDecoder& segment, std::uint64_t after, Db& db) {
     for (BatchView batch; segment.Next(batch);) {
       if (batch.position <= after) continue;
-      if (batch.time_ms > until_ms_) break;
+      if (!plan_.Includes(batch.position, batch.time_ms)) break;
       ASSIGN_OR_RETURN(WriteBatch writes, DecodeArchivedBatch(segment.header(), batch));
       const bool has_writes = !writes.empty();  // A seal has none.
       if (pending_.bytes().size() + batch.bytes.size() > kReplayWriteBytes)
@@ -192,7 +199,8 @@ class Restorer {
       }
       report_.batches += has_writes ? 1 : 0;
       report_.position = batch.position;
-      report_.time_ms = std::max(report_.time_ms, batch.time_ms);
+      report_.time_ms =
+          plan_.survey.steps.empty() ? std::max(report_.time_ms, batch.time_ms) : batch.time_ms;
     }
     return OkStatus();
   }
@@ -204,36 +212,57 @@ class Restorer {
     return OkStatus();
   }
 
-  Status StopAtGap(const SegmentHeader& gap) {
+  void WarnOfLoss(std::uint64_t begin_ms) {
+    report_.time_ms = std::min(report_.time_ms, begin_ms);
+    report_.warnings.push_back(fmt::format(
+        "the writes after {} are lost, because the archive has a gap there and no later base",
+        TimeText(begin_ms)));
+  }
+
+  // The plan knows every gap, unless its event is missing.
+  Status StopAtUnlistedGap(const SegmentHeader& gap) {
     // A shard's log has no time before its first write.
     const std::uint64_t begin_ms = std::max(gap.previous_time_ms, parent_ ? plan_.base.time_ms : 0);
-    const std::string begin = TimeText(begin_ms);
-    if (!plan_.until_ms) {
-      report_.time_ms = std::min(report_.time_ms, begin_ms);
-      report_.warnings.push_back(
-          fmt::format("the writes after {} are lost, because the archive has a gap there and no "
-                      "later base",
-                      begin));
-    } else if (*plan_.until_ms > begin_ms) {
-      // The plan knows every gap that has its event.
+    if (!plan_.until_ms && !plan_.until_position) {
+      WarnOfLoss(begin_ms);
+    } else if (plan_.Includes(gap.after.position + 1, begin_ms + 1)) {
       return Error(Code::kInvalidArgument,
-                   fmt::format("{} is inside the gap that begins after {}: restore that time, or "
-                               "the time of a later base",
-                               TimeText(*plan_.until_ms), begin));
+                   fmt::format("this moment is inside the gap that begins after {}: restore that "
+                               "time, or the time of a later base",
+                               TimeText(begin_ms)));
     }
     return OkStatus();
   }
 
   Error BrokenChain(const ChainLink& link) const {
-    // The unreadable batches may have the same time as the last readable one.
-    const std::string remedy =
-        link.previous_time_ms > plan_.base.time_ms ? "--at " + TimeText(link.previous_time_ms - 1)
-        : IsLogOfChild(catalog_.log())             ? "--at " + TimeText(plan_.base.time_ms - 1)
-                                       : fmt::format("--id {} and no --at", plan_.base.number);
-    return {Code::kCorruption,
-            fmt::format("{}; restore the state before it with {}, and run beach backup verify to "
-                        "find all damage",
-                        link.problem->message, remedy)};
+    Moment before = ArchivePosition{catalog_.log().timeline, {{cluster::kRootShard, link.after}}};
+    if (IsLogOfChild(catalog_.log())) {
+      // The positions of the other shards are unknown here. The unreadable batches may have the
+      // same time as the last readable one.
+      const std::uint64_t time_ms = std::max(link.previous_time_ms, report_.time_ms) - 1;
+      if (time_ms < plan_.range.from_ms && parent_ == nullptr)
+        return Damaged(link.problem->message, "");
+      before = time_ms;
+    }
+    return Damaged(link.problem->message,
+                   "restore the state before it with --at " + MomentText(before));
+  }
+
+  Error BrokenBase(const ObjectProblem& problem) const {
+    std::string remedy;
+    for (const BaseSummary& base : plan_.survey.bases) {
+      if (base.number < plan_.range.first_base || base.number >= plan_.base.number) continue;
+      remedy = fmt::format(
+          "start from an earlier base with --id {}{}", base.number,
+          plan_.until_ms || plan_.until_position ? "" : " and --at (now for the latest state)");
+    }
+    return Damaged(fmt::format("{}; base {} needs it", problem.message, plan_.base.number),
+                   plan_.replays ? remedy : "choose another one with --id");
+  }
+
+  static Error Damaged(std::string_view damage, std::string_view remedy) {
+    return {Code::kCorruption, fmt::format("{}; {}{}run beach backup verify to find all damage",
+                                           damage, remedy, remedy.empty() ? "" : ", and ")};
   }
 
   const LogCatalog catalog_;
@@ -241,7 +270,6 @@ class Restorer {
   const std::unique_ptr<Restorer> parent_;  // is set if the base is inherited
   const RestoreOptions& options_;
   FileSystem& fs_;
-  const std::uint64_t until_ms_;
   WriteBatch pending_;
   RestoreReport report_;
 };

@@ -4,11 +4,13 @@
 #include <cstddef>
 #include <set>
 #include <string_view>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "archive/restore/time_text.h"
+#include "archive/shard_logs.h"
 #include "base/check.h"
 #include "base/try.h"
 
@@ -19,6 +21,8 @@ using Candidates = std::vector<const LogSurvey*>;
 
 // A message lists at most this many ranges, the newest ones.
 constexpr std::size_t kRangesInMessageMax = 8;
+// Two timelines that ran side by side, and end this close together, may both be in use.
+constexpr std::uint64_t kSimultaneousEndsMs = 60'000;
 
 Error RefusedRestore(std::string message) { return {Code::kInvalidArgument, std::move(message)}; }
 
@@ -29,6 +33,16 @@ std::uint64_t TimelineOfLog(const LogSurvey* log) { return log->description.id.t
 std::uint64_t BeginOfLog(const LogSurvey* log) {
   const std::uint64_t created_ms = log->description.created_ms;
   return log->ranges.empty() ? created_ms : std::min(created_ms, log->ranges.front().from_ms);
+}
+
+bool HasReachedTime(const LogSurvey* log, std::uint64_t time_ms) {
+  return std::ranges::any_of(
+      log->ranges, [time_ms](const RestorableRange& range) { return range.to_ms >= time_ms; });
+}
+
+bool RanSideBySide(const LogSurvey* log, const LogSurvey* later) {
+  return TimelineOfLog(log) != TimelineOfLog(later) &&
+         log->end_ms() > later->description.created_ms;
 }
 
 // Returns the problem of the newest damaged or missing record in [from, to], or nullptr.
@@ -76,13 +90,15 @@ Error SeveralTimelinesFit(const Candidates& logs) {
 
 // Returns the logs that the request does not rule out, in the order of their creation.
 Result<Candidates> FindCandidates(std::span<const LogSurvey> logs, const RestoreRequest& request) {
+  const std::optional<std::uint64_t> timeline =
+      request.position ? request.position->timeline : request.timeline;
   Candidates found;
   for (const LogSurvey& log : logs) {
-    if (!request.timeline || TimelineOfLog(&log) == *request.timeline) found.push_back(&log);
+    if (!timeline || TimelineOfLog(&log) == *timeline) found.push_back(&log);
   }
-  if (found.empty() && request.timeline) {
+  if (found.empty() && timeline) {
     return RefusedRestore(fmt::format("the archive has no timeline {}: see beach backup list",
-                                      TimelineText(*request.timeline)));
+                                      TimelineText(*timeline)));
   }
   // A log whose records are damaged still counts, so that no other timeline silently replaces it.
   std::erase_if(found, [](const LogSurvey* log) {
@@ -136,20 +152,24 @@ Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& reques
           fmt::format("{} is before the first base: {}", TimeText(*time_ms), CandidatesText(all)));
     }
     Candidates active = logs;
-    std::erase_if(active, [&](const LogSurvey* log) { return log->end_ms() < *time_ms; });
+    std::erase_if(active, [&](const LogSurvey* log) {
+      return log->end_ms() < *time_ms && !HasReachedTime(log, *time_ms);
+    });
     if (!is_one_timeline(active)) return SeveralTimelinesFit(active);
     if (!active.empty()) return active.front();
   }
-  const LogSurvey* const newest = logs.back();
+  const LogSurvey* const current = std::ranges::max(
+      logs, [](const LogSurvey* a, const LogSurvey* b) { return IsWrittenLater(*b, *a); });
   std::erase_if(logs, [&](const LogSurvey* log) {
-    return log != newest && log->end_ms() <= BeginOfLog(newest);
+    // A timeline that ends before its creation has had a wrong clock, so its end proves nothing.
+    const bool is_misdated = log->end_ms() < log->description.created_ms &&
+                             log->description.created_ms > current->end_ms();
+    const bool is_rival =
+        RanSideBySide(log, current) && log->end_ms() + kSimultaneousEndsMs > current->end_ms();
+    return log != current && !is_rival && !is_misdated;
   });
   if (!is_one_timeline(logs)) return SeveralTimelinesFit(logs);
-  return newest;
-}
-
-bool RangeReaches(const RestorableRange& range, std::uint64_t time_ms) {
-  return time_ms >= range.from_ms && (time_ms <= range.to_ms || !range.gap);
+  return current;
 }
 
 Error UnreachableTime(const LogSurvey& log, std::uint64_t time_ms, std::string_view reason) {
@@ -157,10 +177,20 @@ Error UnreachableTime(const LogSurvey& log, std::uint64_t time_ms, std::string_v
       fmt::format("{} is {}: {}", TimeText(time_ms), reason, CandidatesText({&log})));
 }
 
-Result<BaseSummary> ChooseBaseForTime(const LogSurvey& log, std::uint64_t time_ms) {
-  for (auto base = log.bases.rbegin(); base != log.bases.rend(); ++base) {
-    if (base->time_ms <= time_ms && RangeReaches(RangeOfBase(log, *base), time_ms)) return *base;
+// `base` is the base that the request names, or null.
+Result<RestorePlan> PlanTime(const LogSurvey& log, std::uint64_t time_ms, const BaseSummary* base) {
+  std::vector<Occurrence> places = FindOccurrences(Candidates{&log}, time_ms);
+  if (base != nullptr)
+    std::erase_if(places, [&](const Occurrence& one) { return !one.CanStartFrom(*base, time_ms); });
+  if (std::ranges::any_of(places, [](const Occurrence& one) { return one.range != nullptr; })) {
+    if (places.size() > 1) return AmbiguousTime(time_ms);
+    return PlanOccurrence(places.front(), time_ms);
   }
+  if (base != nullptr && time_ms < base->time_ms) {
+    return RefusedRestore(fmt::format("{} is before base {}, whose time is {}", TimeText(time_ms),
+                                      base->number, TimeText(base->time_ms)));
+  }
+  if (base != nullptr) return UnreachableTime(log, time_ms, "beyond a gap that follows this base");
   if (const ObjectProblem* lost = FindLostRecord(log, 1, UINT64_MAX)) {
     return Error(Code::kCorruption, fmt::format("{}; no other base reaches {}: {}", lost->message,
                                                 TimeText(time_ms), CandidatesText({&log})));
@@ -170,34 +200,60 @@ Result<BaseSummary> ChooseBaseForTime(const LogSurvey& log, std::uint64_t time_m
       time_ms < log.ranges.front().from_ms ? "before the first base" : "inside a gap");
 }
 
-Result<BaseSummary> ChooseBase(const LogSurvey& log, const RestoreRequest& request) {
-  if (request.base) {
-    const BaseSummary* const base = FindBaseSummary(log, *request.base);
-    if (base == nullptr)
-      return Error(Code::kCorruption, FindLostRecord(log, *request.base, *request.base)->message);
-    if (request.time_ms && *request.time_ms < base->time_ms) {
-      return RefusedRestore(fmt::format("{} is before base {}, whose time is {}",
-                                        TimeText(*request.time_ms), base->number,
-                                        TimeText(base->time_ms)));
-    }
-    if (request.time_ms && !RangeReaches(RangeOfBase(log, *base), *request.time_ms))
-      return UnreachableTime(log, *request.time_ms, "beyond a gap that follows this base");
-    return *base;
-  }
-  if (request.time_ms) return ChooseBaseForTime(log, *request.time_ms);
+RestorePlan PlanFromBase(const LogSurvey& log, const BaseSummary& base) {
+  RestorePlan plan;
+  plan.survey = log;
+  plan.base = base;
+  plan.range = RangeOfBase(log, base);
+  plan.replays = !HoldsBackups(&log);
+  return plan;
+}
+
+Result<RestorePlan> PlanLatest(const LogSurvey& log) {
   // An older base may replace a damaged one only if it leads to the same state.
   const std::uint64_t newest = log.bases.empty() ? 0 : log.bases.back().number;
   const ObjectProblem* const lost = FindLostRecord(log, newest + 1, UINT64_MAX);
   if (lost != nullptr && (log.bases.empty() || HoldsBackups(&log) || log.ranges.back().gap)) {
-    return Error(Code::kCorruption, fmt::format("{}; choose an earlier state with --at or --id: {}",
+    return Error(Code::kCorruption, fmt::format("{}; choose an earlier state with --at: {}",
                                                 lost->message, CandidatesText({&log})));
   }
-  return log.bases.back();
+  return PlanFromBase(log, log.bases.back());
+}
+
+Result<RestorePlan> PlanMoment(const LogSurvey& log, const RestoreRequest& request,
+                               const BaseSummary* base) {
+  if (request.time_ms) return PlanTime(log, *request.time_ms, base);
+  const auto entry = request.position->shards.find(ShardOfLog(log.description.id));
+  if (entry != request.position->shards.end()) return PlanPosition(log, entry->second);
+  return RefusedRestore(
+      fmt::format("timeline {} does not have the shards of this position: see beach backup list",
+                  TimelineText(TimelineOfLog(&log))));
+}
+
+Result<RestorePlan> PlanInLog(const LogSurvey& log, const RestoreRequest& request) {
+  if (!request.base)
+    return request.has_moment() ? PlanMoment(log, request, nullptr) : PlanLatest(log);
+  const BaseSummary* const base = FindBaseSummary(log, *request.base);
+  if (base == nullptr)
+    return Error(Code::kCorruption, FindLostRecord(log, *request.base, *request.base)->message);
+  if (!request.has_moment()) {
+    RestorePlan plan = PlanFromBase(log, *base);
+    plan.replays = false;
+    return plan;
+  }
+  ASSIGN_OR_RETURN(RestorePlan plan, PlanMoment(log, request, base));
+  if (base->number < plan.range.first_base || base->number > plan.base.number) {
+    return RefusedRestore(
+        fmt::format("base {} does not lead to this position: omit --id", base->number));
+  }
+  plan.base = *base;
+  return plan;
 }
 
 // Returns the first timeline after the planned one if the time lies between the two, or nullptr.
 const LogSurvey* FindTimelineAfterTime(std::span<const LogSurvey> logs, const RestorePlan& plan) {
-  if (!plan.until_ms || *plan.until_ms <= plan.survey.end_ms() || HoldsBackups(&plan.survey))
+  if (!plan.until_ms || plan.until_position || *plan.until_ms <= plan.survey.end_ms() ||
+      HoldsBackups(&plan.survey))
     return nullptr;
   for (const LogSurvey& log : logs) {
     if (!HoldsBackups(&log) && log.description.created_ms > *plan.until_ms) return &log;
@@ -208,16 +264,15 @@ const LogSurvey* FindTimelineAfterTime(std::span<const LogSurvey> logs, const Re
 std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const RestorePlan& plan,
                                         const RestoreRequest& request) {
   std::vector<std::string> warnings;
-  if (request.base) return warnings;
-  for (const RestorableRange& other : plan.survey.ranges) {
-    if (!plan.until_ms || other == plan.range || *plan.until_ms < other.from_ms ||
-        *plan.until_ms >= other.to_ms) {
+  if (request.base || request.position) return warnings;
+  for (const LogSurvey& log : logs) {
+    if (request.timeline || request.time_ms || log.bases.empty() || HoldsBackups(&log) ||
+        !RanSideBySide(&log, &plan.survey))
       continue;
-    }
-    warnings.push_back(fmt::format(
-        "the server's clock has passed this time twice: to restore the other state, add "
-        "--id with one of the bases {} to {}",
-        other.first_base, other.last_base));
+    warnings.push_back(
+        fmt::format("this timeline was written last, but timeline {0} has other writes up to {1}: "
+                    "to restore those instead, add --timeline {0}",
+                    TimelineText(TimelineOfLog(&log)), TimeText(log.end_ms())));
   }
   // A server that has left its timeline cannot record a gap in it.
   if (const LogSurvey* next = request.timeline ? nullptr : FindTimelineAfterTime(logs, plan)) {
@@ -230,8 +285,7 @@ std::vector<std::string> WarningsOfPlan(std::span<const LogSurvey> logs, const R
   for (const LogSurvey& log : logs) {
     const std::uint64_t created_ms = log.description.created_ms;
     if (request.timeline || !log.bases.empty() || HoldsBackups(&log) ||
-        created_ms <= plan.survey.description.created_ms ||
-        created_ms > plan.until_ms.value_or(UINT64_MAX)) {
+        !IsWrittenLater(log, plan.survey) || created_ms > plan.until_ms.value_or(UINT64_MAX)) {
       continue;
     }
     warnings.push_back(
@@ -258,6 +312,49 @@ Status RestoreRequest::SetMoment(const Moment& moment) {
   return OkStatus();
 }
 
+RestorePlan PlanOccurrence(const Occurrence& place, std::uint64_t time_ms) {
+  RestorePlan plan = PlanFromBase(*place.log, place.NewestBase(time_ms));
+  plan.until_ms = time_ms;
+  plan.first_timed = place.first;
+  if (place.last != UINT64_MAX) plan.until_position = place.last;
+  return plan;
+}
+
+const BaseSummary* FindBaseForPosition(const LogSurvey& log, std::uint64_t position) {
+  for (auto base = log.bases.rbegin(); base != log.bases.rend(); ++base) {
+    if (base->position <= position && position <= log.LastPositionOf(RangeOfBase(log, *base)))
+      return &*base;
+  }
+  return nullptr;
+}
+
+Result<RestorePlan> PlanPosition(const LogSurvey& log, std::uint64_t position) {
+  if (HoldsBackups(&log))
+    return RefusedRestore("backups have no positions: choose one with --id instead of --at");
+  if (const BaseSummary* const base = FindBaseForPosition(log, position)) {
+    RestorePlan plan = PlanFromBase(log, *base);
+    plan.until_position = position;
+    return plan;
+  }
+  std::vector<std::string> texts;
+  for (const RestorableRange& range :
+       std::span(log.ranges).last(std::min(log.ranges.size(), kRangesInMessageMax)))
+    texts.push_back(fmt::format("{} to {}", FindBaseSummary(log, range.first_base)->position,
+                                log.LastPositionOf(range)));
+  const std::string message =
+      fmt::format("position {} cannot be restored: {} has {}{}", position,
+                  TimelineAndShardText(log.description.id),
+                  texts.empty() ? "no base" : "the positions ", fmt::join(texts, ", "));
+  const ObjectProblem* const lost = FindLostRecord(log, 1, UINT64_MAX);
+  return lost != nullptr ? Error(Code::kCorruption, lost->message + "; " + message)
+                         : RefusedRestore(message);
+}
+
+bool IsWrittenLater(const LogSurvey& log, const LogSurvey& other) {
+  return std::tuple(log.end_ms(), log.description.created_ms, log.description.id) >
+         std::tuple(other.end_ms(), other.description.created_ms, other.description.id);
+}
+
 const RestorableRange& RangeOfBase(const LogSurvey& survey, const BaseSummary& base) {
   const auto range =
       std::ranges::lower_bound(survey.ranges, base.number, {}, &RestorableRange::last_base);
@@ -270,9 +367,7 @@ Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRe
   ASSIGN_OR_RETURN(const Candidates candidates, FindCandidates(logs, request));
   // The archive's clock may be ahead of this machine's, so a time that it has reached is past.
   const auto has_reached = [&](const LogSurvey* log) {
-    return std::any_of(log->ranges.begin(), log->ranges.end(), [&](const RestorableRange& range) {
-      return range.to_ms >= *request.time_ms;
-    });
+    return HasReachedTime(log, *request.time_ms);
   };
   if (request.time_ms && *request.time_ms > now_ms &&
       std::none_of(candidates.begin(), candidates.end(), has_reached)) {
@@ -290,12 +385,7 @@ Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRe
                              "with one log: use a newer build",
                              TimelineText(TimelineOfLog(chosen)), log_count));
   }
-  RestorePlan plan;
-  ASSIGN_OR_RETURN(plan.base, ChooseBase(*chosen, request));
-  plan.survey = *chosen;
-  plan.range = RangeOfBase(*chosen, plan.base);
-  plan.replays = !HoldsBackups(chosen) && (request.time_ms || !request.base);
-  plan.until_ms = request.time_ms;
+  ASSIGN_OR_RETURN(RestorePlan plan, PlanInLog(*chosen, request));
   plan.warnings = WarningsOfPlan(logs, plan, request);
   return plan;
 }

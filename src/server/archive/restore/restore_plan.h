@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "archive/restore/moment.h"
+#include "archive/restore/occurrences.h"
 #include "archive/survey.h"
 #include "beachdb/result.h"
 
@@ -33,7 +34,7 @@ struct RestorePlan {
   // includes no later batch either.
   bool Includes(std::uint64_t position, std::uint64_t time_ms) const {
     return replays && position <= until_position.value_or(UINT64_MAX) &&
-           time_ms <= until_ms.value_or(UINT64_MAX);
+           (position < first_timed || time_ms <= until_ms.value_or(UINT64_MAX));
   }
 
   LogSurvey survey;
@@ -42,6 +43,8 @@ struct RestorePlan {
   bool replays = false;   // whether the restore applies the batches after the base
   std::optional<std::uint64_t> until_ms;
   std::optional<std::uint64_t> until_position;
+  // The batches before this position precede a step of the clock, so `until_ms` does not apply.
+  std::uint64_t first_timed = 0;
   std::vector<std::string> warnings;
   std::shared_ptr<const RestorePlan> parent;  // restores the state of an inherited base
 };
@@ -52,6 +55,17 @@ struct RestorePlan {
 // timeline_plan.h.
 Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRequest& request,
                                 std::uint64_t now_ms);
+
+// Returns the plan for one occurrence of a time. REQUIRES: it is not inside a gap.
+RestorePlan PlanOccurrence(const Occurrence& place, std::uint64_t time_ms);
+// Returns the plan for a position in one log. The errors are those of PlanRestore.
+Result<RestorePlan> PlanPosition(const LogSurvey& log, std::uint64_t position);
+// Returns the newest base from which the position can be restored, or null.
+const BaseSummary* FindBaseForPosition(const LogSurvey& log, std::uint64_t position);
+
+// Returns whether the timeline of `log` was written after that of `other`. The current timeline is
+// the one that was written last. For a sharded timeline, pass its summary.
+bool IsWrittenLater(const LogSurvey& log, const LogSurvey& other);
 
 // Returns the range that has the base. REQUIRES: the base is one of the survey's.
 const RestorableRange& RangeOfBase(const LogSurvey& survey, const BaseSummary& base);

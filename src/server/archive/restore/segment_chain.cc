@@ -73,10 +73,22 @@ Result<std::optional<ChainLink>> SegmentChain::Next() {
     const std::uint64_t after = requested_.front();
     if (after > position_) return std::optional(Obstacle(after));
     requested_.pop_front();
-    ASSIGN_OR_RETURN(std::optional<std::string> bytes, window_.Take());
+    RequestWindow::Reply reply = window_.Take();
+    std::optional<ObjectProblem> unreadable;
+    if (!reply.ok() && reply.error().code() == Code::kCorruption) {
+      // An encrypted store checks the body. The header alone may show that the body is not needed.
+      unreadable = {SegmentName(catalog_.log(), after), reply.error().message()};
+      reply = catalog_.store().Read(unreadable->object, kSegmentHeaderBytes);
+    }
+    if (!reply.ok() && reply.error().code() == Code::kCorruption) {
+      damage_ = unreadable;
+      continue;
+    }
+    ASSIGN_OR_RETURN(std::optional<std::string> bytes, std::move(reply));
     if (!bytes) continue;  // It was deleted after the listing, and counts as missing.
     bytes_ += bytes->size();
     ASSIGN_OR_RETURN(std::optional<ChainLink> link, Examine(after, *std::move(bytes)));
+    if (link && unreadable && link->problem) link->problem = unreadable;
     if (link) return link;
   }
 }

@@ -75,10 +75,27 @@ std::vector<TimeSpan> ShardTree::SpansOf(ShardNumber shard) const {
   return MergeSpans(std::move(spans));
 }
 
-bool ShardTree::Covers(ShardNumber shard, std::uint64_t time_ms) const {
-  return std::ranges::any_of(SpansOf(shard), [time_ms](const TimeSpan& span) {
-    return span.from_ms <= time_ms && time_ms <= span.to_ms;
-  });
+std::vector<ShardNumber> ShardTree::Leaves() const {
+  std::vector<ShardNumber> leaves;
+  for (std::vector<ShardNumber> open = {cluster::kRootShard}; !open.empty();) {
+    const ShardNumber shard = open.back();
+    open.pop_back();
+    if (HasSplit(shard)) {
+      open.push_back(cluster::UpperChildOf(shard));
+      open.push_back(cluster::LowerChildOf(shard));
+    } else {
+      leaves.push_back(shard);
+    }
+  }
+  return leaves;
+}
+
+std::vector<Occurrence> ShardTree::OccurrencesOf(ShardNumber shard, std::uint64_t time_ms) const {
+  std::vector<const LogSurvey*> lineage;
+  for (; shard >= cluster::kRootShard; shard = cluster::ParentOf(shard))
+    lineage.push_back(Find(shard));
+  std::ranges::reverse(lineage);
+  return FindOccurrences(lineage, time_ms);
 }
 
 LogSurvey ShardTree::Summary() const {

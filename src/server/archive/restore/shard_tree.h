@@ -9,6 +9,7 @@
 #include <span>
 #include <vector>
 
+#include "archive/restore/occurrences.h"
 #include "archive/survey.h"
 #include "server_base/slots.h"
 
@@ -28,6 +29,7 @@ class ShardTree {
   // `logs` is the result of SurveyArchive. The tree ignores the logs of other timelines.
   ShardTree(std::span<const LogSurvey> logs, std::uint64_t timeline);
 
+  std::uint64_t timeline() const { return timeline_; }
   bool is_sharded() const { return HasSplit(cluster::kRootShard); }
   // Returns whether the timeline has the log of a descendant.
   bool HasSplit(cluster::ShardNumber shard) const;
@@ -36,20 +38,39 @@ class ShardTree {
   // Returns a description that has the settings of sharding, or null if none can be read.
   const LogDescription* FindSettings() const;
 
-  // Returns whether all slots of the shard can be restored at that time, from its own log or from
-  // those of its descendants.
-  bool Covers(cluster::ShardNumber shard, std::uint64_t time_ms) const;
+  // Returns the shards that have not split. They cover each slot once, and some may have no log.
+  std::vector<cluster::ShardNumber> Leaves() const;
+  // Returns the occurrences of a time in the logs of a shard and its ancestors.
+  std::vector<Occurrence> OccurrencesOf(cluster::ShardNumber shard, std::uint64_t time_ms) const;
   // Returns the survey of an imaginary log that can restore the same times as the whole timeline.
   // It has one base for each range. REQUIRES: is_sharded().
   LogSurvey Summary() const;
 
  private:
-  // Returns the times that Covers accepts, sorted and without overlaps.
+  // Returns the times at which all slots of the shard can be restored, from its own log or from
+  // those of its descendants. They are sorted, and do not overlap.
   std::vector<TimeSpan> SpansOf(cluster::ShardNumber shard) const;
 
   std::uint64_t timeline_;
   std::map<cluster::ShardNumber, const LogSurvey*> logs_;
 };
+
+template <typename Value>
+bool HasShardOrAncestor(const std::map<cluster::ShardNumber, Value>& shards,
+                        cluster::ShardNumber shard) {
+  for (; shard >= cluster::kRootShard; shard = cluster::ParentOf(shard)) {
+    if (shards.contains(shard)) return true;
+  }
+  return false;
+}
+
+// Removes each shard that has an ancestor among the others, so that no slot is covered twice.
+template <typename Value>
+void DropDescendants(std::map<cluster::ShardNumber, Value>& shards) {
+  std::erase_if(shards, [&](const auto& entry) {
+    return HasShardOrAncestor(shards, cluster::ParentOf(entry.first));
+  });
+}
 
 // Returns the surveys in their order, but only the summary for each timeline that is sharded. It
 // omits the logs that hold the shards of backups.

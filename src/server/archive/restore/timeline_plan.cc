@@ -1,5 +1,6 @@
 #include "archive/restore/timeline_plan.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -16,33 +17,60 @@ namespace {
 
 using cluster::ShardNumber;
 
-// Plans the restore of one shard's log, and of the ancestors' logs that it continues.
-Result<RestorePlan> PlanShard(const ShardTree& tree, ShardNumber shard,
-                              std::optional<std::uint64_t> time_ms) {
+// Plans the restore of the last state in a shard's own log.
+Result<RestorePlan> PlanEndOfShard(const ShardTree& tree, ShardNumber shard) {
   const LogSurvey* const log = tree.Find(shard);
   if (log == nullptr)
     return Error(Code::kBusy, fmt::format("the log of shard {} was not listed: try again", shard));
-  ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore({log, 1}, {.time_ms = time_ms}, UINT64_MAX)
-                                         .WithContext(fmt::format("shard {}: ", shard)));
-  if (!plan.base.is_inherited) return plan;
-  ASSIGN_OR_RETURN(RestorePlan parent, PlanShard(tree, cluster::ParentOf(shard), std::nullopt));
+  return PlanRestore({log, 1}, {}, UINT64_MAX).WithContext(fmt::format("shard {}: ", shard));
+}
+
+// Lets the plan start from a base up to the number `base_max` if it has one, and adds the plans of
+// the ancestors' logs that this base continues.
+Status ChooseStart(const ShardTree& tree, std::uint64_t base_max, RestorePlan& plan) {
+  const std::uint64_t newest = std::min(plan.base.number, base_max);
+  for (const BaseSummary& base : plan.survey.bases) {
+    if (base.number >= plan.range.first_base && base.number <= newest) plan.base = base;
+  }
+  if (!plan.base.is_inherited) return OkStatus();
+  const ShardNumber shard = ShardOfLog(plan.survey.description.id);
+  ASSIGN_OR_RETURN(RestorePlan parent, PlanEndOfShard(tree, cluster::ParentOf(shard)));
+  RETURN_IF_ERROR(ChooseStart(tree, base_max, parent));
   // The surveys are made one after the other, so the parent's own one may be older.
   if (parent.range.gap || parent.range.to_ms < plan.base.time_ms)
     return Error(Code::kBusy,
                  fmt::format("the parent of shard {} has just split: try again", shard));
   plan.parent = std::make_shared<const RestorePlan>(std::move(parent));
-  return plan;
+  return OkStatus();
 }
 
-// REQUIRES: the tree covers the shard at that time.
-Status AddShardsAt(const ShardTree& tree, ShardNumber shard, std::uint64_t time_ms,
-                   TimelinePlan& plan) {
-  if (tree.HasSplit(shard) && tree.Covers(cluster::LowerChildOf(shard), time_ms) &&
-      tree.Covers(cluster::UpperChildOf(shard), time_ms)) {
-    RETURN_IF_ERROR(AddShardsAt(tree, cluster::LowerChildOf(shard), time_ms, plan));
-    return AddShardsAt(tree, cluster::UpperChildOf(shard), time_ms, plan);
+Status AddShardsAtTime(const ShardTree& tree, std::uint64_t time_ms, TimelinePlan& plan) {
+  for (const ShardNumber leaf : tree.Leaves()) {
+    const std::vector<Occurrence> places = tree.OccurrencesOf(leaf, time_ms);
+    if (places.size() > 1) return AmbiguousTime(time_ms);
+    if (places.empty() || places.front().range == nullptr) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("{} is inside a gap of shard {}: see beach backup list",
+                               TimeText(time_ms), leaf));
+    }
+    plan.shards[ShardOfLog(places.front().log->description.id)] =
+        PlanOccurrence(places.front(), time_ms);
   }
-  ASSIGN_OR_RETURN(plan.shards[shard], PlanShard(tree, shard, time_ms));
+  DropDescendants(plan.shards);
+  return OkStatus();
+}
+
+Status AddShardsAtPosition(const ShardTree& tree, const ArchivePosition& position,
+                           TimelinePlan& plan) {
+  for (const auto& [shard, last] : position.shards) {
+    const LogSurvey* const log = tree.Find(shard);
+    if (log == nullptr) {
+      return Error(Code::kInvalidArgument,
+                   fmt::format("timeline {} has no log of shard {}: see beach backup list",
+                               TimelineText(position.timeline), shard));
+    }
+    ASSIGN_OR_RETURN(plan.shards[shard], PlanPosition(*log, last));
+  }
   return OkStatus();
 }
 
@@ -56,7 +84,7 @@ Status AddLatestShards(const ShardTree& tree, ShardNumber shard, ShardNumber sou
     return AddLatestShards(tree, cluster::UpperChildOf(shard), source, plan);
   }
   // The caller has found a time at which all slots are covered, so there is a source.
-  ASSIGN_OR_RETURN(RestorePlan latest, PlanShard(tree, source, std::nullopt));
+  ASSIGN_OR_RETURN(RestorePlan latest, PlanEndOfShard(tree, source));
   if (source != shard) {
     plan.warnings.push_back(
         fmt::format("shard {} has no usable base, so it is restored from shard {}, and its writes "
@@ -84,20 +112,37 @@ Status AddShardsOfBackup(std::span<const LogSurvey> logs, const BaseSummary& bac
   return OkStatus();
 }
 
+// Returns the plan of a timeline that is not sharded, or one for the summary of a sharded timeline.
+Result<RestorePlan> ChooseTimeline(std::span<const LogSurvey> logs, const RestoreRequest& request,
+                                   std::uint64_t now_ms) {
+  const std::vector<LogSurvey> summaries = SummarizeTimelines(logs);
+  // A summary has neither the positions nor the bases of the shards.
+  if (request.position || (request.base && request.time_ms)) {
+    const RestoreRequest general{request.time_ms,
+                                 request.position ? request.position->timeline : request.timeline};
+    Result<RestorePlan> plan = PlanRestore(summaries, general, now_ms);
+    if (plan.ok() && ShardTree(logs, plan->survey.description.id.timeline).is_sharded())
+      return plan;
+  }
+  return PlanRestore(summaries, request, now_ms);
+}
+
 }  // namespace
 
 std::uint64_t TimelinePlan::Fingerprint() const {
   std::string text = TimelineText(timeline);
   for (const auto& [shard, plan] : shards) {
     const std::uint64_t head = plan.survey.head ? plan.survey.head->last.position : 0;
-    text += fmt::format(" {}:{}", shard, plan.until_ms.value_or(backup ? plan.base.time_ms : head));
+    text += fmt::format(
+        " {}:{}", shard,
+        plan.until_ms.value_or(plan.until_position.value_or(backup ? plan.base.time_ms : head)));
   }
   return Hash64(text);
 }
 
 Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const RestoreRequest& request,
                                   std::uint64_t now_ms) {
-  ASSIGN_OR_RETURN(RestorePlan chosen, PlanRestore(SummarizeTimelines(logs), request, now_ms));
+  ASSIGN_OR_RETURN(RestorePlan chosen, ChooseTimeline(logs, request, now_ms));
   TimelinePlan plan;
   plan.timeline = chosen.survey.description.id.timeline;
   plan.end_ms = chosen.survey.end_ms();
@@ -111,19 +156,18 @@ Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const Restore
     plan.shards[cluster::kRootShard] = std::move(chosen);
     return plan;
   }
-  if (request.base) {
+  if (request.base && !request.has_moment()) {
     return Error(
         Code::kInvalidArgument,
         fmt::format(
             "timeline {} is sharded, and each shard has its own bases: use --at instead of --id",
             TimelineText(plan.timeline)));
   }
-  RETURN_IF_ERROR(request.time_ms ? AddShardsAt(tree, cluster::kRootShard, *request.time_ms, plan)
-                                  : AddLatestShards(tree, cluster::kRootShard, 0, plan));
-  for (const auto& [shard, one] : plan.shards) {
-    for (const std::string& warning : one.warnings)
-      plan.warnings.push_back(fmt::format("shard {}: {}", shard, warning));
-  }
+  RETURN_IF_ERROR(request.position  ? AddShardsAtPosition(tree, *request.position, plan)
+                  : request.time_ms ? AddShardsAtTime(tree, *request.time_ms, plan)
+                                    : AddLatestShards(tree, cluster::kRootShard, 0, plan));
+  for (auto& [shard, one] : plan.shards)
+    RETURN_IF_ERROR(ChooseStart(tree, request.base.value_or(UINT64_MAX), one));
   if (plan.shards.contains(cluster::kRootShard)) return plan;
   if (const LogDescription* const settings = tree.FindSettings()) {
     plan.layout = settings->layout;

@@ -27,10 +27,12 @@ struct TimelinePlan {
   // The shards cover each slot once, so a state that is not sharded has only the root. The plan of
   // a shard that cannot be restored from its own log is that of an ancestor.
   std::map<cluster::ShardNumber, RestorePlan> shards;
-  std::vector<std::string> warnings;  // including those of the shards' plans
+  std::vector<std::string> warnings;
 };
 
-// Works like PlanRestore, for any timeline.
+// Works like PlanRestore, for any timeline. In a sharded one, `request.base` is the newest base
+// from which a shard should start. The plan for an incomplete position has only the shards of that
+// position.
 Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const RestoreRequest& request,
                                   std::uint64_t now_ms);
 
