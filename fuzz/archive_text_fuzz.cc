@@ -12,7 +12,7 @@
 #include "archive/encryption/key_set.h"
 #include "archive/log_description.h"
 #include "archive/names.h"
-#include "archive/restore/time_text.h"
+#include "archive/restore/moment.h"
 #include "archive/text_object.h"
 #include "base/check.h"
 
@@ -42,11 +42,11 @@ void TryName(std::string_view name) {
     CHECK(PieceName(kLog, id->folder, id->file, id->piece) == name);
 }
 
-void TryTime(std::string_view text) {
-  const Result<std::uint64_t> ms = ParseTimeText(text);
-  if (!ms.ok()) return;
-  const Result<std::uint64_t> again = ParseTimeText(TimeText(*ms));
-  CHECK(again.ok() && *again == *ms);
+void TryMoment(std::string_view text) {
+  const Result<Moment> moment = ParseMoment(text, 0);
+  if (!moment.ok()) return;
+  const Result<Moment> again = ParseMoment(MomentText(*moment), 0);
+  CHECK(again.ok() && *again == *moment);
 }
 
 }  // namespace
@@ -57,6 +57,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   beachdb::archive::TryObject(bytes);
   beachdb::archive::TryObject(beachdb::archive::EndTextObject(std::string(bytes)));
   beachdb::archive::TryName(bytes);
-  beachdb::archive::TryTime(bytes);
+  beachdb::archive::TryMoment(bytes);
   return 0;
 }

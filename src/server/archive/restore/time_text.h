@@ -13,10 +13,10 @@ namespace beachdb::archive {
 // Returns the time in UTC, such as "2026-01-01T09:30:00.250Z".
 std::string TimeText(std::uint64_t ms);
 
-// Parses "2026-01-01T09:30:00" with an optional fraction and an optional zone ("Z" or "+02:00"), or
-// "@" and the seconds since 1970 with an optional fraction. A space may replace the "T". A time
-// without a zone is in UTC, and a fraction is rounded down to milliseconds. Returns
-// kInvalidArgument for all other text, and for a time outside the years 1970 to 9999.
+// Parses a date with a time of day, as ISO 8601, RFC 2822, date, Git and common logs write it, or
+// "@" and the seconds since 1970. A time without a zone is in UTC, and a fraction is rounded down
+// to milliseconds. Returns kInvalidArgument for ambiguous text, such as "01/02/2026" or the zone
+// "CST", and for a time outside the years 1970 to 9999.
 Result<std::uint64_t> ParseTimeText(std::string_view text);
 
 }  // namespace beachdb::archive
