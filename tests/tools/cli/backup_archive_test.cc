@@ -161,7 +161,7 @@ TEST_F(BeachArchiveTest, ATargetWithoutHardLinksWorks) {
                          .code = Code::kNotSupported,
                          .then = [](const FileCall&) {}});
   archive::RestoreTarget restore(world.file_system(), target);
-  ASSERT_TRUE(restore.Begin(0).ok());
+  ASSERT_TRUE(restore.Begin().ok());
   ASSERT_TRUE(Db::Open(restore.work())->Put("conch", "spiral").ok());
   ASSERT_TRUE(restore.Publish().ok());
   EXPECT_TRUE(TargetHolds({{"conch", "spiral"}}));

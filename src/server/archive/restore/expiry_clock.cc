@@ -65,7 +65,7 @@ Result<std::vector<std::string>> RestoreWithSystemClock(
       fs.Rename(JoinPath(directory, kCurrentName), JoinPath(directory, kRestoringName)));
   RETURN_IF_ERROR(fs.SyncDirectory(directory));
   RestoreTarget target(fs, directory);
-  RETURN_IF_ERROR(target.Begin(0));
+  RETURN_IF_ERROR(target.Begin(""));
   RETURN_IF_ERROR(copy(target.work()));
   options.log_owner = LogOwner::kCaller;
   ASSIGN_OR_RETURN(Db db, Db::Open(target.work(), options));

@@ -17,6 +17,7 @@
 #include "raft_store/node_file.h"
 #include "raft_store/replica_directory.h"
 #include "server_base/codec.h"
+#include "server_base/data_directory.h"
 #include "server_base/membership.h"
 
 namespace beachdb::archive {
@@ -117,6 +118,20 @@ Status CreateRootDatabase(const std::string& folder, Options options,
   return db.Close();
 }
 
+// The replicas of an interrupted restore have other IDs, so only their tables are of use.
+Status PrepareReplicas(FileSystem& fs, const std::string& replicas,
+                       const std::vector<ShardNumber>& shards) {
+  RETURN_IF_ERROR(fs.CreateDirectory(replicas));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs.List(replicas));
+  for (const std::string& name : names) {
+    const std::string folder = JoinPath(replicas, name);
+    const auto has_name = [&](ShardNumber shard) { return std::to_string(shard) == name; };
+    RETURN_IF_ERROR(std::ranges::any_of(shards, has_name) ? RestoreTarget(fs, folder).Reopen()
+                                                          : RemoveTree(fs, folder));
+  }
+  return OkStatus();
+}
+
 }  // namespace
 
 Result<PartReport> RestorePartFromArchive(objects::ObjectStore& store, const TimelinePlan& plan,
@@ -134,16 +149,17 @@ Result<PartReport> RestorePartFromArchive(objects::ObjectStore& store, const Tim
       ChooseClusterId(choice, Hash64(cluster::Encode(plan.Fingerprint(), settings)), environment));
 
   RestoreTarget target(fs, directory);
-  RETURN_IF_ERROR(target.Begin(0));
+  RETURN_IF_ERROR(target.Begin(kRestoredFolder));
   const std::string replicas = JoinPath(directory, kRestoredFolder);
-  RETURN_IF_ERROR(fs.CreateDirectory(replicas));
+  RETURN_IF_ERROR(PrepareReplicas(fs, replicas, node.shards));
   RestoreReport total;
   for (const ShardNumber shard : node.shards) {
     const std::string folder = JoinPath(replicas, std::to_string(shard));
     const std::string context = fmt::format("shard {}: ", shard);
-    ASSIGN_OR_RETURN(
-        const RestoreReport done,
-        RestoreFromArchive(store, plan.shards.at(shard), folder, options).WithContext(context));
+    const Result<RestoreReport> restored =
+        RestoreFromArchive(store, plan.shards.at(shard), folder, options);
+    if (!restored.ok()) return target.Fail(restored.error().WithContext(context));
+    const RestoreReport& done = *restored;
     total.time_ms = std::max(total.time_ms, done.time_ms);
     total.batches += done.batches;
     total.bytes += done.bytes;

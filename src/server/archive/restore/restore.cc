@@ -12,6 +12,7 @@
 #include "archive/catalog.h"
 #include "archive/restore/base_reader.h"
 #include "archive/restore/expiry_clock.h"
+#include "archive/restore/kept_files.h"
 #include "archive/restore/restore_target.h"
 #include "archive/restore/segment_chain.h"
 #include "archive/restore/time_text.h"
@@ -39,6 +40,16 @@ Status RemoveClusterState(Db& db) {
   return db.DeleteRange(cluster::kStatePrefix, state_end);
 }
 
+// Syncs a downloaded file. If that fails, it removes the file, because the next restore could read
+// bytes from the page cache that never reach the disk.
+Status SyncOrRemove(FileSystem& fs, File& file) {
+  // FAILPOINT: archive_restore_file_sync
+  Status synced = SyncStep("archive_restore_file_sync", [&] { return file.Sync(); });
+  if (!synced.ok())
+    RETURN_IF_ERROR(RemoveTree(fs, file.path()).WithContext(synced.error().message() + "; "));
+  return synced;
+}
+
 class Restorer {
  public:
   Restorer(objects::ObjectStore& store, const RestorePlan& plan, const RestoreOptions& options)
@@ -54,9 +65,8 @@ class Restorer {
   Result<RestoreReport> Run(const std::string& directory) {
     ASSIGN_OR_RETURN(const BaseRecord record, ReadRecord());
     RestoreTarget target(fs_, directory);
-    RETURN_IF_ERROR(target.Begin(record.bytes() + kRestoreSpareBytes));
-    RETURN_IF_ERROR(Download(record, target.work()));
-    RETURN_IF_ERROR(Complete(target.work()));
+    RETURN_IF_ERROR(target.Begin());
+    if (const Status built = Build(record, target); !built.ok()) return target.Fail(built.error());
     RETURN_IF_ERROR(target.Publish());
     if (plan_.replays && plan_.until_ms) report_.time_ms = *plan_.until_ms;
     return report_;
@@ -83,22 +93,33 @@ class Restorer {
     return *std::move(record);
   }
 
-  Status Download(const BaseRecord& record, const std::string& folder) {
-    if (parent_ != nullptr) return parent_->Download(record, folder);
-    BaseReader reader(catalog_, *options_.network, record.files);
-    for (const BaseFile& file : record.files) {
+  Status Build(const BaseRecord& record, const RestoreTarget& target) {
+    RETURN_IF_ERROR(Download(record, target));
+    return Complete(target.work());
+  }
+
+  Status Download(const BaseRecord& record, const RestoreTarget& target) {
+    if (parent_ != nullptr) return parent_->Download(record, target);
+    const std::string folder = target.work();
+    const auto sync = [this](File& file) { return SyncOrRemove(fs_, file); };
+    ASSIGN_OR_RETURN(const std::vector<BaseFile> missing,
+                     KeepMatchingFiles(fs_, folder, record, sync));
+    std::uint64_t missing_bytes = 0;
+    for (const BaseFile& file : missing) missing_bytes += file.size;
+    RETURN_IF_ERROR(target.CheckSpace(missing_bytes + kRestoreSpareBytes));
+    BaseReader reader(catalog_, *options_.network, missing);
+    for (const BaseFile& file : missing) {
       ASSIGN_OR_RETURN(const std::unique_ptr<File> out,
                        fs_.Open(JoinPath(folder, file.name), OpenMode::kCreate));
       const auto write = [&](std::uint64_t offset, std::string_view bytes) -> Status {
         RETURN_IF_ERROR(out->WriteAt(offset, bytes));
         report_.bytes += bytes.size();
-        Show({RestoreProgress::Stage::kReadBase, report_.bytes, report_.bytes, plan_.base.bytes});
+        Show({RestoreProgress::Stage::kReadBase, report_.bytes, report_.bytes, missing_bytes});
         return out->StartWriteback(offset, bytes.size());
       };
       ASSIGN_OR_RETURN(const std::vector<ObjectProblem> problems, reader.ReadNextFile(write));
       if (!problems.empty()) return BrokenBase(problems.front());
-      // FAILPOINT: archive_restore_file_sync
-      RETURN_IF_ERROR(SyncStep("archive_restore_file_sync", [&] { return out->Sync(); }));
+      RETURN_IF_ERROR(sync(*out));
     }
     return OkStatus();
   }

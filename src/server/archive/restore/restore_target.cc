@@ -96,12 +96,13 @@ Status RestoreTarget::MakeDirectory() const {
 Status RestoreTarget::Clear() const {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
   for (const std::string& name : names) {
-    if (IsLeftByRestore(name)) RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
+    if (IsLeftByRestore(name) && name != kept_) RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
   }
   return OkStatus();
 }
 
-Status RestoreTarget::Begin(std::uint64_t bytes) {
+Status RestoreTarget::Begin(std::string_view kept) {
+  kept_ = kept;
   if (directory_.empty()) return Error(Code::kInvalidArgument, "the directory's name is empty");
   // The first check keeps the lock file out of other directories. The second one is not outdated.
   RETURN_IF_ERROR(CheckUnused());
@@ -115,18 +116,41 @@ Status RestoreTarget::Begin(std::uint64_t bytes) {
   RETURN_IF_ERROR(
       SyncStep("archive_restore_marker_sync", [&] { return fs_.SyncDirectory(directory_); }));
   RETURN_IF_ERROR(Clear());
+  return fs_.CreateDirectory(work());
+}
+
+Status RestoreTarget::CheckSpace(std::uint64_t bytes) const {
   ASSIGN_OR_RETURN(const std::uint64_t free_bytes, fs_.FreeSpace(directory_));
   if (free_bytes < bytes) {
     return Error(Code::kNoSpace,
                  fmt::format("{} has {} of free space, but the restore needs at least {}",
                              directory_, FormatBytes(free_bytes), FormatBytes(bytes)));
   }
-  return fs_.CreateDirectory(work());
+  return OkStatus();
 }
 
-Status RestoreTarget::MoveUp(const std::string& name, std::string_view new_name) const {
-  const std::string from = JoinPath(work(), name);
-  const std::string to = PathOf(new_name);
+Error RestoreTarget::Fail(Error error) {
+  if (error.code() == Code::kNoSpace) kept_.clear();
+  return error;
+}
+
+Status RestoreTarget::Reopen() const {
+  RETURN_IF_ERROR(fs_.CreateDirectory(work()));
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(directory_));
+  for (const std::string& name : names) {
+    if (name == kWorkName) continue;
+    const std::optional<ParsedName> file = ParseFileName(name);
+    if (file && file->type == FileType::kTable) {
+      RETURN_IF_ERROR(RemoveTree(fs_, JoinPath(work(), name)));
+      RETURN_IF_ERROR(LinkOrMove(PathOf(name), JoinPath(work(), name)));
+    }
+    RETURN_IF_ERROR(RemoveTree(fs_, PathOf(name)));
+  }
+  RETURN_IF_ERROR(fs_.Open(PathOf(kRestoringName), OpenMode::kCreate));
+  return OkStatus();
+}
+
+Status RestoreTarget::LinkOrMove(const std::string& from, const std::string& to) const {
   // FAILPOINT: archive_restore_link
   return Step("archive_restore_link", [&] {
     // A rename between two directories need not be atomic in a power cut, so a link is preferred.
@@ -140,7 +164,9 @@ Status RestoreTarget::Publish() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, fs_.List(work()));
   for (const std::string& name : names) {
     if (!HoldsDatabaseState(name)) continue;
-    RETURN_IF_ERROR(MoveUp(name, name == kCurrentName ? kNextCurrentName : std::string_view(name)));
+    RETURN_IF_ERROR(
+        LinkOrMove(JoinPath(work(), name),
+                   PathOf(name == kCurrentName ? kNextCurrentName : std::string_view(name))));
   }
   RETURN_IF_ERROR(RemoveTree(fs_, work()));
   // FAILPOINT: archive_restore_link_sync

@@ -8,8 +8,9 @@
 //   4. Rename CURRENT.tmp to CURRENT, which completes the restore.
 //   5. Remove RESTORING.tmp. If that does not happen, the first Db::Open removes it.
 //
-// A restore that fails removes its data but leaves the marker, so that no server starts there with
-// an empty database. The next restore accepts such a directory, and clears it.
+// A restore that fails leaves the marker, so that no server starts there with an empty database. It
+// also leaves the subdirectory with its downloads. The next restore clears everything else, and
+// must check each of those files before it uses it.
 //
 // The class is not thread-safe. It holds the directory's LOCK from Begin on.
 #pragma once
@@ -35,10 +36,17 @@ class RestoreTarget {
   RestoreTarget(const RestoreTarget&) = delete;
   RestoreTarget& operator=(const RestoreTarget&) = delete;
 
-  // Runs step 1, and creates the empty subdirectory. Returns kInvalidArgument unless the directory
-  // is missing, is empty apart from lost+found, or holds an unfinished restore. Returns kNoSpace if
-  // less than `bytes` are free, and kBusy if another process uses the directory.
-  Status Begin(std::uint64_t bytes);
+  // Runs step 1, and creates the subdirectory. `kept` names the subdirectory whose files survive a
+  // failure, if any. Returns kInvalidArgument unless the directory is missing, is empty apart from
+  // lost+found, or holds an unfinished restore. Returns kBusy if another process uses it.
+  Status Begin(std::string_view kept = kWorkName);
+  // Returns kNoSpace if less than `bytes` are free.
+  Status CheckSpace(std::uint64_t bytes) const;
+  // Returns the error. If it is kNoSpace, no files are kept, so that the disk does not stay full.
+  Error Fail(Error error);
+  // Turns a restored directory into an unfinished one that keeps its tables. The call may be
+  // interrupted and repeated. REQUIRES: the directory lies within another unfinished restore.
+  Status Reopen() const;
   // Returns the path of the subdirectory.
   std::string work() const { return PathOf(kWorkName); }
   // Runs the steps 3 to 5. REQUIRES: the database in work() is closed, and its files are synced.
@@ -48,13 +56,14 @@ class RestoreTarget {
   std::string PathOf(std::string_view name) const;
   Status CheckUnused() const;
   Status MakeDirectory() const;
-  // Removes the files of an unfinished restore, except the marker and LOCK.
+  // Removes the files of an unfinished restore, except the marker, LOCK and `kept_`.
   Status Clear() const;
-  Status MoveUp(const std::string& name, std::string_view new_name) const;
+  Status LinkOrMove(const std::string& from, const std::string& to) const;
 
   FileSystem& fs_;
   const std::string directory_;
   std::unique_ptr<FileLock> lock_;
+  std::string kept_;
   bool is_unfinished_ = false;
 };
 

@@ -131,7 +131,7 @@ TEST(RestoreTargetTest, OnlyAnUnusedDirectoryWithEnoughSpaceIsAccepted) {
     site.faulty.faults().Heal();
     {
       RestoreTarget other(disk, "/mount");
-      ASSERT_TRUE(other.Begin(0).ok());
+      ASSERT_TRUE(other.Begin().ok());
       EXPECT_TRUE(FailsWithText(site.Restore({}, "/mount"), Code::kBusy, ""));
       EXPECT_TRUE(disk.Exists(other.work()).value());
     }
