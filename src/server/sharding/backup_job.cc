@@ -7,6 +7,7 @@
 
 #include "archive/backup_log.h"
 #include "archive/base_upload.h"
+#include "archive/long_job_store.h"
 #include "archive/source_support.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -206,15 +207,10 @@ Status BackupJob::Confirm(std::uint64_t term) {
 Status BackupJob::Upload() {
   const BackupRequest wanted = request();
   FileSystem& fs = open_->shard().db.fs();
-  ASSIGN_OR_RETURN(const std::shared_ptr<objects::ObjectStore> store,
-                   context_.open_store(wanted.address));
-  {
-    MutexLock lock(mu_);
-    store_ = store;
-  }
   // The checkpoint keeps the tables that compactions replace, so it can fill the disk.
   ASSIGN_OR_RETURN(const std::uint64_t free_at_start, fs.FreeSpace(checkpoint_));
-  const auto may_continue = [&](const archive::UploadProgress& /*progress*/) -> Status {
+  const auto may_continue = [this, &fs,
+                             free_at_start](const archive::UploadProgress& /*progress*/) -> Status {
     if (is_unwanted()) return Interruption("its leader has given up the backup");
     ASSIGN_OR_RETURN(const std::uint64_t free_bytes, fs.FreeSpace(checkpoint_));
     if (free_bytes >= FreeBytesMinForCheckpoint(free_at_start)) return OkStatus();
@@ -222,6 +218,17 @@ Status BackupJob::Upload() {
                  fmt::format("the free space of its leader has fallen to {}; enlarge that disk",
                              FormatBytes(free_bytes)));
   };
+  ASSIGN_OR_RETURN(std::unique_ptr<objects::ObjectStore> opened,
+                   context_.open_store(wanted.address));
+  const std::shared_ptr<objects::ObjectStore> store = archive::ForLongJob(
+      std::move(opened), context_.service.clock,
+      {.say =
+           [this](const std::string& text) { context_.service.logger.Warning("backup: " + text); },
+       .may_wait = [may_continue] { return may_continue({}); }});
+  {
+    MutexLock lock(mu_);
+    store_ = store;
+  }
   RETURN_IF_ERROR(may_continue({}));
   archive::LocalCheckpoint files(fs, checkpoint_);
   ASSIGN_OR_RETURN(const archive::CheckpointSummary summary, archive::ReadCheckpointSummary(files));

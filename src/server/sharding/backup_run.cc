@@ -11,6 +11,7 @@
 
 #include "archive/backup_log.h"
 #include "archive/encryption/key_set.h"
+#include "archive/long_job_store.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
@@ -41,6 +42,12 @@ class BackupRun {
     RETURN_IF_ERROR(CheckDirectory());
     ASSIGN_OR_RETURN(store_, context_.open_store(request_.address));
     RETURN_IF_ERROR(PrepareEncryption());
+    store_ = archive::ForLongJob(std::move(store_), context_.service.clock,
+                                 {.say =
+                                      [this](const std::string& text) {
+                                        context_.service.logger.Warning("backup: " + text);
+                                      },
+                                  .may_wait = [this] { return CheckWanted(); }});
     std::string obstacle;
     for (const std::uint64_t hold_ms : kHoldMsOfAttempts) {
       if (!obstacle.empty()) context_.service.clock.SleepNanos(kBackupPauseNanos);

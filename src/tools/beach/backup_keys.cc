@@ -13,6 +13,7 @@
 
 #include "archive/encryption/encrypted_store.h"
 #include "archive/encryption/key_set.h"
+#include "archive/long_job_store.h"
 #include "base/try.h"
 #include "objects/open_store.h"
 #include "tools/beach/backup_commands.h"
@@ -98,6 +99,8 @@ Result<std::unique_ptr<objects::ObjectStore>> OpenBackupStore(const BackupArgume
   }
   ASSIGN_OR_RETURN(std::unique_ptr<objects::ObjectStore> store,
                    objects::OpenStore(arguments.repository, SystemEnvironment()));
+  store = archive::ForLongJob(std::move(store), SystemClock(),
+                              {[](const std::string& text) { Say("beach", "note: " + text); }});
   return archive::WithArchiveKeys(std::move(store), std::move(keys), SystemClock());
 }
 
