@@ -1,5 +1,6 @@
 #include "archive/batch_events.h"
 
+#include <algorithm>
 #include <bitset>
 #include <cstddef>
 #include <cstdint>
@@ -7,6 +8,7 @@
 
 #include "base/try.h"
 #include "kv/batch_format.h"
+#include "server_base/cleanup_note.h"
 
 namespace beachdb::archive {
 namespace {
@@ -36,6 +38,17 @@ std::optional<std::size_t> DatabaseOfRange(std::string_view begin) {
 bool IsWholeDatabase(std::size_t database, std::string_view begin, std::string_view end) {
   if (database == 0) return begin == std::string_view("\0", 1) && end >= kServerKeysPrefix;
   return begin.size() == kLogicalDatabasePrefix.size() + 1 && DatabaseByteOf(end) != database;
+}
+
+bool IsOwnClientKey(std::string_view key, const std::optional<ChildShard>& child) {
+  std::size_t database = 0;
+  if (key.starts_with(kServerKeysPrefix)) {
+    database = DatabaseByteOf(key).value_or(kLogicalDatabases);
+    if (database >= kLogicalDatabases) return false;
+    key.remove_prefix(kLogicalDatabasePrefix.size() + 1);
+  }
+  return !child || cluster::SlotsOf(child->number)
+                       .Contains(child->layout.SlotOf(static_cast<int>(database), key));
 }
 
 }  // namespace
@@ -73,6 +86,22 @@ Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch,
   }
   if (deletes_range) events.push_back({.kind = LogEventKind::kRangeDelete});
   return events;
+}
+
+std::uint64_t DeletedKeysOfBatch(std::string_view batch, const std::optional<ChildShard>& child) {
+  std::uint64_t deleted = 0;
+  std::uint64_t cleaned = 0;
+  // An expired hash is deleted twice in a row.
+  std::string_view previous;
+  BatchReader reader(batch);
+  for (BatchOp op{}; reader.Next(op);) {
+    if (op.kind != Kind::kDelete) continue;
+    cleaned += CountOfCleanupNote(op.key);
+    if (op.key == previous || !IsOwnClientKey(op.key, child)) continue;
+    previous = op.key;
+    ++deleted;
+  }
+  return deleted - std::min(deleted, cleaned);
 }
 
 }  // namespace beachdb::archive

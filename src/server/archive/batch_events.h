@@ -1,7 +1,8 @@
-// Finds the events of the archive in a batch, by its range deletes. service/keyspace.h describes
+// Finds the events of the archive in a batch, by its deletes. service/keyspace.h describes
 // the keys that a server stores.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -17,5 +18,9 @@ namespace beachdb::archive {
 // In the log of `child`, the deletion of a database that another shard owns is no event.
 Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch,
                                             const std::optional<ChildShard>& child = {});
+
+// Returns the number of keys that clients have deleted one by one in the batch. Expired keys, the
+// foreign keys of `child` and the server's own records do not count. REQUIRES: the batch is valid.
+std::uint64_t DeletedKeysOfBatch(std::string_view batch, const std::optional<ChildShard>& child);
 
 }  // namespace beachdb::archive

@@ -135,13 +135,16 @@ std::string EventKindText(const LogEvent& event) {
       return "range-delete";
     case LogEventKind::kGap:
       return "gap";
+    case LogEventKind::kMassDelete:
+      return "mass-delete";
   }
   return {};
 }
 
 std::string EventName(LogId log, const LogEvent& event) {
-  return fmt::format("{}{:020}-{:020}-{}", EventsFolder(log), event.time_ms, event.position,
-                     EventKindText(event));
+  return fmt::format("{}{:020}-{:020}-{}{}", EventsFolder(log), event.time_ms, event.position,
+                     EventKindText(event),
+                     event.kind == LogEventKind::kMassDelete ? fmt::format("-{}", event.keys) : "");
 }
 
 std::optional<LogEvent> ParseEventName(LogId log, std::string_view name) {
@@ -149,6 +152,11 @@ std::optional<LogEvent> ParseEventName(LogId log, std::string_view name) {
   const std::optional<std::uint64_t> time_ms = ParsePaddedNumber(TakeField(name, '-'));
   const std::optional<std::uint64_t> position = ParsePaddedNumber(TakeField(name, '-'));
   if (!time_ms || !position) return std::nullopt;
+  if (SkipNamePrefix(name, "mass-delete-")) {
+    const std::optional<std::uint64_t> keys = ParsePlainNumber(name);
+    if (!keys) return std::nullopt;
+    return LogEvent{*time_ms, *position, LogEventKind::kMassDelete, 0, *keys};
+  }
   if (SkipNamePrefix(name, "flushdb-")) {
     const std::optional<std::uint32_t> database = ParseNumberOf32Bits(name);
     if (!database) return std::nullopt;

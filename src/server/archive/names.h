@@ -84,7 +84,7 @@ struct PieceId {
 std::string PieceName(LogId log, PieceFolder folder, std::string_view file, std::uint64_t piece);
 std::optional<PieceId> ParsePieceName(LogId log, std::string_view name);
 
-enum class LogEventKind : std::uint8_t { kFlushAll, kFlushDb, kRangeDelete, kGap };
+enum class LogEventKind : std::uint8_t { kFlushAll, kFlushDb, kRangeDelete, kGap, kMassDelete };
 
 // A gap's event has the `previous_time_ms` and the `after` position of its segment.
 struct LogEvent {
@@ -92,11 +92,12 @@ struct LogEvent {
   std::uint64_t position = 0;
   LogEventKind kind = LogEventKind::kFlushAll;
   std::uint32_t database = 0;  // the logical database of kFlushDb, and otherwise 0
+  std::uint64_t keys = 0;      // the keys that kMassDelete has deleted so far, and otherwise 0
 
   friend bool operator==(const LogEvent&, const LogEvent&) = default;
 };
 
-// Returns "flushall", "flushdb-<number>", "range-delete" or "gap".
+// Returns "flushall", "flushdb-<number>", "range-delete", "mass-delete" or "gap".
 std::string EventKindText(const LogEvent& event);
 std::string EventName(LogId log, const LogEvent& event);
 std::optional<LogEvent> ParseEventName(LogId log, std::string_view name);

@@ -19,8 +19,10 @@ constexpr std::uint64_t kIdleSpanBytes = 1u << 20;
 }  // namespace
 
 SegmentPacker::SegmentPacker(LogSource& source, const SourceIdentity& identity,
-                             const SegmentHeader& head, std::size_t segment_bytes)
+                             const SegmentHeader& head, std::size_t segment_bytes,
+                             DeletionWatch& deletions)
     : source_(source),
+      deletions_(deletions),
       is_cluster_(identity.is_cluster),
       child_(identity.child),
       log_(head.log),
@@ -131,6 +133,7 @@ Status SegmentPacker::Add(const SourceRead& read) {
       builder_ = SegmentBuilder(log_, after_, jump->to_ms);
     }
     last_time_ms_ = builder_.Add(batch.position, batch.time_ms, batch.bytes);
+    deletions_.Add(batch.position, last_time_ms_, DeletedKeysOfBatch(batch.bytes, child_));
     if (!first_write_)
       first_write_ = WriteMark{batch.position, batch.time_ms != 0 ? batch.time_ms : last_time_ms_};
     for (const LogEvent& event : *events) {
@@ -149,6 +152,8 @@ Status SegmentPacker::Add(const SourceRead& read) {
 
 PackedSegment SegmentPacker::Take() {
   const bool was_full = is_full();
+  for (const LogEvent& event : deletions_.EventsOf(after_.position, last_.position))
+    events_.push_back(event);
   PackedSegment segment{std::move(builder_).Finish(last_), events_, first_write_, was_full, step_};
   after_ = last_;
   previous_time_ms_ = last_time_ms_;

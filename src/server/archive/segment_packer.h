@@ -13,6 +13,7 @@
 
 #include "archive/clock_steps.h"
 #include "archive/log_source.h"
+#include "archive/mass_deletions.h"
 #include "archive/names.h"
 #include "archive/segment.h"
 #include "beachdb/result.h"
@@ -45,9 +46,9 @@ class SegmentPacker {
     kUntilDue,  // Also stops as soon as the draft is due, which is all that a follower must know.
   };
 
-  // Starts with an empty draft after `head`. The source must outlive the packer.
+  // Starts with an empty draft after `head`. The source and the watch must outlive the packer.
   SegmentPacker(LogSource& source, const SourceIdentity& identity, const SegmentHeader& head,
-                std::size_t segment_bytes);
+                std::size_t segment_bytes, DeletionWatch& deletions);
 
   // Extends the draft. kRead means that the draft continues the head in this server's history.
   // After any other outcome, the draft is empty. After an error, the call may be repeated.
@@ -74,6 +75,7 @@ class SegmentPacker {
   Status Add(const SourceRead& read);
 
   LogSource& source_;
+  DeletionWatch& deletions_;
   const bool is_cluster_;
   const std::optional<ChildShard> child_;
   const LogId log_;

@@ -185,7 +185,7 @@ void SegmentWriter::Advance() {
   });
   AcceptHead();
   if (!head.is_gap()) return;
-  packer_.emplace(context_.source, identity_, head, context_.options.segment_bytes);
+  packer_.emplace(context_.source, identity_, head, context_.options.segment_bytes, deletions_);
   if (head.after.position > 0) {
     context_.state.CountGap(fmt::format("from position {} to {}, and needs a new base, because {}",
                                         head.after.position, head.last.position, gap_cause_));
@@ -198,7 +198,7 @@ void SegmentWriter::Adopt(const std::optional<SegmentHeader>& head) {
   ready_.clear();
   packer_.reset();
   if (head) {
-    packer_.emplace(context_.source, identity_, *head, context_.options.segment_bytes);
+    packer_.emplace(context_.source, identity_, *head, context_.options.segment_bytes, deletions_);
   } else {
     head_was_foreign_ = false;
   }

@@ -90,6 +90,7 @@ class SegmentWriter {
 
   const WriterContext& context_;
   const SourceIdentity identity_;
+  DeletionWatch deletions_{identity_.child ? identity_.child->number : cluster::kRootShard};
   const LogCatalog catalog_;
 
   // These fields are set at the start of each step.

@@ -1,7 +1,6 @@
 #include "archive/survey.h"
 
 #include <algorithm>
-#include <deque>
 #include <map>
 #include <set>
 #include <tuple>
@@ -302,25 +301,27 @@ Result<EventList> NewestEvents(const LogCatalog& catalog, std::size_t count_max)
   // The listing keeps more events than it needs, because some may be unconfirmed or duplicates.
   const std::size_t kept_max = std::min<std::size_t>(count_max, SIZE_MAX / 8) * 4 + 16;
   EventList list;
-  std::deque<LogEvent> kept;
+  std::multimap<std::uint64_t, LogEvent> kept;  // by position, because times can go back
   ObjectLister lister = catalog.Events();
   for (;;) {
     ASSIGN_OR_RETURN(const std::optional<objects::ObjectInfo> object, lister.Next());
     if (!object) break;
-    if (const auto event = ParseEventName(catalog.log(), object->name)) kept.push_back(*event);
+    const std::optional<LogEvent> event = ParseEventName(catalog.log(), object->name);
+    if (event && event->kind != LogEventKind::kMassDelete) kept.emplace(event->position, *event);
     if (kept.size() <= kept_max) continue;
-    kept.pop_front();
+    kept.erase(kept.begin());
     list.has_older = true;
   }
   std::map<std::pair<std::uint64_t, std::string>, LogEvent> merged;
-  for (auto event = kept.rbegin(); event != kept.rend(); ++event) {
-    const std::pair<std::uint64_t, std::string> key(event->position, EventKindText(*event));
+  for (auto entry = kept.rbegin(); entry != kept.rend(); ++entry) {
+    const LogEvent& event = entry->second;
+    const std::pair<std::uint64_t, std::string> key(event.position, EventKindText(event));
     if (merged.size() == count_max && !merged.contains(key)) {
       list.has_older = true;
       continue;
     }
-    ASSIGN_OR_RETURN(const bool confirmed, IsEventConfirmed(catalog, *event));
-    if (confirmed) merged[key] = *event;
+    ASSIGN_OR_RETURN(const bool confirmed, IsEventConfirmed(catalog, event));
+    if (confirmed) merged[key] = event;
   }
   for (const auto& entry : merged) list.events.push_back(entry.second);
   return list;

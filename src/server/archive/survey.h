@@ -105,8 +105,9 @@ struct EventList {
   bool has_older = false;
 };
 
-// Returns the newest `count_max` events. It omits an event that its segment's header does not
-// confirm, and merges the events with the same position and kind into the earliest one.
+// Returns the newest `count_max` events, apart from mass deletions. It omits an event that its
+// segment's header does not confirm, and merges the events with the same position and kind into the
+// earliest one.
 Result<EventList> NewestEvents(const LogCatalog& catalog, std::size_t count_max);
 
 }  // namespace beachdb::archive

@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "server_base/cleanup_note.h"
 #include "service/errors.h"
 #include "service/keyspace.h"
 #include "service/notify/tracking.h"
@@ -235,6 +236,15 @@ void Proposal::BuildBatch() {
   // WriteBatch.
   CHECK(built.ok());
   writes_in_batch_ = batch.count();
+  if (service_.settings.archive.empty()) return;
+  std::uint64_t cleaned = 0;
+  for (const Change& change : writes.changes()) {
+    if (change.is_cleanup && change.what == Change::What::kDelete && IsClientKey(change.key) &&
+        shard_.Owns(change.key))
+      ++cleaned;
+  }
+  const Status noted = cleaned > 0 ? batch.Delete(CleanupNoteKey(cleaned)) : OkStatus();
+  CHECK(noted.ok());
 }
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {
