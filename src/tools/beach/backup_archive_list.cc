@@ -1,43 +1,30 @@
 // Implements `beach backup list` for an archive.
 #include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "archive/catalog.h"
 #include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
+#include "archive/restore/time_search.h"
 #include "archive/restore/time_text.h"
-#include "archive/shard_logs.h"
 #include "base/json_object.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "text/encodings.h"
+#include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
 
 namespace beachdb::tools {
 namespace {
 
-constexpr std::size_t kListedEvents = 100;
-
 bool IsLogOfBackups(const archive::LogSurvey& log) {
   return log.description.source == archive::SourceKind::kBackups;
-}
-
-// Returns the last time that can be restored without the event, or nullopt if no range has it.
-std::optional<std::uint64_t> TimeBeforeEvent(const archive::LogSurvey& log,
-                                             const archive::LogEvent& event) {
-  const bool is_gap = event.kind == archive::LogEventKind::kGap;
-  const std::uint64_t time_ms = is_gap ? event.time_ms : event.time_ms - 1;
-  for (const archive::RestorableRange& range : log.ranges) {
-    if (time_ms >= range.from_ms && time_ms <= range.to_ms) return time_ms;
-  }
-  return std::nullopt;
 }
 
 // Adds a time as text, which --at accepts, and as milliseconds.
@@ -57,19 +44,19 @@ std::string JsonArrayOfObjects(const std::vector<Item>& items, const Fill& fill)
   return JsonArray(texts);
 }
 
-JsonObject& AddEventFields(JsonObject& object, const archive::LogSurvey& log,
-                           const archive::EventList& list) {
-  const auto fill_event = [&log](const archive::LogEvent& event, JsonObject& json) {
-    AddTimeFields(json.Add("kind", archive::EventKindText(event)), "time", event.time_ms);
-    const std::optional<std::uint64_t> before = TimeBeforeEvent(log, event);
-    json.Add("position", event.position);
-    json.Raw("before", before ? JsonText(archive::TimeText(*before)) : "null");
+JsonObject& AddEventFields(JsonObject& object, const archive::TimelineEvents& list) {
+  const auto fill_event = [](const archive::TimelineEvent& event, JsonObject& json) {
+    AddTimeFields(json.Add("kind", archive::EventKindText(event.first)), "time",
+                  event.first.time_ms);
+    json.Add("position", event.first.position);
+    json.Raw("before", event.before ? JsonText(archive::MomentText(*event.before)) : "null");
+    if (event.first.keys > 0) json.Add("keys", event.first.keys);
   };
   return object.Raw("events", JsonArrayOfObjects(list.events, fill_event))
       .Add("has_older_events", list.has_older);
 }
 
-std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventList& list) {
+std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::TimelineEvents& list) {
   const auto fill_range = [](const archive::RestorableRange& range, JsonObject& json) {
     AddTimeFields(json, "from", range.from_ms);
     AddTimeFields(json, "to", range.to_ms);
@@ -78,6 +65,10 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
   const auto fill_gap = [](const archive::SegmentHeader& gap, JsonObject& json) {
     AddTimeFields(json, "from", gap.previous_time_ms);
     AddTimeFields(json, "to", gap.last_time_ms);
+  };
+  const auto fill_step = [](const archive::ClockStep& step, JsonObject& json) {
+    AddTimeFields(json.Add("position", step.position), "from", step.from_ms);
+    AddTimeFields(json, "to", step.to_ms);
   };
   const auto fill_base = [](const archive::BaseSummary& base, JsonObject& json) {
     AddTimeFields(json.Add("id", base.number), "time", base.time_ms);
@@ -103,8 +94,9 @@ std::string ArchiveLogJson(const archive::LogSurvey& log, const archive::EventLi
   AddTimeFields(object, "end", log.end_ms())
       .Raw("ranges", IsLogOfBackups(log) ? "[]" : JsonArrayOfObjects(log.ranges, fill_range))
       .Raw("gaps", JsonArrayOfObjects(log.gaps, fill_gap))
+      .Raw("clock_steps", JsonArrayOfObjects(log.steps, fill_step))
       .Raw("bases", JsonArrayOfObjects(log.bases, fill_base));
-  return AddEventFields(object, log, list)
+  return AddEventFields(object, list)
       .Raw("problems", JsonArrayOfObjects(log.problems, fill_problem))
       .Text();
 }
@@ -119,6 +111,11 @@ void PrintArchiveRanges(const archive::LogSurvey& log, Console& console) {
     console.WriteLine(
         fmt::format("  gap         {} to {}", archive::TimeText(range.to_ms),
                     has_next ? archive::TimeText(log.ranges[i + 1].from_ms) : "the next base"));
+  }
+  for (const archive::ClockStep& step : log.steps) {
+    console.WriteLine(fmt::format("  clock step  {} {} to {}", archive::TimeText(step.from_ms),
+                                  step.to_ms < step.from_ms ? "back" : "forward",
+                                  archive::TimeText(step.to_ms)));
   }
 }
 
@@ -140,20 +137,20 @@ void PrintArchiveBases(const archive::LogSurvey& log, Console& console) {
   }
 }
 
-void PrintArchiveEvents(const archive::LogSurvey& log, const archive::EventList& list,
-                        Console& console) {
+void PrintArchiveEvents(const archive::TimelineEvents& list, Console& console) {
   console.WriteLine(
       fmt::format("\n  {:<12}  {:<24}  {}", "event", "time", "to restore the moment before"));
   if (list.has_older) console.WriteLine("  (--events N shows older events)");
-  for (const archive::LogEvent& event : list.events) {
-    const std::optional<std::uint64_t> before = TimeBeforeEvent(log, event);
+  for (const archive::TimelineEvent& event : list.events) {
     console.WriteLine(fmt::format(
-        "  {:<12}  {:<24}  {}", archive::EventKindText(event), archive::TimeText(event.time_ms),
-        before ? "--at " + archive::TimeText(*before) : "not restorable"));
+        "  {:<12}  {:<24}  {}{}", archive::EventKindText(event.first),
+        archive::TimeText(event.first.time_ms),
+        event.first.keys > 0 ? fmt::format("(at least {}) ", Counted(event.first.keys, "key")) : "",
+        event.before ? "--at " + archive::MomentText(*event.before) : "not restorable"));
   }
 }
 
-void PrintArchiveLog(const archive::LogSurvey& log, const archive::EventList& list,
+void PrintArchiveLog(const archive::LogSurvey& log, const archive::TimelineEvents& list,
                      Console& console) {
   const archive::LogDescription& description = log.description;
   console.WriteLine(fmt::format("timeline {}, log {}: {} of database {}, since {}",
@@ -167,29 +164,15 @@ void PrintArchiveLog(const archive::LogSurvey& log, const archive::EventList& li
     if (!IsLogOfBackups(log)) PrintArchiveRanges(log, console);
     PrintArchiveBases(log, console);
   }
-  if (!list.events.empty()) PrintArchiveEvents(log, list, console);
+  if (!list.events.empty()) PrintArchiveEvents(list, console);
   for (const archive::ObjectProblem& problem : log.problems)
     console.WriteLine(ForTerminal("damaged: " + problem.message));
 }
 
 struct ShardedTimeline {
   archive::LogSurvey summary;
-  archive::EventList events;
+  archive::TimelineEvents events;
 };
-using EventsOfShardedTimelines =
-    std::map<std::uint64_t, std::map<cluster::ShardNumber, archive::EventList>>;
-
-std::vector<ShardedTimeline> ShardedTimelines(const SurveyedArchive& opened,
-                                              const EventsOfShardedTimelines& events,
-                                              std::size_t events_max) {
-  std::vector<ShardedTimeline> timelines;
-  for (archive::LogSurvey& summary : archive::SummarizeTimelines(opened.logs)) {
-    if (const auto found = events.find(summary.description.id.timeline); found != events.end())
-      timelines.push_back(
-          {std::move(summary), archive::JoinEventsOfShards(found->second, events_max)});
-  }
-  return timelines;
-}
 
 void FillShardedTimeline(const ShardedTimeline& timeline, JsonObject& object) {
   const archive::LogSurvey& summary = timeline.summary;
@@ -199,7 +182,7 @@ void FillShardedTimeline(const ShardedTimeline& timeline, JsonObject& object) {
   };
   object.Add("timeline", archive::TimelineText(summary.description.id.timeline))
       .Raw("ranges", JsonArrayOfObjects(summary.ranges, fill_range));
-  AddEventFields(object, summary, timeline.events);
+  AddEventFields(object, timeline.events);
 }
 
 void PrintShardedTimeline(const ShardedTimeline& timeline, Console& console) {
@@ -209,7 +192,40 @@ void PrintShardedTimeline(const ShardedTimeline& timeline, Console& console) {
   if (summary.ranges.empty())
     console.WriteLine("  a shard has no base, so nothing can be restored");
   PrintArchiveRanges(summary, console);
-  if (!timeline.events.events.empty()) PrintArchiveEvents(summary, timeline.events, console);
+  if (!timeline.events.events.empty()) PrintArchiveEvents(timeline.events, console);
+}
+
+// Prints the positions that fit a time, in each timeline that has such a state.
+Outcome ListPositions(const Common& common, const std::string& at, const SurveyedArchive& opened,
+                      Console& console) {
+  ASSIGN_OR_RETURN(const archive::Moment moment, ParseMomentOption("--at", at));
+  const std::uint64_t* const time_ms = std::get_if<std::uint64_t>(&moment);
+  if (time_ms == nullptr)
+    return Error(Code::kInvalidArgument, "--at: expected a time, found a position");
+  // A timeline that has ended fits every later time, so it counts only if a restore would take it.
+  const std::vector<archive::LogSurvey> summaries = archive::SummarizeTimelines(opened.logs);
+  const Result<archive::RestorePlan> chosen =
+      archive::PlanRestore(summaries, {*time_ms}, SystemTimeMs());
+  std::vector<std::string> quoted;
+  for (const archive::LogSurvey& summary : summaries) {
+    if (IsLogOfBackups(summary) ||
+        (chosen.ok() && chosen->survey.description.id != summary.description.id))
+      continue;
+    const archive::ShardTree tree(opened.logs, summary.description.id.timeline);
+    ASSIGN_OR_RETURN(const std::vector<archive::ArchivePosition> positions,
+                     archive::PositionsAtTime(*opened.store, net::PosixNetwork(), tree, *time_ms));
+    for (const archive::ArchivePosition& position : positions) {
+      quoted.push_back(JsonText(archive::PositionText(position)));
+      if (!common.json) console.WriteLine("--at " + archive::PositionText(position));
+    }
+  }
+  if (quoted.empty()) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("no position fits {}: omit --at to see the times that can be restored",
+                             archive::TimeText(*time_ms)));
+  }
+  if (common.json) console.WriteLine(JsonObject().Raw("positions", JsonArray(quoted)).Text());
+  return kExitDone;
 }
 
 }  // namespace
@@ -219,19 +235,23 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
   // The base of one shard is no backup. The log 0 lists the backups, and the shards that they lack.
   std::erase_if(opened.logs,
                 [](const archive::LogSurvey& log) { return log.is_shard_of_backups(); });
+  if (arguments.at) return ListPositions(common, *arguments.at, opened, console);
   ExitCode code = kExitDone;
-  const std::size_t events_max = arguments.events.value_or(kListedEvents);
-  EventsOfShardedTimelines shard_events;
+  archive::EventLimits limits;
+  if (arguments.events) limits = {*arguments.events, *arguments.events};
+  std::vector<ShardedTimeline> sharded;
+  std::set<std::uint64_t> timelines;
   std::vector<std::string> logs;
   for (const archive::LogSurvey& log : opened.logs) {
     if (!log.problems.empty()) code = kExitNotFound;
-    const archive::LogCatalog catalog(*opened.store, log.description.id);
-    ASSIGN_OR_RETURN(archive::EventList list, archive::NewestEvents(catalog, events_max));
-    // The moment before one shard's event may follow the same event on another shard.
-    if (const archive::LogId id = log.description.id;
-        (id.log == 0 || archive::IsLogOfChild(id)) &&
-        archive::ShardTree(opened.logs, id.timeline).is_sharded())
-      shard_events[id.timeline][archive::ShardOfLog(id)] = std::exchange(list, {});
+    archive::TimelineEvents list;
+    if (timelines.insert(log.description.id.timeline).second) {
+      const archive::ShardTree tree(opened.logs, log.description.id.timeline);
+      ASSIGN_OR_RETURN(
+          list, archive::ListTimelineEvents(*opened.store, net::PosixNetwork(), tree, limits));
+      SayWarnings(list.warnings);
+      if (tree.is_sharded()) sharded.push_back({tree.Summary(), std::exchange(list, {})});
+    }
     if (common.json) {
       logs.push_back(ArchiveLogJson(log, list));
       continue;
@@ -239,7 +259,6 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
     if (&log != &opened.logs.front()) console.WriteLine("");
     PrintArchiveLog(log, list, console);
   }
-  const std::vector<ShardedTimeline> sharded = ShardedTimelines(opened, shard_events, events_max);
   if (common.json) {
     console.WriteLine(
         JsonObject()

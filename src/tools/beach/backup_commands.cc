@@ -133,12 +133,14 @@ void AddBackupList(CLI::App& parent, CommandLine& line) {
       "  beach backup list s3://backups/shells\n"
       "  beach backup list s3://backups/shells --json | jq -r '.logs[-1].events[-1].before'\n\n"
       "For each timeline of an archive, the command shows the ranges of time that can be\n"
-      "restored, the gaps and the bases. It also shows the newest flushes and range deletes,\n"
-      "each with the --at value for the moment before it. Times are in UTC.",
+      "restored, the gaps and the bases. It also shows the newest flushes, range deletes and\n"
+      "mass deletions, each with the --at value for the position before it. Times are in UTC.",
       ListBackups);
   BackupArguments& backup = line.backup;
+  AddAtOption(command, backup, "show only the positions that fit this time, oldest first");
   AddTimelineOption(command, backup, "list only this timeline of an archive");
-  AddNumber(command, "--events", 0, "the number of events to show for each timeline; default: 100",
+  AddNumber(command, "--events", 0,
+            "the number of events to show for each timeline; default: 100, and 10 mass deletions",
             [&backup](std::uint64_t count) { backup.events = count; });
 }
 
@@ -158,7 +160,8 @@ void AddBackupVerify(CLI::App& parent, CommandLine& line) {
       VerifyBackups);
   BackupArguments& backup = line.backup;
   CLI::Option* id = AddNumber(command, "--id", 1, "verify only this backup or base", backup.id);
-  CLI::Option* at = AddAtOption(command, backup, "verify only the restore of this time");
+  CLI::Option* at =
+      AddAtOption(command, backup, "verify only the restore of this time or position");
   command.add_flag("--latest", backup.latest, "verify only the restore of the latest state")
       ->excludes(id)
       ->excludes(at);
@@ -185,6 +188,8 @@ void AddBackupRestore(CLI::App& parent, CommandLine& line) {
       "is now, 2026-01-31T09:30:00Z, 2026-01-31T10:30:00.250+01:00, '2026-01-31 09:30:00' or\n"
       "@1769851800. A time without a zone is in UTC. With --id alone, the result is that base\n"
       "without later writes. With --id and --at, the restore starts from that base.\n\n"
+      "--at also takes a position from `beach backup list`, such as 9f86d081884c7d65:1042. A\n"
+      "time that has occurred twice, because a clock went back, is refused.\n\n"
       "The result starts as a standalone server or as the first node of a new cluster. If a\n"
       "restore from an archive fails or is interrupted, nothing opens DIR, and you can run it\n"
       "again. For an archive, DIR may hold lost+found, and needs free space for the base, the\n"
@@ -197,7 +202,8 @@ void AddBackupRestore(CLI::App& parent, CommandLine& line) {
   command.add_option("DIR", backup.directory, "the target; must be empty or not exist yet")
       ->required();
   AddNumber(command, "--id", 1, "the backup or base to restore; default: the newest", backup.id);
-  AddAtOption(command, backup, "the time to restore from an archive; default: the latest state");
+  AddAtOption(command, backup,
+              "the time or position to restore from an archive; default: the latest state");
   AddTimelineOption(command, backup, "the timeline of an archive; default: the only one that fits");
 }
 
@@ -208,8 +214,8 @@ void AddBackupPrune(CLI::App& parent, CommandLine& line) {
       "  beach backup prune s3://backups/shells --timeline 9f86d081884c7d65\n\n"
       "--keep applies to the backups of `beach backup create`. A server prunes its own\n"
       "timeline by archive-keep, but never another one. --timeline alone removes a whole\n"
-      "timeline. It refuses unless a newer timeline has a base and this one has had no write\n"
-      "for an hour.",
+      "timeline. It refuses unless a timeline with a base was written later, and this one has\n"
+      "had no write for an hour.",
       PruneBackups);
   BackupArguments& backup = line.backup;
   AddNumber(command, "--keep", 1, "the number of backups to keep", backup.keep);

@@ -1,53 +1,126 @@
 #include "archive/restore/shard_events.h"
 
 #include <algorithm>
-#include <cstdint>
-#include <string>
 #include <utility>
-#include <vector>
+
+#include "archive/mass_deletions.h"
+#include "archive/restore/time_search.h"
+#include "base/try.h"
 
 namespace beachdb::archive {
 namespace {
 
-struct CommandOnShards {
-  bool MayInclude(std::uint64_t time_ms, cluster::SlotRange more) const {
-    constexpr std::uint64_t kDurationMsMax = 30'000;
-    return !slots.empty() && time_ms - began_ms <= kDurationMsMax &&
-           std::ranges::none_of(slots,
-                                [more](cluster::SlotRange one) { return one.Overlaps(more); });
-  }
+using cluster::ShardNumber;
 
-  std::uint64_t began_ms = 0;
-  std::vector<cluster::SlotRange> slots = {};
-};
+// Returns the newest command that the event may be a part of, or null.
+TimelineEvent* FindCommandOf(std::vector<TimelineEvent>& commands, ShardNumber shard,
+                             const LogEvent& event) {
+  constexpr std::uint64_t kDurationMsMax = 30'000;
+  const auto overlaps = [shard](const auto& part) {
+    return cluster::SlotsOf(part.first).Overlaps(cluster::SlotsOf(shard));
+  };
+  for (auto command = commands.rbegin(); command != commands.rend(); ++command) {
+    const LogEvent& first = command->first;
+    if (first.kind != event.kind || first.database != event.database) continue;
+    if (std::ranges::any_of(command->parts, overlaps)) break;
+    // After a step back of the clock, a command with an earlier time can lie in between.
+    if (std::max(first.time_ms, event.time_ms) - std::min(first.time_ms, event.time_ms) <=
+        kDurationMsMax)
+      return &*command;
+  }
+  return nullptr;
+}
+
+// Returns how often the time of the event had occurred before it.
+std::size_t EarlierOccurrences(const ShardTree& tree, const TimelineEvent& event) {
+  std::size_t count = 0;
+  for (const Occurrence& place : tree.OccurrencesOf(event.shard, event.first.time_ms)) {
+    if (place.log == tree.Find(event.shard) && place.range != nullptr &&
+        event.first.position <= std::min(place.last, place.log->LastPositionOf(*place.range)))
+      break;
+    ++count;
+  }
+  return count;
+}
+
+Status FindStateBefore(objects::ObjectStore& store, net::Network& network, const ShardTree& tree,
+                       TimelineEvent& event, std::vector<std::string>& warnings) {
+  // The event of a gap names the last state before it.
+  const std::uint64_t back = event.first.kind == LogEventKind::kGap ? 0 : 1;
+  ArchivePosition known{tree.timeline()};
+  for (const auto& [shard, position] : event.parts) {
+    // The other shards may have lost keys before their own bursts began.
+    if (event.first.kind != LogEventKind::kMassDelete || shard == event.shard)
+      known.shards[shard] = position - back;
+  }
+  const std::uint64_t time_ms = std::max(event.first.time_ms, back) - back;
+  const Result<std::optional<ArchivePosition>> position =
+      CompletePosition(store, network, tree, known, time_ms, EarlierOccurrences(tree, event));
+  if (position.ok()) {
+    if (*position) event.before = **position;
+  } else if (position.error().code() == Code::kCorruption) {
+    warnings.push_back(position.error().message() +
+                       "; an event therefore has a time instead of a position");
+    event.before = time_ms;
+  } else {
+    return position.error();
+  }
+  return OkStatus();
+}
 
 }  // namespace
 
-EventList JoinEventsOfShards(const std::map<cluster::ShardNumber, EventList>& shards,
-                             std::size_t count_max) {
-  EventList joined;
-  std::multimap<std::uint64_t, std::pair<cluster::SlotRange, LogEvent>> by_time;
-  for (const auto& [shard, list] : shards) {
-    joined.has_older = joined.has_older || list.has_older;
-    for (const LogEvent& event : list.events)
-      by_time.emplace(event.time_ms, std::pair(cluster::SlotsOf(shard), event));
+std::vector<TimelineEvent> JoinEventsOfShards(
+    const std::map<ShardNumber, std::vector<LogEvent>>& shards) {
+  // It holds the shard and the index of each log's next event.
+  std::multimap<std::uint64_t, std::pair<ShardNumber, std::size_t>> next;
+  for (const auto& [shard, events] : shards) {
+    if (!events.empty()) next.insert({events.front().time_ms, {shard, 0}});
   }
-  std::map<std::string, CommandOnShards> latest_by_kind;
-  for (const auto& [time_ms, part] : by_time) {
-    const auto& [slots, event] = part;
-    CommandOnShards& command = latest_by_kind[EventKindText(event)];
-    if (!command.MayInclude(time_ms, slots)) {
-      command = {time_ms};
-      joined.events.push_back(event);
+  std::vector<TimelineEvent> joined;
+  while (!next.empty()) {
+    const std::pair<ShardNumber, std::size_t> place = next.extract(next.begin()).mapped();
+    const ShardNumber shard = place.first;
+    const std::vector<LogEvent>& events = shards.at(shard);
+    const LogEvent& event = events[place.second];
+    if (place.second + 1 < events.size())
+      next.insert({events[place.second + 1].time_ms, {shard, place.second + 1}});
+    if (TimelineEvent* const command = FindCommandOf(joined, shard, event)) {
+      command->parts[shard] = event.position;
+      command->first.keys += event.keys;
+    } else {
+      joined.push_back({event, shard, {{shard, event.position}}});
     }
-    command.slots.push_back(slots);
-  }
-  if (joined.events.size() > count_max) {
-    joined.has_older = true;
-    joined.events.erase(joined.events.begin(),
-                        joined.events.end() - static_cast<std::ptrdiff_t>(count_max));
   }
   return joined;
+}
+
+Result<TimelineEvents> ListTimelineEvents(objects::ObjectStore& store, net::Network& network,
+                                          const ShardTree& tree, EventLimits limits) {
+  TimelineEvents list;
+  std::map<ShardNumber, std::vector<LogEvent>> shards;
+  for (const auto& [shard, log] : tree.logs()) {
+    const LogCatalog catalog(store, log->description.id);
+    ASSIGN_OR_RETURN(const EventList newest, NewestEvents(catalog, limits.events));
+    std::vector<LogEvent>& events = shards[shard];
+    ASSIGN_OR_RETURN(events, ReadDeletionBursts(catalog));
+    events.insert(events.end(), newest.events.begin(), newest.events.end());
+    std::ranges::stable_sort(events, {}, &LogEvent::position);
+    list.has_older = list.has_older || newest.has_older;
+  }
+  std::vector<TimelineEvent> joined = JoinEventsOfShards(shards);
+  for (auto event = joined.rbegin(); event != joined.rend(); ++event) {
+    const bool is_burst = event->first.kind == LogEventKind::kMassDelete;
+    if (is_burst && event->first.keys < kMassDeletionKeys) continue;
+    std::size_t& left = is_burst ? limits.mass_deletions : limits.events;
+    list.has_older = list.has_older || left == 0;
+    if (left == 0) continue;
+    --left;
+    RETURN_IF_ERROR(FindStateBefore(store, network, tree, *event, list.warnings));
+    list.events.push_back(std::move(*event));
+  }
+  std::ranges::reverse(list.events);
+  return list;
 }
 
 }  // namespace beachdb::archive

@@ -30,6 +30,7 @@ class ShardTree {
   ShardTree(std::span<const LogSurvey> logs, std::uint64_t timeline);
 
   std::uint64_t timeline() const { return timeline_; }
+  const std::map<cluster::ShardNumber, const LogSurvey*>& logs() const { return logs_; }
   bool is_sharded() const { return HasSplit(cluster::kRootShard); }
   // Returns whether the timeline has the log of a descendant.
   bool HasSplit(cluster::ShardNumber shard) const;
