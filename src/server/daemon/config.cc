@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <toml++/toml.h>
 
+#include "archive/encryption/key_file.h"
 #include "base/strings.h"
 #include "base/try.h"
 #include "daemon/cluster_config.h"
@@ -248,8 +249,10 @@ std::vector<std::string> ArchiveWarnings(const Settings& settings) {
   std::vector<std::string> warnings;
   if (settings.archive.empty()) {
     for (const Setting& setting : service::AllSettings()) {
-      if (std::string_view(setting.name).starts_with("archive-") &&
-          setting.Get(settings) != setting.Get({}))
+      const std::string_view name = setting.name;
+      // The backups of a sharded cluster use the key file too.
+      if (name == "archive-key-file" && settings.cluster != service::kClusterOff) continue;
+      if (name.starts_with("archive-") && setting.Get(settings) != setting.Get({}))
         warnings.push_back(fmt::format("{} is ignored, because archive is not set", setting.name));
     }
     return warnings;
@@ -376,6 +379,13 @@ Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
 Status CheckArchiveSettings(const Settings& settings) {
   if (settings.archive.empty()) return OkStatus();
   return CheckArchiveAddress(settings).WithContext("archive: ");
+}
+
+Status CheckArchiveSecrets(const Settings& settings) {
+  if (const auto keys = archive::KeysFromFile(PosixFileSystem(), settings.archive_key_file))
+    RETURN_IF_ERROR(keys().WithContext("archive-key-file: "));
+  return objects::CheckStoreSettings(settings.archive, SystemEnvironment())
+      .WithContext("archive: ");
 }
 
 }  // namespace beachdb::server

@@ -46,5 +46,8 @@ std::vector<std::string> ConfigWarnings(const service::Settings& settings,
 
 // Checks the archive's address, but sends no request. Returns OK without the option `archive`.
 Status CheckArchiveSettings(const service::Settings& settings);
+// Finds the store's settings and credentials, and reads archive-key-file, but sends no request. A
+// start skips this check, because those files may be late.
+Status CheckArchiveSecrets(const service::Settings& settings);
 
 }  // namespace beachdb::server

@@ -25,7 +25,6 @@
 #include "http/http_server.h"
 #include "inspector/page.h"
 #include "io/lane_priority.h"
-#include "objects/open_store.h"
 #include "server_base/standalone_log.h"
 #include "service/errors.h"
 #include "service/time_units.h"
@@ -262,9 +261,7 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words, std::strin
   ASSIGN_OR_RETURN(const Access access, LoadAccess(settings));
   RETURN_IF_ERROR(CheckArchiveSettings(settings));
   if (invocation.action == kCheckConfig) {
-    // A start does not need the credentials, because their file may be late.
-    RETURN_IF_ERROR(objects::CheckStoreSettings(settings.archive, SystemEnvironment())
-                        .WithContext("archive: "));
+    RETURN_IF_ERROR(CheckArchiveSecrets(settings));
     for (const std::string& warning : ConfigWarnings(settings, limits))
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
     return Print(SettingsAsToml(settings));
