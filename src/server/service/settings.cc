@@ -156,7 +156,7 @@ constexpr Setting kSettings[] = {
            "With slot, only commands of the same slot keep their order, which is faster. A client "
            "can choose its own with BEACH.ORDER."),
     Text("archive", "URL", &Settings::archive, kAtStart,
-         "Keeps a continuous backup at this address, which is s3://bucket/prefix or a directory. "
+         "Keeps a continuous backup at this address, which is s3://bucket/prefix, gs://bucket/prefix or a directory. "
          "All nodes of a cluster need the same value."),
     Text("archive-key-file", "FILE", &Settings::archive_key_file, kAtStart,
          "Encrypts the archive, and the backups of a sharded cluster, with the keys in this file. "

@@ -37,8 +37,7 @@ Result<bool> NamesArchive(const BackupArguments& arguments) {
   const char* const option = OptionOfArchives(arguments);
   // If the directory cannot be listed, the command that follows reports why.
   const Result<std::vector<std::string>> names = PosixFileSystem().List(address);
-  if (!names.ok())
-    return objects::IsUrl(address) || address.starts_with("s3:") || option != nullptr;
+  if (!names.ok()) return objects::IsUrl(address) || option != nullptr;
   if (std::find(names->begin(), names->end(), "REPOSITORY") == names->end()) {
     const auto is_of_archive = [](const std::string& name) {
       return name + "/" == archive::kLogsFolder || archive::ParseLogText(name).has_value();

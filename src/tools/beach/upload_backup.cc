@@ -90,8 +90,7 @@ Result<bool> IsUploadedBackup(const Common& common, const BackupArguments& argum
                  "--download requires --connect: with --db, the backup is already written here");
   }
   const std::string& address = arguments.repository;
-  // OpenStore explains a mistyped URL, such as "s3:/bucket".
-  const bool is_url = objects::IsUrl(address) || address.starts_with("s3:");
+  const bool is_url = objects::IsUrl(address);
   ASSIGN_OR_RETURN(const bool is_sharded,
                    common.remote != nullptr ? common.remote->IsSharded() : Result<bool>(false));
   if (is_sharded) {
