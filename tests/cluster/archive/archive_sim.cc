@@ -53,7 +53,9 @@ ArchiveSim::ArchiveSim(std::uint64_t seed) : SimCluster(seed) {
   open_store = [this](int i) -> Result<std::unique_ptr<objects::ObjectStore>> {
     auto store = std::make_unique<SimStore>(bucket, machine(i));
     store->SetFaults(store_faults);
-    store->BeforeRequest([this, i](const StoreRequest& /*request*/) -> Status {
+    store->BeforeRequest([this, i](const StoreRequest& request) -> Status {
+      if (refuses_pieces && request.name.find("/pieces/") != std::string::npos)
+        return Error(Code::kIoError, "the store refuses pieces");
       if (!machine(i).crashed() && !without_store.contains(i)) return OkStatus();
       return Error(Code::kIoError, "the store is unreachable");
     });

@@ -61,6 +61,7 @@ class ArchiveSim : public SimCluster {
   SimBucket bucket;
   StoreFaults store_faults{.latency_nanos = 20 * kMillisecond};  // of the clients to come
   std::set<int> without_store;      // The requests of these nodes fail.
+  bool refuses_pieces = false;      // No base can be uploaded.
   std::uint64_t blob_bytes = 1000;  // about the size that each step adds to the log
   std::vector<Ack> acks;
 
