@@ -238,8 +238,8 @@ void RunCampaign(Shape shape, std::vector<Episode> episodes, std::vector<std::st
   episodes.insert(episodes.end(), {Outage, UnreliableStore, Crashes, GracefulRestart, FullBuffer,
                                    ClockFarOff, ClockSlightlyOff, OtherDatabase});
   wanted.insert(wanted.end(),
-                {"clock_gaps", "crashes", "gaps", "lost_replies", "other_databases", "pruned_bases",
-                 "pruned_pieces", "pruned_segments", "restores", "reused_tables"});
+                {"clock_steps", "crashes", "gaps", "lost_replies", "other_databases",
+                 "pruned_bases", "pruned_pieces", "pruned_segments", "restores", "reused_tables"});
   Hazards total;
   CampaignSeeds seeds(SampleSize(2, 1));
   while (const std::optional<std::uint64_t> seed = seeds.Next()) {

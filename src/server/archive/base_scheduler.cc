@@ -29,12 +29,20 @@ constexpr std::uint64_t kUrgentPruningNanos = 10 * kOneSecondNanos;
 // Entries without writes, such as messages of pub/sub, fill segments that only a base can replace.
 constexpr std::uint64_t kIdlePositionsMax = 1'000'000;
 
+// Returns the last range up to its last state, although a fast clock may have shown later times.
+std::optional<RestorableRange> LastRangeOf(const LogSurvey& survey) {
+  if (survey.ranges.empty()) return std::nullopt;
+  RestorableRange range = survey.ranges.back();
+  range.to_ms = survey.EndOf(range);
+  return range;
+}
+
 // Returns the last range of the nearest ancestor that has one.
 Result<std::optional<RestorableRange>> LastRangeOfAncestors(const LogCatalog& catalog) {
   for (LogId log = catalog.log(); IsLogOfChild(log);) {
     log = ParentLogOf(log);
     ASSIGN_OR_RETURN(const LogSurvey survey, SurveyLog(LogCatalog(catalog.store(), log)));
-    if (!survey.ranges.empty()) return std::optional(survey.ranges.back());
+    if (!survey.ranges.empty()) return LastRangeOf(survey);
   }
   return std::optional<RestorableRange>();
 }
@@ -205,7 +213,7 @@ Status BaseScheduler::Survey() {
 
 void BaseScheduler::PublishSurvey(const LogSurvey& survey) const {
   const BaseSummary base = survey.bases.empty() ? BaseSummary() : survey.bases.back();
-  const RestorableRange range = survey.ranges.empty() ? RestorableRange() : survey.ranges.back();
+  const RestorableRange range = LastRangeOf(survey).value_or(RestorableRange());
   // Every log starts with a gap.
   const std::uint64_t gap_end = survey.gaps.empty() ? 1 : survey.gaps.back().last.position;
   const std::uint64_t gap_time_ms = range.gap ? range.to_ms : survey.description.created_ms;

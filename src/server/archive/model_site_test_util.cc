@@ -316,11 +316,6 @@ void ModelSite::NoteDeletion(const SiteNode& one, const std::string& name) {
 void ModelSite::CheckGap(const SiteNode& writer, const SegmentHeader& gap) {
   const CommittedLog& log = *writer.node.log;
   const std::uint64_t after = gap.after.position;
-  const std::uint64_t next = log.WriteAfter(after);
-  if (next != 0 && log.At(next).time_ms + 60'000 < gap.previous_time_ms) {
-    ++hazards["clock_gaps"];
-    return;
-  }
   ++hazards["gaps"];
   const std::uint64_t now = Nanos();
   for (const SiteNode& one : nodes) {
@@ -381,6 +376,10 @@ void ModelSite::CheckRandomRestore(const Contents& objects) {
       range.to_ms - random.Uniform(std::min<std::uint64_t>(range.to_ms - range.from_ms, 5000) + 1)};
   const RestoreRequest request{times[random.Uniform(5)], log.description.id.timeline};
   const Result<RestorePlan> plan = PlanRestore(*logs, request, kFarFutureMs);
+  if (!log.steps.empty()) ++hazards["clock_steps"];
+  if (!plan.ok() && clocks_are_right_after_ != 0 &&
+      plan.error().message().find("more than once") != std::string::npos)
+    return;
   ASSERT_TRUE(plan.ok()) << plan.error().ToString();
   const Result<Contents> restored = Restore(store, *plan);
   ASSERT_TRUE(restored.ok()) << restored.error().ToString();
@@ -413,7 +412,7 @@ void ModelSite::CheckState(const RestorePlan& plan, const Contents& restored) {
   const std::uint64_t end = plan.range.gap.value_or(head.position);
   std::uint64_t position = plan.base.position;
   std::uint64_t next = log->WriteAfter(position);
-  for (; next != 0 && next <= end && log->At(next).time_ms <= until_ms;
+  for (; next != 0 && next <= end && plan.Includes(next, log->At(next).time_ms);
        next = log->WriteAfter(next))
     position = next;
   EXPECT_EQ(restored, log->StateAt(position))

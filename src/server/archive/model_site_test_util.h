@@ -4,7 +4,7 @@
 //   1. A writer changes only objects of its own timeline.
 //   2. Every record of a base has its pieces and its first segment.
 //   3. A source is told to release only what the segments have reached.
-//   4. A gap has a cause: a clock has stepped back, or no working node has the next entry.
+//   4. A gap has a cause: no working node has the next entry.
 //
 // CheckRestores adds the main property: a restorable time restores to exactly the model's state.
 #pragma once

@@ -223,6 +223,11 @@ void SegmentWriter::Publish() const {
   context_.state.Update([&](WriterFacts& facts) {
     LogFacts& log = facts.log;
     const bool has_moved = log.head != head_ || log.head_is_own != head_is_own_;
+    // The times that a step of the clock repeats cannot be restored yet.
+    if (head_ && log.head && head_->last_time_ms < log.head->last_time_ms && !log.needs_base()) {
+      log.restorable_to_ms = std::min(log.restorable_to_ms, head_->last_time_ms);
+      log.restorable_from_ms = std::min(log.restorable_from_ms, log.restorable_to_ms);
+    }
     log.head = head_;
     log.head_is_own = head_is_own_;
     log.is_writer = (leads_ || has_taken_over_) && !seal_;

@@ -30,11 +30,12 @@ std::vector<ArchiveProblem> FindUnreachedWrites(std::span<const LogSurvey> logs,
   bool is_backup = false;
   for (const auto& [shard, plan] : latest.shards) {
     const LogId own = LogOfShard(latest.timeline, shard);
+    const std::uint64_t end_ms = plan.survey.EndOf(plan.range);
     is_backup = plan.survey.description.source == SourceKind::kBackups;
     if (plan.survey.description.id != own) {
-      problems.push_back(UnreachedWrites(own, plan.range.to_ms, "it has no usable base"));
+      problems.push_back(UnreachedWrites(own, end_ms, "it has no usable base"));
     } else if (plan.range.gap) {
-      problems.push_back(UnreachedWrites(own, plan.range.to_ms, "it has a gap there"));
+      problems.push_back(UnreachedWrites(own, end_ms, "it has a gap there"));
     }
   }
   for (const LogSurvey& other : SummarizeTimelines(logs)) {

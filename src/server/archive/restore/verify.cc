@@ -67,6 +67,15 @@ std::optional<TimeSpan> TimesOfLostRecord(const LogSurvey& log, std::uint64_t nu
   return span;
 }
 
+// The functions above assume that the times rise with the positions. After a step of the clock, an
+// object may be needed for any time of its log.
+TimeSpan WidenedBySteps(const LogSurvey& log, TimeSpan span) {
+  if (log.steps.empty()) return span;
+  for (const RestorableRange& range : log.ranges)
+    span = {std::min(span.from_ms, range.from_ms), std::max(span.to_ms, range.to_ms)};
+  return span;
+}
+
 std::string_view RemedyOfDamage(const LogSurvey& log) {
   if (log.description.source == SourceKind::kBackups) {
     return "delete the damaged pieces, and run `beach backup create`, which then uploads their "
@@ -151,6 +160,7 @@ class ArchiveVerifier {
     if (affects && std::ranges::count(report_.remedies, RemedyOfDamage(log)) == 0)
       report_.remedies.emplace_back(RemedyOfDamage(log));
     if (!problem.object.empty()) {
+      if (affects) affects = WidenedBySteps(log, *affects);
       const auto [known, is_new] = noted_.emplace(problem.object, report_.problems.size());
       if (!is_new) {
         std::optional<TimeSpan>& span = report_.problems[known->second].affects;
@@ -174,7 +184,7 @@ class ArchiveVerifier {
     const bool has_segments = log.description.source != SourceKind::kBackups;
     for (const BaseSummary& base : log.bases) {
       if (has_segments && base.number == RangeOfBase(log, base).first_base)
-        RETURN_IF_ERROR(CheckChain(log, base, UINT64_MAX));
+        RETURN_IF_ERROR(CheckChain(log, base, nullptr));
     }
     for (const ObjectProblem& problem : log.problems) {
       const std::optional<std::uint64_t> number = ParseBaseName(log.description.id, problem.object);
@@ -184,11 +194,12 @@ class ArchiveVerifier {
   }
 
   Status CheckOneRestore(const RestorePlan& plan) {
-    // A trial restore checks all that it reads, but stops at the first damaged object.
+    // A trial restore checks all that it reads, but stops at the first damaged object. It only
+    // warns of a gap whose event is missing.
     if (!check_.scratch.empty()) {
-      const std::size_t problems = report_.problems.size();
+      const std::size_t findings = report_.problems.size() + report_.warnings.size();
       RETURN_IF_ERROR(Try(plan));
-      if (report_.problems.size() == problems) return OkStatus();
+      if (report_.problems.size() + report_.warnings.size() == findings) return OkStatus();
     }
     return CheckObjectsOf(plan);
   }
@@ -198,7 +209,7 @@ class ArchiveVerifier {
     CheckedFiles checked;
     RETURN_IF_ERROR(CheckBase(plan.survey, plan.base, checked));
     if (!plan.replays) return OkStatus();
-    return CheckChain(plan.survey, plan.base, plan.until_ms.value_or(UINT64_MAX));
+    return CheckChain(plan.survey, plan.base, &plan);
   }
 
   // Checks the files of a base that `checked` lacks, and leaves only this base's files there.
@@ -239,13 +250,16 @@ class ArchiveVerifier {
     return OkStatus();
   }
 
-  // Checks the segments from `base` to the end of its range, or until one is beyond `until_ms`.
-  Status CheckChain(const LogSurvey& log, const BaseSummary& base, std::uint64_t until_ms) {
+  // Checks the segments from `base` to the end of its range, or only those that `plan` needs.
+  Status CheckChain(const LogSurvey& log, const BaseSummary& base, const RestorePlan* plan) {
     const RestorableRange& range = RangeOfBase(log, base);
     SegmentChain chain(LogCatalog(store_, log.description.id), *check_.restore.network, log, base);
+    const std::uint64_t end =
+        std::min(range.gap.value_or(UINT64_MAX),
+                 plan != nullptr ? plan->until_position.value_or(UINT64_MAX) : UINT64_MAX);
     for (;;) {
       ASSIGN_OR_RETURN(std::optional<ChainLink> link, chain.Next());
-      if (!link || (range.gap && link->after >= *range.gap)) break;
+      if (!link || link->after >= end) break;
       if (link->segment) {
         ++report_.segments;
         link->problem = FindBadBatch(*link->segment);
@@ -257,11 +271,10 @@ class ArchiveVerifier {
       }
       if (link->problem) RETURN_IF_ERROR(NoteBrokenLink(log, base, *link));
       if (!link->segment) continue;
-      const std::uint64_t time_ms = link->segment->header().last_time_ms;
-      if (time_ms > until_ms) break;
-      Show(RestoreProgress::Stage::kReadSegments, chain.bytes(),
-           std::max(time_ms, base.time_ms) - base.time_ms,
-           std::min(until_ms, range.to_ms) - base.time_ms);
+      if (plan != nullptr && !plan->Includes(link->last, link->segment->header().last_time_ms))
+        break;
+      Show(RestoreProgress::Stage::kReadSegments, chain.bytes(), link->last - base.position,
+           std::min(end, log.LastPositionOf(range)) - base.position);
     }
     report_.bytes += chain.bytes();
     return OkStatus();
@@ -301,7 +314,7 @@ class ArchiveVerifier {
     if (!problems.ok() && problems.error().code() != Code::kCorruption)
       return problems.error().WithContext("the trial restore: ");
     const std::uint64_t time_ms =
-        plan.until_ms.value_or(plan.replays ? plan.range.to_ms : plan.base.time_ms);
+        plan.until_ms.value_or(plan.replays ? plan.survey.EndOf(plan.range) : plan.base.time_ms);
     const std::vector<std::string> messages =
         problems.ok() ? *problems : std::vector<std::string>{problems.error().message()};
     for (const std::string& message : messages) {
