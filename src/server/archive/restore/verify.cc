@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "archive/catalog.h"
+#include "archive/encryption/key_set.h"
 #include "archive/restore/base_reader.h"
 #include "archive/restore/latest_state.h"
 #include "archive/restore/segment_chain.h"
@@ -102,6 +103,10 @@ class ArchiveVerifier {
       for (const auto& [shard, one] : plan->shards) RETURN_IF_ERROR(CheckOneRestore(one));
     } else {
       RETURN_IF_ERROR(CheckAll(logs));
+    }
+    if (const Status copies = CheckKeySetCopies(store_); !copies.ok()) {
+      if (copies.error().code() != Code::kCorruption) return copies.error();
+      report_.problems.push_back({"", copies.error().message(), std::nullopt});
     }
     if (!request.has_moment() && !request.base) JudgeLatest(logs, plan);
     return std::move(report_);
