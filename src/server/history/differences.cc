@@ -1,0 +1,129 @@
+#include "history/differences.h"
+
+#include <memory>
+#include <utility>
+
+#include "base/try.h"
+#include "format/file_names.h"
+#include "history/body_replay.h"
+#include "history/key_replay.h"
+#include "history/same_state.h"
+#include "types/snapshot_records.h"
+
+namespace beachdb::history {
+namespace {
+
+// Compares the keys of one shard after the family's keys have been replayed.
+struct ShardComparison {
+  using PairVisitor = std::function<Status(KeyDifference&)>;
+
+  static KeyState StateOf(const KeyLookup& lookup, Instant at) {
+    const KeyRecord record = RecordOf(lookup);
+    return {IsLive(record, at.expiry_now_ms()) ? record : std::nullopt, nullptr, at.expiry_now_ms(),
+            at.lead_ms};
+  }
+
+  // Visits both states of each written key, without their bodies.
+  Status VisitPairs(const PairVisitor& visit) const {
+    return VisitAll(reading, written, [&](std::string_view key, std::string_view) -> Status {
+      if (!shard.owner.Owns(key)) return OkStatus();
+      KeyLookup before{key};
+      KeyLookup after{key};
+      keys.db().LookupMany({&before, 1}, {.snapshot = &keys.start()});
+      keys.db().LookupMany({&after, 1});
+      RETURN_IF_ERROR(before.status);
+      RETURN_IF_ERROR(after.status);
+      KeyDifference pair{service::DatabaseOf(key), service::ClientKey(key),
+                         StateOf(before, *ends.from), StateOf(after, ends.to)};
+      return visit(pair);
+    });
+  }
+
+  Status NoteBodies(Db& wanted) const {
+    BatchingWriter writer(wanted);
+    RETURN_IF_ERROR(VisitPairs([&](const KeyDifference& pair) -> Status {
+      for (const KeyRecord& record : {pair.before.record, pair.after.record}) {
+        if (!record || !record->is_metadata) continue;
+        ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(record->value));
+        if (metadata.id != 0) RETURN_IF_ERROR(writer.Put({types::BodyKey(metadata.id), ""}));
+      }
+      return OkStatus();
+    }));
+    return writer.Flush();
+  }
+
+  Status Run(BodyReplay& bodies, const std::string& directory,
+             const DifferenceVisitor& visit) const {
+    ASSIGN_OR_RETURN(Db wanted, OpenScratchDb(reading.source(), directory, "wanted"));
+    ASSIGN_OR_RETURN(Db rebuilt, OpenScratchDb(reading.source(), directory, "bodies"));
+    RETURN_IF_ERROR(NoteBodies(wanted));
+    ASSIGN_OR_RETURN(const Snapshot start, bodies.Rebuild(shard, wanted, rebuilt));
+    types::SnapshotRecords before(rebuilt, start);
+    types::SnapshotRecords after(rebuilt);
+    return VisitPairs([&](KeyDifference& pair) -> Status {
+      pair.before.records = &before;
+      pair.after.records = &after;
+      ++reading.progress.keys;
+      ASSIGN_OR_RETURN(const bool is_same, IsSameState(pair.before, pair.after));
+      return is_same ? OkStatus() : visit(pair);
+    });
+  }
+
+  Reading& reading;
+  const FinalShard& shard;
+  const IntervalEnds& ends;
+  const KeyReplay& keys;
+  const Db& written;
+};
+
+Status CompareFamily(Reading& reading, const Family& family, const KeyMatcher& matcher,
+                     const std::string& directory, const DifferenceVisitor& visit) {
+  const Source& source = reading.source();
+  ASSIGN_OR_RETURN(const RemoteBase base, RemoteBase::Open(reading, family, matcher));
+  ASSIGN_OR_RETURN(std::unique_ptr<File> spool,
+                   source.environment->file_system().Open(JoinPath(directory, "body-writes"),
+                                                          OpenMode::kCreate));
+  BodyReplay bodies(reading, base, std::move(spool));
+  KeyReplay keys(reading, family, base, matcher, directory, types::ScanValues::kRead);
+  ASSIGN_OR_RETURN(Db written, OpenScratchDb(source, directory, "affected"));
+  BatchingWriter writer(written);
+  // A step of the sweeper may share its batch with a client's write, so it is compared too.
+  const auto note = [&](const Commit& /*commit*/, std::string_view key, Effect effect) {
+    return effect == Effect::kExpired ? OkStatus() : writer.Put({key, ""});
+  };
+  ASSIGN_OR_RETURN(const EndsByShard ends,
+                   keys.Run(note, std::bind_front(&BodyReplay::SpoolBatch, &bodies)));
+  RETURN_IF_ERROR(writer.Flush());
+
+  const std::string folder = JoinPath(directory, "shard");
+  for (const FinalShard& shard : family.shards) {
+    const ShardComparison comparison{reading, shard, ends.at(shard.logs.back()), keys, written};
+    RETURN_IF_ERROR(WithScratchDirectory(source, folder,
+                                         [&] { return comparison.Run(bodies, folder, visit); }));
+    ++reading.progress.shards_done;
+    RETURN_IF_ERROR(reading.Report());
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<Coverage> VisitDifferences(const Source& source, const Interval& interval,
+                                  const KeyFilter& filter, const std::string& scratch_directory,
+                                  const DifferenceVisitor& visit) {
+  Reading reading(source);
+  const KeyMatcher matcher(filter);
+  const std::string folder = JoinPath(scratch_directory, "family");
+  RETURN_IF_ERROR(WithScratchDirectory(source, scratch_directory, [&]() -> Status {
+    RETURN_IF_ERROR(reading.Start());
+    ASSIGN_OR_RETURN(const IntervalPlan plan, PlanInterval(reading, interval, matcher));
+    for (const Family& family : plan.families) {
+      RETURN_IF_ERROR(WithScratchDirectory(
+          source, folder, [&] { return CompareFamily(reading, family, matcher, folder, visit); }));
+    }
+    return OkStatus();
+  }));
+  return reading.coverage();
+}
+
+}  // namespace beachdb::history
