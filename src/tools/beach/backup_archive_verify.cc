@@ -1,7 +1,4 @@
 // Implements `beach backup verify` for an archive.
-#include <stdlib.h>
-
-#include <cerrno>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,7 +12,6 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "io/environment.h"
-#include "io/posix_error.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
@@ -24,16 +20,6 @@
 
 namespace beachdb::tools {
 namespace {
-
-// Creates a directory that only this user can read, because a trial restore holds all data.
-Result<std::string> MakeScratchDirectory(std::string parent) {
-  const char* const variable = ::getenv("TMPDIR");
-  if (parent.empty()) parent = variable != nullptr && *variable != '\0' ? variable : "/tmp";
-  std::string path = JoinPath(parent, "beach-XXXXXX");
-  if (::mkdtemp(path.data()) != nullptr) return path;
-  const int error = errno;
-  return PosixError("creating a directory for the trial restore in " + parent, error);
-}
 
 Result<std::vector<std::string>> FindBadCollections(const Db& db) {
   types::SnapshotRecords records(db);

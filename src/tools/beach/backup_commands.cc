@@ -12,6 +12,7 @@
 #include "archive/text_object.h"
 #include "base/strings.h"
 #include "tools/beach/backup_keys.h"
+#include "tools/beach/backup_query.h"
 #include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
@@ -265,6 +266,8 @@ void AddBackup(CLI::App& app, CommandLine& line) {
   AddBackupVerify(*command, line);
   AddBackupRestore(*command, line);
   AddBackupPrune(*command, line);
+  AddBackupHistory(*command, line);
+  AddBackupChanges(*command, line);
   AddBackupRotateKey(*command, line);
   AddBackupBase(*command, line);
 }

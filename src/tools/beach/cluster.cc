@@ -11,6 +11,7 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "base/utf8.h"
+#include "history/command_text.h"
 #include "io/clock.h"
 #include "text/numbers.h"
 #include "tools/beach/cluster_dry_run.h"
@@ -51,24 +52,12 @@ class NodeConnection {
   std::unique_ptr<Remote> own_;
 };
 
-// Returns `word` in a form that a shell reads as one word.
-std::string ShellWord(std::string_view word) {
-  const auto is_plain = [](unsigned char c) {
-    return std::isalnum(c) != 0 ||
-           std::string_view("_-.,:/@").find(static_cast<char>(c)) != std::string_view::npos;
-  };
-  if (std::all_of(word.begin(), word.end(), is_plain)) return std::string(word);
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-  return quoted + "'";
-}
-
 // Returns the options with which this command has reached the cluster, each with a space after it.
 std::string ConnectionOptions(const Common& common) {
   const ClientOptions& client = common.client;
   std::string options;
   const auto add = [&](std::string_view name, const std::string& value) {
-    if (!value.empty()) options += fmt::format("--{} {} ", name, ShellWord(value));
+    if (!value.empty()) options += fmt::format("--{} {} ", name, history::ShellWord(value));
   };
   add("connect", common.server);
   if (client.user != ClientOptions().user) add("user", client.user);

@@ -1,0 +1,75 @@
+#include "tools/beach/backup_query.h"
+
+#include <utility>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include "archive/restore/time_text.h"
+#include "base/strings.h"
+#include "service/keyspace.h"
+
+namespace beachdb::tools {
+
+CLI::Option* AddMomentOption(CLI::App& command, const char* name,
+                             std::optional<archive::Moment>& moment, const char* about) {
+  const auto take = [name, &moment](const std::string& text) {
+    Result<archive::Moment> parsed = archive::ParseMoment(text, SystemTimeMs());
+    if (!parsed.ok()) throw CLI::ValidationError(name, parsed.error().message());
+    moment = *std::move(parsed);
+  };
+  return command.add_option_function<std::string>(name, take, about)->type_name("MOMENT");
+}
+
+CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optional<int>& database,
+                               const char* about) {
+  return AddNumber(command, name, 0, about, [name, &database](std::uint64_t number) {
+    if (number >= service::kDatabases)
+      throw CLI::ValidationError(name, fmt::format("expected 0 to 15, found {}", number));
+    database = static_cast<int>(number);
+  });
+}
+
+history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments,
+                         Progress& progress) {
+  const auto show = [&progress](const history::Progress& done) {
+    progress.Show(done.bytes, done.shards_done, done.shards > 1 ? done.shards : 0);
+    return OkStatus();
+  };
+  return {.store = opened.store.get(),
+          .network = &net::PosixNetwork(),
+          .environment = &SystemEnvironment(),
+          .now_ms = SystemTimeMs(),
+          .timeline = arguments.timeline,
+          .progress = show,
+          .logs = opened.logs};
+}
+
+history::CommandParts CommandPartsOf(const BackupArguments& arguments) {
+  history::CommandParts parts;
+  parts.url = arguments.repository;
+  if (!arguments.key_file.empty())
+    parts.options = "--key-file " + history::ShellWord(arguments.key_file);
+  return parts;
+}
+
+std::string UndoCommand(const history::CommandParts& parts) {
+  return history::BackupCommand("recover", parts) + " --connect ADDRESS";
+}
+
+std::string CoverageText(const history::Coverage& coverage) {
+  return fmt::format("read timeline {} from {} to {}, and downloaded {}",
+                     archive::TimelineText(coverage.timeline), archive::TimeText(coverage.from_ms),
+                     archive::TimeText(coverage.to_ms), FormatBytes(coverage.bytes));
+}
+
+JsonObject ReportCoverage(const history::Coverage& coverage) {
+  return JsonObject()
+      .Add("timeline", archive::TimelineText(coverage.timeline))
+      .Add("from_ms", coverage.from_ms)
+      .Add("to_ms", coverage.to_ms)
+      .Add("downloaded_bytes", coverage.bytes)
+      .Raw("warnings", SayWarnings(coverage.warnings));
+}
+
+}  // namespace beachdb::tools
