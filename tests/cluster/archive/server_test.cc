@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "archive/catalog.h"
+#include "archive/mass_deletions.h"
 #include "archive/survey.h"
 #include "reports/metric_export.h"
 #include "tests/cluster/archive/archive_sim.h"
@@ -69,6 +70,25 @@ ARCHIVE_TEST(ServerArchiveTest, TheMomentBeforeAFlushIsListedAndRestored) {
   EXPECT_EQ(archive::EventKindText(events[0]), "flushall");
   EXPECT_EQ(RestoredSteps({.time_ms = events[0].time_ms - 1}), last_step());
   EXPECT_EQ(RestoredSteps(), 0u);
+}
+
+ARCHIVE_TEST(ServerArchiveTest, KeysThatExpireAreNoMassDeletion) {
+  StartServer();
+  ASSERT_EQ(Ask(0, "CONFIG SET notify-keyspace-events Ex"), "OK");
+  std::string sets = "PING";
+  std::string deletes = "DEL";
+  for (int i = 0; i < 600; ++i) {
+    sets += fmt::format("\nSET brief{0} v PX 500\nSET lasting{0} v EX 900", i);
+    deletes += fmt::format(" lasting{}", i);
+  }
+  Ask(0, sets);
+  Pass(5000);
+  ASSERT_EQ(Ask(0, deletes), "600");
+  Pass(2000);
+  SimStore store(bucket, world);
+  const auto bursts = archive::ReadDeletionBursts({store, Survey().at(0).description.id}).value();
+  ASSERT_EQ(bursts.size(), 1u);
+  EXPECT_EQ(bursts[0].keys, 600u);
 }
 
 ARCHIVE_TEST(ServerArchiveTest, TimeStampsShowNowhere) {

@@ -141,7 +141,7 @@ class Drill:
         self._first_job = first_later_job
         return (
             f"The restore to the second before it holds all {counts[0]:,} jobs that were acknowledged by then. "
-            f"The restore to the listed millisecond holds all {counts[1]:,}."
+            f"The restore to the listed position holds all {counts[1]:,}."
         )
 
     def _destroy_nodes(self) -> str:

@@ -199,6 +199,31 @@ TEST(ShardedRestoreTest, ThreeNodesAreRestoredAsOneOrFour) {
   });
 }
 
+TEST(ShardedRestoreTest, AnInterruptedPartKeepsTheTablesOfItsShards) {
+  SimBucket bucket;
+  MakeTwoBackups(bucket);
+  RestoredCluster sim(bucket);
+  sim.Run([&] {
+    const int node = sim.AddNode();
+    const auto objects = bucket.Objects();
+    const auto is_of_last_shard = [](const std::string& name) {
+      return name.find("-7/pieces/") != std::string::npos;
+    };
+    for (const auto& [name, bytes] : objects) {
+      if (is_of_last_shard(name)) bucket.Remove(name);
+    }
+    ASSERT_FALSE(sim.TryToRestore(node, {}, {}).ok());
+    for (const auto& [name, bytes] : objects) {
+      if (is_of_last_shard(name)) bucket.Put(name, bytes);
+    }
+    const std::uint64_t repeated = sim.TryToRestore(node, {}, {}).value().total.bytes;
+    sim.Start(node);
+    sim.AwaitReplicas(node, 1);
+    EXPECT_EQ(sim.WritesOn(node), 21u);
+    EXPECT_LT(repeated, sim.TryToRestore(sim.AddNode(), {}, {}).value().total.bytes);
+  });
+}
+
 TEST(ShardedRestoreTest, APartHasOneOwnerAndOneState) {
   SimBucket bucket;
   MakeTwoBackups(bucket);

@@ -5,7 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
+#include "archive/restore/time_search.h"
 #include "tests/cluster/sharded/backup_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
 
@@ -46,11 +48,27 @@ struct ArchivedCluster : BackupCluster {
     }
     return true;
   }
+  // Restores each mark by its time, and by its position from the oldest bases.
   void ExpectMarks() {
-    for (const auto& [time_ms, count] : writes_by_time)
+    SimStore store(bucket, world);
+    for (const auto& [time_ms, count] : writes_by_time) {
       EXPECT_EQ(RestoredWrites({.time_ms = time_ms}), count) << "at " << time_ms;
+      const std::vector<archive::LogSurvey> logs = Survey();
+      const archive::ShardTree tree(logs, logs.front().description.id.timeline);
+      const auto positions =
+          archive::PositionsAtTime(store, reader.network(), tree, time_ms).value();
+      ASSERT_EQ(positions.size(), 1u);
+      EXPECT_EQ(RestoredWrites({.base = 1, .position = positions[0]}), count) << "at " << time_ms;
+    }
+  }
+  std::vector<archive::TimelineEvent> ListedEvents() {
+    SimStore store(bucket, world);
+    const std::vector<archive::LogSurvey> logs = Survey();
+    const archive::ShardTree tree(logs, logs.front().description.id.timeline);
+    return archive::ListTimelineEvents(store, reader.network(), tree, {}).value().events;
   }
 
+  SimMachine reader{world, lan};
   std::map<std::uint64_t, std::uint64_t> writes_by_time;
 };
 
@@ -121,6 +139,42 @@ TEST(ShardedArchiveTest, RestoredShardsKeepTheirTtlsAfterACorrectionOfTheClocks)
     for (const std::string& tag : TagsOfShards(8))
       EXPECT_THAT(restored.Ask(0, "TTL " + tag), testing::MatchesRegex("18[45][0-9]"));
   });
+}
+
+TEST(ShardedArchiveTest, ThePositionsBeforeAMassDeletionAndAFlushAreRestoredInParts) {
+  SimBucket bucket;
+  ArchivedCluster old(bucket);
+  std::vector<archive::TimelineEvent> events;
+  old.RunChecked([&] {
+    old.FormArchived();
+    std::string fill = "MSET";
+    for (int i = 0; i < 1600; ++i) fill += fmt::format(" key{} v", i);
+    ASSERT_EQ(old.Ask(0, fill), "OK");
+    old.Shard();  // The purges delete more keys than the clients, but are no event.
+    old.AwaitBalanced();
+    old.AwaitArchived(0);
+    for (int i = 0; i < 1500; old.Pass(100)) {
+      std::string command = "DEL";
+      for (const int end = i + 50; i < end; ++i) command += fmt::format(" key{}", i);
+      ASSERT_EQ(old.Ask(0, command), "50");
+    }
+    ASSERT_EQ(old.Ask(0, "FLUSHALL"), "OK");
+    old.Pass(3000);
+    events = old.ListedEvents();
+  });
+  ASSERT_EQ(events.size(), 2u);
+  EXPECT_THAT(events[0].first.keys, testing::AllOf(testing::Ge(1200u), testing::Le(1500u)));
+  for (const archive::TimelineEvent& event : events) {
+    const archive::RestoreRequest request{
+        .position = std::get<archive::ArchivePosition>(event.before.value())};
+    RestoredCluster restored(bucket);
+    restored.Run([&] {
+      for (const std::uint32_t part : {1u, 2u}) restored.Start(restored.AddPart(part, 2, request));
+      restored.AwaitReplicas(0, 1);
+      EXPECT_EQ(restored.Ask(0, "DBSIZE"), event.first.keys > 0 ? "1608" : "108");
+      EXPECT_FALSE(restored.TryToRestore(restored.AddNode(), {2, 2, restored.cluster_id}, {}).ok());
+    });
+  }
 }
 
 TEST(ShardedArchiveTest, EveryTimeIsRestoredThroughSplitsAMoveAndAFailover) {

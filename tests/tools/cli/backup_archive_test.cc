@@ -55,6 +55,7 @@ class BeachArchiveTest : public testing::Test {
 TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestored) {
   model.Commit(10);
   const archive::ModelState before = model.state();
+  const std::string time = archive::TimeText(model.now_ms());
   model.FlushAll();
   model.Commit(1);
   model.Upload();
@@ -67,7 +68,8 @@ TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestore
 
   const ProgramResult restored = Backup("restore", {target, "--at", at});
   EXPECT_EQ(restored.exit_code, 0) << restored.err;
-  EXPECT_THAT(restored.out, HasSubstr("as of " + at));
+  EXPECT_THAT(restored.out, HasSubstr("as of " + time));
+  EXPECT_EQ(Backup("list", {"--at", time}).out, "--at " + at + "\n");
   EXPECT_TRUE(TargetHolds(before));
   ExpectRefusal(2, "already holds a database", "restore", {target});
   std::filesystem::remove_all(target);
@@ -125,6 +127,17 @@ TEST_F(BeachArchiveTest, AnEndInAGapGivesAWarningAndAnEndedTimelineIsRemoved) {
   EXPECT_EQ(JsonOf("list")["logs"].size(), 1u);
 }
 
+TEST_F(BeachArchiveTest, AnAbandonedTimelineBlocksNoRestoreAndCanBeRemoved) {
+  const archive::ModelLog copy(SystemEnvironment(), *store, folder.Path("copy"), {0xb2, 0},
+                               archive::SourceKind::kServer, model.now_ms() + 1);
+  model.Wait(3'600'000);
+  model.CommitAndUpload(3);
+  EXPECT_THAT(Backup("restore", {target}).err, HasSubstr("--timeline 00000000000000b2"));
+  EXPECT_TRUE(TargetHolds(model.state()));
+  ExpectRefusal(2, "no newer timeline", "prune", {"--timeline", "00000000000000a1"});
+  EXPECT_EQ(Backup("prune", {"--timeline", "00000000000000b2"}).exit_code, 0);
+}
+
 TEST_F(BeachArchiveTest, TheEndOfATimelineIsNotCalledTheEndOfTheArchive) {
   model.Commit(1);
   model.Upload();
@@ -139,6 +152,12 @@ TEST_F(BeachArchiveTest, BadInputIsRefusedWithItsRemedy) {
   ExpectRefusal(2, "is not a time", "restore", {target, "--at", "yesterday"});
   ExpectRefusal(2, "in the future", "restore", {target, "--at", "2999-01-01 00:00:00"});
   ExpectRefusal(2, "before the first base", "restore", {target, "--at", "@1"});
+  ExpectRefusal(2, "lacks some shards", "restore", {target, "--at", "00000000000000a1:2=5"});
+  ExpectRefusal(2, "does not have the shards", "restore",
+                {target, "--at", "00000000000000a1:2=5:3=5"});
+  ExpectRefusal(2, "omit --timeline", "restore",
+                {target, "--at", "00000000000000a1:5", "--timeline", "00000000000000ff"});
+  ExpectRefusal(2, "no position fits", "list", {"--at", "@1"});
   ExpectRefusal(2, "16 hex digits", "restore", {target, "--timeline", "a1"});
   ExpectRefusal(2, "has no timeline", "list", {"--timeline", "00000000000000ff"});
   ExpectRefusal(2, "--keep or --timeline", "prune", {});

@@ -14,6 +14,7 @@
 #include <gtest/gtest.h>
 
 #include "archive/base_record.h"
+#include "archive/clock_steps.h"
 #include "archive/log_description.h"
 #include "archive/segment.h"
 #include "base/random.h"
@@ -75,6 +76,7 @@ class ModelLog {
 
   LogId id() const { return id_; }
   std::uint64_t now_ms() const { return now_ms_; }
+  std::uint64_t position() const { return position_; }
   const ModelState& state() const { return state_; }
   const std::vector<SegmentHeader>& segments() const { return segments_; }
   const std::vector<BaseRecord>& bases() const { return bases_; }
@@ -91,6 +93,14 @@ class ModelLog {
   std::uint64_t latest_ms() const { return std::min(spans_.back().second, now_ms_); }
 
   void Wait(std::uint64_t ms) { now_ms_ += ms; }
+
+  // Sets the clock, and commits a batch. StateAt and CanRestore do not account for that.
+  void StepClock(std::uint64_t to_ms) {
+    Upload();
+    Store(ClockStepName(id_, {position_, now_ms_, to_ms}), "");
+    head_.last_time_ms = now_ms_ = to_ms;
+    Commit(1);
+  }
 
   // Commits random batches. Some share their time, and some hold keys that have long expired.
   void Commit(std::uint64_t batches) {

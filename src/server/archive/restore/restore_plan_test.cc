@@ -11,6 +11,7 @@
 #include <gtest/gtest.h>
 
 #include "archive/restore/time_text.h"
+#include "archive/restore/timeline_plan.h"
 
 namespace beachdb::archive::restore_plan_test {
 namespace {
@@ -59,7 +60,33 @@ TEST(RestorePlanTest, ATimeOutsideTheRangesIsRefusedWithThem) {
   EXPECT_THAT(Choice({LogWith(1, 90, {})}, {}), HasSubstr("no base yet"));
   EXPECT_EQ(Choice({LogWith(1, 90, {{100, 2000}})}, {.time_ms = 1500}), "1/1");
   EXPECT_THAT(Choice({LogWith(1, 90, {{100, 9000}, {300, 400}})}, {.time_ms = 500}),
-              HasSubstr("1/2 the server's clock has passed this time twice"));
+              HasSubstr("more than once"));
+}
+
+TEST(RestorePlanTest, AGapThatGoesBackInTimeMakesItsTimesAmbiguous) {
+  LogSurvey log = LogWith(1, 90, {{100, 200}, {10, 400}});
+  EXPECT_THAT(Choice({log}, {.time_ms = 150}), HasSubstr("more than once"));
+  EXPECT_EQ(Choice({log}, {.time_ms = 150, .base = 1}), "1/1");
+  EXPECT_EQ(Choice({log}, {.time_ms = 150, .base = 2}), "1/2");
+  EXPECT_EQ(Choice({log}, {.time_ms = 201}), "1/2");
+
+  // The time first occurs in the root's log, and again after a gap of one child.
+  std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 200}}), LogWith(1, 200, {{200, 400}}),
+                                 LogWith(1, 200, {{200, 300}, {150, 400}})};
+  for (const std::uint32_t shard : {2u, 3u}) {
+    logs[shard - 1].description.id.log = shard;
+    logs[shard - 1].description.layout.emplace();
+  }
+  for (std::uint64_t ms = 100; ms < 500; ms += 10)
+    EXPECT_EQ(PlanTimeline(logs, {.time_ms = ms}, 1000).ok(), ms < 150 || ms > 300) << ms;
+}
+
+TEST(RestorePlanTest, TheCurrentTimelineIsTheOneThatWasWrittenLast) {
+  const std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 900'000}}),
+                                       LogWith(2, 140, {{150, 160}})};
+  EXPECT_THAT(Choice(logs, {}), HasSubstr("1/1 this timeline was written last"));
+  EXPECT_THAT(Choice(logs, {.time_ms = 155}), HasSubstr("several timelines"));
+  EXPECT_EQ(Choice(logs, {.position = ArchivePosition{2, {{1, 1}}}}), "2/1");
 }
 
 TEST(RestorePlanTest, OnlyOneTimelineMayFit) {

@@ -42,7 +42,7 @@ void CheckEveryTime(RestoreSite& site) {
   EXPECT_TRUE(StateOfDatabase(site.world, "/latest") == model.StateAt(model.latest_ms()));
   EXPECT_EQ(latest->warnings.empty(), model.CanRestore(model.now_ms()));
   const ArchiveCheckReport report = site.Verify("/");
-  EXPECT_TRUE(report.problems.empty()) << report.problems.front().message;
+  EXPECT_EQ(report.problems.empty(), model.CanRestore(model.now_ms()));
   EXPECT_EQ(report.restores.size(), 1u);
 }
 
@@ -94,6 +94,47 @@ TEST(ArchiveRestoreTest, EachFailedRequestFailsTheRestoreWhichCanBeRepeated) {
       EXPECT_FALSE(Db::Open("/r", ModelDbOptions(site.world)).ok());
     }
     EXPECT_TRUE(StateOfDatabase(site.world, "/r") == model.state());
+  });
+}
+
+TEST(ArchiveRestoreTest, ARepeatedRestoreDownloadsOnlyTheFilesThatItLacks) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    const ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kServer);
+    const std::vector<BaseFile>& files = model.bases().back().files;
+    site.store.BeforeRequest([&](const StoreRequest& request) {
+      return request.name == PieceName(kLog, {1, 1}, files.back().name, 0)
+                 ? Status(Error(Code::kIoError, "the store is down"))
+                 : OkStatus();
+    });
+    ASSERT_FALSE(site.Restore({}, "/r").ok());
+    site.store.BeforeRequest({});
+    FileSystem& fs = site.world.file_system();
+    ASSERT_TRUE(
+        fs.Open("/r/RESTORING.work/CURRENT", OpenMode::kReadWrite).value()->WriteAt(0, "?").ok());
+    EXPECT_EQ(site.Restore({.base = 1}, "/r").value().bytes,
+              files.back().size + model.bases().back().Find("CURRENT")->size);
+    EXPECT_TRUE(StateOfDatabase(site.world, "/r") == model.state());
+  });
+}
+
+TEST(ArchiveRestoreTest, TheRemediesForAnObjectThatTheStoreCallsDamagedWork) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    ModelLog model(site.world, site.store, "/db", kLog, SourceKind::kServer);
+    model.Commit(2);
+    model.Base(2);
+    const ModelState before = model.state();
+    const ArchivePosition position{kLog.timeline, {{1, model.position()}}};
+    std::string damaged = SegmentName(kLog, model.position());
+    model.CommitAndUpload(2);
+    site.store.BeforeRequest([&](const StoreRequest& request) {
+      return request.name == damaged ? Status(Error(Code::kCorruption, "a wrong tag")) : OkStatus();
+    });
+    EXPECT_TRUE(
+        FailsWithText(site.StateOf({}), Code::kCorruption, "--at " + PositionText(position)));
+    EXPECT_TRUE(site.Gives({.position = position}, before));
+    damaged = PieceName(kLog, {2, 1}, "CURRENT", 0);
+    EXPECT_TRUE(FailsWithText(site.StateOf({.position = position}), Code::kCorruption, "--id 1"));
+    EXPECT_TRUE(site.Gives({.base = 1, .position = position}, before));
   });
 }
 
