@@ -13,6 +13,7 @@
 #include "base/strings.h"
 #include "tools/beach/backup_keys.h"
 #include "tools/beach/backup_query.h"
+#include "tools/beach/backup_recover.h"
 #include "tools/cli/option_value.h"
 
 namespace beachdb::tools {
@@ -268,6 +269,7 @@ void AddBackup(CLI::App& app, CommandLine& line) {
   AddBackupPrune(*command, line);
   AddBackupHistory(*command, line);
   AddBackupChanges(*command, line);
+  AddBackupRecover(*command, line);
   AddBackupRotateKey(*command, line);
   AddBackupBase(*command, line);
 }

@@ -30,19 +30,23 @@ CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optiona
   });
 }
 
-history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments,
-                         Progress& progress) {
-  const auto show = [&progress](const history::Progress& done) {
-    progress.Show(done.bytes, done.shards_done, done.shards > 1 ? done.shards : 0);
-    return OkStatus();
-  };
+history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments) {
   return {.store = opened.store.get(),
           .network = &net::PosixNetwork(),
           .environment = &SystemEnvironment(),
           .now_ms = SystemTimeMs(),
           .timeline = arguments.timeline,
-          .progress = show,
           .logs = opened.logs};
+}
+
+history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments,
+                         Progress& progress) {
+  history::Source source = SourceOf(opened, arguments);
+  source.progress = [&progress](const history::Progress& done) {
+    progress.Show(done.bytes, done.shards_done, done.shards > 1 ? done.shards : 0);
+    return OkStatus();
+  };
+  return source;
 }
 
 history::CommandParts CommandPartsOf(const BackupArguments& arguments) {

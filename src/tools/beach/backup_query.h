@@ -29,6 +29,8 @@ CLI::Option* AddMomentOption(CLI::App& command, const char* name,
 CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optional<int>& database,
                                const char* about);
 
+// `opened` must outlive the result.
+history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments);
 // Returns a source that shows the downloaded bytes in `progress`. Both must outlive it.
 history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments,
                          Progress& progress);

@@ -1,0 +1,83 @@
+#!/bin/bash
+# Tests `beach backup recover` with a real server and its archive.
+# shellcheck source=tests/support/checks.sh
+. "$(dirname "$0")/../../support/checks.sh"
+
+cli() { redis-cli -p "$port" "$@"; }
+run() { cli > /dev/null; }
+recover() { beach backup recover archive --connect "127.0.0.1:$port" "$@"; }
+contents() { beach --connect "127.0.0.1:$port" export --format jsonl 2> /dev/null | cksum; }
+position() {  # Prints the position of the present state, once it is archived.
+  local answer
+  until mapfile -t answer < <(cli BEACH.ARCHIVED 0) && [ "${answer[3]}" = 0 ]; do :; done
+  echo "${answer[1]}:${answer[2]}"
+}
+
+start_beachd log --dir db --archive archive --archive-interval 100ms
+await_line log 'has base 1'
+run << EOF
+MSET user:1 ada user:2 bob "[a,b]" brackets "" empty "\\xff\\n" binary
+HSETEX user:3 EX 9999 FIELDS 1 name cleo
+SADD set a b
+ZADD zset 0.1 a inf b
+RPUSH list $(seq -s ' ' 5000)
+SETBIT bitmap 10000000 1
+XADD stream 1-1 a b
+XGROUP CREATE stream group 0
+XREADGROUP GROUP group worker STREAMS stream >
+EXPIRE set 9999
+SELECT 3
+SET user:1 third
+EOF
+original=$(contents) good=$(position)
+cp -r archive old-copy
+printf 'DEL user:1 [a,b]\nMSET user:2 oops user:new oops\nHSET user:3 name oops\nLSET list 7 oops\nSETBIT bitmap 7 1\n' | run
+spoiled=$(contents) bad=$(position)
+accident=(--from "$good" --to "$bad")
+
+check "a dry run" "*would restore 6 keys, remove 1; 0 conflicts*add --yes*" recover "${accident[@]}"
+check "writes nothing" "$spoiled" contents
+check "patterns and keys add up" "*would restore 4 keys, remove 0*" \
+  recover "${accident[@]}" --match 'user:[12]' --match 'l*' --key '[a,b]'
+check "kinds of change" "*would restore 2 keys, remove 1*" recover "${accident[@]}" --only deleted --only created
+check "another database" "*no selected key*" recover "${accident[@]}" --database 3
+check "another target" "*restored  db 5  old:user:2 *restored 3 keys, removed 0*" \
+  recover "${accident[@]}" --match 'user:*' --database 0 --into-database 5 --into-prefix old: --ttl none --list --yes
+check "has the old values" "ada bob" cli -n 5 MGET old:user:1 old:user:2
+check "without TTLs" -1 cli -n 5 HTTL old:user:3 FIELDS 1 name
+
+cli SET user:2 newer > /dev/null
+check "a conflict" '{"keys":? {"outcome":"conflict","database":0,"key":"user:2",*"restored":5,"removed":1,*"conflicts":1,*<exit 1>' \
+  recover "${accident[@]}" --yes --json
+check "stays" newer cli SET user:2 oops GET
+check "a second run continues" "*restored 1 key, removed 0; 0 conflicts, 6 already recovered" recover "${accident[@]}" --yes
+check "all keys are back" "$original" contents
+check "the recovery is undone" "*restored 5 keys, removed 2; 0 conflicts" recover --from "$bad" --to "$(position)" --database 0 --yes
+check "exactly" "$spoiled" contents
+
+full=$(position)
+printf 'FLUSHALL\nCONFIG SET max-value-size 1mb\n' | run
+check "the command waits for the archive" "*would restore 14 keys*" recover --from "$full" --to now
+flush=(--from "$full" --to "$(position)")
+check "a refused key" "failed *bitmap*max-value-size*restored 13 keys*1 failed <exit 7>" recover "${flush[@]}" --yes
+cli CONFIG SET max-value-size 64mb > /dev/null
+check "succeeds later" "*restored 1 key,*" recover "${flush[@]}" --yes
+check "the flush is undone" "$spoiled" contents
+check "in every database" third cli -n 3 GET user:1
+check "the server is sound" "all is well*" beach --connect "127.0.0.1:$port" verify
+check "the abandoned stage is hidden" "14 records*" beach --db db count
+
+check "no server" "*--connect is required*<exit 2>" beach backup recover archive "${accident[@]}"
+check "no end" "*--to is required*<exit 2>" recover --from "$good"
+check "the future" "*in the future*<exit 2>" recover --from "$good" --to 2999-01-01T00:00:00Z
+check "a position beyond the end" "*<exit 2>" recover --from "$good" --to "${bad}000"
+check "an empty prefix" "*must not be empty*<exit 2>" recover "${accident[@]}" --into-prefix ''
+check "--select" "*use --database*<exit 2>" recover "${accident[@]}" --select 0
+check "an old copy of the archive" "*instead of a copy*<exit 2>" \
+  beach backup recover old-copy --connect "127.0.0.1:$port" --from "$good" --to now
+stop_beachd TERM
+start_beachd log --dir other --archive other-archive
+await_line log 'has base 1'
+check "another server" "*another timeline*--allow-other-timeline*<exit 2>" recover "${flush[@]}" --yes
+check "on request" "*restored 14 keys*" recover "${flush[@]}" --yes --allow-other-timeline
+[ "$failures" = 0 ]
