@@ -233,7 +233,7 @@ class Daemon {
                   .on_fatal = std::bind_front(&Daemon::EndAtOnce, this),
                   .processors = processors_,
                   .prepare_engine_thread = TakePriorityOf}};
-  ServerSite site_{server_.service()};
+  ServerSite site_{server_.service(), server_.archive_search()};
   HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};
 };

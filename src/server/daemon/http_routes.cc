@@ -217,7 +217,8 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
 }
 
 HttpResponse Inspect(service::Service& service, const service::User& user,
-                     const HttpRequest& request, const inspector::SampleLog* samples) {
+                     const HttpRequest& request, const inspector::SampleLog* samples,
+                     inspector::ArchiveSearch* archive) {
   const std::string_view chosen = request.Parameter("shard");
   const Result<std::shared_ptr<service::Shard>> shard =
       service::LocalShard(service, chosen.empty() ? service.shard().number
@@ -231,7 +232,8 @@ HttpResponse Inspect(service::Service& service, const service::User& user,
                                    .db = db.Current(),
                                    .service = &service,
                                    .samples = samples,
-                                   .shard = shard->get()};
+                                   .shard = shard->get(),
+                                   .archive = archive};
   HttpResponse response = inspector::Respond(subject, user, request);
   response.charge = std::make_shared<service::Charge>(service.memory);
   const Status charged = response.charge->Grow(response.body.size());
@@ -277,7 +279,7 @@ std::optional<HttpResponse> ServerSite::CheckLogin(const HttpRequest& request) {
 }
 
 HttpResponse Respond(service::Service& service, const HttpRequest& request,
-                     const inspector::SampleLog* samples) {
+                     const inspector::SampleLog* samples, inspector::ArchiveSearch* archive) {
   if (std::optional<HttpResponse> response = RespondWithoutLogin(service, request))
     return *std::move(response);
   const std::string& path = request.path;
@@ -285,7 +287,7 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
   if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
   if (path.starts_with(inspector::kApiPath)) {
     const service::User* const user = reader.user();
-    return user != nullptr ? Inspect(service, *user, request, samples)
+    return user != nullptr ? Inspect(service, *user, request, samples, archive)
                            : HttpError(401, kLoginNeeded);
   }
   if (path == "/metrics")

@@ -10,18 +10,21 @@
 #include "http/http_message.h"
 #include "http/http_site.h"
 #include "inspector/sample_log.h"
+#include "inspector/subject.h"
 #include "service/service.h"
 
 namespace beachdb::server {
 
 // Returns the response to any request. It may wait for a password hash and for the disk.
 HttpResponse Respond(service::Service& service, const HttpRequest& request,
-                     const inspector::SampleLog* samples = nullptr);
+                     const inspector::SampleLog* samples = nullptr,
+                     inspector::ArchiveSearch* archive = nullptr);
 
 // The site that beachd serves. The functions are described in http_site.h.
 class ServerSite final : public HttpSite {
  public:
-  explicit ServerSite(service::Service& service) : service_(service) {}
+  explicit ServerSite(service::Service& service, inspector::ArchiveSearch* archive = nullptr)
+      : service_(service), archive_(archive) {}
 
   HttpContext context() override;
   std::uint64_t ConnectionsMax() const override { return service_.HttpConnectionsMax(); }
@@ -31,7 +34,7 @@ class ServerSite final : public HttpSite {
   void AddHeaders(const HttpRequest& request, HttpResponse& response) const override;
   std::optional<HttpResponse> CheckLogin(const HttpRequest& request) override;
   HttpResponse Serve(const HttpRequest& request) override {
-    return Respond(service_, request, &samples_);
+    return Respond(service_, request, &samples_, archive_);
   }
 
   // Extends the history of the inspector's charts. See SampleLog::Record.
@@ -39,6 +42,7 @@ class ServerSite final : public HttpSite {
 
  private:
   service::Service& service_;
+  inspector::ArchiveSearch* const archive_;  // null without the option `archive`
   inspector::SampleLog samples_;
 };
 

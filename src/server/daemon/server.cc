@@ -11,6 +11,7 @@
 #include "daemon/cluster_config.h"
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
+#include "inspector/archive_search.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
@@ -121,6 +122,9 @@ Server::Server(service::Settings& settings, ServerContext context)
   if (!settings.archive.empty())
     archive_ = std::make_unique<ServerArchive>(shard_, context_.network, context_.open_store);
   shard_.archive = archive_.get();
+  if (archive_ == nullptr) return;
+  archive_search_ = std::make_unique<inspector::ArchiveSearch>(service_, context_.network,
+                                                               archive_->store_opener());
 }
 
 Server::~Server() {

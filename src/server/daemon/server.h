@@ -48,6 +48,10 @@ namespace beachdb::sharding {
 class ShardedNode;
 }
 
+namespace beachdb::inspector {
+class ArchiveSearch;
+}  // namespace beachdb::inspector
+
 namespace beachdb::server {
 
 // The dependencies of a server, which tests can replace with simulated ones. They must outlive the
@@ -107,6 +111,7 @@ class Server final : private service::Host {
   Status Stop(const std::function<void()>& before_closing = [] {});
 
   service::Service& service() { return service_; }
+  inspector::ArchiveSearch* archive_search() { return archive_search_.get(); }
   // Returns this node's open replicas without the root, by ascending number. A replica cannot be
   // deleted, and the server cannot stop, until the caller has released it.
   std::vector<std::shared_ptr<service::Shard>> replicas() const;
@@ -156,8 +161,9 @@ class Server final : private service::Host {
   service::Service service_;
   service::Shard& shard_ = service_.shard();
   service::ShardRouters routers_{service_.memory};
-  const std::unique_ptr<sharding::ShardedNode> sharding_;  // null on a standalone server
-  std::unique_ptr<ServerArchive> archive_;                 // null without the option `archive`
+  const std::unique_ptr<sharding::ShardedNode> sharding_;     // null on a standalone server
+  std::unique_ptr<ServerArchive> archive_;                    // null without the option `archive`
+  std::unique_ptr<inspector::ArchiveSearch> archive_search_;  // null if `archive_` is null
   Mutex mu_;
   std::optional<net::TlsContext> tls_ GUARDED_BY(mu_);
   // The node's transport and channels use copies of these contexts, which share their certificates.

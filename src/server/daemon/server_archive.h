@@ -74,6 +74,7 @@ class ServerArchive final : public ArchiveView {
 
   ArchiveStatus status() const override EXCLUDES(mu_);
   bool RequestCompleteBase() override EXCLUDES(mu_);
+  const StoreOpener& store_opener() const { return open_store_; }
 
  private:
   // Runs a check of archive/admission.h for the directory's database, with a timeout.

@@ -38,7 +38,7 @@ class SpanReader {
     archive::LogSurvey survey = *span_.survey;
     survey.last_segment = std::min(survey.last_segment.value_or(0), last);
     archive::SegmentChain chain({reading_.store(), log_}, *reading_.source().network, survey,
-                                span_.start);
+                                span_.start, reading_.source().read_ahead_bytes);
     for (std::uint64_t position = span_.start.position; position < last;) {
       RETURN_IF_ERROR(reading_.Report());
       ASSIGN_OR_RETURN(std::optional<archive::ChainLink> link, chain.Next());

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "archive/restore/moment.h"
+#include "archive/restore/request_window.h"
 #include "archive/survey.h"
 #include "beachdb/result.h"
 #include "io/environment.h"
@@ -39,6 +40,7 @@ struct Source {
   // An optional callback, which runs often on the calling thread. Its error ends the query.
   // ObjectStore::Cancel also ends a query that is waiting for the store.
   std::function<Status(const Progress&)> progress = {};
+  std::uint64_t read_ahead_bytes = archive::RequestWindow::kBytesMax;  // of segments
   // The result of SurveyArchive. If it is empty, the query makes its own survey.
   std::span<const archive::LogSurvey> logs = {};
 };

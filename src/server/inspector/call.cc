@@ -73,10 +73,16 @@ Result<LogicalDb> Call::Database() const {
     RETURN_IF_ERROR(RequireAdmin());
     return LogicalDb();
   }
-  const Result<std::uint64_t> number = Number("db", 0);
-  if (number.ok() && *number < service::kDatabases) return LogicalDb(static_cast<int>(*number));
+  if (const Result<int> number = DatabaseNumber(); number.ok()) return LogicalDb(*number);
   return service::InvalidArgument(
       fmt::format("db: expected raw, or a number below {}", service::kDatabases));
+}
+
+Result<int> Call::DatabaseNumber() const {
+  const Result<std::uint64_t> number = Number("db", 0);
+  if (number.ok() && *number < service::kDatabases) return static_cast<int>(*number);
+  return service::InvalidArgument(
+      fmt::format("db: expected a number below {}", service::kDatabases));
 }
 
 Status Call::RequireKeys() const {
@@ -90,11 +96,16 @@ bool Call::Owns(std::string_view stored) const {
   return subject_.shard == nullptr || subject_.shard->Owns(stored);
 }
 
-Result<RequestedKey> Call::Key() const {
-  ASSIGN_OR_RETURN(const LogicalDb database, Database());
-  ASSIGN_OR_RETURN(const std::string key, Bytes("key"));
+Result<std::string> Call::KeyName(LogicalDb database) const {
+  ASSIGN_OR_RETURN(std::string key, Bytes("key"));
   RETURN_IF_ERROR(user_.Check(service::Right::kRead, key));
   if (database) RETURN_IF_ERROR(service::CheckKey(*database, key));
+  return key;
+}
+
+Result<RequestedKey> Call::Key() const {
+  ASSIGN_OR_RETURN(const LogicalDb database, Database());
+  ASSIGN_OR_RETURN(const std::string key, KeyName(database));
   RequestedKey requested{key, database ? service::StoredKey(*database, key) : key};
   if (Owns(requested.stored)) return requested;
   return service::InvalidArgument(

@@ -73,6 +73,10 @@ class Call {
   Result<LogicalDb> Database() const;
   // Returns the parameter "key", if the user may read that key.
   Result<RequestedKey> Key() const;
+  // These functions work like Database and Key for a route that does not read the subject's
+  // database, so the key may belong to any shard.
+  Result<int> DatabaseNumber() const;
+  Result<std::string> KeyName(LogicalDb database) const;
 
  private:
   // Returns a parameter that must be between 1 and `most`.

@@ -61,6 +61,7 @@ Reply SessionView(const Call& call) {
       JsonObject()
           .Add("mode", mode)
           .Add("sharded", running != nullptr && running->is_sharded())
+          .Add("archive", call.subject().archive != nullptr)
           .Add("version", service::Version())
           .Raw("directory", user.admin ? JsonText(call.subject().directory) : "null")
           .Add("login", running != nullptr && running->users.WithoutPassword("") == nullptr)

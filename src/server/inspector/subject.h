@@ -19,6 +19,7 @@ struct Shard;
 
 namespace beachdb::inspector {
 
+class ArchiveSearch;
 class SampleLog;
 
 struct Subject {
@@ -30,6 +31,7 @@ struct Subject {
   service::Service* service = nullptr;    // nullptr for `beach inspect`
   const SampleLog* samples = nullptr;     // nullptr if the program records none
   const service::Shard* shard = nullptr;  // the shard of `db`; nullptr for `beach inspect`
+  ArchiveSearch* archive = nullptr;       // nullptr unless a server keeps an archive
 
   // Only `beach inspect` sets these two fields. They describe the process that has the database
   // open, if there is one, and the error of its background work.

@@ -61,6 +61,9 @@ Reply PendingView(const Call& call);
 // queues_view.cc
 Reply QueuesView(const Call& call);
 
+// archived_writes.cc
+Reply ArchivedWritesView(const Call& call);
+
 // read_views.cc
 Reply ExplainView(const Call& call);
 Reply HistoryView(const Call& call);

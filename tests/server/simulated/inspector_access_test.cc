@@ -49,6 +49,7 @@ std::map<std::string, std::pair<std::string, std::string>> FillAndListRequests(S
           {"pending", {"?key=log&group=g", "reader"}},
           {"value", {"?key=secret", "reader"}},
           {"history", {"?key=secret", "reader"}},
+          {"archive", {"?key=secret", "reader"}},
           {"explain", {"?key=shop:a", "reader"}},
           {"tree", {"", "reader"}},
           {"events", {"", "reader"}},
@@ -70,20 +71,19 @@ SIM_TEST(InspectorAccessTest, EveryRouteNeedsItsRightAndWritesNothing) {
     SCOPED_TRACE(route);
     EXPECT_THAT(get(route), StartsWith("401 "));
     EXPECT_THAT(get(route, "root:wrong"), StartsWith("401 "));
+    // This server has neither a cluster nor an archive.
+    const char* const granted = name == "cluster" || name == "archive" ? "404 " : "200 ";
     bool allowed = false;
     for (const std::string user : {"shop", "reader", "root"}) {
       allowed = allowed || user == least_user;
       const std::string reply = get(route, user + ":pw");
-      EXPECT_THAT(reply, StartsWith(!allowed            ? "403 "
-                                    : name == "cluster" ? "404 "
-                                                        : "200 "))
-          << user;
+      EXPECT_THAT(reply, StartsWith(allowed ? granted : "403 ")) << user;
       if (user != "shop" || !allowed) continue;
       EXPECT_THAT(reply, Not(HasSubstr("secret")));
     }
     EXPECT_THAT(get(std::string(name) + "?typo=1", "root:pw"), StartsWith("400 "));
     const std::string with_shard = route + (route == name ? "?" : "&") + "shard=";
-    EXPECT_THAT(get(with_shard + "1", "root:pw"), StartsWith(name == "cluster" ? "404 " : "200 "));
+    EXPECT_THAT(get(with_shard + "1", "root:pw"), StartsWith(granted));
     EXPECT_THAT(get(with_shard + "2", "root:pw"), StartsWith("400 "));
   }
   EXPECT_EQ(db().GetStats().last_seqno, seqno);
@@ -158,7 +158,7 @@ SIM_TEST(InspectorAccessTest, EveryRouteAndEveryFieldIsDocumented) {
     const std::size_t begin = manual.find(heading + std::string(name) + "`");
     ASSERT_NE(begin, std::string::npos) << name;
     // The properties of a table are an open list, and events.md specifies the fields of events.
-    if (name == "table" || name == "events" || name == "cluster") continue;
+    if (name == "table" || name == "events" || name == "cluster" || name == "archive") continue;
     const std::string section = manual.substr(begin, manual.find(heading, begin + 1) - begin);
     const std::string reply = get(std::string(name) + requests.at(std::string(name)).first);
     for (std::size_t end = 0; (end = reply.find("\":", end + 1)) != std::string::npos;) {

@@ -31,7 +31,16 @@ export const rejections = new Store(0);
 /** Holds the shard whose data the page shows. It is undefined unless the cluster is sharded. */
 export const shownShard = new Store<number | undefined>(undefined);
 // These routes describe the whole node. All others read the data of one shard.
-const NODE_ROUTES = ["session", "overview", "samples", "cluster", "commands", "clients", "slowlog"];
+const NODE_ROUTES = [
+  "session",
+  "overview",
+  "samples",
+  "cluster",
+  "commands",
+  "clients",
+  "slowlog",
+  "archive",
+];
 
 // The credentials stay in memory only, because browsers write their storage to disk.
 let authorization: string | undefined;

@@ -4,6 +4,7 @@
 export interface Session {
   mode: string;
   sharded: boolean;
+  archive: boolean;
   version: string;
   directory: string | null;
   login: boolean;
@@ -439,6 +440,32 @@ export interface Queues {
   queues: Queue[];
 }
 
+export interface ArchivedWrite {
+  time_ms: number;
+  position: string;
+  action: string;
+  type: string;
+  description: string;
+  command: string;
+}
+
+interface SearchState {
+  state: string;
+  downloaded_bytes: number;
+  next: string | null;
+  problem?: string;
+}
+
+export interface KeyHistory extends SearchState {
+  from_ms: number;
+  to_ms: number;
+  initial: string;
+  warnings: string[];
+  writes: ArchivedWrite[];
+}
+
+export type ArchiveSearch = SearchState | KeyHistory;
+
 /** Maps the name of each route to its reply. */
 export interface Replies {
   session: Session;
@@ -463,6 +490,7 @@ export interface Replies {
   queues: Queues;
   explain: Explanation;
   history: { total: number; versions: Version[] };
+  archive: ArchiveSearch;
   cluster: Cluster;
   events: { reset: boolean; next: string; events: EngineEvent[] };
 }

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { killAllPrograms } from "../support/programs";
 import { launchBrowser, type Scenario, Tab } from "../support/tab";
+import { archiveTests } from "./archive";
 import { clusterTests } from "./cluster";
 import { connectionTests } from "./connection";
 import { directoryTests } from "./directory";
@@ -17,6 +18,7 @@ const GROUPS = {
   keys: keyTests,
   oncall: onCallTests,
   queues: queueTests,
+  archive: archiveTests,
   login: loginTests,
   directory: directoryTests,
   cluster: clusterTests,

@@ -2,7 +2,7 @@
 //
 // Thread safety: only one thread may use the class. The requests run on threads of its own.
 //
-// Limits: the window holds at most kRequestsMax requests, whose replies have at most kBytesMax
+// Limits: the window holds at most kRequestsMax requests, whose replies have at most `bytes_max`
 // bytes together. A larger reply has the window to itself.
 #pragma once
 
@@ -28,7 +28,8 @@ class RequestWindow {
   static constexpr std::uint64_t kBytesMax = 96u << 20;
   using Reply = Result<std::optional<std::string>>;
 
-  explicit RequestWindow(net::Network& network) : network_(network) {}
+  explicit RequestWindow(net::Network& network, std::uint64_t bytes_max = kBytesMax)
+      : network_(network), bytes_max_(bytes_max) {}
   // Drops the requests that have not started, and waits for the others.
   ~RequestWindow();
   RequestWindow(const RequestWindow&) = delete;
@@ -37,7 +38,7 @@ class RequestWindow {
   bool empty() const { return count_ == 0; }
   // Returns whether a request with a reply of `bytes` may be added.
   bool Accepts(std::uint64_t bytes) const {
-    return empty() || (count_ < kRequestsMax && bytes_ + bytes <= kBytesMax);
+    return empty() || (count_ < kRequestsMax && bytes_ + bytes <= bytes_max_);
   }
   // Starts a request. It returns an error if no thread can be started. REQUIRES: Accepts(bytes).
   Status Add(std::uint64_t bytes, std::function<Reply()> request) EXCLUDES(mu_);
@@ -54,6 +55,7 @@ class RequestWindow {
   void Work() EXCLUDES(mu_);
 
   net::Network& network_;
+  const std::uint64_t bytes_max_;
   // Only the caller's thread uses these three fields.
   std::size_t count_ = 0;
   std::uint64_t bytes_ = 0;

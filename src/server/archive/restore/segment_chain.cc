@@ -33,13 +33,14 @@ Result<WriteBatch> DecodeArchivedBatch(const SegmentHeader& header, const BatchV
 }
 
 SegmentChain::SegmentChain(const LogCatalog& catalog, net::Network& network,
-                           const LogSurvey& survey, const BaseSummary& base)
+                           const LogSurvey& survey, const BaseSummary& base,
+                           std::uint64_t read_ahead_bytes)
     : catalog_(catalog),
       is_cluster_(survey.description.source == SourceKind::kCluster),
       last_segment_(survey.last_segment.value_or(0)),
       end_(std::max(survey.bases.back().position, survey.head ? survey.head->last.position : 0)),
       lister_(catalog.Segments(base.segment)),
-      window_(network),
+      window_(network, read_ahead_bytes),
       position_(base.position),
       reached_(base.segment) {}
 

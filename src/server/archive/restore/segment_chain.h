@@ -41,7 +41,7 @@ Result<WriteBatch> DecodeArchivedBatch(const SegmentHeader& header, const BatchV
 class SegmentChain {
  public:
   SegmentChain(const LogCatalog& catalog, net::Network& network, const LogSurvey& survey,
-               const BaseSummary& base);
+               const BaseSummary& base, std::uint64_t read_ahead_bytes = RequestWindow::kBytesMax);
 
   // Returns the next link, or nullopt at the end. An error comes from the store, or is
   // kNotSupported for a newer format, and ends the use of the chain.

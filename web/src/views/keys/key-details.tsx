@@ -5,6 +5,7 @@ import { Icon } from "../../components/icon";
 import { NeedsRight } from "../../components/states";
 import { href } from "../../lib/route";
 import { useSession } from "../../shell/session";
+import { ArchivedWrites } from "./archived-writes";
 import { linkTo, type Place } from "./place";
 import { ReadPath } from "./read-path";
 import { ValueView } from "./value-view";
@@ -13,7 +14,7 @@ import { Versions } from "./versions";
 export function KeyDetails({ place, name }: { place: Place; name: string }) {
   const { reads_all } = useSession();
   const { db } = place;
-  const show = place.show === "path" || place.show === "versions" ? place.show : "value";
+  const show = ["history", "path", "versions"].find((id) => id === place.show) ?? "value";
   // The engine stores the keys of the other databases, and the empty key, behind a prefix.
   const storedUnchanged = (db === "0" || db === "raw") && name !== "";
   const back = useRef<HTMLAnchorElement>(null);
@@ -40,11 +41,13 @@ export function KeyDetails({ place, name }: { place: Place; name: string }) {
         link={(id) => linkTo(place, { show: id })}
         tabs={[
           ["value", "Value"],
+          ["history", "History"],
           ["path", "Read path"],
           ["versions", "Versions"],
         ]}
       />
       {show === "value" && <ValueView key={`${db} ${name}`} place={place} name={name} />}
+      {show === "history" && <ArchivedWrites db={db} name={name} />}
       {show === "versions" && <Versions db={db} name={name} />}
       {show === "path" &&
         (reads_all ? (

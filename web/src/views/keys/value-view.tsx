@@ -136,7 +136,7 @@ export function ValueView({ place, name }: { place: Place; name: string }) {
   if (query.error?.status === 404) {
     return (
       <Empty icon="search" title="This key does not exist">
-        If it was deleted or has expired, the tab Versions may still show its old versions.
+        If it was deleted or has expired, the tabs History and Versions may still show its past.
       </Empty>
     );
   }
