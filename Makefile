@@ -33,7 +33,7 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: run
-run: ## build, then load real data and demonstrate crash recovery and failover (installs what is missing)
+run: ## build, then load real data and demonstrate crash recovery, undo and failover (installs what is missing)
 	@[ -x bin/beachd ] || echo "The first run takes about 14 minutes on two slow processors, plus" \
 	  "downloads. The first result appears after about three."
 	@scripts/setup/install-packages run

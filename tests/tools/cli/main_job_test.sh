@@ -13,6 +13,7 @@ touch "$folder/run/.made-by-main-job" "$folder/run/left-behind"
 out=$(scripts/demo/main-job "$folder/run")
 grep -q 'All checks passed' <<< "$out" || { echo "$out" >&2; exit 1; }
 grep -qE 'failover: .* [0-9]+ ms' <<< "$out" || { echo "it printed no failover time" >&2; exit 1; }
+grep -q 'undo: every other key' <<< "$out" || { echo "it undid no accident" >&2; exit 1; }
 if grep -q $'\e' <<< "$out"; then echo "colours in a pipe" >&2; exit 1; fi
 if [ -e "$folder/run/left-behind" ]; then echo "it did not begin afresh" >&2; exit 1; fi
 
