@@ -341,6 +341,13 @@ archive-drill: object-store-tools ## three nodes with an archive through failure
 	@scripts/build release beach beachd
 	@scripts/check/archive-drill $(ARGS)
 
+.PHONY: undo-drill
+undo-drill: object-store-tools ## find and undo an accident among ten million keys of a sharded cluster; ARGS=options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@scripts/build release beach beachd
+	@scripts/check/undo-drill $(ARGS)
+
 .PHONY: sharding-drill
 sharding-drill: ## shard three nodes under load, grow to six, kill, shrink and restore: a few minutes; ARGS=options
 	@scripts/setup/install-packages run

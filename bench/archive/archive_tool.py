@@ -25,7 +25,7 @@ class Archive:
     bucket: LocalBucket
     direct: bool = True  # If false, the program's requests pass the bucket's proxy.
 
-    def run(self, subcommand: str, *arguments: str) -> dict[str, Any]:
+    def run(self, subcommand: str, *arguments: str, exit_code: int = 0) -> dict[str, Any]:
         """Runs `beach backup SUBCOMMAND URL ARGUMENTS`, and returns its JSON report."""
         command = [*END_WITH_PARENT, self.beach, "--json", "backup", subcommand, self.url, *arguments]
         environment = self.bucket.environment(direct=self.direct)
@@ -35,7 +35,7 @@ class Archive:
             )
         except subprocess.TimeoutExpired as error:
             raise BenchError(f"beach backup {subcommand} did not finish within {TIMEOUT_SECONDS} s") from error
-        if done.returncode != 0:
+        if done.returncode != exit_code:
             kind = NotReadyError if "holds no archive" in done.stderr else BenchError
             raise kind(f"beach backup {subcommand} exited with code {done.returncode}: {done.stderr}{done.stdout}")
         report: dict[str, Any] = json.loads(done.stdout)

@@ -22,12 +22,17 @@ def write_keys(port: int, count: int) -> None:
         client.load(encode("MSET", *(w for key in keys for w in (key, _value_of(key)))) for keys in _batches(count))
 
 
-def check_keys(port: int, count: int) -> None:
-    """Raises an error unless each key has its value, and a scan returns each key exactly once."""
+def check_values(port: int, count: int) -> None:
     with Client(port) as client:
         for keys in _batches(count):
             wrong = [key for key, value in zip(keys, client.call("MGET", *keys), strict=True) if value != _value_of(key)]
             expect("the list of keys without their values", wrong, [])
+
+
+def check_keys(port: int, count: int) -> None:
+    """Raises an error unless each key has its value, and a scan returns each key exactly once."""
+    check_values(port, count)
+    with Client(port) as client:
         cursor, scanned = b"0", []
         while True:
             cursor, keys = client.call("SCAN", cursor, "MATCH", "key:*", "COUNT", 10_000)

@@ -45,6 +45,7 @@ class FaultyProxy:
         self._random = random.Random(seed)
         self._faults = Faults()
         self._requests: Counter[str] = Counter()
+        self._downloaded = 0
         self._injected: Counter[str] = Counter()
         self._failures_in_a_row: Counter[str] = Counter()
         self._running = threading.Event()
@@ -79,6 +80,15 @@ class FaultyProxy:
         """Returns the number of requests so far, by kind: PUT, GET, LIST and DELETE."""
         with self._lock:
             return self._requests.copy()
+
+    def downloaded(self) -> int:
+        """Returns the bytes in the bodies of the store's replies so far."""
+        with self._lock:
+            return self._downloaded
+
+    def count_download(self, size: int) -> None:
+        with self._lock:
+            self._downloaded += size
 
     def injected(self) -> Counter[str]:
         """Returns the number of faults so far, by kind."""
@@ -179,7 +189,9 @@ class ProxyConnection(http.server.BaseHTTPRequestHandler):
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             self.store.send(body)
         response = self.store.getresponse()
-        reply = encode_reply(response.status, response.getheaders(), response.read())
+        content = response.read()
+        self.server.proxy.count_download(len(content))
+        reply = encode_reply(response.status, response.getheaders(), content)
         if body and response.status >= 300:
             self.store.close()  # The store may not have read the whole upload.
         return reply

@@ -8,6 +8,8 @@ import secrets
 import socket
 import subprocess
 import time
+import urllib.parse
+import xml.etree.ElementTree as ET
 from pathlib import Path
 
 HOST = "127.0.0.1"
@@ -103,6 +105,18 @@ class SeaweedFS:
         for service, port in self._grpc_ports.items():
             Path(f"/tmp/seaweedfs-{service}-grpc-{port}.sock").unlink(missing_ok=True)
 
+    def sizes(self, prefix: str) -> dict[str, int]:
+        """Returns the size of each object whose name starts with `prefix`."""
+        sizes: dict[str, int] = {}
+        while True:
+            query = urllib.parse.urlencode({"list-type": 2, "prefix": prefix, "start-after": max(sizes, default="")})
+            command = [*self._curl("GET"), "--fail", f"http://{HOST}:{self.port}/{self.bucket}?{query}"]
+            page = ET.fromstring(subprocess.check_output(command))
+            for item in page.iterfind("{*}Contents"):
+                sizes[item.findtext("{*}Key", "")] = int(item.findtext("{*}Size", ""))
+            if page.findtext("{*}IsTruncated") != "true":
+                return sizes
+
     def _output_of(self, *arguments: str) -> str:
         command = [str(WEED), *arguments]
         done = subprocess.run(command, cwd=self.directory, env=self._environment, capture_output=True, check=False)
@@ -144,11 +158,15 @@ class SeaweedFS:
                 raise RuntimeError(f"SeaweedFS has not started: see {self.directory}/log")
             time.sleep(0.2)
 
-    def _request(self, method: str, path: str, body: str = "") -> int:
-        """Sends a signed request with the program curl. Returns the status, or 0 if there is no reply."""
+    def _curl(self, method: str) -> list[str]:
+        """Returns the start of a command that sends a signed request."""
         command = ["curl", "--disable", "--silent", "--noproxy", "*", "--max-time", "20", "--request", method]
         command += ["--aws-sigv4", f"aws:amz:{REGION}:s3", "--user", f"{ADMIN_KEY}:{self.secret_key}"]
-        command += ["--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
+        return [*command, "--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]
+
+    def _request(self, method: str, path: str, body: str = "") -> int:
+        """Sends a signed request. Returns the status, or 0 if there is no reply."""
+        command = self._curl(method)
         if body:
             command += ["--header", "Content-Type: text/plain", "--data-binary", body]
         command += ["--output", os.devnull, "--write-out", "%{http_code}", f"http://{HOST}:{self.port}/{path}"]
