@@ -7,11 +7,24 @@
 #include "format/file_names.h"
 #include "history/body_replay.h"
 #include "history/key_replay.h"
-#include "history/same_state.h"
 #include "types/snapshot_records.h"
+#include "types/transfer/contents.h"
 
 namespace beachdb::history {
 namespace {
+
+Result<types::Digest> DigestAt(const KeyState& state, std::uint64_t now_ms) {
+  ASSIGN_OR_RETURN(const types::Contents all, types::ContentsOf(*state.records, *state.record));
+  return types::DigestOf(types::UnexpiredAt(all, now_ms));
+}
+
+// The fields of a hash that have expired by the time of `after` make no difference.
+Result<bool> IsSameState(const KeyState& before, const KeyState& after) {
+  if (!before.record || !after.record) return !before.record && !after.record;
+  ASSIGN_OR_RETURN(const types::Digest first, DigestAt(before, after.expiry_now_ms));
+  ASSIGN_OR_RETURN(const types::Digest second, DigestAt(after, after.expiry_now_ms));
+  return first.text == second.text;
+}
 
 // Compares the keys of one shard after the family's keys have been replayed.
 struct ShardComparison {
