@@ -15,6 +15,8 @@
 #include "archive/restore/moment.h"
 #include "archive/text_object.h"
 #include "base/check.h"
+#include "history/command_text.h"
+#include "protocol/words.h"
 
 namespace beachdb::archive {
 namespace {
@@ -49,6 +51,12 @@ void TryMoment(std::string_view text) {
   CHECK(again.ok() && *again == *moment);
 }
 
+void TryPattern(std::string_view text) {
+  const std::string pattern = history::ParsePattern(text);
+  CHECK(protocol::GlobPrefix(history::ParsePattern(history::PatternText(pattern))) ==
+        protocol::GlobPrefix(pattern));
+}
+
 }  // namespace
 }  // namespace beachdb::archive
 
@@ -58,5 +66,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   beachdb::archive::TryObject(beachdb::archive::EndTextObject(std::string(bytes)));
   beachdb::archive::TryName(bytes);
   beachdb::archive::TryMoment(bytes);
+  beachdb::archive::TryPattern(bytes);
   return 0;
 }

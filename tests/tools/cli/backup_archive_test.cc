@@ -78,6 +78,32 @@ TEST_F(BeachArchiveTest, TheListNamesTheMomentBeforeAFlushAndThatMomentIsRestore
   EXPECT_TRUE(TargetHolds(model.state()));
 }
 
+TEST_F(BeachArchiveTest, ChangesAndHistoryLeadToTheMomentBeforeAFlush) {
+  model.Commit(10);
+  const archive::ModelState before = model.state();
+  const std::string from = archive::TimeText(model.now_ms());
+  model.FlushAll();
+  model.Upload();
+  const nlohmann::json found = JsonOf("changes", {"--from", from, "--match", "\\x6b*", "--list"});
+  EXPECT_EQ(found["deleted"], found["changes"].size());
+  EXPECT_GT(found["downloaded_bytes"], 0);
+  const std::string undo = found["undo"];
+  EXPECT_THAT(Backup("changes", {"--from", from, "--match", "\\x6b*"}).out, HasSubstr(undo));
+
+  const std::string key = found["changes"].at(0)["key"];
+  const nlohmann::json write = JsonOf("history", {key, "--limit", "1"})["writes"].at(0);
+  EXPECT_EQ(write["action"], "deleted");
+  EXPECT_EQ(write["before"], found["from"]);
+  EXPECT_EQ(write["position"], found["to"]);
+  EXPECT_EQ(Backup("restore", {target, "--at", write["before"]}).exit_code, 0);
+  EXPECT_TRUE(TargetHolds(before));
+
+  EXPECT_THAT(Backup("history", {key, "--database", "1"}).out, HasSubstr("no write of this key"));
+  ExpectRefusal(2, "expected 0 to 15", "history", {key, "--database", "16"});
+  ExpectRefusal(2, "--from is after --to", "changes", {"--from", "now", "--to", from});
+  ExpectRefusal(2, "before the first base", "changes", {"--from", "@1"});
+}
+
 TEST_F(BeachArchiveTest, DamageIsNamedAndAFailedRestoreIsNotADatabase) {
   model.Commit(3);
   model.Upload();
