@@ -16,6 +16,8 @@
 #include "protocol/reply.h"
 #include "protocol/words.h"
 #include "reports/metric_export.h"
+#include "reports/shard_facts.h"
+#include "reports/stop_safety.h"
 #include "routing/local_shards.h"
 #include "service/errors.h"
 #include "service/session/session.h"
@@ -197,6 +199,16 @@ bool IsPublicPath(std::string_view path) {
   return path == "/" || path == "/health" || path == "/ready";
 }
 
+HttpResponse AnswerReadiness(const service::Service& service, const HttpRequest& request) {
+  const std::string_view purpose = request.Parameter("to");
+  if (!purpose.empty() && purpose != "stop") return HttpError(400, "to: the only value is stop");
+  if (!service.ready()) return {503, "not ready: /status says why\n", kPlainText};
+  if (purpose == "stop" && service.cluster != nullptr &&
+      !service::IsSafeToStop(*service.cluster->status(), ShardingStatusOf(service).get()))
+    return {503, "a quorum needs this node: beach cluster status says why\n", kPlainText};
+  return {200, "ready\n", kPlainText};
+}
+
 // Returns the response to a request that needs neither a login nor the database, such as a health
 // probe. Returns nullopt for any other request. Never blocks.
 std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
@@ -212,8 +224,7 @@ std::optional<HttpResponse> RespondWithoutLogin(const service::Service& service,
   if (path == "/" && request.accept.starts_with("text/html")) return inspector::RedirectToPage();
   if (path == "/") return HttpResponse{200, kIndex, kPlainText};
   if (path == "/health") return HttpResponse{200, "alive\n", kPlainText};
-  if (service.ready()) return HttpResponse{200, "ready\n", kPlainText};
-  return HttpResponse{503, "not ready: /status says why\n", kPlainText};
+  return AnswerReadiness(service, request);
 }
 
 HttpResponse Inspect(service::Service& service, const service::User& user,

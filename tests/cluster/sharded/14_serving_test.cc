@@ -16,7 +16,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/http_routes.h"
 #include "tests/cluster/sharded/sharded_campaign.h"
+#include "tests/cluster/simulated/missing_files.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/support/sample_size.h"
 
@@ -44,11 +46,16 @@ void FormWithClusterPorts(ShardedCluster& sim) {
     EXPECT_EQ(sim.Ask(0, "SET " + KeyIn(shard, "listed") + " 1"), "OK");
 }
 
-// Makes the node `to` a learner of the shard, whose snapshot takes most of a minute.
-void BeginSlowMove(ShardedCluster& sim, ShardNumber shard, int to) {
+// Makes a snapshot of the shard take most of a minute.
+void SlowSnapshotsOf(ShardedCluster& sim, ShardNumber shard) {
   EXPECT_EQ(sim.Connect(0).AskWords({"SET", KeyIn(shard, "large"), RandomLetters(500'000)}), "OK");
   sim.SetEverywhere(&service::Settings::snapshot_rate, 8192);
   sim.Pass(1500);  // The nodes divide the new rate among their replicas.
+}
+
+// Makes the node `to` a learner of the shard, with a slow snapshot.
+void BeginSlowMove(ShardedCluster& sim, ShardNumber shard, int to) {
+  SlowSnapshotsOf(sim, shard);
   RespClient mover = sim.Connect(to);
   mover.Send("BEACH.CLUSTER " + ShardedCluster::MoveRequest(shard, sim.FollowerOf(shard), to));
   sim.WaitUntil("the learner fetches", [&] { return sim.FindSnapshotTransfer().has_value(); });
@@ -288,6 +295,50 @@ SHARDED_TEST(ServingTest, KeysIsCompleteIfALeaderChangesBetweenTwoMasters) {
   EXPECT_THAT(AskClusterPort(*this, former, "KEYS *"), lists_key);
   Pass(5000);
   EXPECT_THAT(AskClusterPort(*this, former, "KEYS *"), testing::Not(lists_key));
+}
+
+unsigned StatusOfReadyTo(SimCluster& sim, int i, const char* purpose) {
+  const server::HttpRequest request{.method = "GET", .path = "/ready", .query = {{"to", purpose}}};
+  return server::Respond(sim.ServiceOf(i), request).status;
+}
+
+std::vector<int> NodesReadyToStop(SimCluster& sim) {
+  sim.Pass(kFaultNoticedMs);
+  std::vector<int> nodes;
+  for (int i = 0; i < sim.size(); ++i) {
+    if (!sim.IsRunning(i)) continue;
+    EXPECT_EQ(StatusOfReadyTo(sim, i, ""), 200u) << "node " << i;
+    if (StatusOfReadyTo(sim, i, "stop") == 200) nodes.push_back(i);
+  }
+  return nodes;
+}
+
+TEST(ReadyToStopTest, AClusterSparesANodeWhileTheOthersAreAQuorum) {
+  for (int size = 1; size <= 5; ++size) {
+    SCOPED_TRACE(size);
+    SimCluster sim;
+    sim.Run([&] {
+      sim.Form(size);
+      EXPECT_EQ(StatusOfReadyTo(sim, 0, "stpo"), 400u);
+      EXPECT_EQ(std::ssize(NodesReadyToStop(sim)), size);
+      if (size < 3) return;
+      sim.Crash(1);
+      EXPECT_EQ(std::ssize(NodesReadyToStop(sim)), size == 5 ? 4 : 0);
+    });
+  }
+}
+
+SHARDED_TEST(ReadyToStopTest, AShardNeedsItsVotersWhileAReadyNodeLacksItsReplica) {
+  FormWithClusterPorts(*this);
+  EXPECT_THAT(NodesReadyToStop(*this), testing::ElementsAre(0, 1, 2, 3, 4));
+  SlowSnapshotsOf(*this, 4);
+  Stop(1);
+  EXPECT_THAT(NodesReadyToStop(*this), testing::ElementsAre(3, 4));
+  const AbsentFiles replica(machine(1).disk(), {"/db/shards/4"});
+  Start(1);
+  EXPECT_THAT(NodesReadyToStop(*this), testing::ElementsAre(1, 3, 4));
+  EndPartialFailure(*this);
+  EXPECT_THAT(NodesReadyToStop(*this), testing::ElementsAre(0, 1, 2, 3, 4));
 }
 
 SHARDED_TEST(ServingTest, ANodeThatIsCutOffDescribesNoTopology) {
