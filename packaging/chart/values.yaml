@@ -14,6 +14,25 @@ image:
 replicas: 3
 # A damaged node sets its data aside and fetches a copy from the others.
 autoRejoin: true
+# The ordinals of pods, such as [0], that wait instead of starting their server once you have deleted
+# them. Run commands such as `beach cluster recover /data/db` in their container "maintenance".
+maintenance: []
+
+# After an upgrade, this small pod replaces each node while all the others are ready.
+updater:
+  # Without it, the chart needs no Role, and you delete the outdated pods yourself.
+  enabled: true
+  # An image with sh, curl and jq. The default is the image of the nodes.
+  image: ""
+  podLabels: {}
+
+# The account of the nodes, to which a cloud can attach a role for the object store.
+serviceAccount:
+  create: true
+  # The default is the name of the StatefulSet, or "default" without create.
+  name: ""
+  # An example is {eks.amazonaws.com/role-arn: "arn:aws:iam::123456789012:role/backup"}.
+  annotations: {}
 
 sharding:
   # A list such as [0, 3] turns sharding on, and names the databases whose keys spread over the shards.
@@ -48,24 +67,39 @@ tls:
   secret: ""
 
 archive:
-  # An address such as s3://bucket/prefix turns the continuous backup on.
+  # An address such as s3://bucket/prefix or gs://bucket/prefix turns the continuous backup on.
   url: ""
+  # The name of a Secret whose key "archive-key" holds the key file that encrypts the archive.
+  keySecret: ""
 
 # A new release starts from this archive. Remove these values when the cluster runs.
 restore:
   url: ""
-  # A time such as "2026-01-31T09:30:00Z". The default is the latest state.
+  # A time such as "2026-01-31T09:30:00Z", or a position that beach backup list shows. The default is
+  # the latest state.
   at: ""
+  # The number of a backup or a base, as for beach backup restore --id. With 0, the restore chooses it.
+  id: 0
   # The timeline's ID, as beach backup list shows it. It is needed only if several timelines fit.
   timeline: ""
+  # The number of pods that each restore a part of a sharded state. It is at most the number of shards.
+  # More than one part needs the timeline or a position.
+  parts: 1
+  # The Secret with this archive's key. The default is archive.keySecret if the two addresses are equal.
+  keySecret: ""
 
 # The object store of archive.url and restore.url.
 objectStore:
-  # The name of a Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # The name of a Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. The nodes follow
+  # a change of these keys without a restart. Leave it empty if serviceAccount has a role.
   secret: ""
   region: ""
   # The address of a store other than Amazon S3.
   endpoint: ""
+  # Asks the store to encrypt each object: AES256, aws:kms or aws:kms:dsse.
+  serverSideEncryption: ""
+  # The store's key for that, such as the ARN of a KMS key.
+  kmsKey: ""
 
 # Further options of beachd, such as {archive-keep: 30d, log-format: json}. Write sizes with a unit.
 options:

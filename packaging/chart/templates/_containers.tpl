@@ -3,7 +3,7 @@
 {{ printf "%s:%s" $repository (.Values.image.tag | default .Chart.AppVersion) }}
 {{- end -}}
 
-{{/* The server and the container that restores have these fields in common. */}}
+{{/* All containers of a node have these fields in common. */}}
 {{- define "beachdb.container" -}}
 image: {{ include "beachdb.image" . | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
@@ -23,12 +23,45 @@ volumeMounts:
   {{- if .Values.tls.secret }}
   - {name: tls, mountPath: /etc/beachdb/tls, readOnly: true}
   {{- end }}
+  - {name: maintenance, mountPath: /etc/beachdb/maintenance, readOnly: true}
+  {{- if .Values.objectStore.secret }}
+  - {name: object-store-keys, mountPath: /etc/beachdb/object-store, readOnly: true}
+  {{- end }}
+  {{- if .Values.archive.keySecret }}
+  - {name: archive-key, mountPath: /etc/beachdb/archive-key, readOnly: true}
+  {{- end }}
+  {{- if include "beachdb.restoreKeySecret" . }}
+  - {name: restore-key, mountPath: /etc/beachdb/restore-key, readOnly: true}
+  {{- end }}
   {{- with .Values.extraVolumeMounts }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
 {{- end -}}
 
-{{/* Both containers get these variables. */}}
+{{/* The updater and the Job that shards have the fields of these two templates in common. */}}
+{{- define "beachdb.toolPod" -}}
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- range $field := list "nodeSelector" "tolerations" }}
+{{- with index $.Values $field }}
+{{ $field }}: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{- define "beachdb.toolContainer" -}}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
+resources:
+  requests: {cpu: 50m, memory: 64Mi}
+  limits: {memory: 64Mi}
+{{- end -}}
+
+{{/* All containers of a node get these variables. */}}
 {{- define "beachdb.env" -}}
 - name: POD_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -42,6 +75,20 @@ volumeMounts:
 - name: AWS_ENDPOINT_URL
   value: {{ quote . }}
 {{- end }}
+{{- if .Values.objectStore.secret }}
+{{- /* Unlike the variables of envFrom, these files follow a change of the Secret. */}}
+{{- range list "AWS_ACCESS_KEY_ID" "AWS_SECRET_ACCESS_KEY" "AWS_SESSION_TOKEN" }}
+- {name: {{ . }}_FILE, value: /etc/beachdb/object-store/{{ . }}}
+{{- end }}
+{{- end }}
+{{- with .Values.objectStore.serverSideEncryption }}
+- name: BEACHDB_S3_SSE
+  value: {{ quote . }}
+{{- end }}
+{{- with .Values.objectStore.kmsKey }}
+- name: BEACHDB_S3_KMS_KEY
+  value: {{ quote . }}
+{{- end }}
 {{- with .Values.extraEnv }}
 {{ toYaml . }}
 {{- end }}
@@ -50,6 +97,9 @@ volumeMounts:
 {{/* Turns the value "options" into variables. Helm would print a million as 1e+06 without int64. */}}
 {{- define "beachdb.options" -}}
 {{- $fixed := list "dir" "port" "http-port" "peer-port" "redis-cluster-port" "advertise-host" "cluster" "cluster-peers" "cluster-size" "auto-rejoin" "archive" "password-file" "password-hash" "peer-secret-file" "tls-cert" "tls-key" "peer-ca" -}}
+{{- if .Values.archive.keySecret }}
+{{- $fixed = append $fixed "archive-key-file" }}
+{{- end }}
 {{- range $option, $value := .Values.options }}
 {{- if has $option $fixed }}
 {{- fail (printf "options.%s is set by the chart: remove it, and see values.yaml for the value that controls it" $option) }}

@@ -1,3 +1,6 @@
+{{/* `helm upgrade --reuse-values` omits the defaults of values that the installed chart lacks, so all
+templates must work without the values that were added after 0.4.0. */}}
+
 {{/* The name leaves room for the suffixes that Kubernetes gives to the labels of a StatefulSet. */}}
 {{- define "beachdb.name" -}}
 {{- $name := contains "beachdb" .Release.Name | ternary .Release.Name (printf "%s-beachdb" .Release.Name) -}}
@@ -30,4 +33,22 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | 
 
 {{- define "beachdb.peerSecret" -}}
 {{ .Values.secrets.peer | default (printf "%s-peer" (include "beachdb.name" .)) }}
+{{- end -}}
+
+{{- define "beachdb.serviceAccount" -}}
+{{- $account := .Values.serviceAccount | default dict -}}
+{{ $account.name | default (dig "create" true $account | ternary (include "beachdb.name" .) "default") }}
+{{- end -}}
+
+{{- define "beachdb.restoreKeySecret" -}}
+{{- if .Values.restore.keySecret -}}
+{{ .Values.restore.keySecret }}
+{{- else if and .Values.restore.url (eq .Values.restore.url (.Values.archive.url | default "")) -}}
+{{ .Values.archive.keySecret | default "" }}
+{{- end -}}
+{{- end -}}
+
+{{/* An updater acts only on its own values, so an image that cannot start stops no node. */}}
+{{- define "beachdb.valuesChecksum" -}}
+{{ list .Chart.Version .Values | toJson | sha256sum }}
 {{- end -}}

@@ -1,4 +1,4 @@
-{{- if .Values.sharding.hashedDatabases }}
+{{- if and .Values.sharding.hashedDatabases (not .Values.maintenance) }}
 {{- $name := include "beachdb.name" . }}
 # This Job turns sharding on when the cluster is healthy. It changes nothing in a sharded cluster.
 apiVersion: batch/v1
@@ -17,25 +17,11 @@ spec:
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
-      enableServiceLinks: false
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- range $field := list "nodeSelector" "tolerations" }}
-      {{- with index $.Values $field }}
-      {{ $field }}: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- end }}
+      {{- include "beachdb.toolPod" . | nindent 6 }}
       containers:
         - name: shard
           image: {{ include "beachdb.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
-          resources:
-            requests: {cpu: 50m, memory: 64Mi}
-            limits: {memory: 64Mi}
+          {{- include "beachdb.toolContainer" . | nindent 10 }}
           command:
             - sh
             - -c

@@ -1,8 +1,17 @@
 {{- $name := include "beachdb.name" . }}
 {{- $peers := include "beachdb.peers" . }}
 {{- $scheme := empty .Values.tls.secret | ternary "HTTP" "HTTPS" }}
-{{- if and (or .Values.restore.at .Values.restore.timeline) (not .Values.restore.url) }}
-{{- fail "restore.at and restore.timeline need restore.url" }}
+{{- $restore := .Values.restore }}
+{{- $parts := $restore.parts | default 1 | int }}
+{{- if and (or $restore.at $restore.timeline $restore.id $restore.keySecret (gt $parts 1)) (not $restore.url) }}
+{{- fail "restore.at and the other values under restore need restore.url" }}
+{{- end }}
+{{- if gt $parts (int .Values.replicas) }}
+{{- fail "restore.parts exceeds replicas, but each part needs a pod of its own" }}
+{{- end }}
+{{- /* The first pod may add a timeline to the same archive before the others choose theirs. */}}
+{{- if and (gt $parts 1) (not $restore.timeline) (not (regexMatch "^[0-9a-f]{16}:" ($restore.at | default ""))) }}
+{{- fail "restore.parts needs restore.timeline, or a position in restore.at: beach backup list shows both" }}
 {{- end }}
 {{- $sharding := .Values.sharding }}
 {{- if and (or (gt (int .Values.replicas) 15) $sharding.clusterPort) (not $sharding.hashedDatabases) }}
@@ -14,13 +23,15 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "beachdb.labels" . | nindent 4 }}
+  annotations:
+    checksum/values: {{ include "beachdb.valuesChecksum" . | quote }}
 spec:
   serviceName: {{ $name }}-headless
   replicas: {{ .Values.replicas }}
-  # No pod is ready before the cluster has formed, so all must start at once. An update still
-  # replaces one pod at a time.
+  # No pod is ready before the cluster has formed, so all must start at once.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # A rolling update would stop a second pod while one is down, so the updater replaces the pods.
+  updateStrategy: {type: OnDelete}
   minReadySeconds: 5
   selector:
     matchLabels: {{- include "beachdb.selector" . | nindent 6 }}
@@ -31,10 +42,10 @@ spec:
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- $annotations := dict "kubectl.kubernetes.io/default-container" "beachd" }}
+      annotations: {{- merge dict (.Values.podAnnotations | default dict) $annotations | toYaml | nindent 8 }}
     spec:
+      serviceAccountName: {{ include "beachdb.serviceAccount" . | quote }}
       automountServiceAccountToken: false
       enableServiceLinks: false
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
@@ -69,8 +80,15 @@ spec:
                 labelSelector:
                   matchLabels: {{- include "beachdb.selector" $ | nindent 20 }}
             {{- end }}
-      {{- if .Values.restore.url }}
       initContainers:
+        - name: maintenance
+          {{- include "beachdb.container" . | nindent 10 }}
+          command:
+            - sh
+            - -c
+            - {{ .Files.Get "files/maintenance.sh" | toJson }}
+          env: {{- include "beachdb.env" . | nindent 12 }}
+      {{- if .Values.restore.url }}
         - name: restore
           {{- include "beachdb.container" . | nindent 10 }}
           command:
@@ -85,6 +103,16 @@ spec:
               value: {{ .Values.restore.at | default "" | quote }}
             - name: RESTORE_TIMELINE
               value: {{ .Values.restore.timeline | default "" | quote }}
+            - name: RESTORE_ID
+              value: {{ int64 $restore.id | default "" | quote }}
+            - name: RESTORE_PARTS
+              value: "{{ $parts }}"
+            {{- if include "beachdb.restoreKeySecret" . }}
+            - {name: BEACH_ARCHIVE_KEY_FILE, value: /etc/beachdb/restore-key/archive-key}
+            {{- end }}
+            {{- with (.Values.options).bind }}
+            - {name: BEACHD_BIND, value: {{ quote . }}}
+            {{- end }}
             - name: REPLICAS
               value: "{{ .Values.replicas }}"
             - name: PEERS
@@ -119,6 +147,10 @@ spec:
             - {name: BEACHD_TLS_KEY, value: /etc/beachdb/tls/tls.key}
             - {name: BEACHD_PEER_CA, value: /etc/beachdb/tls/ca.crt}
             {{- end }}
+            {{- if .Values.archive.keySecret }}
+            - {name: BEACHD_ARCHIVE_KEY_FILE, value: /etc/beachdb/archive-key/archive-key}
+            - {name: BEACH_ARCHIVE_KEY_FILE, value: /etc/beachdb/archive-key/archive-key}
+            {{- end }}
             {{- if $sharding.clusterPort }}
             - {name: BEACHD_REDIS_CLUSTER_PORT, value: "7379"}
             {{- end }}
@@ -147,6 +179,7 @@ spec:
             failureThreshold: 2
       volumes:
         - {name: tmp, emptyDir: {}}
+        - {name: maintenance, configMap: {name: {{ $name }}-maintenance}}
         # The mode 288 is 0440, which lets the group fsGroup read the files.
         - name: password
           secret:
@@ -163,6 +196,21 @@ spec:
           secret:
             secretName: {{ quote . }}
             defaultMode: 288
+        {{- end }}
+        {{- with .Values.objectStore.secret }}
+        - name: object-store-keys
+          secret:
+            secretName: {{ quote . }}
+            defaultMode: 288
+        {{- end }}
+        {{- range $volume, $secret := dict "archive-key" .Values.archive.keySecret "restore-key" (include "beachdb.restoreKeySecret" .) }}
+        {{- if $secret }}
+        - name: {{ $volume }}
+          secret:
+            secretName: {{ quote $secret }}
+            defaultMode: 288
+            items: [{key: archive-key, path: archive-key}]
+        {{- end }}
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
