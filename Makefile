@@ -117,6 +117,8 @@ test-tools: ## install what the tests need
 	@scripts/setup/install-npm-packages
 	@scripts/setup/install-web-packages --tools
 	@scripts/setup/install-conda-packages clients redis-py redis-server
+	@$(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
+	@$(if $(KUBERNETES_BIN),,scripts/setup/install-conda-packages kubernetes etcd kubernetes-server)
 	@scripts/setup/install-python-tools
 	@scripts/setup/install-promtool
 	@scripts/setup/build-go-program tests/cluster/processes
@@ -330,6 +332,7 @@ object-store: object-store-tools ## the S3 client against SeaweedFS, behind a pr
 deployment: object-store-tools ## build the image, and run the chart and the Compose file; PREFIX= skips the compilation
 	@scripts/setup/install-packages --only buildah mmdebstrap binutils iproute2 openssl curl
 	@$(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
+	@$(if $(KUBERNETES_BIN),,scripts/setup/install-conda-packages kubernetes etcd kubernetes-server)
 	@$(if $(COMPOSE),,scripts/setup/install-conda-packages compose docker-compose)
 	@scripts/check/check-deployment $(if $(PREFIX),--prefix $(PREFIX)) $(ARGS)
 

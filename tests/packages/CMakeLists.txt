@@ -1,5 +1,6 @@
 # Defines the suites of what users install. cmake/Tests.cmake explains the arguments.
 beachdb_suite(c_api LINKS engine TIERS release)
+beachdb_suite(deployment TIERS release)
 if(BEACHDB_INSTALL)
   set(libraries beachdb_static beachdb_shared beachdb_client_archive)
   beachdb_suite(install NEEDS ${libraries} said TIERS release)

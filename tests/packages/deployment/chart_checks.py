@@ -5,7 +5,8 @@ from steps import ROOT, Failure, Json, check
 
 TOLERATION = {"key": "database", "operator": "Exists"}
 SPREAD = {"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}
-NODE_AFFINITY: Json = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": []}}
+RACK = {"matchExpressions": [{"key": "rack", "operator": "Exists"}]}
+NODE_AFFINITY: Json = {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [RACK]}}
 EVERY_VALUE: Json = {
     "image": {"repository": "mine/beachdb", "tag": "7", "pullSecrets": [{"name": "registry"}]},
     "replicas": 5,
@@ -13,9 +14,25 @@ EVERY_VALUE: Json = {
     "persistence": {"size": "1Ti", "storageClass": "fast"},
     "secrets": {"password": "mine", "peer": "mine"},
     "tls": {"secret": "certificate"},
-    "archive": {"url": "s3://bucket/new"},
-    "restore": {"url": "s3://bucket/old", "at": "2026-01-31T09:30:00Z", "timeline": "0123456789012345"},
-    "objectStore": {"secret": "keys", "region": "north", "endpoint": "https://store.example"},
+    "maintenance": [4],
+    "updater": {"image": "tools:1", "podLabels": {"g": "h"}},
+    "serviceAccount": {"name": "backup", "annotations": {"role": "writer"}},
+    "archive": {"url": "s3://bucket/new", "keySecret": "new-key"},
+    "restore": {
+        "url": "gs://bucket/old",
+        "at": "0123456789012345:2=1042:3=77",
+        "timeline": "0123456789012345",
+        "id": 1_000_000,
+        "parts": 2,
+        "keySecret": "old-key",
+    },
+    "objectStore": {
+        "secret": "keys",
+        "region": "north",
+        "endpoint": "https://store.example",
+        "serverSideEncryption": "aws:kms",
+        "kmsKey": "alias/backup",
+    },
     "options": {"max-connections": 1_000_000, "direct-reads": True, "drain-time": "1s"},
     "service": {"type": "LoadBalancer", "port": 7000, "annotations": {"a": "b"}},
     "antiAffinity": "preferred",
@@ -40,6 +57,12 @@ MISTAKES: list[tuple[Json, str]] = [
     ({"sharding": {"hashedDatabases": [16]}}, "hashedDatabases"),
     ({"archive": {"url": "/on/the/volume"}}, "archive"),
     ({"restore": {"at": "2026-01-31T09:30:00Z"}}, "need restore.url"),
+    ({"restore": {"id": 3}}, "need restore.url"),
+    ({"restore": {"url": "s3://bucket", "parts": 4}}, "exceeds replicas"),
+    ({"restore": {"url": "s3://bucket", "parts": 2, "at": "2026-01-31T09:30:00Z"}}, "needs restore.timeline"),
+    ({"maintenance": [3]}, "the ordinals 0 to 2"),
+    ({"serviceAccount": {"create": False, "annotations": {"a": "b"}}}, "need serviceAccount.create"),
+    ({"archive": {"keySecret": "key"}, "options": {"archive-key-file": "/key"}}, "is set by the chart"),
     ({"options": {"cluster": "init"}}, "options.cluster is set by the chart"),
     ({"options": {"log_level": "debug"}}, "log_level"),
 ]
@@ -47,8 +70,9 @@ MISTAKES: list[tuple[Json, str]] = [
 
 def check_defaults(helm: Helm) -> None:
     manifests = helm.render("shop", {})
-    kinds = " ".join(sorted(manifest["kind"] for manifest in manifests))
-    check("the chart's objects", kinds, "PodDisruptionBudget Secret Secret Service Service StatefulSet")
+    kinds = " ".join(sorted(manifest["kind"] for manifest in helm.render("shop", {"updater": {"enabled": False}})))
+    expected = "ConfigMap PodDisruptionBudget Secret Secret Service Service ServiceAccount StatefulSet"
+    check("the chart's objects without the updater", kinds, expected)
     stateful_set = of_kind(manifests, "StatefulSet")["shop-beachdb"]["spec"]
     pod, labels = stateful_set["template"]["spec"], stateful_set["template"]["metadata"]["labels"]
     budget = of_kind(manifests, "PodDisruptionBudget")["shop-beachdb"]["spec"]
@@ -96,6 +120,28 @@ def check_every_value(helm: Helm) -> None:
         check(f"{container['name']} mounts every volume", {each["name"] for each in container["volumeMounts"]}, volumes)
 
 
+def check_access_to_the_store(helm: Helm) -> None:
+    def pod_of(manifests: list[Json]) -> Json:
+        pod: Json = of_kind(manifests, "StatefulSet")["beachdb"]["spec"]["template"]["spec"]
+        return pod
+
+    def key_secrets(pod: Json) -> Json:
+        return {each["name"]: each["secret"]["secretName"] for each in pod["volumes"] if each["name"].endswith("-key")}
+
+    manifests = helm.render("beachdb", EVERY_VALUE)
+    pod = pod_of(manifests)
+    account = of_kind(manifests, "ServiceAccount")[pod["serviceAccountName"]]["metadata"]
+    check("the pods' account has the role", (account["name"], account["annotations"]), ("backup", {"role": "writer"}))
+    check("each archive has its key", key_secrets(pod), {"archive-key": "new-key", "restore-key": "old-key"})
+    env = {entry["name"]: entry.get("value") for entry in pod["initContainers"][-1]["env"]}
+    found = [env[name] for name in ("BEACHDB_S3_SSE", "BEACHDB_S3_KMS_KEY", "RESTORE_ID")]
+    check("the store's encryption and the backup's number are passed", found, ["aws:kms", "alias/backup", "1000000"])
+    changes = {"restore": {"url": "s3://bucket/plain"}, "serviceAccount": {"create": False}}
+    pod = pod_of(helm.render("beachdb", EVERY_VALUE | changes))
+    check("a plain archive can be restored into an encrypted one", key_secrets(pod), {"archive-key": "new-key"})
+    check("the pods can keep the default account", pod["serviceAccountName"], "default")
+
+
 def check_sharding(helm: Helm) -> None:
     values: Json = {"replicas": 20, "sharding": {"hashedDatabases": [0, 3], "clusterPort": True}}
     helm.lint(values)
@@ -127,6 +173,7 @@ def check_chart(helm: Helm) -> None:
     check_defaults(helm)
     check_secrets(helm)
     check_every_value(helm)
+    check_access_to_the_store(helm)
     check_sharding(helm)
     for values, message in MISTAKES:
         check(f"the chart refuses {values}", message in refusal_of(helm, "shop", values))

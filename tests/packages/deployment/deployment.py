@@ -3,16 +3,13 @@
 import json
 import shutil
 import signal
-import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from pathlib import Path
 
 from load import Access
 from pod import Host, Pod, PodSpec
-from steps import Failure, Json
-
-WAIT_SECONDS_MAX = 180
+from steps import WAIT_SECONDS_MAX, Json, wait_until
 
 
 class Deployment(ABC):
@@ -49,16 +46,13 @@ class Deployment(ABC):
         self.endpoints = [pod.address for pod in self.pods.values() if pod.ready_since is not None]
 
     def wait_until(self, what: str, condition: Callable[[], object], seconds: float = WAIT_SECONDS_MAX) -> None:
-        deadline = time.monotonic() + seconds
-        while True:
+        def step_and_test() -> object:
             for pod in self.pods.values():
                 pod.step()
             self._publish()
-            if condition():
-                return
-            if time.monotonic() > deadline:
-                raise Failure(f"waited {seconds} seconds in vain until {what}")
-            time.sleep(0.2)
+            return condition()
+
+        wait_until(what, step_and_test, seconds)
 
     def create(self, ordinal: int, address: str | None = None) -> Pod:
         self.pods[ordinal] = Pod(self.host, self.pod_spec(ordinal), address or self.host.network.new_address())

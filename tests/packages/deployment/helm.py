@@ -38,10 +38,13 @@ class Helm:
         # With this environment, Helm knows none of the user's clusters.
         return run(HELM, *arguments, env={"HOME": str(self._folder), "PATH": os.environ["PATH"]})
 
-    def _options(self, values: Json) -> list[str]:
+    def values_file(self, values: Json) -> Path:
         file = self._folder / "values.json"
         file.write_text(json.dumps({"image": {"repository": "beachdb"}} | values))
-        return ["--namespace", NAMESPACE, "--values", str(file), "--kube-version", "1.30.0"]
+        return file
+
+    def _options(self, values: Json) -> list[str]:
+        return ["--namespace", NAMESPACE, "--values", str(self.values_file(values)), "--kube-version", "1.30.0"]
 
     def lint(self, values: Json) -> None:
         self.run("lint", "--strict", CHART, *self._options(values))

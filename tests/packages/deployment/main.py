@@ -7,6 +7,7 @@ import shutil
 import sys
 
 from chart_checks import check_chart
+from disasters import run_recovery, run_shards
 from helm import Helm
 from image import Image
 from network import Network
@@ -15,7 +16,7 @@ from scenarios import run_chart, run_compose, run_single_pod
 from seaweedfs import SeaweedFS
 from steps import BUILD, Failure
 
-PARTS = ("lint", "compose", "single", "chart")
+PARTS = ("lint", "compose", "single", "recovery", "chart", "shards")
 FOLDER = BUILD / "pods"
 
 
@@ -31,12 +32,18 @@ def run_parts(parts: list[str]) -> None:
         run_compose(host)
     if "single" in parts:
         run_single_pod(host, helm)
-    if "chart" in parts:
+    if "recovery" in parts:
+        run_recovery(host, helm)
+    if "chart" in parts or "shards" in parts:
         store = SeaweedFS(FOLDER / "store", "tidepool")
         with contextlib.ExitStack() as running:
             store.start()
             running.callback(store.stop)
-            run_chart(host, helm, store)
+            endpoint = f"http://{network.publish(store.port)}"
+            if "chart" in parts:
+                run_chart(host, helm, store, endpoint)
+            if "shards" in parts:
+                run_shards(host, helm, store, endpoint)
     stages = "both stages" if host.image.has_run_build_stage else "only the runtime stage, not the build stage"
     print(f"passed: {', '.join(parts)}; Buildah ran {stages} of the Containerfile")
 

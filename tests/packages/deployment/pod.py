@@ -50,8 +50,8 @@ class HttpProbe:
 @dataclass(frozen=True)
 class PodSpec:
     name: str
-    containers: list[ContainerSpec]  # The last one is the server. Each of the others must succeed first.
-    readiness: HttpProbe
+    containers: list[ContainerSpec]  # The last one keeps running. Each of the others must succeed first.
+    readiness: HttpProbe | None
     resolver_lines: list[str] = field(default_factory=list)
 
 
@@ -98,17 +98,17 @@ class Pod:
                 self._start_at = time.monotonic() + RESTART_PAUSE_SECONDS
         if self._container is None and time.monotonic() >= self._start_at:
             self._container = self._start(self.spec.containers[self._stage], self.log)
-        if not self.spec.readiness.passes(self.address):
+        if self.spec.readiness is None or not self.spec.readiness.passes(self.address):
             self.ready_since = None
         elif self.ready_since is None:
             self.ready_since = time.monotonic()
 
-    def execute(self, *command: str, mounts: Sequence[Mount] = ()) -> tuple[int, str]:
-        """Runs a command with the server's environment, user and mounts. Returns its exit code and output."""
-        server = self.spec.containers[-1]
+    def execute(self, *command: str, mounts: Sequence[Mount] = (), container: int = -1) -> tuple[int, str]:
+        """Runs a command with a container's environment, user and mounts. Returns its exit code and output."""
+        model = self.spec.containers[container]
         output = self._host.folder / "command.out"
         output.write_text("")
-        spec = replace(server, command=list(command), mounts=[*server.mounts, *mounts])
+        spec = replace(model, command=list(command), mounts=[*model.mounts, *mounts])
         return self._start(spec, output).wait(120), output.read_text()
 
     def terminate(self, number: signal.Signals) -> None:

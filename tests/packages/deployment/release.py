@@ -1,15 +1,18 @@
-"""Translates the rendered manifests into pods, as the kubelet and the StatefulSet controller would."""
+"""Translates the rendered manifests into pods, as the kubelet would. A real control plane directs each upgrade."""
 
 import base64
+import contextlib
 import os
 import re
+import signal
 import tempfile
-import time
+from collections.abc import Iterator
 from pathlib import Path
 
 from container import ContainerSpec, Mount
+from control_plane import ControlPlane, is_stopping
 from deployment import Deployment
-from helm import NAMESPACE, Helm, of_kind
+from helm import CHART, NAMESPACE, Helm, of_kind
 from load import Access
 from pod import Host, HttpProbe, Pod, PodSpec
 from steps import Failure, Json, check
@@ -41,10 +44,11 @@ class Release(Deployment):
         self._release = name
         self._secrets = dict(existing_secrets)
         self._manifests: list[Json] = []
+        self._projections: list[tuple[Json, Path]] = []  # the volumes of Secrets and ConfigMaps, with their folders
         self.apply(values)
 
     def apply(self, changes: Json) -> None:
-        """Renders the chart with changed values. Only pods that are created afterwards use the result."""
+        """Renders the chart with changed values. Existing pods see only the changes of their mounted files."""
         self.values = self.values | changes
         self._manifests = self._helm.render(self._release, self.values, installed=self._manifests)
         (stateful_set,) = of_kind(self._manifests, "StatefulSet").values()
@@ -55,6 +59,34 @@ class Release(Deployment):
         self.size = self._set["replicas"]
         for name, secret in of_kind(self._manifests, "Secret").items():
             self._secrets[name] = {key: base64.b64decode(value).decode() for key, value in secret["data"].items()}
+        self._project_files()
+
+    def change_secret(self, name: str, data: dict[str, str]) -> None:
+        self._secrets[name] = data
+        self._project_files()
+
+    def _project_files(self) -> None:
+        for volume, folder in self._projections:
+            self._project(volume, folder)
+
+    def _project(self, volume: Json, folder: Path) -> None:
+        """Replaces all files of a volume at once, by changing the link ..data."""
+        if source := volume.get("secret"):
+            data = self._secrets[source["secretName"]]
+        else:
+            source = volume["configMap"]
+            data = of_kind(self._manifests, "ConfigMap")[source["name"]]["data"]
+        group = self._pod["securityContext"]["fsGroup"]
+        version = Path(tempfile.mkdtemp(prefix="..", dir=folder))
+        version.chmod(0o755)
+        paths = {item["key"]: item["path"] for item in source.get("items", [])} or {key: key for key in data}
+        for key, path in paths.items():
+            (version / path).write_text(data[key])
+            give_to_group(version / path, group, source.get("defaultMode", 0o644))
+            if not (folder / path).is_symlink():
+                (folder / path).symlink_to(f"..data/{path}")
+        (folder / "..next").symlink_to(version.name)
+        (folder / "..next").replace(folder / "..data")
 
     def _port(self, name: str) -> int:
         return next(int(port["containerPort"]) for port in self.server["ports"] if port["name"] == name)
@@ -67,27 +99,22 @@ class Release(Deployment):
         (claim,) = self._set["volumeClaimTemplates"]
         return self.host.folder / f"{claim['metadata']['name']}-{self.name}-{ordinal}"
 
-    def _create_volumes(self, ordinal: int) -> dict[str, Path]:
-        group = self._pod["securityContext"]["fsGroup"]
+    def _claim_volume(self, ordinal: int) -> dict[str, Path]:
         claimed = self.volume(ordinal)
         if not claimed.exists():
             claimed.mkdir()
             (claimed / "lost+found").mkdir(mode=0o700)
-            give_to_group(claimed, group, 0o2775)
-        folders = {self._set["volumeClaimTemplates"][0]["metadata"]["name"]: claimed}
-        for volume in self._pod["volumes"]:
+            give_to_group(claimed, self._pod["securityContext"]["fsGroup"], 0o2775)
+        return {self._set["volumeClaimTemplates"][0]["metadata"]["name"]: claimed}
+
+    def _create_volumes(self, pod: Json) -> dict[str, Path]:
+        folders = {}
+        for volume in pod["volumes"]:
             folder = folders[volume["name"]] = Path(tempfile.mkdtemp(prefix="volume-", dir=self.host.folder))
-            give_to_group(folder, group, 0o2775)
-            if "emptyDir" in volume:
-                continue
-            source = volume["secret"]
-            data = self._secrets[source["secretName"]]
-            paths = {item["key"]: item["path"] for item in source.get("items", [])} or {key: key for key in data}
-            (folder / "..data").mkdir()
-            for key, path in paths.items():
-                (folder / "..data" / path).write_text(data[key])
-                give_to_group(folder / "..data" / path, group, source["defaultMode"])
-                (folder / path).symlink_to(f"..data/{path}")
+            give_to_group(folder, pod["securityContext"]["fsGroup"], 0o2775)
+            if "emptyDir" not in volume:
+                self._project(volume, folder)
+                self._projections.append((volume, folder))
         return folders
 
     def _container_spec(self, container: Json, pod_name: str, volumes: dict[str, Path]) -> ContainerSpec:
@@ -118,7 +145,7 @@ class Release(Deployment):
 
     def pod_spec(self, ordinal: int) -> PodSpec:
         name = f"{self.name}-{ordinal}"
-        volumes = self._create_volumes(ordinal)
+        volumes = self._claim_volume(ordinal) | self._create_volumes(self._pod)
         containers = [*self._pod.get("initContainers", []), self.server]
         specs = [self._container_spec(container, name, volumes) for container in containers]
         return PodSpec(name, specs, self.probe("readinessProbe"), RESOLVER_LINES)
@@ -144,20 +171,71 @@ class Release(Deployment):
         tls = ["--tls-ca", "/etc/beachdb/tls/ca.crt"] if "tls" in self.values else []
         return ["--connect", f"{pod.spec.name}.{self._set['serviceName']}.{DOMAIN}:6379", *tls]
 
-    def _await_all_available(self) -> None:
-        def is_available(pod: Pod) -> bool:
-            return pod.ready_since is not None and time.monotonic() >= pod.ready_since + self._set["minReadySeconds"]
+    def _template_of(self, kind: str) -> Json:
+        (manifest,) = of_kind(self._manifests, kind).values()
+        template: Json = manifest["spec"]["template"]
+        return template
 
-        self.wait_until("all pods are available", lambda: all(map(is_available, self.pods.values())))
+    @contextlib.contextmanager
+    def _tool_pod(self, template: Json) -> Iterator[Pod]:
+        """Provides a pod that is not a node. Its container starts with its first step."""
+        (container,) = template["spec"]["containers"]
+        name = f"{self.name}-{container['name']}"
+        spec = self._container_spec(container, name, self._create_volumes(template["spec"]))
+        pod = Pod(self.host, PodSpec(name, [spec], None, RESOLVER_LINES), self.host.network.new_address())
+        try:
+            yield pod
+        finally:
+            pod.terminate(signal.SIGKILL)
+            self.host.network.detach(pod.address)
+
+    def run_job(self) -> None:
+        with self._tool_pod(self._template_of("Job")) as job:
+            job.step()
+            self.wait_until("the Job has ended", lambda: job.exit_code() is not None)
+            check("the Job succeeds", job.exit_code(), 0)
+
+    def _obey(self, plane: ControlPlane) -> None:
+        """Starts and stops the pods as the control plane says, and reports their readiness to it."""
+        for name, listed in plane.pods("beachdb").items():
+            ordinal = int(name.rpartition("-")[2])
+            pod = self.pods.get(ordinal) or self.create(ordinal)
+            if not is_stopping(listed):
+                plane.report(listed, pod.address, ready=pod.ready_since is not None)
+                continue
+            others = [self.pods.get(each) for each in range(self.size) if each != ordinal]
+            check(f"all others are ready when {name} stops", all(each and each.ready_since for each in others))
+            code = self.stop(ordinal, self._pod["terminationGracePeriodSeconds"])
+            check("it stops cleanly within its grace period", code, 0)
+            plane.remove(name)
+
+    def _run_updater(self, plane: ControlPlane) -> None:
+        template = self._template_of("Deployment")
+        with self._tool_pod(template) as updater:
+            (spec,) = updater.spec.containers
+            host, port = self.host.network.publish(plane.port).split(":")
+            spec.env.update(KUBERNETES_SERVICE_HOST=host, KUBERNETES_SERVICE_PORT=port)
+            # In the image, /var/run is a link to /run.
+            account = "/run/secrets/kubernetes.io/serviceaccount"
+            spec.mounts.append(Mount(plane.account_folder(template), account, read_only=True))
+            probe = template["spec"]["containers"][0]["readinessProbe"]["exec"]["command"]
+
+            def is_done() -> bool:
+                updater.step()
+                self._obey(plane)
+                return "all pods are current" in updater.log.read_text()
+
+            self.wait_until("the updater is done", is_done)
+            check("the updater is ready, and has not failed", (updater.execute(*probe)[0], updater.restarts), (0, 0))
 
     def upgrade(self, changes: Json) -> None:
-        """Scales the release, and then replaces the old pods one by one, starting with the last."""
-        old = sorted(self.pods, reverse=True)
-        self.apply(changes)
-        self.create_missing()
-        for ordinal in old:
-            if ordinal < self.size:
-                self._await_all_available()
-            code = self.stop(ordinal, self._pod["terminationGracePeriodSeconds"])
-            check(f"{self.name}-{ordinal} stops cleanly within its grace period", code, 0)
-            self.create_missing()
+        """Installs the running release into a control plane, and upgrades it there."""
+        old = set(self.pods.values())
+        with ControlPlane(self.host.folder).running() as plane:
+            plane.helm("install", self._release, CHART, "--no-hooks", "--values", self._helm.values_file(self.values))
+            self.wait_until("Kubernetes knows the pods", lambda: len(plane.pods("beachdb")) == self.size)
+            self._obey(plane)
+            self.apply(changes)
+            plane.helm("upgrade", self._release, CHART, "--no-hooks", "--values", self._helm.values_file(self.values))
+            self._run_updater(plane)
+        check("every pod is replaced", old.isdisjoint(self.pods.values()))

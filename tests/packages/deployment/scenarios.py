@@ -184,12 +184,12 @@ def restore(release: Release, at: str, lost: Load) -> None:
     release.kill(release.pods)
 
 
-def run_chart(host: Host, helm: Helm, store: SeaweedFS) -> None:
+def run_chart(host: Host, helm: Helm, store: SeaweedFS, endpoint: str) -> None:
     """Runs three pods with TLS and an archive, and then restores them into another release."""
     values: Json = {
         "tls": {"secret": "tls"},
         "archive": {"url": f"s3://{store.bucket}/shop"},
-        "objectStore": {"secret": "keys", "region": REGION, "endpoint": f"http://{host.network.publish(store.port)}"},
+        "objectStore": {"secret": "keys", "region": REGION, "endpoint": endpoint},
     }
 
     def install(name: str) -> Release:

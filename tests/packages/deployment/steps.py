@@ -2,12 +2,14 @@
 
 import shlex
 import subprocess
-from collections.abc import Mapping
+import time
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = ROOT / "build/deployment"
+WAIT_SECONDS_MAX = 180
 # An object from JSON, such as a manifest of Kubernetes.
 Json = dict[str, Any]
 
@@ -23,6 +25,14 @@ def run(*command: str | Path, env: Mapping[str, str] | None = None) -> str:
         words = shlex.join(map(str, command))
         raise Failure(f"{words} exited with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
+
+
+def wait_until(what: str, condition: Callable[[], object], seconds: float = WAIT_SECONDS_MAX) -> None:
+    deadline = time.monotonic() + seconds
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failure(f"waited {seconds} seconds in vain until {what}")
+        time.sleep(0.2)
 
 
 def check(what: str, found: object, expected: object = True) -> None:
