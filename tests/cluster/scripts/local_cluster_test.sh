@@ -26,6 +26,8 @@ beach_at 2 put conch spiral
 pids=$(node_pid 1 && node_pid 2)
 
 stop_node 3 KILL
+[[ $(beach_at 1 cluster shard --hash 0 2>&1) == *"was not watched: connecting to "* ]] ||
+  fail "the dry run does not explain the missing member"
 says 0 "redis-cli -p $port " start "$port"
 [ "$(node_pid 1 && node_pid 2)" = "$pids" ] || fail "a second start has replaced running nodes"
 [ "$(beach_at 3 get conch)" = spiral ] || fail "the restarted node lacks the key"
