@@ -1,5 +1,6 @@
 #include "undo/archive_guard.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -16,8 +17,7 @@ bool ComesFromOlderRelease(const Error& error) {
          mentions("needs cluster version");
 }
 
-Result<std::optional<ArchivedShard>> AskArchived(LiveServer& server, std::uint32_t slot,
-                                                 std::uint64_t time_ms) {
+Result<std::optional<ArchivedShard>> AskLeaderOfSlot(LiveServer& server, std::uint32_t slot) {
   const Result<Answer> answer = server.Ask(0, {{"BEACH.ARCHIVED", std::to_string(slot)}});
   if (!answer.ok() && ComesFromOlderRelease(answer.error())) {
     return Error(
@@ -33,31 +33,47 @@ Result<std::optional<ArchivedShard>> AskArchived(LiveServer& server, std::uint32
     return UnexpectedReply();
   const auto shard = static_cast<cluster::ShardNumber>(*items[0].integer);
   if (!cluster::SlotsOf(shard).Contains(static_cast<cluster::Slot>(slot))) return UnexpectedReply();
-  if (items[3].integer != 0 && std::cmp_less_equal(*items[3].integer, time_ms)) {
-    return Error(Code::kBusy,
-                 "the server has not archived all writes up to --to yet, so keys would be missed: "
-                 "look at the archive's state in beach stats, and try again or choose an earlier "
-                 "time");
-  }
-  return std::optional(
-      ArchivedShard{shard, *items[1].bytes, static_cast<std::uint64_t>(*items[2].integer)});
+  return std::optional(ArchivedShard{shard, *items[1].bytes,
+                                     static_cast<std::uint64_t>(*items[2].integer),
+                                     items[3].integer != 0});
 }
 
 }  // namespace
 
-Result<std::vector<ArchivedShard>> AwaitArchived(LiveServer& server, std::uint64_t time_ms) {
+Result<std::vector<ArchivedShard>> AskArchived(LiveServer& server) {
   std::vector<ArchivedShard> shards;
   for (std::uint32_t slot = 0; slot < cluster::kSlots;) {
-    std::optional<ArchivedShard> found;
-    RETURN_IF_ERROR(server.Retry([&]() -> Status {
-      ASSIGN_OR_RETURN(found, AskArchived(server, slot, time_ms));
-      return OkStatus();
-    }));
+    ASSIGN_OR_RETURN(std::optional<ArchivedShard> found, AskLeaderOfSlot(server, slot));
     if (!found) return std::vector<ArchivedShard>();
     slot = cluster::SlotsOf(found->shard).last + 1u;
     shards.push_back(*std::move(found));
   }
   return shards;
+}
+
+Status CheckReached(const std::vector<ArchivedShard>& live, const std::vector<LogEnd>& logs,
+                    std::uint64_t time_ms) {
+  for (const ArchivedShard& shard : live) {
+    const cluster::SlotRange slots = cluster::SlotsOf(shard.shard);
+    const auto has_reached = [&](const LogEnd& log) {
+      const bool is_own_or_ancestor =
+          log.shard <= shard.shard && cluster::SlotsOf(log.shard).Overlaps(slots);
+      return (is_own_or_ancestor && log.time_ms > time_ms) ||
+             (log.shard == shard.shard && !shard.has_backlog && log.position >= shard.position);
+    };
+    if (std::any_of(logs.begin(), logs.end(), has_reached)) continue;
+    if (shard.has_backlog || shard.position == 0) {
+      return Error(
+          Code::kBusy,
+          "the archive has not reached --to yet, so keys could be missed: look at its state in "
+          "beach stats and try again, or use the position that beach backup changes prints");
+    }
+    return Error(
+        Code::kInvalidArgument,
+        "the archive ends before --to, and lacks writes that the server has uploaded: name the "
+        "server's own archive instead of a copy, or check it with beach backup verify");
+  }
+  return OkStatus();
 }
 
 }  // namespace beachdb::undo

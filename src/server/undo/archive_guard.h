@@ -1,4 +1,4 @@
-// Asks a running server how far it has archived its writes. The archive alone cannot tell an idle
+// Checks that an archive has all writes up to a time. The archive alone cannot tell an idle
 // server from one whose uploads are late, and a recovery would silently miss the late writes.
 #pragma once
 
@@ -15,11 +15,23 @@ struct ArchivedShard {
   cluster::ShardNumber shard = cluster::kRootShard;
   std::string timeline;        // 16 hex digits
   std::uint64_t position = 0;  // of the last archived batch
+  bool has_backlog = false;
 };
 
-// Waits until the leader of each shard has archived its writes up to `time_ms`, and returns their
-// answers. The result is empty if the server has no archive. Returns kBusy if the archive is still
-// behind after a minute, and kNotSupported if the server is too old to recover keys.
-Result<std::vector<ArchivedShard>> AwaitArchived(LiveServer& server, std::uint64_t time_ms);
+// The end of one shard's log, as a reader of the archive finds it.
+struct LogEnd {
+  cluster::ShardNumber shard = cluster::kRootShard;
+  std::uint64_t position = 0;
+  std::uint64_t time_ms = 0;
+};
+
+// Asks the leader of each shard once. The result is empty if the server has no archive. Returns
+// kNotSupported if the server is too old to recover keys.
+Result<std::vector<ArchivedShard>> AskArchived(LiveServer& server);
+// Returns kBusy if a write up to `time_ms` may still be on its way, and kInvalidArgument if the
+// archive lacks one that was uploaded. It does not rely on the age of a backlog, which a server
+// underestimates after a restart. REQUIRES: `logs` were read after `live`.
+Status CheckReached(const std::vector<ArchivedShard>& live, const std::vector<LogEnd>& logs,
+                    std::uint64_t time_ms);
 
 }  // namespace beachdb::undo

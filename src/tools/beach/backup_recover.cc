@@ -75,6 +75,8 @@ Result<std::uint64_t> TimelineOfLiveServer(const std::vector<undo::ArchivedShard
                                            const QueryArguments& query) {
   const std::uint64_t timeline =
       live.empty() ? 0 : archive::ParseTimeline(live.front().timeline).value_or(0);
+  if (!live.empty() && timeline == 0)
+    return Error(Code::kBusy, "the server has no timeline yet: look at its archive in beach stats");
   const auto is_its_log = [&](const auto& log) { return log.description.id.timeline == timeline; };
   const auto fits = [&](const archive::Moment& moment) {
     const auto* const position = std::get_if<archive::ArchivePosition>(&moment);
@@ -93,27 +95,14 @@ Result<std::uint64_t> TimelineOfLiveServer(const std::vector<undo::ArchivedShard
           timeline == 0 ? "no archive" : "another timeline, " + archive::TimelineText(timeline)));
 }
 
-// Returns an error if the archive ends before `to_ms`, although the server has uploaded more.
-Status CheckIsNoOldCopy(const std::vector<undo::ArchivedShard>& live, const SurveyedArchive& opened,
-                        std::uint64_t timeline, std::uint64_t to_ms) {
-  for (const undo::ArchivedShard& shard : live) {
-    const auto is_recent = [&](const archive::LogSurvey& log) {
-      const archive::LogId id = log.description.id;
-      const cluster::ShardNumber number = archive::ShardOfLog(id);
-      if (id.timeline != timeline || !log.head ||
-          !cluster::SlotsOf(number).Overlaps(cluster::SlotsOf(shard.shard)))
-        return false;
-      return log.end_ms() > to_ms ||
-             (number == shard.shard && log.head->last.position >= shard.position);
-    };
-    if (shard.position == 0 || std::any_of(opened.logs.begin(), opened.logs.end(), is_recent))
-      continue;
-    return Error(
-        Code::kInvalidArgument,
-        "the archive ends before --to, and lacks writes that the server has uploaded: name "
-        "the server's own archive instead of a copy, or check it with beach backup verify");
+std::vector<undo::LogEnd> LogEndsOf(const SurveyedArchive& opened, std::uint64_t timeline) {
+  std::vector<undo::LogEnd> ends;
+  for (const archive::LogSurvey& log : opened.logs) {
+    const archive::LogId id = log.description.id;
+    if (id.timeline == timeline && log.head)
+      ends.push_back({archive::ShardOfLog(id), log.head->last.position, log.head->last_time_ms});
   }
-  return OkStatus();
+  return ends;
 }
 
 // Opens the archive once it has the whole interval, and sets `backup.timeline` to the server's.
@@ -123,12 +112,15 @@ Result<SurveyedArchive> OpenArchiveOfServer(undo::LiveServer& server, BackupArgu
   const std::uint64_t* const time = std::get_if<std::uint64_t>(&*arguments.query.to);
   if (time != nullptr && *time > SystemTimeMs())
     return Error(Code::kInvalidArgument, "--to is in the future; a time without a zone is in UTC");
-  const std::uint64_t to_ms = time != nullptr ? *time : 0;
-  ASSIGN_OR_RETURN(const auto live, undo::AwaitArchived(server, to_ms));
-  ASSIGN_OR_RETURN(SurveyedArchive opened, OpenArchive(backup, backup.timeline));
-  if (arguments.allows_other_timeline) return opened;
-  ASSIGN_OR_RETURN(backup.timeline, TimelineOfLiveServer(live, opened, arguments.query));
-  RETURN_IF_ERROR(CheckIsNoOldCopy(live, opened, *backup.timeline, to_ms));
+  Result<SurveyedArchive> opened = SurveyedArchive();
+  RETURN_IF_ERROR(server.Retry([&]() -> Status {
+    ASSIGN_OR_RETURN(const auto live, undo::AskArchived(server));
+    opened = OpenArchive(backup, backup.timeline);  // The store has retries of its own.
+    if (!opened.ok() || arguments.allows_other_timeline) return OkStatus();
+    ASSIGN_OR_RETURN(backup.timeline, TimelineOfLiveServer(live, *opened, arguments.query));
+    if (time == nullptr) return OkStatus();
+    return undo::CheckReached(live, LogEndsOf(*opened, *backup.timeline), *time);
+  }));
   return opened;
 }
 

@@ -267,7 +267,7 @@ CLUSTER_TEST(UndoTest, AClusterWithAnOlderMemberIsRefused) {
   undo::LiveServer server(
       [this](int /*database*/) { return HookedConnection::Make(ConnectToAll(*this)); },
       world.clock());
-  const auto archived = undo::AwaitArchived(server, 0);
+  const auto archived = undo::AskArchived(server);
   ASSERT_FALSE(archived.ok());
   EXPECT_THAT(archived.error().message(), HasSubstr("upgrade the server, or all nodes"));
   EXPECT_THAT(Ask(0, "BEACH.STAGE k 1 0 string v"), HasSubstr("needs cluster version 3"));

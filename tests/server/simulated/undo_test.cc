@@ -176,23 +176,17 @@ SIM_TEST(UndoTest, ARefusedKeyDoesNotStopTheOthers) {
   EXPECT_EQ(CountRecords(db(), "price:") + CountRecords(db(), types::kStagePrefix), 0);
 }
 
-SIM_TEST(UndoTest, TheGuardWaitsOnlyForTheWritesUpToItsTime) {
-  struct LateArchive : ArchiveView {
-    ArchiveStatus status() const override {
-      ArchiveStatus late;
-      late.oldest_unarchived_ms = 5000;
-      return late;
-    }
-    bool RequestCompleteBase() override { return false; }
-  } archive;
-  shard().archive = &archive;
-  undo::LiveServer live([this](int /*database*/) { return HookedConnection::Make(Native()); },
-                        world.clock());
-  EXPECT_TRUE(undo::AwaitArchived(live, 4999).ok());
-  const auto behind = undo::AwaitArchived(live, 5000);
-  shard().archive = nullptr;
-  ASSERT_FALSE(behind.ok());
-  EXPECT_THAT(behind.error().message(), HasSubstr("has not archived"));
+TEST(UndoTest, TheArchiveMustHavePassedTheTimeOrHoldAllWritesOfEachShard) {
+  const auto verdict = [](const std::vector<undo::LogEnd>& logs) {
+    const std::vector<undo::ArchivedShard> live = {{2, "", 7, false}, {3, "", 9, true}};
+    const Status status = undo::CheckReached(live, logs, 5000);
+    return status.ok() ? std::nullopt : std::optional(status.error().code());
+  };
+  EXPECT_EQ(verdict({{2, 7, 10}, {3, 8, 5001}}), std::nullopt);
+  EXPECT_EQ(verdict({{1, 4, 5001}}), std::nullopt);
+  EXPECT_EQ(verdict({{2, 7, 5001}, {3, 9, 5000}}), Code::kBusy);
+  EXPECT_EQ(verdict({{2, 7, 5001}, {6, 12, 5001}}), Code::kBusy);
+  EXPECT_EQ(verdict({{2, 6, 10}, {3, 9, 5001}}), Code::kInvalidArgument);
 }
 
 }  // namespace
