@@ -57,8 +57,19 @@ check "exactly" "$spoiled" contents
 
 full=$(position)
 printf 'FLUSHALL\nCONFIG SET max-value-size 1mb\n' | run
+interrupt() {
+  mkdir scratch
+  beach backup recover archive --connect "127.0.0.1:$port" "${accident[@]}" --key list --into-prefix x --temp-dir scratch --yes &
+  until compgen -G 'scratch/*' > /dev/null; do kill -0 $! || break; done
+  kill $!
+  cli CLIENT UNPAUSE
+  wait $!
+}
 check "the command waits for the archive" "*would restore 14 keys*" recover --from "$full" --to now
 flush=(--from "$full" --to "$(position)")
+cli CLIENT PAUSE 60000 WRITE > /dev/null
+check "a signal" "*a signal has stopped*<exit 4>" interrupt
+check "leaves no temporary files" "" ls scratch
 check "a refused key" "failed *bitmap*max-value-size*restored 13 keys*1 failed <exit 7>" recover "${flush[@]}" --yes
 cli CONFIG SET max-value-size 64mb > /dev/null
 check "succeeds later" "*restored 1 key,*" recover "${flush[@]}" --yes
