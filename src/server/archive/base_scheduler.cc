@@ -229,7 +229,7 @@ void BaseScheduler::PublishSurvey(const LogSurvey& survey) const {
     facts.base_position = base.position;
     facts.base_time_ms = base.time_ms;
     facts.base_is_inherited = base.is_inherited;
-    facts.restorable_from_ms = survey.latest_from_ms();
+    facts.restorable_from_ms = std::min(survey.latest_from_ms(), range.to_ms);
     facts.restorable_to_ms = range.to_ms;
     facts.ExtendRange();
   });

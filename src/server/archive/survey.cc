@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "archive/listed_ranges.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
 #include "raft_store/entry.h"
@@ -264,7 +265,7 @@ std::uint64_t LogSurvey::LastPositionOf(const RestorableRange& range) const {
 std::uint64_t LogSurvey::latest_from_ms() const {
   if (ranges.empty()) return 0;
   return ranges.size() == 1 && bases.front().is_inherited ? inherited_from_ms
-                                                          : ranges.back().from_ms;
+                                                          : ListedRanges(*this).back().from_ms;
 }
 
 Result<LogSurvey> SurveyLog(const LogCatalog& catalog) {

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "archive/listed_ranges.h"
 #include "archive/restore/shard_events.h"
 #include "archive/restore/shard_tree.h"
 #include "archive/restore/time_search.h"
@@ -242,7 +243,8 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
   std::vector<ShardedTimeline> sharded;
   std::set<std::uint64_t> timelines;
   std::vector<std::string> logs;
-  for (const archive::LogSurvey& log : opened.logs) {
+  const std::vector<archive::LogSurvey> listed = archive::WithListedRanges(opened.logs);
+  for (const archive::LogSurvey& log : listed) {
     if (!log.problems.empty()) code = kExitNotFound;
     archive::TimelineEvents list;
     if (timelines.insert(log.description.id.timeline).second) {
@@ -250,13 +252,16 @@ Outcome ListArchive(const Common& common, const BackupArguments& arguments, Cons
       ASSIGN_OR_RETURN(
           list, archive::ListTimelineEvents(*opened.store, net::PosixNetwork(), tree, limits));
       SayWarnings(list.warnings);
-      if (tree.is_sharded()) sharded.push_back({tree.Summary(), std::exchange(list, {})});
+      if (tree.is_sharded()) {
+        sharded.push_back({archive::ShardTree(listed, log.description.id.timeline).Summary(),
+                           std::exchange(list, {})});
+      }
     }
     if (common.json) {
       logs.push_back(ArchiveLogJson(log, list));
       continue;
     }
-    if (&log != &opened.logs.front()) console.WriteLine("");
+    if (&log != &listed.front()) console.WriteLine("");
     PrintArchiveLog(log, list, console);
   }
   if (common.json) {

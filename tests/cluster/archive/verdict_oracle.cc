@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "archive/encryption/encrypted_store.h"
+#include "archive/listed_ranges.h"
 #include "archive/restore/timeline_plan.h"
 #include "archive/shard_logs.h"
 #include "base/try.h"
@@ -65,7 +66,7 @@ void VerdictOracle::Mark() {
   std::vector<std::uint64_t> clocks_ms(static_cast<std::size_t>(size()));
   std::ranges::generate(clocks_ms, [this, i = 0]() mutable { return WallMs(i++); });
   std::ranges::sort(clocks_ms);
-  marks_.push_back({clocks_ms[clocks_ms.size() / 2], writes_.size()});
+  marks_.push_back({clocks_ms[clocks_ms.size() / 2], writes_.size(), ArchiveOf(0).timeline});
   Pass(kSpreadMs);
   WriteKeys();
 }
@@ -199,7 +200,11 @@ void VerdictOracle::CheckTime(Evidence& seen, const Moment& moment) {
   const bool is_promised = std::ranges::any_of(seen.statuses, [&](const ArchiveStatus& status) {
     return has_time(archive::TimeSpan{status.restorable_from_ms, status.restorable_to_ms});
   });
-  const Result<Writes> restored = Restore(seen, {.time_ms = time_ms});
+  Result<Writes> restored = Restore(seen, {.time_ms = time_ms});
+  // A wrong clock makes timelines overlap, and the refusal then asks for one of them.
+  if (clocks_have_stepped_ && !restored.ok() &&
+      restored.error().message().starts_with("several timelines"))
+    restored = Restore(seen, {.time_ms = time_ms, .timeline = moment.timeline});
   if (restored.ok()) {
     ++outcomes["times"];
     for (std::size_t i = 0; i < writes_.size(); ++i) {
@@ -224,7 +229,8 @@ void VerdictOracle::CheckTime(Evidence& seen, const Moment& moment) {
   ++outcomes["lost_times"];
   has_lost_time_ = true;
   EXPECT_FALSE(is_promised && !has_new_damage) << "property 4: " << refusal;
-  for (const archive::LogSurvey& log : archive::SummarizeTimelines(seen.logs))
+  for (const archive::LogSurvey& log :
+       archive::SummarizeTimelines(archive::WithListedRanges(seen.logs)))
     EXPECT_TRUE(std::ranges::none_of(log.ranges, has_time)) << "property 4: " << refusal;
 }
 

@@ -60,6 +60,7 @@ class VerdictOracle : public ArchiveSim {
   struct Moment {
     std::uint64_t time_ms = 0;
     std::size_t writes = 0;
+    std::uint64_t timeline = 0;
   };
   struct Evidence;
 

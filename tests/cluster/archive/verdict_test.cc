@@ -236,6 +236,14 @@ TEST(SplitVerdictTest, TheChildrenCountTheLostEndOfADeletedParent) {
   VerdictStory::Tell(Topology::kShards, {&VerdictStory::SplitAfterALoss<40'000>});
 }
 
+TEST(ArchiveCampaignTest, TheVerdictsHoldForAWrongClockBeforeOrAfterAGap) {
+  using Story = VerdictStory;
+  for (CampaignSeeds seeds(12); const auto seed = HasFailure() ? std::nullopt : seeds.Next();) {
+    Story::Tell(Topology::kServer,
+                {&Story::LongOutage, &Story::LongOutageWithRestarts, &Story::WrongClocks}, *seed);
+  }
+}
+
 // The seed also chooses the topology.
 TEST(ArchiveCampaignTest, TheVerdictsHoldAfterFaultsInAnyOrder) {
   using Story = VerdictStory;

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "archive/listed_ranges.h"
 #include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/check.h"
@@ -31,8 +32,9 @@ bool HoldsBackups(const LogSurvey* log) { return log->description.source == Sour
 std::uint64_t TimelineOfLog(const LogSurvey* log) { return log->description.id.timeline; }
 
 std::uint64_t BeginOfLog(const LogSurvey* log) {
-  const std::uint64_t created_ms = log->description.created_ms;
-  return log->ranges.empty() ? created_ms : std::min(created_ms, log->ranges.front().from_ms);
+  std::uint64_t begin_ms = log->description.created_ms;
+  for (const RestorableRange& range : log->ranges) begin_ms = std::min(begin_ms, range.from_ms);
+  return begin_ms;
 }
 
 bool HasReachedTime(const LogSurvey* log, std::uint64_t time_ms) {
@@ -66,8 +68,8 @@ std::string RangesText(const LogSurvey& log) {
   const std::size_t omitted = log.ranges.size() - std::min(log.ranges.size(), kRangesInMessageMax);
   std::vector<std::string> texts;
   if (omitted > 0) texts.emplace_back("...");
-  for (std::size_t i = omitted; i < log.ranges.size(); ++i) {
-    const RestorableRange& range = log.ranges[i];
+  const std::vector<RestorableRange> ranges = ListedRanges(log);
+  for (const RestorableRange& range : std::span(ranges).subspan(omitted)) {
     texts.push_back(fmt::format("{} to {}", TimeText(range.from_ms), TimeText(range.to_ms)));
   }
   return texts.empty() ? "nothing" : fmt::format("{}", fmt::join(texts, ", "));
