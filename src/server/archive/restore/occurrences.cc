@@ -133,6 +133,10 @@ std::vector<Occurrence> FindOccurrences(std::span<const LogSurvey* const> lineag
     }
     has_gone_back = false;
   }
+  // Nothing tells when a last gap ends, so a later time is lost even if a step has skipped it.
+  if (found.empty() && !stretches.empty() && stretches.back().place.range == nullptr &&
+      time_ms > previous_ms)
+    found.push_back(stretches.back().place);
   return found.empty() ? OccurrencesOfSkippedTime(stretches, time_ms) : found;
 }
 
