@@ -85,22 +85,29 @@ TEST(ExpiryClockTest, ARestoreKeepsTheTtlsAfterACorrectionOfTheClocks) {
   }
 }
 
+// Writes the TTLs, sets all clocks, and restores the state from before that change.
+void ExpectTtlsFromBeforeCorrection(ArchiveSim& sim, std::int64_t error_ms) {
+  const RespClient worker = WriteAllKindsOfTtl(sim);
+  sim.Pass(2000);
+  const archive::SegmentHeader head = sim.Survey().at(0).head.value();
+  const archive::ArchivePosition position{head.log.timeline, {{kRootShard, head.last.position}}};
+  CorrectAllClocks(sim, error_ms);
+  const int target = AddRestoreTarget(sim, error_ms);
+  ASSERT_EQ(sim.RestoreTo(sim.machine(target), {.position = position}).ToString(), "ok");
+  ExpectRemainingTtls(sim, target);
+}
+
 ARCHIVE_TEST(ExpiryClockTest, AClockThatWasWrongForAWhileShortensNoTtl) {
   EnableReceiptsAndEvents(*this);
   StartServer();
   CorrectAllClocks(*this, -kCorrectionMs);
-  const RespClient worker = WriteAllKindsOfTtl(*this);
-  Pass(2000);
-  const archive::SegmentHeader head = Survey().at(0).head.value();
-  archive::RestoreRequest request;
-  ASSERT_TRUE(request
-                  .SetMoment(archive::ArchivePosition{head.log.timeline,
-                                                      {{kRootShard, head.last.position}}})
-                  .ok());
-  CorrectAllClocks(*this, 0);
-  const int target = AddRestoreTarget(*this, 0);
-  ASSERT_EQ(RestoreTo(machine(target), request).ToString(), "ok");
-  ExpectRemainingTtls(*this, target);
+  ExpectTtlsFromBeforeCorrection(*this, 0);
+}
+
+ARCHIVE_TEST(ExpiryClockTest, ALaterStepForwardEndsNoTtlOfACluster) {
+  EnableReceiptsAndEvents(*this);
+  StartCluster();
+  ExpectTtlsFromBeforeCorrection(*this, kCorrectionMs);
 }
 
 ARCHIVE_TEST(ExpiryClockTest, ABackupInARepositoryKeepsTheTtls) {

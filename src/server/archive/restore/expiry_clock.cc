@@ -37,19 +37,21 @@ Result<std::int64_t> LeadOfCopy(const std::string& directory, const Options& opt
 
 }  // namespace
 
-Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogCatalog& catalog,
+Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogSurvey& log,
                                                   std::uint64_t position) {
   ASSIGN_OR_RETURN(const std::int64_t stored_ms, ReadClockLead(db));
-  if (stored_ms == 0) return std::vector<std::string>();
-  // If the system clock has since returned towards the expiry clock, the latter was right.
-  ASSIGN_OR_RETURN(const std::vector<ClockStep> steps, ReadClockSteps(catalog));
-  auto lead_ms = static_cast<std::uint64_t>(stored_ms);
-  for (const ClockStep& step : steps) {
-    if (step.position >= position) lead_ms += step.from_ms - step.to_ms;
+  auto stepped_ms = static_cast<std::uint64_t>(stored_ms);
+  for (const ClockStep& step : log.steps) {
+    if (step.position >= position) stepped_ms += step.from_ms - step.to_ms;
   }
-  return RemoveClockLead(
-      db, std::clamp(static_cast<std::int64_t>(lead_ms), std::min<std::int64_t>(stored_ms, 0),
-                     std::max<std::int64_t>(stored_ms, 0)));
+  // A later step back may be a mistake, so it must not shorten the TTLs of an earlier state.
+  std::int64_t lead_ms =
+      std::min(static_cast<std::int64_t>(stepped_ms), std::max<std::int64_t>(stored_ms, 0));
+  // The expiry clock of a standalone server follows a step forward, but that of a cluster does not.
+  if (log.description.source != SourceKind::kCluster)
+    lead_ms = std::max(lead_ms, std::min<std::int64_t>(stored_ms, 0));
+  if (stored_ms == 0 && lead_ms > -1000) return std::vector<std::string>();
+  return RemoveClockLead(db, lead_ms);
 }
 
 Result<std::vector<std::string>> RestoreWithSystemClock(

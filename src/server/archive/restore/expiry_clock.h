@@ -10,14 +10,14 @@
 #include <string>
 #include <vector>
 
-#include "archive/catalog.h"
+#include "archive/survey.h"
 #include "beachdb/db.h"
 
 namespace beachdb::archive {
 
 // Converts a database that has the state at `position` of a log. The requirements are those of
 // types::ShiftExpiryTimes.
-Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogCatalog& catalog,
+Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogSurvey& log,
                                                   std::uint64_t position);
 
 // Restores the backup of a repository into `directory`, and converts it. `copy` must restore the
