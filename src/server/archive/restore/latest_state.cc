@@ -11,9 +11,6 @@
 namespace beachdb::archive {
 namespace {
 
-// The clocks of the server and of this machine may differ by this much.
-constexpr std::uint64_t kFutureStateMsMax = 60'000;
-
 ArchiveProblem UnreachedWrites(LogId log, std::uint64_t from_ms, const char* cause) {
   return {"",
           fmt::format("a restore lacks the writes of {} after {}, because {}: wait for its next "
@@ -23,6 +20,11 @@ ArchiveProblem UnreachedWrites(LogId log, std::uint64_t from_ms, const char* cau
 }
 
 }  // namespace
+
+bool IsInFuture(std::uint64_t time_ms, std::uint64_t now_ms) {
+  constexpr std::uint64_t kClockErrorMsMax = 60'000;
+  return time_ms > now_ms && time_ms - now_ms > kClockErrorMsMax;
+}
 
 std::vector<ArchiveProblem> FindUnreachedWrites(std::span<const LogSurvey> logs,
                                                 const TimelinePlan& latest) {
@@ -51,7 +53,7 @@ std::vector<ArchiveProblem> FindUnreachedWrites(std::span<const LogSurvey> logs,
 
 std::optional<ArchiveProblem> CheckAgeOfState(const TimelinePlan& latest, std::uint64_t now_ms,
                                               std::uint64_t age_max_ms) {
-  const bool is_in_future = latest.end_ms > now_ms + kFutureStateMsMax;
+  const bool is_in_future = IsInFuture(latest.end_ms, now_ms);
   if (!is_in_future && now_ms - std::min(now_ms, latest.end_ms) <= age_max_ms) return std::nullopt;
   const std::string verdict =
       is_in_future ? "is in the future, so its age is unknown: check the clocks"

@@ -12,6 +12,10 @@
 
 namespace beachdb::archive {
 
+// Returns whether a time is further ahead than the clocks of two machines usually differ. Such a
+// time does not show which state is the latest.
+bool IsInFuture(std::uint64_t time_ms, std::uint64_t now_ms);
+
 // Returns a problem for each place at which `logs` show writes that the plan does not reach.
 std::vector<ArchiveProblem> FindUnreachedWrites(std::span<const LogSurvey> logs,
                                                 const TimelinePlan& latest);

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "archive/catalog.h"
+#include "archive/restore/latest_state.h"
 #include "archive/restore/request_window.h"
 #include "archive/restore/restore_plan.h"
 #include "archive/restore/shard_tree.h"
@@ -90,6 +91,7 @@ Status CheckHasEnded(const LogSurvey& log, std::span<const LogSurvey> logs, std:
   const auto replaces_it = [&](const LogSurvey& other) {
     return other.description.id.timeline != own.id.timeline && !other.bases.empty() &&
            IsWrittenLater(other, log) && other.end_ms() >= own.created_ms &&
+           !IsInFuture(other.end_ms(), now_ms) &&
            (other.description.source != SourceKind::kBackups || own.source == SourceKind::kBackups);
   };
   if (std::none_of(logs.begin(), logs.end(), replaces_it)) {

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "archive/listed_ranges.h"
+#include "archive/restore/latest_state.h"
 #include "archive/restore/time_text.h"
 #include "archive/shard_logs.h"
 #include "base/check.h"
@@ -135,7 +136,8 @@ bool HaveSeveralDatabases(const Candidates& logs) {
 }
 
 // Returns the log whose timeline fits the request. The other logs of that timeline are no rivals.
-Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& request) {
+Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& request,
+                                   std::uint64_t now_ms) {
   const auto is_one_timeline = [](const Candidates& some) {
     return std::all_of(some.begin(), some.end(), [&](const LogSurvey* log) {
       return TimelineOfLog(log) == TimelineOfLog(some.front());
@@ -158,10 +160,20 @@ Result<const LogSurvey*> ChooseLog(Candidates logs, const RestoreRequest& reques
       return log->end_ms() < *time_ms && !HasReachedTime(log, *time_ms);
     });
     if (!is_one_timeline(active)) return SeveralTimelinesFit(active);
-    if (!active.empty()) return active.front();
+    if (!active.empty()) {
+      // A timeline with a fast clock only seems to have outlasted the ones that began after it.
+      if (active.front() != logs.back() && IsInFuture(active.front()->end_ms(), now_ms))
+        return SeveralTimelinesFit(logs);
+      return active.front();
+    }
   }
   const LogSurvey* const current = std::ranges::max(
       logs, [](const LogSurvey* a, const LogSurvey* b) { return IsWrittenLater(*b, *a); });
+  if (!request.time_ms && IsInFuture(current->end_ms(), now_ms)) {
+    return SeveralTimelinesFit(logs).WithContext(
+        fmt::format("timeline {} ends in the future (it is now {}), so ",
+                    TimelineText(TimelineOfLog(current)), TimeText(now_ms)));
+  }
   std::erase_if(logs, [&](const LogSurvey* log) {
     // A timeline that ends before its creation has had a wrong clock, so its end proves nothing.
     const bool is_misdated = log->end_ms() < log->description.created_ms &&
@@ -377,7 +389,7 @@ Result<RestorePlan> PlanRestore(std::span<const LogSurvey> logs, const RestoreRe
                                       TimeText(*request.time_ms), TimeText(now_ms),
                                       CandidatesText(candidates)));
   }
-  ASSIGN_OR_RETURN(const LogSurvey* const chosen, ChooseLog(candidates, request));
+  ASSIGN_OR_RETURN(const LogSurvey* const chosen, ChooseLog(candidates, request, now_ms));
   const auto log_count = std::count_if(logs.begin(), logs.end(), [&](const LogSurvey& log) {
     return TimelineOfLog(&log) == TimelineOfLog(chosen);
   });

@@ -35,8 +35,9 @@ LogSurvey LogWith(std::uint64_t timeline, std::uint64_t created_ms, const Spans&
 }
 
 // Returns "<timeline>/<base>" and the warnings, or the error.
-std::string Choice(const std::vector<LogSurvey>& logs, const RestoreRequest& request) {
-  const Result<RestorePlan> plan = PlanRestore(logs, request, 1000);
+std::string Choice(const std::vector<LogSurvey>& logs, const RestoreRequest& request,
+                   std::uint64_t now_ms = 1000) {
+  const Result<RestorePlan> plan = PlanRestore(logs, request, now_ms);
   if (!plan.ok()) return plan.error().ToString();
   std::string text = std::to_string(plan->survey.description.id.timeline) + "/" +
                      std::to_string(plan->base.number);
@@ -84,9 +85,22 @@ TEST(RestorePlanTest, AGapThatGoesBackInTimeMakesItsTimesAmbiguous) {
 TEST(RestorePlanTest, TheCurrentTimelineIsTheOneThatWasWrittenLast) {
   const std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 900'000}}),
                                        LogWith(2, 140, {{150, 160}})};
-  EXPECT_THAT(Choice(logs, {}), HasSubstr("1/1 this timeline was written last"));
+  EXPECT_THAT(Choice(logs, {}, 900'000), HasSubstr("1/1 this timeline was written last"));
   EXPECT_THAT(Choice(logs, {.time_ms = 155}), HasSubstr("several timelines"));
   EXPECT_EQ(Choice(logs, {.position = ArchivePosition{2, {{1, 1}}}}), "2/1");
+}
+
+TEST(RestorePlanTest, AFastClockDoesNotMakeItsTimelineTheCurrentOne) {
+  const std::vector<LogSurvey> logs = {LogWith(1, 90, {{100, 200}}),
+                                       LogWith(2, 9'000'000, {{9'000'100, 9'000'200}})};
+  EXPECT_THAT(Choice(logs, {}), HasSubstr("ends in the future"));
+  EXPECT_EQ(Choice(logs, {.timeline = 2}), "2/1");
+  EXPECT_EQ(Choice(logs, {}, 8'950'000), "2/1");
+
+  const std::vector<LogSurvey> replaced = {LogWith(1, 90, {{100, 9'000'000}}),
+                                           LogWith(2, 300, {{310, 400}})};
+  EXPECT_THAT(Choice(replaced, {.time_ms = 1000}), HasSubstr("several timelines"));
+  EXPECT_EQ(Choice(replaced, {.time_ms = 200}), "1/1");
 }
 
 TEST(RestorePlanTest, OnlyOneTimelineMayFit) {

@@ -169,6 +169,18 @@ TEST(ArchiveVerifyTest, ATrialRestoreFindsWhatTheHashesCannotAndLeavesNothing) {
   });
 }
 
+TEST(ArchiveRemovalTest, ATimelineThatEndsInTheFutureReplacesNoOther) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    const ModelLog idle(site.world, site.store, "/a", kLog, SourceKind::kServer);
+    const ModelLog fast(site.world, site.store, "/b", {0xb2, 0}, SourceKind::kServer,
+                        RestoreSite::kNowMs + 3'600'000);
+    const std::vector<LogSurvey> logs = SurveyArchive(site.store).value();
+    EXPECT_TRUE(
+        FailsWithText(RemoveTimeline(site.store, logs, 0xa1, RestoreSite::kNowMs, {&site.network}),
+                      Code::kInvalidArgument, "no newer timeline"));
+  });
+}
+
 TEST(ArchiveRemovalTest, OnlyAnEndedTimelineIsRemovedAndAnInterruptionBreaksNoBase) {
   RestoreSite::Run(1, [](RestoreSite& site) {
     ModelLog old(site.world, site.store, "/a", kLog, SourceKind::kServer);
