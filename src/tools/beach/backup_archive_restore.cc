@@ -91,7 +91,7 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
       "restored part {}/{} of {} as of {} to {}: {} ({}), {}", part.number, part.count, source,
       time, Readable(arguments.directory), Counted(report.node.shards.size(), "shard"),
       fmt::join(report.node.shards, ", "), FormatBytes(total.bytes)));
-  if (!plan.backup && total.time_ms > plan.end_ms)
+  if (!plan.backup && request.time_ms && total.time_ms > plan.end_ms)
     console.WriteLine("this timeline ends at " + archive::TimeText(plan.end_ms));
   if (part.number == 1 && part.count > 1) {
     console.WriteLine(

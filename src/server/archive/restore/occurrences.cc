@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <map>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -45,7 +47,7 @@ void AddStretchesOfRange(const LogSurvey& log, const RestorableRange& range,
 ClockStretch LostStretchAfter(const LogSurvey& log, std::size_t index, std::uint64_t end_ms) {
   const BaseSummary* const next =
       index + 1 < log.ranges.size() ? &FirstBaseOfRange(log, log.ranges[index + 1]) : nullptr;
-  ClockStretch lost{{&log}, end_ms};
+  ClockStretch lost{{&log, nullptr, *log.ranges[index].gap + 1}, end_ms};
   const auto note = [&](std::uint64_t position, std::uint64_t time_ms) {
     if (position >= *log.ranges[index].gap && (next == nullptr || position < next->position))
       lost.from_ms = std::min(lost.from_ms, time_ms);
@@ -138,6 +140,32 @@ std::vector<Occurrence> FindOccurrences(std::span<const LogSurvey* const> lineag
       time_ms > previous_ms)
     found.push_back(stretches.back().place);
   return found.empty() ? OccurrencesOfSkippedTime(stretches, time_ms) : found;
+}
+
+std::vector<Occurrence> FindAlignedOccurrences(std::span<const LogSurvey* const> lineage,
+                                               std::uint64_t time_ms, std::size_t count) {
+  std::vector<Occurrence> found = FindOccurrences(lineage, time_ms);
+  if (found.empty() || found.size() >= count) return found;
+  const std::vector<ClockStretch> stretches = StretchesOfLineage(lineage);
+  std::multimap<std::uint64_t, Occurrence> by_distance;
+  for (std::size_t i = 0; i + 1 < stretches.size(); ++i) {
+    ClockStretch stretch = stretches[i];
+    Occurrence& place = stretch.place;
+    const std::uint64_t next_ms = stretches[i + 1].from_ms;
+    if (place.range == nullptr || next_ms >= stretch.to_ms) continue;
+    place.last = std::min(place.last, place.log->LastPositionOf(*place.range));
+    if (time_ms > stretch.to_ms) by_distance.emplace(time_ms - stretch.to_ms, stretch.End());
+    if (time_ms < next_ms) by_distance.emplace(next_ms - time_ms, stretch.End());
+  }
+  for (const auto& entry : by_distance) {
+    if (found.size() < count) found.push_back(entry.second);
+  }
+  std::ranges::stable_sort(found, {}, [](const Occurrence& place) {
+    const std::uint64_t start =
+        place.range != nullptr ? FirstBaseOfRange(*place.log, *place.range).position : 0;
+    return std::tuple(place.log->description.id.log, std::max(place.first, start), place.last);
+  });
+  return found;
 }
 
 Error AmbiguousTime(std::uint64_t time_ms) {

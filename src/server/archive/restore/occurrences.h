@@ -3,6 +3,7 @@
 // on surveys, and send no request.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -30,6 +31,12 @@ struct Occurrence {
 // oldest first, and then its own. A log that does not exist is null.
 std::vector<Occurrence> FindOccurrences(std::span<const LogSurvey* const> lineage,
                                         std::uint64_t time_ms);
+
+// Shards note one step back at different times, so a time near it can occur more often in one log
+// than in another. This function adds the states at the nearest steps back, until there are `count`
+// occurrences or no such steps are left.
+std::vector<Occurrence> FindAlignedOccurrences(std::span<const LogSurvey* const> lineage,
+                                               std::uint64_t time_ms, std::size_t count);
 
 // Returns the refusal of a time that has several occurrences.
 Error AmbiguousTime(std::uint64_t time_ms);

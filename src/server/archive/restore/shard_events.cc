@@ -12,29 +12,33 @@ namespace {
 
 using cluster::ShardNumber;
 
-// Returns the newest command that the event may be a part of, or null.
+// Returns the command nearest in time that the event may be a part of, or null.
 TimelineEvent* FindCommandOf(std::vector<TimelineEvent>& commands, ShardNumber shard,
                              const LogEvent& event) {
   constexpr std::uint64_t kDurationMsMax = 30'000;
   const auto overlaps = [shard](const auto& part) {
     return cluster::SlotsOf(part.first).Overlaps(cluster::SlotsOf(shard));
   };
+  TimelineEvent* nearest = nullptr;
+  std::uint64_t nearest_ms = kDurationMsMax + 1;
   for (auto command = commands.rbegin(); command != commands.rend(); ++command) {
     const LogEvent& first = command->first;
     if (first.kind != event.kind || first.database != event.database) continue;
     if (std::ranges::any_of(command->parts, overlaps)) break;
-    // After a step back of the clock, a command with an earlier time can lie in between.
-    if (std::max(first.time_ms, event.time_ms) - std::min(first.time_ms, event.time_ms) <=
-        kDurationMsMax)
-      return &*command;
+    const std::uint64_t distance_ms =
+        std::max(first.time_ms, event.time_ms) - std::min(first.time_ms, event.time_ms);
+    if (distance_ms >= nearest_ms) continue;
+    nearest = &*command;
+    nearest_ms = distance_ms;
   }
-  return nullptr;
+  return nearest;
 }
 
 // Returns how often the time of the event had occurred before it.
 std::size_t EarlierOccurrences(const ShardTree& tree, const TimelineEvent& event) {
   std::size_t count = 0;
-  for (const Occurrence& place : tree.OccurrencesOf(event.shard, event.first.time_ms)) {
+  for (const Occurrence& place : tree.OccurrencesOf(event.shard, event.first.time_ms,
+                                                    tree.CountOccurrences(event.first.time_ms))) {
     if (place.log == tree.Find(event.shard) && place.range != nullptr &&
         event.first.position <= std::min(place.last, place.log->LastPositionOf(*place.range)))
       break;
@@ -66,6 +70,24 @@ Status FindStateBefore(objects::ObjectStore& store, net::Network& network, const
     return position.error();
   }
   return OkStatus();
+}
+
+// Times do not order the events of different shards after a step back. The positions of each slot
+// grow, also across splits, and so does their sum. An event without a position keeps its place.
+void SortByPositions(std::vector<TimelineEvent>& events) {
+  std::vector<TimelineEvent*> places;
+  std::multimap<std::uint64_t, TimelineEvent> by_sum;
+  for (TimelineEvent& event : events) {
+    const auto* const position =
+        event.before ? std::get_if<ArchivePosition>(&*event.before) : nullptr;
+    if (position == nullptr) continue;
+    std::uint64_t sum = 0;
+    for (const auto& [shard, last] : position->shards) sum += last * cluster::SlotsOf(shard).size();
+    by_sum.emplace(sum, event);
+    places.push_back(&event);
+  }
+  for (TimelineEvent* const place : places)
+    *place = std::move(by_sum.extract(by_sum.begin()).mapped());
 }
 
 }  // namespace
@@ -120,6 +142,7 @@ Result<TimelineEvents> ListTimelineEvents(objects::ObjectStore& store, net::Netw
     list.events.push_back(std::move(*event));
   }
   std::ranges::reverse(list.events);
+  SortByPositions(list.events);
   return list;
 }
 

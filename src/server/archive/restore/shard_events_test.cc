@@ -5,6 +5,7 @@
 
 #include <gtest/gtest.h>
 
+#include "archive/restore/site_test_util.h"
 #include "base/random.h"
 #include "tests/support/campaign_seeds.h"
 
@@ -35,6 +36,33 @@ TEST(ShardEventsTest, EachCommandIsListedOnceWithTheTimeOfItsFirstShard) {
     }
     EXPECT_EQ(firsts, commands);
   }
+}
+
+TEST(ShardEventsTest, AStepBackThatShardsNoteAtDifferentTimesMixesNoStates) {
+  RestoreSite::Run(1, [](RestoreSite& site) {
+    constexpr std::uint64_t kEarlierMs = ModelLog::kStartMs - 3'600'000;
+    ModelLog busy(site.world, site.store, "/busy", {0xa1, 2}, SourceKind::kServer);
+    ModelLog idle(site.world, site.store, "/idle", {0xa1, 3}, SourceKind::kServer);
+    const auto now = [&] {
+      return MomentText(ArchivePosition{0xa1, {{2, busy.position()}, {3, idle.position()}}});
+    };
+    busy.Wait(500);
+    std::vector<std::string> wanted = {now()};
+    busy.FlushAll();
+    busy.StepClock(kEarlierMs);
+    idle.StepClock(kEarlierMs + 100);
+    wanted.push_back(now());
+    idle.FlushAll();
+    busy.Upload();
+    idle.Upload();
+    const std::vector<LogSurvey> logs = SurveyArchive(site.store).value();
+    const ShardTree tree(logs, 0xa1);
+    const TimelineEvents list = ListTimelineEvents(site.store, site.network, tree, {}).value();
+    ASSERT_EQ(list.events.size(), wanted.size());
+    for (std::size_t i = 0; i < wanted.size(); ++i)
+      EXPECT_EQ(MomentText(list.events[i].before.value()), wanted[i]);
+    EXPECT_GE(tree.Summary().ranges.back().to_ms, list.events[0].first.time_ms);
+  });
 }
 
 TEST(ShardEventsTest, DistantEventsOfDifferentShardsStaySeparate) {

@@ -90,12 +90,20 @@ std::vector<ShardNumber> ShardTree::Leaves() const {
   return leaves;
 }
 
-std::vector<Occurrence> ShardTree::OccurrencesOf(ShardNumber shard, std::uint64_t time_ms) const {
+std::vector<Occurrence> ShardTree::OccurrencesOf(ShardNumber shard, std::uint64_t time_ms,
+                                                 std::size_t count) const {
   std::vector<const LogSurvey*> lineage;
   for (; shard >= cluster::kRootShard; shard = cluster::ParentOf(shard))
     lineage.push_back(Find(shard));
   std::ranges::reverse(lineage);
-  return FindOccurrences(lineage, time_ms);
+  return FindAlignedOccurrences(lineage, time_ms, count);
+}
+
+std::size_t ShardTree::CountOccurrences(std::uint64_t time_ms) const {
+  std::size_t count = 0;
+  for (const ShardNumber leaf : Leaves())
+    count = std::max(count, OccurrencesOf(leaf, time_ms).size());
+  return count;
 }
 
 LogSurvey ShardTree::Summary() const {
@@ -104,21 +112,24 @@ LogSurvey ShardTree::Summary() const {
   description = {{timeline_, 0}, SourceKind::kCluster, "", UINT64_MAX};
   if (const LogDescription* const settings = FindSettings()) description.layout = settings->layout;
   std::uint64_t end_ms = 0;
+  std::uint64_t reached_ms = 0;  // is later than the end if a clock has gone back
   for (const auto& [shard, log] : logs_) {
     if (description.database.empty()) description.database = log->description.database;
     // A log that has lost both its description and its bases has no time.
     if (log->description.created_ms != 0)
       description.created_ms = std::min(description.created_ms, log->description.created_ms);
-    end_ms = std::max(end_ms, log->end_ms());
+    const LogSurvey* const child = Find(cluster::LowerChildOf(shard));
+    if (child == nullptr || child->bases.empty()) end_ms = std::max(end_ms, log->end_ms());
+    for (const RestorableRange& range : log->ranges) reached_ms = std::max(reached_ms, range.to_ms);
   }
-  description.created_ms = std::min(description.created_ms, end_ms);
+  description.created_ms = std::min(description.created_ms, std::max(end_ms, reached_ms));
   summary.head = SegmentHeader{.log = description.id, .last_time_ms = end_ms};
   for (const TimeSpan& span : SpansOf(cluster::kRootShard)) {
     const std::uint64_t number = summary.bases.size() + 1;
     const bool is_open = span.to_ms == TimeSpan::kNoEnd;
     summary.bases.push_back({.number = number, .time_ms = span.from_ms});
-    summary.ranges.push_back({span.from_ms, is_open ? end_ms : span.to_ms, number, number,
-                              is_open ? std::nullopt : std::optional(number)});
+    summary.ranges.push_back({span.from_ms, is_open ? std::max(end_ms, reached_ms) : span.to_ms,
+                              number, number, is_open ? std::nullopt : std::optional(number)});
   }
   return summary;
 }

@@ -4,6 +4,7 @@
 // Lifetime: the surveys must outlive the tree.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <span>
@@ -42,7 +43,11 @@ class ShardTree {
   // Returns the shards that have not split. They cover each slot once, and some may have no log.
   std::vector<cluster::ShardNumber> Leaves() const;
   // Returns the occurrences of a time in the logs of a shard and its ancestors.
-  std::vector<Occurrence> OccurrencesOf(cluster::ShardNumber shard, std::uint64_t time_ms) const;
+  // FindAlignedOccurrences explains `count`.
+  std::vector<Occurrence> OccurrencesOf(cluster::ShardNumber shard, std::uint64_t time_ms,
+                                        std::size_t count = 0) const;
+  // Returns the highest number of occurrences that any shard has.
+  std::size_t CountOccurrences(std::uint64_t time_ms) const;
   // Returns the survey of an imaginary log that can restore the same times as the whole timeline.
   // It has one base for each range. REQUIRES: is_sharded().
   LogSurvey Summary() const;

@@ -78,10 +78,11 @@ Result<std::optional<ArchivePosition>> CompletePosition(
     objects::ObjectStore& store, net::Network& network, const ShardTree& tree,
     ArchivePosition position, std::uint64_t time_ms, std::size_t occurrence) {
   const std::optional<ArchivePosition> none;
+  const std::size_t count = tree.CountOccurrences(time_ms);
   std::map<cluster::ShardNumber, Occurrence> places;
   for (const cluster::ShardNumber leaf : tree.Leaves()) {
     if (HasShardOrAncestor(position.shards, leaf)) continue;
-    const std::vector<Occurrence> all = tree.OccurrencesOf(leaf, time_ms);
+    const std::vector<Occurrence> all = tree.OccurrencesOf(leaf, time_ms, count);
     if (all.empty()) return none;
     const Occurrence& place = all[std::min(occurrence, all.size() - 1)];
     if (place.range == nullptr) return none;
@@ -108,9 +109,7 @@ Result<std::optional<ArchivePosition>> CompletePosition(
 Result<std::vector<ArchivePosition>> PositionsAtTime(objects::ObjectStore& store,
                                                      net::Network& network, const ShardTree& tree,
                                                      std::uint64_t time_ms) {
-  std::size_t count = 0;
-  for (const cluster::ShardNumber leaf : tree.Leaves())
-    count = std::max(count, tree.OccurrencesOf(leaf, time_ms).size());
+  const std::size_t count = tree.CountOccurrences(time_ms);
   std::vector<ArchivePosition> positions;
   for (std::size_t occurrence = 0; occurrence < count; ++occurrence) {
     ASSIGN_OR_RETURN(
