@@ -17,6 +17,7 @@ constexpr std::size_t kKeyRunBytes = 2u << 20;
 constexpr std::size_t kScannedKeysMin = 1024;
 constexpr std::size_t kBytesPerLookup = 4096;
 constexpr std::size_t kLookupsPerTask = 32;
+constexpr std::size_t kRecordsPerReport = 256;
 
 }  // namespace
 
@@ -68,6 +69,7 @@ Status BaseCopy::Start(std::size_t bytes, std::function<Status()> task) {
 }
 
 Status BaseCopy::AwaitOne() {
+  while (!window_.AwaitOldest()) RETURN_IF_ERROR(reading_.Report());
   RETURN_IF_ERROR(window_.Take());
   return reading_.Report();
 }
@@ -99,11 +101,13 @@ Status BaseCopy::LookUp(std::span<const std::string> keys) const {
   return writer.Flush();
 }
 
-Status BaseCopy::Scan(const service::KeyRange& range, const KeyTest& is_wanted) const {
+Status BaseCopy::Scan(const service::KeyRange& range, const KeyTest& is_wanted) {
   BatchingWriter writer(target_);
   Iterator at = base_.NewIterator({.lower = range.from, .upper = range.to});
   if (values_ == types::ScanValues::kSkip) at.SkipValues();
+  std::size_t records = 0;
   for (at.SeekToFirst(); at.Valid() && !stops_; at.Next()) {
+    if (++records % kRecordsPerReport == 0) window_.Wake();
     if (!is_wanted(at.key())) continue;
     RETURN_IF_ERROR(writer.Put(Reduced({at.key(), at.value(), at.expires_at_ms(), at.marked()})));
   }

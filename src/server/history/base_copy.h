@@ -50,7 +50,7 @@ class BaseCopy {
   Status AwaitOne();
   // These three functions run on the window's threads.
   Status LookUp(std::span<const std::string> keys) const;
-  Status Scan(const service::KeyRange& range, const KeyTest& is_wanted) const;
+  Status Scan(const service::KeyRange& range, const KeyTest& is_wanted);
   types::Record Reduced(types::Record record) const;
 
   Reading& reading_;

@@ -206,6 +206,22 @@ HISTORY_TEST(HistoryTest, AnIntervalWithAGapIsRefused) {
   EXPECT_THAT(ErrorOf(Compare({start})), HasSubstr("has a gap"));
 }
 
+HISTORY_TEST(HistoryTest, TheScanForAFlushShowsProgressAndCanBeCancelled) {
+  StartWithKeys(*this, 20'000);
+  const std::uint64_t base_bytes = archive::SurveyArchive(store)->at(0).bases.at(0).bytes;
+  const std::uint64_t from = Mark();
+  Ask(0, "FLUSHALL");
+  AwaitArchived();
+  store.SetFaults({.latency_nanos = 100 * kMillisecond});
+  std::uint64_t shown = 0;
+  source.progress = [&](const history::Progress& done) -> Status {
+    shown = done.bytes;
+    return shown > base_bytes / 4 ? Error(Code::kShutDown, "cancelled") : OkStatus();
+  };
+  EXPECT_EQ(ErrorOf(Compare({from})), "cancelled");
+  EXPECT_LT(shown, base_bytes / 2);
+}
+
 HISTORY_TEST(HistoryTest, EachReportOfProgressCanCancel) {
   StartWithKeys(*this, 100);
   const std::uint64_t from = Mark();

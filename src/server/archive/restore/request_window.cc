@@ -44,6 +44,18 @@ RequestWindow::Reply RequestWindow::Take() {
   return reply;
 }
 
+bool RequestWindow::AwaitOldest() {
+  CHECK(!empty());
+  MutexLock lock(mu_);
+  if (!slots_.front().reply.has_value()) network_.Wait(mu_, answered_);
+  return slots_.front().reply.has_value();
+}
+
+void RequestWindow::Wake() {
+  MutexLock lock(mu_);
+  answered_.NotifyAll();
+}
+
 void RequestWindow::Work() {
   MutexLock lock(mu_);
   for (;;) {

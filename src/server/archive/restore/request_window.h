@@ -44,6 +44,10 @@ class RequestWindow {
   Status Add(std::uint64_t bytes, std::function<Reply()> request) EXCLUDES(mu_);
   // Waits for the oldest request, and returns its reply. REQUIRES: !empty().
   Reply Take() EXCLUDES(mu_);
+  // Waits for any reply or for Wake. Returns whether the oldest has arrived. REQUIRES: !empty().
+  bool AwaitOldest() EXCLUDES(mu_);
+  // A long request calls this function on its own thread, so that the caller can show progress.
+  void Wake() EXCLUDES(mu_);
 
  private:
   struct Slot {
