@@ -16,6 +16,7 @@
 #include "text/numbers.h"
 #include "tools/beach/backup_commands.h"
 #include "tools/beach/backup_query.h"
+#include "tools/beach/interruption.h"
 
 namespace beachdb::tools {
 namespace {
@@ -166,8 +167,9 @@ class ChangesReport {
 Outcome ShowChanges(const Common& common, const BackupArguments& backup,
                     const history::ChangeQuery& query, Console& console) {
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(backup, backup.timeline));
-  ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
-  const auto read = [&] {
+  const auto read = [&]() -> Result<history::ChangeSummary> {
+    const Interruption interruption;
+    ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
     Progress progress(console, "reading", Progress::kBytes);
     return history::SummarizeChanges(SourceOf(opened, backup, progress), query, scratch);
   };

@@ -8,6 +8,7 @@
 #include "archive/restore/time_text.h"
 #include "base/strings.h"
 #include "service/keyspace.h"
+#include "tools/beach/interruption.h"
 
 namespace beachdb::tools {
 
@@ -44,7 +45,7 @@ history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& a
   history::Source source = SourceOf(opened, arguments);
   source.progress = [&progress](const history::Progress& done) {
     progress.Show(done.bytes, done.shards_done, done.shards > 1 ? done.shards : 0);
-    return OkStatus();
+    return Interruption::Check();
   };
   return source;
 }

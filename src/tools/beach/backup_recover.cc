@@ -1,8 +1,6 @@
 #include "tools/beach/backup_recover.h"
 
 #include <algorithm>
-#include <atomic>
-#include <csignal>
 #include <memory>
 #include <optional>
 #include <string>
@@ -19,6 +17,7 @@
 #include "tools/beach/backup_commands.h"
 #include "tools/beach/backup_query.h"
 #include "tools/beach/database.h"
+#include "tools/beach/interruption.h"
 #include "tools/beach/recovery_report.h"
 #include "tools/beach/remote.h"
 #include "tools/cli/option_value.h"
@@ -128,39 +127,6 @@ Result<SurveyedArchive> OpenArchiveOfServer(undo::LiveServer& server, BackupArgu
 
 // ---- the recovery -------------------------------------------------------------------------------
 
-// While this object exists, the first SIGINT or SIGTERM only makes Check fail. The command can then
-// remove its temporary files, which hold unencrypted data.
-class UndoInterruption {
- public:
-  UndoInterruption() {
-    IsRequested() = false;
-    struct sigaction action {};
-    action.sa_handler = [](int /*signal*/) { IsRequested() = true; };
-    action.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
-    ::sigaction(SIGINT, &action, &interrupt_);
-    ::sigaction(SIGTERM, &action, &terminate_);
-  }
-  ~UndoInterruption() {
-    ::sigaction(SIGINT, &interrupt_, nullptr);
-    ::sigaction(SIGTERM, &terminate_, nullptr);
-  }
-  UndoInterruption(const UndoInterruption&) = delete;
-  UndoInterruption& operator=(const UndoInterruption&) = delete;
-
-  static Status Check() {
-    return IsRequested() ? Error(Code::kShutDown, "a signal has stopped the command") : OkStatus();
-  }
-
- private:
-  static std::atomic<bool>& IsRequested() {
-    static std::atomic<bool> is_requested{false};
-    return is_requested;
-  }
-
-  struct sigaction interrupt_ {};
-  struct sigaction terminate_ {};
-};
-
 Result<std::unique_ptr<rdb_keys::ScanConnection>> ConnectForUndo(Common common, int database) {
   constexpr std::uint32_t kDeadlineMs = 20'000;
   common.client.database = database;
@@ -174,7 +140,7 @@ Result<types::Contents> ContentsOfState(const history::KeyState& state) {
   ASSIGN_OR_RETURN(types::Contents contents, types::ContentsOf(*state.records, *state.record));
   contents.visit = [visit_all = std::move(contents.visit)](const types::RowVisitor& visit) {
     return visit_all([&](types::Row row) -> Result<bool> {
-      RETURN_IF_ERROR(UndoInterruption::Check());
+      RETURN_IF_ERROR(Interruption::Check());
       return visit(row);
     });
   };
@@ -212,11 +178,11 @@ Outcome RecoverKeys(const Common& common, BackupArguments backup, UndoArguments 
   RETURN_IF_ERROR(server.ConnectionTo(0));  // A wrong address fails at once.
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchiveOfServer(server, backup, arguments));
 
-  const UndoInterruption interruption;
+  const Interruption interruption;
   history::Source source = SourceOf(opened, backup);
   source.progress = [&report](const history::Progress& done) {
     report.ShowReading(done);
-    return UndoInterruption::Check();
+    return Interruption::Check();
   };
   undo::KeyRecovery recovery(
       server, {.is_dry_run = !arguments.yes,

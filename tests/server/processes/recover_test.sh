@@ -70,6 +70,19 @@ flush=(--from "$full" --to "$(position)")
 cli CLIENT PAUSE 60000 WRITE > /dev/null
 check "a signal" "*a signal has stopped*<exit 4>" interrupt
 check "leaves no temporary files" "" ls scratch
+hang_up() {  # Repeats a command until the signal arrives while it has temporary files.
+  local code=0
+  while [ "$code" != 4 ] && ! compgen -G 'scratch/*'; do
+    env --default-signal=HUP beach backup "$@" archive "${flush[@]}" --temp-dir scratch > /dev/null &
+    until compgen -G 'scratch/*' > /dev/null; do kill -0 $! || break; done
+    kill -HUP $! || true
+    wait $! && code=0 || code=$?
+    [[ $code =~ ^(0|4|129)$ ]] || return "$code"
+  done
+  rmdir scratch && mkdir scratch
+}
+check "nor does a closed terminal" "*a signal has stopped*" hang_up recover --connect "127.0.0.1:$port"
+check "nor does the command changes" "*a signal has stopped*" hang_up changes
 check "a refused key" "failed *bitmap*max-value-size*restored 13 keys*1 failed <exit 7>" recover "${flush[@]}" --yes
 cli CONFIG SET max-value-size 64mb > /dev/null
 check "succeeds later" "*restored 1 key,*" recover "${flush[@]}" --yes
