@@ -14,6 +14,7 @@
 #include "archive/shard_logs.h"
 #include "base/try.h"
 #include "history/differences.h"
+#include "text/numbers.h"
 #include "tools/beach/backup_commands.h"
 #include "tools/beach/backup_query.h"
 #include "tools/beach/database.h"
@@ -147,14 +148,15 @@ Result<types::Contents> ContentsOfState(const history::KeyState& state) {
   return contents;
 }
 
-Status UndoDifference(const history::KeyDifference& key, const UndoArguments& arguments,
-                      undo::KeyRecovery& recovery) {
-  const std::vector<std::string>& kinds = arguments.kinds;
+bool IsOfChosenKind(const history::KeyDifference& key, const std::vector<std::string>& kinds) {
   const char* const kind = !key.before.record ? "created"
                            : key.after.record ? "changed"
                                               : "deleted";
-  if (!kinds.empty() && std::find(kinds.begin(), kinds.end(), kind) == kinds.end())
-    return OkStatus();
+  return kinds.empty() || std::find(kinds.begin(), kinds.end(), kind) != kinds.end();
+}
+
+Status UndoDifference(const history::KeyDifference& key, const UndoArguments& arguments,
+                      undo::KeyRecovery& recovery) {
   if (arguments.has_target() && !key.before.record) return OkStatus();
   undo::KeyChange change{.database = arguments.into_database.value_or(key.database),
                          .key = arguments.into_prefix + std::string(key.key),
@@ -192,9 +194,21 @@ Outcome RecoverKeys(const Common& common, BackupArguments backup, UndoArguments 
                                    const auto& result) { report.AddKey(change, result); },
                .on_staged = [&report](std::uint64_t bytes) { report.ShowStaged(bytes); }});
   ASSIGN_OR_RETURN(const std::string scratch, MakeScratchDirectory(backup.temp_directory));
-  const Result<history::Coverage> read = history::VisitDifferences(
-      source, {*arguments.query.from, arguments.query.to}, filter, scratch,
-      [&](const history::KeyDifference& key) { return UndoDifference(key, arguments, recovery); });
+  std::uint64_t left_out = 0;
+  Result<history::Coverage> read =
+      history::VisitDifferences(source, {*arguments.query.from, arguments.query.to}, filter,
+                                scratch, [&](const history::KeyDifference& key) {
+                                  if (IsOfChosenKind(key, arguments.kinds))
+                                    return UndoDifference(key, arguments, recovery);
+                                  ++left_out;
+                                  return OkStatus();
+                                });
+  if (read.ok() && left_out > 0) {
+    read->warnings.push_back(
+        fmt::format("--only leaves out {} with another kind of change from --from to --to; use "
+                    "--list without --only to see all keys",
+                    Counted(left_out, "key")));
+  }
   const Status flushed = read.ok() ? recovery.Flush() : OkStatus();
   return report.Finish(flushed.ok() ? read : flushed.error());
 }

@@ -40,6 +40,7 @@ check "writes nothing" "$spoiled" contents
 check "patterns and keys add up" "*would restore 4 keys, remove 0*" \
   recover "${accident[@]}" --match 'user:[12]' --match 'l*' --key '[a,b]'
 check "kinds of change" "*would restore 2 keys, remove 1*" recover "${accident[@]}" --only deleted --only created
+check "the other kinds are counted" "*--only leaves out 5 keys*" recover "${accident[@]}" --only deleted
 check "another database" "*no selected key*" recover "${accident[@]}" --database 3
 check "another target" "*restored  db 5  old:user:2 *restored 3 keys, removed 0*" \
   recover "${accident[@]}" --match 'user:*' --database 0 --into-database 5 --into-prefix old: --ttl none --list --yes
