@@ -224,7 +224,8 @@ void AddBackupChanges(CLI::App& parent, CommandLine& line) {
       .add_option("--temp-dir", line.backup.temp_directory,
                   "the place for temporary files; default: TMPDIR, or else /tmp")
       ->option_text("DIR");
-  command.callback([&line, arguments] {
+  command.callback([&line, &parent, arguments] {
+    RefuseSelectOption(parent);
     line.needs_database = false;
     line.run = [&line, arguments](Console& console) {
       return ShowChanges(line.common, line.backup, ChangeQueryOf(*arguments), console);

@@ -123,7 +123,8 @@ void AddBackupHistory(CLI::App& parent, CommandLine& line) {
   AddNumber(command, "--limit", 1, "show this many of the newest writes; default: 50",
             arguments->limit);
   AddTimelineOption(command, line.backup, "the timeline; default: the only one that fits");
-  command.callback([&line, arguments] {
+  command.callback([&line, &parent, arguments] {
+    RefuseSelectOption(parent);
     line.needs_database = false;
     line.run = [&line, arguments](Console& console) {
       return ShowKeyHistory(line.common, line.backup, *arguments, console);

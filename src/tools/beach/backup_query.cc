@@ -31,6 +31,11 @@ CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optiona
   });
 }
 
+void RefuseSelectOption(const CLI::App& backup) {
+  if (backup.get_parent()->count("--select") > 0)
+    throw CLI::ValidationError("--select", "use --database instead");
+}
+
 history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments) {
   return {.store = opened.store.get(),
           .network = &net::PosixNetwork(),

@@ -28,6 +28,8 @@ CLI::Option* AddMomentOption(CLI::App& command, const char* name,
                              std::optional<archive::Moment>& moment, const char* about);
 CLI::Option* AddDatabaseOption(CLI::App& command, const char* name, std::optional<int>& database,
                                const char* about);
+// Throws a usage error for --select, which these commands would ignore.
+void RefuseSelectOption(const CLI::App& backup);
 
 // `opened` must outlive the result.
 history::Source SourceOf(const SurveyedArchive& opened, const BackupArguments& arguments);

@@ -276,8 +276,7 @@ void AddBackupRecover(CLI::App& parent, CommandLine& line) {
                   "the place for temporary files; default: TMPDIR, or else /tmp")
       ->option_text("DIR");
   command.callback([&line, &parent, arguments] {
-    if (parent.get_parent()->count("--select") > 0)
-      throw CLI::ValidationError("--select", "use --database or --into-database instead");
+    RefuseSelectOption(parent);
     line.needs_database = false;
     line.run = [&line, arguments](Console& console) {
       return RecoverKeys(line.common, line.backup, *arguments, console);

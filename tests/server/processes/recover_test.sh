@@ -98,6 +98,8 @@ check "the future" "*in the future*<exit 2>" recover --from "$good" --to 2999-01
 check "a position beyond the end" "*<exit 2>" recover --from "$good" --to "${bad}000"
 check "an empty prefix" "*must not be empty*<exit 2>" recover "${accident[@]}" --into-prefix ''
 check "--select" "*use --database*<exit 2>" recover "${accident[@]}" --select 0
+check "in history" "*use --database*<exit 2>" beach --connect "127.0.0.1:$port" --select 3 backup history archive user:1
+check "in changes" "*use --database*<exit 2>" beach --connect "127.0.0.1:$port" --select 3 backup changes archive
 check "an old copy of the archive" "*instead of a copy*<exit 2>" \
   beach backup recover old-copy --connect "127.0.0.1:$port" --from "$good" --to now
 stop_beachd TERM
