@@ -377,6 +377,11 @@ Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
 }
 
 Status CheckArchiveSettings(const Settings& settings) {
+  // The log and the status would show the key as the name of a missing file.
+  if (archive::ParseKeyFile(settings.archive_key_file, "").ok()) {
+    return Error(Code::kInvalidArgument,
+                 "archive-key-file: this is a key: put it into a file, and name that file");
+  }
   if (settings.archive.empty()) return OkStatus();
   return CheckArchiveAddress(settings).WithContext("archive: ");
 }

@@ -1,6 +1,7 @@
 #include "beachdb/backup.h"
 
 #include <cstdio>
+#include <cstdlib>
 #include <ctime>
 #include <string>
 #include <utility>
@@ -51,6 +52,12 @@ void PrintProblems(const std::vector<std::string>& problems, Console& console) {
 }  // namespace
 
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console) {
+  // The parser ignores an empty variable, but a script that sets it wants encryption.
+  if (arguments.key_file.empty() && std::getenv("BEACH_ARCHIVE_KEY_FILE") != nullptr) {
+    return Error(Code::kInvalidArgument,
+                 "BEACH_ARCHIVE_KEY_FILE is empty: name the key file, or unset the variable for a "
+                 "backup without encryption");
+  }
   ASSIGN_OR_RETURN(const bool is_uploaded, IsUploadedBackup(common, arguments));
   if (common.remote != nullptr)
     RETURN_IF_ERROR(CheckKeysOfServerBackup(*common.remote, arguments, is_uploaded));

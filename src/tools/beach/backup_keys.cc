@@ -24,6 +24,10 @@ namespace {
 
 // The file is read as a stream, because it may be a pipe from a manager of secrets.
 Result<archive::KeyFile> ReadKeyFile(const std::string& path) {
+  if (archive::ParseKeyFile(path, "").ok()) {
+    return Error(Code::kInvalidArgument,
+                 "--key-file: this is a key: put it into a file, and name that file");
+  }
   std::string text(archive::kKeyFileBytesMax + 1, '\0');
   std::ifstream in(path, std::ios::binary);
   if (!in.read(text.data(), static_cast<std::streamsize>(text.size())) && !in.eof()) {

@@ -20,6 +20,12 @@ check "a repository cannot be encrypted" "*without encryption*<exit 2>" remote b
 remote backup create "$work/plain" > /dev/null
 check "a plain repository is not restored with a key" "*never encrypted*<exit 2>" restored plain old.key
 check "an empty path is no choice" "*the path is empty*<exit 2>" remote backup create empty --download --key-file ""
+check "nor is an empty variable" "*BEACH_ARCHIVE_KEY_FILE is empty*<exit 2>" \
+  env BEACH_ARCHIVE_KEY_FILE= beach --db absent backup create empty
+check "beach does not show a key that replaces the path" "beach: --key-file: this is a key*<exit 2>" \
+  env BEACH_ARCHIVE_KEY_FILE="$(cat old.key)" beach backup list archive
+check "nor does the server" "beachd: archive-key-file: this is a key: put it into a file, and name that file*<exit 2>" \
+  beachd --archive-key-file "$(cat old.key new.key)" --check-config
 stop_beachd
 
 start_beachd log --dir db --archive archive --archive-key-file late.key
