@@ -27,6 +27,9 @@ original=$(timeline)
 check "the status" '*"messages":?"all is well"?*"archive":{"url":"*backup","timeline":"'"$original"'","problem":null,*' \
   curl --silent "http://127.0.0.1:$http_port/status"
 check "beach stats" "*archive: *backup, timeline $original, restorable from 2*" beach --connect "127.0.0.1:$port" stats
+check "a base needs a server" "*use --connect*<exit 2>" beach --db db backup base
+check "a base on request" "requested a complete base*" beach --connect "127.0.0.1:$port" backup base
+await_line log 'has base 2'
 lint_metrics() { curl --silent --fail "http://127.0.0.1:$http_port/metrics" | promtool check metrics; }
 check "promtool accepts the metrics" "" lint_metrics
 
