@@ -118,10 +118,12 @@ class ArchiveVerifier {
 
   Status CheckAll(std::span<const LogSurvey> logs) {
     for (const LogSurvey& log : logs) RETURN_IF_ERROR(CheckLog(log));
-    for (const LogSurvey& summary : SummarizeTimelines(logs)) {
+    const std::vector<LogSurvey> summaries = SummarizeTimelines(logs);
+    for (const LogSurvey& summary : summaries) {
       const std::uint64_t timeline = summary.description.id.timeline;
       const Result<TimelinePlan> plan = PlanTimeline(logs, {.timeline = timeline}, now_ms_);
-      if (!plan.ok()) {
+      // JudgeLatest reports it as a problem if the only timeline has no base.
+      if (!plan.ok() && (summaries.size() > 1 || !summary.bases.empty())) {
         report_.warnings.push_back(fmt::format("no trial restore of timeline {}: {}",
                                                TimelineText(timeline), plan.error().message()));
       }
