@@ -87,7 +87,11 @@ spec:
             - sh
             - -c
             - {{ .Files.Get "files/maintenance.sh" | toJson }}
-          env: {{- include "beachdb.env" . | nindent 12 }}
+          env:
+            {{- include "beachdb.env" . | nindent 12 }}
+            {{- if .Values.archive.keySecret }}
+            - {name: BEACH_ARCHIVE_KEY_FILE, value: /etc/beachdb/archive-key/archive-key}
+            {{- end }}
       {{- if .Values.restore.url }}
         - name: restore
           {{- include "beachdb.container" . | nindent 10 }}
@@ -137,6 +141,11 @@ spec:
             - --archive
             - {{ quote . }}
             {{- end }}
+            {{- if .Values.archive.keySecret }}
+            {{- /* An image of 0.4.0 refuses this argument. It would ignore a variable, and upload plain data. */}}
+            - --archive-key-file
+            - /etc/beachdb/archive-key/archive-key
+            {{- end }}
           env:
             {{- include "beachdb.env" . | nindent 12 }}
             - {name: BEACHD_ADVERTISE_HOST, value: "$(POD_NAME).{{ $peers }}"}
@@ -148,7 +157,6 @@ spec:
             - {name: BEACHD_PEER_CA, value: /etc/beachdb/tls/ca.crt}
             {{- end }}
             {{- if .Values.archive.keySecret }}
-            - {name: BEACHD_ARCHIVE_KEY_FILE, value: /etc/beachdb/archive-key/archive-key}
             - {name: BEACH_ARCHIVE_KEY_FILE, value: /etc/beachdb/archive-key/archive-key}
             {{- end }}
             {{- if $sharding.clusterPort }}

@@ -111,6 +111,7 @@ def check_every_value(helm: Helm) -> None:
     server = pod["containers"][0]
     peers = "beachdb-headless.tidepool.svc.example"
     command = f"--cluster auto --cluster-peers {peers} --cluster-size 5 --auto-rejoin no --archive s3://bucket/new"
+    command += " --archive-key-file /etc/beachdb/archive-key/archive-key"
     check("the server's command", server["args"], command.split())
     env = {entry["name"]: entry.get("value") for entry in server["env"]}
     found = [env[name] for name in ("BEACHD_MAX_CONNECTIONS", "BEACHD_DIRECT_READS", "AWS_CA_BUNDLE")]
@@ -133,6 +134,9 @@ def check_access_to_the_store(helm: Helm) -> None:
     account = of_kind(manifests, "ServiceAccount")[pod["serviceAccountName"]]["metadata"]
     check("the pods' account has the role", (account["name"], account["annotations"]), ("backup", {"role": "writer"}))
     check("each archive has its key", key_secrets(pod), {"archive-key": "new-key", "restore-key": "old-key"})
+    for container in pod["initContainers"] + pod["containers"]:
+        names = [entry["name"] for entry in container["env"]]
+        check(f"beach finds a key in the container {container['name']}", "BEACH_ARCHIVE_KEY_FILE" in names)
     env = {entry["name"]: entry.get("value") for entry in pod["initContainers"][-1]["env"]}
     found = [env[name] for name in ("BEACHDB_S3_SSE", "BEACHDB_S3_KMS_KEY", "RESTORE_ID")]
     check("the store's encryption and the backup's number are passed", found, ["aws:kms", "alias/backup", "1000000"])
