@@ -52,7 +52,7 @@ void PrintProblems(const std::vector<std::string>& problems, Console& console) {
 }  // namespace
 
 Outcome CreateBackup(const Common& common, const BackupArguments& arguments, Console& console) {
-  // The parser ignores an empty variable, but a script that sets it wants encryption.
+  // A script that sets the variable wants encryption, even if the value is empty by mistake.
   if (arguments.key_file.empty() && std::getenv("BEACH_ARCHIVE_KEY_FILE") != nullptr) {
     return Error(Code::kInvalidArgument,
                  "BEACH_ARCHIVE_KEY_FILE is empty: name the key file, or unset the variable for a "

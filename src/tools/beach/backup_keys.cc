@@ -1,6 +1,7 @@
 #include "tools/beach/backup_keys.h"
 
 #include <cerrno>
+#include <cstdlib>
 #include <fstream>
 #include <string>
 #include <system_error>
@@ -63,6 +64,8 @@ Outcome RotateArchiveKeys(const Common& common, const BackupArguments& arguments
 }  // namespace
 
 void AddKeyFileOption(CLI::App& command, BackupArguments& backup) {
+  // With envname, the subcommands that were not chosen would overwrite the option's value.
+  if (const char* const path = std::getenv("BEACH_ARCHIVE_KEY_FILE")) backup.key_file = path;
   // An unset variable in a script must not turn the encryption off.
   const auto refuse_empty = [](const std::string& path) -> std::string {
     return path.empty() ? "the path is empty: name the key file" : "";
@@ -70,7 +73,6 @@ void AddKeyFileOption(CLI::App& command, BackupArguments& backup) {
   command
       .add_option("--key-file", backup.key_file,
                   "the keys of an encrypted archive; default: BEACH_ARCHIVE_KEY_FILE")
-      ->envname("BEACH_ARCHIVE_KEY_FILE")
       ->check(refuse_empty)
       ->option_text("FILE");
 }

@@ -55,6 +55,7 @@ check "no key" "*is encrypted: name its key file*<exit 2>" beach backup list arc
 check "no plain backup joins" "*is encrypted*<exit 2>" beach --db db backup create closed
 
 export BEACH_ARCHIVE_KEY_FILE=new.key
+check "the option overrides the variable" "*has the wrong key*<exit 2>" beach backup verify archive --key-file old.key
 sets=(archive/keys/*)
 echo damage > "${sets[1]}"
 check "verify finds a damaged key set" "*a copy of the data key*<exit 1>" beach backup verify archive
