@@ -39,6 +39,7 @@ struct UndoArguments {
   std::optional<int> into_database;
   undo::TtlChoice ttl = undo::TtlChoice::kKeep;
   bool allows_other_timeline = false;
+  bool ends_now = false;
   bool lists_all = false;
   bool yes = false;
 };
@@ -209,6 +210,11 @@ Outcome RecoverKeys(const Common& common, BackupArguments backup, UndoArguments 
                     "--list without --only to see all keys",
                     Counted(left_out, "key")));
   }
+  if (read.ok() && arguments.ends_now && !arguments.has_target()) {
+    read->warnings.emplace_back(
+        "--to now also undoes all later writes of these keys, instead of listing them as "
+        "conflicts: find the end of the accident with beach backup changes");
+  }
   const Status flushed = read.ok() ? recovery.Flush() : OkStatus();
   return report.Finish(flushed.ok() ? read : flushed.error());
 }
@@ -226,7 +232,9 @@ void AddUndoOptions(CLI::App& command, UndoArguments& arguments) {
   };
   QueryArguments& query = arguments.query;
   AddMomentOption(command, "--from", query.from, "the last good time or position")->required();
-  AddMomentOption(command, "--to", query.to, "the end of the accident")->required();
+  AddMomentOption(command, "--to", query.to, "the end of the accident")
+      ->required()
+      ->each([&arguments](const std::string& text) { arguments.ends_now = text == "now"; });
   add_list("--match", "PATTERN", arguments.patterns,
            "recover the keys that match, as in KEYS; repeatable; default: all keys");
   add_list("--key", "KEY", arguments.keys, "recover exactly this key; repeatable");

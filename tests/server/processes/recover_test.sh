@@ -67,6 +67,9 @@ interrupt() {
   wait $!
 }
 check "the command waits for the archive" "*would restore 14 keys*" recover --from "$full" --to now
+check "and warns of that end" "*--to now also undoes*" recover --from "$full" --to now
+flushed_at=$(beach backup list archive | awk '$1 == "flushall" { print $2 }')
+check "and of a start at the accident" "*written exactly at the time --from*" recover --from "$flushed_at" --to now
 flush=(--from "$full" --to "$(position)")
 cli CLIENT PAUSE 60000 WRITE > /dev/null
 check "a signal" "*a signal has stopped*<exit 4>" interrupt
