@@ -96,8 +96,9 @@ Outcome RestoreShards(const Common& common, const BackupArguments& arguments,
   if (part.number == 1 && part.count > 1) {
     console.WriteLine(
         fmt::format("restore each other part K on its own node with:\n"
-                    "  beach backup restore {} DIR --timeline {}{} --part K/{} --cluster-id {}",
-                    Readable(arguments.repository), timeline, choice, part.count, cluster_id));
+                    "  beach backup restore {} DIR --timeline {}{} --part K/{} --cluster-id {}{}",
+                    Readable(arguments.repository), timeline, choice, part.count, cluster_id,
+                    arguments.key_file.empty() ? "" : " --key-file FILE"));
   }
   console.WriteLine("start this node of the new cluster " + cluster_id + " with --cluster join");
   return kExitDone;

@@ -99,6 +99,11 @@ Outcome ShowKeyHistory(const Common& common, const BackupArguments& backup,
     PrintKeyWrites(found, parts, console);
   }
   if (found.older) console.WriteLine("to look for earlier writes, use --to " + *found.older);
+  const auto is_other_timeline = [&found](const archive::LogSurvey& log) {
+    return log.description.id.timeline != found.coverage.timeline && log.head.has_value();
+  };
+  if (!found.older && std::ranges::any_of(opened.logs, is_other_timeline))
+    console.WriteLine("the archive has other timelines: see beach backup list, and add --timeline");
   console.WriteLine(CoverageText(found.coverage));
   return kExitDone;
 }

@@ -110,4 +110,9 @@ start_beachd log --dir other --archive other-archive
 await_line log 'has base 1'
 check "another server" "*another timeline*--allow-other-timeline*<exit 2>" recover "${flush[@]}" --yes
 check "on request" "*restored 14 keys*" recover "${flush[@]}" --yes --allow-other-timeline
+stop_beachd TERM
+beach backup restore archive restored > /dev/null
+start_beachd log --dir restored --archive archive
+await_line log 'has base 1'
+check "the history after a restore" "*no write*has other timelines*" beach backup history archive user:2
 [ "$failures" = 0 ]

@@ -157,11 +157,9 @@ Result<TimelinePlan> PlanTimeline(std::span<const LogSurvey> logs, const Restore
     return plan;
   }
   if (request.base && !request.has_moment()) {
-    return Error(
-        Code::kInvalidArgument,
-        fmt::format(
-            "timeline {} is sharded, and each shard has its own bases: use --at instead of --id",
-            TimelineText(plan.timeline)));
+    return Error(Code::kInvalidArgument, fmt::format("timeline {} is sharded, and each shard has "
+                                                     "its own bases: use --at, alone or with --id",
+                                                     TimelineText(plan.timeline)));
   }
   RETURN_IF_ERROR(request.position  ? AddShardsAtPosition(tree, *request.position, plan)
                   : request.time_ms ? AddShardsAtTime(tree, *request.time_ms, plan)
