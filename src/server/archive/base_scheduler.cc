@@ -81,11 +81,6 @@ void BaseScheduler::TakeRequests() {
     upload_.RequireCompleteBase();
     retry_nanos_ = 0;
   }
-  if (!request_ || context_.source.leads()) return;
-  context_.logger.Warning(
-      "the archive gets no complete base, because this node no longer leads: run `beach backup "
-      "base` again");
-  EndRequests();
 }
 
 void BaseScheduler::EndRequests() {
@@ -134,6 +129,13 @@ Status BaseScheduler::KeepBases() {
       base_backoff_.Reset();
     }
     return made;
+  }
+  // A node that is cut off from its cluster would repeat the upload without end.
+  if (request_ && !context_.source.leads()) {
+    context_.logger.Warning(
+        "the complete base has failed, and this node no longer leads: run `beach backup base` "
+        "again");
+    EndRequests();
   }
   failed_gap_end_ = facts.gap_end;
   const Code code = made.error().code();

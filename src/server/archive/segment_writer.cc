@@ -230,7 +230,9 @@ void SegmentWriter::Publish() const {
     }
     log.head = head_;
     log.head_is_own = head_is_own_;
-    log.is_writer = (leads_ || has_taken_over_) && !seal_;
+    // A new leader does not know of the base that an operator has asked this node for.
+    const bool owes_base = facts.requests.made > facts.requests.ended;
+    log.is_writer = (leads_ || has_taken_over_ || owes_base) && !seal_;
     log.is_paused = is_paused_;
     log.ExtendRange();
     wakes_bases =

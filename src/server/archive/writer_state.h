@@ -38,7 +38,7 @@ struct LogFacts {
   std::optional<LogId> id;
   std::optional<SegmentHeader> head;
   bool head_is_own = false;           // The head is in this server's history.
-  bool is_writer = false;             // The server leads, or has taken over.
+  bool is_writer = false;             // The server leads, has taken over, or owes a base.
   bool is_paused = false;             // The next segment waits for space on the server's disk.
   std::uint64_t outside_changes = 0;  // how often someone else has changed the log
 

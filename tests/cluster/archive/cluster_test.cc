@@ -37,6 +37,24 @@ ARCHIVE_TEST(ClusterArchiveTest, FailoversLeaveNoGap) {
                                                         cluster::IdText(StatusOf(0).cluster))));
 }
 
+ARCHIVE_TEST(ClusterArchiveTest, ARequestedBaseOutlastsAChangeOfTheLeader) {
+  store_faults.latency_nanos = 200 * kMillisecond;
+  StartCluster();
+  for (const int later_steps : {0, 30}) {
+    const int leader = Leader(), next = Follower();
+    const std::size_t bases = Survey().front().bases.size();
+    WriteSteps(leader, 3);
+    ASSERT_EQ(Ask(leader, "BEACH.ARCHIVE BASE"), "OK");
+    Ask(leader, "BEACH.CLUSTER TRANSFER " + PeerAddress(next));
+    ASSERT_EQ(LeaderOtherThan(leader), next);
+    ASSERT_EQ(Survey().front().bases.size(), bases);
+    WriteSteps(next, later_steps);
+    Pass(30'000);
+    EXPECT_EQ(Survey().front().bases.size(), bases + 1);
+  }
+  ExpectOneTimeline(1);
+}
+
 ARCHIVE_TEST(ClusterArchiveTest, NodesThatGotSnapshotsContinueTheArchive) {
   settings.archive_base_interval = 5 * kSecond;
   blob_bytes = 20'000;
