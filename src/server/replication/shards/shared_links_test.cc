@@ -109,13 +109,16 @@ TEST_F(SharedLinksTest, FramesAreLostWithTheirLinkAndEachReceiverHearsOfIt) {
 }
 
 TEST_F(SharedLinksTest, AReceiverIsWokenOnceAndAfterAllFramesOfARead) {
-  Inbox<int> inbox;
+  struct Input {
+    int frames = 0;
+  };
+  Inbox<Input> inbox;
   links.Attach(To::kObserver, [&](const LinkEvent& event) {
-    if (event.what == LinkEvent::What::kFrame) inbox.Post([](int& frames) { ++frames; });
+    if (event.what == LinkEvent::What::kFrame) inbox.Post([](Input& input) { ++input.frames; });
   });
   std::vector<int> batches;
   inbox.SetWake([&] {
-    batches.push_back(inbox.Take());
+    batches.push_back(inbox.Take().frames);
     inbox.PrepareToSleep();
   });
   for (const ShardNumber shard : {2, 3, 2})
