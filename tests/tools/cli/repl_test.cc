@@ -105,7 +105,7 @@ TEST_F(ReplTest, HelpNamesTheCommands) {
   const ProgramResult result = Repl("help\nput a 1\nget a\nget --help\n");
   EXPECT_EQ(result.exit_code, 0);
   EXPECT_THAT(result.out, HasSubstr("Exit codes:"));
-  EXPECT_THAT(result.out, HasSubstr("version.\n1\n")) << "in its place between the pages";
+  EXPECT_THAT(result.out, HasSubstr("some keys.\n1\n")) << "in its place between the pages";
   EXPECT_THAT(result.out, HasSubstr("only the bytes of the value"));
 }
 
