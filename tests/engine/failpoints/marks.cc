@@ -42,7 +42,9 @@ constexpr struct {
     {"server/archive/timeline_file.cc", "fs.RemoveFile("},        // the file may return
     {"server/raft_store/node_log.cc", "log_->Sync("},             // calls LogFileWriter::Sync
     {"server/server_base/data_directory.cc", "file->Truncate("},  // member_file_sync follows
-    {"server/sharding/sleep_supervisor.cc", "file->Sync("},       // the probe holds no data
+    {"server/archive/restore/expiry_clock.cc", "fs.Rename("},     // the copy is made again
+    {"server/archive/restore/expiry_clock.cc", "fs.SyncDirectory("},
+    {"server/sharding/sleep_supervisor.cc", "file->Sync("},  // the probe holds no data
     {"server/sharding/sleep_supervisor.cc", "fs.RemoveFile("},
 };
 
