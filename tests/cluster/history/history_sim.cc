@@ -88,11 +88,11 @@ Result<Differences> HistorySim::Compare(const history::Interval& interval,
   return found;
 }
 
-Result<history::ChangeSummary> HistorySim::Summarize(const history::ChangeQuery& query) {
+Result<history::ChangeSummary> HistorySim::Summarize(const history::ChangeQuery& query) const {
   return history::SummarizeChanges(source, query, "/scratch");
 }
 
-std::string HistorySim::WritesOf(const history::KeyQuery& query) {
+std::string HistorySim::WritesOf(const history::KeyQuery& query) const {
   const Result<history::KeyHistory> found = history::ReadKeyHistory(source, query);
   if (!found.ok()) return found.error().message();
   std::string text;

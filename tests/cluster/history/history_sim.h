@@ -33,9 +33,9 @@ class HistorySim : public SimCluster {
 
   Result<Differences> Compare(const history::Interval& interval,
                               const history::KeyFilter& filter = {});
-  Result<history::ChangeSummary> Summarize(const history::ChangeQuery& query);
+  Result<history::ChangeSummary> Summarize(const history::ChangeQuery& query) const;
   // Returns the action, the type and the description of each write, with a line for each.
-  std::string WritesOf(const history::KeyQuery& query);
+  std::string WritesOf(const history::KeyQuery& query) const;
 
   SimBucket bucket;
   SimMachine reader{world, lan};
