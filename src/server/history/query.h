@@ -59,7 +59,7 @@ struct KeyFilter {
   std::vector<std::string> other_patterns = {};  // A key may match one of these instead.
 };
 
-// What a query has read.
+// Describes the part of the archive that a query has read.
 struct Coverage {
   std::uint64_t timeline = 0;
   std::uint64_t from_ms = 0;

@@ -1,5 +1,5 @@
-// What the subcommands of `beach backup` share for an archive, which is the continuous backup of a
-// server or the backups in a bucket. backup.cc has the subcommands for a repository.
+// Declares the code that the subcommands of `beach backup` share for an archive. An archive is the
+// continuous backup of a server, or the backups in a bucket. backup.cc handles repositories.
 #pragma once
 
 #include <cstdint>

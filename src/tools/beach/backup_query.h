@@ -1,4 +1,4 @@
-// What the subcommands of `beach backup` share that ask an archive about the past of keys.
+// Declares the options and the output that `beach backup history`, `changes` and `recover` share.
 #pragma once
 
 #include <cstdint>
