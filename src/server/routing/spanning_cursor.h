@@ -30,4 +30,10 @@ struct SlotCursor {
   std::string key;
 };
 
+// Returns whether a scan on the main port can continue at `position`. An empty position stands for
+// an unknown cursor.
+inline bool IsKeyPosition(int database, std::string_view position) {
+  return !position.empty() && (database != 0 || !position.starts_with(SlotCursor::kMagic));
+}
+
 }  // namespace beachdb::service

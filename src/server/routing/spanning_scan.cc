@@ -42,25 +42,28 @@ class ScanOfShards final : public KeysOfShards {
   ScanOfShards(const SpanningContext& context, const ScanQuery& query)
       : KeysOfShards(context, query.filter),
         count_(query.count),
+        database_(CommandOf(context).database),
+        attempt_(ScanCursors::AttemptOf(query.cursor)),
         cursor_(ArgumentsOf(context)[1]),
         on_cluster_port_(context.pipeline.client.on_cluster_port),
         lookup_slot_(CoverageOfDatabase(context).front().first),
         shards_(ShardsOf(context, {cluster::SlotRange()})) {}
 
-  void BeginAt(const std::string& key, Coverage coverage) {
-    has_begun_ = true;
-    coverage_ = std::move(coverage);
-    std::erase_if(shards_, [this](cluster::SlotRange slots) { return !Covers(coverage_, slots); });
-    Begin({.range = {key, ""}, .shards = shards_, .items_max = count_, .is_one_round = true});
+  void BeginAtStart() {
+    BeginAt("", on_cluster_port_ ? service_.led_shards.Recent(service_.clock.MonotonicNanos())
+                                 : Coverage{cluster::SlotRange()});
   }
-  // Begins at the position that a cursor stands for.
-  Status Resume(const std::string& position) {
-    const std::optional<SlotCursor> cursor =
-        on_cluster_port_ ? SlotCursor::Decode(position) : std::nullopt;
-    if (on_cluster_port_ && !cursor) return UnknownCursor();
-    cursor ? BeginAt(cursor->key, {cursor->coverage.begin(), cursor->coverage.end()})
-           : BeginAt(position, {cluster::SlotRange()});
-    return OkStatus();
+  // Begins at the position that a cursor stands for. Restarts the scan if the cursor is unknown, or
+  // comes from the other port.
+  void Resume(const std::string& position) {
+    if (!on_cluster_port_ && IsKeyPosition(database_, position))
+      return BeginAt(position, {cluster::SlotRange()});
+    if (const std::optional<SlotCursor> cursor = SlotCursor::Decode(position);
+        cursor && on_cluster_port_)
+      return BeginAt(cursor->key, {cursor->coverage.begin(), cursor->coverage.end()});
+    attempt_ = ScanAttempt::kRestarted;
+    // The slots that the scan had to cover are lost with its cursor, and may have moved away.
+    BeginAt("", {cluster::SlotRange()});
   }
 
   std::optional<ShardRequest> RequestFor(const ShardRoute& shard) override {
@@ -70,6 +73,12 @@ class ScanOfShards final : public KeysOfShards {
   }
 
  private:
+  void BeginAt(const std::string& key, Coverage coverage) {
+    has_begun_ = true;
+    coverage_ = std::move(coverage);
+    std::erase_if(shards_, [this](cluster::SlotRange slots) { return !Covers(coverage_, slots); });
+    Begin({.range = {key, ""}, .shards = shards_, .items_max = count_, .is_one_round = true});
+  }
   Status Add(const ShardReply& source, Answer answer) override {
     if (has_begun_) return PagedCommand::Add(source, std::move(answer));
     if (!answer.bytes) return Malformed(source);
@@ -78,13 +87,14 @@ class ScanOfShards final : public KeysOfShards {
   }
   Result<bool> Combine(protocol::Reply& reply) override {
     if (has_begun_) return PagedCommand::Combine(reply);
-    RETURN_IF_ERROR(Resume(position_));
+    Resume(position_);
     return false;
   }
   Status Finish(protocol::Reply& reply, std::size_t mark, std::int64_t /*items*/,
                 const std::optional<KeyRange>& rest) override {
     const std::size_t keys_end = reply.mark();
-    reply.Array(2).Bytes(std::to_string(rest ? NewCursor(service_, PositionOf(rest->from)) : 0));
+    reply.Array(2).Bytes(
+        std::to_string(rest ? NewCursor(service_, PositionOf(rest->from), attempt_) : 0));
     reply.MoveBefore(mark, keys_end);
     return OkStatus();
   }
@@ -97,6 +107,8 @@ class ScanOfShards final : public KeysOfShards {
   }
 
   const std::int64_t count_;
+  const int database_;
+  ScanAttempt attempt_;
   const std::string_view cursor_;
   const bool on_cluster_port_;
   const cluster::Slot lookup_slot_;
@@ -136,11 +148,9 @@ NewSpanning NewSpanningScan(const SpanningContext& context) {
   ASSIGN_OR_RETURN(const ScanQuery query, ParseScanQuery(ArgumentsOf(context)));
   auto scan = std::make_unique<ScanOfShards>(context, query);
   if (query.cursor == 0) {
-    scan->BeginAt("", context.pipeline.client.on_cluster_port
-                          ? service.led_shards.Recent(service.clock.MonotonicNanos())
-                          : Coverage{cluster::SlotRange()});
+    scan->BeginAtStart();
   } else if (const std::optional<std::string> position = service.cursors.Recall(query.cursor)) {
-    RETURN_IF_ERROR(scan->Resume(*position));
+    scan->Resume(*position);
   }
   return std::unique_ptr<SpanningCommand>(std::move(scan));
 }

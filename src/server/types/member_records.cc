@@ -261,7 +261,8 @@ Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cu
       collection, cursor << kBitsBelowCursor, UINT64_MAX,
       [&](std::uint64_t hash, std::string_view name, std::string_view value) -> Result<bool> {
         // Members with the same cursor must be in the same page.
-        const std::uint64_t member_cursor = hash >> kBitsBelowCursor;
+        const std::uint64_t member_cursor = hash >> (kBitsBelowCursor + kZeroBitsOfCursor)
+                                                        << kZeroBitsOfCursor;
         if (visited >= count && member_cursor != cursor) {
           next = member_cursor;
           return false;

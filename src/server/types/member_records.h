@@ -40,10 +40,12 @@ Status DeleteMemberAt(const Collection& collection, std::string_view key);
 // Visits all members.
 Status VisitMembers(const Collection& collection, const MemberVisitor& visit);
 
+// The cursors that ScanMembers returns end with this many zero bits.
+inline constexpr int kZeroBitsOfCursor = 24;
+
 // Visits about `count` members from `cursor` on, and returns the next cursor. The first cursor is
-// 0, and a result of 0 means that the scan is complete. A cursor has at most 52 bits, so that
-// clients can hold it in a floating-point number. The result of `visit` is ignored unless it is an
-// error.
+// 0, and a result of 0 means that the scan is complete. A cursor is the upper 52 bits of a hash.
+// The result of `visit` is ignored unless it is an error.
 Result<std::uint64_t> ScanMembers(const Collection& collection, std::uint64_t cursor,
                                   std::uint64_t count, const MemberVisitor& visit);
 // Works like ScanMembers in the opposite order. The cursors of the two functions differ.

@@ -83,7 +83,7 @@ SIM_TEST(CommandsTest, ACursorGoesOnFromAnyConnectionAndOneThatWasDroppedIsNoEnd
   settings.client_memory = 1u << 20;
   RespClient other = Connect();
   for (int i = 0; i < 200; ++i) other.Ask("SCAN 0 COUNT 1");
-  EXPECT_THAT(Ask("SCAN " + unused), StartsWith("-ERR invalid cursor"));
+  EXPECT_EQ(Ask("SCAN " + unused), R"(["0" ["a" "b" "c"]])");
 }
 
 SIM_TEST(CommandsTest, ManyKeysAreEstimatedWhateverWasOverwritten) {
@@ -155,6 +155,32 @@ SIM_TEST(CommandsTest, ReadsThatWaitForTheDeviceTogetherGetEachItsOwn) {
   for (int i = 0; i < 24; ++i) clients[i].Send(fmt::format("STRLEN k{0}\nEXISTS no k{0}", i));
   for (int i = 0; i < 24; ++i) EXPECT_EQ(clients[i].Read(2), fmt::format("{}, 1", 5000 + i));
   EXPECT_GT(service().metrics.reads_from_device, 1u);
+}
+
+SIM_TEST(CommandsTest, MemoryUsageSpreadsItsSamplesAndCountsEachElementOnce) {
+  RespClient client = Connect();
+  constexpr int kElements = 200, kSmall = 50, kLargeBytes = 2000;
+  for (int i = 1; i <= kElements; ++i) {
+    const std::string number = std::to_string(i);
+    const std::string element = number + std::string(i > kSmall ? kLargeBytes : 0, 'v');
+    client.AskWords({"RPUSH", "list", element});
+    client.AskWords({"XADD", "stream", number + "-1", "f", element});
+    client.AskWords({"XADD", "burst", "1-" + number, "f", element});
+    client.AskWords({"ZADD", "zset", number, element});
+    client.AskWords({"SADD", "set", element});
+    client.AskWords({"HSET", "hash", number, element});
+  }
+  constexpr double kBytes = (kElements - kSmall) * kLargeBytes;
+  for (const std::string key : {"list", "stream", "burst", "zset", "set", "hash"}) {
+    SCOPED_TRACE(key);
+    const auto usage = [&](const char* options) {
+      return std::stod(client.Ask("MEMORY USAGE " + key + options));
+    };
+    EXPECT_NEAR(usage(" SAMPLES 0"), kBytes, 0.03 * kBytes);
+    EXPECT_NEAR(usage(" SAMPLES 190"), kBytes, 0.08 * kBytes);
+    EXPECT_NEAR(usage(""), kBytes, 0.6 * kBytes);
+    EXPECT_NE(usage(" SAMPLES 1"), usage(" SAMPLES 0"));
+  }
 }
 
 }  // namespace

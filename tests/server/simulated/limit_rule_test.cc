@@ -80,13 +80,6 @@ SIM_TEST(LimitRuleTest, TheRuleCoversTheDestinationOfGeoradius) {
   EXPECT_EQ(CheckRule(client, command, "GEOADD 1 1 1 a"), 2);
 }
 
-SIM_TEST(LimitRuleTest, AForgottenCursorUndoesItsScript) {
-  Ask("RPUSH q job");
-  EXPECT_THAT(Ask("EVAL \"redis.call('lpop', 'q') return redis.pcall('scan', 12345)\" 0"),
-              HasSubstr("invalid cursor"));
-  EXPECT_EQ(Ask("LLEN q"), "1");
-}
-
 SIM_TEST(LimitRuleTest, AReadErrorUndoesItsTransactionOrScript) {
   Ask("SET cold 1\nBEACH.FLUSH");
   Restart(*this);

@@ -144,7 +144,7 @@ SIM_TEST(SpanningTest, RepliesEqualThoseOfOneServer) {
                                                           "DBSIZE",
                                                           "RANDOMKEY",
                                                           "SCAN 0",
-                                                          "SCAN 12345"}) {
+                                                          "SCAN 12345 COUNT 9999"}) {
     SCOPED_TRACE(line);
     EXPECT_EQ(sharded.Ask(line), model.Ask(line));
   }
@@ -202,6 +202,18 @@ SIM_TEST(SpanningTest, TheClusterPortCoversTheShardsThatTheNodeLeads) {
   EXPECT_FALSE(led.IsEventOfOtherNode("__keyspace@0__:{b}", "set"));
   EXPECT_TRUE(led.IsEventOfOtherNode("__keyevent@0__:set", "{a}"));
   EXPECT_FALSE(led.IsEventOfOtherNode("news", "{a}"));
+
+  // An unknown cursor, or one of the other port, starts the scan again for all slots.
+  const auto rest_of = [](const std::string& page) {
+    return "SCAN " + page.substr(2, page.find('"', 2) - 2) + " COUNT 9999";
+  };
+  EXPECT_EQ(sharded.Ask("SCAN 192 COUNT 9999"), Ask("SCAN 0 COUNT 9999"));
+  EXPECT_EQ(sharded.Ask(rest_of(Ask("SCAN 0"))), Ask("SCAN 0 COUNT 9999"));
+  const std::string of_cluster_port = rest_of(sharded.Ask("SCAN 0"));
+  sharded.on_cluster_port = false;
+  EXPECT_EQ(sharded.Ask(of_cluster_port), Ask("SCAN 0 COUNT 9999"));
+  EXPECT_EQ(Ask(of_cluster_port), Ask("SCAN 0 COUNT 9999"));
+  sharded.on_cluster_port = true;
 
   EXPECT_EQ(sharded.Scan("COUNT 50", [&] { lead(6); }), keys) << "the cursor keeps its slots";
   lead(0);

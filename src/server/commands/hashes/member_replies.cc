@@ -33,8 +33,9 @@ Status ReplyPageOf(Call& call, const Table& table, std::uint64_t cursor) {
     replied += with_values ? 2 : 1;
     return true;
   };
-  ASSIGN_OR_RETURN(const std::uint64_t next, table.Scan(cursor, options.count, reply));
-  return FinishScanReply(call, mark, replied, next);
+  const types::MemberCursor from = MemberCursorOf(call, table.collection(), cursor);
+  ASSIGN_OR_RETURN(const std::uint64_t next, table.Scan(from.position(), options.count, reply));
+  return FinishScanReply(call, mark, replied, from.NumberFor(next));
 }
 
 template <typename Table>

@@ -13,6 +13,7 @@
 #include "commands/keys/pages.h"
 #include "commands/sliced_glob.h"
 #include "commands/table.h"
+#include "routing/spanning_cursor.h"
 #include "service/call.h"
 #include "service/errors.h"
 
@@ -23,11 +24,16 @@ namespace {
 // case is the pattern's length times the key's length.
 constexpr std::size_t kPatternMax = 4096;
 
-// Returns the parts of `wanted` that the user may read, sorted and disjoint.
+// Returns the parts of `wanted` in which the user may read keys, sorted and disjoint.
 std::vector<KeyRange> ReadableParts(const User& user, const KeyRange& wanted) {
   if (user.admin) return {wanted};
-  std::vector<std::string_view> prefixes(user.reads.begin(), user.reads.end());
+  std::vector<std::string> prefixes = user.reads;
   prefixes.insert(prefixes.end(), user.writes.begin(), user.writes.end());
+  if (user.rules) {
+    for (const auto& [glob, uses] : user.rules->keys) {
+      if ((uses & kAclRead) != 0) prefixes.push_back(protocol::GlobPrefix(glob));
+    }
+  }
   std::sort(prefixes.begin(), prefixes.end());
   std::vector<KeyRange> parts;
   std::optional<std::string_view> covering;
@@ -49,22 +55,25 @@ class MatchKeys final : public KeyScan {
   static Result<std::unique_ptr<Task>> New(Call& call, const KeyFilter& filter,
                                            const std::string& from,
                                            std::optional<std::int64_t> count,
-                                           std::optional<PageFrame> page = std::nullopt) {
+                                           std::optional<PageFrame> page = std::nullopt,
+                                           ScanAttempt attempt = ScanAttempt::kFirst) {
     if (filter.pattern.size() > kPatternMax)
       return call.AsLimit(InvalidArgument("the pattern is too long: the limit is 4096 bytes"))
           .error();
     KeyRange range = KeyRange::OfPrefix(protocol::GlobPrefix(filter.pattern));
     range.NarrowTo({from});
-    return std::unique_ptr<Task>(std::make_unique<MatchKeys>(call, range, filter, count, page));
+    return std::unique_ptr<Task>(
+        std::make_unique<MatchKeys>(call, range, filter, count, page, attempt));
   }
   MatchKeys(Call& call, const KeyRange& range, const KeyFilter& filter,
-            std::optional<std::int64_t> count, std::optional<PageFrame> page)
+            std::optional<std::int64_t> count, std::optional<PageFrame> page, ScanAttempt attempt)
       : KeyScan(call.db(), call.command.database, ReadableParts(call.user(), range),
                 ScanOrder::kForward, types::ScanValues::kSkip),
         filter_(filter),
         glob_(filter.pattern),
         left_(count),
         page_(page),
+        attempt_(attempt),
         mark_(call.reply.mark()) {}
 
  private:
@@ -96,7 +105,7 @@ class MatchKeys final : public KeyScan {
     if (!left_) return OkStatus();
     const std::size_t keys_end = call.reply.mark();
     call.reply.Array(2).Bytes(
-        std::to_string(next ? NewCursor(call.service, std::string(*next)) : 0));
+        std::to_string(next ? NewCursor(call.service, std::string(*next), attempt_) : 0));
     call.reply.MoveBefore(mark_, keys_end);
     return OkStatus();
   }
@@ -105,6 +114,7 @@ class MatchKeys final : public KeyScan {
   SlicedGlob glob_;
   std::optional<std::int64_t> left_;
   std::optional<PageFrame> page_;
+  const ScanAttempt attempt_;
   const std::size_t mark_;
   std::size_t matches_ = 0;
 };
@@ -119,7 +129,8 @@ Status Keys(Call& call) {
 // the task waits briefly for it, unless it runs on the sequencer.
 class FromCursor final : public Task {
  public:
-  // The function returns null if it has completed the reply.
+  // The function gets an empty key for an unknown cursor. It returns null if it has completed the
+  // reply.
   using Start = std::function<Result<std::unique_ptr<Task>>(Call&, const std::string&)>;
 
   FromCursor(Call& call, std::uint64_t cursor, Start start)
@@ -136,8 +147,7 @@ class FromCursor final : public Task {
         call.service.clock.SleepNanos(kMillisecond);
         return false;
       }
-      if (!from) return call.AsLimit(UnknownCursor()).error();
-      ASSIGN_OR_RETURN(scan_, start_(call, *from));
+      ASSIGN_OR_RETURN(scan_, start_(call, from.value_or("")));
       if (scan_ == nullptr) return true;
     }
     return scan_->Run(call);
@@ -153,7 +163,10 @@ class FromCursor final : public Task {
 Status Scan(Call& call) {
   ASSIGN_OR_RETURN(const ScanQuery query, ParseScanQuery(call.args));
   const auto start = [query](Call& scan, const std::string& from) {
-    return MatchKeys::New(scan, query.filter, from, query.count);
+    const bool restarts = query.cursor != 0 && !IsKeyPosition(scan.command.database, from);
+    return MatchKeys::New(
+        scan, query.filter, restarts ? "" : from, query.count, std::nullopt,
+        restarts ? ScanAttempt::kRestarted : ScanCursors::AttemptOf(query.cursor));
   };
   return call.RunInSlices(std::make_unique<FromCursor>(call, query.cursor, start));
 }

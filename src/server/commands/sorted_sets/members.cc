@@ -180,9 +180,10 @@ Status ZScan(Call& call) {
     values += options.names_only ? 1 : 2;
     return true;
   };
+  const types::MemberCursor from = MemberCursorOf(call, collection, cursor);
   ASSIGN_OR_RETURN(const std::uint64_t next,
-                   types::SortedSet(collection).Scan(cursor, options.count, reply));
-  return FinishScanReply(call, mark, values, next);
+                   types::SortedSet(collection).Scan(from.position(), options.count, reply));
+  return FinishScanReply(call, mark, values, from.NumberFor(next));
 }
 
 }  // namespace beachdb::service::sorted_sets

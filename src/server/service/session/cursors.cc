@@ -8,22 +8,34 @@
 
 namespace beachdb::service {
 
-void ScanCursors::Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) {
+std::size_t ScanCursors::Entry::bytes() const {
   constexpr std::size_t kEntryBytes = 128;
-  while (charge_.bytes() > bytes_max) {
-    Entries& victims = used_.size() > unused_.size() ? used_ : unused_;
-    charge_.Set(charge_.bytes() - victims.front().key.size() - kEntryBytes);
-    by_cursor_.erase(victims.front().cursor);
-    victims.pop_front();
-  }
-  charge_.Set(charge_.bytes() + key.size() + kEntryBytes);
-  by_cursor_[cursor] = unused_.insert(unused_.end(), {cursor, std::move(key)});
+  return kEntryBytes + key.size();
 }
 
-std::uint64_t ScanCursors::Remember(std::string key, std::size_t bytes_max) {
+void ScanCursors::Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) {
+  while (charge_.bytes() > bytes_max) {
+    Queue& victims = *std::ranges::max({&used_, &unused_, &restarted_}, {}, &Queue::bytes);
+    const Entry& oldest = victims.entries.front();
+    victims.bytes -= oldest.bytes();
+    charge_.Set(charge_.bytes() - oldest.bytes());
+    by_cursor_.erase(oldest.cursor);
+    victims.entries.pop_front();
+  }
+  Queue& queue = AttemptOf(cursor) == ScanAttempt::kFirst ? unused_ : restarted_;
+  const auto entry = queue.entries.insert(queue.entries.end(), {cursor, std::move(key), &queue});
+  by_cursor_[cursor] = entry;
+  queue.bytes += entry->bytes();
+  charge_.Set(charge_.bytes() + entry->bytes());
+}
+
+std::uint64_t ScanCursors::Remember(std::string key, ScanAttempt attempt, std::size_t bytes_max) {
+  constexpr std::uint64_t kLowest = std::uint64_t{1} << 45;  // Twice this is below 10^14.
   MutexLock lock(mu_);
-  Insert(++last_, std::move(key), bytes_max);
-  return last_;
+  const std::uint64_t cursor =
+      kLowest + 2 * ++serial_ % kLowest + (attempt == ScanAttempt::kFirst ? 0 : 1);
+  Insert(cursor, std::move(key), bytes_max);
+  return cursor;
 }
 
 void ScanCursors::Adopt(std::uint64_t cursor, std::string key, std::size_t bytes_max) {
@@ -35,20 +47,18 @@ std::optional<std::string> ScanCursors::Recall(std::uint64_t cursor) {
   MutexLock lock(mu_);
   const auto found = by_cursor_.find(cursor);
   if (found == by_cursor_.end()) return std::nullopt;
-  used_.splice(used_.end(), std::exchange(found->second->used, true) ? used_ : unused_,
-               found->second);
-  return found->second->key;
+  Entry& entry = *found->second;
+  entry.queue->bytes -= entry.bytes();
+  used_.bytes += entry.bytes();
+  used_.entries.splice(used_.entries.end(), std::exchange(entry.queue, &used_)->entries,
+                       found->second);
+  return entry.key;
 }
 
-std::uint64_t NewCursor(Service& service, const std::string& key) {
-  const std::uint64_t cursor = service.cursors.Remember(key, service.CursorBytesMax());
+std::uint64_t NewCursor(Service& service, const std::string& key, ScanAttempt attempt) {
+  const std::uint64_t cursor = service.cursors.Remember(key, attempt, service.CursorBytesMax());
   if (service.cluster != nullptr) service.cluster->ShareCursor(cursor, key);
   return cursor;
-}
-
-Error UnknownCursor() {
-  return InvalidArgument(
-      "invalid cursor: it is too old, or from before a restart; scan again from 0");
 }
 
 Error NoSuchScan() {

@@ -20,24 +20,34 @@ struct Service;
 struct Settings;
 class ShardSnapshots;
 
+// Says whether a scan has had to start again, because one of its cursors was unknown.
+enum class ScanAttempt : std::uint8_t { kFirst, kRestarted };
+
 // Maps the cursors of SCAN to the keys at which their scans continue.
 //
-// A cursor cannot simply contain the key, because client libraries parse it as a number, which must
-// be below 2^53 in JavaScript. Clients may also send it on any connection, so the table is shared
-// by the whole server.
+// A cursor cannot simply contain the key, because clients parse it as a number, of which Lua prints
+// only 14 digits. Clients may also send it on any connection, so the table is shared by the whole
+// server. An unknown cursor restarts its scan.
 //
-// When the table is full, the oldest cursors are evicted. Cursors that a client has already used
-// are evicted first, as long as they make up more than half of the entries. They are not removed
-// right after use, because a client that lost a reply repeats its call with the same cursor.
+// The table has three queues, and a full table evicts the oldest cursor of the largest one:
+//   - Cursors that were used. They stay for a while, because a client may repeat its call.
+//   - Unused cursors of first attempts.
+//   - Unused cursors of restarted scans. The load that has evicted a slow scan's cursor thus cannot
+//     do so again, which would keep the scan from ever finishing.
 class ScanCursors {
  public:
-  // Cursor numbers start at a random value, so that a cursor from before a restart is rejected as
-  // unknown.
-  ScanCursors(std::uint64_t seed, Budget& budget) : last_(seed >> 12), charge_(budget) {}
+  // The numbers start at a random value, far above those of Redis. A cursor of another process is
+  // therefore unknown, instead of standing for another key.
+  ScanCursors(std::uint64_t seed, Budget& budget) : serial_(seed), charge_(budget) {}
+
+  // The attempt is part of the number, so that all nodes know it.
+  static ScanAttempt AttemptOf(std::uint64_t cursor) {
+    return cursor % 2 == 0 ? ScanAttempt::kFirst : ScanAttempt::kRestarted;
+  }
 
   // Stores `key` and returns a new cursor for it. First evicts old cursors until the table uses at
   // most `bytes_max` bytes.
-  std::uint64_t Remember(std::string key, std::size_t bytes_max) EXCLUDES(mu_);
+  std::uint64_t Remember(std::string key, ScanAttempt attempt, std::size_t bytes_max) EXCLUDES(mu_);
   // Works like Remember, for a cursor that another node of the cluster has created.
   void Adopt(std::uint64_t cursor, std::string key, std::size_t bytes_max) EXCLUDES(mu_);
   // Returns the cursor's key and marks the cursor as used. Returns nullopt if the cursor is unknown
@@ -45,26 +55,33 @@ class ScanCursors {
   std::optional<std::string> Recall(std::uint64_t cursor) EXCLUDES(mu_);
 
  private:
+  struct Queue;
   struct Entry {
+    std::size_t bytes() const;
+
     std::uint64_t cursor;
     std::string key;
-    bool used = false;
+    Queue* queue;
   };
   using Entries = std::list<Entry>;
+  struct Queue {
+    Entries entries;  // oldest first
+    std::size_t bytes = 0;
+  };
 
   void Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) REQUIRES(mu_);
 
   Mutex mu_;
-  std::uint64_t last_ GUARDED_BY(mu_);
-  Entries unused_ GUARDED_BY(mu_);  // cursors that no client has used yet, oldest first
-  Entries used_ GUARDED_BY(mu_);
+  std::uint64_t serial_ GUARDED_BY(mu_);
+  Queue used_ GUARDED_BY(mu_);
+  Queue unused_ GUARDED_BY(mu_);
+  Queue restarted_ GUARDED_BY(mu_);
   std::unordered_map<std::uint64_t, Entries::iterator> by_cursor_ GUARDED_BY(mu_);
   Charge charge_ GUARDED_BY(mu_);
 };
 
 // Returns a new cursor for `key`, which all nodes of a cluster accept.
-std::uint64_t NewCursor(Service& service, const std::string& key);
-Error UnknownCursor();
+std::uint64_t NewCursor(Service& service, const std::string& key, ScanAttempt attempt);
 Error NoSuchScan();
 
 // The scans that one connection has opened with BEACH.OPEN. Each scan holds a snapshot, but no
