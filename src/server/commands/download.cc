@@ -32,8 +32,10 @@ Status ReadDownloadPiece(Call& call) {
   ASSIGN_OR_RETURN(const std::int64_t wanted, call.Integer(3));
   if (offset < 0 || wanted < 0)
     return InvalidArgument("the offset and the size must not be negative");
-  const std::uint64_t size = std::min({static_cast<std::uint64_t>(wanted), kDownloadPieceMax,
-                                       std::uint64_t{call.service.settings.max_request_size} / 2});
+  const std::uint64_t size = std::min(
+      {static_cast<std::uint64_t>(wanted), kDownloadPieceMax,
+       std::uint64_t{call.service.settings.max_request_size} / 2,
+       std::max<std::uint64_t>(call.service.settings.client_memory / 16, Budget::kSmall / 2)});
   ASSIGN_OR_RETURN(std::string* const bytes, call.NewBuffer(size));
   bytes->resize(size);
   ASSIGN_OR_RETURN(const std::size_t got,

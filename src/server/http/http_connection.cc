@@ -89,7 +89,8 @@ void HttpConnection::Receive() {
   if (input_.size() + *got > service::Budget::kSmall &&
       context_.memory.left() < input_.size() + *got) {
     keep_alive_ = false;
-    return Answer(HttpError(503, context_.memory.Refusal().ToString()));
+    const Error refusal = charge_.Refusal(charge_.bytes() + input_.size() + *got);
+    return Answer(HttpError(refusal.code() == Code::kBusy ? 503 : 413, refusal.ToString()));
   }
   input_.append(bytes.data(), *got);
   has_unparsed_input_ = true;

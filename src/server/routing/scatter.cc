@@ -38,6 +38,7 @@ std::unique_ptr<Scatter> Scatter::Begin(DispatchContext& context, const Pipeline
     auto command = NewSpanningCommand({context.service, context.session, view, pipeline, i});
     if (!command.ok()) {
       context.service.metrics.Of(*spec).failed.Add();
+      context.service.metrics.info.AddError(command.error());
       held.Refuse(pipeline, i, command.error());
       break;
     }
@@ -157,7 +158,7 @@ bool Scatter::EndRound(Span& span) {
   // A write has happened, so it must not be answered with TRYAGAIN. Its reply is small.
   if (complete.ok() && !command.spec->writes() && span.reply.size() > Budget::kSmall &&
       !charge_.TrySet(span.reply.capacity()))
-    complete = charge_.Refusal();
+    complete = charge_.Refusal(span.reply.capacity());
   if (complete.ok() && !*complete) return false;
   if (complete.ok()) {
     reply.End(command.id);

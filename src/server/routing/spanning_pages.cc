@@ -49,7 +49,7 @@ Status PagedCommand::Add(const ShardReply& source, Answer answer) {
   if (answer.items.size() != 2 ||
       !merge_->AddPage(source.slots, std::move(answer.items[0].items), answer.items[1].bytes))
     return Malformed(source);
-  return charge_.TrySet(merge_->bytes()) ? OkStatus() : charge_.Refusal();
+  return charge_.TrySet(merge_->bytes()) ? OkStatus() : charge_.Refusal(merge_->bytes());
 }
 
 Result<bool> PagedCommand::Combine(protocol::Reply& reply) {

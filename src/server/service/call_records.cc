@@ -123,7 +123,7 @@ Status CallRecords::Hold(std::size_t bytes) {
   held_bytes_ += bytes;
   if (held_bytes_ <= (charge_ ? charge_->bytes() : 0) + Budget::kSmall) return OkStatus();
   if (!charge_) charge_.emplace(call_.service.memory, call_.pipeline.charge().owner());
-  return charge_->Grow(held_bytes_ - charge_->bytes());
+  return call_.Grow(*charge_, held_bytes_ - charge_->bytes());
 }
 
 std::vector<std::string>* CallRecords::PopCandidates(std::uint64_t id) {

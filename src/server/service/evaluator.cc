@@ -24,6 +24,11 @@ bool IsRepeatable(const CommandSpec* spec) {
                              (spec->route == Route::kScan && !spec->is(Special::kScanNext)));
 }
 
+// Returns whether the pipeline consists of one command or one transaction.
+bool HasOneRequest(const Pipeline& pipeline) {
+  return pipeline.After(0) == pipeline.commands().size();
+}
+
 }  // namespace
 
 bool HasReachedAwaitedTime(Pipeline& pipeline) {
@@ -66,8 +71,24 @@ bool Evaluator::Allows(std::size_t reply_bytes, std::size_t capacity) {
       spec != nullptr && spec->route == Route::kSession && spec->has(kSubscribed);
   if (reply_bytes <= Budget::kSmall || subscribes) return true;
   pipeline_->Account();
-  reply_memory_refused_ = !pipeline_->charge().Grow(capacity).ok();
-  return !reply_memory_refused_;
+  Charge& charge = pipeline_->charge();
+  reply_memory_refused_ = !charge.Grow(capacity).ok();
+  if (!reply_memory_refused_) return true;
+  reply_can_fit_ = MayFitLater(HasOneRequest(*pipeline_) ? capacity : reply_bytes, &charge);
+  return false;
+}
+
+bool Evaluator::MayFitLater(std::size_t more, const Charge* refused) const {
+  const std::size_t request = HasOneRequest(*pipeline_) ? pipeline_->charge().bytes() : 0;
+  std::size_t needed = request + command_memory_.used;
+  std::size_t written = place_.writes != nullptr ? place_.writes->reserved() : 0;
+  written -= std::min(written, reserved_at_start_);
+  (refused != nullptr ? needed : written) += more;
+  needed += written - std::min(written, WriteSet::kFreeBytes);
+  // A connection must leave as much memory free as it uses.
+  if (refused != nullptr && refused->owner() != nullptr)
+    needed += request + command_memory_.owned + more;
+  return service_.memory.MayFitLater(needed);
 }
 
 void Evaluator::Load(std::span<KeyLookup> lookups, const LookupOptions& options,
@@ -191,6 +212,8 @@ Status Evaluator::CheckRights(const Pipeline& pipeline) const {
     const CommandSpec& spec = *command.spec;
     const Arguments args = pipeline.ArgsOf(command);
     RETURN_IF_ERROR(CheckCommandRight(user, spec));
+    if (user != nullptr && user->rules && !user->rules->MayStandIn(spec, args))
+      RETURN_IF_ERROR(CheckRules(user, spec, args, KeyForm::kAsStored));
     const KeyIndexes keys = spec.KeysOf(args);
     for (std::size_t key = keys.Front(); key != 0; key = keys.After(key))
       RETURN_IF_ERROR(CheckKeyRight(*user, spec, key, ClientKey(args[key])));
@@ -199,7 +222,7 @@ Status Evaluator::CheckRights(const Pipeline& pipeline) const {
 }
 
 Status Evaluator::ReplyError() const {
-  if (reply_memory_refused_) return Budget::RefusalError();
+  if (reply_memory_refused_) return Budget::RefusalError(reply_can_fit_);
   service_.metrics.too_large.Add();
   return InvalidArgument("the reply would have more than " +
                          FormatBytes(service_.settings.max_request_size) +
@@ -226,6 +249,10 @@ bool Evaluator::MustReturn(const Pipeline& pipeline) const {
 bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   INVARIANT(pipeline.shard == &shard_);
   const Command& command = pipeline.commands()[pipeline.next];
+  // If the command has just been undone as too long, the memory of that attempt is still its own.
+  const bool runs_again =
+      pipeline_ == &pipeline && over_budget_ && pipeline.evaluation.work_class != WorkClass::kShort;
+  if (place_.writes != nullptr && !runs_again) reserved_at_start_ = place_.writes->reserved();
   pipeline_ = &pipeline;
   needs_ = pipeline.evaluation.work_class;
   over_budget_ = reply_memory_refused_ = needs_disk_ = blocked_ = false;

@@ -155,6 +155,9 @@ class Evaluator final : private protocol::ReplyMemory {
   static constexpr std::uint64_t kLookaheadBytes = kShortCommandWork / 2;
 
   bool Allows(std::size_t reply_bytes, std::size_t capacity) override;
+  // Returns whether an idle server would have memory for all that the running command holds, and
+  // for `more` bytes in the charge `refused`. If that is null, the bytes are for the write set.
+  bool MayFitLater(std::size_t more, const Charge* refused) const;
   // Adds `units` of work to the running command, or returns an error if that would exceed its
   // budget.
   Status Spend(std::uint64_t units) {
@@ -237,11 +240,14 @@ class Evaluator final : private protocol::ReplyMemory {
   Pipeline* pipeline_ = nullptr;
   SlotGuard slot_guard_;
   std::uint64_t command_work_end_ = 0;
+  CommandMemory command_memory_;
+  std::size_t reserved_at_start_ = 0;  // of the write set
   WorkClass needs_ = WorkClass::kShort;
   bool over_budget_ = false;
   bool needs_disk_ = false;
   bool blocked_ = false;
   bool reply_memory_refused_ = false;
+  bool reply_can_fit_ = true;  // whether an idle server would have memory for the refused reply
   std::unique_ptr<Task> unfinished_;
 };
 

@@ -69,7 +69,9 @@ Status Pipeline::ReserveTightly(std::size_t commands, std::size_t args, std::siz
     if (byte_capacity != bytes_.capacity()) SetByteCapacity(byte_capacity);
     return OkStatus();
   }
-  return charge_.Refusal();
+  const auto least = [](std::size_t needed) { return needed + needed / kDivisorMax; };
+  return charge_.Refusal(MemoryWith(least(commands_.size() + commands), least(args_.size() + args),
+                                    least(bytes_.size() + bytes)));
 }
 
 Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t bytes) {
@@ -93,7 +95,8 @@ Status Pipeline::Reserve(std::size_t commands, std::size_t args, std::size_t byt
     // new pipeline, but a queued transaction must stay in one piece, so try a smaller increase for
     // it.
     if (charge_.kind() == Charge::Kind::kRetained) return ReserveTightly(commands, args, bytes);
-    return charge_.Refusal();
+    // The connection's input or its queued transaction holds the same bytes.
+    return charge_.Refusal(2 * bytes + args * (sizeof(std::string_view) + sizeof lookups_[0]));
   }
   EnsureByteCapacity(bytes);
   commands_.reserve(command_capacity);

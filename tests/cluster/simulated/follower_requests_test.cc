@@ -42,7 +42,7 @@ CLUSTER_TEST(FollowerRequestsTest, ATransactionDoesNotRunAfterAFollowerHasRefuse
   for (const std::string earlier : {"PING", "WATCH b"}) {
     RespClient client = Connect(1);
     client.Ask(earlier);
-    EXPECT_THAT(client.Ask(watch), StartsWith("-TRYAGAIN"));
+    EXPECT_THAT(client.Ask(watch), HasSubstr("client-memory"));
     EXPECT_EQ(Ask(0, "SET a theirs"), "OK");
     EXPECT_EQ(client.Ask("MULTI\nSET a mine"), "OK, QUEUED");
     EXPECT_THAT(client.Ask("EXEC"), testing::AnyOf("nil", StartsWith("-")));

@@ -116,9 +116,9 @@ SIM_TEST(BadClientTest, ASubscriberThatDoesNotListenIsDropped) {
 SIM_TEST(BadClientTest, BeyondTheBudgetLargeRequestsAreRefusedAndSmallOnesServed) {
   Ask("SETRANGE large 2000000 x");
   settings.client_memory = 1u << 20;
-  EXPECT_THAT(Ask("GET large"), StartsWith("-TRYAGAIN clients hold too much"));
+  EXPECT_THAT(Ask("GET large"), StartsWith("-ERR the request is too large"));
   EXPECT_THAT(Connect().AskWords({"SET", "a", std::string(3u << 20, 'x')}),
-              StartsWith("-TRYAGAIN"));
+              StartsWith("-ERR the request is too large"));
   RespClient hoarder = Connect();
   hoarder.Ask("MULTI");
   std::string reply = "QUEUED";
@@ -126,7 +126,7 @@ SIM_TEST(BadClientTest, BeyondTheBudgetLargeRequestsAreRefusedAndSmallOnesServed
     reply = hoarder.AskWords({"SET", "a", std::string(10'000, 'x')});
     ASSERT_EQ(Ask("GET a"), "nil");
   }
-  EXPECT_THAT(reply, StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(reply, StartsWith("-ERR the request is too large"));
   EXPECT_THAT(hoarder.Ask("EXEC"), StartsWith("-EXECABORT"));
 }
 

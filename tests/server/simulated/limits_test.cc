@@ -139,9 +139,9 @@ int Hoard(RespClient& client, const std::string& command) {
   const std::size_t padding = command == "SUBSCRIBE {}" ? 1000 : 4000;
   for (int count = 0; count < 100; ++count) {
     const std::string name = std::to_string(count) + std::string(padding, 'x');
-    const std::string reply = Brief(client.Ask(fmt::format(fmt::runtime(command), name)));
+    const std::string reply = client.Ask(fmt::format(fmt::runtime(command), name));
     if (!reply.starts_with('-')) continue;
-    EXPECT_EQ(reply, "-TRYAGAIN");
+    EXPECT_THAT(reply, HasSubstr("client-memory"));
     return count;
   }
   return 100;
@@ -177,7 +177,7 @@ SIM_TEST(LimitsTest, ASubscribeThatMemoryRefusesReportsExactlyTheSubscriptionsTh
   int confirmed = 0;
   std::string reply = client.AskWords(words);
   for (; reply.starts_with("[\"subscribe\""); reply = client.Read()) ++confirmed;
-  EXPECT_EQ(Brief(reply), "-TRYAGAIN");
+  EXPECT_EQ(Brief(reply), "-ERR");
   RespClient observer = Connect();
   EXPECT_EQ(InfoField(observer, "pubsub_channels"), std::to_string(confirmed));
 }

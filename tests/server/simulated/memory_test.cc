@@ -62,14 +62,14 @@ SIM_TEST(MemoryTest, ATransactionMayFillTheShareOfItsConnection) {
   };
   client.Ask("MULTI");
   for (int i = 0; i < 44; ++i)
-    ASSERT_THAT(queue_100_commands(), testing::Not(HasSubstr("TRYAGAIN"))) << "batch " << i;
+    ASSERT_THAT(queue_100_commands(), testing::Not(HasSubstr("client-memory"))) << "batch " << i;
   EXPECT_THAT(client.Ask("EXEC"), testing::EndsWith(" 4399 4400]"));
   EXPECT_EQ(service().memory.refusals(), 0u);
 
   // The limit still applies: it is reached at 98% of the share or more, and is counted once.
   client.Ask("MULTI");
   int batches = 0;
-  while (batches < 60 && queue_100_commands().find("TRYAGAIN") == std::string::npos) ++batches;
+  while (batches < 60 && queue_100_commands().find("-ERR") == std::string::npos) ++batches;
   EXPECT_THAT(batches, testing::AllOf(testing::Ge(51), testing::Le(52)));
   EXPECT_EQ(service().memory.refusals(), 1u);
   EXPECT_THAT(client.Ask("EXEC"), StartsWith("-EXECABORT"));
@@ -82,7 +82,7 @@ SIM_TEST(MemoryTest, WithoutFreeMemorySmallRequestsAreServedAndSelectHolds) {
     EXPECT_EQ(client.AskWords({"SET", "a", std::string(size, 'x')}), "OK");
   std::string lines = "PING";
   for (int i = 0; i < 300; ++i) lines += "\nSELECT 1\nINCR n\nSELECT 2";
-  EXPECT_THAT(client.Ask(lines), testing::Not(HasSubstr("TRYAGAIN")));
+  EXPECT_THAT(client.Ask(lines), testing::Not(HasSubstr("client-memory")));
   EXPECT_EQ(Ask("SELECT 1\nGET n"), "OK, \"300\"");
 }
 
@@ -91,9 +91,52 @@ SIM_TEST(MemoryTest, ARequestOfUpToAQuarterOfTheMemoryDoesNotCloseItsConnection)
   for (std::size_t size = 320u << 10; size <= 512u << 10; size += 16u << 10) {
     RespClient client = Connect();
     EXPECT_THAT(client.AskWords({"PUBLISH", "c", std::string(size, 'x')}),
-                testing::AnyOf("0", StartsWith("-TRYAGAIN")));
+                testing::AnyOf("0", HasSubstr("client-memory")));
     EXPECT_EQ(client.Ask("PING"), "PONG") << "after a message of " << size << " bytes";
     Pass();
+  }
+}
+
+SIM_TEST(MemoryTest, OnlyARequestThatAnIdleServerAcceptsIsToldToTryAgain) {
+  Ask("SETRANGE small 100000 x\nSETRANGE large 1500000 x");
+  settings.client_memory = 2u << 20;
+  const auto write = [](int count) -> std::vector<std::string> {
+    return {"EVAL", "for i = 1, ARGV[1] do redis.call('SET', i, string.rep('x', 10000)) end", "0",
+            std::to_string(count)};
+  };
+  const std::pair<std::vector<std::string>, std::vector<std::string>> requests[] = {
+      {{"GET", "small"}, {"GET", "large"}},
+      {{"SET", "a", std::string(100'000, 'x')}, {"SET", "a", std::string(550'000, 'x')}},
+      {write(440), write(900)}};
+  for (const auto& [fitting, too_large] : requests) {
+    SCOPED_TRACE(fitting[0]);
+    Pass(3000);
+    EXPECT_THAT(Connect().AskWords(too_large), testing::MatchesRegex("-ERR.*client-memory.*"));
+    service::Charge others(service().memory);
+    others.Set(settings.client_memory);
+    EXPECT_THAT(Connect().AskWords(fitting), StartsWith("-TRYAGAIN"));
+    others.Set(0);
+    EXPECT_THAT(Connect().AskWords(fitting), testing::Not(StartsWith("-")));
+  }
+}
+
+SIM_TEST(MemoryTest, ACommandThatNeedsSeveralBuffersOrGrowsInStepsIsNotToldToTryAgainInVain) {
+  ASSERT_EQ(Ask("SETRANGE large 6000000 x\nBITOP NOT plain large"), "6000001, 6000001");
+  Pass(3000);
+  settings.client_memory = 2u << 20;
+  service::Charge idle_clients(service().memory);
+  idle_clients.Set(50'000);
+  const auto error_of = [&](const char* command) {
+    Pass();
+    const std::string reply = Connect().Ask(command);
+    return reply.starts_with('-') ? reply : "";
+  };
+  const auto too_large = testing::MatchesRegex("-ERR.*client-memory.*");
+  EXPECT_THAT(error_of("SETBIT plain 0 0"), too_large);
+  for (int size = 400'000; size < 2'400'000; size += 250'000) {
+    Ask(fmt::format("SETRANGE k {} x", size));
+    for (const char* command : {"GET k", "DUMP k"})
+      EXPECT_THAT(error_of(command), testing::AnyOf("", too_large)) << command << " " << size;
   }
 }
 

@@ -120,7 +120,7 @@ SIM_TEST(RestoreTest, DecompressionCountsAgainstTheLimits) {
   std::string list = "\x3f";
   for (int i = 0; i < 0x3f; ++i) list += element;
   settings.client_memory = 4u << 20;
-  EXPECT_EQ(Brief(client.AskWords({"RESTORE", "b", "0", Payload(list, 1)})), "-TRYAGAIN");
+  EXPECT_EQ(Brief(client.AskWords({"RESTORE", "b", "0", Payload(list, 1)})), "-ERR");
 }
 
 }  // namespace

@@ -28,7 +28,7 @@ Result<std::string_view> StringReader::Read(const types::String& string, std::ui
     // A read that is certain to exceed the work limit ends before it has done that work.
     if (call_.work() + bytes > call_.work_max()) RETURN_IF_ERROR(call_.Spend(bytes));
     std::string().swap(buffer_);
-    RETURN_IF_ERROR(charge_.emplace(call_.service.memory).Grow(bytes));
+    RETURN_IF_ERROR(call_.Grow(charge_.emplace(call_.service.memory), bytes));
   }
   return string.Read(begin, end, buffer_);
 }

@@ -54,7 +54,8 @@ Status FillPipeline(const service::Service& service, service::Pipeline& pipeline
   for (const Forward::Item& item : forward.commands) {
     for (const std::string_view arg : item.args) bytes += arg.size() + sizeof(std::string_view);
   }
-  RETURN_IF_ERROR(pipeline.charge().Grow(bytes));
+  // The commands may fit one at a time.
+  RETURN_IF_ERROR(pipeline.charge().Grow(bytes, /*of_request=*/0));
 
   std::size_t members_left = 0;
   for (const Forward::Item& item : forward.commands) {
@@ -74,6 +75,7 @@ Status FillPipeline(const service::Service& service, service::Pipeline& pipeline
     pipeline.AddStored(std::move(command), item.args);
   }
   pipeline.Account();
+  pipeline.client.no_touch = forward.no_touch;
 
   // This node checks the rights again, against its own users.
   service::Login& login = pipeline.client.login;

@@ -32,7 +32,8 @@ void RemoteReader::OnResult(NodeId from, const RemoteReadResult& answer) {
   const std::string_view replies = result.replies.value_or("");
   if (commands == 0 ||
       (replies.size() > service::Budget::kSmall && !pipeline.charge().Grow(replies.size()).ok())) {
-    pipeline.Refuse(pipeline.next++, service::Budget::RefusalError(), pipeline.replies);
+    pipeline.Refuse(pipeline.next++, service::Budget::RefusalError(/*can_fit=*/true),
+                    pipeline.replies);
   } else {
     pipeline.replies += replies;
     pipeline.outcome.first_expiry_ms = result.first_expiry_ms;

@@ -8,6 +8,10 @@
 //     quarter of client-memory per connection, and to half of client-memory in total.
 //   - A charge of at most Budget::kSmall is never refused.
 //
+// A refusal is TRYAGAIN, unless the request alone needs over three quarters of its limit. The
+// margin is necessary because no server is entirely idle, so a growing request never reaches the
+// limit.
+//
 // Thread safety: Budget and ConnectionMemory are thread-safe. Only one thread at a time may use a
 // Charge.
 #pragma once
@@ -35,15 +39,22 @@ class Budget {
     const std::uint64_t used = used_, limit = limit_;
     return used < limit ? limit - used : 0;
   }
+  // Returns whether a refused request that needs this much free memory should be retried.
+  bool MayFitLater(std::uint64_t bytes) const { return bytes <= limit_ / 4 * 3; }
   // Counts a refused request in the metrics, and returns the TRYAGAIN error for it.
   Error Refusal() {
     refusals_.Add();
-    return RefusalError();
+    return RefusalError(/*can_fit=*/true);
   }
-  static Error RefusalError() {
-    return TryAgain(
-        "clients hold too much of client-memory for this request; retry, send less at once, or "
-        "raise that option");
+  // Returns the error for a refused request. `can_fit` says whether an idle server would accept it.
+  static Error RefusalError(bool can_fit) {
+    if (can_fit) {
+      return TryAgain(
+          "clients hold too much of client-memory for this request; retry, send less at once, or "
+          "raise that option");
+    }
+    return LimitExceeded(
+        "the request is too large for client-memory: send less at once, or raise that option");
   }
 
  private:
@@ -59,6 +70,13 @@ class Budget {
 struct ConnectionMemory {
   RelaxedAtomic used;
   RelaxedAtomic retained;
+};
+
+// The number of bytes that the running command holds in buffers of its own, in total and in charges
+// that have an owner.
+struct CommandMemory {
+  std::size_t used = 0;
+  std::size_t owned = 0;
 };
 
 // Accounts for the memory of one buffer or data structure in the server's memory budget. The
@@ -77,6 +95,9 @@ class Charge {
   Charge& operator=(const Charge&) = delete;
   ~Charge() { Set(0); }
 
+  // Also counts this charge in `command`, which must outlive it. Call it before the charge grows.
+  void CountIn(CommandMemory& command) { command_ = &command; }
+
   // Sets the charge to `bytes` without checking any limit. Use it for memory that is already
   // allocated.
   void Set(std::size_t bytes) {
@@ -84,6 +105,10 @@ class Charge {
     const std::uint64_t change = bytes - std::exchange(bytes_, bytes);
     budget_.used_.Add(change);
     if (owner_ != nullptr) owner_->used.Add(change);
+    if (command_ != nullptr) {
+      command_->used += change;
+      if (owner_ != nullptr) command_->owned += change;
+    }
     if (kind_ != Kind::kRetained) return;
     budget_.retained_.Add(change);
     owner_->retained.Add(change);
@@ -99,10 +124,19 @@ class Charge {
     return false;
   }
   // Adds `more` bytes to the charge. Call it before allocating them. If a memory limit would be
-  // exceeded, it counts a refused request in the metrics and returns TRYAGAIN.
-  Status Grow(std::size_t more) { return TrySet(bytes_ + more) ? OkStatus() : Refusal(); }
-  // Counts a request that was refused for lack of memory, and returns the TRYAGAIN error for it.
-  Error Refusal() { return budget_.Refusal(); }
+  // exceeded, it returns Refusal. A charge that also covers other requests passes `of_request`.
+  Status Grow(std::size_t more) { return Grow(more, bytes_ + more); }
+  Status Grow(std::size_t more, std::size_t of_request) {
+    return TrySet(bytes_ + more) ? OkStatus() : Refusal(of_request);
+  }
+  // Counts a request that was refused for lack of memory, and returns its error. `of_request` is
+  // the memory that it would need even on an idle server.
+  Error Refusal(std::size_t of_request) {
+    budget_.refusals_.Add();
+    const std::uint64_t shares = kind_ == Kind::kRetained ? 4 : owner_ != nullptr ? 2 : 1;
+    return Budget::RefusalError(of_request <= Budget::kSmall ||
+                                budget_.MayFitLater(shares * of_request));
+  }
   Kind kind() const { return kind_; }
   std::size_t bytes() const { return bytes_; }
   const std::shared_ptr<ConnectionMemory>& owner() const { return owner_; }
@@ -119,6 +153,7 @@ class Charge {
   Budget& budget_;
   const std::shared_ptr<ConnectionMemory> owner_;
   const Kind kind_;
+  CommandMemory* command_ = nullptr;
   std::size_t bytes_ = 0;
 };
 
