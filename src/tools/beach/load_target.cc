@@ -10,6 +10,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/strings.h"
 #include "base/try.h"
 #include "kv/batch_format.h"
@@ -17,6 +19,7 @@
 #include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "tools/beach/batch_records.h"
+#include "tools/beach/large_strings.h"
 #include "tools/beach/records.h"
 #include "tools/beach/server_records.h"
 #include "tools/import/load_input.h"
@@ -113,38 +116,94 @@ class ServerWriter {
   std::deque<std::string> numbers_;
 };
 
-// Sends puts of one database as one pipeline, so that they share their syncs.
-Status WriteToDatabase(Client& client, int database, const std::vector<BatchOp>& puts) {
+Error AboutKeyIn(int database, std::string_view key, const Error& error) {
+  return error.WithContext("the key '" + EscapeBytes(key) + "' in database " +
+                           std::to_string(database) + ": ");
+}
+
+// Sends commands to one database as one pipeline, so that they share their syncs. Returns the
+// answer to the last one.
+Result<Answer> SendToDatabase(Client& client, int database, std::vector<Client::Words> commands) {
+  if (commands.empty()) return Answer();
   const std::string number = std::to_string(database);
-  std::vector<Client::Words> commands = {{"SELECT", number}, {"SELECT", "0"}};
+  const Client::Words selections[] = {{"SELECT", number}, {"SELECT", "0"}};
   // If the pipeline's SELECT were refused, its other commands would write to the wrong database.
-  if (database != 0) RETURN_IF_ERROR(client.Pipeline(commands).front().status);
-  commands.pop_back();
-  std::deque<std::string> times;
-  for (const BatchOp& op : puts) {
-    const std::string_view key = service::ClientKey(op.key);
-    if (op.kind == Kind::kPut) {
-      commands.push_back({"SET", key, op.value});
-      continue;
-    }
-    const std::string_view bytes = ValueBehindExpiry(op.value);
-    const std::string_view time = times.emplace_back(std::to_string(EndOf(op.kind, op.value).Ms()));
-    if (op.kind != Kind::kPutMarked) {
-      commands.push_back({"SET", key, bytes, "PXAT", time});
-      continue;
-    }
-    ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(bytes));
-    commands.push_back({"BEACH.IMPORT", key, chunk.more ? "0" : time, bytes});
-  }
-  commands.push_back({"SELECT", "0"});
+  if (database != 0) RETURN_IF_ERROR(client.Pipeline(selections).front().status);
+  commands.insert(commands.begin(), selections[0]);
+  commands.push_back(selections[1]);
   const std::vector<Answer> answers = client.Pipeline(commands);
   for (std::size_t i = 0; i < answers.size(); ++i) {
     const Status& status = answers[i].status;
     if (status.ok()) continue;
-    if (commands[i][0] == "SELECT") return status;
-    return status.error().WithContext("the key '" + EscapeBytes(commands[i][1]) + "' in database " +
-                                      number + ": ");
+    if (commands[i][0] == "SELECT") return status.error();
+    return AboutKeyIn(database, commands[i][1], status.error());
   }
+  return answers[answers.size() - 2];
+}
+
+// Sends the rest of the command SET after its first piece. The TTL comes last, because an APPEND
+// after the expiry would create the key again.
+Status CompleteString(Client& client, int database, const Client::Words& set,
+                      const std::vector<std::string_view>& pieces) {
+  const std::string_view key = set[1];
+  std::size_t size = pieces.front().size();
+  for (std::size_t i = 1; i < pieces.size(); ++i) {
+    ASSIGN_OR_RETURN(const Answer length,
+                     SendToDatabase(client, database, {{"APPEND", key, pieces[i]}}));
+    size += pieces[i].size();
+    if (length.integer == static_cast<std::int64_t>(size)) continue;
+    return AboutKeyIn(database, key,
+                      Error(Code::kInvalidArgument,
+                            "it was changed or evicted while it was being loaded: load it again"));
+  }
+  if (set.size() > 3)
+    RETURN_IF_ERROR(SendToDatabase(client, database, {{"PEXPIREAT", key, set.back()}}));
+  return OkStatus();
+}
+
+// Sends the command SET, in pieces if necessary. It deletes a string that it cannot complete.
+Status SendLargeString(Client& client, int database, const Client::Words& set) {
+  const std::string_view key = set[1];
+  // If the server does not tell its limits, the string is sent whole.
+  ASSIGN_OR_RETURN(const SizeLimits limits, SizeLimits::Of(client.Call(SizeLimits::Request())));
+  const auto pieces = PiecesOfString(set[2], limits);
+  if (!pieces.ok()) return AboutKeyIn(database, key, pieces.error());
+  const bool is_whole = pieces->size() == 1;
+  RETURN_IF_ERROR(SendToDatabase(client, database,
+                                 {is_whole ? set : Client::Words{"SET", key, pieces->front()}}));
+  if (is_whole) return OkStatus();
+  Status completed = CompleteString(client, database, set, *pieces);
+  if (completed.ok() || SendToDatabase(client, database, {{"DEL", key}}).ok()) return completed;
+  return Error(completed.error().code(),
+               fmt::format("{}; the value of '{}' is incomplete until you load it again",
+                           completed.error().message(), EscapeBytes(key)));
+}
+
+Status WriteToDatabase(Client& client, int database, const std::vector<BatchOp>& puts) {
+  std::vector<Client::Words> commands;
+  std::deque<std::string> times;
+  for (const BatchOp& op : puts) {
+    const std::string_view key = service::ClientKey(op.key);
+    Client::Words set = {"SET", key, op.value};
+    if (op.kind != Kind::kPut) {
+      const std::string_view bytes = ValueBehindExpiry(op.value);
+      const std::string_view time =
+          times.emplace_back(std::to_string(EndOf(op.kind, op.value).Ms()));
+      if (op.kind == Kind::kPutMarked) {
+        ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(bytes));
+        commands.push_back({"BEACH.IMPORT", key, chunk.more ? "0" : time, bytes});
+        continue;
+      }
+      set = {"SET", key, bytes, "PXAT", time};
+    }
+    if (op.value.size() <= kStringPieceBytes) {
+      commands.push_back(std::move(set));
+    } else {
+      RETURN_IF_ERROR(SendToDatabase(client, database, std::exchange(commands, {})));
+      RETURN_IF_ERROR(SendLargeString(client, database, set));
+    }
+  }
+  RETURN_IF_ERROR(SendToDatabase(client, database, std::move(commands)));
   return OkStatus();
 }
 

@@ -13,7 +13,6 @@
 #include "base/try.h"
 #include "io/clock.h"
 #include "protocol/words.h"
-#include "service/settings.h"
 #include "service/time_units.h"
 
 namespace beachdb::tools {
@@ -67,7 +66,6 @@ Result<FollowPosition> DecodeFollowPosition(const Answer& answer) {
 Result<FollowTarget> FollowTarget::Connect(const Common& common) {
   // The timeout lets the client leave a node that hangs.
   constexpr std::uint32_t kTimeoutMs = 60'000;
-  constexpr std::uint64_t kRequestOverhead = 8u << 10;
   FollowTarget target;
   ASSIGN_OR_RETURN(target.remote_, Remote::Connect(common, kTimeoutMs));
   ASSIGN_OR_RETURN(const bool can_follow, target.HasCommand("beach.follow"));
@@ -76,15 +74,16 @@ Result<FollowTarget> FollowTarget::Connect(const Common& common) {
   ASSIGN_OR_RETURN(target.is_sharded_, target.remote_->IsSharded());
   if (target.is_sharded_) return target;
   RETURN_IF_ERROR(target.ReadPosition());  // This fails unless the user is an admin.
-  ASSIGN_OR_RETURN(const Answer limit, target.Ask({"CONFIG", "GET", "max-request-size"}));
-  const std::string bytes = limit.items.size() == 2 ? limit.items[1].bytes.value_or("") : "";
-  ASSIGN_OR_RETURN(const service::Setting* const option, service::FindSetting("max-request-size"));
-  service::Settings settings;
-  RETURN_IF_ERROR(option->Set(settings, bytes));
-  target.bytes_max_ = settings.max_request_size - kRequestOverhead;
+  ASSIGN_OR_RETURN(const Answer limits, target.Ask(SizeLimits::Request()));
+  ASSIGN_OR_RETURN(target.limits_, SizeLimits::Of(limits));
   std::random_device random;
   target.name_ = (std::uint64_t{random()} << 32) | random();
   return target;
+}
+
+std::uint64_t FollowTarget::bytes_max() const {
+  constexpr std::uint64_t kRequestOverhead = 8u << 10;
+  return std::max(limits_.request, 2 * kRequestOverhead) - kRequestOverhead;
 }
 
 Result<Answer> FollowTarget::Ask(const Client::Words& words) {
@@ -122,9 +121,10 @@ Result<FollowPosition> FollowTarget::Claim() {
 }
 
 Status FollowTarget::Apply(std::string_view commands, const FollowPosition& position) {
-  if (commands.size() > bytes_max_) {
+  if (commands.size() > bytes_max()) {
     return Error(Code::kInvalidArgument,
-                 fmt::format("a write of {} is too large for beachd: raise its max-request-size",
+                 fmt::format("a write of {} is too large for beachd: raise its max-request-size "
+                             "above that size, and its client-memory above five times that size",
                              FormatBytes(commands.size())));
   }
   std::string next = NewToken();

@@ -16,6 +16,7 @@
 #include "beachdb/client.h"
 #include "beachdb/result.h"
 #include "protocol/request.h"
+#include "tools/beach/large_strings.h"
 #include "tools/beach/remote.h"
 #include "tools/migrate/redis_source.h"
 
@@ -69,7 +70,8 @@ class FollowTarget {
   // REQUIRES: HasCommand(name).
   Result<bool> IsWriteCommand(std::string_view name);
   // Returns the largest size of the commands of one Apply.
-  std::uint64_t bytes_max() const { return bytes_max_; }
+  std::uint64_t bytes_max() const;
+  const SizeLimits& limits() const { return limits_; }
 
  private:
   FollowTarget() = default;
@@ -79,7 +81,7 @@ class FollowTarget {
 
   std::unique_ptr<Remote> remote_;
   bool is_sharded_ = false;
-  std::uint64_t bytes_max_ = 0;
+  SizeLimits limits_;
   std::uint64_t name_ = 0;  // a random number that distinguishes the tokens of this process
   std::uint64_t tokens_made_ = 0;
   std::string token_;  // the token that the server has stored

@@ -20,11 +20,24 @@ constexpr const char* kSnapshotName = "the snapshot of Redis";
 // No hash field counts as expired, because Redis may still extend its TTL.
 constexpr std::uint64_t kBeforeAllExpiriesMs = 0;
 
-void AppendSnapshotPiece(std::string& commands, const RdbPiece& piece) {
+// Returns the parts of the piece's bytes, each of which takes one command.
+Result<std::vector<std::string_view>> PartsOfPiece(const RdbPiece& piece,
+                                                   const SizeLimits& limits) {
+  if (piece.is_chunk) return std::vector<std::string_view>{piece.bytes};
+  auto parts = PiecesOfString(piece.bytes, limits);
+  if (parts.ok()) return parts;
+  return RefusedWrite(
+      parts.error(),
+      fmt::format("the key '{}' in database {}", EscapeBytes(piece.key), piece.database), "");
+}
+
+void AppendSnapshotPart(std::string& commands, const RdbPiece& piece, std::string_view part) {
   const std::string expiry = std::to_string(types::HoldExpiry(piece.expires_at_ms));
-  Client::Words words = {"SET", piece.key, piece.bytes};
-  if (piece.is_chunk) {
-    words = {"BEACH.IMPORT", piece.key, expiry, piece.bytes};
+  Client::Words words = {"SET", piece.key, part};
+  if (part.data() != piece.bytes.data()) {
+    words[0] = "APPEND";
+  } else if (piece.is_chunk) {
+    words = {"BEACH.IMPORT", piece.key, expiry, part};
   } else if (piece.expires_at_ms != 0) {
     words.insert(words.end(), {"PXAT", expiry});
   }
@@ -150,15 +163,18 @@ Status SnapshotCopy::Load(RdbInput& input, std::uint64_t size, FollowPosition co
     for (std::size_t pieces = 0;;) {
       ASSIGN_OR_RETURN(const bool more, input.Next());
       if (!more) break;
-      if (pieces >= kPiecesMax || commands.size() + input.piece().bytes.size() > bytes_max) {
-        RETURN_IF_ERROR(StoreBatch(commands, bounds, partial));
-        commands.clear();
-        bounds = {0};
-        progress.Show(keys, received_, size);
-        pieces = 0;
+      ASSIGN_OR_RETURN(const auto parts, PartsOfPiece(input.piece(), target_.limits()));
+      for (const std::string_view part : parts) {
+        if (pieces >= kPiecesMax || commands.size() + part.size() > bytes_max) {
+          RETURN_IF_ERROR(StoreBatch(commands, bounds, partial));
+          commands.clear();
+          bounds = {0};
+          progress.Show(keys, received_, size);
+          pieces = 0;
+        }
+        AppendSnapshotPart(commands, input.piece(), part);
+        bounds.push_back(commands.size());
       }
-      AppendSnapshotPiece(commands, input.piece());
-      bounds.push_back(commands.size());
       pieces += input.piece().more ? kPiecesOfFullChunk : 1;
       keys += input.piece().more ? 0 : 1;
     }

@@ -22,6 +22,31 @@ class CopyTest(MigrationTest):
             self.assertEqual(target("SET", "own", 1), b"OK")
             self.assertIn("--replace", self.beach("--connect", target.socket, "copy", source.socket, code=2))
 
+    def test_a_string_that_fits_into_no_request_is_sent_in_pieces(self) -> None:
+        source = self.redis()
+        source("SET", "filter", self.random.randbytes(5 << 20), "EX", 100_000, database=3)
+        source("SAVE")
+        for option, size in (("client-memory", "16mb"), ("max-request-size", "2mb")):
+            for words in (("copy", source.socket, "--replace"), ("load", "redis.rdb")):
+                target = self.beachd(option + words[0], f"--{option}", size, "--max-value-size", "4mb")
+                connect = ("--connect", target.socket)
+                self.assertRegex(self.beach(*connect, *words, code=2), "'filter' in database 3.*max-value-size")
+                self.assertEqual(target("EXISTS", "filter", database=3), 0)
+                target("CONFIG", "SET", "max-value-size", "5mb")
+                self.beach(*connect, *words)
+                self.assertIn("no differences", self.beach(*connect, "compare", source.socket))
+        said = self.beach(*connect, "--select", 3, "export", "all.batches", code=2)
+        self.assertRegex(said, "'filter'.*raise max-request-size")
+
+    def test_a_string_that_is_removed_between_its_pieces_leaves_no_part(self) -> None:
+        source, target = self.redis(), self.beachd("beachd", "--max-request-size", "2mb")
+        source("SET", "filter", bytes(3 << 20))
+        source("SAVE")
+        proxy = self.enterContext(Proxy(target.socket))
+        proxy.before(b"APPEND", lambda: target("DEL", "filter"))
+        self.assertIn("changed or evicted", self.beach("--connect", proxy.socket, "load", "redis.rdb", code=2))
+        self.assertEqual(target("EXISTS", "filter"), 0)
+
     def test_a_write_during_the_copy_is_reported(self) -> None:
         source, target = self.redis(), self.beachd()
         source("SET", "early", 1)

@@ -169,6 +169,46 @@ SIM_TEST(ChunkedStringsTest, OnlyAChangeToAPartOfALargeStringMakesChunks) {
   EXPECT_FALSE(IsInChunks(*this, "set") || IsInChunks(*this, "new"));
 }
 
+SIM_TEST(ChunkedStringsTest, AStringOfTheLargestSizeMovesToChunks) {
+  constexpr std::size_t kBytes = 256u << 10;
+  settings.max_value_size = kBytes;
+  for (const std::size_t request_bytes : {kBytes, kBytes / 3}) {
+    settings.max_request_size = 2 * kBytes;
+    ASSERT_EQ(Connect().AskWords({"SET", "k", std::string(kBytes, 'd')}), "OK");
+    settings.max_request_size = request_bytes;
+    EXPECT_EQ(Ask("SETBIT k 0 1"), "0");
+    EXPECT_TRUE(IsInChunks(*this, "k")) << request_bytes;
+  }
+}
+
+SIM_TEST(ChunkedStringsTest, EachBitOperationFollowsItsTruthTableForAnyLengths) {
+  // Bit x + 2y + 4z of a table is the result for the bits x, y and z of the three sources.
+  const std::pair<const char*, unsigned> tables[] = {
+      {"AND", 0x80},   {"OR", 0xfe},    {"XOR", 0x96}, {"DIFF", 0x02},
+      {"DIFF1", 0x54}, {"ANDOR", 0xa8}, {"ONE", 0x16}};
+  constexpr unsigned kSourceBytes[] = {0xaa, 0xcc, 0xf0};
+  std::vector<std::size_t> sizes = {0, 13, 5001, 7003};
+  RespClient client = Connect();
+  do {
+    client.Ask("DEL 0 1 2");
+    for (std::size_t i = 0; i < 3; ++i)
+      client.AskWords({"SETRANGE", std::to_string(i), "0",
+                       std::string(sizes[i], static_cast<char>(kSourceBytes[i]))});
+    for (const auto& [operation, table] : tables) {
+      std::string expected;
+      for (std::size_t at = 0; at < std::max({sizes[0], sizes[1], sizes[2]}); ++at) {
+        unsigned present = 0, byte = 0;
+        for (unsigned i = 0; i < 3; ++i) present |= at < sizes[i] ? 1u << i : 0;
+        for (unsigned bit = 0; bit < 8; ++bit) byte |= (table >> (bit & present) & 1) << bit;
+        expected += static_cast<char>(byte);
+      }
+      client.AskWords({"BITOP", operation, "result", "0", "1", "2"});
+      ASSERT_EQ(client.AskWords({"SET", "result", "", "IFEQ", expected}), "OK")
+          << operation << testing::PrintToString(sizes);
+    }
+  } while (std::next_permutation(sizes.begin(), sizes.end()));
+}
+
 SIM_TEST(ChunkedStringsTest, AnAccessCostsOnlyItsOwnSize) {
   RespClient client = Connect();
   ASSERT_EQ(client.AskWords({"SET", "dense", std::string(300'000, 'd')}), "OK");

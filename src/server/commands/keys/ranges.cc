@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "commands/keys/key_scan.h"
 #include "commands/keys/pages.h"
@@ -36,6 +37,12 @@ Status WriteScanned(Call& call, const Db& db, const Snapshot& snapshot, const ty
   }
   types::SnapshotRecords records(db, snapshot);
   ASSIGN_OR_RETURN(const types::String string, types::String::Open(records, record));
+  if (string.size() > call.service.settings.max_request_size) {
+    call.service.metrics.too_large.Add();
+    return InvalidArgument("the string '" + EscapeBytes(record.key) + "' has " +
+                           FormatBytes(string.size()) +
+                           ", which is too much for a reply: raise max-request-size");
+  }
   StringReader reader(call);
   ASSIGN_OR_RETURN(const std::string_view bytes, reader.Read(string, 0, string.size()));
   WriteRecord(call.reply, {record.key, bytes}, expires_at_ms);

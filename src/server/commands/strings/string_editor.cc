@@ -8,14 +8,6 @@
 namespace beachdb::service {
 namespace {
 
-// Returns whether the plain string `old` becomes a string in chunks when it gets this size.
-bool ShouldConvert(Call& call, const Value& old, std::uint64_t size) {
-  const Settings& settings = call.service.settings;
-  // The chunks and their keys must fit into the writes of one command.
-  const bool fits = old.bytes.size() <= settings.max_request_size / 8 * 7;
-  return size > settings.inline_size && fits && call.records().may_extend();
-}
-
 // Returns an editor of chunks that hold the bytes of the plain string under the first key.
 Result<types::ChunkEditor> ConvertToChunks(Call& call, std::uint64_t expires_at_ms) {
   ASSIGN_OR_RETURN(types::ChunkEditor chunks,
@@ -58,7 +50,7 @@ Status StringEditor::Extend(std::uint64_t end) {
 Status StringEditor::PrepareChange() {
   if (copy_ != nullptr) return OkStatus();
   if (!chunks_) {
-    if (!ShouldConvert(*call_, plain_, size_)) {
+    if (size_ <= call_->service.settings.inline_size || !call_->records().may_extend()) {
       ASSIGN_OR_RETURN(copy_, PaddedCopy(*call_, plain_, size_));
       plain_.bytes = *copy_;
       return OkStatus();
