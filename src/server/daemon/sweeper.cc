@@ -11,7 +11,6 @@
 #include "service/session/downloads.h"
 #include "service/time_units.h"
 #include "types/body_keys.h"
-#include "types/metadata.h"
 
 namespace beachdb::server {
 namespace {
@@ -26,14 +25,21 @@ Sweeper::Sweeper(service::Shard& shard, net::Network& network, cluster::ReplicaP
                  const Submit& submit)
     : service_(shard.service),
       shard_(shard),
+      wait_alarm_(shard, submit),
+      eviction_(shard, network, pools != nullptr ? &pools->upkeep : nullptr, submit),
       sender_(shard, submit),
       returner_(shard, submit),
       thread_(network, pools != nullptr ? &pools->upkeep : nullptr) {
   if (pools != nullptr) purger_.emplace(shard, network, pools->passes, submit);
 }
 
+Status Sweeper::Start() {
+  RETURN_IF_ERROR(eviction_.Start());
+  return thread_.Start("beachd-sweep");
+}
+
 std::uint64_t Sweeper::Tick(std::uint64_t now) {
-  const std::uint64_t next = TickRounds(now);
+  const std::uint64_t next = std::min(TickRounds(now), wait_alarm_.Tick(now));
   return purger_ ? std::min(next, purger_->Tick(now)) : next;
 }
 
@@ -51,11 +57,15 @@ std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
       is_busy && !shard_.sealed ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
   last_round_at_ = now;
+  eviction_.Tick();
   if (!thread_.idle()) return now + interval;
   if (&shard_ == &service_.shard() && !service_.downloads->empty())
     thread_.Post([this] { service_.downloads->Sweep(); });
   if (!shard_.held_snapshots.empty()) thread_.Post([this, now] { ReleaseUnusedSnapshots(now); });
-  if (sender_.leads()) thread_.Post([this, now] { RunRound(now); });
+  // The schedule lacks the writes of earlier processes and of other leaders.
+  const bool has_led = std::exchange(leads_, sender_.leads());
+  if (leads_ && !has_led) shard_.body_schedule.CheckNames({});
+  if (leads_) thread_.Post([this, now] { RunRound(now); });
   return now + interval;
 }
 
@@ -120,33 +130,12 @@ Status Sweeper::WatchTtls(const Db& db) {
 }
 
 Status Sweeper::FindBodies(const Db& db, Commands& commands) {
-  const std::uint64_t now = service_.clock.MonotonicNanos();
-  if (!has_more_ && now < bodies_due_at_) return OkStatus();
-  bodies_due_at_ = now + kIdleRoundInterval / 2;
-  has_more_ = false;
-  const std::uint64_t first = std::exchange(next_body_, 0);
-  const std::string from = types::OwnerKey(first), to = types::OwnerKey(UINT64_MAX);
-  Iterator owner = db.NewIterator(ScanOptions{.lower = from, .upper = to});
-  std::uint64_t seen = 0;
-  for (owner.SeekToFirst(); owner.Valid(); owner.Next()) {
-    const std::uint64_t id = types::IdOf(owner.key()).value_or(0);
-    if (seen++ == service::kBodiesPerSweep) {
-      next_body_ = id;
-      break;
-    }
-    KeyLookup metadata{owner.value()};
-    db.LookupKeys({&metadata, 1}, {}, UINT64_MAX, shard_.log.NowMs());
-    if (!metadata.status.ok()) {
-      Warn(metadata.status.error());
-    } else if (!metadata.value || !metadata.marked() ||
-               !types::MayHaveBody(metadata.value->view(), id)) {
-      has_more_ = true;
-    } else if (metadata.expires_at_ms != 0) {
-      first_expiry_ms_ = std::min(first_expiry_ms_, metadata.expires_at_ms);
-    }
-  }
-  if (has_more_) commands.push_back({"bodies", std::to_string(first)});
-  return owner.status();
+  const BodyFinder::Round round = body_finder_.RunRound(db);
+  for (const auto& [first, end] : round.unreachable)
+    commands.push_back({"bodies", std::to_string(first), std::to_string(end)});
+  has_more_ = round.has_more;
+  first_expiry_ms_ = std::min(first_expiry_ms_, round.first_expiry_ms);
+  return round.status;
 }
 
 Status Sweeper::FindCleanups(const Db& db, Commands& commands) {

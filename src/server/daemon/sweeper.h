@@ -3,7 +3,8 @@
 //   - It runs the cleanups that collections have scheduled (commands/keys/sweep.cc).
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //   - While its shard sleeps, it has the time logged when a TTL has ended.
-// It also drives the return of unconfirmed jobs (receipts/returner.h).
+// It also drives the return of unconfirmed jobs (receipts/returner.h), eviction
+// (eviction_thread.h), and the commands that wait for a time (wait_alarm.h).
 //
 // The sweeper reads in the background, so that the sequencer finds the records in memory. It does
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
@@ -22,9 +23,12 @@
 #include <string>
 #include <vector>
 
+#include "daemon/body_finder.h"
+#include "daemon/eviction_thread.h"
 #include "daemon/purger.h"
 #include "daemon/receipts/returner.h"
 #include "daemon/server_command.h"
+#include "daemon/wait_alarm.h"
 #include "net/network.h"
 #include "replication/task_thread.h"
 #include "service/service.h"
@@ -43,7 +47,7 @@ class Sweeper {
   Sweeper(service::Shard& shard, net::Network& network, cluster::ReplicaPools* pools,
           const Submit& submit);
 
-  Status Start() { return thread_.Start("beachd-sweep"); }
+  Status Start();
   // Begins a round if one is due, and returns the time of the next.
   std::uint64_t Tick(std::uint64_t now);
 
@@ -65,17 +69,19 @@ class Sweeper {
 
   service::Service& service_;
   service::Shard& shard_;
+  WaitAlarm wait_alarm_;
   std::optional<Purger> purger_;
+  EvictionThread eviction_;
   std::uint64_t last_round_at_ = service_.clock.MonotonicNanos();
-  std::atomic<bool> has_more_{false};      // true if the latest round has found unreachable bodies
-  std::atomic<bool> has_cleanups_{false};  // true if the latest round has found a due cleanup
+  bool leads_ = false;                          // at the latest round
+  std::atomic<bool> has_more_{false};           // true if the search for bodies has a backlog
+  std::atomic<bool> has_cleanups_{false};       // true if the latest round has found a due cleanup
   std::atomic<bool> has_no_event_soon_{false};  // true if no expiry event is due for two rounds
 
   // Only the sweeper's thread uses the following fields.
   CommandSender sender_;
   Returner returner_;
-  std::uint64_t next_body_ = 0;
-  std::uint64_t bodies_due_at_ = 0;
+  BodyFinder body_finder_{shard_};
   std::uint64_t expired_from_ms_ = 0;
   std::uint64_t rounds_ = 0;
   std::uint64_t first_expiry_ms_ = UINT64_MAX;  // of the keys that were seen

@@ -40,6 +40,29 @@ SIM_TEST(SweeperTest, ASweepChecksAgainAndCoversMoreBodiesThanOneRound) {
   EXPECT_EQ(CountRecords(db(), types::kOwnerPrefix), 594);
 }
 
+SIM_TEST(SweeperTest, ManyLiveBodiesDoNotDelayTheReturnOfSpace) {
+  // The walk over all bodies does not get past these hashes within the test.
+  Connect().AskWords(
+      {"EVAL", "for i = 1, 6000 do redis.call('hsetex', i, 'ex', 9999, 'fields', 1, 'f', 1) end",
+       "0"});
+  const std::string small = Numbers(200), large = Numbers(300);
+  Ask("SADD lost" + small + "\nSADD old" + large + "\nSET lost 1");
+  CutPower();
+  Pass(3000);
+  EXPECT_EQ(service().metrics.bodies_swept, 1u) << "lost before the restart";
+  for (const std::string& loss :
+       {"SELECT 1\nSADD flushed" + small + "\nFLUSHDB",
+        "SADD in-range" + small + "\nBEACH.DELRANGE in io",
+        "SADD expired" + small + "\nEXPIRE expired 9999\nPEXPIRE expired 500",
+        "SADD extended" + small + "\nPEXPIRE extended 100\nPEXPIRE extended 1500",
+        "SADD overwritten" + large + "\nSET overwritten 1", std::string("SET old 1")}) {
+    const std::uint64_t swept = service().metrics.bodies_swept;
+    Ask(loss);
+    Pass(3000);
+    EXPECT_EQ(service().metrics.bodies_swept, swept + 1) << loss.substr(0, 24);
+  }
+}
+
 SIM_TEST(SweeperTest, LargeStringsUnderFormerNamesCostASweepNothing) {
   Ask("CONFIG SET inline-elements 0\nSADD a x\nSADD b x");
   const std::string large(3u << 20, 'v');
@@ -148,6 +171,51 @@ SIM_TEST(KeyEventsTest, AnExpiryIsAnnouncedBeforeTheKeyIsWrittenAgainAndAfterARe
   again.Ask("PSUBSCRIBE __keyevent*");
   Pass(600);
   EXPECT_EQ(TakeKeyEvents(again), "expired k");
+}
+
+// Returns the events of `command` when the key k holds nothing, a string and a list.
+std::string EventsForEachOldValue(SimServer& sim, const std::string& command) {
+  std::string events;
+  for (const char* old : {"DEL k", "SET k 1 PXAT 4000000000000", "RPUSH k 1"}) {
+    sim.Ask(fmt::format("FLUSHALL\nSET s 1\nRPUSH l 1\nSADD t 1\nGEOADD z 1 1 a\n{}", old));
+    RespClient subscriber = sim.Connect();
+    subscriber.Ask("PSUBSCRIBE __keyevent*");
+    sim.Ask(command);
+    sim.Pass();
+    events += "[" + TakeKeyEvents(subscriber) + "]";
+  }
+  return events;
+}
+
+SIM_TEST(KeyEventsTest, WritesThatChangeNoBitAndNoTimeHaveTheEventsOfRedis) {
+  Ask("CONFIG SET notify-keyspace-events EA");
+  EXPECT_EQ(EventsForEachOldValue(*this, "GETEX k PXAT 4000000000000"), "[][expire k][]");
+  EXPECT_EQ(EventsForEachOldValue(*this, "GETEX s PERSIST"), "[][][]");
+  EXPECT_EQ(EventsForEachOldValue(*this, "BITFIELD k OVERFLOW FAIL SET u2 80 9 GET u2 0"),
+            "[][][]");
+  EXPECT_EQ(EventsForEachOldValue(*this, "BITFIELD k INCRBY u8 0 0"), "[setbit k][][]");
+}
+
+SIM_TEST(KeyEventsTest, ReplacingAWholeValueIsAnnouncedWithAnyChangeOfItsType) {
+  EXPECT_EQ(Ask("CONFIG SET notify-keyspace-events Eco"), "OK");
+  const auto expect = [&](const std::string& events, const std::vector<std::string>& commands) {
+    for (const std::string& command : commands)
+      EXPECT_EQ(EventsForEachOldValue(*this, command), events) << command;
+  };
+  const auto restore = [](const char* key) {
+    return fmt::format(
+        R"lua(EVAL "redis.call('restore', 'k', 0, redis.call('dump', '{}'), 'replace')" 0)lua",
+        key);
+  };
+  const std::string same = "[overwritten k]", other = "[overwritten k, type_changed k]";
+  expect("[]" + same + other, {"SET k v", "SETEX k 9 v", "MSET k v", "BITOP OR k s", "RENAME s k",
+                               "COPY s k REPLACE", restore("s")});
+  expect("[]" + other + same, {"SORT l STORE k", "RENAME l k", "COPY l k REPLACE", restore("l")});
+  expect("[]" + other + other,
+         {"SUNIONSTORE k t", "ZRANGESTORE k z 0 -1", "GEORADIUS z 1 1 9 km STORE k"});
+  expect("[][][]", {"INCR k", "APPEND k x", "RPUSH k x", "SET k v NX", "SET k v PXAT 1",
+                    "RENAME k k", "COPY s k", "SUNIONSTORE k none"});
+  EXPECT_EQ(Ask("SET k old\nGETSET k new"), R"(OK, "old")");
 }
 
 }  // namespace

@@ -14,11 +14,13 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/eviction/bounded_cache.h"
 #include "service/notify/key_events.h"
 #include "service/sharded/ownership.h"
 #include "types/body_keys.h"
 #include "types/receipt.h"
 #include "types/stream/stream_group.h"
+#include "types/stream/stream_producers.h"
 #include "types/transfer/contents.h"
 
 namespace beachdb::service {
@@ -81,8 +83,8 @@ Result<bool> IsReachable(Call& call, std::uint64_t id, std::string_view name) {
   return value && value->is_metadata && types::MayHaveBody(value->bytes, id);
 }
 
-// Deletes the unreachable bodies among those from `first_id` on.
-Status SweepBodies(Call& call, std::uint64_t first_id) {
+// Deletes the unreachable bodies among those with IDs in [first_id, end_id).
+Status SweepBodies(Call& call, std::uint64_t first_id, std::uint64_t end_id) {
   BodyDeleter bodies(call);
   std::uint64_t seen = 0;
   const std::uint64_t work_end = call.work() + kSliceWork;
@@ -94,7 +96,7 @@ Status SweepBodies(Call& call, std::uint64_t first_id) {
     // sweep continues.
     return ++seen < kBodiesPerSweep && (bodies.deleted() == 0 || call.work() < work_end);
   };
-  RETURN_IF_ERROR(call.records().Scan(types::OwnerKey(first_id), types::OwnerKey(UINT64_MAX),
+  RETURN_IF_ERROR(call.records().Scan(types::OwnerKey(first_id), types::OwnerKey(end_id),
                                       ScanOrder::kForward, visit));
   return bodies.Finish();
 }
@@ -113,6 +115,8 @@ Status CleanUp(Call& call, types::Collection& collection) {
 
     case types::Type::kStream: {
       ASSIGN_OR_RETURN(types::Stream stream, types::Stream::Open(collection));
+      RETURN_IF_ERROR(
+          types::StreamProducers(stream).CleanUp(static_cast<std::uint64_t>(call.now_ms())));
       return types::StreamGroup::CleanUp(stream);
     }
 
@@ -195,13 +199,51 @@ Status PurgeStep(Call& call) {
   return call.Write({.key = kPurgeKey, .value = step.to, .is_cleanup = true});
 }
 
+// ---- the victims that eviction/evictor.h has chosen ---------------------------------------------
+
+// Deletes the body of a victim that had one. Returns false if the key may no longer be evicted.
+Result<bool> EvictBody(Call& call, std::string_view key) {
+  ASSIGN_OR_RETURN(const Found value, call.InspectKey(key));
+  if (!value || !value->is_metadata ||
+      !call.shard().cache->options()->Covers(key, value->expires_at_ms))
+    return false;
+  // This collection does not count as stored, so it leaves the metadata to the caller.
+  types::Collection body(call.records(), key, types::Type::kHash);
+  ASSIGN_OR_RETURN(body.metadata, types::DecodeMetadata(value->bytes));
+  RETURN_IF_ERROR(body.Remove());
+  return true;
+}
+
+Status EvictVictims(Call& call) {
+  call.CountAsRemoval();
+  std::uint64_t evicted = 0;
+  for (const CachedKey& victim : call.shard().cache->VictimsOf(call.args[2], call.writes())) {
+    ASSIGN_OR_RETURN(const bool is_evictable,
+                     victim.body_elements ? EvictBody(call, victim.name)
+                                          : Result<bool>(!call.HasExpired(victim.expires_at_ms)));
+    if (!is_evictable) continue;
+    RETURN_IF_ERROR(
+        call.Write({.what = Change::What::kDelete, .key = victim.name, .is_eviction = true}));
+    RETURN_IF_ERROR(call.Notify(kEvictedEvent, "evicted", victim.name));
+    ++evicted;
+  }
+  call.AfterCommit(
+      [&metrics = call.service.metrics, evicted] { metrics.keys_evicted.Add(evicted); });
+  return OkStatus();
+}
+
 // ---- the command --------------------------------------------------------------------------------
 
 Status Sweep(Call& call) {
   call.reply.Ok();
   if (call.IsSubcommand("round", 0, 0)) return OkStatus();  // See daemon/receipts/returner.h.
+  if (call.IsSubcommand("waiters", 0, 0)) {
+    call.shard().waiters.NoteTime(static_cast<std::uint64_t>(call.now_ms()));
+    return OkStatus();
+  }
   if (call.IsSubcommand("indexed", 0, 0)) return FinishExpiryIndex(call);
   if (call.IsSubcommand("unindex", 0, 0)) return DropExpiryIndex(call);
+  if (call.IsSubcommand("evict", 1, 1)) return EvictVictims(call);
   if (call.IsSubcommand("purge", 2, SIZE_MAX)) return PurgeStep(call);
   if (call.IsSubcommand("index", 1, kKeysPerSweep)) {
     for (const std::string_view key : call.args.subspan(2)) {
@@ -217,12 +259,13 @@ Status Sweep(Call& call) {
     call.CountAsRemoval();
     return RunCleanup(call, static_cast<std::uint64_t>(due_ms), static_cast<std::uint64_t>(id));
   }
-  if (!call.IsSubcommand("bodies", 1, 1) && !call.IsSubcommand("expired", 1, 1))
+  if (!call.IsSubcommand("bodies", 1, 2) && !call.IsSubcommand("expired", 1, 1))
     return call.NoSubcommand();
   ASSIGN_OR_RETURN(const std::int64_t from, call.Integer(2));
-  if (from < 0) return SyntaxError();
+  ASSIGN_OR_RETURN(const std::int64_t end, call.args.size() > 3 ? call.Integer(3) : INT64_MAX);
+  if (from < 0 || end < from) return SyntaxError();
   return call.Is(1, "bodies")
-             ? SweepBodies(call, static_cast<std::uint64_t>(from))
+             ? SweepBodies(call, static_cast<std::uint64_t>(from), static_cast<std::uint64_t>(end))
              : ExpireIndexedKeys(call, static_cast<std::uint64_t>(from), kKeysPerSweep);
 }
 
@@ -231,7 +274,7 @@ Status Sweep(Call& call) {
 std::span<const CommandRow> SweepCommands() {
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BODIES first-id|CLEANUP unix-ms id|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|PURGE from to [key ...]", kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, and the keys of other shards. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
+      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BODIES first-id [end-id]|CLEANUP unix-ms id|EVICT ticket|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|WAITERS|PURGE from to [key ...]", kNoTouch | kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, evicted keys, and the keys of other shards. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
   };
   // clang-format on
   return kCommands;
