@@ -46,6 +46,14 @@ Result<MultiPop> ParseMultiPop(const Call& call, std::string_view front, std::st
   return pop;
 }
 
+Result<types::Collection> OpenAwaited(Call& call, std::size_t i, types::Type type) {
+  ASSIGN_OR_RETURN(Found value, call.Inspect(i));
+  if (value && !call.wait_memo().empty() &&
+      !(value->is_metadata && types::TypeOfMetadata(value->bytes) == type))
+    value.reset();
+  return call.Open(call.args[i], value, type);
+}
+
 Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
                                                  std::string_view names_only_flag) {
   MemberScanOptions parsed;
@@ -63,6 +71,13 @@ Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
     }
   }
   return parsed;
+}
+
+types::MemberCursor MemberCursorOf(const Call& call, const types::Collection& collection,
+                                   std::uint64_t number) {
+  using enum types::MemberCursor::Form;
+  // The checked form has the same cluster version as receipts.
+  return {collection.metadata, number, call.shard().log.allows_receipts() ? kChecked : kPosition};
 }
 
 Result<bool> MatchesPattern(Call& call, std::string_view pattern, std::string_view name) {

@@ -9,6 +9,7 @@
 #include "service/call.h"
 #include "service/scan_arguments.h"
 #include "types/collection.h"
+#include "types/member_cursor.h"
 
 namespace beachdb::service {
 
@@ -30,6 +31,12 @@ struct MultiPop {
 // Parses LMPOP, ZMPOP or their blocking forms. `front` and `back` are the keywords of the two ends.
 Result<MultiPop> ParseMultiPop(const Call& call, std::string_view front, std::string_view back);
 
+// A blocking pop passes this memo to Call::Block, so that it later knows that it has waited.
+inline constexpr const char* kHasWaited = "waited";
+// Works like Call::Open for the source of a pop. Once the command has waited, a key of another type
+// counts as absent, because a waiter may run again at any time.
+Result<types::Collection> OpenAwaited(Call& call, std::size_t i, types::Type type);
+
 // The options of HSCAN, SSCAN and ZSCAN.
 struct MemberScanOptions {
   std::optional<std::string_view> pattern;
@@ -40,6 +47,10 @@ struct MemberScanOptions {
 // such as "novalues", or empty if the command has none.
 Result<MemberScanOptions> ParseMemberScanOptions(const Call& call,
                                                  std::string_view names_only_flag);
+
+// Decodes the cursor that a client has sent for the collection.
+types::MemberCursor MemberCursorOf(const Call& call, const types::Collection& collection,
+                                   std::uint64_t number);
 
 // Returns whether `name` matches the glob pattern, and counts the cost against the work limit.
 Result<bool> MatchesPattern(Call& call, std::string_view pattern, std::string_view name);

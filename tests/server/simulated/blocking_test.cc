@@ -151,5 +151,21 @@ SIM_TEST(BlockingTest, AWriteThatMissesTheCacheLetsOtherWritersGoFirst) {
   EXPECT_GE(service().metrics.writes_deferred, 1u);
 }
 
+SIM_TEST(BlockingTest, AWaiterThatRunsAgainIgnoresAKeyOfAnotherType) {
+  for (const std::string command : {"BZPOPMAX q 0", "BZMPOP 0 1 q MIN", "BLPOP q 0",
+                                    "BLMPOP 0 1 q LEFT", "BLMOVE q to LEFT LEFT 0"}) {
+    SCOPED_TRACE(command);
+    RespClient waiter = BlockedIn(*this, command);
+    Ask("SADD q other");
+    EXPECT_THAT(Ask(command), StartsWith("-WRONGTYPE"));
+    FailBatches();  // All waiters run again after a failed batch.
+    Ask("SET unrelated 1");
+    Pass(100);
+    ASSERT_FALSE(waiter.HasReply()) << waiter.Read();
+    Ask(command.starts_with("BZ") ? "DEL q\nZADD q 1 job" : "DEL q\nRPUSH q job");
+    EXPECT_THAT(waiter.Read(), HasSubstr("job"));
+  }
+}
+
 }  // namespace
 }  // namespace beachdb::server_test

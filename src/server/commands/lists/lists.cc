@@ -97,12 +97,13 @@ Status Pop(Call& call) {
 Status PopFromFirstList(Call& call, ListEnd end, std::optional<std::uint64_t> count) {
   const KeyIndexes keys = call.command.spec->KeysOf(call.args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
-    ASSIGN_OR_RETURN(types::List list, OpenList(call, i));
+    ASSIGN_OR_RETURN(types::Collection awaited, OpenAwaited(call, i, types::Type::kList));
+    types::List list(std::move(awaited));
     if (list.empty()) continue;
     call.reply.Array(2).Bytes(ClientKey(call.args[i]));
     return PopIntoReply(call, list, end, count);
   }
-  return IsBlocking(call) ? call.Block({types::Type::kList})
+  return IsBlocking(call) ? call.Block({.type = types::Type::kList, .memo = kHasWaited})
                           : Call::Replied(call.reply.NullArray());
 }
 
@@ -125,10 +126,11 @@ Status Rotate(Call& call, types::List& list, ListEnd from, ListEnd to, std::stri
 
 Status Move(Call& call, ListEnd from, ListEnd to) {
   if (IsBlocking(call)) RETURN_IF_ERROR(ParseTimeoutSeconds(call.args.back()));
-  ASSIGN_OR_RETURN(types::List source, OpenList(call, 1));
+  ASSIGN_OR_RETURN(types::Collection awaited, OpenAwaited(call, 1, types::Type::kList));
+  types::List source(std::move(awaited));
   if (source.empty()) {
     if (!IsBlocking(call) || !call.may_block()) return Call::Replied(call.reply.Null());
-    return call.Block({.type = types::Type::kList, .only_first_key = true});
+    return call.Block({.type = types::Type::kList, .only_first_key = true, .memo = kHasWaited});
   }
   const types::ListRange range = source.Outermost(from, 1);
   ASSIGN_OR_RETURN(const std::string moved, source.Get(range.first));

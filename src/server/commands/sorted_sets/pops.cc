@@ -51,7 +51,7 @@ Status PopFromOneKey(Call& call, ScanOrder order) {
 Status PopFromFirstKey(Call& call, ScanOrder order, std::optional<std::uint64_t> count) {
   const KeyIndexes keys = call.command.spec->KeysOf(call.args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
-    ASSIGN_OR_RETURN(types::Collection collection, call.Open(i, types::Type::kSortedSet));
+    ASSIGN_OR_RETURN(types::Collection collection, OpenAwaited(call, i, types::Type::kSortedSet));
     if (collection.metadata.count == 0) continue;
     call.reply.Array(count ? 2 : 3).Bytes(ClientKey(call.args[i]));
     if (!count) return PopMembers(call, collection, order, 1, Listing::kFlat);
@@ -60,7 +60,7 @@ Status PopFromFirstKey(Call& call, ScanOrder order, std::optional<std::uint64_t>
     return PopMembers(call, collection, order, popped, Listing::kPairs);
   }
   if (call.command.spec->timeout == Timeout::kNone) return Call::Replied(call.reply.NullArray());
-  return call.Block({types::Type::kSortedSet});
+  return call.Block({.type = types::Type::kSortedSet, .memo = kHasWaited});
 }
 
 Status PopOrBlock(Call& call, ScanOrder order) {
