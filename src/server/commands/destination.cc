@@ -5,6 +5,7 @@
 #include "base/try.h"
 #include "beachdb/options.h"
 #include "service/limits/write_limit.h"
+#include "service/notify/overwrite_events.h"
 #include "types/sorted_set/sorted_set.h"
 
 namespace beachdb::service {
@@ -18,12 +19,14 @@ Status CheckCostOfStoring(Call& call, types::Type type, std::uint64_t count, std
   return CheckCost(call, {.writes = 2 * count, .written_bytes = are_short ? 2 * bytes : bytes});
 }
 
-Status ClearDestination(Call& call, std::string_view key, const Found& old, std::uint64_t count) {
+Status ClearDestination(Call& call, std::string_view key, const Found& old, types::Type type,
+                        std::uint64_t count) {
   if (!old) return OkStatus();
   if (count == 0) {
     RETURN_IF_ERROR(call.Remove(key, *old));
     return call.Notify(kGenericEvent, "del", key);
   }
+  RETURN_IF_ERROR(NotifyBeforeOverwrite(call, key, type));
   if (!old->is_metadata) return OkStatus();
   // The sweeper deletes the body of metadata that cannot be decoded.
   Result<types::Metadata> metadata = types::DecodeMetadata(old->bytes);

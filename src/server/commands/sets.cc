@@ -221,7 +221,7 @@ Status StoreResult(Call& call) {
   RETURN_IF_ERROR(algebra::Evaluate(call, expression, result));
   RETURN_IF_ERROR(CheckCostOfStoring(call, kType, result.size(), result.name_bytes()));
   ASSIGN_OR_RETURN(const Found old, call.InspectKey(call.args[1]));
-  RETURN_IF_ERROR(ClearDestination(call, call.args[1], old, result.size()));
+  RETURN_IF_ERROR(ClearDestination(call, call.args[1], old, kType, result.size()));
   call.reply.Integer(static_cast<std::int64_t>(result.size()));
   if (result.size() == 0) return OkStatus();
   types::Set set(types::Collection(call.records(), call.args[1], kType));

@@ -4,7 +4,6 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,6 +11,8 @@
 
 #include "base/coding.h"
 #include "base/try.h"
+#include "commands/bits/bit_operations.h"
+#include "commands/destination.h"
 #include "commands/option_parser.h"
 #include "commands/strings/string_editor.h"
 #include "commands/strings/string_reader.h"
@@ -94,54 +95,6 @@ std::optional<std::size_t> FindBit(std::string_view bytes, IndexSpan span, unsig
   return std::nullopt;
 }
 
-// Combines each byte of `source` with the same byte of `out`, which is at least as long.
-template <typename Operation>
-void CombineBytes(char* out, std::string_view source, Operation operation) {
-  std::size_t at = 0;
-  for (; at + 8 <= source.size(); at += 8) {
-    std::uint64_t word = 0;
-    std::uint64_t other = 0;
-    std::memcpy(&word, out + at, sizeof word);
-    std::memcpy(&other, &source[at], sizeof other);
-    word = operation(word, other);
-    std::memcpy(out + at, &word, sizeof word);
-  }
-  for (; at < source.size(); ++at) out[at] = static_cast<char>(operation(out[at], source[at]));
-}
-
-// Returns the result of BITOP. A source that is shorter than the longest one counts as padded with
-// zeros.
-Result<std::string> CombineSources(Call& call) {
-  constexpr std::size_t kFirstSource = 3;
-  const bool intersects = call.Is(1, "and");
-  const bool unites = call.Is(1, "or");
-  std::string result;
-  const auto combine = [&](std::uint64_t offset, std::string_view bytes) {
-    if (intersects) {
-      CombineBytes(&result[offset], bytes, std::bit_and());
-    } else if (unites) {
-      CombineBytes(&result[offset], bytes, std::bit_or());
-    } else {
-      CombineBytes(&result[offset], bytes, std::bit_xor());
-    }
-    return true;
-  };
-  std::size_t shortest = SIZE_MAX;
-  for (std::size_t i = kFirstSource; i < call.args.size(); ++i) {
-    ASSIGN_OR_RETURN(const types::String source, OpenString(call, i));
-    shortest = std::min<std::size_t>(shortest, source.size());
-    if (source.size() > result.size()) {
-      RETURN_IF_ERROR(call.Spend(source.size() - result.size()));
-      RETURN_IF_ERROR(call.records().Hold(source.size() - result.size()));
-      // NOT is computed as XOR with ones.
-      result.resize(source.size(), intersects || call.Is(1, "not") ? '\xff' : '\0');
-    }
-    RETURN_IF_ERROR(source.Visit(0, source.size(), combine));
-  }
-  if (intersects) std::fill_n(result.data() + shortest, result.size() - shortest, '\0');
-  return result;
-}
-
 Status GetBit(Call& call) {
   ASSIGN_OR_RETURN(const std::size_t offset, ParseBitOffset(call.args[2]));
   ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
@@ -210,16 +163,12 @@ Status BitPos(Call& call) {
 }
 
 Status BitOp(Call& call) {
-  if (!call.Is(1, "and") && !call.Is(1, "or") && !call.Is(1, "xor") && !call.Is(1, "not"))
-    return SyntaxError();
-  if (call.Is(1, "not") && call.args.size() != 4)
-    return InvalidArgument("BITOP NOT must be called with a single source key.");
-  ASSIGN_OR_RETURN(const std::string result, CombineSources(call));
+  ASSIGN_OR_RETURN(const std::string result, CombineBitmaps(call));
   call.reply.Integer(std::ssize(result));
   const std::string_view destination = call.args[2];
   ASSIGN_OR_RETURN(const Found old, call.Inspect(2));
-  if (old && (old->is_metadata || result.empty())) RETURN_IF_ERROR(call.Remove(destination, *old));
-  if (result.empty()) return old ? call.Notify(kGenericEvent, "del", destination) : OkStatus();
+  RETURN_IF_ERROR(ClearDestination(call, destination, old, types::Type::kString, result.size()));
+  if (result.empty()) return OkStatus();
   RETURN_IF_ERROR(call.Put(destination, {result}));
   return call.Notify(kStringEvent, "set", destination);
 }
@@ -330,19 +279,25 @@ Result<std::vector<FieldOperation>> ParseFieldOperations(Call& call) {
   return operations;
 }
 
-// Applies the operation to the string, and writes its reply.
-Status ApplyToField(const FieldOperation& operation, StringEditor& string, protocol::Reply& reply) {
+// Applies the operation to the string, and writes its reply. Returns whether the operation is a
+// write that has succeeded.
+Result<bool> ApplyToField(const FieldOperation& operation, StringEditor& string,
+                          protocol::Reply& reply) {
   using enum FieldOperation::Kind;
   const Field& field = operation.field;
   std::string bytes(field.byte_count(), '\0');
   RETURN_IF_ERROR(string.Read(field.offset / 8, bytes));
   const std::int64_t old = field.Read(bytes);
   const std::optional<std::int64_t> value = operation.kind == kGet ? old : operation.NewValue(old);
-  if (!value) return Call::Replied(reply.Null());
+  if (!value) {
+    reply.Null();
+    return false;
+  }
   reply.Integer(operation.kind == kIncrement ? *value : old);
-  if (*value == old) return OkStatus();
+  if (*value == old) return operation.kind != kGet;
   field.Write(bytes, *value);
-  return string.Write(field.offset / 8, bytes);
+  RETURN_IF_ERROR(string.Write(field.offset / 8, bytes));
+  return true;
 }
 
 Status BitField(Call& call) {
@@ -357,11 +312,15 @@ Status BitField(Call& call) {
   ASSIGN_OR_RETURN(StringEditor string, StringEditor::Open(call));
   RETURN_IF_ERROR(string.Extend(written_size));
   call.reply.Array(operations.size());
-  for (const FieldOperation& operation : operations)
-    RETURN_IF_ERROR(ApplyToField(operation, string, call.reply));
+  bool has_written = false;
+  for (const FieldOperation& operation : operations) {
+    ASSIGN_OR_RETURN(const bool writes, ApplyToField(operation, string, call.reply));
+    has_written = has_written || writes;
+  }
   if (!string.is_changed()) return OkStatus();
   RETURN_IF_ERROR(string.Save());
-  return call.Notify(kStringEvent, "setbit", call.args[1]);
+  // As in Redis, a write that overflows lengthens the string without an event.
+  return has_written ? call.Notify(kStringEvent, "setbit", call.args[1]) : OkStatus();
 }
 
 }  // namespace
@@ -376,7 +335,7 @@ std::span<const CommandRow> BitCommands() {
       {{"setbit", 4, kWrite, kOneKey, SetBit, "key offset bit"}, {"bitmap", kDocWrites, "Changes one bit of a value and returns the old bit.", "O(1); the first change of a whole value of b bytes is O(b)", kExchangesValue}},
       {{"bitcount", -2, kRead, kOneKey, BitCount, "key [start [end [BYTE|BIT]]]"}, {"bitmap", kDocReads, "Returns how many bits of a value are 1.", kRange, kReadsValue}},
       {{"bitpos", -3, kRead, kOneKey, BitPos, "key bit [start [end [BYTE|BIT]]]"}, {"bitmap", kDocReads, "Returns the position of the first bit that is 0 or 1.", kRange, kReadsValue}},
-      {{"bitop", -4, kWrite, kKeysAfterOperation, BitOp, "AND|OR|XOR|NOT destination key [key ...]", kWritesFirstKey}, {"bitmap", kDocWrites, "Combines values bit by bit and stores the result.", "O(b) for b bytes in all values", kReplacesValue, kReadsValue}},
+      {{"bitop", -4, kWrite, kKeysAfterOperation, BitOp, "AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE destination key [key ...]", kWritesFirstKey}, {"bitmap", kDocWrites, "Combines values bit by bit and stores the result.", "O(b) for b bytes in all values", kReplacesValue, kReadsValue}},
       {{"bitfield", -2, kWrite, kOneKey, BitField, "key [GET type offset|SET type offset value|INCRBY type offset increment|OVERFLOW WRAP|SAT|FAIL ...]"}, {"bitmap", kDocWrites, "Reads and changes integers at any bit offsets of a value.", "O(m) for m operations; the first change of a whole value of b bytes is O(b)", kExchangesValue}},
       {{"bitfield_ro", -2, kRead, kOneKey, BitField, "key [GET type offset ...]"}, {"bitmap", kFastRead, "Reads integers at any bit offsets of a value.", "O(m) for m operations", kReadsValue}},
   };

@@ -237,7 +237,7 @@ Status StorePlaces(Call& call, const SearchOptions& options, std::vector<Place> 
   });
   call.reply.Integer(std::ssize(places));
   ASSIGN_OR_RETURN(const Found old, call.InspectKey(key));
-  RETURN_IF_ERROR(ClearDestination(call, key, old, places.size()));
+  RETURN_IF_ERROR(ClearDestination(call, key, old, types::Type::kSortedSet, places.size()));
   if (places.empty()) return OkStatus();
   types::Collection collection(call.records(), key, types::Type::kSortedSet);
   types::SortedSet set(collection);

@@ -20,6 +20,8 @@
 #include "rdb_keys/write_value.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/eviction/key_uses.h"
+#include "service/notify/overwrite_events.h"
 #include "service/session/session.h"
 #include "types/transfer/chunk.h"
 
@@ -81,14 +83,17 @@ Status RestoreString(Call& call, std::uint64_t expiry_ms) {
   RETURN_IF_ERROR(buffer);
   if (!value.ok()) return invalid();
   **buffer = *std::move(value);
+  ASSIGN_OR_RETURN(const auto old_type, TypeForOverwriteEvents(call, call.args[1]));
   RETURN_IF_ERROR(call.Put(call.args[1], {**buffer, expiry_ms}));
-  return call.Notify(kGenericEvent, "restore", call.args[1]);
+  RETURN_IF_ERROR(call.Notify(kGenericEvent, "restore", call.args[1]));
+  return NotifyAfterOverwrite(call, call.args[1], old_type);
 }
 
 Status RestoreCollection(Call& call, std::uint64_t expiry_ms) {
   const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
   ASSIGN_OR_RETURN(const rdb_keys::DecodedCollection decoded,
                    rdb_keys::DecodeCollection(call.args[3], call.records()));
+  ASSIGN_OR_RETURN(const auto old_type, TypeForOverwriteEvents(call, call.args[1]));
   ASSIGN_OR_RETURN(const bool existed, call.Remove(1));
   if (expiry_ms != 0 && expiry_ms <= now_ms)
     return existed ? call.Notify(kGenericEvent, "del", call.args[1]) : OkStatus();
@@ -96,32 +101,36 @@ Status RestoreCollection(Call& call, std::uint64_t expiry_ms) {
   collection.expires_at_ms = expiry_ms;
   RETURN_IF_ERROR(types::AddChunk(std::move(collection),
                                   {.type = decoded.type, .rows = decoded.rows}, TtlHoldOf(call)));
-  return call.Notify(kGenericEvent, "restore", call.args[1]);
+  RETURN_IF_ERROR(call.Notify(kGenericEvent, "restore", call.args[1]));
+  return NotifyAfterOverwrite(call, call.args[1], old_type);
 }
 
 // Consumes and validates RESTORE's IDLETIME or FREQ option, and returns a syntax error for any
-// other option. Redis uses these values to choose keys to evict. BeachDB never evicts keys, so it
-// ignores them.
-Status TakeEvictionHint(const Call& call, OptionParser& options, OptionParser::Group& group) {
+// other option.
+Result<EvictionHint> TakeEvictionHint(const Call& call, OptionParser& options,
+                                      OptionParser::Group& group) {
   const bool is_frequency = options.TakeValue("freq", &group);
   if (!is_frequency && !options.TakeValue("idletime", &group)) return SyntaxError();
   ASSIGN_OR_RETURN(const std::int64_t number, call.Integer(options.index()));
   if (is_frequency && (number < 0 || number > 255))
     return InvalidArgument("Invalid FREQ value, must be >= 0 and <= 255");
-  return number < 0 ? InvalidArgument("Invalid IDLETIME value, must be >= 0") : OkStatus();
+  if (number < 0) return InvalidArgument("Invalid IDLETIME value, must be >= 0");
+  return is_frequency ? EvictionHint{.frequency = static_cast<std::uint8_t>(number)}
+                      : EvictionHint{.idle_seconds = static_cast<std::uint64_t>(number)};
 }
 
 Status Restore(Call& call) {
   bool replaces = false;
   TimeForm form = kPx;
-  OptionParser::Group hint;
+  OptionParser::Group hints;
+  EvictionHint hint;
   for (OptionParser options(call.args, 4); !options.done();) {
     if (options.TakeFlag("replace")) {
       replaces = true;
     } else if (options.TakeFlag("absttl")) {
       form = kPxAt;
     } else {
-      RETURN_IF_ERROR(TakeEvictionHint(call, options, hint));
+      ASSIGN_OR_RETURN(hint, TakeEvictionHint(call, options, hints));
     }
   }
   ASSIGN_OR_RETURN(const Found existing, replaces ? Found() : call.Inspect(1));
@@ -132,8 +141,10 @@ Status Restore(Call& call) {
   if (!rdb::HasValidChecksum(call.args[3]))
     return InvalidArgument("DUMP payload version or checksum are wrong");
   call.reply.Ok();
-  return rdb::HoldsString(call.args[3]) ? RestoreString(call, expiry_ms)
-                                        : RestoreCollection(call, expiry_ms);
+  RETURN_IF_ERROR(rdb::HoldsString(call.args[3]) ? RestoreString(call, expiry_ms)
+                                                 : RestoreCollection(call, expiry_ms));
+  ApplyEvictionHint(call, call.args[1], hint);
+  return OkStatus();
 }
 
 Error NoReplicas() {
@@ -152,6 +163,10 @@ Status ReplConf(Call& call) {
     } else if (call.Is(i, "rdb-only")) {
       ASSIGN_OR_RETURN(const std::int64_t flag, call.Integer(i + 1));
       sync.wants_only_rdb = flag != 0;
+    } else if (call.Is(i, "rdb-for")) {
+      sync.is_for_valkey = call.Is(i + 1, "valkey");
+      if (!sync.is_for_valkey && !call.Is(i + 1, "redis"))
+        return InvalidArgument("rdb-for must be redis or valkey");
     } else if (!call.Is(i, "listening-port") && !call.Is(i, "ip-address") &&
                !call.Is(i, "version") && !call.Is(i, "rdb-no-compress") &&
                !call.Is(i, "rdb-no-checksum")) {

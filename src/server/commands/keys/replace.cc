@@ -122,6 +122,7 @@ class ValuePart {
     return part;
   }
 
+  types::Type type() const { return chunk_.type; }
   bool is_whole_string() const { return chunk_.type == types::Type::kString && chunk_.part == 0; }
   std::string StageBefore() const { return StageWith(chunk_.part); }
   std::string StageAfter() const { return StageWith(chunk_.part + 1); }
@@ -201,7 +202,8 @@ Status ReplaceKey(Call& call) {
   call.reply.Integer(1);
   const bool deletes = !last || call.HasExpired(expires_at_ms);
   ASSIGN_OR_RETURN(const Found old, call.Inspect(1));
-  RETURN_IF_ERROR(ClearDestination(call, key, old, deletes ? 0 : 1));
+  RETURN_IF_ERROR(ClearDestination(call, key, old, last ? last->type() : types::Type::kString,
+                                   deletes ? 0 : 1));
   if (deletes) return OkStatus();
   RETURN_IF_ERROR(last->is_whole_string()
                       ? call.Put(key, {call.args.back(), expires_at_ms})
@@ -230,7 +232,7 @@ std::span<const CommandRow> ReplaceCommands() {
   using enum Route;
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.digest", 2, kRead, kOneKey, ReplyDigest, "key", kReadsBodies}, {"beach", kDocReads, "Returns a digest of a key's value and TTLs.", "O(1), for at most 4,096 elements or 1 MiB", kReadsValue}},
+      {{"beach.digest", 2, kRead, kOneKey, ReplyDigest, "key", kNoTouch | kReadsBodies}, {"beach", kDocReads, "Returns a digest of a key's value and TTLs.", "O(1), for at most 4,096 elements or 1 MiB", kReadsValue}},
       {{"beach.stage", 6, kWrite, kOneKey, StagePart, "key token part type bytes", kBlind | kNotInScripts}, {"beach", kDocWrites, "Stores a hidden part of a value for BEACH.REPLACE.", "O(n log m) for n elements in the part and m in the value", kReplacesValue}},
       {{"beach.replace", -3, kWrite, kOneKey, ReplaceKey, "key digest|WATCHED [unix-time-milliseconds token part type bytes]", kNotInScripts}, {"beach", kDocWrites, "Replaces or deletes a key of any type if it is unchanged.", "O(n log m) for n elements in the last part and m in the value", kExchangesValue}},
       {{"beach.archived", 2, kWrite, kNoKey, ReplyArchived, "slot", kOnlyReads | kNotInScripts}, {"beach", 0, "Reports how far the archive has the writes of a slot.", "O(1)"}},

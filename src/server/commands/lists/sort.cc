@@ -19,6 +19,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/eviction/key_uses.h"
 #include "types/hash/hash.h"
 #include "types/list/list.h"
 #include "types/set/set.h"
@@ -62,6 +63,7 @@ Result<OptionalText> LookUpPattern(Call& call, std::string_view pattern, std::st
     return OptionalText();
   ASSIGN_OR_RETURN(const std::string key, AdmitKey(call, name, Right::kRead));
   ASSIGN_OR_RETURN(const Found stored, call.Find(key));
+  if (stored) NoteKeyRead(call, key);
   StringReader reader(call);
   ASSIGN_OR_RETURN(const Found found, field.empty() ? reader.Resolve(key, stored) : stored);
   call.CountRead(found);
@@ -219,7 +221,7 @@ Status StoreSorted(Call& call, const SortOptions& options, const std::vector<Sor
   }));
   call.reply.Integer(std::ssize(values));
   ASSIGN_OR_RETURN(const Found old, call.InspectKey(key));
-  RETURN_IF_ERROR(ClearDestination(call, key, old, values.size()));
+  RETURN_IF_ERROR(ClearDestination(call, key, old, types::Type::kList, values.size()));
   if (values.empty()) return OkStatus();
   types::List list({call.records(), key, types::Type::kList});
   RETURN_IF_ERROR(list.Push(types::ListEnd::kRight,

@@ -26,7 +26,7 @@ Status StoreMembers(Call& call, MemberPool& members) {
   RETURN_IF_ERROR(CheckCostOfStoring(call, kType, members.size(), members.name_bytes()));
   RETURN_IF_ERROR(members.SortByScore());  // Adding is fastest in this order.
   ASSIGN_OR_RETURN(const Found old, call.InspectKey(call.args[1]));
-  RETURN_IF_ERROR(ClearDestination(call, call.args[1], old, members.size()));
+  RETURN_IF_ERROR(ClearDestination(call, call.args[1], old, kType, members.size()));
   call.reply.Integer(static_cast<std::int64_t>(members.size()));
   if (members.size() == 0) return OkStatus();
   types::Collection collection(call.records(), call.args[1], kType);

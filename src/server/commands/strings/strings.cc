@@ -11,6 +11,7 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/notify/overwrite_events.h"
 
 namespace beachdb::service {
 namespace {
@@ -86,6 +87,9 @@ Status MGet(Call& call) {
 }
 
 Status Store(Call& call, std::size_t i, Value value, const SetOptions& options) {
+  if ((call.shard().keyspace_events & kOverwriteEvents) != 0 &&
+      !call.HasExpired(value.expires_at_ms))
+    RETURN_IF_ERROR(NotifyBeforeOverwrite(call, call.args[i], types::Type::kString));
   RETURN_IF_ERROR(call.Put(call.args[i], value));
   RETURN_IF_ERROR(call.Notify(kStringEvent, "set", call.args[i]));
   return options.expires_at_ms != 0 ? call.Notify(kGenericEvent, "expire", call.args[i])
@@ -146,7 +150,7 @@ Status GetEx(Call& call) {
   ASSIGN_OR_RETURN(const std::uint64_t expiry_ms,
                    expiry ? ParseExpiry(call, expiry->index, expiry->form) : 0);
   RETURN_IF_ERROR(call.ReplyValue(value));
-  if (value->expires_at_ms == expiry_ms) return OkStatus();
+  if (value->expires_at_ms == 0 && expiry_ms == 0) return OkStatus();
   // A string in chunks keeps its layout, so the TTL goes to the record as it is stored.
   ASSIGN_OR_RETURN(const Found stored, call.Get(1));
   return stored ? ChangeExpiry(call, *stored, expiry_ms) : OkStatus();

@@ -17,10 +17,12 @@ namespace {
 
 // The order is the one in which Redis prints the letters.
 constexpr std::pair<char, EventClass> kEventLetters[] = {
-    {'g', kGenericEvent},    {'$', kStringEvent},    {'l', kListEvent},    {'s', kSetEvent},
-    {'h', kHashEvent},       {'z', kSortedSetEvent}, {'x', kExpiredEvent}, {'e', kEvictedEvent},
-    {'t', kStreamEvent},     {'d', kModuleEvent},    {'n', kNewKeyEvent},  {'K', kKeyspaceChannel},
-    {'E', kKeyeventChannel}, {'m', kMissEvent}};
+    {'g', kGenericEvent},     {'$', kStringEvent},     {'l', kListEvent},
+    {'s', kSetEvent},         {'h', kHashEvent},       {'z', kSortedSetEvent},
+    {'x', kExpiredEvent},     {'e', kEvictedEvent},    {'t', kStreamEvent},
+    {'d', kModuleEvent},      {'n', kNewKeyEvent},     {'o', kOverwrittenEvent},
+    {'c', kTypeChangedEvent}, {'K', kKeyspaceChannel}, {'E', kKeyeventChannel},
+    {'m', kMissEvent}};
 // The classes that the letter A stands for.
 constexpr std::uint64_t kUsualEvents = kMissEvent - kGenericEvent;
 
