@@ -4,43 +4,95 @@
 #include <string_view>
 
 #include "base/try.h"
+#include "types/list/list_body.h"
 #include "types/member_records.h"
+#include "types/sorted_set/sorted_set.h"
+#include "types/stream/stream.h"
 
 namespace beachdb::types {
 namespace {
 
-// Estimates the size of a body with long names, which are not in the records of their members.
-Result<std::uint64_t> EstimateFromNames(const Collection& collection) {
-  constexpr std::uint64_t kSampledNames = 16, kSampledBytes = 1u << 20;
-  std::uint64_t samples = 0, bytes = 0;
-  RETURN_IF_ERROR(VisitMembers(collection, [&](std::string_view name, std::string_view value) {
-    bytes += name.size() + value.size();
-    return ++samples < kSampledNames && bytes < kSampledBytes;
-  }));
-  return bytes / std::max<std::uint64_t>(samples, 1) * collection.metadata.count;
+struct SizeSample {
+  // Counts one element, and returns whether more are wanted.
+  bool Add(std::uint64_t element_bytes) {
+    bytes += kPartPrefixSize + sizeof(std::uint64_t) + element_bytes;
+    return ++taken < wanted;
+  }
+  // Divides [0, length) into `wanted` equal parts, and returns a position in part i. The offsets
+  // within the parts vary, so that sizes that repeat with a period do not distort the sample.
+  std::uint64_t Position(std::uint64_t i, std::uint64_t length) const {
+    const auto start = [&](std::uint64_t part) {
+      return length / wanted * part + length % wanted * part / wanted;
+    };
+    return start(i) +
+           Random(seed * wanted + i).Uniform(std::max<std::uint64_t>(start(i + 1) - start(i), 1));
+  }
+
+  std::uint64_t seed = 0;  // Collections of the same shape must not all miss the same elements.
+  std::uint64_t wanted = 0;
+  std::uint64_t taken = 0;
+  std::uint64_t bytes = 0;
+};
+
+Status SampleListSizes(const Collection& list, SizeSample& sample) {
+  const std::uint64_t count = list.metadata.count;
+  const ListVisitor add = [&](std::string_view element) { return sample.Add(element.size()); };
+  if (sample.wanted == count) return list_body::Visit(list, {0, count}, ListEnd::kLeft, add);
+  for (std::uint64_t i = 0; i < sample.wanted; ++i)
+    RETURN_IF_ERROR(list_body::Visit(list, {sample.Position(i, count), 1}, ListEnd::kLeft, add));
+  return OkStatus();
+}
+
+// Finding an entry by its rank needs a scan, so the samples are spread over the IDs instead. They
+// look forward and backward in turn, so that a long pause favours neither of its sides.
+Status SampleStreamSizes(const Collection& collection, SizeSample& sample) {
+  ASSIGN_OR_RETURN(const Stream stream, Stream::Open(collection));
+  const bool takes_all = sample.wanted == stream.size();
+  const StreamEntryVisitor add = [&](const StreamEntry& entry) {
+    std::uint64_t bytes = 0;
+    for (const std::string_view field : entry.fields) bytes += field.size();
+    return sample.Add(bytes) && takes_all;
+  };
+  if (takes_all) return stream.Visit({}, ScanOrder::kForward, add);
+  const StreamId first = stream.first_id();
+  ASSIGN_OR_RETURN(const StreamId last, stream.NewestId());
+  const auto varying = first.ms == last.ms ? &StreamId::sequence : &StreamId::ms;
+  for (std::uint64_t i = 0; i < sample.wanted; ++i) {
+    StreamId at = first;
+    at.*varying += sample.Position(i, last.*varying - first.*varying);
+    RETURN_IF_ERROR(i % 2 == 0 ? stream.Visit({at, last}, ScanOrder::kForward, add)
+                               : stream.Visit({first, at}, ScanOrder::kReverse, add));
+  }
+  return OkStatus();
+}
+
+// Members are stored in the order of a seeded hash, so the first ones are a random sample.
+Status SampleMemberSizes(Collection collection, SizeSample& sample) {
+  // The member records of a sorted set may include removed members, which a full count must omit.
+  if (collection.metadata.type == Type::kSortedSet && collection.metadata.has(kDeferredRemoval) &&
+      sample.wanted == collection.metadata.count) {
+    return SortedSet(collection).Visit([&](std::string_view member, double score) {
+      return sample.Add(member.size() + sizeof score);
+    });
+  }
+  return VisitMembers(collection, [&](std::string_view name, std::string_view value) {
+    return sample.Add(name.size() + value.size());
+  });
 }
 
 }  // namespace
 
-Result<std::uint64_t> EstimateBodySize(const Collection& collection) {
-  constexpr std::uint64_t kSampledRecords = 16;
-  if (!collection.has_body()) return std::uint64_t{0};
-  if (collection.metadata.has(kLongNames)) return EstimateFromNames(collection);
+Result<std::uint64_t> EstimateBodySize(const Collection& collection, std::uint64_t samples) {
   const Type type = collection.metadata.type;
-  if (type == Type::kString) return collection.metadata.count;
-  const Part part = type == Type::kList     ? Part::kListElements
-                    : type == Type::kStream ? Part::kStreamEntries
-                                            : Part::kMembers;
-  std::uint64_t samples = 0, bytes = 0;
-  RETURN_IF_ERROR(collection.records().Scan(collection.KeyOf(part), collection.EndOf(part),
-                                            ScanOrder::kForward,
-                                            [&](const Record& record) -> Result<bool> {
-                                              bytes += record.key.size() + record.value.size();
-                                              return ++samples < kSampledRecords;
-                                            }));
-  const std::uint64_t records_per_element = type == Type::kSortedSet ? 2 : 1;
-  return bytes * collection.metadata.count * records_per_element /
-         std::max<std::uint64_t>(samples, 1);
+  const std::uint64_t count = collection.metadata.count;
+  if (!collection.has_body() || count == 0) return std::uint64_t{0};
+  if (type == Type::kString) return count;
+  SizeSample sample{.seed = collection.metadata.id, .wanted = std::min(samples, count)};
+  RETURN_IF_ERROR(type == Type::kList     ? SampleListSizes(collection, sample)
+                  : type == Type::kStream ? SampleStreamSizes(collection, sample)
+                                          : SampleMemberSizes(collection, sample));
+  const std::uint64_t taken = std::max<std::uint64_t>(sample.taken, 1);
+  return sample.bytes / taken * count + sample.bytes % taken * count / taken;
 }
 
 }  // namespace beachdb::types

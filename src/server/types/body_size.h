@@ -1,4 +1,4 @@
-// Estimates the size of a collection without reading all of it, for MEMORY USAGE and the inspector.
+// Estimates the size of a collection without reading all of it.
 #pragma once
 
 #include <cstdint>
@@ -8,8 +8,16 @@
 
 namespace beachdb::types {
 
-// Estimates the bytes of a collection's body from its first records and its number of elements. The
-// result is exact for a string in chunks, and 0 for a collection without a body.
-Result<std::uint64_t> EstimateBodySize(const Collection& collection);
+inline constexpr std::uint64_t kDefaultSizeSamples = 16;
+
+// Estimates the bytes of a collection's body from at most `samples` elements, which are spread over
+// all of it. Each element counts once, with 20 bytes for its key. An unchanged collection always
+// gives the same result. That is exact for a string in chunks and for a collection of at most
+// `samples` elements, and 0 for a collection without a body.
+//
+// A longer list or stream costs one seek for each sample, and any other collection a single one.
+// REQUIRES: samples > 0.
+Result<std::uint64_t> EstimateBodySize(const Collection& collection,
+                                       std::uint64_t samples = kDefaultSizeSamples);
 
 }  // namespace beachdb::types

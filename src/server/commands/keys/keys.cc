@@ -12,6 +12,8 @@
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/eviction/access_table.h"
+#include "service/notify/overwrite_events.h"
 #include "types/body_size.h"
 #include "types/receipt.h"
 #include "types/transfer/contents.h"
@@ -72,13 +74,15 @@ Status Rename(Call& call) {
   const bool replaces = call.command.spec->name == "rename";
   ASSIGN_OR_RETURN(const bool exists, call.Exists(1));
   if (!exists) return InvalidArgument("no such key");
+  ASSIGN_OR_RETURN(const auto old_type, TypeForOverwriteEvents(call, call.args[2]));
   ASSIGN_OR_RETURN(const bool moved, call.args[1] == call.args[2]
                                          ? Result<bool>(false)
                                          : Transfer(call, call.args[2], replaces, Source::kRemove));
   replaces ? call.reply.Ok() : call.reply.Integer(moved ? 1 : 0);
   if (!moved) return OkStatus();
   RETURN_IF_ERROR(call.Notify(kGenericEvent, "rename_from", call.args[1]));
-  return call.Notify(kGenericEvent, "rename_to", call.args[2]);
+  RETURN_IF_ERROR(call.Notify(kGenericEvent, "rename_to", call.args[2]));
+  return NotifyAfterOverwrite(call, call.args[2], old_type);
 }
 
 // Returns the stored form of the key that COPY or MOVE writes.
@@ -104,9 +108,12 @@ Status Copy(Call& call) {
   ASSIGN_OR_RETURN(const std::string target, TargetOf(call, database, ClientKey(call.args[2])));
   ASSIGN_OR_RETURN(const bool exists, call.Exists(1));
   call.CountRead(exists ? Found(Value()) : Found());
+  ASSIGN_OR_RETURN(const auto old_type, TypeForOverwriteEvents(call, target));
   ASSIGN_OR_RETURN(const bool copied, Transfer(call, target, replaces, Source::kKeep));
   call.reply.Integer(copied ? 1 : 0);
-  return copied ? call.Notify(kGenericEvent, "copy_to", target) : OkStatus();
+  if (!copied) return OkStatus();
+  RETURN_IF_ERROR(call.Notify(kGenericEvent, "copy_to", target));
+  return NotifyAfterOverwrite(call, target, old_type);
 }
 
 Status Move(Call& call) {
@@ -164,14 +171,33 @@ Result<std::string_view> EncodingOf(const Value& value) {
                                                         : "hashtable");
 }
 
+Status ReplyIdleTime(Call& call, std::string_view key) {
+  AccessTable& table = *call.service.accesses;
+  if (table.order() == AccessOrder::kFrequency)
+    return InvalidArgument("An LFU maxmemory policy is selected, so use OBJECT FREQ instead");
+  table.Request(static_cast<std::uint16_t>(1u << DatabaseOf(key)));
+  const std::uint64_t nanos = table.IdleNanos(key, call.service.clock.MonotonicNanos());
+  return call.ReplyInteger(static_cast<std::int64_t>(nanos / kSecond));
+}
+
+Status ReplyFrequency(Call& call, std::string_view key) {
+  const AccessTable& table = *call.service.accesses;
+  if (table.order() != AccessOrder::kFrequency || !table.Tracks(DatabaseOf(key))) {
+    return InvalidArgument(
+        "An LFU maxmemory policy is not selected for this database; set maxmemory-policy to "
+        "allkeys-lfu or volatile-lfu, and check maxmemory-databases");
+  }
+  return call.ReplyInteger(
+      table.FrequencyOf(AccessTable::HashOf(key), call.service.clock.MonotonicNanos()));
+}
+
 Status Object(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  if (subcommand == "idletime" || subcommand == "freq")
-    return InvalidArgument(
-        "access times and frequencies are not tracked, because no key is ever evicted");
   if (subcommand == "help") return ReplyHelp(call);
   ASSIGN_OR_RETURN(const Found value, call.Inspect(2));
   if (!value) return call.ReplyValue({});
+  if (subcommand == "idletime") return ReplyIdleTime(call, call.args[2]);
+  if (subcommand == "freq") return ReplyFrequency(call, call.args[2]);
   if (subcommand != "encoding") return call.ReplyInteger(1);
   ASSIGN_OR_RETURN(const std::string_view encoding, EncodingOf(*value));
   return call.ReplyValue(Value{encoding});
@@ -195,10 +221,12 @@ Status Memory(Call& call) {
     call.reply.Bytes("indexes").Integer(stats.table_memory_bytes);
     return Call::Replied(call.reply.Bytes("clients.normal").Integer(call.service.memory.used()));
   }
+  std::uint64_t samples = types::kDefaultSizeSamples;
   for (OptionParser options(call.args, 3); !options.done();) {
     if (!options.TakeValue("samples")) return SyntaxError();
-    ASSIGN_OR_RETURN(const std::int64_t samples, call.Integer(options.index()));
-    if (samples < 0) return SyntaxError();
+    ASSIGN_OR_RETURN(const std::int64_t count, call.Integer(options.index()));
+    if (count < 0) return SyntaxError();
+    samples = count == 0 ? UINT64_MAX : static_cast<std::uint64_t>(count);
   }
   ASSIGN_OR_RETURN(const Found value, call.Inspect(2));
   if (!value) return call.ReplyValue({});
@@ -206,7 +234,7 @@ Status Memory(Call& call) {
   if (value->is_metadata) {
     ASSIGN_OR_RETURN(const types::Collection collection,
                      types::Collection::Open(call.records(), RecordOf(call.args[2], *value)));
-    ASSIGN_OR_RETURN(body_bytes, types::EstimateBodySize(collection));
+    ASSIGN_OR_RETURN(body_bytes, types::EstimateBodySize(collection, samples));
   }
   return call.ReplyInteger(
       static_cast<std::int64_t>(call.args[2].size() + value->size() + body_bytes));
@@ -219,19 +247,19 @@ std::span<const CommandRow> KeyCommands() {
   constexpr KeySpec kAfterSubcommand{2, 2};
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"del", -2, kWrite, kAllKeys, Del, "key [key ...]"}, {"generic", kDocWrites, "Deletes keys and returns how many existed.", "O(k) for k keys, whatever the size of a collection", kRemovesKey}},
-      {{"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]"}, {"generic", kFastWrite, "Is an alias of DEL.", "O(k) for k keys, whatever the size of a collection", kRemovesKey}},
-      {{"exists", -2, kRead, kAllKeys, Exists, "key [key ...]"}, {"generic", kFastRead, "Returns how many of the keys exist.", "O(k) for k keys", kInspectsKey}},
-      {{"touch", -2, kRead, kAllKeys, Exists, "key [key ...]"}, {"generic", kFastRead, "Is an alias of EXISTS.", "O(k) for k keys", kInspectsKey}},
-      {{"type", 2, kRead, kOneKey, TypeOf, "key"}, {"generic", kFastRead, "Returns string, hash, list, set, zset or stream, or none if the key is absent.", "O(1)", kInspectsKey}},
+      {{"del", -2, kWrite, kAllKeys, Del, "key [key ...]", kNoTouch}, {"generic", kDocWrites, "Deletes keys and returns how many existed.", "O(k) for k keys, whatever the size of a collection", kRemovesKey}},
+      {{"unlink", -2, kWrite, kAllKeys, Del, "key [key ...]", kNoTouch}, {"generic", kFastWrite, "Is an alias of DEL.", "O(k) for k keys, whatever the size of a collection", kRemovesKey}},
+      {{"exists", -2, kRead, kAllKeys, Exists, "key [key ...]", kNoTouch}, {"generic", kFastRead, "Returns how many of the keys exist.", "O(k) for k keys", kInspectsKey}},
+      {{"touch", -2, kRead, kAllKeys, Exists, "key [key ...]"}, {"generic", kFastRead, "Marks keys as used, and returns how many of them exist.", "O(k) for k keys", kInspectsKey}},
+      {{"type", 2, kRead, kOneKey, TypeOf, "key", kNoTouch}, {"generic", kFastRead, "Returns string, hash, list, set, zset or stream, or none if the key is absent.", "O(1)", kInspectsKey}},
       {{"rename", 3, kWrite, kTwoKeys, Rename, "key newkey"}, {"generic", kDocWrites, "Moves a value and its TTL to another key.", kRewriteCost, kTakesValue, kReplacesValue}},
       {{"renamenx", 3, kWrite, kTwoKeys, Rename, "key newkey"}, {"generic", kFastWrite, "Moves a value and its TTL to a key that is absent.", kRewriteCost, kTakesValue, kCreatesKey}},
       {{"copy", -3, kWrite, kTwoKeys, Copy, "source destination [DB db] [REPLACE]", kKeepsSource}, {"generic", kDocWrites, "Copies a value and its TTL to another key or database.", "O(b) for b bytes in the value or the collection", kReadsValue, kReplacesValue}},
       {{"move", 3, kWrite, kOneKey, Move, "key db"}, {"generic", kFastWrite, "Moves a key to a database in which it is absent.", kRewriteCost, kExchangesValue}},
       {{"flushdb", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"}, {"generic", kDocWrites | kDocDangerous, "Deletes every key of the selected database.", kRangeDeleteCost}},
       {{"flushall", -1, kWrite, kNoKey, FlushKeys, "[ASYNC|SYNC]"}, {"generic", kDocWrites | kDocDangerous, "Deletes every key of every database.", kRangeDeleteCost}},
-      {{"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]"}, {"generic", 0, "Describes the value of a key.", "O(1)"}},
-      {{"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]", kReadsBodies}, {"server", 0, "Reports memory usage.", "O(1)"}},
+      {{"object", -2, kRead, kAfterSubcommand, Object, "subcommand [key]", kNoTouch}, {"generic", 0, "Describes the value of a key.", "O(1)"}},
+      {{"memory", -2, kRead, kAfterSubcommand, Memory, "subcommand [argument ...]", kNoTouch | kReadsBodies}, {"server", 0, "Reports memory usage.", "O(1)"}},
   };
   // clang-format on
   return kCommands;
