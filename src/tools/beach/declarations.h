@@ -30,7 +30,7 @@ struct CommandLine {
   ExportArguments export_;
   FollowArguments follow;
   CopyArguments copy;
-  RedisSource compare;
+  CompareArguments compare;
   ExplainGetArguments explain_get;
   ScanArguments explain_scan;
   HistoryArguments history;

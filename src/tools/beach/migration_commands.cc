@@ -77,7 +77,11 @@ void AddCompare(CLI::App& app, CommandLine& line) {
       "pending entries of streams, and the function libraries. The exit code is 1 if anything\n"
       "differs. A key that is written during the comparison may be reported, so stop the\n"
       "applications first. For a Redis Cluster, name any node.");
-  AddRedisSource(*command, line.compare)->required();
+  AddRedisSource(*command, line.compare.source)->required();
+  command
+      ->add_option("--ttl-tolerance", line.compare.ttl_tolerance_ms,
+                   "accept expiry times that differ by up to this many milliseconds")
+      ->option_text("MS");
   command->callback([&line] {
     line.run = [&line](Console& c) { return Compare(line.common, line.compare, c); };
   });

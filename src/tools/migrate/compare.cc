@@ -280,12 +280,12 @@ Result<std::set<std::int64_t>> DatabasesOfAllNodes(RedisNodes& nodes) {
 
 }  // namespace
 
-Outcome Compare(const Common& common, const RedisSource& source, Console& console) {
+Outcome Compare(const Common& common, const CompareArguments& arguments, Console& console) {
   RETURN_IF_ERROR(CheckWholeServer(common, "compare"));
   // A connection of its own leaves the selected database of a repl session unchanged.
   ASSIGN_OR_RETURN(const std::unique_ptr<Remote> beachd, Remote::Connect(common));
   RETURN_IF_ERROR(beachd->IsSharded());  // This refuses a port that shows only some shards.
-  ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(source));
+  ASSIGN_OR_RETURN(RedisNodes nodes, RedisNodes::Connect(arguments.source));
   ASSIGN_OR_RETURN(const std::set<std::int64_t> listed, DatabasesOfAllNodes(nodes));
   ASSIGN_OR_RETURN(const std::vector<int> ours, DatabasesWithKeys(*beachd));
   std::set<std::int64_t> databases = listed;
@@ -297,7 +297,8 @@ Outcome Compare(const Common& common, const RedisSource& source, Console& consol
   // The key is not empty, because Redis refuses the empty key to a user with `%R~*`.
   const KeyProber::Ttls ttls{
       .are_relative = !all_accept({"PEXPIRETIME", "key"}),
-      .also_of_fields = all_accept({"HPEXPIRETIME", "key", "FIELDS", "1", "field"})};
+      .also_of_fields = all_accept({"HPEXPIRETIME", "key", "FIELDS", "1", "field"}),
+      .tolerance_ms = arguments.ttl_tolerance_ms};
   ASSIGN_OR_RETURN(const std::string info, nodes.all.front().connection.Info());
   if (const Status is_primary = CheckIsPrimary(info); !is_primary.ok())
     Say("beach", "note: " + is_primary.error().message() + "; compare the primary before a switch");

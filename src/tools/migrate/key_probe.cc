@@ -76,6 +76,12 @@ void AddProbeAfterId(ProbeResult& result, const KeyProbe& probe, const Answer& p
     AddProbe(result, probe, probe.subject, types::RowText(last->Next()));
 }
 
+// Adds the probe for the page after a reply of HSCAN or SSCAN, unless that was the last.
+void AddProbeAfterScan(ProbeResult& result, const KeyProbe& probe, const Answer& reply) {
+  const std::string cursor = TextOf(ItemOf(reply, 0));
+  if (cursor != "0") AddProbe(result, probe, probe.subject, cursor);
+}
+
 KeyProber::Request ContentsRequest(const KeyProbe& probe) {
   const std::string count = std::to_string(kProbeElements);
   if (probe.type == "hash") return {"HSCAN", probe.key, probe.cursor, "COUNT", count};
@@ -119,15 +125,20 @@ const char* LengthCommand(std::string_view type) {
   return type == "zset" ? "ZCARD" : "XLEN";
 }
 
-void JudgeType(const KeyProbe& probe, const std::string& found, ProbeResult& result) {
+void JudgeType(const KeyProbe& probe, const std::string& found, const KeyProber::Ttls& ttls,
+               ProbeResult& result) {
   using enum KeyProbe::Subject;
+  const bool fields_may_expire = probe.type == "hash" && ttls.also_of_fields;
   if (probe.type == "none") {
     if (found != "none") AddProbe(result, probe, kAbsence, "");
+  } else if (fields_may_expire && found == "none") {
+    AddProbe(result, probe, kEmptiness, "0");
   } else if (probe.type != found) {
     result.difference =
         found == "none" ? "it is missing in BeachDB" : Differs("the type", probe.type, found);
   } else {
-    for (const auto subject : {kLength, kExpiry, kContents}) AddProbe(result, probe, subject, "0");
+    for (const auto subject : {fields_may_expire ? kFieldsOfBeachd : kLength, kExpiry, kContents})
+      AddProbe(result, probe, subject, "0");
     if (found != "stream") return;
     for (const auto subject : {kStreamCounters, kGroups}) AddProbe(result, probe, subject, "0");
   }
@@ -148,8 +159,8 @@ void JudgeString(const KeyProbe& probe, const std::string& redis, const std::str
   }
 }
 
-// Checks that beachd has each member of a page of HSCAN or SSCAN. The lengths are compared too, so
-// it can have no others.
+// Checks that beachd has each member of a page of HSCAN or SSCAN. Another probe checks that it has
+// no others.
 void JudgeMembers(const KeyProbe& probe, const Answer& redis, const Answer& beachd,
                   ProbeResult& result) {
   const std::vector<Answer>& page = ItemOf(redis, 1).items;
@@ -162,8 +173,7 @@ void JudgeMembers(const KeyProbe& probe, const Answer& redis, const Answer& beac
                     found.bytes ? "has another value" : "is missing in BeachDB");
     return;
   }
-  const std::string cursor = TextOf(ItemOf(redis, 0));
-  if (cursor != "0") AddProbe(result, probe, probe.subject, cursor);
+  AddProbeAfterScan(result, probe, redis);
 }
 
 // Returns the members and scores of a reply of ZRANGE, which may or may not nest each pair.
@@ -267,12 +277,14 @@ KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
   switch (probe.subject) {
     case kType:
     case kAbsence:
+    case kFieldsOfBeachd:
       return {"TYPE", probe.key};
     case kExpiry:
       return {ttls_.are_relative ? "PTTL" : "PEXPIRETIME", probe.key};
     case kLength:
       return {LengthCommand(probe.type), probe.key};
     case kContents:
+    case kEmptiness:
       return ContentsRequest(probe);
     case kFieldExpiries:
       return FieldExpiriesRequest(probe);
@@ -295,12 +307,18 @@ std::vector<KeyProber::Request> KeyProber::ForBeachd(const KeyProbe& probe,
   using enum KeyProbe::Subject;
   if (probe.subject == kExpiry || probe.subject == kAbsence)
     return {Request{"PEXPIRETIME", probe.key}};
+  if (probe.subject == kEmptiness) return {Request{"PING"}};
+  if (probe.subject == kFieldsOfBeachd) {
+    Request scan = ContentsRequest(probe);
+    scan.emplace_back("NOVALUES");
+    return {scan};
+  }
   if (probe.subject != kContents || probe.type == "string") return {ForRedis(probe)};
   const bool is_scanned = probe.type == "hash" || probe.type == "set";
   const std::vector<Answer>& page = is_scanned ? ItemOf(redis, 1).items : redis.items;
   const std::size_t step = probe.type == "hash" || probe.type == "zset" ? 2 : 1;
   const std::size_t elements = page.size() / step;
-  // The lengths are compared too, so beachd can have no elements that are not asked for.
+  // Another probe checks that beachd has no elements beyond those that are asked for.
   if (elements == 0) return {Request{"PING"}};
   std::vector<Request> requests;
   for (std::size_t i = 0, first = 0, bytes = 0; i < elements; ++i) {
@@ -320,7 +338,8 @@ std::vector<KeyProber::Request> KeyProber::ForBeachd(const KeyProbe& probe,
 std::string KeyProber::JudgeExpiry(const Answer& redis, const Answer& beachd,
                                    std::int64_t now_ms) const {
   // A relative TTL starts later on a replica, by the lag at that time.
-  const std::int64_t tolerance_ms = ttls_.are_relative ? 5000 : 0;
+  const std::int64_t tolerance_ms =
+      std::max<std::int64_t>(ttls_.tolerance_ms, ttls_.are_relative ? 5000 : 0);
   std::int64_t expected = redis.integer.value_or(-2);
   if (expected >= 0 && ttls_.are_relative)
     expected = std::min(expected, INT64_MAX - now_ms) + now_ms;
@@ -338,10 +357,10 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
   ProbeResult result;
   switch (probe.subject) {
     case kType:
-      JudgeType({kType, probe.key, TextOf(redis)}, TextOf(beachd), result);
+      JudgeType({kType, probe.key, TextOf(redis)}, TextOf(beachd), ttls_, result);
       break;
     case kAbsence:
-      if (beachd.integer == -1 || RealExpiryOf(beachd) > now_ms)
+      if (beachd.integer == -1 || RealExpiryOf(beachd) > now_ms + ttls_.tolerance_ms)
         result.difference = "it exists only in BeachDB";
       break;
     case kExpiry:
@@ -355,15 +374,24 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
       break;
     case kContents:
       JudgeContents(probe, redis, beachd, result);
-      if (probe.type == "hash" && ttls_.also_of_fields)
-        AddFieldExpiriesProbe(probe.key, ItemOf(redis, 1), result);
+      break;
+    case kEmptiness:
+      if (!ItemOf(redis, 1).items.empty()) result.difference = "it is missing in BeachDB";
+      AddProbeAfterScan(result, probe, redis);
+      break;
+    case kFieldsOfBeachd:
+      AddFieldExpiriesProbe(probe.key, ItemOf(beachd, 1), result);
+      AddProbeAfterScan(result, probe, beachd);
       break;
     case kFieldExpiries:
-      result.difference = JudgeFieldExpiries(probe, redis, beachd);
+      result.difference = JudgeFieldExpiries(probe, redis, beachd, now_ms, ttls_);
       break;
     case kStreamCounters:
       result.difference = JudgeFields(
           redis, beachd, {"last-generated-id", "max-deleted-entry-id", "entries-added"});
+      // A stream without producers need not have their fields.
+      if (result.difference.empty() && FieldOf(redis, "iids-tracked").integer.value_or(0) > 0)
+        result.difference = JudgeFields(redis, beachd, {"idmp-duration", "idmp-maxsize"});
       break;
     case kGroups:
       JudgeGroups(probe, redis, beachd, result);

@@ -20,6 +20,8 @@ struct KeyProbe {
     kExpiry,
     kLength,
     kContents,
+    kEmptiness,  // beachd lacks the hash, so all of its fields must have expired in Redis.
+    kFieldsOfBeachd,
     kFieldExpiries,
     kCardinality,  // Two HyperLogLogs may be encoded differently, and still count the same.
     kStreamCounters,
@@ -50,6 +52,7 @@ class KeyProber {
   struct Ttls {
     bool are_relative = false;
     bool also_of_fields = false;
+    std::int64_t tolerance_ms = 0;  // by how much two expiry times may differ
   };
 
   explicit KeyProber(Ttls ttls) : ttls_(ttls) {}

@@ -1,6 +1,7 @@
 // Declares the arguments and the functions of `beach follow`, `beach copy` and `beach compare`.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "base/try.h"
@@ -23,13 +24,18 @@ struct CopyArguments {
   bool skip_unsupported = false;
 };
 
+struct CompareArguments {
+  RedisSource source;
+  std::uint32_t ttl_tolerance_ms = 0;
+};
+
 // Copies Redis to the server as its replica. Without `finish` or `detach`, it returns only errors.
 Outcome Follow(const Common& common, const FollowArguments& arguments, Console& console);
 // Copies a Redis or a Redis Cluster with SCAN and DUMP. Returns kExitNotFound if it was written in
 // the meantime.
 Outcome CopyRedis(const Common& common, const CopyArguments& arguments, Console& console);
 // Prints the keys in which Redis and the server differ. Returns kExitNotFound if there are any.
-Outcome Compare(const Common& common, const RedisSource& source, Console& console);
+Outcome Compare(const Common& common, const CompareArguments& arguments, Console& console);
 
 // Returns kInvalidArgument unless the options name a whole server, which `command` needs.
 inline Status CheckWholeServer(const Common& common, const std::string& command) {
