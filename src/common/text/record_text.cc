@@ -241,6 +241,12 @@ std::string ToJsonLine(std::string_view key, std::string_view value, std::uint64
   return json.Text();
 }
 
+Status ReadJsonExpiry(const nlohmann::json& object, TextRecord& record) {
+  ASSIGN_OR_RETURN(record.expires_at, TakeExpiry(object, "expires_at", "seconds"));
+  ASSIGN_OR_RETURN(record.expires_at_ms, TakeExpiry(object, "expires_at_ms", "milliseconds"));
+  return OkStatus();
+}
+
 Result<TextRecord> ParseJsonLine(std::string_view line) {
   constexpr std::string_view kWanted = R"({"key":"...","value":"..."} in UTF-8)";
   if (NestsTooDeep(line)) return Expected(kWanted, "nested JSON of more than 512 levels");
@@ -255,8 +261,7 @@ Result<TextRecord> ParseJsonLine(std::string_view line) {
                     fmt::format("{} fields", object.size()));
   }
   TextRecord record{std::move(key), std::move(value), std::nullopt};
-  ASSIGN_OR_RETURN(record.expires_at, TakeExpiry(object, "expires_at", "seconds"));
-  ASSIGN_OR_RETURN(record.expires_at_ms, TakeExpiry(object, "expires_at_ms", "milliseconds"));
+  RETURN_IF_ERROR(ReadJsonExpiry(object, record));
   record.value_is_null = HasNull(object, "value");
   return record;
 }

@@ -18,6 +18,8 @@
 #include <string>
 #include <string_view>
 
+#include <nlohmann/json_fwd.hpp>
+
 #include "beachdb/options.h"
 #include "beachdb/result.h"
 
@@ -56,6 +58,8 @@ inline std::uint64_t MillisecondEnd(std::uint64_t expires_at_ms) {
   return expires_at_ms % 1000 != 0 && expires_at_ms != UINT64_MAX ? expires_at_ms : 0;
 }
 Result<TextRecord> ParseJsonLine(std::string_view line);
+// Sets the expiry times of `record` from the fields that a line of any type may have.
+Status ReadJsonExpiry(const nlohmann::json& object, TextRecord& record);
 
 // The names of the JSON fields that hold the key and the value. They are used to import JSON
 // objects that another program has written.

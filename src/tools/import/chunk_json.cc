@@ -114,11 +114,12 @@ Result<TextRecord> ParseChunkLine(std::string_view line) {
       !object.contains("elements"))
     return BadChunkLine(R"(the fields "key", "type" and "elements")");
   TextRecord record;
+  RETURN_IF_ERROR(ReadJsonExpiry(object, record));
   types::Chunk chunk;
   std::string rows;
   for (auto field = object.begin(); field != object.end(); ++field) {
     const std::string& name = field.key();
-    if (name == "expires_at_ms" && field->is_null()) continue;
+    if (name == "expires_at" || name == "expires_at_ms") continue;
     const bool is_count = field->is_number_unsigned() && field->get<std::uint64_t>() <= INT64_MAX;
     if (name == "key" || name == "key_base64") {
       ASSIGN_OR_RETURN(record.key, name == "key" ? BytesOfJson(*field) : Base64OfJson(*field));
@@ -131,14 +132,12 @@ Result<TextRecord> ParseChunkLine(std::string_view line) {
       chunk.type = *type;
     } else if (name == "part" && is_count) {
       chunk.part = field->get<std::uint64_t>();
-    } else if (name == "expires_at_ms" && is_count) {
-      record.expires_at_ms = field->get<std::uint64_t>();
     } else if (name == "more" && field->is_boolean()) {
       chunk.more = field->get<bool>();
     } else {
       return Error(Code::kInvalidArgument,
                    fmt::format(R"(the field "{}" of a collection is unknown or has a wrong value: )"
-                               R"("part" and "expires_at_ms" are whole numbers, and "more" is )"
+                               R"("part" is a whole number, and "more" is )"
                                "true or false",
                                EscapeBytes(name)));
     }

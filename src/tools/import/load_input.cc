@@ -447,12 +447,27 @@ Result<std::optional<std::string_view>> LoadInput::KeyToStore(std::string_view k
   return std::optional(key);
 }
 
+void LoadInput::NoteUnitOfExpiry(const TextRecord& record) {
+  const std::uint64_t second = record.expires_at_ms ? 0 : record.expires_at.value_or(0);
+  constexpr std::uint64_t kLooksLikeMilliseconds = 1'000'000'000'000;
+  if (second >= kLooksLikeMilliseconds && second < 10 * kLooksLikeMilliseconds) {
+    Note(
+        "expires_at was read as seconds but looks like milliseconds, which belong in "
+        "expires_at_ms");
+  }
+}
+
 Status LoadInput::AddChunkTo(WriteBatch& batch, std::string_view line) {
   ASSIGN_OR_RETURN(const TextRecord record, ParseChunkLine(line));
   // A collection under the empty key can take several lines, and its key cannot be a missing cell.
   const bool is_empty_key = record.key.empty() && !source_.skip_empty_keys;
   ASSIGN_OR_RETURN(const auto key, KeyToStore(is_empty_key ? kStoredEmptyKey : record.key));
-  return key ? batch.PutMarked(*key, record.value, record.expires_at_ms.value_or(0)) : OkStatus();
+  if (!key) return OkStatus();
+  NoteUnitOfExpiry(record);
+  constexpr std::uint64_t kMsMax = INT64_MAX;  // BEACH.IMPORT takes a signed number.
+  const std::uint64_t ms =
+      record.expires_at_ms.value_or(std::min(record.expires_at.value_or(0), kMsMax / 1000) * 1000);
+  return batch.PutMarked(*key, record.value, std::min(ms, kMsMax));
 }
 
 Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
@@ -463,12 +478,7 @@ Status LoadInput::AddRecordTo(WriteBatch& batch, const TextRecord& record) {
   // An expiry time of 0 means that the value never expires.
   const std::uint64_t second = record.expires_at.value_or(0);
   if (second == 0) return batch.Put(key, record.value);
-  constexpr std::uint64_t kLooksLikeMilliseconds = 1'000'000'000'000;
-  if (second >= kLooksLikeMilliseconds && second < 10 * kLooksLikeMilliseconds) {
-    Note(
-        "expires_at was read as seconds but looks like milliseconds, which belong in "
-        "expires_at_ms");
-  }
+  NoteUnitOfExpiry(record);
   return batch.PutExpiring(key, record.value, second);
 }
 

@@ -113,6 +113,7 @@ class LoadInput {
   Status AddRowTo(WriteBatch& batch);
   Status AddRecordTo(WriteBatch& batch, const TextRecord& record);
   Status AddChunkTo(WriteBatch& batch, std::string_view line);
+  void NoteUnitOfExpiry(const TextRecord& record);
   // Returns the key under which a record is stored, or nullopt if the record is skipped.
   Result<std::optional<std::string_view>> KeyToStore(std::string_view key);
   std::string CellText(std::string_view cell);
