@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -52,11 +53,14 @@ class StreamReader final : public ValueReader {
     if (!has_read_counters_) return ReadCounters(row);
     if (owned_left_ > 0) return ReadOwnedEntry(row);
     if (consumers_left_ > 0) return ReadConsumer(row);
-    if (may_have_released_) return ReadReleased(row);
+    if (may_have_released_) return ReadReleasedCount();
     if (unowned_ > 0) return input_.Damaged("a pending entry has no consumer");
     if (groups_left_ > 0) return ReadGroup(row);
-    is_finished_ = true;
-    return encoding_ >= Encoding::kStream4 ? SkipProducers() : OkStatus();
+    is_finished_ = encoding_ < Encoding::kStream4;
+    if (is_finished_) return OkStatus();
+    if (!has_read_settings_) return ReadProducerSettings(row);
+    if (messages_left_ > 0) return ReadMessage(row);
+    return producers_left_ > 0 ? ReadProducer() : ReadProducerStatistics(row);
   }
 
   Result<StreamId> ReadId() {
@@ -171,7 +175,6 @@ class StreamReader final : public ValueReader {
     RETURN_IF_ERROR(ReadPendingEntries());
     ASSIGN_OR_RETURN(consumers_left_, input_.Length());
     may_have_released_ = encoding_ >= Encoding::kStream5;
-    has_unnamed_consumer_ = false;
     row.Add("group");
     row.Add(group_);
     row.Add(IdText(last_delivered));
@@ -201,40 +204,26 @@ class StreamReader final : public ValueReader {
 
   Status ReadConsumer(RowBuilder& row) {
     --consumers_left_;
-    consumer_.clear();
-    RETURN_IF_ERROR(input_.AppendString(consumer_));
-    if (consumer_.empty()) has_unnamed_consumer_ = true;
+    std::string& name = consumer_.emplace();
+    RETURN_IF_ERROR(input_.AppendString(name));
     ASSIGN_OR_RETURN(const std::uint64_t seen_at_ms, input_.Fixed(8));
     std::uint64_t active_at_ms = seen_at_ms;
     if (encoding_ >= Encoding::kStream3) {
       ASSIGN_OR_RETURN(active_at_ms, input_.Fixed(8));
     }
     ASSIGN_OR_RETURN(owned_left_, input_.Length());
-    AddConsumerRow(seen_at_ms, active_at_ms, row);
+    row.Add("consumer");
+    row.Add(group_);
+    row.Add(name);
+    row.Add(TextOrZero(seen_at_ms));
+    row.Add(TextIfKnown(active_at_ms));
     return OkStatus();
   }
 
-  void AddConsumerRow(std::uint64_t seen_at_ms, std::uint64_t active_at_ms, RowBuilder& row) const {
-    row.Add("consumer");
-    row.Add(group_);
-    row.Add(consumer_);
-    row.Add(TextOrZero(seen_at_ms));
-    row.Add(TextIfKnown(active_at_ms));
-  }
-
-  // In BeachDB, each pending entry has a consumer. Released entries get one with an empty name, so
-  // that they stay pending and other consumers can claim them.
-  Status ReadReleased(RowBuilder& row) {
+  Status ReadReleasedCount() {
     may_have_released_ = false;
+    consumer_.reset();
     ASSIGN_OR_RETURN(owned_left_, input_.Length());
-    if (owned_left_ == 0) return OkStatus();
-    if (!has_reported_released_) {
-      RETURN_IF_ERROR(
-          input_.Report(Unsupported::Kind::kDetail, "pending entries that XNACK has released"));
-    }
-    has_reported_released_ = true;
-    consumer_.clear();
-    if (!has_unnamed_consumer_) AddConsumerRow(0, UINT64_MAX, row);
     return OkStatus();
   }
 
@@ -247,33 +236,64 @@ class StreamReader final : public ValueReader {
       return input_.Damaged("a consumer has an entry that is not pending, or has another owner");
     entry->has_owner = true;
     --unowned_;
-    row.Add("pending");
+    row.Add(consumer_ ? "pending" : "released");
     row.Add(group_);
     row.Add(IdText(id));
-    row.Add(consumer_);
-    row.Add(TextOrZero(entry->delivered_at_ms));
+    if (consumer_) {
+      row.Add(*consumer_);
+      row.Add(TextOrZero(entry->delivered_at_ms));
+    }
     row.Add(TextOrZero(entry->deliveries));
     return OkStatus();
   }
 
-  // Steps over the message IDs that XADD IDMP remembers. Every stream has the two settings before
-  // them and the two statistics after them, so those alone are not reported.
-  Status SkipProducers() {
-    RETURN_IF_ERROR(input_.SkipLengths(2));
-    ASSIGN_OR_RETURN(std::uint64_t producers, input_.Length());
-    if (producers > 0) {
-      RETURN_IF_ERROR(
-          input_.Report(Unsupported::Kind::kDetail, "the message IDs of idempotent producers"));
-    }
-    for (; producers > 0; --producers) {
-      RETURN_IF_ERROR(input_.SkipString());
-      ASSIGN_OR_RETURN(std::uint64_t messages, input_.Length());
-      for (; messages > 0; --messages) {
-        RETURN_IF_ERROR(input_.SkipString());
-        RETURN_IF_ERROR(ReadId());
-      }
-    }
-    return input_.SkipLengths(2);
+  // The messages need the settings, but the statistics follow them. A stream with messages
+  // therefore gets the row "producers" twice.
+  Status ReadProducerSettings(RowBuilder& row) {
+    has_read_settings_ = true;
+    ASSIGN_OR_RETURN(duration_seconds_, input_.Length());
+    ASSIGN_OR_RETURN(messages_max_, input_.Length());
+    if (duration_seconds_ > INT64_MAX || messages_max_ > INT64_MAX)
+      return input_.Damaged("the settings of a stream's producers are out of range");
+    ASSIGN_OR_RETURN(producers_left_, input_.Length());
+    if (producers_left_ > 0) AddProducersRow(0, 0, row);
+    return OkStatus();
+  }
+
+  Status ReadProducer() {
+    --producers_left_;
+    producer_.clear();
+    RETURN_IF_ERROR(input_.AppendString(producer_));
+    ASSIGN_OR_RETURN(messages_left_, input_.Length());
+    return OkStatus();
+  }
+
+  Status ReadMessage(RowBuilder& row) {
+    --messages_left_;
+    row.Add("message");
+    row.Add(producer_);
+    RETURN_IF_ERROR(input_.AppendString(row.Start()));
+    ASSIGN_OR_RETURN(const StreamId id, ReadId());
+    row.Add(IdText(id));
+    return OkStatus();
+  }
+
+  // Every stream has settings and statistics, so the values of a new stream get no row.
+  Status ReadProducerStatistics(RowBuilder& row) {
+    constexpr std::uint64_t kDefaultSetting = 100;
+    is_finished_ = true;
+    ASSIGN_OR_RETURN(const std::uint64_t added, input_.Length());
+    ASSIGN_OR_RETURN(const std::uint64_t duplicates, input_.Length());
+    if (added > 0 || duplicates > 0 || duration_seconds_ != kDefaultSetting ||
+        messages_max_ != kDefaultSetting)
+      AddProducersRow(added, duplicates, row);
+    return OkStatus();
+  }
+
+  void AddProducersRow(std::uint64_t added, std::uint64_t duplicates, RowBuilder& row) const {
+    row.Add("producers");
+    for (const std::uint64_t number : {duration_seconds_, messages_max_, added, duplicates})
+      row.Add(TextOrZero(number));
   }
 
   Input& input_;
@@ -288,7 +308,6 @@ class StreamReader final : public ValueReader {
   std::uint64_t entries_ = 0;
   bool has_read_counters_ = false;
   std::uint64_t groups_left_ = 0;
-  bool has_reported_released_ = false;
   bool is_finished_ = false;
 
   // These describe the current group and its current consumer.
@@ -296,10 +315,17 @@ class StreamReader final : public ValueReader {
   std::deque<Pending> pending_;
   std::uint64_t unowned_ = 0;
   std::uint64_t consumers_left_ = 0;
-  bool has_unnamed_consumer_ = false;
   bool may_have_released_ = false;
-  std::string consumer_;
+  std::optional<std::string> consumer_;  // The released entries have none.
   std::uint64_t owned_left_ = 0;
+
+  // These describe the idempotent producers.
+  bool has_read_settings_ = false;
+  std::uint64_t duration_seconds_ = 0;
+  std::uint64_t messages_max_ = 0;
+  std::uint64_t producers_left_ = 0;
+  std::string producer_;
+  std::uint64_t messages_left_ = 0;
 };
 
 }  // namespace

@@ -10,6 +10,9 @@
 //                "group" name last-delivered-id entries-read
 //                "consumer" group name seen-at-ms active-at-ms
 //                "pending" group id consumer delivered-at-ms deliveries
+//                "released" group id deliveries
+//                "producers" duration-seconds messages-max messages-added duplicates
+//                "message" producer name id
 //
 // The reader does not detect repeated fields or members, because that needs unbounded memory.
 #pragma once

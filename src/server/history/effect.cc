@@ -8,6 +8,7 @@
 #include "types/body_keys.h"
 #include "types/hash/hash_expiry.h"
 #include "types/metadata.h"
+#include "types/stream/stream.h"
 
 namespace beachdb::history {
 namespace {
@@ -78,6 +79,8 @@ Result<bool> EffectJudge::IsSweep(const types::Record& before, const types::Reco
   if (old.type == types::Type::kHash)
     return now.count == old.count ? request->second == Kind::kDelete && before.value == after.value
                                   : now.count < old.count;
+  // An append that trims can keep the count.
+  if (types::StreamSignature(before.value) != types::StreamSignature(after.value)) return false;
   // A client that removes a stream's consumer also makes a request without changing the count.
   return now.count == old.count &&
          (request->second == Kind::kDelete || old.type == types::Type::kSortedSet);

@@ -101,7 +101,8 @@ JsonObject PendingItem(const types::PendingEntry& entry, std::uint64_t now_ms) {
       .Add("id", types::RowText(entry.id))
       .Add("consumer", entry.consumer)
       .Add("idle_ms", MsBetween(entry.delivered_at_ms, now_ms))
-      .Add("deliveries", entry.deliveries);
+      .Add("deliveries", entry.deliveries)
+      .Add("released", entry.is_released);
 }
 
 }  // namespace

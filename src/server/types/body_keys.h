@@ -25,6 +25,7 @@ enum class Part : char {
   kChunks = 'c',
   kFieldTtls = 'f',
   kGroups = 'g',
+  kProducers = 'i',
   kListElements = 'l',
   kMembers = 'm',
   kNames = 'n',

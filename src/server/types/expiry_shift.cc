@@ -11,6 +11,7 @@
 #include "types/hash/hash.h"
 #include "types/receipt.h"
 #include "types/snapshot_records.h"
+#include "types/stream/stream_producers.h"
 
 namespace beachdb::types {
 namespace {
@@ -59,6 +60,8 @@ class ExpiryShifter {
       if (!at.marked() && at.expires_at_ms() == 0) continue;
       const Record record{at.key(), at.value(), Shifted(at.expires_at_ms()), at.marked()};
       if (record.expires_at_ms != at.expires_at_ms()) RETURN_IF_ERROR(after_.Put(record));
+      if (record.is_metadata && HasReliableQueues(record.value))
+        RETURN_IF_ERROR(ShiftMessages(record));
       const HashExpiry fields = record.is_metadata ? ExpiryOfHash(record.value) : HashExpiry();
       if (fields.first_field_ms != 0 || fields.is_held)
         RETURN_IF_ERROR(ShiftFields(record, fields.is_held ? TtlHold::kHold : TtlHold::kRelease));
@@ -111,6 +114,14 @@ class ExpiryShifter {
     const std::uint64_t ms = ReadBigEndian(std::string_view(bytes).substr(offset));
     bytes.replace(offset, sizeof ms, BigEndian(Shifted(ms)));
     return OkStatus();
+  }
+
+  Status ShiftMessages(const Record& metadata) {
+    ASSIGN_OR_RETURN(Collection collection, Collection::Open(after_, metadata));
+    ASSIGN_OR_RETURN(Stream stream, Stream::Open(std::move(collection)));
+    RETURN_IF_ERROR(
+        StreamProducers(stream).ShiftTimes([this](std::uint64_t ms) { return Shifted(ms); }));
+    return stream.Save();
   }
 
   Status ShiftFields(const Record& metadata, TtlHold hold) {

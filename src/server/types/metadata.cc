@@ -8,6 +8,8 @@ namespace {
 // This bit of the type byte says that the extensions follow. It also makes the engine set a feature
 // bit (see WriteBatch::PutMarked).
 constexpr unsigned kExtendedBit = 0x80;
+// The type byte of a stream with kReliableQueues. It sets the feature bit that release 0.4.0 lacks.
+constexpr char kReliableStreamByte = '\xc5';
 
 Error UnknownLayout() {
   return {Code::kNotSupported, "the key holds a collection of an unknown type; upgrade BeachDB"};
@@ -27,6 +29,7 @@ std::string EncodeMetadata(const Metadata& metadata) {
   bytes += static_cast<char>(metadata.type);
   if (metadata.extensions != 0) {
     bytes[0] = static_cast<char>(static_cast<unsigned>(metadata.type) | kExtendedBit);
+    if (metadata.has(kReliableQueues)) bytes[0] = kReliableStreamByte;
     PutVarint64(bytes, metadata.extensions);
   }
   PutVarint64(bytes, metadata.count);
@@ -43,18 +46,22 @@ bool HasExtensions(std::string_view bytes) {
   return !bytes.empty() && (static_cast<unsigned char>(bytes.front()) & kExtendedBit) != 0;
 }
 
+bool HasReliableQueues(std::string_view bytes) { return bytes.starts_with(kReliableStreamByte); }
+
 std::optional<Type> TypeOfMetadata(std::string_view bytes) {
   if (bytes.empty()) return std::nullopt;
+  if (HasReliableQueues(bytes)) return Type::kStream;
   const auto type = static_cast<Type>(static_cast<unsigned char>(bytes.front()) & ~kExtendedBit);
   const Type last = HasExtensions(bytes) ? Type::kString : Type::kStream;
   return type >= Type::kHash && type <= last ? std::optional(type) : std::nullopt;
 }
 
-Result<Metadata> DecodeMetadata(std::string_view bytes) {
+Result<Metadata> DecodeMetadataHeader(std::string_view& bytes) {
   const std::optional<Type> type = TypeOfMetadata(bytes);
   if (!type) return UnknownLayout();
   Metadata metadata{*type};
   const bool is_extended = HasExtensions(bytes);
+  const bool has_reliable_queues = HasReliableQueues(bytes);
   bytes.remove_prefix(1);
   if (is_extended) {
     std::uint64_t extensions = 0;
@@ -62,17 +69,23 @@ Result<Metadata> DecodeMetadata(std::string_view bytes) {
       return Error(Code::kCorruption, "the extensions of a collection are malformed");
     if ((extensions & ~std::uint64_t{kKnownExtensions}) != 0) return UnknownLayout();
     metadata.extensions = static_cast<std::uint8_t>(extensions);
+    if (metadata.has(kReliableQueues) != has_reliable_queues) return UnknownLayout();
   }
   if (!GetVarint64(bytes, metadata.count) || !GetVarint64(bytes, metadata.id) ||
       (metadata.id != 0 &&
        !(GetFixed64(bytes, metadata.seed) && GetVarint64(bytes, metadata.records_written))))
     return Error(Code::kCorruption, "the metadata of a collection is truncated");
-  metadata.payload = bytes;
+  return metadata;
+}
+
+Result<Metadata> DecodeMetadata(std::string_view bytes) {
+  Result<Metadata> metadata = DecodeMetadataHeader(bytes);
+  if (metadata.ok()) metadata->payload = bytes;
   return metadata;
 }
 
 bool MayHaveBody(std::string_view bytes, std::uint64_t id) {
-  const Result<Metadata> metadata = DecodeMetadata(bytes);
+  const Result<Metadata> metadata = DecodeMetadataHeader(bytes);
   return !metadata.ok() || metadata->id == id;
 }
 

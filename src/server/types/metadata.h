@@ -21,9 +21,11 @@ enum Extension : std::uint8_t {
   kFieldTtls = 2,        // Fields of the hash have TTLs.
   kStringChunks = 4,     // The body holds the chunks of a string. Every Type::kString has this bit.
   kDeferredRemoval = 8,  // The body holds records of removed elements, or the index of a stream.
+  // The stream has producers, or a group with a queue. Release 0.4.0 does not know this layout.
+  kReliableQueues = 16,
 };
 inline constexpr std::uint8_t kKnownExtensions =
-    kLongNames | kFieldTtls | kStringChunks | kDeferredRemoval;
+    kLongNames | kFieldTtls | kStringChunks | kDeferredRemoval | kReliableQueues;
 
 // Returns the name that the TYPE command reports, such as "zset".
 std::string_view NameOf(Type type);
@@ -48,11 +50,15 @@ struct Metadata {
 std::string EncodeMetadata(const Metadata& metadata);
 // Returns kCorruption for malformed bytes, and kNotSupported for a layout of a later version.
 Result<Metadata> DecodeMetadata(std::string_view bytes);
+// Works like DecodeMetadata, but leaves the payload in `bytes` instead of copying it.
+Result<Metadata> DecodeMetadataHeader(std::string_view& bytes);
 // Returns the type of encoded metadata without decoding the rest, or nullopt if it is
 // unknown.
 std::optional<Type> TypeOfMetadata(std::string_view bytes);
 // Returns whether encoded metadata has any extension, without decoding the rest.
 bool HasExtensions(std::string_view bytes);
+// Returns whether encoded metadata has kReliableQueues, without decoding the rest.
+bool HasReliableQueues(std::string_view bytes);
 // Returns false if the encoded metadata certainly does not have the body `id`. Metadata that cannot
 // be decoded may have any body.
 bool MayHaveBody(std::string_view bytes, std::uint64_t id);

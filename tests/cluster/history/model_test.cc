@@ -46,6 +46,7 @@ constexpr std::array kCommands = {
     "XGROUP CREATE x{0} g 0 MKSTREAM",
     "XREADGROUP GROUP g c{3} COUNT 2 STREAMS x{0} >",
     "XACK x{0} g 1-0 1-{3}",
+    "XNACK x{0} g FAIL FORCE IDS 2 1-0 1-{3}",
     "DEL {1}{0}",
     "EXPIRE {1}{0} 9000{3}",
     "PERSIST {1}{0}",

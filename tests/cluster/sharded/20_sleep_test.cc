@@ -53,6 +53,22 @@ SHARDED_TEST(SleepTest, IdleShardsDoNothingAndStayHealthy) {
   EXPECT_EQ(terms_with_leader(), terms);
 }
 
+SHARDED_TEST(SleepTest, AStreamKeepsItsMessagesInASplitAndWakesForItsIdleEntries) {
+  FormFixed();
+  const std::string key = KeyIn(5, "stream"), add = fmt::format("XADD {} IDMP p i * f v", key);
+  const std::string read = fmt::format("XREADGROUP GROUP g c BLOCK 0 CLAIM 8000 STREAMS {} >", key);
+  const std::string id = Ask(0, add);
+  Split(5);
+  AwaitSettled();
+  EXPECT_EQ(Ask(kOutsider, add), id);
+  ASSERT_THAT(Ask(0, fmt::format("XGROUP CREATE {} g 0\n{}", key, read)), HasSubstr(id));
+  RespClient worker = Connect(kOutsider);
+  worker.Send(read);
+  AwaitSleep();
+  ASSERT_FALSE(worker.HasReply());
+  EXPECT_THAT(worker.Read(), testing::ContainsRegex(" 8[01][0-9][0-9] 1]"));
+}
+
 SHARDED_TEST(SleepTest, NoShardSleepsWhileANodeHasAnOlderRelease) {
   for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
   FormFixed();
@@ -181,8 +197,11 @@ SHARDED_TEST(SleepTest, TheTimeIsLoggedWhenATtlEnds) {
   const std::uint64_t end = LogEndOf(*this, 5), other_end = LogEndOf(*this, 6);
   WaitUntil(
       "the time is logged", [&] { return LoggedMsOf(*this, 5) >= due_ms; }, 11 * kSecond);
+  const std::uint64_t woken_ms = LoggedMsOf(*this, 5);
   ExpectUndisturbedSleep(3000);
-  EXPECT_EQ(LogEndOf(*this, 5), end + 1);
+  // A leader that is still awake after a second logs its time once more.
+  const bool was_still_awake = LoggedMsOf(*this, 5) >= woken_ms + 1000;
+  EXPECT_EQ(LogEndOf(*this, 5), end + (was_still_awake ? 2 : 1));
   EXPECT_EQ(LogEndOf(*this, 6), other_end);
 }
 

@@ -95,6 +95,7 @@ class ModelRun {
   void ChangeInlineLimits();
   void UseLargeCollection(Pair& client, const Family& family);
   void ServeBlockedClient();
+  void UseReliableQueue(Pair& client);
   void Monitor();
   void SuppressReplies();
   void UseLargeValues();

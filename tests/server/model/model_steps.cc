@@ -27,6 +27,7 @@ void ModelRun::RunSteps(int steps, const std::vector<std::size_t>& favoured) {
     if (i == steps / 2) UseLargeCollection(AnyClient(), AnyFavouredFamily());
   }
   if (testing::Test::HasFailure()) return;
+  if (peer_version_ >= kRedis88) UseReliableQueue(AnyClient());
   CompareState(Depth::kEverything);
   Exchange(AnyClient(), {{{"BEACH.VERIFY", "DEEP"}, {}, R"(.*"problems" \[\].)"}});
   if (seed_ % 2 == 1) UseLargeValues();
@@ -270,6 +271,33 @@ void ModelRun::ServeBlockedClient() {
   LetClientWait();
   Exchange(writer, {generator_.Draw(type->wake, key)});
   CompareReplies(waiter, waiting);
+}
+
+// The IDs of this stream are in the future, so both servers choose the same ones, and no message
+// expires. The first claim precedes all deliveries, so their order does not depend on the clocks.
+void ModelRun::UseReliableQueue(Pair& client) {
+  const auto send = [&](const char* form, const char* key) {
+    Exchange(client, {generator_.Draw(Matching(Match::kQueueState, {form}), key)});
+  };
+  for (const char* form :
+       {"XADD KEY 9000000000000-0 a 1", "XGROUP CREATE KEY g 0",
+        "XIDMPRECORD KEY p a 9000000000000-0", "XREADGROUP GROUP g first CLAIM 0 STREAMS KEY >"})
+    send(form, "reliable");
+  const std::vector<Row> rows = ReliableQueueRows();
+  for (int round = 0; round < 8 && !testing::Test::HasFailure(); ++round) {
+    std::vector<Drawn> commands(25);
+    for (Drawn& command : commands)
+      command = generator_.Draw(rows[random_.Uniform(rows.size())], "reliable");
+    Exchange(client, commands);
+    if (random_.OneIn(3)) {
+      send("COPY KEY copy REPLACE", "reliable");
+    } else {
+      ExchangeDump(client, "reliable");
+    }
+    for (const char* form : {"XADD KEY IDMPAUTO p|q * b 2 a 1", "XADD KEY IDMP p|q a|b * f v",
+                             "XINFO STREAM KEY FULL COUNT 0"})
+      send(form, "copy");
+  }
 }
 
 // Compares the line that MONITOR shows for a command, without its time and the client's address.

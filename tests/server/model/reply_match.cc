@@ -35,7 +35,7 @@ Parts Sorted(const Parts& parts, std::size_t size) {
 
 // Removes from a part of the reply of XINFO or XPENDING what the servers need not agree on. That
 // includes the fields "entries-read" and "lag", whose rules have changed between versions of Redis.
-Parts WithoutVolatileParts(Parts parts, int peer_version) {
+Parts WithoutVolatileParts(Parts parts, const MatchOptions& options) {
   static const std::set<std::string> kFields = {"length",
                                                 "last-generated-id",
                                                 "max-deleted-entry-id",
@@ -58,7 +58,10 @@ Parts WithoutVolatileParts(Parts parts, int peer_version) {
   Parts kept;
   for (std::size_t i = 0; i + 1 < parts.size(); i += 2) {
     const std::string& name = parts[i]->bytes;
-    if (kFields.contains(name) || (name == "consumers" && peer_version >= kRedis72))
+    const bool is_about_queues = name.starts_with("idmp-") || name.starts_with("iids-") ||
+                                 name == "pids-tracked" || name == "nacked-count";
+    if (kFields.contains(name) || (name == "consumers" && options.peer_version >= kRedis72) ||
+        (is_about_queues && options.match == Match::kQueueState))
       kept.insert(kept.end(), {parts[i], parts[i + 1]});
   }
   return kept;
@@ -68,8 +71,8 @@ Parts WithoutVolatileParts(Parts parts, int peer_version) {
 Parts PartsToCompare(const Response& reply, const MatchOptions& options) {
   Parts parts;
   for (const Response& item : reply.items) parts.push_back(&item);
-  if (options.match == Match::kStreamState)
-    return WithoutVolatileParts(std::move(parts), options.peer_version);
+  if (options.match == Match::kStreamState || options.match == Match::kQueueState)
+    return WithoutVolatileParts(std::move(parts), options);
   const bool is_scan = parts.size() == 2 && IsAggregate(*parts[1]);
   if (options.match == Match::kExact || options.match == Match::kPositions || is_scan) return parts;
   return Sorted(parts, options.match == Match::kAnyPairOrder ? 2 : 1);

@@ -11,7 +11,7 @@
 namespace beachdb::server_model {
 
 // These are versions of Redis, as 100 * major + minor.
-inline constexpr int kRedis70 = 700, kRedis72 = 702, kRedis74 = 704, kRedis80 = 800;
+inline constexpr int kRedis70 = 700, kRedis72 = 702, kRedis74 = 704, kRedis80 = 800, kRedis88 = 808;
 
 // Says which parts of a reply must be equal to those in Redis's reply.
 enum class Match : std::uint8_t {
@@ -20,6 +20,7 @@ enum class Match : std::uint8_t {
   kAnyPairOrder,  // The elements are pairs, which may have any order.
   kPositions,     // Coordinates may have other digits, because Redis 8 prints fewer than Redis 7.
   kStreamState,   // Times, and the fields that differ between versions of Redis, are ignored.
+  kQueueState,    // Like kStreamState, but the fields about producers and releases count.
 };
 
 struct Row {
@@ -102,6 +103,8 @@ Family StreamFamily();
 Family BitFamily();
 Family SortFamily();
 Family ScriptFamily();
+// Returns the forms that ModelRun::UseReliableQueue sends for the stream KEY.
+std::vector<Row> ReliableQueueRows();
 
 // The first kCollectionTypes families have a collection type.
 inline constexpr std::size_t kCollectionTypes = 5;

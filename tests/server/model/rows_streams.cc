@@ -52,6 +52,9 @@ Family StreamFamily() {
       {"XREADGROUP GROUP <group> <consumer> COUNT,3? NOACK? STREAMS <stream> >|>|0|<id>"},
       {"XREADGROUP GROUP <group> <consumer> COUNT,2? STREAMS x1 x2 >|0 >|>|0|$"},
       {"XACK <stream> <group> <id> <id>? <id>?"},
+      Since(kRedis88, {"XNACK <stream> <group> SILENT|FAIL" + ids + " RETRYCOUNT,3? FORCE?"}),
+      Since(kRedis88, {"XCFGSET <stream> IDMP-DURATION,<count>? IDMP-MAXSIZE,<count>?"}),
+      Since(kRedis88, {"XIDMPRECORD", kScenario}),
       {"XPENDING <stream> <group>"},
       Matching(kStreamState, {"XPENDING <stream> <group> IDLE,1000000? -|<bound-id> +|<bound-id> "
                               "<count> <consumer>?"}),
@@ -86,6 +89,10 @@ Family StreamFamily() {
       {"XGROUP DELCONSUMER <w> g c"},
       {"XGROUP HELP"},
       {"XACK <w> g 1"},
+      {"XNACK <w> g FAIL IDS 1 1"},
+      {"XCFGSET <w> IDMP-MAXSIZE 1"},
+      {"XIDMPRECORD <w> p i 1"},
+      {"XREADGROUP GROUP g c CLAIM 1 STREAMS <w> >"},
       {"XPENDING <r> g"},
       {"XCLAIM <w> g c 0 1"},
       {"XAUTOCLAIM <w> g c 0 0"},
@@ -105,6 +112,29 @@ Family StreamFamily() {
                  .wait_setup = {"XGROUP CREATE KEY g1 $ MKSTREAM"},
                  .wake = {"XADD KEY 1-1 <fields>"}};
   return family;
+}
+
+std::vector<Row> ReliableQueueRows() {
+  std::string id = " 9000000000000-0";
+  for (int i = 1; i < 12; ++i) id += "|9000000000000-" + std::to_string(i);
+  std::vector<Row> rows = {
+      {"XADD KEY IDMP p|q a|b|c|d MAXLEN,10? * f <member>"},
+      {"XADD KEY NOMKSTREAM? IDMPAUTO p|q * a,1|a,1,b,2|b,2,a,1|a,1,a,1|a1,b"},
+      {"XIDMPRECORD KEY p|r a|e" + id},
+      {"XCFGSET KEY IDMP-MAXSIZE 3|3|3|3|2 IDMP-DURATION,100?"},
+      {"XREADGROUP GROUP g <consumer> CLAIM 0|1000000 COUNT,1|COUNT,3? NOACK? STREAMS KEY >"},
+      {"XREADGROUP GROUP g <consumer> CLAIM,1000000? COUNT,2? BLOCK,1? STREAMS KEY >|>|0"},
+      {"XNACK KEY g SILENT|FAIL|FATAL FORCE? IDS 3" + id + id + id},
+      {"XNACK KEY g SILENT|FAIL|FATAL IDS 1" + id + " RETRYCOUNT,5?"},
+      {"XCLAIM KEY g <consumer> 0|1000000" + id + id + " TIME,1|TIME,2? FORCE? JUSTID?"},
+      {"XAUTOCLAIM KEY g <consumer> 1000000 0 COUNT 1"},
+      {"XACK,KEY,g|XACK,KEY,g|XDEL,KEY|XDELEX,KEY,DELREF,IDS,1|XDELEX,KEY,ACKED,IDS,1" + id},
+      {"XGROUP DELCONSUMER KEY g <consumer>"},
+      {"XPENDING KEY g -,+,20|IDLE,1000000,-,+,20?"},
+      {"XINFO STREAM KEY FULL?"},
+  };
+  for (Row& row : rows) row.match = Match::kQueueState;
+  return rows;
 }
 
 }  // namespace beachdb::server_model

@@ -41,6 +41,8 @@ SIM_TEST(FullDiskTest, EachRemovalHasItsUsualEffect) {
       "ZREMRANGEBYSCORE qz 1 1\nZREMRANGEBYLEX qz [a [a\nZREMRANGEBYRANK qz 0 0",
       "XACK x g 1\nXDEL x 1\nXACKDEL x g IDS 1 2\nXREADGROUP GROUP g d STREAMS x >",
       "XCLAIM x g d 0 1\nXAUTOCLAIM x g e 0 0\nXGROUP DELCONSUMER x g e",
+      "XNACK x g FAIL IDS 1 1\nXPENDING x g",
+      "XREADGROUP GROUP g d CLAIM 999999 STREAMS x >",
       "XDELEX x IDS 1 2\nXTRIM x MAXLEN 1\nXGROUP DESTROY x g",
       "MULTI\nLPOP ql\nZREM qz b\nDEL h\nEXEC",
       R"lua(EVAL "redis.call('SPOP', 'qs') return redis.call('LPOP', 'ql')" 0)lua"};
@@ -58,6 +60,13 @@ SIM_TEST(FullDiskTest, EachRemovalHasItsUsualEffect) {
   }
 }
 
+SIM_TEST(FullDiskTest, ARepeatedMessageStillGetsItsId) {
+  const std::string id = Ask("XADD x IDMP p 1 * f v");
+  ExhaustQuota(*this);
+  EXPECT_EQ(Ask("XADD x IDMP p 1 * f v"), id);
+  EXPECT_THAT(Ask("XADD x IDMP p 2 * f v"), HasSubstr("-TRYAGAIN no space"));
+}
+
 SIM_TEST(FullDiskTest, ARemovalAdmitsNoNewDataBesideIt) {
   Ask(kFill);
   ExhaustQuota(*this);
@@ -69,6 +78,14 @@ SIM_TEST(FullDiskTest, ARemovalAdmitsNoNewDataBesideIt) {
   EXPECT_EQ(Ask(kRead), before);
   EXPECT_THAT(Ask("LPOP ql\nSET to 1"), StartsWith(R"("a", -TRYAGAIN no space)"));
   EXPECT_THAT(Ask("LPOP ql\nINFO engine"), HasSubstr("the disk is full"));
+}
+
+SIM_TEST(FullDiskTest, EvictionGoesOn) {
+  Ask(kFill);
+  ExhaustQuota(*this);
+  ASSERT_EQ(Ask("CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK");
+  Pass(100);
+  EXPECT_EQ(Ask("DBSIZE"), "0");
 }
 
 SIM_TEST(FullDiskTest, TheSweeperRemovesExpiredFields) {

@@ -62,6 +62,21 @@ class Accident {
   std::vector<undo::KeyChange> changes_;
 };
 
+SIM_TEST(UndoTest, AStreamGetsItsMessagesAndReleasedEntriesBack) {
+  const std::string id = Ask("XADD x IDMP p i * f v");
+  Ask("XGROUP CREATE x g 0\nXNACK x g FATAL FORCE IDS 1 " + id);
+  const std::string before = Ask("XINFO STREAM x FULL");
+  ASSERT_THAT(before, HasSubstr(R"("nacked-count" 1)"));
+  Accident accident(*this, {"x"},
+                    "XGROUP DESTROY x g\nXCFGSET x IDMP-DURATION 1\nXADD x IDMP p j * f v");
+  // Neither a duplicate nor the expiry of a message is a conflict.
+  Ask("XADD x IDMP p j * f v");
+  Pass(4000);
+  EXPECT_EQ(accident.Undo(), "restored");
+  EXPECT_EQ(Ask("XINFO STREAM x FULL"), before);
+  EXPECT_EQ(Ask("XADD x IDMP p i * f v"), id);
+}
+
 SIM_TEST(UndoTest, EachChoiceOfTtlsCanBeRepeatedLater) {
   const struct {
     TtlChoice ttl;

@@ -286,6 +286,7 @@ export interface PendingEntry {
   consumer: string;
   idle_ms: number;
   deliveries: number;
+  released: boolean;
 }
 
 export interface Step {

@@ -33,7 +33,8 @@ class Claimer {
 
   std::uint64_t claimed() const { return claimed_; }
   bool IsIdleEnough(const types::PendingEntry& entry) const {
-    return std::cmp_greater_equal(MsSince(call_, entry.delivered_at_ms), options_.idle_ms_min);
+    return entry.is_released ||
+           std::cmp_greater_equal(MsSince(call_, entry.delivered_at_ms), options_.idle_ms_min);
   }
 
   Status Begin() {
@@ -135,6 +136,8 @@ Status XClaim(Call& call) {
     if (pending ? claimer.IsIdleEnough(*pending) : options.creates_pending)
       RETURN_IF_ERROR(claimer.Claim(pending.value_or(types::PendingEntry{id, {}})));
   }
+  // With FORCE, IDLE or TIME, an entry can become idle sooner than a blocked reader expects.
+  if (group.has_queue()) call.shard().waiters.NoteGroupMoved(call.args[1]);
   return claimer.Finish();
 }
 

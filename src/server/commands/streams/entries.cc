@@ -4,6 +4,7 @@
 
 #include "base/try.h"
 #include "commands/option_parser.h"
+#include "commands/streams/producers.h"
 #include "commands/streams/stream_commands.h"
 #include "commands/streams/stream_steps.h"
 #include "commands/work_discount.h"
@@ -123,16 +124,20 @@ Status ReplyStreamRange(Call& call, std::string_view start, std::string_view end
 
 Status XAdd(Call& call) {
   TrimOptions trim_options;
+  IdempotentAdd idempotent(call);
   bool may_create = true;
   std::optional<WantedId> wanted;
   OptionParser options(call.args, 2);
   while (!wanted && !options.done()) {
     ASSIGN_OR_RETURN(const bool is_trim_option, trim_options.Take(call, options));
     if (is_trim_option) continue;
+    ASSIGN_OR_RETURN(const bool is_producer_option, idempotent.Take(options));
+    if (is_producer_option) continue;
     if (options.TakeFlag("nomkstream")) {
       may_create = false;
     } else {
       ASSIGN_OR_RETURN(wanted, ParseWantedId(options.Peek()));
+      RETURN_IF_ERROR(idempotent.TakeId(options.Peek()));
       options.Skip();
     }
   }
@@ -144,8 +149,11 @@ Status XAdd(Call& call) {
 
   ASSIGN_OR_RETURN(types::Stream stream, OpenStream(call, 1));
   if (!may_create && !stream.collection().is_stored()) return Call::Replied(call.reply.Null());
+  ASSIGN_OR_RETURN(const bool is_duplicate, idempotent.ReplyIfDuplicate(stream, fields));
+  if (is_duplicate) return OkStatus();
   ASSIGN_OR_RETURN(const types::StreamId id, ChooseId(*wanted, stream.last_id(), NowMs(call)));
   RETURN_IF_ERROR(stream.Append({id, fields}));
+  RETURN_IF_ERROR(idempotent.Remember(stream, id));
   std::uint64_t trimmed = 0;
   if (trim) {
     ASSIGN_OR_RETURN(trimmed, TrimStream(call, stream, *trim));

@@ -77,8 +77,9 @@ Status XPending(Call& call) {
   const auto write = [&](const types::PendingEntry& entry) -> Result<bool> {
     discount.Apply();
     const auto idle_ms = static_cast<std::int64_t>(MsSince(call, entry.delivered_at_ms));
-    if (idle_ms < idle_ms_min) return true;
-    WriteStreamId(call.reply.Array(4), entry.id).Bytes(entry.consumer).Integer(idle_ms);
+    if (idle_ms < idle_ms_min && !entry.is_released) return true;
+    WriteStreamId(call.reply.Array(4), entry.id).Bytes(entry.consumer);
+    call.reply.Integer(entry.is_released ? -1 : idle_ms);
     WriteUnsigned(call.reply, entry.deliveries);
     return ++written < count && !call.reply.overflowed();
   };

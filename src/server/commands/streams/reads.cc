@@ -7,6 +7,7 @@
 
 #include "base/try.h"
 #include "commands/option_parser.h"
+#include "commands/streams/idle_claims.h"
 #include "commands/streams/stream_commands.h"
 #include "commands/streams/stream_steps.h"
 #include "service/errors.h"
@@ -21,6 +22,7 @@ struct StreamReadOptions {
   std::uint64_t count = UINT64_MAX;
   bool blocks = false;
   bool needs_ack = true;
+  std::optional<std::uint64_t> claim_idle_ms;
   std::optional<std::string_view> group;
   std::string_view consumer;
 };
@@ -30,6 +32,13 @@ Status CheckBlockTimeout(const Call& call, std::string_view text) {
                    ParseIntegerOr(text, "timeout is not an integer or out of range"));
   if (ms < 0) return InvalidArgument("timeout is negative");
   return ms > INT64_MAX - call.now_ms() ? InvalidArgument("timeout is out of range") : OkStatus();
+}
+
+Result<std::uint64_t> ParseClaimIdleTime(std::string_view text) {
+  ASSIGN_OR_RETURN(const std::int64_t ms,
+                   ParseIntegerOr(text, "min-idle-time is not an integer or out of range"));
+  if (ms < 0) return InvalidArgument("min-idle-time must be a positive integer");
+  return static_cast<std::uint64_t>(ms);
 }
 
 Error OnlyInGroupRead(std::string_view option) {
@@ -53,6 +62,9 @@ Result<StreamReadOptions> ParseStreamReadOptions(const Call& call) {
       if (!has_group) return OnlyInGroupRead("GROUP");
       parsed.group = call.args[options.index() - 1];
       parsed.consumer = options.value();
+    } else if (options.TakeValue("claim")) {
+      if (!has_group) return OnlyInGroupRead("CLAIM");
+      ASSIGN_OR_RETURN(parsed.claim_idle_ms, ParseClaimIdleTime(options.value()));
     } else if (options.TakeFlag("noack")) {
       if (!has_group) return OnlyInGroupRead("NOACK");
       parsed.needs_ack = false;
@@ -129,15 +141,20 @@ Result<bool> HasEntryAfter(const types::Stream& stream, types::StreamId id) {
   return found;
 }
 
-// Writes the entries that the group has not delivered yet, and returns their number.
+// Writes the entries that the group has not delivered yet, after `claimed` others. Returns the
+// number of both together.
 Result<std::uint64_t> DeliverNewEntries(Call& call, const StreamReadOptions& options,
                                         const types::Stream& stream, types::StreamGroup& group,
-                                        DeliveryBudget& budget) {
-  std::uint64_t delivered = 0;
+                                        std::uint64_t claimed, DeliveryBudget& budget) {
+  if (claimed == options.count || (claimed > 0 && budget.is_spent())) return claimed;
+  std::uint64_t delivered = claimed;
   types::PendingEntry pending{{}, std::string(options.consumer), NowMs(call)};
   RETURN_IF_ERROR(stream.Visit(IdsAfter(group.last_delivered), ScanOrder::kForward,
                                [&](const types::StreamEntry& entry) -> Result<bool> {
-                                 WriteStreamEntry(call.reply, entry);
+                                 // With CLAIM, each entry has an idle time and a count of
+                                 // deliveries.
+                                 WriteStreamEntry(call.reply, entry, options.claim_idle_ms ? 2 : 0);
+                                 if (options.claim_idle_ms) call.reply.Integer(0).Integer(0);
                                  group.Advance(entry.id);
                                  pending.id = entry.id;
                                  if (options.needs_ack) RETURN_IF_ERROR(group.Assign(pending));
@@ -186,7 +203,8 @@ Result<std::optional<types::StreamId>> ParseGroupReadId(std::string_view text) {
 
 // Runs XREADGROUP for the key in argument i. It delivers one entry even if the budget is spent.
 Status ReadForGroup(Call& call, const StreamReadOptions& options, std::size_t i,
-                    StreamsReply& reply, DeliveryBudget& budget) {
+                    StreamsReply& reply, DeliveryBudget& budget,
+                    std::optional<IdleClaims>& claims) {
   ASSIGN_OR_RETURN(types::Stream stream, OpenStream(call, i));
   ASSIGN_OR_RETURN(types::StreamGroup group,
                    OpenGroup(stream, *options.group, " in XREADGROUP with GROUP option"));
@@ -194,19 +212,26 @@ Status ReadForGroup(Call& call, const StreamReadOptions& options, std::size_t i,
   // A waiter that finds nothing must not write, because each write needs a sync.
   if (!call.wait_memo().empty()) {
     ASSIGN_OR_RETURN(const bool has_new, HasEntryAfter(stream, group.last_delivered));
-    if (!has_new) return OkStatus();
+    ASSIGN_OR_RETURN(const bool has_idle, claims ? claims->Poll(group) : false);
+    if (!has_new && !has_idle) return OkStatus();
   }
   ASSIGN_OR_RETURN(types::StreamConsumer* const consumer,
                    OpenConsumer(call, call.args[i], group, options.consumer));
+  std::uint64_t claimed = 0;
+  if (claims && !after) {
+    ASSIGN_OR_RETURN(claimed,
+                     claims->Deliver(stream, group, options.consumer, options.count, budget));
+  }
   ASSIGN_OR_RETURN(const std::uint64_t delivered,
                    after ? DeliverAgain(call, options, stream, group, *consumer, *after, budget)
-                         : DeliverNewEntries(call, options, stream, group, budget));
+                         : DeliverNewEntries(call, options, stream, group, claimed, budget));
   if (after || delivered > 0) reply.EndStream(call.args[i], delivered);
   if (delivered == 0) {
     NoteEmptyPoll(call, *consumer);
+    if (claims && options.blocks) RETURN_IF_ERROR(claims->Poll(group));
   } else {
     consumer->seen_at_ms = NowMs(call);
-    if (!after && options.needs_ack) consumer->active_at_ms = NowMs(call);
+    if (claimed > 0 || (!after && options.needs_ack)) consumer->active_at_ms = NowMs(call);
   }
   return group.Save();
 }
@@ -245,15 +270,19 @@ Status XRead(Call& call) {
   return call.Block({.type = types::Type::kStream, .memo = std::move(memo)});
 }
 
-// The memo of this command only records that it has waited.
+// Without CLAIM, the memo of this command only records that it has waited.
 Status XReadGroup(Call& call) {
   ASSIGN_OR_RETURN(const StreamReadOptions options, ParseStreamReadOptions(call));
   StreamsReply reply(call.reply);
   DeliveryBudget budget(call);
+  std::optional<IdleClaims> claims;
+  if (options.claim_idle_ms) claims.emplace(call, *options.claim_idle_ms);
   for (std::size_t k = 0; k < options.keys; ++k)
-    RETURN_IF_ERROR(ReadForGroup(call, options, options.first_key + k, reply, budget));
+    RETURN_IF_ERROR(ReadForGroup(call, options, options.first_key + k, reply, budget, claims));
   if (!reply.empty() || !options.blocks) return reply.Finish();
-  return call.Block({.type = types::Type::kStream, .or_removal = true, .memo = "waited"});
+  WaitFor wanted{.type = types::Type::kStream, .or_removal = true, .memo = "waited"};
+  if (claims) claims->AddTo(wanted);
+  return call.Block(std::move(wanted));
 }
 
 }  // namespace beachdb::service

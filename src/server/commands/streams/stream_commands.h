@@ -16,6 +16,9 @@ Status XTrim(Call& call);
 // deletions.cc
 Status XAckDel(Call& call);
 Status XDelEx(Call& call);
+// producers.cc
+Status XCfgSet(Call& call);
+Status XIdmpRecord(Call& call);
 // reads.cc
 Status XRead(Call& call);
 Status XReadGroup(Call& call);
@@ -25,6 +28,8 @@ Status XPending(Call& call);
 // claims.cc
 Status XAutoClaim(Call& call);
 Status XClaim(Call& call);
+// releases.cc
+Status XNack(Call& call);
 // groups.cc
 Status XGroup(Call& call);
 // stream_info.cc

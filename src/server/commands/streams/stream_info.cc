@@ -2,6 +2,7 @@
 #include <optional>
 
 #include "base/try.h"
+#include "commands/streams/producers.h"
 #include "commands/streams/stream_commands.h"
 #include "commands/streams/stream_steps.h"
 #include "commands/subcommands.h"
@@ -46,9 +47,28 @@ void WriteGroupProgress(protocol::Reply& reply, const types::StreamGroup& group)
   lag ? reply.Integer(*lag) : reply.Null();
 }
 
-// Writes seven pairs of a map. There is no radix tree, so its figures are derived from the number
-// of blocks that the entries would fill.
-void WriteStreamCounters(protocol::Reply& reply, const types::Stream& stream) {
+// Older client libraries, such as go-redis, fail at a field that they do not know. Only a stream
+// that uses the commands of Redis 8 therefore has the fields about them.
+bool HasFieldsOfRedis8(const types::Stream& stream) {
+  return stream.collection().metadata.has(types::kReliableQueues);
+}
+
+// Writes six pairs of a map.
+void WriteProducerCounters(Call& call, const types::Stream& stream) {
+  const types::ProducerSummary summary =
+      stream.producers().value_or(types::ProducerSummary{ProducerSettingsOf(call, stream)});
+  WriteUnsigned(call.reply.Bytes("idmp-duration"), summary.settings.duration_seconds);
+  WriteUnsigned(call.reply.Bytes("idmp-maxsize"), summary.settings.messages_max);
+  WriteUnsigned(call.reply.Bytes("pids-tracked"), summary.producers);
+  WriteUnsigned(call.reply.Bytes("iids-tracked"), summary.messages);
+  WriteUnsigned(call.reply.Bytes("iids-added"), summary.messages_added);
+  WriteUnsigned(call.reply.Bytes("iids-duplicates"), summary.duplicates);
+}
+
+// Begins a map, to which the caller then adds `further_pairs` pairs. There is no radix tree, so its
+// figures are derived from the number of blocks that the entries would fill.
+void WriteStreamCounters(Call& call, const types::Stream& stream, std::size_t further_pairs) {
+  protocol::Reply& reply = call.reply.Map((HasFieldsOfRedis8(stream) ? 13 : 7) + further_pairs);
   constexpr std::uint64_t kBlock = types::Stream::kBlockEntries;
   const std::uint64_t blocks = (stream.size() + kBlock - 1) / kBlock;
   WriteUnsigned(reply.Bytes("length"), stream.size());
@@ -58,6 +78,7 @@ void WriteStreamCounters(protocol::Reply& reply, const types::Stream& stream) {
   WriteStreamId(reply.Bytes("max-deleted-entry-id"), stream.counters().max_deleted_id);
   WriteUnsigned(reply.Bytes("entries-added"), stream.counters().entries_added);
   WriteStreamId(reply.Bytes("recorded-first-entry-id"), stream.first_id());
+  if (HasFieldsOfRedis8(stream)) WriteProducerCounters(call, stream);
 }
 
 Status WriteFullConsumer(Call& call, const types::StreamGroup& group,
@@ -75,10 +96,14 @@ Status WriteFullConsumer(Call& call, const types::StreamGroup& group,
       });
 }
 
-Status WriteFullGroup(Call& call, const types::StreamGroup& group, std::uint64_t count) {
+Status WriteFullGroup(Call& call, const types::Stream& stream, const types::StreamGroup& group,
+                      std::uint64_t count) {
   protocol::Reply& reply = call.reply;
-  WriteGroupProgress(reply.Map(7).Bytes("name").Bytes(group.name()), group);
-  WriteUnsigned(reply.Bytes("pel-count"), group.pending_count()).Bytes("pending");
+  reply.Map(HasFieldsOfRedis8(stream) ? 8 : 7);
+  WriteGroupProgress(reply.Bytes("name").Bytes(group.name()), group);
+  WriteUnsigned(reply.Bytes("pel-count"), group.pending_count());
+  if (HasFieldsOfRedis8(stream)) WriteUnsigned(reply.Bytes("nacked-count"), group.released_count());
+  reply.Bytes("pending");
   RETURN_IF_ERROR(WriteArrayOf<types::PendingEntry>(
       call, count,
       [&](const auto& visit) { return group.VisitPending({}, ScanOrder::kForward, visit); },
@@ -102,18 +127,18 @@ Status ReplyFullStreamInfo(Call& call, types::Stream& stream) {
     ASSIGN_OR_RETURN(const std::int64_t wanted, call.Integer(5));
     if (wanted >= 0) count = wanted == 0 ? UINT64_MAX : static_cast<std::uint64_t>(wanted);
   }
-  WriteStreamCounters(call.reply.Map(9), stream);
+  WriteStreamCounters(call, stream, /*further_pairs=*/2);
   const std::size_t mark = call.reply.Bytes("entries").mark();
   ASSIGN_OR_RETURN(const std::uint64_t entries, WriteStreamEntries(call, stream, {}, count));
   call.reply.EncloseSince(mark, entries);
   call.reply.Bytes("groups");
   return WriteEachGroup(call, stream, [&](const types::StreamGroup& group) {
-    return WriteFullGroup(call, group, count);
+    return WriteFullGroup(call, stream, group, count);
   });
 }
 
 Status ReplyStreamInfo(Call& call, const types::Stream& stream) {
-  WriteStreamCounters(call.reply.Map(10), stream);
+  WriteStreamCounters(call, stream, /*further_pairs=*/3);
   WriteUnsigned(call.reply.Bytes("groups"), stream.group_count());
   ASSIGN_OR_RETURN(const types::StreamId newest, stream.NewestId());
   const auto write = [&](std::string_view name, types::StreamId id) -> Status {

@@ -149,8 +149,9 @@ protocol::Reply& WriteStreamId(protocol::Reply& reply, types::StreamId id) {
   return reply.Bytes(std::string_view(text, end));
 }
 
-void WriteStreamEntry(protocol::Reply& reply, const types::StreamEntry& entry) {
-  WriteStreamId(reply.Array(2), entry.id).Array(entry.fields.size());
+void WriteStreamEntry(protocol::Reply& reply, const types::StreamEntry& entry,
+                      std::size_t further_items) {
+  WriteStreamId(reply.Array(2 + further_items), entry.id).Array(entry.fields.size());
   for (const std::string_view field : entry.fields) reply.Bytes(field);
 }
 

@@ -70,7 +70,9 @@ inline protocol::Reply& WriteUnsigned(protocol::Reply& reply, std::uint64_t numb
   return reply.Integer(static_cast<std::int64_t>(number));
 }
 protocol::Reply& WriteStreamId(protocol::Reply& reply, types::StreamId id);
-void WriteStreamEntry(protocol::Reply& reply, const types::StreamEntry& entry);
+// Writes an entry as an array, to which the caller then adds `further_items` items.
+void WriteStreamEntry(protocol::Reply& reply, const types::StreamEntry& entry,
+                      std::size_t further_items = 0);
 // Writes at most `count` entries of `range` without an enclosing array, and returns their number.
 // REQUIRES: count > 0.
 Result<std::uint64_t> WriteStreamEntries(Call& call, const types::Stream& stream,

@@ -35,6 +35,7 @@ struct WaitFor {
   // The handler gets these bytes back from Call::wait_memo when it runs again, also on a new
   // leader. XREAD uses them for the IDs that "$" stood for.
   std::string memo = {};
+  std::uint64_t retry_at_ms = kForever;  // It also runs again when Call::now_ms reaches this time.
 };
 
 struct Wait {

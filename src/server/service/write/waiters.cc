@@ -1,5 +1,7 @@
 #include "service/write/waiters.h"
 
+#include <algorithm>
+
 #include "types/stream/stream.h"
 
 namespace beachdb::service {
@@ -46,12 +48,18 @@ std::optional<Waiters::Awaited> Waiters::FirstAwaited(std::string_view from) con
   return awaited;
 }
 
+bool Waiters::IsAwaited(std::string_view key) const {
+  const auto first = queues_.lower_bound({key, {}, 0});
+  return first != queues_.end() && std::get<0>(first->first) == key;
+}
+
 void Waiters::Park(const PipelineRef& pipeline) {
   Wait& wait = pipeline->wait;
   if (wait.order == 0) wait.order = ++last_order_;
   parked_.emplace(pipeline.get(), changes_);
   ForEachAwaitedKey(*pipeline, [&](std::string_view key) {
     MutexLock lock(queues_mu_);
+    if (!IsAwaited(key)) awaited_keys_.Add();
     queues_.emplace(Place{key, wait.wanted.type, wait.order}, pipeline);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
@@ -62,7 +70,8 @@ bool Waiters::Remove(const Pipeline& pipeline) {
   if (parked_.erase(&pipeline) == 0) return false;
   ForEachAwaitedKey(pipeline, [&](std::string_view key) {
     MutexLock lock(queues_mu_);
-    queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order});
+    if (queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order}) > 0 && !IsAwaited(key))
+      awaited_keys_.Subtract();
     if (!signatures_.empty() && !AwaitsStream(key)) ForgetSignature(key);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
@@ -121,6 +130,25 @@ void Waiters::NoteWrite(const Change& change) {
 }
 
 void Waiters::NoteAllChanged() { MarkReady("", ""); }
+
+bool Waiters::NoteRetry(std::uint64_t at_ms) {
+  if (at_ms >= next_retry_ms_) return false;
+  next_retry_ms_ = at_ms;
+  return true;
+}
+
+void Waiters::NoteTime(std::uint64_t now_ms) {
+  std::uint64_t next_ms = kForever;
+  for (const auto& [place, pipeline] : queues_) {
+    const std::uint64_t at_ms = pipeline->wait.wanted.retry_at_ms;
+    if (at_ms <= now_ms) {
+      MarkReady(std::get<0>(place), std::nullopt);
+    } else {
+      next_ms = std::min(next_ms, at_ms);
+    }
+  }
+  next_retry_ms_ = next_ms;
+}
 
 PipelineRef Waiters::NextReady(WriteSet& writes) {
   for (; !ready_.empty(); ready_.pop_front()) {

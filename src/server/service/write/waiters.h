@@ -7,8 +7,8 @@
 // The connection keeps the timer. It ends a wait with Interrupt, and the sequencer then answers the
 // command in a turn. A wait therefore ends in exactly one way, also in a cluster.
 //
-// Thread safety: any thread may call Interrupt and FirstAwaited. Only the sequencer calls the other
-// functions.
+// Thread safety: any thread may call Interrupt, FirstAwaited and next_retry_ms. Only the sequencer
+// calls the other functions.
 #pragma once
 
 #include <atomic>
@@ -53,6 +53,8 @@ class Waiters {
   };
   // Returns the first engine key at or after `from` that has waiters, or nullopt.
   std::optional<Awaited> FirstAwaited(std::string_view from) const EXCLUDES(queues_mu_);
+  // Returns the number of distinct awaited keys. Any thread may call it.
+  std::uint64_t awaited_keys() const { return awaited_keys_; }
 
   bool empty() const { return queues_.empty(); }
   // Returns whether a waiter may be able to finish, so that the sequencer must begin a turn.
@@ -75,6 +77,12 @@ class Waiters {
   // Marks all queues as ready. The sequencer calls it when writes that waiters have seen are
   // undone.
   void NoteAllChanged();
+  // Notes WaitFor::retry_at_ms of a command that blocks. Returns whether next_retry_ms has changed.
+  bool NoteRetry(std::uint64_t at_ms);
+  // Returns a time before which no waiter wants to run again (see daemon/wait_alarm.h).
+  std::uint64_t next_retry_ms() const { return next_retry_ms_; }
+  // Marks the queues of the waiters that want to run again by `now_ms` as ready.
+  void NoteTime(std::uint64_t now_ms);
   // Returns the next waiter of a ready queue, which stays parked, or null if there is none.
   PipelineRef NextReady(WriteSet& writes);
 
@@ -88,6 +96,7 @@ class Waiters {
 
   void MarkReady(std::string_view from, std::optional<std::string_view> to);
   bool AwaitsStream(std::string_view key) const;
+  bool IsAwaited(std::string_view key) const;
   void ForgetSignature(std::string_view key);
 
   // The sequencer holds this lock to change queues_, and other threads hold it to read them.
@@ -105,8 +114,10 @@ class Waiters {
   std::map<std::string, std::string, std::less<>> signatures_;
   std::uint64_t last_order_ = 0;
   RelaxedAtomic& blocked_clients_;
+  RelaxedAtomic awaited_keys_;
   Charge charge_;
 
+  std::atomic<std::uint64_t> next_retry_ms_{kForever};
   std::atomic<bool> has_interrupted_{false};
   Mutex mu_;
   std::vector<PipelineRef> interrupted_ GUARDED_BY(mu_);

@@ -1,4 +1,4 @@
-// Scans the records of a stream whose keys end with an ID: entries, and both kinds of records of
+// Scans the records of a stream whose keys end with an ID: entries, and all kinds of records of
 // pending entries.
 #pragma once
 
@@ -16,6 +16,9 @@ namespace beachdb::types {
 struct StreamRange {
   StreamId from = kMinStreamId;
   StreamId to = kMaxStreamId;
+
+  bool empty() const { return from > to; }
+  bool Contains(StreamId id) const { return from <= id && id <= to; }
 };
 inline constexpr StreamRange kNoStreamIds{kMaxStreamId, kMinStreamId};
 

@@ -1,6 +1,7 @@
 #include "types/stream/stream.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 #include <vector>
@@ -10,6 +11,23 @@
 #include "types/stream/stream_references.h"
 
 namespace beachdb::types {
+namespace {
+
+constexpr std::uint64_t kQueuesNeedCleanup = 1, kHasProducers = 2;
+
+// Returns pointers to the fields of a ProducerSummary, in the order in which they are stored.
+template <typename Summary>
+auto StoredNumbersOf(Summary& summary) {
+  return std::array{&summary.settings.duration_seconds,
+                    &summary.settings.messages_max,
+                    &summary.producers,
+                    &summary.messages,
+                    &summary.messages_added,
+                    &summary.duplicates,
+                    &summary.earliest_ms};
+}
+
+}  // namespace
 
 Result<Stream> Stream::Open(Collection collection, const StreamLimits& limits) {
   Stream stream(std::move(collection), limits);
@@ -21,11 +39,35 @@ Result<Stream> Stream::Open(Collection collection, const StreamLimits& limits) {
       !GetStreamId(in, counters.max_deleted_id) || !GetVarint64(in, counters.entries_added) ||
       !GetStreamId(in, stream.first_id_) || !GetStreamId(in, stream.trim_hint_) ||
       !GetVarint64(in, stream.group_count_) || !GetVarint64(in, stream.last_group_number_) ||
+      (opened.metadata.has(kReliableQueues) && !stream.DecodeReliableQueues(in)) ||
       (opened.metadata.has(kDeferredRemoval) && !stream.DecodeExtension(in)) || !in.empty())
     return opened.Damaged("its metadata is malformed");
   if (counters.entries_added < stream.size() || stream.first_id_ > counters.last_id)
     return opened.Damaged("the counters in its metadata contradict each other");
   return stream;
+}
+
+void Stream::EncodeReliableQueues(std::string& out) const {
+  PutVarint64(out, queues_.groups);
+  PutVarint64(out, queues_.released);
+  PutVarint64(out,
+              (queues_.need_cleanup ? kQueuesNeedCleanup : 0) | (producers_ ? kHasProducers : 0));
+  if (!producers_) return;
+  for (const std::uint64_t* number : StoredNumbersOf(*producers_)) PutVarint64(out, *number);
+}
+
+bool Stream::DecodeReliableQueues(std::string_view& in) {
+  std::uint64_t flags = 0;
+  if (!GetVarint64(in, queues_.groups) || !GetVarint64(in, queues_.released) ||
+      !GetVarint64(in, flags) || flags > (kQueuesNeedCleanup | kHasProducers))
+    return false;
+  queues_.need_cleanup = (flags & kQueuesNeedCleanup) != 0;
+  if ((flags & kHasProducers) == 0) return queues_.groups > 0;
+  ProducerSummary& summary = producers_.emplace();
+  for (std::uint64_t* number : StoredNumbersOf(summary)) {
+    if (!GetVarint64(in, *number)) return false;
+  }
+  return summary.settings.is_valid();
 }
 
 bool Stream::DecodeExtension(std::string_view& in) {
@@ -66,6 +108,8 @@ Status Stream::Save() {
   PutStreamId(out, trim_hint_);
   PutVarint64(out, group_count_);
   PutVarint64(out, last_group_number_);
+  collection_.metadata.Set(kReliableQueues, producers_ || queues_.groups > 0);
+  if (collection_.metadata.has(kReliableQueues)) EncodeReliableQueues(out);
   const bool is_extended = index_ || groups_to_clean_ > 0;
   collection_.metadata.Set(kDeferredRemoval, is_extended);
   if (is_extended) PutVarint64(out, groups_to_clean_);

@@ -1,11 +1,13 @@
 // A stream: entries in the order of their IDs, and the counters that describe their history.
-// stream_group.h adds the consumer groups. See docs/internals/formats/collections-stream.md.
+// stream_group.h adds the consumer groups, and stream_producers.h the idempotent producers. See
+// docs/internals/formats/collections-stream.md.
 //
 // Invariants:
 //   1. A stored stream always has a body, and it continues to exist without entries.
 //   2. first_id() is the ID of the oldest entry, so no scan starts among trimmed entries.
 //   3. No entry has an ID above last_id(), and entries_added() is at least size().
 //   4. The metadata has kDeferredRemoval exactly if there is an index or an abandoned record.
+//   5. It has kReliableQueues exactly if there are settings for producers, or a group has a queue.
 //
 // To load a stream, call Append for each entry and then SetCounters, add the groups as
 // stream_group.h describes, and call Save.
@@ -39,6 +41,31 @@ struct StreamCounters {
   std::uint64_t entries_added = 0;
 };
 
+// Says how long a stream remembers the messages of idempotent producers. The defaults and the
+// limits are those of Redis.
+struct ProducerSettings {
+  static constexpr std::uint64_t kDurationSecondsMax = 86'400, kMessagesMax = 10'000;
+
+  std::uint64_t duration_seconds = 100;
+  std::uint64_t messages_max = 100;  // for each producer
+
+  bool operator==(const ProducerSettings&) const = default;
+  bool is_valid() const {
+    return duration_seconds >= 1 && duration_seconds <= kDurationSecondsMax && messages_max >= 1 &&
+           messages_max <= kMessagesMax;
+  }
+};
+
+// Only StreamProducers changes this part of the metadata.
+struct ProducerSummary {
+  ProducerSettings settings;
+  std::uint64_t producers = 0;
+  std::uint64_t messages = 0;
+  std::uint64_t messages_added = 0;
+  std::uint64_t duplicates = 0;
+  std::uint64_t earliest_ms = 0;  // No producer is filed under an earlier time.
+};
+
 // Says how a removal treats the entries that groups reference (see stream_references.h).
 enum class ReferencePolicy : std::uint8_t {
   kKeep,    // The entry is removed, and stays pending.
@@ -69,6 +96,8 @@ struct StreamLimits {
   std::uint64_t cleanup_records = 2048;
   // A trim with ReferencePolicy::kSpare ends after about this many deletes.
   std::uint64_t scattered_removals_max = 100'000;
+  // One step of the cleanup deletes this many messages of producers.
+  std::uint64_t expired_messages = 512;
 };
 
 class Stream {
@@ -86,6 +115,9 @@ class Stream {
   StreamId last_id() const { return counters_.last_id; }
   const StreamCounters& counters() const { return counters_; }
   std::uint64_t group_count() const { return group_count_; }
+  std::uint64_t released_count() const { return queues_.released; }  // of all saved groups
+  // Returns nullopt until the stream gets its first idempotent message, or settings for them.
+  const std::optional<ProducerSummary>& producers() const { return producers_; }
 
   // Visits the entries in `range`. The visitor must not add or remove entries.
   Status Visit(StreamRange range, ScanOrder order, const StreamEntryVisitor& visit) const;
@@ -108,8 +140,15 @@ class Stream {
 
  private:
   friend class StreamGroup;
+  friend class StreamProducers;
   friend class StreamReferences;
   friend Status CheckStream(const Collection& collection);
+
+  struct Queues {
+    std::uint64_t groups = 0;  // the groups that have a queue
+    std::uint64_t released = 0;
+    bool need_cleanup = false;  // whether a cleanup is scheduled for them
+  };
 
   // Fewer adjacent entries than this are deleted one by one.
   static constexpr std::uint64_t kRangeDeleteEntriesMin = 64;
@@ -117,6 +156,8 @@ class Stream {
   Stream(Collection collection, const StreamLimits& limits)
       : collection_(std::move(collection)), limits_(limits) {}
 
+  void EncodeReliableQueues(std::string& out) const;
+  bool DecodeReliableQueues(std::string_view& in);
   bool DecodeExtension(std::string_view& in);
   Status EnsureBody() { return collection_.has_body() ? OkStatus() : collection_.AddBody(); }
   IdRecords EntryRecords(ScanValues values) const;
@@ -151,6 +192,8 @@ class Stream {
   std::uint64_t group_count_ = 0;
   std::uint64_t last_group_number_ = 0;
   std::uint64_t groups_to_clean_ = 0;  // the groups that may have abandoned records
+  Queues queues_;
+  std::optional<ProducerSummary> producers_;
   std::optional<StreamIndex> index_;
   std::function<void()> on_scan_step_;
 };

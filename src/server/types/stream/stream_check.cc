@@ -7,6 +7,7 @@
 #include "base/try.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_group.h"
+#include "types/stream/stream_producers.h"
 
 namespace beachdb::types {
 namespace {
@@ -71,14 +72,17 @@ Result<std::uint64_t> CheckStreamIndex(const Stream& stream, const StreamIndex& 
 
 Result<std::uint64_t> StreamGroup::Check() const {
   PendingTally all;
+  std::uint64_t tickets = 0;
   RETURN_IF_ERROR(
-      VisitPending({}, ScanOrder::kForward,
-                   [&](const PendingEntry& entry) -> Result<bool> { return all.Add(entry.id); }));
+      VisitPending({}, ScanOrder::kForward, [&](const PendingEntry& entry) -> Result<bool> {
+        if (entry.ticket != 0) ++tickets;
+        return all.Add(entry.id);
+      }));
   if (!all.Matches(pending_))
     return collection().Damaged("a group's summary of its pending entries is wrong");
   std::set<std::uint64_t> numbers;
   std::uint64_t owned = 0;
-  RETURN_IF_ERROR(VisitConsumers([&](const StreamConsumer& consumer) -> Result<bool> {
+  RETURN_IF_ERROR(VisitCurrentConsumers([&](const StreamConsumer& consumer) -> Status {
     RETURN_IF_ERROR(collection().records().Hold(kBytesPerNumberSeen));
     if (consumer.number > last_consumer_number_ || !numbers.insert(consumer.number).second)
       return collection().Damaged("the number of a consumer is not unique");
@@ -89,8 +93,9 @@ Result<std::uint64_t> StreamGroup::Check() const {
     if (!consumer_tally.Matches(consumer.pending))
       return collection().Damaged("a consumer's summary of its pending entries is wrong");
     owned += consumer_tally.count;
-    return true;
+    return OkStatus();
   }));
+  numbers.erase(released_.number);
   if (numbers.size() != consumer_count_)
     return collection().Damaged("a group's count of its consumers is wrong");
   if (owned != pending_.count) return collection().Damaged("a pending entry has no consumer");
@@ -98,7 +103,11 @@ Result<std::uint64_t> StreamGroup::Check() const {
   RETURN_IF_ERROR(ScanAbandonedRange(UINT64_MAX, [&abandoned](StreamId, bool is_abandoned) {
     if (is_abandoned) ++abandoned;
   }));
-  return 1 + consumer_count_ + 2 * pending_.count + abandoned;
+  std::uint64_t queued = 0;
+  if (queue_) {
+    ASSIGN_OR_RETURN(queued, queue_->Check(*this, tickets));
+  }
+  return 1 + consumer_count_ + 2 * pending_.count + abandoned + queued;
 }
 
 Status CheckStream(const Collection& collection) {
@@ -110,6 +119,9 @@ Status CheckStream(const Collection& collection) {
     ASSIGN_OR_RETURN(const std::uint64_t segments, CheckStreamIndex(stream, *stream.index_));
     expected += segments;
   }
+  ASSIGN_OR_RETURN(const std::uint64_t producer_records, StreamProducers(stream).Check());
+  expected += producer_records;
+  Stream::Queues queues;
   std::uint64_t groups_to_clean = 0;
   std::set<std::uint64_t> numbers;
   RETURN_IF_ERROR(StreamGroup::VisitAll(stream, [&](const StreamGroup& group) -> Result<bool> {
@@ -119,10 +131,14 @@ Status CheckStream(const Collection& collection) {
     ASSIGN_OR_RETURN(const std::uint64_t group_records, group.Check());
     expected += group_records;
     if (group.abandoned_) ++groups_to_clean;
+    if (group.has_queue()) ++queues.groups;
+    queues.released += group.released_count();
     return true;
   }));
   if (numbers.size() != stream.group_count() || groups_to_clean != stream.groups_to_clean_)
     return collection.Damaged("its count of groups is wrong");
+  if (queues.groups != stream.queues_.groups || queues.released != stream.released_count())
+    return collection.Damaged("its count of queues or of released entries is wrong");
   std::uint64_t found = 0;
   const std::uint64_t body = collection.metadata.id;
   RETURN_IF_ERROR(collection.records().Scan(BodyKey(body), BodyKey(body + 1), ScanOrder::kForward,

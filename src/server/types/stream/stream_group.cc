@@ -12,6 +12,10 @@ namespace {
 
 // The letters that follow Part::kGroups in a key.
 constexpr char kGroupData = 'd', kGroupNames = 'n';
+// This bit of a pending entry's time says that the record holds its state in the queue.
+constexpr std::uint64_t kHasQueueState = std::uint64_t{1} << 63;
+// The record of a group with a queue starts with this byte. No group has the number 0.
+constexpr char kGroupHasQueue = 0;
 
 std::string GroupKey(const Collection& collection, std::string_view name) {
   std::string key = collection.KeyOf(Part::kGroups);
@@ -37,32 +41,12 @@ bool GetOptionalNumber(std::string_view& in, std::optional<std::uint64_t>& numbe
   return true;
 }
 
-void PutPendingSummary(std::string& out, const PendingSummary& summary) {
-  PutVarint64(out, summary.count);
-  if (summary.count == 0) return;
-  PutStreamId(out, summary.bounds.from);
-  PutStreamId(out, summary.bounds.to);
-  PutVarint64(out, 2 * summary.removals + (summary.lowest_is_pending ? 1 : 0));
-}
-
-bool GetPendingSummary(std::string_view& in, PendingSummary& summary) {
-  if (!GetVarint64(in, summary.count)) return false;
-  if (summary.count == 0) return true;
-  std::uint64_t state = 0;
-  if (!GetStreamId(in, summary.bounds.from) || !GetStreamId(in, summary.bounds.to) ||
-      !GetVarint64(in, state))
-    return false;
-  summary.removals = state / 2;
-  summary.lowest_is_pending = state % 2 == 1;
-  return true;
-}
-
 std::string EncodeConsumer(const StreamConsumer& consumer) {
   std::string out;
   PutVarint64(out, consumer.number);
   PutVarint64(out, consumer.seen_at_ms);
   PutOptionalNumber(out, consumer.active_at_ms);
-  PutPendingSummary(out, consumer.pending);
+  consumer.pending.Encode(out);
   return out;
 }
 
@@ -70,17 +54,9 @@ Result<StreamConsumer> DecodeConsumer(const Collection& collection, std::string_
                                       std::string_view in) {
   StreamConsumer consumer{std::string(name)};
   if (!GetVarint64(in, consumer.number) || !GetVarint64(in, consumer.seen_at_ms) ||
-      !GetOptionalNumber(in, consumer.active_at_ms) || !GetPendingSummary(in, consumer.pending) ||
-      !in.empty())
+      !GetOptionalNumber(in, consumer.active_at_ms) || !consumer.pending.Decode(in) || !in.empty())
     return collection.Damaged("the record of a consumer is malformed");
   return consumer;
-}
-
-// Returns whether the summary has counted so many removals that it is worth a seek to move its
-// lower bound past their tombstones.
-bool HasStaleLowerBound(const PendingSummary& summary) {
-  constexpr std::uint64_t kRemovalsPerSeek = 32;
-  return !summary.lowest_is_pending && summary.removals >= kRemovalsPerSeek;
 }
 
 // Returns whether an entry at or after `id` may have been deleted from the middle of the stream.
@@ -97,25 +73,21 @@ std::optional<std::uint64_t> EntriesAddedUpTo(const Stream& stream, StreamId id)
   return added - stream.size() + (id == stream.first_id() ? 1 : 0);
 }
 
-void NotePendingAdded(PendingSummary& summary, StreamId id) {
-  if (summary.count == 0) summary = {0, {id, id}};
-  ++summary.count;
-  summary.bounds.to = std::max(summary.bounds.to, id);
-  if (id > summary.bounds.from) return;
-  summary.bounds.from = id;
-  summary.lowest_is_pending = true;
-}
-
 }  // namespace
 
 std::string StreamGroup::Encode() const {
   std::string out;
+  if (queue_) {
+    out += kGroupHasQueue;
+    released_.pending.Encode(out);
+    queue_->Encode(out);
+  }
   PutVarint64(out, number_);
   PutStreamId(out, last_delivered);
   PutOptionalNumber(out, entries_read);
   PutVarint64(out, consumer_count_);
   PutVarint64(out, last_consumer_number_);
-  PutPendingSummary(out, pending_);
+  pending_.Encode(out);
   if (!abandoned_) return out;
   PutStreamId(out, abandoned_->ids.from);
   PutStreamId(out, abandoned_->ids.to);
@@ -125,13 +97,20 @@ std::string StreamGroup::Encode() const {
 
 Status StreamGroup::Decode(std::string_view value) {
   stored_ = value;
+  if (value.starts_with(kGroupHasQueue)) {
+    value.remove_prefix(1);
+    if (!released_.pending.Decode(value) || !queue_.emplace().Decode(value) ||
+        stream_->queues_.groups == 0)
+      return collection().Damaged("the queue in the record of a group is malformed");
+    saved_released_count_ = released_count();
+  }
   const auto get_abandoned = [&](Abandoned& abandoned) {
     return GetStreamId(value, abandoned.ids.from) && GetStreamId(value, abandoned.ids.to) &&
            GetVarint64(value, abandoned.last_old_consumer) && stream_->groups_to_clean_ > 0;
   };
   if (!GetVarint64(value, number_) || !GetStreamId(value, last_delivered) ||
       !GetOptionalNumber(value, entries_read) || !GetVarint64(value, consumer_count_) ||
-      !GetVarint64(value, last_consumer_number_) || !GetPendingSummary(value, pending_) ||
+      !GetVarint64(value, last_consumer_number_) || !pending_.Decode(value) ||
       (!value.empty() && !get_abandoned(abandoned_.emplace(Abandoned()))) || !value.empty() ||
       number_ > stream_->last_group_number_)
     return collection().Damaged("the record of a group is malformed");
@@ -262,11 +241,16 @@ Status StreamGroup::PutIfChanged(const std::string& key, std::string value, std:
 
 Status StreamGroup::Save() {
   for (auto& [name, open] : open_consumers_) {
-    if (HasStaleLowerBound(open.consumer.pending)) RETURN_IF_ERROR(RaiseLowerBound(open.consumer));
+    if (open.consumer.pending.has_stale_lower_bound())
+      RETURN_IF_ERROR(RaiseLowerBound(open.consumer));
     RETURN_IF_ERROR(PutIfChanged(KeyOf(Section::kConsumers) + name, EncodeConsumer(open.consumer),
                                  open.stored));
   }
-  if (HasStaleLowerBound(pending_)) RETURN_IF_ERROR(RaiseLowerBound());
+  if (pending_.has_stale_lower_bound()) RETURN_IF_ERROR(RaiseLowerBound());
+  if (released_.pending.has_stale_lower_bound()) RETURN_IF_ERROR(RaiseLowerBound(released_));
+  if (queue_) RETURN_IF_ERROR(queue_->RaiseLowerBounds(*this));
+  stream_->queues_.released += released_count();
+  stream_->queues_.released -= std::exchange(saved_released_count_, released_count());
   RETURN_IF_ERROR(PutIfChanged(GroupKey(collection(), name_), Encode(), stored_));
   return std::exchange(has_written_, false) ? stream_->Save() : OkStatus();
 }
@@ -274,31 +258,20 @@ Status StreamGroup::Save() {
 Status StreamGroup::Destroy() {
   Records& records = collection().records();
   RETURN_IF_ERROR(records.Delete(GroupKey(collection(), name_)));
-  if (consumer_count_ > 0 || abandoned_)
+  if (consumer_count_ > 0 || abandoned_ || queue_)
     RETURN_IF_ERROR(records.DeleteRange(DataKey(number_), DataKey(number_ + 1)));
   SetAbandoned(kNoStreamIds);
+  stream_->queues_.released -= saved_released_count_;
+  if (queue_) --stream_->queues_.groups;
   --stream_->group_count_;
   return stream_->Save();
 }
 
 // ---- pending entries ----------------------------------------------------------------------------
 
-Status StreamGroup::NoteRemoved(PendingSummary& summary, StreamId id) const {
-  if (summary.count == 0) return collection().Damaged("a pending entry is not counted");
-  --summary.count;
-  ++summary.removals;
-  if (id == summary.bounds.from) summary.lowest_is_pending = false;
-  return OkStatus();
-}
-
 // Moves the consumer's lower bound to its lowest pending entry.
 Status StreamGroup::RaiseLowerBound(StreamConsumer& consumer) const {
-  PendingSummary& summary = consumer.pending;
-  return ScanIds(collection(), PendingRecordsOf(consumer), {}, ScanOrder::kForward,
-                 [&summary](StreamId id, std::string_view) -> Result<bool> {
-                   summary = {summary.count, {id, summary.bounds.to}, true, 0};
-                   return false;
-                 });
+  return consumer.pending.RaiseLowerBound(collection(), ConsumerPrefix(consumer.number));
 }
 
 // Moves the group's lower bound to its lowest pending entry.
@@ -323,6 +296,14 @@ Result<PendingEntry> StreamGroup::DecodePending(StreamId id, std::string_view va
   PendingEntry entry{id, {}};
   if (!GetVarint64(value, entry.delivered_at_ms) || !GetVarint64(value, entry.deliveries))
     return collection().Damaged("the record of a pending entry is truncated");
+  if ((entry.delivered_at_ms & kHasQueueState) != 0) {
+    std::uint64_t queue_state = 0;
+    if (!queue_ || !GetVarint64(value, queue_state))
+      return collection().Damaged("the record of a pending entry is malformed");
+    entry.delivered_at_ms -= kHasQueueState;
+    entry.is_released = queue_state % 2 == 1;
+    entry.ticket = queue_state / 2;
+  }
   entry.consumer = value;
   return entry;
 }
@@ -357,43 +338,104 @@ Status StreamGroup::VisitPendingOf(const StreamConsumer& consumer, StreamRange r
                    if (!value.empty())
                      return collection().Damaged("a consumer's record of an entry is malformed");
                    ASSIGN_OR_RETURN(const std::optional<PendingEntry> entry, FindPending(id));
-                   if (!entry || entry->consumer != consumer.name)
+                   if (!entry || entry->consumer != consumer.name ||
+                       entry->is_released != (consumer.number == 0))
                      return collection().Damaged("a consumer lists an entry that it does not own");
                    return visit(*entry);
                  });
 }
 
+Status StreamGroup::VisitReleased(const PendingVisitor& visit) const {
+  if (!queue_ || released_count() == 0) return OkStatus();
+  std::uint64_t left = released_count();
+  RETURN_IF_ERROR(queue_->VisitReleased(*this, [&](const PendingEntry& entry) -> Result<bool> {
+    ASSIGN_OR_RETURN(const bool wants_more, visit(entry));
+    left = wants_more ? left - 1 : 0;
+    return left > 0;
+  }));
+  if (left == 0) return OkStatus();
+  return VisitPendingOf(released_, {}, [&](const PendingEntry& entry) {
+    return entry.ticket == 0 ? visit(entry) : Result<bool>(true);
+  });
+}
+
+PendingQueue& StreamGroup::EnsureQueue() {
+  if (queue_) return *queue_;
+  ++stream_->queues_.groups;
+  return queue_.emplace(pending_.count == 0 ? kNoStreamIds : pending_.bounds);
+}
+
+Status StreamGroup::ScheduleQueueCleanup() {
+  if (!queue_ || !queue_->needs_cleanup() || std::exchange(stream_->queues_.need_cleanup, true))
+    return OkStatus();
+  has_written_ = true;
+  return collection().ScheduleCleanup(0);
+}
+
+Status StreamGroup::VisitIdle(std::uint64_t delivered_by_ms, const PendingVisitor& visit) {
+  RETURN_IF_ERROR(EnsureQueue().VisitIdle(*this, delivered_by_ms, visit));
+  return ScheduleQueueCleanup();
+}
+
+Result<std::optional<std::uint64_t>> StreamGroup::EarliestDeliveryMs() const {
+  if (!queue_) return std::optional<std::uint64_t>(0);
+  return queue_->EarliestDeliveryMs(*this);
+}
+
+Result<StreamConsumer*> StreamGroup::OwnerOf(const PendingEntry& entry) {
+  if (entry.is_released) return &released_;
+  return FindConsumer(entry.consumer);
+}
+
 Status StreamGroup::TakeFromConsumer(const PendingEntry& entry) {
-  ASSIGN_OR_RETURN(StreamConsumer* const owner, FindConsumer(entry.consumer));
+  ASSIGN_OR_RETURN(StreamConsumer* const owner, OwnerOf(entry));
   if (owner == nullptr) return collection().Damaged("the consumer of a pending entry is missing");
-  RETURN_IF_ERROR(NoteRemoved(owner->pending, entry.id));
+  RETURN_IF_ERROR(owner->pending.NoteRemoved(collection(), entry.id));
   return collection().records().Delete(WithStreamId(PendingRecordsOf(*owner).prefix, entry.id));
 }
 
-Status StreamGroup::Assign(const PendingEntry& entry) {
-  ASSIGN_OR_RETURN(StreamConsumer* const owner, FindConsumer(entry.consumer));
-  if (owner == nullptr)
-    return Error(Code::kInvalidArgument, "a pending entry names a consumer that does not exist");
-  ASSIGN_OR_RETURN(const std::optional<PendingEntry> former, FindPending(entry.id));
-  if (!former) NotePendingAdded(pending_, entry.id);
-  if (!former || former->consumer != entry.consumer) {
-    if (former) RETURN_IF_ERROR(TakeFromConsumer(*former));
-    NotePendingAdded(owner->pending, entry.id);
-    RETURN_IF_ERROR(collection().Put(WithStreamId(PendingRecordsOf(*owner).prefix, entry.id), ""));
-  }
+Status StreamGroup::PutPending(const PendingEntry& entry) {
+  const std::uint64_t queue_state = 2 * entry.ticket + (entry.is_released ? 1 : 0);
   std::string value;
-  PutVarint64(value, entry.delivered_at_ms);
+  PutVarint64(value, entry.delivered_at_ms | (queue_state == 0 ? 0 : kHasQueueState));
   PutVarint64(value, entry.deliveries);
+  if (queue_state != 0) PutVarint64(value, queue_state);
   value += entry.consumer;
   has_written_ = true;
   return collection().Put(WithStreamId(KeyOf(Section::kPending), entry.id), value);
+}
+
+Status StreamGroup::Assign(PendingEntry entry) {
+  ASSIGN_OR_RETURN(StreamConsumer* const owner, OwnerOf(entry));
+  if (owner == nullptr)
+    return Error(Code::kInvalidArgument, "a pending entry names a consumer that does not exist");
+  ASSIGN_OR_RETURN(const std::optional<PendingEntry> former, FindPending(entry.id));
+  if (!former) pending_.NoteAdded(entry.id);
+  if (!former || former->consumer != entry.consumer || former->is_released != entry.is_released) {
+    if (former) RETURN_IF_ERROR(TakeFromConsumer(*former));
+    owner->pending.NoteAdded(entry.id);
+    RETURN_IF_ERROR(collection().Put(WithStreamId(PendingRecordsOf(*owner).prefix, entry.id), ""));
+  }
+  if (queue_) {
+    if (former) RETURN_IF_ERROR(queue_->Remove(*this, *former));
+    RETURN_IF_ERROR(queue_->Add(*this, entry));
+  }
+  // The highest count marks an entry that has failed for good, so further deliveries keep it.
+  entry.deliveries = std::min<std::uint64_t>(entry.deliveries, INT64_MAX);
+  return PutPending(entry);
+}
+
+Status StreamGroup::Release(StreamId id, std::uint64_t deliveries) {
+  EnsureQueue();
+  return Assign({id, "", 0, deliveries, /*is_released=*/true});
 }
 
 Result<bool> StreamGroup::Acknowledge(StreamId id) {
   ASSIGN_OR_RETURN(const std::optional<PendingEntry> entry, FindPending(id));
   if (!entry) return false;
   RETURN_IF_ERROR(TakeFromConsumer(*entry));
-  RETURN_IF_ERROR(NoteRemoved(pending_, id));
+  RETURN_IF_ERROR(pending_.NoteRemoved(collection(), id));
+  if (queue_) RETURN_IF_ERROR(queue_->Remove(*this, *entry));
   RETURN_IF_ERROR(collection().records().Delete(WithStreamId(KeyOf(Section::kPending), id)));
   has_written_ = true;
   return true;

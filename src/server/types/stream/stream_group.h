@@ -9,6 +9,8 @@
 //   4. A record under an ID that no consumer has a record for is abandoned. The removal of a
 //      consumer with many pending entries leaves such records, all reads skip them, and CleanUp
 //      deletes them. They exist only in the range that the group's record names.
+//   5. The released entries belong to a hidden consumer with the number 0. A group that has any
+//      also has a queue (pending_queue.h).
 //
 // To load a group, call Create, set its public fields, call FindOrAddConsumer and Assign for its
 // consumers and pending entries, and call Save.
@@ -23,17 +25,11 @@
 #include <string>
 #include <string_view>
 
+#include "types/stream/pending_queue.h"
+#include "types/stream/pending_summary.h"
 #include "types/stream/stream.h"
 
 namespace beachdb::types {
-
-// Summarizes the pending entries of a group or consumer. Only StreamGroup changes it.
-struct PendingSummary {
-  std::uint64_t count = 0;
-  StreamRange bounds;
-  bool lowest_is_pending = false;  // whether bounds.from is the ID of a pending entry
-  std::uint64_t removals = 0;      // since the lower bound was last made exact by a scan
-};
 
 struct StreamConsumer {
   std::string name;
@@ -41,13 +37,6 @@ struct StreamConsumer {
   std::optional<std::uint64_t> active_at_ms = std::nullopt;  // the last attempt that succeeded
   std::uint64_t number = 0;
   PendingSummary pending = {};
-};
-
-struct PendingEntry {
-  StreamId id;
-  std::string consumer;
-  std::uint64_t delivered_at_ms = 0;
-  std::uint64_t deliveries = 1;
 };
 
 class StreamGroup {
@@ -62,12 +51,15 @@ class StreamGroup {
   static Result<StreamGroup> Create(Stream& stream, std::string_view name);
   // Visits the groups in the order of their names, starting at the name `from`.
   static Status VisitAll(Stream& stream, const Visitor& visit, std::string_view from = {});
-  // Deletes a bounded number of abandoned records, saves the stream, and schedules the next step.
+  // Deletes a bounded number of abandoned records, or advances the cleanup of a queue. It saves the
+  // stream, and schedules the next step.
   static Status CleanUp(Stream& stream);
 
   const std::string& name() const { return name_; }
   std::uint64_t consumer_count() const { return consumer_count_; }
   std::uint64_t pending_count() const { return pending_.count; }
+  std::uint64_t released_count() const { return released_.pending.count; }
+  bool has_queue() const { return queue_.has_value(); }
 
   // Returns the number of entries that were added after `last_delivered`, or nullopt if deletions
   // have made it unknown. As in Redis, the result may include entries that were trimmed.
@@ -92,9 +84,21 @@ class StreamGroup {
   Status VisitPending(StreamRange range, ScanOrder order, const PendingVisitor& visit) const;
   Status VisitPendingOf(const StreamConsumer& consumer, StreamRange range,
                         const PendingVisitor& visit) const;
+  // Visits the released entries in the order of their release. Entries that have left the stream
+  // may come last.
+  Status VisitReleased(const PendingVisitor& visit) const;
+  // Visits the entries of the stream that were released, or delivered at or before
+  // `delivered_by_ms`, in the order of the queue. The visitor may assign the entry that it
+  // receives, with that time or a later one. The work beyond the visits is bounded, so entries can
+  // be missed until CleanUp or further calls have caught up. Call Save afterwards.
+  Status VisitIdle(std::uint64_t delivered_by_ms, const PendingVisitor& visit);
+  // Returns the lowest time for which VisitIdle has anything to do, or nullopt if there is none.
+  Result<std::optional<std::uint64_t>> EarliestDeliveryMs() const;
   // Stores a pending entry, and takes it from its former consumer if it has one. Returns
   // kInvalidArgument if the new consumer does not exist.
-  Status Assign(const PendingEntry& entry);
+  Status Assign(PendingEntry entry);
+  // Makes an entry pending without a consumer.
+  Status Release(StreamId id, std::uint64_t deliveries);
   // Removes a pending entry, and returns whether it existed.
   Result<bool> Acknowledge(StreamId id);
   // Removes the pending entries in `range` that the stream contains. If the range has more than
@@ -114,6 +118,7 @@ class StreamGroup {
   std::optional<std::uint64_t> entries_read;
 
  private:
+  friend class PendingQueue;
   friend Status CheckStream(const Collection& collection);
 
   // The letters that follow the group's number in the keys of its records.
@@ -142,7 +147,10 @@ class StreamGroup {
   IdRecords PendingRecordsOf(const StreamConsumer& consumer) const;
   Result<PendingEntry> DecodePending(StreamId id, std::string_view value) const;
   Status TakeFromConsumer(const PendingEntry& entry);
-  Status NoteRemoved(PendingSummary& summary, StreamId id) const;
+  Result<StreamConsumer*> OwnerOf(const PendingEntry& entry);
+  Status PutPending(const PendingEntry& entry);
+  PendingQueue& EnsureQueue();
+  Status ScheduleQueueCleanup();
   Status RaiseLowerBound(StreamConsumer& consumer) const;
   Status RaiseLowerBound();
   Status PutIfChanged(const std::string& key, std::string value, std::string& stored);
@@ -152,7 +160,7 @@ class StreamGroup {
   Result<StreamRange> DeleteAbandonedOutsideBounds(StreamRange ids);
   void SetAbandoned(StreamRange ids);
   Status VisitCurrentConsumers(const std::function<Status(const StreamConsumer&)>& visit) const;
-  Status SummarizeConsumers();
+  Status FinishLargeRemoval();
   Status DropRangeOf(StreamConsumer& consumer, StreamRange range);
   Result<std::uint64_t> ConsumerNumber(const std::string& name) const;
   Result<bool> IsAbandoned(const PendingEntry& entry) const;
@@ -170,6 +178,9 @@ class StreamGroup {
   std::uint64_t last_consumer_number_ = 0;
   PendingSummary pending_;
   std::optional<Abandoned> abandoned_;
+  std::optional<PendingQueue> queue_;
+  StreamConsumer released_;
+  std::uint64_t saved_released_count_ = 0;
   std::string stored_;  // the value of the group's record; empty if it has none yet
   std::map<std::string, OpenConsumer, std::less<>> open_consumers_;
   // The results of ConsumerNumber for the consumers that are not open.

@@ -9,11 +9,6 @@
 #include "types/stream/stream_group.h"
 
 namespace beachdb::types {
-namespace {
-
-bool IsWithin(StreamRange range, StreamId id) { return range.from <= id && id <= range.to; }
-
-}  // namespace
 
 Status StreamGroup::RemovePendingOf(StreamConsumer& consumer) {
   // The default limits of a command allow this many single removals.
@@ -29,7 +24,7 @@ Status StreamGroup::RemovePendingOf(StreamConsumer& consumer) {
   StreamRange ids = consumer.pending.bounds;
   RETURN_IF_ERROR(DeleteIds(collection(), PendingRecordsOf(consumer).prefix, ids));
   consumer.pending = {};
-  RETURN_IF_ERROR(SummarizeConsumers());
+  RETURN_IF_ERROR(FinishLargeRemoval());
   if (abandoned_)
     ids = {std::min(ids.from, abandoned_->ids.from), std::max(ids.to, abandoned_->ids.to)};
   ASSIGN_OR_RETURN(ids, DeleteAbandonedOutsideBounds(ids));
@@ -61,7 +56,7 @@ void StreamGroup::SetAbandoned(StreamRange ids) {
   abandoned_ = Abandoned{ids, abandoned_ ? abandoned_->last_old_consumer : last_consumer_number_};
 }
 
-// Visits the consumers in any order, including their unsaved changes.
+// Visits the consumers in any order, including their unsaved changes and the hidden consumer.
 Status StreamGroup::VisitCurrentConsumers(
     const std::function<Status(const StreamConsumer&)>& visit) const {
   RETURN_IF_ERROR(VisitConsumers([&](const StreamConsumer& saved) -> Result<bool> {
@@ -69,11 +64,11 @@ Status StreamGroup::VisitCurrentConsumers(
     return true;
   }));
   for (const auto& [name, open] : open_consumers_) RETURN_IF_ERROR(visit(open.consumer));
-  return OkStatus();
+  return visit(released_);
 }
 
-// Computes the summary of the group from the summaries of its consumers.
-Status StreamGroup::SummarizeConsumers() {
+// Computes the summary of the group from the summaries of its consumers, and has its queue checked.
+Status StreamGroup::FinishLargeRemoval() {
   PendingSummary all{0, kNoStreamIds};
   RETURN_IF_ERROR(VisitCurrentConsumers([&all](const StreamConsumer& consumer) {
     const PendingSummary& own = consumer.pending;
@@ -86,7 +81,8 @@ Status StreamGroup::SummarizeConsumers() {
     return OkStatus();
   }));
   pending_ = all;
-  return OkStatus();
+  if (queue_) queue_->ExpectStaleRecords();
+  return ScheduleQueueCleanup();
 }
 
 Status StreamGroup::DropPendingOfEntries(StreamRange range) {
@@ -108,17 +104,18 @@ Status StreamGroup::DropPendingOfEntries(StreamRange range) {
     return true;
   }));
   for (auto& [name, open] : open_consumers_) RETURN_IF_ERROR(DropRangeOf(open.consumer, range));
+  RETURN_IF_ERROR(DropRangeOf(released_, range));
   RETURN_IF_ERROR(DeleteIds(collection(), KeyOf(Section::kPending), range));
-  return SummarizeConsumers();
+  return FinishLargeRemoval();
 }
 
 // Removes the consumer's own records of the pending entries in `range`.
 Status StreamGroup::DropRangeOf(StreamConsumer& consumer, StreamRange range) {
   PendingSummary& summary = consumer.pending;
   const IdRecords owned = PendingRecordsOf(consumer);
-  const bool drops_lowest = IsWithin(range, summary.bounds.from);
+  const bool drops_lowest = range.Contains(summary.bounds.from);
   std::uint64_t dropped = summary.count;
-  if (!drops_lowest || !IsWithin(range, summary.bounds.to)) {
+  if (!drops_lowest || !range.Contains(summary.bounds.to)) {
     dropped = 0;
     RETURN_IF_ERROR(ScanIds(collection(), owned, range, ScanOrder::kForward,
                             [&](StreamId, std::string_view) -> Result<bool> {
@@ -147,7 +144,7 @@ Result<std::uint64_t> StreamGroup::ConsumerNumber(const std::string& name) const
 }
 
 Result<bool> StreamGroup::IsAbandoned(const PendingEntry& entry) const {
-  if (!abandoned_ || !IsWithin(abandoned_->ids, entry.id)) return false;
+  if (!abandoned_ || entry.is_released || !abandoned_->ids.Contains(entry.id)) return false;
   ASSIGN_OR_RETURN(const std::uint64_t number, ConsumerNumber(entry.consumer));
   if (number <= abandoned_->last_old_consumer) return number == 0;
   // This consumer may have the name of a removed one.
@@ -234,15 +231,27 @@ Status StreamGroup::DeleteSomeAbandoned() {
 }
 
 Status StreamGroup::CleanUp(Stream& stream) {
-  if (stream.groups_to_clean_ == 0) return OkStatus();
+  const auto has_work = [&] { return stream.groups_to_clean_ > 0 || stream.queues_.need_cleanup; };
+  if (!has_work()) return OkStatus();
   std::optional<StreamGroup> found;
   RETURN_IF_ERROR(VisitAll(stream, [&found](const StreamGroup& group) -> Result<bool> {
-    if (group.abandoned_) found = group;
+    if (group.abandoned_ || (group.queue_ && group.queue_->needs_cleanup())) found = group;
     return !found;
   }));
-  if (!found) return stream.collection().Damaged("its count of groups to clean up is wrong");
-  RETURN_IF_ERROR(found->DeleteSomeAbandoned());
-  return stream.groups_to_clean_ > 0 ? stream.collection().ScheduleCleanup(0) : OkStatus();
+  if (!found) {
+    if (stream.groups_to_clean_ > 0)
+      return stream.collection().Damaged("its count of groups to clean up is wrong");
+    stream.queues_.need_cleanup = false;
+    return stream.Save();
+  }
+  // The queue comes first, because claims wait for it.
+  if (found->queue_ && found->queue_->needs_cleanup()) {
+    RETURN_IF_ERROR(found->queue_->CleanUp(*found));
+    RETURN_IF_ERROR(found->Save());
+  } else {
+    RETURN_IF_ERROR(found->DeleteSomeAbandoned());
+  }
+  return has_work() ? stream.collection().ScheduleCleanup(0) : OkStatus();
 }
 
 }  // namespace beachdb::types

@@ -13,6 +13,7 @@
 #include "tests/support/campaign_seeds.h"
 #include "types/memory_records_test_util.h"
 #include "types/stream/stream_group.h"
+#include "types/stream/stream_producers.h"
 
 namespace beachdb::types {
 namespace {
@@ -316,6 +317,12 @@ TEST(StreamTest, CheckFindsEachMissingMalformedOrStrayRecord) {
     AssignEntry(group, {{i, 0}, i == 1 ? "a" : "b"});
   }
   ASSERT_TRUE(group.Save().ok());
+  StreamGroup queued = FindOrCreateGroup(stream, "queued");
+  ASSERT_TRUE(queued.Release({1, 0}, 1).ok());
+  AssignEntry(queued, {{2, 0}, "a"});
+  StreamProducers producers(stream);
+  ASSERT_TRUE(producers.Configure({}).ok() && producers.Add("p", {"m", {1, 0}}).ok());
+  ASSERT_TRUE(queued.Save().ok());
   ASSERT_TRUE(CheckStream(records.OpenCollection()).ok());
   const auto intact = records.all;
   const auto expect_damage = [&](const char* damage) {

@@ -12,6 +12,7 @@
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_group.h"
+#include "types/stream/stream_producers.h"
 #include "types/transfer/chunk.h"
 #include "types/transfer/row_numbers.h"
 
@@ -46,6 +47,12 @@ class StreamBuilder {
         return Error(Code::kInvalidArgument, "a stream cannot have a deleted ID above its last ID");
       return stream_.SetCounters({id(1), id(2), count(3)});
     }
+    if (row[0] == "producers") return SetProducers({count(1), count(2)}, count(3), count(4));
+    if (row[0] == "message") {
+      if (!stream_.producers())
+        return Error(Code::kInvalidArgument, "a message comes before the row 'producers'");
+      return producers_.Add(row[1], {std::string(row[2]), id(3)});
+    }
     RETURN_IF_ERROR(OpenGroup(row[1]));
     if (row[0] == "group") {
       if (group_) return RepeatedRow("group", row[1]);
@@ -58,6 +65,7 @@ class StreamBuilder {
       return Error(Code::kInvalidArgument,
                    fmt::format("the group '{}' is used before its own row", EscapeBytes(row[1])));
     }
+    if (row[0] == "released") return group_->Release(id(2), count(3));
     if (row[0] == "pending")
       return group_->Assign({id(2), std::string(row[3]), count(4), count(5)});
     ASSIGN_OR_RETURN(StreamConsumer* const consumer, group_->FindOrAddConsumer(row[2], count(3)));
@@ -67,10 +75,28 @@ class StreamBuilder {
 
   Status Save() {
     if (group_) RETURN_IF_ERROR(group_->Save());
+    // The sweeper may have dropped the request of an earlier chunk, while the stream had no key.
+    RETURN_IF_ERROR(producers_.ScheduleCleanup());
     return stream_.Save();
   }
 
  private:
+  // A stream may have several such rows, and their statistics add up.
+  Status SetProducers(const ProducerSettings& settings, std::uint64_t added,
+                      std::uint64_t duplicates) {
+    if (!settings.is_valid() ||
+        (stream_.producers() && stream_.producers()->settings != settings)) {
+      return Error(
+          Code::kInvalidArgument,
+          fmt::format("the producers of a stream need one duration from 1 to {} seconds, "
+                      "and one size from 1 to {}",
+                      ProducerSettings::kDurationSecondsMax, ProducerSettings::kMessagesMax));
+    }
+    RETURN_IF_ERROR(producers_.Configure(settings));
+    producers_.CountMessages(added, duplicates);
+    return OkStatus();
+  }
+
   // Sets group_ to the group `name`, or to nullopt if the stream has no such group.
   Status OpenGroup(std::string_view name) {
     if (group_ && group_->name() == name) return OkStatus();
@@ -80,6 +106,7 @@ class StreamBuilder {
   }
 
   Stream& stream_;
+  StreamProducers producers_{stream_};
   std::optional<StreamGroup> group_;
 };
 

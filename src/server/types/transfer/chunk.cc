@@ -22,6 +22,10 @@ bool IsStreamRow(Row row) {
   if (row[0] == "counters") return row.size() == 4 && is_id(1) && is_id(2) && is_count(3);
   if (row[0] == "group") return row.size() == 4 && is_id(2) && may_be_count(3);
   if (row[0] == "consumer") return row.size() == 5 && is_count(3) && may_be_count(4);
+  if (row[0] == "released") return row.size() == 4 && is_id(2) && is_count(3);
+  if (row[0] == "message") return row.size() == 4 && is_id(3);
+  if (row[0] == "producers")
+    return row.size() == 5 && is_count(1) && is_count(2) && is_count(3) && is_count(4);
   return row[0] == "pending" && row.size() == 6 && is_id(2) && is_count(4) && is_count(5);
 }
 
@@ -41,7 +45,9 @@ const char* FaultOfRow(Type type, Row row) {
     case Type::kStream:
       break;
   }
-  return IsStreamRow(row) ? nullptr : "a valid entry, counters, group, consumer or pending row";
+  return IsStreamRow(row) ? nullptr
+                          : "a valid entry, counters, group, consumer, pending, released, "
+                            "producers or message row";
 }
 
 }  // namespace

@@ -11,6 +11,9 @@
 //                "group" name last-delivered-id entries-read
 //                "consumer" group name seen-at-ms active-at-ms
 //                "pending" group id consumer delivered-at-ms deliveries
+//                "released" group id deliveries
+//                "producers" duration-seconds messages-max messages-added duplicates
+//                "message" producer name id
 //
 // Numbers are decimal. entries-read and active-at-ms are empty if they are unknown. A chunk holds
 // consecutive rows, so that a collection of any size can be moved with bounded memory:

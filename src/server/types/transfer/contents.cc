@@ -27,6 +27,7 @@ Status VisitStringPieces(const String& string, const RowVisitor& visit) {
 // Returns the string at index i of a row, as the digest counts it.
 std::string_view DigestedString(Type type, Row row, std::size_t i) {
   if (type == Type::kStream && i == 3 && row[0] == "consumer") return "";
+  if (type == Type::kStream && i == 4 && row[0] == "producers") return "";
   return type == Type::kSortedSet && i == 1 && row[i] == "-0" ? "0" : row[i];
 }
 
@@ -70,6 +71,7 @@ Result<Digest> DigestOf(const Contents& contents) {
   XXH128_hash_t sum{};
   std::string hashes;
   RETURN_IF_ERROR(contents.visit([&](Row row) {
+    if (contents.type == Type::kStream && row[0] == "message") return true;
     hashes.clear();
     PutFixed64(hashes, is_ordered ? rows : 0);
     for (std::size_t i = 0; i < row.size(); ++i) {

@@ -48,7 +48,9 @@ struct Digest {
 };
 
 // Returns a digest of the type, the expiry time and the rows. It ignores when the consumers of a
-// stream were last seen, because every idle poll changes that.
+// stream were last seen, because every idle poll changes that. It also ignores the count of
+// duplicates and the producers' messages, which expire by themselves. A new message still changes
+// the digest, because it is counted.
 Result<Digest> DigestOf(const Contents& contents);
 
 }  // namespace beachdb::types

@@ -12,6 +12,7 @@
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_group.h"
+#include "types/stream/stream_producers.h"
 #include "types/transfer/chunk.h"
 #include "types/transfer/row_numbers.h"
 
@@ -46,10 +47,30 @@ Result<bool> SendGroup(const StreamGroup& group, RowSender& out) {
                      RowText(consumer.active_at_ms)});
   }));
   RETURN_IF_ERROR(group.VisitPending({}, ScanOrder::kForward, [&](const PendingEntry& entry) {
+    if (entry.is_released) return Result<bool>(out.wants_more());
     return out.Send({"pending", group.name(), RowText(entry.id), entry.consumer,
                      RowText(entry.delivered_at_ms), RowText(entry.deliveries)});
   }));
+  if (!out.wants_more()) return false;
+  RETURN_IF_ERROR(group.VisitReleased([&](const PendingEntry& entry) {
+    return out.Send({"released", group.name(), RowText(entry.id), RowText(entry.deliveries)});
+  }));
   return out.wants_more();
+}
+
+Status SendProducers(Stream& stream, RowSender& out) {
+  const std::optional<ProducerSummary>& summary = stream.producers();
+  if (!summary || !out.wants_more()) return OkStatus();
+  RETURN_IF_ERROR(out.Send({"producers", RowText(summary->settings.duration_seconds),
+                            RowText(summary->settings.messages_max),
+                            RowText(summary->messages_added), RowText(summary->duplicates)}));
+  const StreamProducers producers(stream);
+  return producers.Visit([&](const StreamProducer& producer) -> Result<bool> {
+    RETURN_IF_ERROR(producers.VisitMessages(producer, [&](const ProducerMessage& message) {
+      return out.Send({"message", producer.name, message.name, RowText(message.id)});
+    }));
+    return out.wants_more();
+  });
 }
 
 Status SendStream(const Collection& collection, RowSender& out) {
@@ -65,8 +86,9 @@ Status SendStream(const Collection& collection, RowSender& out) {
   RETURN_IF_ERROR(out.Send({"counters", RowText(counters.last_id), RowText(counters.max_deleted_id),
                             RowText(counters.entries_added)}));
   if (!out.wants_more()) return OkStatus();
-  return StreamGroup::VisitAll(stream,
-                               [&](const StreamGroup& group) { return SendGroup(group, out); });
+  RETURN_IF_ERROR(StreamGroup::VisitAll(
+      stream, [&](const StreamGroup& group) { return SendGroup(group, out); }));
+  return SendProducers(stream, out);
 }
 
 }  // namespace

@@ -88,7 +88,7 @@ function GroupDetails({ place: { db, key, group } }: { place: Place }) {
           reply.entries.map((entry) => [
             <EscapedText text={entry.consumer} />,
             <span class="mono">{entry.id}</span>,
-            elapsed(entry.idle_ms),
+            entry.released ? "released" : elapsed(entry.idle_ms),
             integer(entry.deliveries),
           ])
         }
