@@ -23,9 +23,16 @@ inline constexpr std::uint16_t kVersionOfRedis5 = 9;
 inline constexpr std::uint16_t kFirstVersionWithStream2 = 10;
 inline constexpr std::uint16_t kFirstVersionWithStream3 = 11;
 inline constexpr std::uint16_t kFirstVersionWithFieldTtls = 12;
+inline constexpr std::uint16_t kFirstVersionWithStream5 = 14;
 // Files are written in the version of Redis 7.0, which every later Redis and every Valkey loads,
-// unless fields of a hash have TTLs.
+// unless fields of a hash have TTLs, or a stream has producers or released entries.
 inline constexpr std::uint16_t kWrittenVersion = 10;
+
+// The server for which a file is written. Neither reads the other's encoding of field TTLs.
+enum class Product : std::uint8_t { kRedis, kValkey };
+constexpr std::uint16_t VersionWithFieldTtls(Product product) {
+  return product == Product::kValkey ? kFirstValkeyVersion : kFirstVersionWithFieldTtls;
+}
 
 // Only a writer needs kHashWithTtls. A reader reports every hash as kHash.
 enum class ValueType : std::uint8_t {

@@ -12,18 +12,22 @@
 namespace beachdb::rdb {
 
 void Writer::AppendEncoding(ValueType type) {
+  const Encoding older_stream = has_active_times() ? Encoding::kStream3 : Encoding::kStream2;
   // The order is that of ValueType.
   const std::array encodings = {
-      Encoding::kString,      Encoding::kHash,
-      Encoding::kList,        Encoding::kSet,
-      Encoding::kSortedSet,   has_active_times() ? Encoding::kStream3 : Encoding::kStream2,
-      Encoding::kHashWithTtls};
+      Encoding::kString,
+      Encoding::kHash,
+      Encoding::kList,
+      Encoding::kSet,
+      Encoding::kSortedSet,
+      has_producers() ? Encoding::kStream5 : older_stream,
+      is_valkey() ? Encoding::kValkeyHashWithTtls : Encoding::kHashWithTtls};
   buffer_ += static_cast<char>(encodings.at(static_cast<std::size_t>(type)));
 }
 
 void Writer::StartFile(std::uint16_t version) {
   version_ = version;
-  buffer_ += fmt::format("REDIS{:04}", version);
+  buffer_ += is_valkey() ? fmt::format("VALKEY{:03}", version) : fmt::format("REDIS{:04}", version);
 }
 
 void Writer::AuxField(std::string_view name, std::string_view value) {
@@ -44,12 +48,18 @@ void Writer::SelectDatabase(std::uint64_t database) {
 
 void Writer::StartKey(std::string_view name, ValueType type,
                       std::optional<std::uint64_t> expires_at_ms) {
+  key_start_ = buffer_.size();
   if (expires_at_ms) {
     buffer_ += static_cast<char>(Opcode::kExpiryMs);
     Time(expires_at_ms);
   }
   AppendEncoding(type);
   String(name);
+}
+
+bool Writer::DropKey() {
+  if (key_start_) buffer_.resize(*key_start_);
+  return key_start_.has_value();
 }
 
 Status Writer::FinishFile() {
@@ -110,9 +120,12 @@ void Writer::Node(StreamNode& node) {
 Status Writer::FlushIfFull() {
   constexpr std::size_t kBufferBytes = 64u << 10;
   if (buffer_.size() < kBufferBytes) return OkStatus();
-  checksum_ = ExtendChecksum(checksum_, buffer_);
-  Status status = sink_(buffer_);
-  buffer_.clear();
+  if (key_start_ && buffer_.size() - *key_start_ >= kBufferBytes) key_start_.reset();
+  const std::string_view ready(buffer_.data(), key_start_.value_or(buffer_.size()));
+  checksum_ = ExtendChecksum(checksum_, ready);
+  Status status = sink_(ready);
+  buffer_.erase(0, ready.size());
+  if (key_start_) key_start_ = 0;
   return status;
 }
 

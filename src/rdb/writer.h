@@ -7,9 +7,10 @@
 //   hash         Length, (String, String)*
 //   with TTLs    Time (the earliest), Length, (Length, String, String)*, where the inner Length is
 //                0 without a TTL, and otherwise 1 plus the distance from the earliest time
+//   for Valkey   Length, (String, String, Time)*
 //   sorted set   Length, (String, Score)*
-//   stream       the fields of version 2 in stream_reader.h, or of version 3 if
-//                has_active_times()
+//   stream       the fields of version 2 in stream_reader.h, of version 3 if has_active_times(), or
+//                of version 5 if has_producers()
 //
 // These functions only append to a buffer. Call FlushIfFull after each element to bound its size.
 //
@@ -43,6 +44,9 @@ class Writer {
   void Library(std::string_view text);
   void SelectDatabase(std::uint64_t database);
   void StartKey(std::string_view name, ValueType type, std::optional<std::uint64_t> expires_at_ms);
+  // Takes back the latest key and returns true, unless the sink has received a part of it. That
+  // happens only to a key of at least 64 KiB.
+  bool DropKey();
   // Writes the end marker and the checksum, and passes the rest of the file to the sink.
   Status FinishFile();
 
@@ -51,7 +55,9 @@ class Writer {
   // Writes the version and the checksum, and passes the rest of the payload to the sink.
   Status FinishPayload();
 
+  bool is_valkey() const { return version_ >= kFirstValkeyVersion; }
   bool has_active_times() const { return version_ >= kFirstVersionWithStream3; }
+  bool has_producers() const { return version_ >= kFirstVersionWithStream5 && !is_valkey(); }
 
   void Length(std::uint64_t length);
   void String(std::string_view text);
@@ -62,7 +68,7 @@ class Writer {
   // Writes a node that is not empty, and makes it empty.
   void Node(StreamNode& node);
 
-  // Passes the buffer to the sink if it holds at least 64 KiB.
+  // Passes the buffer to the sink if it holds at least 64 KiB, but keeps a smaller latest key.
   Status FlushIfFull();
   // Passes an empty piece to the sink, so that it can stop a caller that is not writing yet.
   Status PollSink() const { return sink_({}); }
@@ -74,7 +80,8 @@ class Writer {
   const ByteSink sink_;
   std::uint16_t version_ = kWrittenVersion;
   std::string buffer_;
-  std::uint64_t checksum_ = 0;  // of the bytes that the sink has received
+  std::optional<std::size_t> key_start_;  // where the latest key begins, if that is in buffer_
+  std::uint64_t checksum_ = 0;            // of the bytes that the sink has received
 };
 
 }  // namespace beachdb::rdb

@@ -100,7 +100,7 @@ Result<std::uint64_t> RdbTransfer::WriteKeys(const rdb::ByteSink& sink) {
   if (types::SnapshotRecords records(*db); !service_.is_sharded()) {
     ASSIGN_OR_RETURN(const std::uint64_t receipts, types::CountReceipts(records));
     LogOmittedReceipts(service_.logger, receipts);
-    return rdb_keys::WriteKeyspace(records, [&](std::string_view bytes) -> Status {
+    return rdb_keys::WriteKeyspace(records, product_, [&](std::string_view bytes) -> Status {
       if (served.Current() == db) return sink(bytes);
       return Error(Code::kBusy, "this node has replaced its database with a snapshot of a peer");
     });
@@ -110,7 +110,7 @@ Result<std::uint64_t> RdbTransfer::WriteKeys(const rdb::ByteSink& sink) {
   };
   ASSIGN_OR_RETURN(const std::uint64_t receipts, rdb_keys::CountRemoteReceipts(*connect(0)));
   LogOmittedReceipts(service_.logger, receipts);
-  return rdb_keys::WriteScannedKeyspace(connect, sink);
+  return rdb_keys::WriteScannedKeyspace(connect, product_, sink);
 }
 
 Status RdbTransfer::WriteFile() {
@@ -154,11 +154,12 @@ void RdbTransfer::Finish(Status result) {
 }
 
 Result<std::shared_ptr<RdbTransfer>> RdbSender::Start(std::uint64_t connection,
-                                                      const service::Login& login) {
+                                                      const service::Login& login,
+                                                      rdb::Product product) {
   for (Slot& slot : slots_) {
     if (int unused = 0; !slot.users.compare_exchange_strong(unused, 2)) continue;
     slot.thread.reset();  // The slot's previous thread has done all its work.
-    auto transfer = std::make_shared<RdbTransfer>(service_, network_, connection, login);
+    auto transfer = std::make_shared<RdbTransfer>(service_, network_, connection, login, product);
     auto thread = network_.Start("beachd-rdb", [transfer, &slot] {
       transfer->Finish(transfer->WriteFile());
       --slot.users;

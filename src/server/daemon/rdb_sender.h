@@ -36,8 +36,12 @@ class RdbTransfer {
   };
 
   RdbTransfer(service::Service& service, net::Network& network, std::uint64_t connection,
-              service::Login login)
-      : service_(service), network_(network), connection_(connection), login_(std::move(login)) {}
+              service::Login login, rdb::Product product)
+      : service_(service),
+        network_(network),
+        connection_(connection),
+        login_(std::move(login)),
+        product_(product) {}
 
   // Returns the next piece without blocking. The thread wakes the connection when it has another.
   Piece Take() EXCLUDES(mu_);
@@ -56,6 +60,7 @@ class RdbTransfer {
   net::Network& network_;
   const std::uint64_t connection_;
   const service::Login login_;
+  const rdb::Product product_;
   Mutex mu_;
   CondVar taken_;
   Piece piece_ GUARDED_BY(mu_);
@@ -72,7 +77,8 @@ class RdbSender {
       : service_(service), network_(network) {}
 
   // Starts a transfer for the connection. Returns TRYAGAIN if kTransfersMax are running.
-  Result<std::shared_ptr<RdbTransfer>> Start(std::uint64_t connection, const service::Login& login);
+  Result<std::shared_ptr<RdbTransfer>> Start(std::uint64_t connection, const service::Login& login,
+                                             rdb::Product product);
 
  private:
   struct Slot {

@@ -1,5 +1,6 @@
 #include "rdb_keys/write_keyspace.h"
 
+#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,15 +29,16 @@ Status WriteKey(types::Records& records, const types::Record& stored, std::strin
     return writer.FlushIfFull();
   }
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
-  writer.StartKey(name, ValueTypeOf(collection.metadata), expires_at_ms);
+  StartCollection(collection, name, expires_at_ms, writer);
   RETURN_IF_ERROR(WriteCollection(collection, writer));
   return writer.FlushIfFull();
 }
 
-// Returns the oldest version that can hold all keys. A hash with TTLs has a body, so the owner
-// records lead to it without a pass over all keys.
-Result<std::uint16_t> VersionOfFile(types::Records& records, const rdb::Writer& writer) {
-  bool has_ttls = false;
+// Returns the oldest version that can hold all keys. Each key that needs a later one has a body, so
+// the owner records lead to it without a pass over all keys.
+Result<std::uint16_t> VersionOfFile(types::Records& records, rdb::Product product,
+                                    const rdb::Writer& writer) {
+  std::uint16_t version = rdb::kWrittenVersion;
   std::string bytes;
   RETURN_IF_ERROR(
       records.Scan(types::OwnerKey(0), types::OwnerKey(UINT64_MAX), ScanOrder::kForward,
@@ -45,20 +47,21 @@ Result<std::uint16_t> VersionOfFile(types::Records& records, const rdb::Writer& 
                      ASSIGN_OR_RETURN(const bool exists, records.Get(owner.value, bytes));
                      if (!exists || !types::HasExtensions(bytes)) return true;
                      // The key may now hold a string. WriteKey reports metadata that is malformed.
-                     const Result<types::Metadata> metadata = types::DecodeMetadata(bytes);
-                     has_ttls = metadata.ok() && metadata->has(types::kFieldTtls) &&
-                                metadata->id == types::IdOf(owner.key);
-                     return !has_ttls;
+                     const auto collection = types::Collection::Open(records, {owner.value, bytes});
+                     if (collection.ok() && collection->metadata.id == types::IdOf(owner.key))
+                       version = std::max(version, FileVersionFor(*collection, product));
+                     return true;
                    }));
-  return has_ttls ? rdb::kFirstVersionWithFieldTtls : rdb::kWrittenVersion;
+  return version;
 }
 
 }  // namespace
 
-Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::ByteSink sink,
+Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::Product product,
+                                    rdb::ByteSink sink,
                                     const std::function<Status(const types::Record&)>& on_key) {
   rdb::Writer writer(std::move(sink));
-  ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfFile(records, writer));
+  ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfFile(records, product, writer));
   writer.StartFile(version);
   RETURN_IF_ERROR(WriteLibraries(records, writer));
   std::uint64_t keys = 0;

@@ -1,5 +1,6 @@
 // Writes the keys of all 16 logical databases as an RDB file that Redis 7 and Valkey load. A file
-// with TTLs of hash fields needs Redis 7.4.
+// with TTLs of hash fields needs Redis 7.4 or Valkey 9, depending on the product that it is for.
+// A file for Redis needs Redis 8.8 if a stream has producers or released entries.
 #pragma once
 
 #include <cstdint>
@@ -16,7 +17,7 @@ namespace beachdb::rdb_keys {
 // reserved key space (see service/keyspace.h). `on_key` is optional, and receives the record of
 // each key that was written. An error of `sink` or `on_key` stops the function.
 Result<std::uint64_t> WriteKeyspace(
-    types::Records& records, rdb::ByteSink sink,
+    types::Records& records, rdb::Product product, rdb::ByteSink sink,
     const std::function<Status(const types::Record&)>& on_key = nullptr);
 
 }  // namespace beachdb::rdb_keys

@@ -1,13 +1,14 @@
 #include "rdb_keys/write_scanned_keyspace.h"
 
+#include <algorithm>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "base/strings.h"
 #include "base/try.h"
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
-#include "types/transfer/chunk.h"
 
 namespace beachdb::rdb_keys {
 namespace {
@@ -27,14 +28,14 @@ Status VisitScannedKeys(const ConnectToDatabase& connect, const ScannedKeyVisito
 }
 
 // The version is at the start of the file, so finding it takes a pass of its own.
-Result<std::uint16_t> VersionOfScannedKeys(const ConnectToDatabase& connect,
+Result<std::uint16_t> VersionOfScannedKeys(const ConnectToDatabase& connect, rdb::Product product,
                                            const rdb::Writer& writer) {
   std::uint16_t version = rdb::kWrittenVersion;
   RETURN_IF_ERROR(VisitScannedKeys(connect, [&](int /*database*/, RemoteScan& at) -> Status {
     RETURN_IF_ERROR(writer.PollSink());
     if (!at.item().is_metadata) return OkStatus();
-    ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(at.item().value));
-    if (metadata.has(types::kFieldTtls)) version = rdb::kFirstVersionWithFieldTtls;
+    ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+    version = std::max(version, FileVersionFor(collection, product));
     return OkStatus();
   }));
   return version;
@@ -47,50 +48,48 @@ Status WriteLibrariesOfServer(const ConnectToDatabase& connect, rdb::Writer& wri
   return libraries.status;
 }
 
-// Returns whether the current key is a collection that has expired since the scan reached it. The
-// file cannot drop a key once it has begun, so this reads the first row in advance.
-Result<bool> HasExpiredSinceScan(RemoteScan& at) {
-  if (!at.item().is_metadata || at.item().expires_at_ms == 0) return false;
-  ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-  const Status read =
-      types::VisitContents(collection, [](types::Row /*row*/) -> Result<bool> { return false; });
-  if (read.ok() || read.error().code() == Code::kConflict) return !read.ok();
-  return read.error();
-}
-
-Status WriteScannedKey(RemoteScan& at, std::uint16_t version, rdb::Writer& writer) {
+// Returns false if the key has expired since the scan reached it, and is therefore left out.
+Result<bool> WriteScannedKey(RemoteScan& at, rdb::Product product, std::uint16_t version,
+                             rdb::Writer& writer) {
   const RemoteScan::Item& item = at.item();
   std::optional<std::uint64_t> expires_at_ms;
   if (item.expires_at_ms != 0) expires_at_ms = item.expires_at_ms;
   if (!item.is_metadata) {
     writer.StartKey(item.key, rdb::ValueType::kString, expires_at_ms);
     writer.String(item.value);
-    return writer.FlushIfFull();
+    return true;
   }
   ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-  if (collection.metadata.has(types::kFieldTtls) && version < rdb::kFirstVersionWithFieldTtls)
-    return Error(Code::kConflict, "a field got a TTL during the export; run the command again");
-  writer.StartKey(item.key, ValueTypeOf(collection.metadata), expires_at_ms);
-  RETURN_IF_ERROR(WriteCollection(collection, writer));
-  return writer.FlushIfFull();
+  if (version < FileVersionFor(collection, product)) {
+    return Error(Code::kConflict,
+                 std::string(collection.metadata.has(types::kFieldTtls)
+                                 ? "a field got a TTL"
+                                 : "the stream got a producer or a released entry") +
+                     " during the export; run the command again");
+  }
+  StartCollection(collection, item.key, expires_at_ms, writer);
+  const Status written = WriteCollection(collection, writer);
+  if (written.ok()) return true;
+  if (written.error().code() == Code::kConflict && writer.DropKey()) return false;
+  return written.error();
 }
 
 }  // namespace
 
-Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb::ByteSink sink,
-                                           const ScannedKeyVisitor& on_key) {
+Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb::Product product,
+                                           rdb::ByteSink sink, const ScannedKeyVisitor& on_key) {
   rdb::Writer writer(std::move(sink));
-  ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfScannedKeys(connect, writer));
+  ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfScannedKeys(connect, product, writer));
   writer.StartFile(version);
   RETURN_IF_ERROR(WriteLibrariesOfServer(connect, writer));
   std::uint64_t keys = 0;
   std::optional<int> selected;
   RETURN_IF_ERROR(VisitScannedKeys(connect, [&](int database, RemoteScan& at) -> Status {
-    ASSIGN_OR_RETURN(const bool has_expired, HasExpiredSinceScan(at));
-    if (has_expired) return OkStatus();
     if (std::exchange(selected, database) != database)
       writer.SelectDatabase(static_cast<std::uint64_t>(database));
-    RETURN_IF_ERROR(WriteScannedKey(at, version, writer));
+    ASSIGN_OR_RETURN(const bool is_written, WriteScannedKey(at, product, version, writer));
+    RETURN_IF_ERROR(writer.FlushIfFull());
+    if (!is_written) return OkStatus();
     ++keys;
     return on_key ? on_key(database, at) : OkStatus();
   }));

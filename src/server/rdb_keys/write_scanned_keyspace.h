@@ -18,8 +18,10 @@ namespace beachdb::rdb_keys {
 using ConnectToDatabase = std::function<Result<std::unique_ptr<ScanConnection>>(int database)>;
 using ScannedKeyVisitor = std::function<Status(int database, RemoteScan& at)>;
 
-// Returns the number of keys in the file, or kConflict if a collection expires while it is read.
-Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb::ByteSink sink,
+// Returns the number of keys in the file, or kConflict if a collection of at least 64 KiB expires
+// while it is read.
+Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb::Product product,
+                                           rdb::ByteSink sink,
                                            const ScannedKeyVisitor& on_key = nullptr);
 
 }  // namespace beachdb::rdb_keys

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
 #include "types/stream/stream_group.h"
+#include "types/stream/stream_producers.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::rdb_keys {
@@ -74,17 +76,49 @@ Status WriteEntries(const types::Stream& stream, rdb::Writer& writer) {
   return nodes.Finish();
 }
 
+Status WriteReleasedIds(const types::StreamGroup& group, CountedItems& ids, rdb::Writer& writer) {
+  return group.VisitReleased([&](const types::PendingEntry& entry) {
+    writer.RawId(RdbId(entry.id));
+    return ids.EndItem();
+  });
+}
+
+// In an older encoding, the released entries belong to the consumer with the empty name. They thus
+// stay pending, and their time of 0 lets any consumer claim them.
 Status WriteConsumer(const types::Stream& stream, const types::StreamGroup& group,
                      const types::StreamConsumer& consumer, rdb::Writer& writer) {
   writer.String(consumer.name);
   writer.Time(consumer.seen_at_ms);
   if (writer.has_active_times()) writer.Time(consumer.active_at_ms);
-  CountedItems owned(stream.collection(), consumer.pending.count, writer);
+  const std::uint64_t released =
+      consumer.name.empty() && !writer.has_producers() ? group.released_count() : 0;
+  CountedItems owned(stream.collection(), consumer.pending.count + released, writer);
   RETURN_IF_ERROR(group.VisitPendingOf(consumer, {}, [&](const types::PendingEntry& entry) {
     writer.RawId(RdbId(entry.id));
     return owned.EndItem();
   }));
+  if (released > 0) RETURN_IF_ERROR(WriteReleasedIds(group, owned, writer));
   return owned.Finish();
+}
+
+Status WriteConsumers(const types::Stream& stream, const types::StreamGroup& group,
+                      rdb::Writer& writer) {
+  bool adds_unnamed = group.released_count() > 0 && !writer.has_producers();
+  if (adds_unnamed) {
+    RETURN_IF_ERROR(group.VisitConsumers([&](const types::StreamConsumer& first) -> Result<bool> {
+      adds_unnamed = !first.name.empty();
+      return false;
+    }));
+  }
+  CountedItems consumers(stream.collection(), group.consumer_count() + (adds_unnamed ? 1 : 0),
+                         writer);
+  const auto write = [&](const types::StreamConsumer& consumer) -> Result<bool> {
+    RETURN_IF_ERROR(WriteConsumer(stream, group, consumer, writer));
+    return consumers.EndItem();
+  };
+  if (adds_unnamed) RETURN_IF_ERROR(write(types::StreamConsumer()));
+  RETURN_IF_ERROR(group.VisitConsumers(write));
+  return consumers.Finish();
 }
 
 Status WriteGroup(const types::Stream& stream, const types::StreamGroup& group,
@@ -103,12 +137,41 @@ Status WriteGroup(const types::Stream& stream, const types::StreamGroup& group,
         return pending.EndItem();
       }));
   RETURN_IF_ERROR(pending.Finish());
-  CountedItems consumers(stream.collection(), group.consumer_count(), writer);
-  RETURN_IF_ERROR(group.VisitConsumers([&](const types::StreamConsumer& consumer) -> Result<bool> {
-    RETURN_IF_ERROR(WriteConsumer(stream, group, consumer, writer));
-    return consumers.EndItem();
+  RETURN_IF_ERROR(WriteConsumers(stream, group, writer));
+  if (!writer.has_producers()) return OkStatus();
+  CountedItems released(stream.collection(), group.released_count(), writer);
+  RETURN_IF_ERROR(WriteReleasedIds(group, released, writer));
+  return released.Finish();
+}
+
+Status WriteProducers(types::Stream& stream, rdb::Writer& writer) {
+  const types::ProducerSummary summary = stream.producers().value_or(types::ProducerSummary());
+  writer.Length(summary.settings.duration_seconds);
+  writer.Length(summary.settings.messages_max);
+  const types::StreamProducers all(stream);
+  CountedItems producers(stream.collection(), summary.producers, writer);
+  RETURN_IF_ERROR(all.Visit([&](const types::StreamProducer& producer) -> Result<bool> {
+    writer.String(producer.name);
+    CountedItems messages(stream.collection(), producer.messages, writer);
+    RETURN_IF_ERROR(all.VisitMessages(producer, [&](const types::ProducerMessage& message) {
+      writer.String(message.name);
+      writer.Id(RdbId(message.id));
+      return messages.EndItem();
+    }));
+    RETURN_IF_ERROR(messages.Finish());
+    return producers.EndItem();
   }));
-  return consumers.Finish();
+  writer.Length(summary.messages_added);
+  writer.Length(summary.duplicates);
+  return producers.Finish();
+}
+
+// Returns whether only the encoding of Redis 8.8 holds all of this collection. WriteStream reports
+// a stream that cannot be opened.
+bool NeedsStream5(const types::Collection& collection) {
+  if (!collection.metadata.has(types::kReliableQueues)) return false;
+  const Result<types::Stream> stream = types::Stream::Open(collection);
+  return stream.ok() && (stream->producers() || stream->released_count() > 0);
 }
 
 Status WriteStream(const types::Collection& collection, rdb::Writer& writer) {
@@ -125,7 +188,8 @@ Status WriteStream(const types::Collection& collection, rdb::Writer& writer) {
         RETURN_IF_ERROR(WriteGroup(stream, group, writer));
         return groups.EndItem();
       }));
-  return groups.Finish();
+  RETURN_IF_ERROR(groups.Finish());
+  return writer.has_producers() ? WriteProducers(stream, writer) : OkStatus();
 }
 
 // Redis refuses a file with a time beyond its limit, which only Valkey or an import can have set.
@@ -134,13 +198,15 @@ Status WriteHashWithTtls(const types::Collection& collection, const types::Field
   ASSIGN_OR_RETURN(types::Hash hash, types::Hash::Open(collection, clock));
   ASSIGN_OR_RETURN(const std::uint64_t count, hash.Count());
   const std::uint64_t earliest_ms = std::min(hash.ttls().earliest_ms, types::kFieldExpiryMsMax);
-  writer.Time(earliest_ms);
+  if (!writer.is_valkey()) writer.Time(earliest_ms);
   CountedItems fields(collection, count, writer);
   RETURN_IF_ERROR(
       hash.VisitFields([&](std::string_view name, std::string_view value, std::uint64_t ms) {
-        writer.Length(ms == 0 ? 0 : std::min(ms, types::kFieldExpiryMsMax) - earliest_ms + 1);
+        if (!writer.is_valkey())
+          writer.Length(ms == 0 ? 0 : std::min(ms, types::kFieldExpiryMsMax) - earliest_ms + 1);
         writer.String(name);
         writer.String(value);
+        if (writer.is_valkey()) writer.Time(ms == 0 ? std::nullopt : std::optional(ms));
         return fields.EndItem();
       }));
   return fields.Finish();
@@ -169,6 +235,23 @@ rdb::ValueType ValueTypeOf(types::Type type) {
 rdb::ValueType ValueTypeOf(const types::Metadata& metadata) {
   return metadata.has(types::kFieldTtls) ? rdb::ValueType::kHashWithTtls
                                          : ValueTypeOf(metadata.type);
+}
+
+std::uint16_t FileVersionFor(const types::Collection& collection, rdb::Product product) {
+  if (collection.metadata.has(types::kFieldTtls)) return rdb::VersionWithFieldTtls(product);
+  return product == rdb::Product::kRedis && NeedsStream5(collection) ? rdb::kFirstVersionWithStream5
+                                                                     : rdb::kWrittenVersion;
+}
+
+bool IsSimplifiedFor(const types::Collection& collection, rdb::Product product) {
+  return product == rdb::Product::kValkey && NeedsStream5(collection);
+}
+
+void StartCollection(const types::Collection& collection, std::string_view name,
+                     std::optional<std::uint64_t> expires_at_ms, rdb::Writer& writer) {
+  if (!writer.has_producers() && NeedsStream5(collection))
+    writer.AuxField(kSimplifiedStreamField, name);
+  writer.StartKey(name, ValueTypeOf(collection.metadata), expires_at_ms);
 }
 
 Status WriteCollection(const types::Collection& collection, rdb::Writer& writer,
@@ -202,6 +285,7 @@ Status WritePayload(const types::Collection& collection, rdb::ByteSink sink,
     version =
         stream.group_count() == 0 ? rdb::kFirstVersionWithStream2 : rdb::kFirstVersionWithStream3;
   }
+  if (NeedsStream5(collection)) version = rdb::kFirstVersionWithStream5;
   rdb::Writer writer(std::move(sink));
   writer.StartPayload(ValueTypeOf(collection.metadata), version);
   RETURN_IF_ERROR(WriteCollection(collection, writer, clock));

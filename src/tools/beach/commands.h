@@ -13,6 +13,7 @@
 #include "archive/restore/part_directory.h"
 #include "beachdb/client.h"
 #include "beachdb/result.h"
+#include "rdb/format.h"
 #include "server_base/slots.h"
 #include "tools/beach/completion.h"
 #include "tools/cli/console.h"
@@ -101,6 +102,7 @@ enum class ExportFormat : std::uint8_t { kTsv, kJsonl, kCsv, kBatches, kRdb };
 struct ExportArguments {
   std::string file = "-";  // the output file; "-" is standard output
   ExportFormat format = ExportFormat::kTsv;
+  rdb::Product product = rdb::Product::kRedis;
   std::string from;  // `from`, `to` and `prefix` select the keys to export, as in ScanArguments.
   std::string to;
   std::string prefix;

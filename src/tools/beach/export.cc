@@ -219,9 +219,9 @@ Outcome ExportAllDatabases(const Common& common, const ExportArguments& argument
     const auto sink = [&out](std::string_view bytes) {
       return out.closed() ? Error(Code::kIoError, "the pipe is closed") : out.Write(bytes);
     };
-    ASSIGN_OR_RETURN(const std::uint64_t keys, is_sharded
-                                                   ? ExportShardsAsRdb(common, sink, progress)
-                                                   : ExportRdb(common, db, sink, progress));
+    ASSIGN_OR_RETURN(const std::uint64_t keys,
+                     is_sharded ? ExportShardsAsRdb(common, arguments.product, sink, progress)
+                                : ExportRdb(common, db, arguments.product, sink, progress));
     RETURN_IF_ERROR(out.Finish());
     return keys;
   };

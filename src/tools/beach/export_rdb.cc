@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "rdb/reader.h"
 #include "rdb_keys/write_keyspace.h"
 #include "rdb_keys/write_scanned_keyspace.h"
+#include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
 #include "tools/beach/remote.h"
 #include "tools/migrate/replica_link.h"
@@ -40,8 +42,17 @@ bool WarnOfAmbiguousLength(std::uint64_t database, std::string_view key, types::
   return true;
 }
 
+void WarnOfSimplifiedStream(std::uint64_t database, std::string_view key) {
+  Say("beach",
+      fmt::format("warning: Valkey has neither XADD IDMP nor XNACK, so the stream '{}' in "
+                  "database {} loses its record of idempotent IDs, and its released entries "
+                  "go to a consumer with an empty name",
+                  EscapeBytes(key), database));
+}
+
 // Returns a connection on which the node at `address` has begun to send a snapshot.
-Result<ReplicaLink> RequestNodeSnapshot(const Common& common, std::string_view address) {
+Result<ReplicaLink> RequestNodeSnapshot(const Common& common, rdb::Product product,
+                                        std::string_view address) {
   ASSIGN_OR_RETURN(const std::string password, ServerPassword(common));
   // Like Client, the connection logs in only if it has a password.
   const RedisSource node{.address = std::string(address),
@@ -53,6 +64,8 @@ Result<ReplicaLink> RequestNodeSnapshot(const Common& common, std::string_view a
                          .product = "beachd",
                          .password = password};
   ASSIGN_OR_RETURN(RedisConnection connection, RedisConnection::Connect(node));
+  if (product == rdb::Product::kValkey)
+    RETURN_IF_ERROR(connection.Ask({"REPLCONF", "rdb-for", "valkey"}));
   ReplicaLink link(std::move(connection));
   RETURN_IF_ERROR(link.StartSnapshotOnly());
   RETURN_IF_ERROR(link.AwaitSnapshot());
@@ -60,17 +73,17 @@ Result<ReplicaLink> RequestNodeSnapshot(const Common& common, std::string_view a
 }
 
 // Tries each node that --connect names. Any node will do, because SYNC waits for a read barrier.
-Result<ReplicaLink> RequestServerSnapshot(const Common& common) {
+Result<ReplicaLink> RequestServerSnapshot(const Common& common, rdb::Product product) {
   std::string_view rest = common.server;
   if (rest.starts_with("redis://") || rest.starts_with("rediss://")) {
     rest.remove_prefix(rest.find("//") + 2);
     if (rest.ends_with('/')) rest.remove_suffix(1);
   }
   // The path of a Unix socket may contain commas.
-  if (rest.find('/') != std::string_view::npos) return RequestNodeSnapshot(common, rest);
+  if (rest.find('/') != std::string_view::npos) return RequestNodeSnapshot(common, product, rest);
   for (;;) {
     const std::size_t comma = rest.find(',');
-    Result<ReplicaLink> link = RequestNodeSnapshot(common, rest.substr(0, comma));
+    Result<ReplicaLink> link = RequestNodeSnapshot(common, product, rest.substr(0, comma));
     if (link.ok() || comma == std::string_view::npos) return link;
     rest.remove_prefix(comma + 1);
     while (rest.starts_with(' ')) rest.remove_prefix(1);
@@ -78,9 +91,9 @@ Result<ReplicaLink> RequestServerSnapshot(const Common& common) {
 }
 
 // Copies the server's file to `sink`, and parses it on the way to count and check the keys.
-Result<std::uint64_t> ExportServerAsRdb(const Common& common, const rdb::ByteSink& sink,
-                                        Progress& progress) {
-  ASSIGN_OR_RETURN(ReplicaLink link, RequestServerSnapshot(common));
+Result<std::uint64_t> ExportServerAsRdb(const Common& common, rdb::Product product,
+                                        const rdb::ByteSink& sink, Progress& progress) {
+  ASSIGN_OR_RETURN(ReplicaLink link, RequestServerSnapshot(common, product));
   std::string buffer(64u << 10, '\0');
   const auto source = [&]() -> Result<std::string_view> {
     ASSIGN_OR_RETURN(const std::size_t got, link.ReadSnapshot(buffer));
@@ -88,10 +101,17 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, const rdb::ByteSin
     RETURN_IF_ERROR(sink(bytes));
     return bytes;
   };
-  rdb::Reader reader(source, {.bytes_max = SIZE_MAX});
+  std::optional<std::string> simplified;
+  rdb::ReadOptions options{.bytes_max = SIZE_MAX};
+  options.on_aux_field = [&simplified](std::string_view name, std::string_view value) {
+    if (name == rdb_keys::kSimplifiedStreamField) simplified = value;
+  };
+  rdb::Reader reader(source, options);
   for (std::uint64_t keys = 0;; progress.Show(++keys, 0, 0)) {
     ASSIGN_OR_RETURN(const rdb::Key* const key, reader.NextKey());
     if (key == nullptr) return keys;
+    if (std::exchange(simplified, std::nullopt) == key->name)
+      WarnOfSimplifiedStream(key->database, key->name);
     while (key->type == rdb::ValueType::kStream) {
       ASSIGN_OR_RETURN(const rdb::Row row, reader.NextRow());
       if (row.empty() || WarnOfAmbiguousLength(key->database, key->name, row)) break;
@@ -99,20 +119,22 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, const rdb::ByteSin
   }
 }
 
-Status CheckStream(std::uint64_t database, std::string_view key,
+Status CheckStream(rdb::Product product, std::uint64_t database, std::string_view key,
                    const types::Collection& collection) {
   if (collection.metadata.type != types::Type::kStream) return OkStatus();
+  if (rdb_keys::IsSimplifiedFor(collection, product)) WarnOfSimplifiedStream(database, key);
   return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
     return !WarnOfAmbiguousLength(database, key, row);
   });
 }
 
-// Calls WarnOfAmbiguousLength for the rows of the key if it is a stream.
-Status CheckStoredStream(types::Records& records, const types::Record& stored) {
+// Prints the warnings about the key if it is a stream.
+Status CheckStoredStream(rdb::Product product, types::Records& records,
+                         const types::Record& stored) {
   if (!stored.is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
   const auto database = static_cast<std::uint64_t>(service::DatabaseOf(stored.key));
-  return CheckStream(database, service::ClientKey(stored.key), collection);
+  return CheckStream(product, database, service::ClientKey(stored.key), collection);
 }
 
 // Prints a note if a program that embeds the library has stored a key with the reserved prefix.
@@ -137,15 +159,21 @@ Status NoteReservedKeys(DatabaseUse& db) {
   return OkStatus();
 }
 
-// Returns a sink that passes all bytes to `file`, and prints a note if the header needs Redis 7.4.
-rdb::ByteSink NotingFieldTtls(const rdb::ByteSink& file) {
+// Returns a sink that passes all bytes to `file`, and prints a note if the file needs a recent
+// server.
+rdb::ByteSink NotingVersion(const rdb::ByteSink& file) {
   return [&file, header = std::string()](std::string_view bytes) mutable {
-    if (header.size() < rdb::kHeaderSize &&
-        rdb::VersionOfHeader(header.append(bytes.substr(0, rdb::kHeaderSize))) ==
-            rdb::kFirstVersionWithFieldTtls) {
+    if (header.size() >= rdb::kHeaderSize) return file(bytes);
+    const auto version = rdb::VersionOfHeader(header.append(bytes.substr(0, rdb::kHeaderSize)));
+    if (version == rdb::kFirstVersionWithStream5) {
       Say("beach",
-          "note: fields of a hash have TTLs, so the file needs Redis 7.4 or later; Valkey cannot "
-          "load it");
+          "note: a stream has idempotent producers or released entries, so the file needs "
+          "Redis 8.8 or later; for Valkey, add --for valkey");
+    } else if (version >= rdb::kFirstVersionWithFieldTtls) {
+      Say("beach", fmt::format("note: fields of a hash have TTLs, so the file needs {}",
+                               version >= rdb::kFirstValkeyVersion
+                                   ? "Valkey 9 or later"
+                                   : "Redis 7.4 or later; for Valkey 9, add --for valkey"));
     }
     return file(bytes);
   };
@@ -154,8 +182,8 @@ rdb::ByteSink NotingFieldTtls(const rdb::ByteSink& file) {
 }  // namespace
 
 // SYNC gives the same file, but cannot tell its client why a scan has failed.
-Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSink& file,
-                                        Progress& progress) {
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, rdb::Product product,
+                                        const rdb::ByteSink& file, Progress& progress) {
   using Connection = std::unique_ptr<rdb_keys::ScanConnection>;
   ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(*common.remote));
   const auto connect = [&](int database) -> Result<Connection> {
@@ -167,24 +195,27 @@ Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSin
   };
   std::uint64_t keys = 0;
   return rdb_keys::WriteScannedKeyspace(
-      connect, NotingFieldTtls(file), [&](int database, rdb_keys::RemoteScan& at) -> Status {
+      connect, product, NotingVersion(file), [&](int database, rdb_keys::RemoteScan& at) -> Status {
         progress.Show(++keys, 0, 0);
         if (!at.item().is_metadata) return OkStatus();
         ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-        return CheckStream(static_cast<std::uint64_t>(database), at.item().key, collection);
+        const Status checked =
+            CheckStream(product, static_cast<std::uint64_t>(database), at.item().key, collection);
+        // No server loads a stream that has expired by now, so it needs no warning.
+        return !checked.ok() && checked.error().code() == Code::kConflict ? OkStatus() : checked;
       });
 }
 
-Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
-                                Progress& progress) {
-  const rdb::ByteSink sink = NotingFieldTtls(file);
-  if (common.remote != nullptr) return ExportServerAsRdb(common, sink, progress);
+Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, rdb::Product product,
+                                const rdb::ByteSink& file, Progress& progress) {
+  const rdb::ByteSink sink = NotingVersion(file);
+  if (common.remote != nullptr) return ExportServerAsRdb(common, product, sink, progress);
   RETURN_IF_ERROR(NoteReservedKeys(db));
   types::SnapshotRecords records(db.local());
   std::uint64_t keys = 0;
-  return rdb_keys::WriteKeyspace(records, sink, [&](const types::Record& stored) {
+  return rdb_keys::WriteKeyspace(records, product, sink, [&](const types::Record& stored) {
     progress.Show(++keys, 0, 0);
-    return CheckStoredStream(records, stored);
+    return CheckStoredStream(product, records, stored);
   });
 }
 

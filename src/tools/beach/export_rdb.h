@@ -12,12 +12,12 @@
 namespace beachdb::tools {
 
 // Writes one snapshot of all databases, and returns the number of keys.
-Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, const rdb::ByteSink& file,
-                                Progress& progress);
+Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, rdb::Product product,
+                                const rdb::ByteSink& file, Progress& progress);
 
 // Works like ExportRdb for a sharded cluster, which has no common snapshot. It scans the databases
 // one after another.
-Result<std::uint64_t> ExportShardsAsRdb(const Common& common, const rdb::ByteSink& file,
-                                        Progress& progress);
+Result<std::uint64_t> ExportShardsAsRdb(const Common& common, rdb::Product product,
+                                        const rdb::ByteSink& file, Progress& progress);
 
 }  // namespace beachdb::tools

@@ -85,12 +85,19 @@ void AddExport(CLI::App& app, CommandLine& line) {
                 "checksummed), or rdb (for Redis); default: from the extension of FILE",
                 line.export_.format);
   AddBounds(*command, line.export_.from, line.export_.to, line.export_.prefix);
-  command->callback([&line, format] {
+  const CLI::Option* product = AddChoice(
+      *command, "--for",
+      Choices<rdb::Product>{{"redis", rdb::Product::kRedis}, {"valkey", rdb::Product::kValkey}},
+      "redis (default) or valkey: the server whose encoding of field TTLs an rdb file uses",
+      line.export_.product);
+  command->callback([&line, format, product] {
     if (format->count() == 0 && ContentByName(line.export_.file).compressed) {
       throw CLI::ValidationError("export does not compress: give --format in place of " +
                                  line.export_.file + ", and pipe it into the program that does");
     }
     if (format->count() == 0) line.export_.format = ByName(ExportFormats(), line.export_.file);
+    if (product->count() > 0 && line.export_.format != ExportFormat::kRdb)
+      throw CLI::ValidationError("--for applies only to the format rdb");
     line.run = [&line](Console& c) { return Export(line.common, line.export_, c); };
   });
 }

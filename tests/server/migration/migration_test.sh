@@ -4,5 +4,6 @@ set -euo pipefail
 cd "$(dirname "$0")"
 export REDIS=${REDIS:-$PWD/../../../build/conda/clients/bin/redis-server}
 [ -x "$REDIS" ] || { echo "skipped: redis-server is missing: make test installs it with micromamba"; exit 0; }
+export VALKEY=${VALKEY:-$PWD/../../../build/conda/valkey-server/bin/valkey-server}
 # Debian's redis-py leaves a socket open after a refused connection.
 exec /usr/bin/python3 -B -W ignore::ResourceWarning -m unittest discover --verbose "$@"

@@ -48,6 +48,8 @@ class ShardedTest(MigrationTest):
         target("HSET", "fields", "a", 1)
         target("HEXPIRE", "fields", 100_000, "FIELDS", 1, "a")
         self.assertIn("needs Redis 7.4", self.beach(*connect, "export", "fields.rdb"))
+        self.beach(*connect, "export", "valkey.rdb", "--for", "valkey")
+        self.assertGreater(self.redis("valkey", program="VALKEY")("HTTL", "fields", "FIELDS", 1, "a")[0], 0)
         target("DEL", "fields")
         self.beach(*connect, "load", "fields.rdb")
         self.assertGreater(target("HTTL", "fields", "FIELDS", 1, "a")[0], 0)
