@@ -8,6 +8,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "commands/info_of_redis.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "reports/cluster_report.h"
@@ -16,6 +17,7 @@
 #include "reports/shard_facts.h"
 #include "routing/key_count_poll.h"
 #include "service/call.h"
+#include "service/eviction/bounded_cache.h"
 #include "service/notify/tracking.h"
 #include "service/time_units.h"
 
@@ -116,14 +118,6 @@ std::string EngineLines(const Service& service, const Stats& stats) {
   return lines;
 }
 
-// Formats a size like the Redis fields whose names end in _human.
-std::string HumanSize(double bytes) {
-  constexpr std::string_view kUnits = "BKMGTP";
-  std::size_t unit = 0;
-  for (; bytes >= 1024 && unit + 1 < kUnits.size(); ++unit) bytes /= 1024;
-  return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 2, kUnits[unit]);
-}
-
 std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& baseline) {
   const std::string_view name = metric.name;
   if (metric.is_reset_by_resetstat()) {
@@ -131,7 +125,7 @@ std::string MetricLines(const ExportedMetric& metric, const StatsBaseline& basel
                        baseline.Since(metric.name, static_cast<std::uint64_t>(metric.value)));
   }
   std::string lines = fmt::format("{}:{}\r\n", name, metric.value);
-  if (name.starts_with("used_memory"))
+  if (name.starts_with("used_memory") || name == "maxmemory")
     lines += fmt::format("{}_human:{}\r\n", name, HumanSize(metric.value));
   return lines;
 }
@@ -169,13 +163,16 @@ std::string RateLines(const Service& service) {
 std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
   Service& service = call.service;
   if (section == "Server") {
+    const Settings& settings = service.settings;
+    const std::uint64_t port =
+        settings.plain_port != kPortOff ? settings.plain_port : settings.port;
     return fmt::format(
         "redis_version:{}\r\nredis_git_sha1:00000000\r\nredis_mode:{}\r\n"
         "server_name:beachdb\r\nbeachdb_version:{}\r\narch_bits:64\r\n"
         "process_id:{}\r\nrun_id:{:040x}\r\ntcp_port:{}\r\n"
         "server_time_usec:{}\r\nuptime_in_days:{}\r\n",
         kRedisVersion, call.redis_mode(), Version(), service.host.Usage().id, service.run_id,
-        service.settings.port % kPortOff, service.clock.WallMicros(),
+        port % kPortOff, service.clock.WallMicros(),
         (service.clock.MonotonicNanos() - service.started) / (24 * 3600 * kSecond));
   }
   if (section == "Persistence") return PersistenceLines(service, stats);
@@ -183,7 +180,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
     const Tracking::Counts tracked = service.tracking->counts();
     return RateLines(service) +
            fmt::format(
-               "evicted_keys:0\r\npubsubshard_channels:{}\r\ntracking_total_keys:{}\r\n"
+               "pubsubshard_channels:{}\r\ntracking_total_keys:{}\r\n"
                "tracking_total_items:{}\r\ntracking_total_prefixes:{}\r\n",
                service.channels.CountDistinct(Subscription::Kind::kShardChannel), tracked.keys,
                tracked.readers, tracked.prefixes);
@@ -191,7 +188,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
   if (section == "Clients")
     return fmt::format("tracking_clients:{}\r\n", service.tracking->counts().clients);
   if (section == "Memory")
-    return "maxmemory:0\r\nmaxmemory_human:0B\r\nmaxmemory_policy:noeviction\r\n";
+    return fmt::format("maxmemory_policy:{}\r\n", service.shard().cache->options()->policy);
   if (section == "Replication") {
     // Every node of a cluster accepts writes, and clients check for the role master before they
     // send any.
@@ -216,13 +213,14 @@ Status Info(Call& call) {
   std::string text;
   for (const std::string_view section :
        {"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Engine",
-        "Commandstats", "Cluster", "Keyspace"}) {
+        "Modules", "Commandstats", "Errorstats", "Cluster", "Keyspace"}) {
     if (!InfoShowsSection(call.args, protocol::Lower(section))) continue;
     text += fmt::format("{}# {}\r\n{}", text.empty() ? "" : "\r\n", section,
                         LinesOf(section, call, stats));
     for (const ExportedMetric& metric : metrics) {
       if (metric.section == section) text += MetricLines(metric, call.service.metrics.baseline);
     }
+    text += RedisInfoLines(section, call, metrics);
   }
   return Call::Replied(call.reply.Text(text));
 }

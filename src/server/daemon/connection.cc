@@ -108,6 +108,7 @@ void Connection::Receive() {
   needs_input_ = false;
   session_.activity().received_at = loop_.now;
   service_.metrics.bytes_received.Add(*got);
+  service_.metrics.info.Add(service::InfoCounters::Name::kReads);
 }
 
 Result<std::size_t> Connection::Parse() {
@@ -118,6 +119,7 @@ Result<std::size_t> Connection::Parse() {
                                  ? protocol::ParseRequestFrame(rest, bytes_max, loop_.request)
                                  : parser_.Parse(rest, bytes_max, loop_.request);
   if (!size.ok() && std::exchange(loop_.request.too_large, false)) {
+    service_.metrics.info.Add(service::InfoCounters::Name::kClosedForInput);
     if (session_.logged_in()) {
       service_.metrics.too_large.Add();
       return size;
@@ -136,7 +138,7 @@ Status Connection::GrowInput() {
   const std::size_t end = parser_.known_size();
   if (end > unparsed() + unparsed() / 4 && end <= 2 * unparsed())
     capacity = end + net::Stream::kReadMin;
-  RETURN_IF_ERROR(charge_.Grow(capacity));
+  RETURN_IF_ERROR(charge_.Grow(capacity, unparsed() + capacity));
   std::string larger;
   larger.reserve(capacity);
   larger.append(in_, std::exchange(parsed_, 0));
@@ -356,6 +358,7 @@ void Connection::Send() {
     if (!taken.ok()) return LosePeer();
     if (*taken > 0 || !interest_.write) sent_at_ = loop_.now;
     service_.metrics.bytes_sent.Add(*taken);
+    service_.metrics.info.Add(service::InfoCounters::Name::kWrites);
     sending_.Moved(*taken);
     if (receipts_) receipts_->OnWritten(*taken);
     out_.Remove(*taken);
@@ -508,6 +511,7 @@ bool Connection::AcceptsPush() {
 }
 
 void Connection::DropSlowSubscriber() {
+  service_.metrics.info.Add(service::InfoCounters::Name::kClosedForOutput);
   service_.metrics.dropped_stalled.Add();
   service_.logger.Info("dropping " + stream_->peer() +
                        ", a subscriber whose unread messages exceed connection-window or its "
@@ -607,7 +611,8 @@ bool Connection::MissesMessages() const {
 
 void Connection::SendMonitorLines() {
   // A reload of the users, or AUTH, may have taken the right to monitor away.
-  if (const service::User* const user = session_.user(); user == nullptr || !user->admin)
+  if (const service::User* const user = session_.user();
+      user == nullptr || !(user->rules ? user->rules->AllowsCommand("monitor") : user->admin))
     return session_.SetMonitoring(false);
   std::optional<std::string> lines = service_.monitors->Take(id());
   if (!lines) return DropSlowSubscriber();
@@ -617,7 +622,9 @@ void Connection::SendMonitorLines() {
 // ---- answering SYNC -----------------------------------------------------------------------------
 
 void Connection::StartRdb() {
-  Result<std::shared_ptr<RdbTransfer>> transfer = loop_.rdb_sender->Start(id(), session_.login());
+  Result<std::shared_ptr<RdbTransfer>> transfer = loop_.rdb_sender->Start(
+      id(), session_.login(),
+      session_.sync.is_for_valkey ? rdb::Product::kValkey : rdb::Product::kRedis);
   if (!transfer.ok()) {
     protocol::Reply(out_.tail(), session_.dialect).Failure(transfer.error());
     return;
@@ -639,7 +646,7 @@ void Connection::ContinueRdb() {
   if (loop_.stopping_since) return abort("the server is stopping");
   // A reload of the users may have taken the right away.
   if (const service::User* const user = session_.user();
-      user == nullptr || !user->May(service::Right::kRead, "")) {
+      user == nullptr || !user->May(service::Right::kRead, "") || !user->CheckRule("sync").ok()) {
     return abort("the user may no longer read all keys");
   }
   rdb_needs_space_ = !HasSpaceForRdb();

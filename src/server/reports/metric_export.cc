@@ -13,6 +13,9 @@
 #include "reports/cluster_report.h"
 #include "reports/node_stats.h"
 #include "reports/shard_facts.h"
+#include "service/auth/access_directives.h"
+#include "service/eviction/bounded_cache.h"
+#include "service/eviction/cache_shares.h"
 #include "service/time_units.h"
 #include "service/write/follow_guard.h"
 
@@ -185,7 +188,7 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   section = "Memory";
   add("used_memory", "memory_bytes", used_memory,
       "Memory that the storage engine and the clients use together, in bytes.");
-  add("used_memory_peak", "memory_peak_bytes", service.metrics.baseline.NoteMemory(used_memory),
+  add("used_memory_peak", "memory_peak_bytes", service.metrics.baseline.NoteMemory(used_memory, service.clock.WallMicros()),
       "Largest value of beachd_memory_bytes that the server has reported, in bytes.");
   add("used_memory_rss", "resident_bytes", process.resident_bytes,
       "Resident memory of the process without file-backed pages, in bytes.");
@@ -199,6 +202,10 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
       "use, in bytes.");
   add("client_memory_max", "client_memory_max_bytes", service.settings.client_memory,
       "Memory limit for all clients together (the option client-memory), in bytes.");
+  add("maxmemory", "maxmemory_bytes", shard.cache->options()->max_bytes,
+      "Limit on beachd_evictable_bytes, or 0 if the server evicts no keys.");
+  add("evictable_bytes", "evictable_bytes", shard.cache->is_on() ? service.cache_shares->total() : 0,
+      "Estimated size of the keys that may be evicted, in bytes. In a cluster it covers all shards.");
   section = "Persistence";
   add("last_backup_time", "last_backup_timestamp_seconds", m.last_backup,
       "Time at which this process last completed BEACH.BACKUP or the download of a backup, in "
@@ -222,6 +229,10 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands,
       "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past. Keys "
       "whose TTL runs out are not counted.");
+  add("evicted_keys", "keys_evicted_total", m.keys_evicted,
+      "Number of keys that this node has evicted to stay within maxmemory.");
+  add("eviction_waits", "eviction_waits_total", m.writes_awaiting_eviction,
+      "Number of times that a write to the cache had to wait for eviction.");
   add("bodies_swept", "bodies_swept_total", m.bodies_swept,
       "Number of large collections whose space the server has reclaimed after they expired or were "
       "overwritten.");
@@ -332,6 +343,8 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
   const Shard& shard = service.shard();
   std::vector<std::string> messages = shard.health.Messages();
   for (const std::shared_ptr<Shard>& replica : ShardsOfNode(service)) {
+    if (const Status evicts = replica->cache->failure(); !evicts.ok())
+      messages.push_back(evicts.error().message());
     if (replica.get() == &shard) continue;
     for (const std::string& message : replica->health.Messages())
       messages.push_back(fmt::format("shard {}: {}", replica->number, message));
@@ -341,6 +354,8 @@ std::vector<std::string> MessagesOf(const Service& service, const Stats& stats) 
     messages.push_back("a flush or compaction failed and will be retried: " +
                        stats.background_error);
   }
+  if (const auto warning = shard.cache->options()->Warning()) messages.push_back(*warning);
+  if (const auto warning = NoPasswordWarning(service)) messages.push_back(*warning);
   if (shard.is_following != 0) messages.emplace_back(kUnfinishedMigration);
   if (service.memory.left() == 0)
     messages.emplace_back(
@@ -380,6 +395,8 @@ void ResetInfoCounters(Service& service) {
     });
   }
   service.metrics.baseline.Reset(std::move(counters));
+  service.metrics.info.Reset();
+  service.slow_log.ResetTotals();
 }
 
 std::string MetricsText(Service& service) {

@@ -80,6 +80,7 @@ bool Division::Assign(std::size_t index) {
   };
   const auto refuse = [&](const Error& why) {
     context_.service.metrics.Of(*command.spec).failed.Add();
+    context_.service.metrics.info.AddError(why);
     held_.Refuse(pipeline, index, why);
     return true;
   };

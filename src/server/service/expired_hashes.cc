@@ -11,6 +11,7 @@ Result<Found> UnlessFieldsExpired(Call& call, std::string_view key, Value metada
   // as a cleanup, because a client may have begun to watch the key after it expired.
   types::Collection hash(call.records(), key, types::Type::kHash);
   ASSIGN_OR_RETURN(hash.metadata, types::DecodeMetadata(metadata.bytes));
+  call.service.metrics.info.Add(InfoCounters::Name::kExpiredFields, hash.metadata.count);
   RETURN_IF_ERROR(hash.Remove());
   RETURN_IF_ERROR(call.Write({.what = Change::What::kDelete, .key = key, .is_cleanup = true}));
   RETURN_IF_ERROR(call.Notify(kHashEvent, "hexpired", key));

@@ -179,13 +179,14 @@ SIM_TEST(GaugesTest, AFailingFlushShowsUntilItsRetrySucceeds) {
 }
 
 SIM_TEST(GaugesTest, InfoShowsExactlyTheRequestedSections) {
-  const std::string usual = "Server Clients Memory Persistence Stats Replication CPU Engine ";
+  const std::string usual =
+      "Server Clients Memory Persistence Stats Replication CPU Engine Modules ";
   const std::pair<std::string, std::string> rows[] = {
-      {"", usual + "Cluster Keyspace "},
-      {"default", usual + "Cluster Keyspace "},
-      {"ALL", usual + "Commandstats Cluster Keyspace "},
-      {"everything", usual + "Commandstats Cluster Keyspace "},
-      {"commandstats default", usual + "Commandstats Cluster Keyspace "},
+      {"", usual + "Errorstats Cluster Keyspace "},
+      {"default", usual + "Errorstats Cluster Keyspace "},
+      {"ALL", usual + "Commandstats Errorstats Cluster Keyspace "},
+      {"everything", usual + "Commandstats Errorstats Cluster Keyspace "},
+      {"commandstats default", usual + "Commandstats Errorstats Cluster Keyspace "},
       {"cpu Clients cpu", "Clients CPU "},
       {"nothing", ""}};
   for (const auto& [arguments, expected] : rows) {

@@ -3,13 +3,12 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/write/follow_guard.h"
 
 namespace beachdb::service {
 
 types::TtlHold TtlHoldOf(const Call& call) {
-  // A nested command has the index of the command that runs it.
-  const bool is_followed = call.pipeline.commands()[call.index()].spec->name == "beach.follow";
-  return is_followed ? types::TtlHold::kHold : types::TtlHold::kRelease;
+  return IsFollowed(call) ? types::TtlHold::kHold : types::TtlHold::kRelease;
 }
 
 // In a cluster, HasExpired also makes the command wait until the log has reached that time.
@@ -27,7 +26,10 @@ Result<types::Hash> OpenHash(Call& call) {
 Status SaveHash(Call& call, types::Hash& hash, std::initializer_list<std::string_view> events) {
   RETURN_IF_ERROR(hash.Save());
   const std::string_view key = hash.collection().name();
-  if (hash.reclaimed() > 0) RETURN_IF_ERROR(call.Notify(kHashEvent, "hexpired", key));
+  if (hash.reclaimed() > 0) {
+    RETURN_IF_ERROR(call.Notify(kHashEvent, "hexpired", key));
+    call.service.metrics.info.Add(InfoCounters::Name::kExpiredFields, hash.reclaimed());
+  }
   for (const std::string_view event : events) RETURN_IF_ERROR(call.Notify(kHashEvent, event, key));
   return hash.collection().is_stored() ? OkStatus() : call.Notify(kGenericEvent, "del", key);
 }

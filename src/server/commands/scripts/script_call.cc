@@ -56,8 +56,10 @@ Result<scripts::Invocation> ScriptCall::Prepare(scripts::Writes writes, std::int
 Status ScriptCall::Finish(const Result<scripts::Outcome>& outcome) {
   if (!outcome.ok()) return outcome.error();
   // An error of the script is a reply, not a failed status, so that its earlier writes stay.
-  if (*outcome == scripts::Outcome::kErrorReply)
+  if (*outcome == scripts::Outcome::kErrorReply) {
     call_.service.metrics.Of(*call_.command.spec).failed.Add();
+    call_.service.metrics.info.Add(InfoCounters::Name::kErrors);
+  }
   return OkStatus();
 }
 
@@ -94,6 +96,7 @@ Status ScriptCall::CheckCallable(const CommandSpec& spec, Arguments args) const 
 }
 
 Status ScriptCall::Select(Arguments args, protocol::Reply& reply) {
+  RETURN_IF_ERROR(call_.user().CheckRule("select"));
   const std::optional<std::int64_t> number = protocol::ParseInteger(args[1]);
   if (!number) return InvalidArgument("value is not an integer or out of range");
   if (*number != 0 && call_.service.in_redis_cluster_mode())
@@ -112,7 +115,7 @@ void ScriptCall::FreezeTime(protocol::Reply& reply, std::size_t mark) {
 }
 
 Status ScriptCall::RunCommand(Arguments args, protocol::Reply& reply) {
-  const CommandSpec* const spec = call_.service.commands.Find(args[0]);
+  const CommandSpec* const spec = FindEnabledCommand(call_.service, args[0]);
   if (spec == nullptr)
     return Call::Replied(reply.Failure(InvalidArgument("Unknown command called from script")));
   CommandMetrics& metrics = call_.service.metrics.Of(*spec);
@@ -133,7 +136,7 @@ Status ScriptCall::RunCommand(Arguments args, protocol::Reply& reply) {
 }
 
 Result<bool> ScriptCall::MayRun(Arguments args) {
-  const CommandSpec* const spec = call_.service.commands.Find(args[0]);
+  const CommandSpec* const spec = FindEnabledCommand(call_.service, args[0]);
   if (spec == nullptr) return InvalidArgument("Invalid command passed to server.acl_check_cmd()");
   if (!FitsArity(spec->arity, args)) return WrongArityInScript();
   return MayRunRequest(call_.user(), *spec, args);

@@ -30,13 +30,19 @@ void ScriptRuntime::Release() {
   for (; entries_.size() > kInterpretersMax || bytes > bytes_max; entries_.pop_back())
     bytes -= entries_.back().interpreter.bytes();
   // The charge changes in steps, because each change writes to a counter that all threads share.
-  charge_.Set((bytes + Budget::kSmall - 1) / Budget::kSmall * Budget::kSmall);
+  Account((bytes + Budget::kSmall - 1) / Budget::kSmall * Budget::kSmall);
+}
+
+void ScriptRuntime::Account(std::size_t bytes) {
+  if (bytes == charge_.bytes()) return;
+  service_.script_bytes.Add(bytes - charge_.bytes());
+  charge_.Set(bytes);
 }
 
 void ScriptRuntime::Clear() {
   entries_.clear();
   recent_ = {};
-  charge_.Set(0);
+  Account(0);
 }
 
 }  // namespace beachdb::service

@@ -57,7 +57,10 @@ class ScriptRuntime {
   }
   ScriptRuntime(const ScriptRuntime&) = delete;
   ScriptRuntime& operator=(const ScriptRuntime&) = delete;
-  ~ScriptRuntime() { service_.script_runtimes.Subtract(); }
+  ~ScriptRuntime() {
+    Account(0);
+    service_.script_runtimes.Subtract();
+  }
 
   // Returns the user's interpreter, which is valid until Release.
   scripts::Interpreter& Acquire(std::string_view user);
@@ -72,6 +75,8 @@ class ScriptRuntime {
     std::string user;
     scripts::Interpreter interpreter{kRedisVersion};
   };
+
+  void Account(std::size_t bytes);
 
   Service& service_;
   Charge charge_;

@@ -49,6 +49,7 @@ Result<bool> FreeSlot(Call& call, std::string_view slot_key) {
   if (RecentScriptsOf(call).Contains(*digest)) return false;
   RETURN_IF_ERROR(call.Delete(ScriptKey(kKindRecord, *digest).view()));
   RETURN_IF_ERROR(call.Delete(ScriptKey(kTextRecord, *digest).view()));
+  call.service.metrics.info.Add(InfoCounters::Name::kEvictedScripts);
   return true;
 }
 

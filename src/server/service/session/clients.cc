@@ -1,10 +1,12 @@
 #include "service/session/clients.h"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "service/command_docs.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 
@@ -59,6 +61,23 @@ void Clients::Visit(std::uint64_t first, std::uint64_t last,
     }
     first = next->first;
   }
+}
+
+Clients::Totals Clients::TotalsAt(std::uint64_t now) {
+  if (MutexLock lock(mu_); now < totals_expire_at_) return totals_;
+  Totals totals;
+  Visit(0, UINT64_MAX, [&totals](const ClientInfo& client) {
+    const ClientActivity& activity = *client.activity;
+    if (activity.subscribes()) ++totals.subscribers;
+    totals.input_bytes_max =
+        std::max<std::uint64_t>(totals.input_bytes_max, activity.input_capacity_bytes);
+    totals.output_bytes_max =
+        std::max<std::uint64_t>(totals.output_bytes_max, activity.unsent_bytes);
+    return true;
+  });
+  MutexLock lock(mu_);
+  totals_expire_at_ = now + clients_.size() / 1000 * (kSecond / 10);
+  return totals_ = totals;
 }
 
 }  // namespace beachdb::service

@@ -51,9 +51,10 @@ struct ClientActivity {
   static constexpr std::uint64_t kNoTransaction = UINT64_MAX;
   RelaxedAtomic received_at;  // monotonic nanoseconds; 0 before the first request
   RelaxedAtomic channels, patterns, shard_channels;
-  RelaxedAtomic paused;  // 1 while CLIENT PAUSE holds a command back
-  RelaxedAtomic closed;  // 1 once the connection accepts no more requests or messages
-  RelaxedAtomic waits;   // the number of blocking commands in progress
+  RelaxedAtomic paused;    // 1 while CLIENT PAUSE holds a command back
+  RelaxedAtomic closed;    // 1 once the connection accepts no more requests or messages
+  RelaxedAtomic waits;     // the number of blocking commands in progress
+  RelaxedAtomic no_touch;  // a copy of ClientInfo::no_touch, which Clients::Update maintains
   RelaxedAtomic queued = kNoTransaction;
   RelaxedAtomic unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
 
@@ -104,7 +105,10 @@ class Clients {
   template <typename Edit>
   void Update(std::uint64_t id, const Edit& edit) EXCLUDES(mu_) {
     MutexLock lock(mu_);
-    if (const auto found = clients_.find(id); found != clients_.end()) edit(found->second);
+    const auto found = clients_.find(id);
+    if (found == clients_.end()) return;
+    edit(found->second);
+    found->second.activity->no_touch = found->second.no_touch ? 1 : 0;
   }
   void Remove(std::uint64_t id) EXCLUDES(mu_) {
     MutexLock lock(mu_);
@@ -123,9 +127,18 @@ class Clients {
   void Visit(std::uint64_t first, std::uint64_t last,
              const std::function<bool(const ClientInfo&)>& visit) const EXCLUDES(mu_);
 
+  struct Totals {
+    std::uint64_t subscribers = 0, input_bytes_max = 0, output_bytes_max = 0;
+  };
+  // Some clients ask for these figures on every new connection. They are therefore reused for a
+  // tenth of a second for each thousand connections.
+  Totals TotalsAt(std::uint64_t now) EXCLUDES(mu_);
+
  private:
   mutable Mutex mu_;
   std::map<std::uint64_t, ClientInfo> clients_ GUARDED_BY(mu_);
+  Totals totals_ GUARDED_BY(mu_);
+  std::uint64_t totals_expire_at_ GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace beachdb::service

@@ -14,6 +14,7 @@
 
 #include "base/mutex.h"
 #include "service/command_spec.h"
+#include "service/status/info_counters.h"
 #include "service/status/lasting_totals.h"
 #include "service/status/relaxed_atomic.h"
 
@@ -97,15 +98,18 @@ class StatsBaseline {
   }
   // Records a measurement of used_memory, and returns the largest measurement since the latest
   // reset.
-  std::uint64_t NoteMemory(std::uint64_t bytes) EXCLUDES(mu_) {
+  std::uint64_t NoteMemory(std::uint64_t bytes, std::uint64_t wall_micros) EXCLUDES(mu_) {
     MutexLock lock(mu_);
+    if (bytes > memory_peak_) memory_peak_second_ = wall_micros / 1'000'000;
     return memory_peak_ = std::max(memory_peak_, bytes);
   }
+  std::uint64_t memory_peak_second() const { return memory_peak_second_; }
 
  private:
   mutable Mutex mu_;
   Counters counters_ GUARDED_BY(mu_);
   std::uint64_t memory_peak_ GUARDED_BY(mu_) = 0;
+  RelaxedAtomic memory_peak_second_;
 };
 
 struct Metrics {
@@ -137,6 +141,7 @@ struct Metrics {
   Latencies commit_latency;
   RelaxedAtomic connections, connections_accepted, connections_refused;
   RelaxedAtomic bytes_received, bytes_sent;
+  InfoCounters info;
   RelaxedAtomic paused, dropped_stalled, dropped_idle, protocol_errors, logins_failed;
   RelaxedAtomic deadlines_passed, too_large, scans_timed_out, reads_from_device;
   RelaxedAtomic keyspace_hits, keyspace_misses;
@@ -151,6 +156,7 @@ struct Metrics {
   alignas(64) RelaxedAtomic turns;
   RelaxedAtomic changes_since_sync, keys_expired_by_commands, bodies_swept;
   RelaxedAtomic writes_refused, writes_unknown, writes_deferred;
+  RelaxedAtomic keys_evicted, writes_awaiting_eviction;
 };
 
 }  // namespace beachdb::service

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "service/auth/credentials.h"
+
 namespace beachdb::service {
 
 std::string TimeBreakdown(const Pipeline& pipeline, std::uint64_t now) {
@@ -31,6 +33,8 @@ void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, Clie
                    .why = std::move(why)};
   for (std::string_view arg :
        pipeline.ArgsOf(command).first(std::min<std::size_t>(command.arg_count, kArgsShown))) {
+    if (MayBeCredential(*command.spec, pipeline.ArgsOf(command), slow.args.size()))
+      arg = "(redacted)";
     if (arg.starts_with(PrefixOf(command.database, ""))) arg = ClientKey(arg);
     slow.args.emplace_back(arg.substr(0, kBytesShown));
     if (arg.size() > kBytesShown)
@@ -38,6 +42,8 @@ void SlowLog::Add(const Pipeline& pipeline, std::size_t i, std::string why, Clie
   }
   MutexLock lock(mu_);
   slow.id = count_++;
+  totals_ = {totals_.count + 1, totals_.micros_sum + slow.micros,
+             std::max(totals_.micros_max, slow.micros)};
   latest_.push_front(std::move(slow));
   if (latest_.size() > kEntriesMax) latest_.pop_back();
 }
@@ -55,6 +61,16 @@ void SlowLog::Reset() {
 std::int64_t SlowLog::count() const {
   MutexLock lock(mu_);
   return count_;
+}
+
+SlowLog::Totals SlowLog::totals() const {
+  MutexLock lock(mu_);
+  return totals_;
+}
+
+void SlowLog::ResetTotals() {
+  MutexLock lock(mu_);
+  totals_ = {};
 }
 
 }  // namespace beachdb::service

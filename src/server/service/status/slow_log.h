@@ -39,10 +39,18 @@ class SlowLog {
   // Returns the number of entries that were ever added, including those removed since.
   std::int64_t count() const EXCLUDES(mu_);
 
+  // The figures of the entries that were added since ResetTotals.
+  struct Totals {
+    std::int64_t count = 0, micros_sum = 0, micros_max = 0;
+  };
+  Totals totals() const EXCLUDES(mu_);
+  void ResetTotals() EXCLUDES(mu_);
+
  private:
   mutable Mutex mu_;
   std::deque<SlowRequest> latest_ GUARDED_BY(mu_);
   std::int64_t count_ GUARDED_BY(mu_) = 0;
+  Totals totals_ GUARDED_BY(mu_);
 };
 
 }  // namespace beachdb::service

@@ -83,6 +83,12 @@ class Watches {
   void Touch(std::string_view key, Log& log) EXCLUDES(mu_);
   void Touch(std::string_view from, std::string_view to, Log& log) EXCLUDES(mu_);
   void Undo(const Step& step) EXCLUDES(mu_);
+  std::uint64_t open() const { return open_; }
+  // Returns the number of keys that await a write. A key counts once for each watch.
+  std::size_t keys() EXCLUDES(mu_) {
+    MutexLock lock(mu_);
+    return absent_.size() + present_.size();
+  }
 
  private:
   using Table = std::set<std::pair<std::string_view, Watch*>>;

@@ -1,0 +1,204 @@
+#include "commands/info_of_redis.h"
+
+#include <algorithm>
+#include <initializer_list>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "rdb_keys/stored_libraries.h"
+#include "reports/node_stats.h"
+
+namespace beachdb::service {
+namespace {
+
+struct InfoLines {
+  void Add(std::string_view name, const auto& value) {
+    text += fmt::format("{}:{}\r\n", name, value);
+  }
+  void AddSize(std::string_view name, std::uint64_t bytes) {
+    text += fmt::format("{0}:{1}\r\n{0}_human:{2}\r\n", name, bytes,
+                        HumanSize(static_cast<double>(bytes)));
+  }
+  // Adds fields that count what this server never does, such as forking or feeding a replica.
+  void AddZeros(std::initializer_list<std::string_view> names) {
+    for (const std::string_view name : names) Add(name, 0);
+  }
+
+  std::string text;
+};
+
+void AddServerFields(const Call& call, InfoLines& lines) {
+  constexpr std::size_t kPathMax = 4096;
+  const ProcessUsage process = call.service.host.Usage();
+  lines.Add("os", process.os);
+  lines.Add("monotonic_clock", "POSIX clock_gettime");
+  lines.Add("multiplexing_api", "epoll");
+  lines.Add("gcc_version", fmt::format("{}.{}.{}", __GNUC__, __GNUC_MINOR__, __GNUC_PATCHLEVEL__));
+  lines.Add("process_supervised", process.is_supervised ? "systemd" : "no");
+  // Like CONFIG GET, INFO shows paths only to an admin.
+  const auto path = [&call](std::string_view text) {
+    return call.user().admin ? EscapeBytes(text, kPathMax) : "";
+  };
+  lines.Add("executable", path(process.executable));
+  lines.Add("config_file", path(call.service.settings.config_file));
+}
+
+void AddClientFields(Service& service, InfoLines& lines) {
+  const Clients::Totals totals = service.clients.TotalsAt(service.clock.MonotonicNanos());
+  lines.Add("client_recent_max_input_buffer", totals.input_bytes_max);
+  lines.Add("client_recent_max_output_buffer", totals.output_bytes_max);
+  lines.Add("pubsub_clients", totals.subscribers);
+  std::uint64_t watches = 0, watched_keys = 0, awaited_keys = 0;
+  for (const std::shared_ptr<Shard>& shard : ShardsOfNode(service)) {
+    watches += shard->watches.open();
+    watched_keys += shard->watches.keys();
+    awaited_keys += shard->waiters.awaited_keys();
+  }
+  lines.Add("watching_clients", watches);
+  lines.Add("total_watched_keys", watched_keys);
+  lines.Add("total_blocking_keys", awaited_keys);
+}
+
+// Returns nullopt if the records are too many or unreadable, because INFO must stay cheap, and must
+// work on a damaged disk.
+std::optional<std::uint64_t> CountScriptRecords(const Db& db, std::string_view prefix) {
+  constexpr std::uint64_t kRecordsMax = 10'000;
+  const KeyRange range = KeyRange::OfPrefix(prefix);
+  Iterator at = db.NewIterator({.lower = range.from, .upper = range.to});
+  at.SkipValues();
+  std::uint64_t count = 0;
+  for (at.SeekToFirst(); at.Valid() && count < kRecordsMax; at.Next()) ++count;
+  return at.Valid() || !at.status().ok() ? std::nullopt : std::optional(count);
+}
+
+// Each shard has its own scripts, and writers must not wait for these reads.
+void AddScriptCounts(const Call& call, InfoLines& lines) {
+  if (call.service.is_sharded() || call.in_turn()) return;
+  const auto scripts = CountScriptRecords(*call.db(), "\xff\xffsk");
+  const auto libraries = CountScriptRecords(*call.db(), rdb_keys::kLibraryTextPrefix);
+  const auto functions =
+      CountScriptRecords(*call.db(), std::string(rdb_keys::kLibraryIndexBegin) + "f");
+  if (scripts) lines.Add("number_of_cached_scripts", *scripts);
+  if (libraries) lines.Add("number_of_libraries", *libraries);
+  // Every library has a function, unless a load has deleted the index and no call has rebuilt it.
+  if (functions && functions >= libraries) lines.Add("number_of_functions", *functions);
+}
+
+void AddMemoryFields(const Call& call, std::span<const ExportedMetric> metrics, InfoLines& lines) {
+  Service& service = call.service;
+  const auto value_of = [metrics](std::string_view name) {
+    return std::ranges::find_if(
+               metrics, [name](const ExportedMetric& metric) { return metric.name == name; })
+        ->value;
+  };
+  const double used = value_of("used_memory"), resident = value_of("used_memory_rss");
+  lines.Add("used_memory_peak_time", service.metrics.baseline.memory_peak_second());
+  lines.Add("used_memory_peak_perc",
+            fmt::format("{:.2f}%", 100 * used / std::max(1.0, value_of("used_memory_peak"))));
+  lines.AddSize("total_system_memory", service.host.Usage().machine_bytes);
+  lines.AddSize("used_memory_lua", service.script_bytes);
+  lines.AddSize("used_memory_vm_total", service.script_bytes);
+  AddScriptCounts(call, lines);
+  lines.Add("mem_fragmentation_ratio", fmt::format("{:.2f}", resident / std::max(1.0, used)));
+  lines.Add("mem_fragmentation_bytes", static_cast<std::int64_t>(resident - used));
+  lines.Add("mem_clients_normal", service.memory.used());
+  lines.Add("mem_allocator", "libc");
+  lines.AddZeros({"mem_replication_backlog", "mem_total_replication_buffers",
+                  "mem_replica_full_sync_buffer", "mem_clients_slaves", "active_defrag_running"});
+}
+
+void AddPersistenceFields(const Service& service, InfoLines& lines) {
+  lines.Add("rdb_saves", service.metrics.info.Of(InfoCounters::Name::kSaves));
+  for (const char* name : {"rdb_last_bgsave_time_sec", "rdb_current_bgsave_time_sec",
+                           "aof_last_rewrite_time_sec", "aof_current_rewrite_time_sec"})
+    lines.Add(name, -1);
+  lines.Add("aof_last_bgrewrite_status", "ok");
+  lines.AddZeros({"current_cow_peak", "current_cow_size", "current_cow_size_age",
+                  "current_fork_perc", "current_save_keys_processed", "current_save_keys_total",
+                  "rdb_saves_consecutive_failures", "rdb_last_cow_size", "aof_rewrites",
+                  "aof_rewrites_consecutive_failures", "aof_last_cow_size",
+                  "module_fork_in_progress", "module_fork_last_cow_size"});
+}
+
+void AddStatsFields(const Service& service, InfoLines& lines) {
+  using enum InfoCounters::Name;
+  const InfoCounters& counters = service.metrics.info;
+  lines.Add("total_reads_processed", counters.Of(kReads));
+  lines.Add("total_writes_processed", counters.Of(kWrites));
+  lines.Add("total_error_replies", counters.Of(kErrors));
+  lines.Add("expired_subkeys", counters.Of(kExpiredFields));
+  lines.Add("evicted_scripts", counters.Of(kEvictedScripts));
+  lines.Add("client_query_buffer_limit_disconnections", counters.Of(kClosedForInput));
+  lines.Add("client_output_buffer_limit_disconnections", counters.Of(kClosedForOutput));
+  lines.Add("acl_access_denied_cmd", counters.Of(kDeniedCommands));
+  lines.Add("acl_access_denied_key", counters.Of(kDeniedKeys));
+  lines.Add("acl_access_denied_channel", counters.Of(kDeniedChannels));
+  const SlowLog::Totals slow = service.slow_log.totals();
+  const auto ms = [](std::int64_t micros) {
+    return fmt::format("{:.2f}", static_cast<double>(micros) / 1000);
+  };
+  lines.Add("slowlog_commands_count", slow.count);
+  lines.Add("slowlog_commands_time_ms_max", ms(slow.micros_max));
+  lines.Add("slowlog_commands_time_ms_sum", ms(slow.micros_sum));
+  lines.AddZeros({"total_net_repl_input_bytes",
+                  "total_net_repl_output_bytes",
+                  "instantaneous_input_repl_kbps",
+                  "instantaneous_output_repl_kbps",
+                  "sync_full",
+                  "sync_partial_ok",
+                  "sync_partial_err",
+                  "evicted_clients",
+                  "latest_fork_usec",
+                  "total_forks",
+                  "migrate_cached_sockets",
+                  "slave_expires_tracked_keys",
+                  "active_defrag_hits",
+                  "active_defrag_misses",
+                  "active_defrag_key_hits",
+                  "active_defrag_key_misses",
+                  "total_active_defrag_time",
+                  "current_active_defrag_time",
+                  "unexpected_error_replies",
+                  "acl_access_denied_tls_cert"});
+}
+
+void AddReplicationFields(const Service& service, InfoLines& lines) {
+  lines.Add("master_failover_state", "no-failover");
+  lines.Add("master_replid", fmt::format("{:040x}", service.run_id));
+  lines.Add("master_replid2", std::string(40, '0'));
+  lines.Add("second_repl_offset", -1);
+  lines.AddZeros({"repl_backlog_active", "repl_backlog_size", "repl_backlog_first_byte_offset",
+                  "repl_backlog_histlen"});
+}
+
+}  // namespace
+
+std::string RedisInfoLines(std::string_view section, const Call& call,
+                           std::span<const ExportedMetric> metrics) {
+  InfoLines lines;
+  if (section == "Server") AddServerFields(call, lines);
+  if (section == "Clients") AddClientFields(call.service, lines);
+  if (section == "Memory") AddMemoryFields(call, metrics, lines);
+  if (section == "Persistence") AddPersistenceFields(call.service, lines);
+  if (section == "Stats") AddStatsFields(call.service, lines);
+  if (section == "Replication") AddReplicationFields(call.service, lines);
+  if (section == "CPU") lines.AddZeros({"used_cpu_sys_children", "used_cpu_user_children"});
+  if (section == "Errorstats") {
+    for (const auto& [word, count] : call.service.metrics.info.errors())
+      lines.Add("errorstat_" + word, fmt::format("count={}", count));
+  }
+  return std::move(lines.text);
+}
+
+std::string HumanSize(double bytes) {
+  constexpr std::string_view kUnits = "BKMGTP";
+  std::size_t unit = 0;
+  for (; bytes >= 1024 && unit + 1 < kUnits.size(); ++unit) bytes /= 1024;
+  return fmt::format("{:.{}f}{}", bytes, unit == 0 ? 0 : 2, kUnits[unit]);
+}
+
+}  // namespace beachdb::service
