@@ -19,8 +19,9 @@ namespace beachdb::archive {
 Result<std::vector<LogEvent>> EventsOfBatch(std::string_view batch,
                                             const std::optional<ChildShard>& child = {});
 
-// Returns the number of keys that clients have deleted one by one in the batch. Expired keys, the
-// foreign keys of `child` and the server's own records do not count. REQUIRES: the batch is valid.
+// Returns the number of keys that clients have deleted one by one in the batch. Expired and evicted
+// keys, the foreign keys of `child` and the server's own records do not count. REQUIRES: the batch
+// is valid.
 std::uint64_t DeletedKeysOfBatch(std::string_view batch, const std::optional<ChildShard>& child);
 
 }  // namespace beachdb::archive

@@ -10,6 +10,7 @@
 #include "commands/table.h"
 #include "protocol/batch_steps.h"
 #include "service/call.h"
+#include "service/eviction/key_uses.h"
 
 namespace beachdb::service {
 namespace {
@@ -63,8 +64,10 @@ Status Exec(Call& call) {
 Status TakeStep(Call& call, const protocol::BatchStep& step) {
   using enum protocol::BatchStep::What;
   const int database = call.command.database;
-  if (step.what == kDeleteRange)
+  if (step.what == kDeleteRange) {
+    RETURN_IF_ERROR(call.user().CheckRule("beach.delrange"));
     return call.DeleteRange(database, {std::string(step.key), std::string(step.value)});
+  }
   RETURN_IF_ERROR(call.AsLimit(CheckKey(database, step.key)));
   RETURN_IF_ERROR(call.user().Check(step.what >= kPut ? Right::kWrite : Right::kRead, step.key));
   const std::string key = StoredKey(database, step.key);
@@ -72,6 +75,7 @@ Status TakeStep(Call& call, const protocol::BatchStep& step) {
   if (step.what == kDelete) return call.Delete(key);
   ASSIGN_OR_RETURN(const Found stored,
                    step.what == kRequireAbsent ? call.InspectKey(key) : call.Find(key));
+  if (stored) NoteKeyRead(call, key);
   StringReader reader(call);
   ASSIGN_OR_RETURN(const Found value,
                    step.what == kRequireAbsent ? stored : reader.Resolve(key, stored));
@@ -97,7 +101,7 @@ std::span<const CommandRow> TransactionCommands() {
       {{"multi", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kMulti}, {"transactions", kDocFast, "Starts a transaction, whose commands are queued until EXEC.", "O(1)"}},
       {{"exec", 1, kWrite, kNoKey, Exec, "", kNotQueued, Special::kExec}, {"transactions", 0, "Runs the queued commands atomically.", "The sum of the queued commands"}},
       {{"discard", 1, kRead, kNoKey, SayOk, "", kNotQueued, Special::kDiscard}, {"transactions", kDocFast, "Drops the queued commands.", "O(k) for k watched keys"}},
-      {{"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kOnlyReads, Special::kWatch}, {"transactions", kDocFast, "Makes the next EXEC fail if one of the keys changes.", "O(k) for k keys", kInspectsKey}},
+      {{"watch", -2, kWrite, kAllKeys, WatchKeys, "key [key ...]", kNoTouch | kOnlyReads, Special::kWatch}, {"transactions", kDocFast, "Makes the next EXEC fail if one of the keys changes.", "O(k) for k keys", kInspectsKey}},
       {{"unwatch", 1, kRead, kNoKey, SayOk, "", kNoFlags, Special::kUnwatch}, {"transactions", kDocFast, "Stops watching all keys.", "O(k) for k watched keys"}},
       {{"beach.write", 2, kWrite, kNoKey, WriteBatchBytes, "batch"}, {"beach", kDocWrites, "Applies a batch if its preconditions hold.", "O(b) for a batch of b bytes"}},
   };

@@ -20,6 +20,8 @@
 #include "reports/stop_safety.h"
 #include "routing/local_shards.h"
 #include "service/errors.h"
+#include "service/eviction/access_table.h"
+#include "service/eviction/key_uses.h"
 #include "service/session/session.h"
 #include "service/time_units.h"
 #include "types/snapshot_records.h"
@@ -84,6 +86,7 @@ class HttpReader {
     db->LookupMany(std::span(&lookup, 1), {.snapshot = &records.snapshot()});
     RETURN_IF_ERROR(lookup.status);
     if (!lookup.value) return HttpError(404, "no such key");
+    service::NoteKeyRead(*pipeline.shard, lookup.key);
     JsonBody json;
     const types::Record record{key, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
     std::string buffer;
@@ -148,6 +151,8 @@ class HttpReader {
     RETURN_IF_ERROR(runner_.Run({"BEACH.OPEN", key, key + '\0'}));
     ASSIGN_OR_RETURN(const Answer page, runner_.Run({"BEACH.NEXT", "1", "1"}));
     if (page.items.empty()) return HttpError(404, "no such key");
+    if (service_.accesses->Tracks(static_cast<int>(database)))
+      RETURN_IF_ERROR(runner_.Run({"TOUCH", key}));
     JsonBody json;
     AddRecord(page.items[0], json);
     json.Raw("\n");
@@ -173,7 +178,8 @@ class HttpReader {
         return service::InvalidArgument("no such parameter: " + name);
     }
     RETURN_IF_ERROR(AwaitBarrier());
-    RETURN_IF_ERROR(runner_.Run({"SELECT", request_.Parameter("db", "0")}).WithContext("db: "));
+    if (const std::string_view database = request_.Parameter("db", "0"); database != "0")
+      RETURN_IF_ERROR(runner_.Run({"SELECT", database}).WithContext("db: "));
     return OkStatus();
   }
 
@@ -296,10 +302,13 @@ HttpResponse Respond(service::Service& service, const HttpRequest& request,
   const std::string& path = request.path;
   HttpReader reader(service, request);
   if (!reader.LogIn()) return HttpError(401, kLoginNeeded);
-  if (path.starts_with(inspector::kApiPath)) {
-    const service::User* const user = reader.user();
-    return user != nullptr ? Inspect(service, *user, request, samples, archive)
-                           : HttpError(401, kLoginNeeded);
+  const service::User* const user = reader.user();
+  if (user == nullptr) return HttpError(401, kLoginNeeded);
+  if (path.starts_with(inspector::kApiPath))
+    return Inspect(service, *user, request, samples, archive);
+  if (path == "/metrics" || path == "/status") {
+    if (const Status allowed = user->CheckRule("info"); !allowed.ok())
+      return HttpError(allowed.error());
   }
   if (path == "/metrics")
     return {200, MetricsText(service), "text/plain; version=0.0.4; charset=utf-8"};

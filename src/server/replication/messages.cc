@@ -41,7 +41,15 @@ bool HasUnknownKeyState(const PeerMessage& message) {
   return begun != nullptr && std::ranges::any_of(begun->keys, is_unknown);
 }
 
+// Returns the commands that the message carries, or null.
+auto* ForwardIn(auto& message) {
+  auto* const read = std::get_if<RemoteRead>(&message);
+  return read != nullptr ? &read->forward : std::get_if<Forward>(&message);
+}
+
 void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
+  const Forward* const forward = ForwardIn(message);
+  if (forward != nullptr && forward->no_touch) encoder(ExtensionTag::kNoTouch);
   const auto* const result = std::get_if<ForwardResult>(&message);
   if (result != nullptr && !result->tickets.empty())
     encoder(ExtensionTag::kTickets, result->tickets);
@@ -51,6 +59,8 @@ void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
 
 // Returns false if an extension has invalid content.
 bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
+  if (Forward* const forward = ForwardIn(message))
+    forward->no_touch = decoder.TakeIf(ExtensionTag::kNoTouch);
   auto* const observe = std::get_if<Observe>(&message);
   if (observe != nullptr && decoder.TakeIf(ExtensionTag::kFilters)) {
     NameFilters& filters = observe->filters.emplace();

@@ -15,6 +15,7 @@
 #include "raft_store/entry.h"
 #include "replication/shards/shard_frame.h"
 #include "replication/time/cluster_clock.h"
+#include "server_base/cache_report.h"
 #include "server_base/cluster_control.h"
 #include "server_base/name_filter.h"
 #include "service/command_spec.h"
@@ -145,7 +146,8 @@ struct Forward {
     static void Fields(auto& self, auto& visit) { visit(self.end, self.has_begun, self.memo); }
   };
   std::optional<Wait> wait = {};
-  bool no_loop = false;  // If true, the log entry lists ForwardResult::own_keys.
+  bool no_loop = false;   // If true, the log entry lists ForwardResult::own_keys.
+  bool no_touch = false;  // This extension stands for CLIENT NO-TOUCH, from cluster version 3.
 
   static void Fields(auto& self, auto& visit) {
     visit(self.id, self.term, self.dialect, self.user, self.by_password, self.commands, self.wait,
@@ -418,7 +420,7 @@ using PeerMessage =
                  Fence, FenceReply, EndWatches, WaitBegun, EndWait, HealthReport, TimeRequest,
                  WatchesBegun, CommitNotice, FormingState, RejoinRequest, RejoinReply, ShardFrame,
                  ShardingChange, Observe, Digest, RemoteRead, RemoteReadResult, EndReads,
-                 SleepNotice, SourceSleep>;
+                 SleepNotice, SourceSleep, CacheReport>;
 
 std::string EncodeMessage(const PeerMessage& message);
 std::optional<PeerMessage> DecodeMessage(std::string_view bytes);

@@ -21,7 +21,8 @@ RootLoop::Parts::Parts(RootLoop& loop, std::unique_ptr<RaftLoop> raft_loop)
       relay(*loop.transport_),
       join(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, raft->changes(),
            loop.seeds_),
-      forming(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, loop.seeds_) {}
+      forming(loop.context_, loop.identity_, *loop.transport_, group, *loop.peers_, loop.seeds_),
+      caches(loop.context_, *loop.transport_, *loop.peers_) {}
 
 RootLoop::RootLoop(const NodeContext& context, NodeStatus& status, SharedLinks& shared_links,
                    NodeIdentity identity, PeerSecurity security, std::vector<std::string> seeds)
@@ -165,6 +166,8 @@ void RootLoop::Handle(NodeId from, const PeerMessage& message) {
     raft.NoteNotMember(not_member->index);
   } else if (const auto* change = std::get_if<ShardingChange>(&message)) {
     raft.shard_changes().OnChange(*change);
+  } else if (const auto* cache = std::get_if<CacheReport>(&message)) {
+    parts_->caches.OnReport(*cache);
   } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
     service::Service& service = context_.service;
     service.cursors.Adopt(shared->cursor, std::string(shared->key), service.CursorBytesMax());
@@ -273,6 +276,7 @@ void RootLoop::DoPeriodicWork() {
   parts_->forming.Advance();
   if (WantsToRejoin()) AskToRejoin();
   parts_->relay.Sweep();
+  parts_->caches.SendReports();
   UpdateTargets();
 }
 

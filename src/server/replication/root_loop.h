@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "peers/transport.h"
+#include "replication/cache_exchange.h"
 #include "replication/membership/auto_rejoin.h"
 #include "replication/membership/forming_watch.h"
 #include "replication/membership/join_requests.h"
@@ -70,6 +71,7 @@ class RootLoop final : private PeerHandler, private RaftLoop::Owner {
     MessageRelay relay;
     JoinRequests join;
     FormingWatch forming;
+    CacheExchange caches;
   };
 
   void OnLinkUp(const PeerIdentity& peer) override;

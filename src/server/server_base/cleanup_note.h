@@ -1,5 +1,5 @@
 // The note with which a server that has an archive says how many of a batch's deletions of its own
-// clients' keys no client has asked for, because those keys had expired or were already gone. It is
+// clients' keys no client has asked for, because those keys were expired, evicted or gone. It is
 // a delete, so it leaves no key behind and is accepted on a full disk.
 //
 //   \xff\xff ccleaned <count, as 8 big-endian bytes>

@@ -103,7 +103,8 @@ enum CommandFlag : std::uint32_t {
   kServerOnly = 65536,
   // The command only removes or moves elements, so it works on a full disk. kPops implies this.
   kRemoves = 1u << 17,
-  kPushes = 1u << 18,  // The command adds elements to a list.
+  kPushes = 1u << 18,   // The command adds elements to a list.
+  kNoTouch = 1u << 19,  // The command does not count as a use of its keys (see key_uses.h).
 };
 
 // Says where a blocking command has its timeout.

@@ -201,6 +201,7 @@ class Pipeline {
     std::shared_ptr<OpenScans> scans;
     std::shared_ptr<Tracker> tracker;  // set if the client caches the replies (see tracking.h)
     bool no_loop = false;    // If true, the client wants no invalidations for its own writes.
+    bool no_touch = false;   // If true, reads do not count as uses of keys (CLIENT NO-TOUCH).
     bool silent = false;     // If true, the replies are discarded. CLIENT REPLY may set it.
     bool unordered = false;  // If true, the client accepts this pipeline's reply out of order.
     bool on_cluster_port = false;  // true if the client has connected to redis-cluster-port

@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "service/eviction/access_outbox.h"
+#include "service/eviction/access_table.h"
+#include "service/eviction/cache_shares.h"
 #include "service/notify/monitors.h"
 #include "service/notify/tracking.h"
 #include "service/session/downloads.h"
@@ -49,6 +52,9 @@ Service::Service(const CommandTable& command_table, Settings& server_settings,
       tracking(std::make_unique<Tracking>(*this)),
       monitors(std::make_unique<Monitors>(*this)),
       downloads(std::make_unique<Downloads>(*this)),
+      accesses(std::make_unique<AccessTable>(clock, settings.memory, logger)),
+      access_outbox(std::make_unique<AccessOutbox>()),
+      cache_shares(std::make_unique<CacheShares>()),
       shard_(std::make_shared<Shard>(*this, /*shard_number=*/1, settings.dir, log_view, sink)) {
   users.Replace({});
 }
@@ -63,6 +69,11 @@ std::shared_ptr<const ShardView> Service::shard_view() const {
 
 void Service::PublishShardView(std::shared_ptr<const ShardView> view) {
   const cluster::NodeId self = cluster != nullptr ? cluster->status()->self : 0;
+  if (view != nullptr) {
+    std::vector<cluster::ShardNumber> shards;
+    for (const ShardRoute& route : view->shards) shards.push_back(route.number);
+    cache_shares->SetShards(shards);
+  }
   {
     // A thread that has seen the new masters must also get the new view.
     MutexLock lock(view_mu_);

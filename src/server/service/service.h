@@ -36,6 +36,9 @@
 
 namespace beachdb::service {
 
+class AccessOutbox;
+class AccessTable;
+class CacheShares;
 class Downloads;
 class Monitors;
 class RouterFactory;
@@ -54,6 +57,10 @@ struct ProcessUsage {
   std::uint64_t resident_bytes = 0;
   std::uint64_t user_micros = 0;
   std::uint64_t system_micros = 0;
+  std::uint64_t machine_bytes = 0;  // the physical memory
+  std::string os = {};
+  std::string executable = {};
+  bool is_supervised = false;
 };
 
 // The operations that commands need from the layer that owns the connections and the process. All
@@ -79,6 +86,8 @@ class Host {
   // Pipeline::Send, and gets the pipeline back through Pipeline::on_complete.
   virtual void Submit(PipelineRef pipeline) = 0;
   virtual void WakeSequencer(Shard& shard) = 0;
+  // Tells the timer that Waiters::next_retry_ms is now earlier. Not every host has a timer.
+  virtual void WakeTimer() {}
   virtual void AskToStop() = 0;
   virtual ProcessUsage Usage() = 0;
 };
@@ -145,6 +154,7 @@ struct Service {
   // The most recently assigned connection ID.
   RelaxedAtomic last_connection;
   std::atomic<bool> stopping{false};  // is set when a graceful stop begins
+  std::atomic<bool> has_warned_of_save{false};
 
   Metrics metrics{commands};
   Budget memory{settings.client_memory};
@@ -163,12 +173,16 @@ struct Service {
   const std::unique_ptr<Tracking> tracking;
   const std::unique_ptr<Monitors> monitors;
   const std::unique_ptr<Downloads> downloads;
+  const std::unique_ptr<AccessTable> accesses;
+  const std::unique_ptr<AccessOutbox> access_outbox;
+  const std::unique_ptr<CacheShares> cache_shares;
   Pause pause;
   NodeJobs jobs{settings, logger};
   ScanCursors cursors{environment.Seed(), memory};
   SlowLog slow_log;
   LedShards led_shards;
   RelaxedAtomic script_runtimes;  // the number of shards that have Lua interpreters
+  RelaxedAtomic script_bytes;     // the memory of those interpreters
   ShardAudit shard_audit{commands};
 
  private:

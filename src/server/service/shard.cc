@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "service/eviction/bounded_cache.h"
 #include "service/keyspace.h"
 #include "service/service.h"
 
@@ -33,8 +34,11 @@ Shard::Shard(Service& owner, std::uint32_t shard_number, std::string data_direct
       waiters(service.memory, service.blocked_clients),
       keyspace_events(service.settings.keyspace_events),
       job_options(service.settings),
+      cache(std::make_unique<BoundedCache>(*this)),
       db(service.environment.file_system(), directory, engine,
          [this](Db& opened) { return Attach(*this, opened); }) {}
+
+Shard::~Shard() = default;
 
 bool Shard::Owns(std::string_view stored_key) const {
   if (!layout || !IsClientKey(stored_key)) return true;

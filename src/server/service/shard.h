@@ -25,11 +25,13 @@
 #include "service/status/health.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/stored_options.h"
+#include "service/write/body_schedule.h"
 #include "service/write/waiters.h"
 #include "service/write/watches.h"
 
 namespace beachdb::service {
 
+class BoundedCache;
 class ScriptRuntime;
 struct Service;
 
@@ -50,6 +52,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // Uses `engine` for the database, in place of the options of the whole node.
   Shard(Service& owner, std::uint32_t shard_number, std::string data_directory, LogView& log_view,
         const Options& engine);
+  ~Shard();
 
   // Returns whether the shard can serve clients. A full disk does not make it unready, because
   // reads and deletes still work.
@@ -92,6 +95,7 @@ struct Shard : std::enable_shared_from_this<Shard> {
   Health health;
   Watches watches;
   Waiters waiters;
+  BodySchedule body_schedule;
   // The value of notify-keyspace-events, which Settings holds only for the start. In a cluster it
   // is part of the replicated data.
   RelaxedAtomic keyspace_events;
@@ -101,7 +105,8 @@ struct Shard : std::enable_shared_from_this<Shard> {
   // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
   RelaxedAtomic is_following;
   SharedJobOptions job_options;
-  StoredOptions stored_options{*this};  // sets `keyspace_events` and `job_options`
+  const std::unique_ptr<BoundedCache> cache;
+  StoredOptions stored_options{*this};  // sets `keyspace_events`, `job_options` and `cache`
   // Counts the changes of the shared state that this replica has made as the leader of the first
   // shard (see sharded/shared_state.h).
   RelaxedAtomic shared_changes;

@@ -15,6 +15,7 @@
 #include "protocol/words.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/eviction/bounded_cache.h"
 #include "service/notify/key_events.h"
 #include "service/service.h"
 #include "service/sharded/shared_state.h"
@@ -22,8 +23,9 @@
 namespace beachdb::service {
 namespace {
 
-constexpr std::string_view kStoredOptionNames[] = {kEventsOption, "job-queues", "job-queues-hold",
-                                                   "job-queues-trust-close"};
+constexpr std::string_view kStoredOptionNames[] = {
+    kEventsOption, "job-queues",       "job-queues-hold",    "job-queues-trust-close",
+    "maxmemory",   "maxmemory-policy", "maxmemory-databases"};
 // A follower reads the records again after each batch that has this prefix.
 static_assert(kStoredOptionPrefix.starts_with(kEventStatePrefix));
 
@@ -54,17 +56,30 @@ bool ConcernsStoredOptions(const CommandSpec& spec, Arguments args) {
 }
 
 Status WriteStoredOption(Call& call, const Setting& setting, const std::string& value) {
-  if (!call.in_turn())
+  if (!call.in_turn()) {
+    std::size_t other = 2;
+    while (other + 2 < call.args.size() && NamesStoredOption(call.args[other])) other += 2;
     return InvalidArgument(
-        fmt::format("in a cluster, set {} with a command of its own", setting.name));
+        fmt::format("the cluster stores {} for all nodes, so set {} with a command of its own",
+                    setting.name, EscapeBytes(call.args[other])));
+  }
   // The status shows the version of the root, which rises a moment before that of a shard.
   if (setting.name != kEventsOption && !call.shard().log.allows_receipts() &&
       !call.service.shard().log.allows_receipts()) {
     return InvalidArgument(fmt::format("{} needs cluster version {}; upgrade all nodes",
                                        setting.name, cluster::kReceiptsVersion));
   }
+  if (setting.name == kEventsOption &&
+      (ParseEventClasses(value).value_or(0) & kOverwriteEvents) != 0 &&
+      !call.service.shard().log.allows_receipts())
+    return InvalidArgument("the event classes o and c need cluster version 3; upgrade all nodes");
   RETURN_IF_ERROR(NoteSharedChange(call));
-  return call.Put(KeyOfStoredOption(setting.name), {value});
+  // Eviction is a remedy for a full disk, so its options can still be stored then.
+  using enum Change::Purpose;
+  const bool evicts = std::string_view(setting.name).starts_with("maxmemory");
+  return call.Write({.key = KeyOfStoredOption(setting.name),
+                     .value = value,
+                     .purpose = evicts ? kRemoval : kNewData});
 }
 
 void ApplyOptionRecord(const Call& call, std::string_view key, std::optional<std::string> value) {
@@ -117,7 +132,14 @@ std::optional<std::string> StoredOptions::Exchange(Source source, const Setting&
 }
 
 void StoredOptions::Merge(Source source, const std::vector<OptionValue>& values) {
-  for (const auto& [name, value] : values) Exchange(source, SettingNamed(name), value);
+  MutexLock lock(mu_);
+  // All values change first, so that a policy is never in force without its databases.
+  std::vector<const Setting*> changed;
+  for (const auto& [name, value] : values) {
+    const Setting* const setting = &SettingNamed(name);
+    if (std::exchange(values_[{source, setting}], value) != value) changed.push_back(setting);
+  }
+  for (const Setting* const setting : changed) Apply(*setting);
 }
 
 void StoredOptions::Apply(const Setting& changed) {
@@ -131,6 +153,7 @@ void StoredOptions::Apply(const Setting& changed) {
     shard_.keyspace_events = in_force.keyspace_events;
     return;
   }
+  shard_.cache->SetOptions(EvictionOptions::Of(in_force));
   const JobOptions options = JobOptions::Of(in_force);
   shard_.job_options.Set(options);
   if (!shard_.layout) shard_.service.jobs.options.Set(options);
@@ -154,6 +177,11 @@ Status StoredOptions::Load() {
                                         *name, EscapeBytes(value), EscapeBytes(before)));
       }
       Exchange(Source::kCluster, setting, value);
+    } else if (setting.text == &Settings::maxmemory_databases && Get(setting).empty() &&
+               !value.empty() && OptionValue{setting.name, value}.is_valid()) {
+      // The default would expose the other databases to a policy in the server's configuration.
+      service.logger.Info(fmt::format("{} is '{}', as a cluster has stored it", *name, value));
+      Exchange(Source::kNode, setting, value);
     } else if (value != Get(setting)) {
       service.logger.Warning(
           fmt::format("ignoring the value '{}' that a cluster has stored for {}, because {}; set "

@@ -1,5 +1,5 @@
-// The options on which all nodes of a cluster must agree: notify-keyspace-events, job-queues,
-// job-queues-hold and job-queues-trust-close. A cluster runs their CONFIG SET on the leader, which
+// The options on which all nodes of a cluster must agree: notify-keyspace-events, and those that
+// begin with job-queues or maxmemory. A cluster runs their CONFIG SET on the leader, which
 // stores the value with the data, and shards share it (see sharded/shared_state.h). A stored value
 // overrides the node's own.
 #pragma once
@@ -44,8 +44,8 @@ struct OptionValue {
   static void Fields(auto& self, auto& visit) { visit(self.name, self.value); }
 };
 
-// Holds one shard's values of these options, and keeps Shard::keyspace_events and
-// Shard::job_options equal to them. The root's values also hold for the node (NodeJobs::options).
+// Holds one shard's values of these options, and keeps Shard::keyspace_events, Shard::job_options
+// and Shard::cache equal to them. The root's values also hold for the node (NodeJobs::options).
 //
 // Thread safety: thread-safe.
 class StoredOptions {

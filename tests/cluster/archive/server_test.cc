@@ -72,7 +72,7 @@ ARCHIVE_TEST(ServerArchiveTest, TheMomentBeforeAFlushIsListedAndRestored) {
   EXPECT_EQ(RestoredSteps(), 0u);
 }
 
-ARCHIVE_TEST(ServerArchiveTest, KeysThatExpireAreNoMassDeletion) {
+ARCHIVE_TEST(ServerArchiveTest, ExpiredAndEvictedKeysAreNoMassDeletion) {
   StartServer();
   ASSERT_EQ(Ask(0, "CONFIG SET notify-keyspace-events Ex"), "OK");
   std::string sets = "PING";
@@ -83,6 +83,11 @@ ARCHIVE_TEST(ServerArchiveTest, KeysThatExpireAreNoMassDeletion) {
   }
   Ask(0, sets);
   Pass(5000);
+  std::string cached = "SELECT 1\nMSET";
+  for (int i = 0; i < 600; ++i) cached += fmt::format(" cached{} v", i);
+  Ask(0, cached + "\nCONFIG SET maxmemory 1 maxmemory-policy allkeys-lru maxmemory-databases 1");
+  Pass(100);
+  ASSERT_EQ(Ask(0, "SELECT 1\nDBSIZE"), "OK, 0");
   ASSERT_EQ(Ask(0, deletes), "600");
   Pass(2000);
   SimStore store(bucket, world);

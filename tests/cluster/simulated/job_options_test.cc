@@ -54,7 +54,8 @@ CLUSTER_TEST(JobOptionsTest, ASnapshotBringsTheStoredValues) {
 
 CLUSTER_TEST(JobOptionsTest, ARefusedOrLostChangeLeavesNoValue) {
   Form(3);
-  EXPECT_THAT(Ask(1, "CONFIG SET job-queues rq deadline 1m"), HasSubstr("a command of its own"));
+  EXPECT_THAT(Ask(1, "CONFIG SET job-queues rq deadline 1m"),
+              HasSubstr("set deadline with a command of its own"));
   EXPECT_THAT(Ask(1, "CONFIG SET job-queues rq job-queues-hold 0"), HasSubstr("expected"));
   Isolate(0);
   EXPECT_THAT(Ask(0, "CONFIG SET job-queues huey"), StartsWith("-"));

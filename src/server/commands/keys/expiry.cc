@@ -121,10 +121,10 @@ std::span<const CommandRow> ExpiryCommands() {
       {{"pexpire", -3, kWrite, kOneKey, Expire<kPx>, "key ms [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Sets a TTL in milliseconds.", kRewriteCost, kEditsValue}},
       {{"expireat", -3, kWrite, kOneKey, Expire<kExAt>, "key unix-seconds [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Makes a key expire at a Unix time in seconds.", kRewriteCost, kEditsValue}},
       {{"pexpireat", -3, kWrite, kOneKey, Expire<kPxAt>, "key unix-ms [NX|XX|GT|LT]"}, {"generic", kFastWrite, "Makes a key expire at a Unix time in milliseconds.", kRewriteCost, kEditsValue}},
-      {{"ttl", 2, kRead, kOneKey, ReplyExpiry<kEx>, "key"}, {"generic", kFastRead, "Returns the seconds until a key expires.", "O(1)", kReadsValue}},
-      {{"pttl", 2, kRead, kOneKey, ReplyExpiry<kPx>, "key"}, {"generic", kFastRead, "Returns the milliseconds until a key expires.", "O(1)", kReadsValue}},
-      {{"expiretime", 2, kRead, kOneKey, ReplyExpiry<kExAt>, "key"}, {"generic", kFastRead, "Returns when a key expires, in Unix seconds.", "O(1)", kReadsValue}},
-      {{"pexpiretime", 2, kRead, kOneKey, ReplyExpiry<kPxAt>, "key"}, {"generic", kFastRead, "Returns when a key expires, in Unix milliseconds.", "O(1)", kReadsValue}},
+      {{"ttl", 2, kRead, kOneKey, ReplyExpiry<kEx>, "key", kNoTouch}, {"generic", kFastRead, "Returns the seconds until a key expires.", "O(1)", kReadsValue}},
+      {{"pttl", 2, kRead, kOneKey, ReplyExpiry<kPx>, "key", kNoTouch}, {"generic", kFastRead, "Returns the milliseconds until a key expires.", "O(1)", kReadsValue}},
+      {{"expiretime", 2, kRead, kOneKey, ReplyExpiry<kExAt>, "key", kNoTouch}, {"generic", kFastRead, "Returns when a key expires, in Unix seconds.", "O(1)", kReadsValue}},
+      {{"pexpiretime", 2, kRead, kOneKey, ReplyExpiry<kPxAt>, "key", kNoTouch}, {"generic", kFastRead, "Returns when a key expires, in Unix milliseconds.", "O(1)", kReadsValue}},
       {{"persist", 2, kWrite, kOneKey, Persist, "key"}, {"generic", kFastWrite, "Removes the TTL of a key.", kRewriteCost, kEditsValue}},
   };
   // clang-format on

@@ -60,6 +60,8 @@ Forward ForwardOf(const service::PipelineRef& pipeline, ForwardId id, std::uint6
     forward.wait = {is_lost ? service::WaitEnd::kTimeout : wait.end.load(),
                     is_lost || wait.has_begun, wait.wanted.memo};
   forward.no_loop = pipeline->client.no_loop;
+  forward.no_touch = pipeline->client.no_touch &&
+                     pipeline->shard->service.cluster->status()->version >= CacheReport::kVersion;
   return forward;
 }
 
@@ -169,7 +171,8 @@ void Forwarder::OnResult(const ForwardResult& result, Source source) {
   const std::size_t commands =
       std::min(result.commands, pipeline.commands().size() - pipeline.next);
   if (commands == 0) {
-    pipeline.Refuse(pipeline.next, service::Budget::RefusalError(), pipeline.replies);
+    pipeline.Refuse(pipeline.next, service::Budget::RefusalError(/*can_fit=*/true),
+                    pipeline.replies);
     pipeline.next = pipeline.After(pipeline.next);
   } else if (result.replies && result.replies->size() > service::Budget::kSmall &&
              !pipeline.charge().Grow(result.replies->size()).ok()) {

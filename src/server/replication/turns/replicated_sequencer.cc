@@ -7,11 +7,22 @@
 
 #include "replication/shards/replica_output.h"
 #include "service/errors.h"
+#include "service/eviction/bounded_cache.h"
 #include "service/notify/key_events.h"
 #include "service/write/follow_guard.h"
 #include "types/transfer/follow_state.h"
 
 namespace beachdb::cluster {
+namespace {
+
+// SIGHUP changes only the root's options. A replica copies them regularly, and before its first
+// turn, because the options of the process's start may evict more.
+void AdoptReloadedOptions(service::Shard& replica) {
+  constexpr auto kNode = service::StoredOptions::Source::kNode;
+  replica.stored_options.Merge(kNode, replica.service.shard().stored_options.ValuesFrom(kNode));
+}
+
+}  // namespace
 
 ReplicatedSequencer::ReplicatedSequencer(const NodeContext& context, AppliedState applied)
     : context_(context), shard_(context.shard), applier_(context, std::move(applied)) {}
@@ -41,6 +52,7 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
     if (content.seal && !is_sealed_) OnSeal();
   });
   if (std::exchange(reloads_state_, false)) {
+    if (has_observers_) AdoptReloadedOptions(shard_);
     if (const Status loaded = service::LoadKeyEventState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
     if (const Status loaded = shard_.stored_options.Load(); !loaded.ok())
@@ -90,6 +102,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   if (input.installed) {
     applier_.Restart(*std::move(input.installed));
     turns_.Fail(LeaderTurns::Failure::kUnknown);
+    shard_.cache->Invalidate();
     reloads_state_ = true;
     if (!has_observers_ && !is_sealed_) client_.OnGap(applier_.state().position);
   }
@@ -100,10 +113,7 @@ void ReplicatedSequencer::Handle(SequencerInput input) {
   runnable_.RemoveAbandoned();
   client_.Sweep(leadership_.leader != context_.id ? leadership_.leader : 0);
   NoteSpace();
-  // SIGHUP changes only the root's options, and a replica may be opened at any time.
-  constexpr auto kNode = service::StoredOptions::Source::kNode;
-  if (has_observers_)
-    shard_.stored_options.Merge(kNode, context_.service.shard().stored_options.ValuesFrom(kNode));
+  if (has_observers_) AdoptReloadedOptions(shard_);
 }
 
 void ReplicatedSequencer::SetLeadership(Leadership leadership) {
@@ -124,6 +134,8 @@ void ReplicatedSequencer::OnSeal() {
 }
 
 void ReplicatedSequencer::TakeBackRunnable() {
+  shard_.cache->Invalidate();
+  shard_.cache->ReleaseWriters();
   while (!runnable_.empty()) output_.waiting->Push(runnable_.Pop());
   for (service::PipelineRef& pipeline : shard_.waiters.RemoveIf([](const auto&) { return true; })) {
     pipeline->wait.order = 0;
@@ -166,6 +178,7 @@ void ReplicatedSequencer::OnPeerEvent(const PeerEvent& event) {
 void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content) {
   watches_.OnApplied(entry.term, content);
   if (turns_.OnApplied(entry, content)) return;
+  if (!content.batch.empty()) shard_.cache->Invalidate();
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos ||
       content.batch.find(types::kFollowKey) != std::string_view::npos)
     reloads_state_ = true;

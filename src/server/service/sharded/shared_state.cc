@@ -89,7 +89,10 @@ Status ReplaceSharedState(Call& call, const SharedState& own, const SharedState&
   }
   for (const auto& [key, value] : wanted.records) {
     if (const std::string* const old = own.Find(key); old != nullptr && *old == value) continue;
-    RETURN_IF_ERROR(call.Write({Change::What::kPut, key, value}));
+    // A full disk must not keep the options of eviction from a shard.
+    using enum Change::Purpose;
+    const Change::Purpose purpose = key.starts_with(kStoredOptionPrefix) ? kRemoval : kNewData;
+    RETURN_IF_ERROR(call.Write({.key = key, .value = value, .purpose = purpose}));
     ApplyOptionRecord(call, key, value);
   }
   return own.revision == wanted.revision ? OkStatus() : WriteSharedRevision(call, wanted.revision);

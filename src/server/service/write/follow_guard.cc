@@ -13,7 +13,7 @@ namespace beachdb::service {
 namespace {
 
 // The commands of a script are checked when it calls them. The script cache is not copied, and the
-// sweeper changes nothing that a client can see.
+// sweeper changes nothing that a client can see, because eviction pauses by itself.
 bool IsRefusedDuringMigration(const CommandSpec& spec, Arguments args) {
   if (spec.name == "function") {
     return args.size() > 1 && (protocol::Is(args[1], "load") || protocol::Is(args[1], "delete") ||
@@ -26,10 +26,14 @@ bool IsRefusedDuringMigration(const CommandSpec& spec, Arguments args) {
 
 }  // namespace
 
+// A nested command has the index of the command that runs it.
+bool IsFollowed(const Call& call) {
+  return call.pipeline.commands()[call.index()].spec->name == "beach.follow";
+}
+
 Status CheckDuringMigration(const Call& call) {
   const Pipeline& pipeline = call.pipeline;
-  // A nested command has the index of the command that runs it.
-  if (pipeline.commands()[call.index()].spec->name == "beach.follow") return OkStatus();
+  if (IsFollowed(call)) return OkStatus();
   const auto refuse = [](const char* context) {
     return InvalidArgument(std::string(context)
                                .append("READONLY You can't write against a read only replica: ")

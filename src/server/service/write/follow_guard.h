@@ -22,6 +22,8 @@ inline constexpr std::string_view kUnfinishedMigration =
 // Returns READONLY if the command can change data and is not the follower's, or EXECABORT for a
 // transaction with such a command. REQUIRES: Shard::is_following is set.
 Status CheckDuringMigration(const Call& call);
+// Returns whether the command is BEACH.FOLLOW, or one that it replays.
+bool IsFollowed(const Call& call);
 
 // Set and clear Shard::is_following for a command that writes or deletes the record. The change
 // is undone with the command.

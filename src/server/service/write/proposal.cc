@@ -11,6 +11,7 @@
 #include "base/strings.h"
 #include "server_base/cleanup_note.h"
 #include "service/errors.h"
+#include "service/eviction/bounded_cache.h"
 #include "service/keyspace.h"
 #include "service/notify/tracking.h"
 #include "service/sharded/ownership.h"
@@ -67,7 +68,11 @@ void Proposal::Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nano
   for (bool first = true; waiting.has_long() && (first || has_capacity()); first = false) {
     PipelineRef pipeline = waiting.PopLong();
     const std::size_t long_plan = evaluator.Plan(*pipeline);
+    // The first slice gets the credit of a full cache with which the turn began. Otherwise the
+    // short commands could use it up in every turn.
+    const std::uint64_t spent = first ? std::exchange(writes.cache_bytes, 0) : 0;
     RunSlice(evaluator, std::move(pipeline), long_plan, waiting);
+    writes.cache_bytes += spent;
   }
 }
 
@@ -83,7 +88,8 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
   const std::size_t from = pipeline.next;
   const std::size_t changes = writes.changes().size();
   do {
-    const std::optional<Effect> effect = RunNext(evaluator, pipeline, planned);
+    const std::optional<Effect> effect =
+        RunNext(evaluator, pipeline, planned, IfCacheIsFull::kWait);
     if (!effect) break;
     effects.push_back(*effect);
     if (shard_.waiters.empty()) {
@@ -109,6 +115,7 @@ void Proposal::RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t pla
 void Proposal::PutOff(PipelineRef pipeline, bool is_blocked, FairQueue& waiting) {
   if (is_blocked) return Park(std::move(pipeline));
   if (!pipeline->Requeue()) return;
+  if (awaits_eviction_) return shard_.cache->Hold(std::move(pipeline), writes);
   if (pipeline->evaluation.cold_read == nullptr) return waiting.Push(std::move(pipeline));
   pipeline->evaluation.cold_tries +=
       pipeline->evaluation.work_class == WorkClass::kShort ? 1 : ColdRead::kLongWorkTries;
@@ -155,11 +162,12 @@ std::optional<Proposal::Effect> Proposal::RunNow(Evaluator& evaluator, Pipeline&
                                                  std::size_t planned) {
   pipeline.evaluation.work_class = WorkClass::kLong;
   pipeline.evaluation.cold_tries = ColdRead::kTriesMax;
-  return RunNext(evaluator, pipeline, planned);
+  return RunNext(evaluator, pipeline, planned, IfCacheIsFull::kWrite);
 }
 
 std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline& pipeline,
-                                                  std::size_t planned) {
+                                                  std::size_t planned, IfCacheIsFull if_full) {
+  awaits_eviction_ = false;
   const std::size_t index = pipeline.next;
   const std::size_t replied = pipeline.replies.size();
   const WriteSet::Mark mark = writes.mark();
@@ -185,14 +193,20 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
     if (spec == nullptr || !spec->writes() || !syncs) return Effect::kNone;
     if (may_write != MayWrite::kNothing) sync = true;
     if (may_write != MayWrite::kNothing || !follows_unsynced) return Effect::kNone;
-  } else if (admitted.ok()) {
+  } else if (admitted.ok() && (!shard_.cache->is_on() || if_full == IfCacheIsFull::kWrite ||
+                               shard_.cache->Admit(writes, mark))) {
     sync = sync || syncs;
     return Effect::kWrote;
   }
-  // An earlier failure or a lack of space has restricted what this batch may write, and the
-  // command breaks that restriction. Undo the command and reply with an error.
   writes.Rewind(mark);
   pipeline.replies.resize(replied);
+  if (admitted.ok()) {
+    awaits_eviction_ = true;
+    pipeline.next = index;
+    return std::nullopt;
+  }
+  // An earlier failure or a lack of space has restricted what this batch may write, and the
+  // command breaks that restriction.
   pipeline.Refuse(index, RefusalFor(admitted.error()), pipeline.replies);
   NoteRefusedWrite(shard_);
   return Effect::kNone;
@@ -239,8 +253,8 @@ void Proposal::BuildBatch() {
   if (service_.settings.archive.empty()) return;
   std::uint64_t cleaned = 0;
   for (const Change& change : writes.changes()) {
-    if (change.is_cleanup && change.what == Change::What::kDelete && IsClientKey(change.key) &&
-        shard_.Owns(change.key))
+    if ((change.is_cleanup || change.is_eviction) && change.what == Change::What::kDelete &&
+        IsClientKey(change.key) && shard_.Owns(change.key))
       ++cleaned;
   }
   const Status noted = cleaned > 0 ? batch.Delete(CleanupNoteKey(cleaned)) : OkStatus();
@@ -249,11 +263,15 @@ void Proposal::BuildBatch() {
 
 void Proposal::Commit(std::vector<PipelineRef>& answered) {
   for (const Change& change : writes.changes()) {
-    if (change.what == Change::What::kSync) service_.last_save = shard_.log.NowMs() / 1000;
+    shard_.body_schedule.NoteWrite(change);
+    if (change.what != Change::What::kSync) continue;
+    service_.last_save = shard_.log.NowMs() / 1000;
+    service_.metrics.info.Add(InfoCounters::Name::kSaves);
   }
   service_.metrics.NoteCommitted(writes_in_batch_, sync);
   service_.metrics.turns.Add();
   writes.RunCommitHooks();
+  if (shard_.cache->is_on()) shard_.cache->NoteCommitted(writes);
   // In a sharded cluster, the observers learn of the writes and messages from the log.
   if (!shard_.layout) {
     InvalidateCaches();

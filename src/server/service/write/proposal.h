@@ -51,10 +51,6 @@ class Proposal {
   // no further pipeline after `nanos_max`.
   void Fill(Evaluator& evaluator, FairQueue& waiting, std::uint64_t nanos_max = kTurnNanosMax);
 
-  // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if
-  // the command has not finished (see Evaluator::Run).
-  std::optional<Effect> RunNext(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned);
-
   // Works like RunNext, for a command that must not be put off. It has the large work limit, and it
   // waits for the disk. The result is nullopt only if the command blocks.
   std::optional<Effect> RunNow(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned);
@@ -85,6 +81,12 @@ class Proposal {
   bool follows_unsynced = false;  // True if the database may contain writes that are not durable.
 
  private:
+  enum class IfCacheIsFull : std::uint8_t { kWait, kWrite };
+
+  // Runs the pipeline's next command and returns whether it wrote (see Effect). Returns nullopt if
+  // the command has not finished (see Evaluator::Run), or must wait for eviction.
+  std::optional<Effect> RunNext(Evaluator& evaluator, Pipeline& pipeline, std::size_t planned,
+                                IfCacheIsFull if_full);
   // Admits the changes since `mark` to the batch, or returns why their command must be refused.
   Status Admit(WriteSet::Mark mark);
   void RunSlice(Evaluator& evaluator, PipelineRef taken, std::size_t planned, FairQueue& waiting);
@@ -102,6 +104,7 @@ class Proposal {
   // alive because the evaluator's list of keys to prefetch points into them.
   std::vector<PipelineRef> skipped_;
   std::size_t changes_shown_to_waiters_ = 0;
+  bool awaits_eviction_ = false;       // It describes the latest command.
   std::uint32_t writes_in_batch_ = 0;  // The time stamp does not count.
   // The waiters that have finished during the current slice. Their slices follow that slice.
   std::vector<std::pair<PipelineSlice, Effect>> served_;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "server_base/time_stamp.h"
 #include "service/errors.h"
+#include "service/eviction/bounded_cache.h"
 
 namespace beachdb::service {
 namespace {
@@ -126,6 +127,7 @@ Status Sequencer::Write(const Proposal& proposal) {
   // The WAL may contain the failed batch, so record that there may be unsynced data. From now on,
   // even a write that changes nothing must wait for a successful sync before it is acknowledged.
   unsynced_ = true;
+  shard_.cache->Invalidate();
   return write.result;
 }
 

@@ -116,6 +116,7 @@ struct Change {
   bool is_cleanup = false;
   bool is_sharded = false;              // true if a message is published on a shard channel
   Purpose purpose = Purpose::kNewData;  // Call::Write replaces kNewData by the command's purpose.
+  bool is_eviction = false;             // true if a delete evicts the key
   // The connection of this node that made the change, or Pipeline::Origin::writer, or 0.
   std::uint64_t writer = 0;
 };
@@ -141,9 +142,11 @@ class WriteSet {
   WriteSet(Watches& watches, Budget& budget) : watches_(watches), charge_(budget) {}
 
   // Counts `bytes` that the caller is about to allocate against the memory budget, or returns
-  // TRYAGAIN if they do not fit. The first kFreeBytes of each WriteSet are not counted, and so are
-  // never refused.
+  // an error if they do not fit. The first kFreeBytes of each WriteSet are not counted, and so are
+  // never refused. A command uses Call::Reserve.
   Status Reserve(std::size_t bytes);
+  static constexpr std::size_t kFreeBytes = 8u << 20;
+  std::size_t reserved() const { return reserved_; }
   void AddHook(Hook hook) { hooks_.push_back(std::move(hook)); }
   void RunCommitHooks();
   Status WatchKey(Watch& watch, std::string_view key, Watches::KeyState state) {
@@ -195,9 +198,9 @@ class WriteSet {
   // disk space is kept for draining the job queues (see low_space.h).
   bool refuses_jobs = false;
   std::uint64_t receipt_bytes_left = UINT64_MAX;
+  std::uint64_t cache_bytes = 0;  // see BoundedCache::Admit
 
  private:
-  static constexpr std::size_t kFreeBytes = 8u << 20;
   void Index();
 
   Watches& watches_;

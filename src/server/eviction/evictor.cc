@@ -1,0 +1,98 @@
+#include "eviction/evictor.h"
+
+#include "base/try.h"
+#include "service/eviction/cache_shares.h"
+#include "service/service.h"
+
+namespace beachdb::eviction {
+namespace {
+
+// Writers that have used up their credit may add this fraction of the cache during each pass. A
+// pass evicts twice as much, so the cache shrinks, and no writer waits for a whole pass.
+constexpr std::uint64_t kScannedPerWritten = 16;
+
+}  // namespace
+
+bool Evictor::leads() const { return !shard_.sealed && (shard_.group == nullptr || shard_.leads); }
+
+std::uint64_t Evictor::limit() const {
+  return shard_.service.cache_shares->LimitOf(shard_.number, basis_.options->max_bytes);
+}
+
+Result<bool> Evictor::Step() {
+  const std::optional<Status> outcome = cache_.TakeOutcome();
+  if (!leads() || !cache_.is_on()) {
+    measurement_.reset();
+    if (leads()) shard_.service.cache_shares->NoteSize(shard_.number, 0);
+    cache_.ReleaseWriters();
+    return false;
+  }
+  if (!outcome) return false;
+  RETURN_IF_ERROR(*outcome);
+  if (measurement_ && measurement_->meter.is_full()) {
+    RETURN_IF_ERROR(MeasureChangedBodies(measurement_->meter));
+    return true;
+  }
+
+  CatchUp();
+  if (!measurement_) {
+    measurement_.emplace(Measurement{
+        {Pass(shard_, *basis_.options), shard_.service.environment.Seed()}, VictimFinder(shard_)});
+  }
+  CacheMeter& meter = measurement_->meter;
+  RETURN_IF_ERROR(MeasureChangedBodies(meter));
+  if (meter.is_complete()) return Evict(*measurement_);
+  CacheReader reader(shard_, *basis_.options);
+  RETURN_IF_ERROR(meter.ContinuePass(reader));
+  cache_.Grant({.limit = limit(), .earned_bytes = reader.bytes_read() / kScannedPerWritten});
+  return true;
+}
+
+void Evictor::CatchUp() {
+  const service::BoundedCache::Update update = cache_.TakeUpdate();
+  if (std::exchange(basis_, update.basis).epoch != update.basis.epoch) measurement_.reset();
+  if (!measurement_) return;
+  measurement_->meter.Apply(update.writes, shard_.log.EstimatedMs());
+  if (!measurement_->meter.IsAccurateFor(limit())) measurement_.reset();
+}
+
+Status Evictor::MeasureChangedBodies(CacheMeter& meter) const {
+  if (meter.unmeasured_bytes() == 0) return OkStatus();
+  CacheReader reader(shard_, *basis_.options);
+  return meter.MeasureChangedBodies(reader);
+}
+
+Result<bool> Evictor::Evict(Measurement& measurement) {
+  const CacheMeter& meter = measurement.meter;
+  const std::uint64_t size = meter.sample().bytes();
+  shard_.service.cache_shares->NoteSize(shard_.number, size);
+  service::BoundedCache::Progress progress{limit(), size + meter.unmeasured_bytes()};
+  const std::uint64_t batch = service::BoundedCache::BatchBytes(progress.limit);
+  if (shard_.is_following != 0) {
+    cache_.ReleaseWriters();
+    return false;
+  }
+  if (size <= progress.limit) {
+    cache_.Grant(progress);
+    // Unmeasured bytes must not use up the credit. Fewer wait, so that writes share a measurement.
+    return meter.unmeasured_bytes() > progress.limit / 32;
+  }
+
+  ASSIGN_OR_RETURN(
+      VictimFinder::Findings findings,
+      measurement.finder.Step(*basis_.options, meter.sample(), size - progress.limit + batch));
+  const bool has_victims = !findings.victims.empty();
+  if (has_victims) {
+    std::string ticket = std::to_string(shard_.service.environment.Seed());
+    cache_.BeginOffer({basis_, ticket, std::move(findings.victims)});
+    send_(std::move(ticket));
+  }
+  progress.earned_bytes =
+      static_cast<std::uint64_t>(findings.part_of_pass * static_cast<double>(size)) /
+      kScannedPerWritten;
+  cache_.Grant(progress);
+  if (findings.is_futile) measurement_.reset();
+  return !has_victims;
+}
+
+}  // namespace beachdb::eviction

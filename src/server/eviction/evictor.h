@@ -1,0 +1,50 @@
+// Keeps the cache of one shard within its limit, on a standalone server or on the shard's leader.
+// Each step applies the committed writes to the measurement, offers some victims if the cache is
+// too large, and renews the writers' credit (see service/eviction/bounded_cache.h).
+//
+// Thread safety: one thread at a time calls Step, which may wait for the disk.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "eviction/cache_meter.h"
+#include "eviction/victim_finder.h"
+
+namespace beachdb::eviction {
+
+class Evictor {
+ public:
+  // Sends BEACH.SWEEP EVICT with the ticket, and later calls BoundedCache::EndOffer.
+  using SendTicket = std::function<void(std::string)>;
+
+  Evictor(service::Shard& shard, SendTicket send) : shard_(shard), send_(std::move(send)) {}
+
+  // Returns whether another step should follow at once. After an error, a later step tries again.
+  Result<bool> Step();
+
+ private:
+  struct Measurement {
+    CacheMeter meter;
+    VictimFinder finder;
+  };
+
+  bool leads() const;
+  std::uint64_t limit() const;
+  // Applies the committed writes, and discards a measurement that is no longer valid.
+  void CatchUp();
+  Status MeasureChangedBodies(CacheMeter& meter) const;
+  // Does the rest of a step whose measurement is complete.
+  Result<bool> Evict(Measurement& measurement);
+
+  service::Shard& shard_;
+  service::BoundedCache& cache_ = *shard_.cache;
+  const SendTicket send_;
+  service::BoundedCache::Basis basis_;
+  std::optional<Measurement> measurement_;
+};
+
+}  // namespace beachdb::eviction

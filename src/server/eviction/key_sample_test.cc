@@ -1,0 +1,65 @@
+#include "eviction/key_sample.h"
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include <gtest/gtest.h>
+
+#include "base/random.h"
+
+namespace beachdb::eviction {
+namespace {
+
+// Applies random changes to a sample and to a map, and compares their sizes.
+void ExpectSizeOfModel(std::uint64_t names, double tolerance) {
+  SCOPED_TRACE(testing::Message() << "seed " << names);
+  Random random(names);
+  KeySample sample(random.Next());
+  std::map<std::string, service::CachedKey> model;
+  for (std::uint64_t now_ms = 1; now_ms <= 4; ++now_ms) {
+    for (std::uint64_t i = 0; i < names / 2; ++i) {
+      const service::CachedKey key{
+          std::to_string(random.Uniform(names)),
+          random.OneIn(10) ? 0 : 64 + random.Uniform(random.OneIn(1000) ? 100'000 : 500),
+          random.OneIn(4) ? now_ms + random.Uniform(3) : 0};
+      sample.Set(model[key.name] = key);
+    }
+    ASSERT_TRUE(sample.RemoveRange("2", "25"));
+    model.erase(model.lower_bound("2"), model.lower_bound("25"));
+    sample.RemoveExpired(now_ms);
+    double bytes = 0;
+    for (const auto& [name, key] : model) {
+      if (key.expires_at_ms == 0 || key.expires_at_ms > now_ms)
+        bytes += static_cast<double>(key.bytes);
+    }
+    EXPECT_NEAR(static_cast<double>(sample.bytes()), bytes, bytes * tolerance);
+    EXPECT_LE(sample.entries().size(), KeySample::kEntriesMax);
+  }
+}
+
+TEST(KeySampleTest, IsExactUntilItIsFull) { ExpectSizeOfModel(KeySample::kEntriesMax, 0); }
+
+TEST(KeySampleTest, EstimatesMoreKeysThanItHolds) { ExpectSizeOfModel(100'000, 0.03); }
+
+TEST(KeySampleTest, ACollectionShrinksAtOnceButGrowsOnlyWhenItIsMeasured) {
+  KeySample sample(1);
+  sample.Set({"list", 10'000, 0, 100});
+  sample.Rescale({"list", 70, 0, 200});
+  EXPECT_EQ(sample.bytes(), 10'000u);
+  sample.Rescale({"list", 70, 5, 10});
+  EXPECT_EQ(sample.bytes(), 1000u);
+  sample.RemoveExpired(5);
+  EXPECT_EQ(sample.bytes(), 0u);
+}
+
+TEST(KeySampleTest, ReportsARangeThatACutNameCannotDecide) {
+  const std::string prefix(KeySample::kNameBytesMax, 'k');
+  KeySample sample(1);
+  sample.Set({prefix + "b", 1000});
+  EXPECT_TRUE(sample.RemoveRange("a", "b"));
+  EXPECT_FALSE(sample.RemoveRange(prefix + "a", "z"));
+}
+
+}  // namespace
+}  // namespace beachdb::eviction

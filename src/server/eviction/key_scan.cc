@@ -1,0 +1,116 @@
+#include "eviction/key_scan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/try.h"
+#include "service/eviction/cache_shares.h"
+#include "service/service.h"
+#include "service/sharded/ownership.h"
+#include "types/body_size.h"
+
+namespace beachdb::eviction {
+namespace {
+
+// The unit of these costs is one move of an iterator. A step takes a few milliseconds.
+constexpr std::uint64_t kStepCost = 8192;
+constexpr std::uint64_t kLookupCost = 4;
+
+}  // namespace
+
+bool CacheReader::is_step_over() const { return cost_ >= kStepCost; }
+
+bool CacheReader::Covers(const types::Record& record) const {
+  return (record.expires_at_ms == 0 || record.expires_at_ms > now_ms_) &&
+         options_.Covers(record.key, record.expires_at_ms) && shard_.Owns(record.key);
+}
+
+Status CacheReader::Scan(service::KeyRange& range, const types::RecordVisitor& visit) {
+  Iterator at = db_->NewIterator(ScanOptions{.snapshot = &records_.snapshot(),
+                                             .fill_cache = false,
+                                             .lower = range.from,
+                                             .upper = range.to});
+  at.SkipValues();
+  for (at.SeekToFirst(); at.Valid() && !is_step_over(); at.Next()) {
+    const types::Record record{at.key(), at.value(), at.expires_at_ms(), at.marked()};
+    ++cost_;
+    ++keys_passed_;
+    bytes_read_ += service::CachedSize(record.key, record.value.size());
+    if (!Covers(record)) continue;
+    ASSIGN_OR_RETURN(const bool wants_more, visit(record));
+    if (!wants_more) cost_ = kStepCost;
+  }
+  RETURN_IF_ERROR(at.status());
+  range.from = at.Valid() ? std::string(at.key()) : range.to;
+  return OkStatus();
+}
+
+Status CacheReader::LookUp(KeyLookup& lookup) {
+  cost_ += kLookupCost;
+  db_->LookupKeys({&lookup, 1}, {.snapshot = &records_.snapshot()});
+  return lookup.status;
+}
+
+// One large element among the samples can inflate an estimate far enough to empty the cache. So an
+// estimate may exceed that of a larger sample only by a part of the limit. That much of the error
+// stays, because it stands for the large elements that the samples of other collections miss.
+Result<std::uint64_t> CacheReader::MeasureBody(const types::Collection& collection) {
+  constexpr std::uint64_t kSamplesMax = 16384;
+  const std::uint64_t tolerance =
+      shard_.service.cache_shares->LimitOf(shard_.number, options_.max_bytes) / 16;
+  std::uint64_t samples = types::kDefaultSizeSamples;
+  cost_ += kLookupCost * samples;
+  ASSIGN_OR_RETURN(std::uint64_t bytes, types::EstimateBodySize(collection, samples));
+  while (bytes > tolerance && samples < std::min(collection.metadata.count, kSamplesMax)) {
+    samples *= 4;
+    cost_ += kLookupCost * samples;
+    ASSIGN_OR_RETURN(const std::uint64_t closer, types::EstimateBodySize(collection, samples));
+    if (bytes <= closer + tolerance) break;
+    bytes = closer + tolerance;
+  }
+  return bytes;
+}
+
+Result<service::CachedKey> CacheReader::Measure(const types::Record& record) {
+  service::CachedKey key = service::CachedKey::Of(record);
+  std::uint64_t bytes_apart = 0;
+  if (key.body_elements) {
+    ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records_, record));
+    ASSIGN_OR_RETURN(bytes_apart, MeasureBody(collection));
+  } else if (record.value.empty()) {
+    KeyLookup lookup{record.key};
+    RETURN_IF_ERROR(LookUp(lookup));
+    bytes_apart = lookup.value_size();
+  }
+  bytes_read_ += bytes_apart;
+  key.bytes += bytes_apart;
+  return key;
+}
+
+Result<service::CachedKey> CacheReader::Find(const std::string& name) {
+  KeyLookup lookup{name};
+  RETURN_IF_ERROR(LookUp(lookup));
+  if (!lookup.value) return service::CachedKey{name};
+  const types::Record record{name, lookup.value->view(), lookup.expires_at_ms, lookup.marked()};
+  if (!Covers(record)) return service::CachedKey{name};
+  return Measure(record);
+}
+
+Pass::Pass(const service::Shard& shard, const service::EvictionOptions& options) {
+  for (int database = 0; database < service::kDatabases; ++database) {
+    if (!options.HasDatabase(database) || !OwnsKeysOf(shard, database)) continue;
+    for (service::KeyRange& range : service::StoredRanges(database, {}))
+      ranges_.push_back(std::move(range));
+  }
+}
+
+Status Pass::Step(CacheReader& reader, const types::RecordVisitor& visit) {
+  while (!is_over() && !reader.is_step_over()) {
+    service::KeyRange& range = ranges_.back();
+    RETURN_IF_ERROR(reader.Scan(range, visit));
+    if (range.from == range.to) ranges_.pop_back();
+  }
+  return OkStatus();
+}
+
+}  // namespace beachdb::eviction

@@ -1,0 +1,111 @@
+#include "eviction/victim_finder.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <utility>
+
+#include "base/try.h"
+#include "service/eviction/access_table.h"
+#include "service/service.h"
+
+namespace beachdb::eviction {
+namespace {
+
+constexpr double kColdFraction = 1.0 / 8;
+// These limits keep the command that deletes the victims short.
+constexpr std::size_t kDeletionCostMax = 4096;
+constexpr std::size_t kVictimNameBytesMax = 256u << 10;
+
+// Returns a cost whose unit is the deletion of one element. A small body is deleted record by
+// record, and a large one as a range.
+std::uint64_t DeletionCost(const service::CachedKey& victim) {
+  constexpr std::uint64_t kKeyCost = 4, kBodyCost = 32;
+  if (!victim.body_elements) return kKeyCost;
+  return kBodyCost + std::min(*victim.body_elements, types::Collection::kFewRecords);
+}
+
+// Keys with lower ranks are evicted first. The second number is random, and breaks ties.
+using Rank = std::pair<std::uint64_t, std::uint64_t>;
+
+struct Ranking {
+  Rank Of(std::uint64_t hash, std::uint64_t expires_at_ms) const {
+    const std::uint64_t random = Rehash(hash, seed);
+    if (order == service::EvictionOrder::kRandom) return {0, random};
+    if (order == service::EvictionOrder::kTtl) return {expires_at_ms, random};
+    return {accesses.RankOf(hash, now), random};
+  }
+
+  const service::AccessTable& accesses;
+  service::EvictionOrder order;
+  std::uint64_t now;
+  std::uint64_t seed;
+};
+
+// Returns the highest rank that may be evicted. The keys up to it have at most kColdFraction of all
+// bytes, unless more are wanted. Each step ranks the sample again, because reads change the ranks.
+Rank HighestColdRank(const KeySample& sample, const Ranking& ranking, std::uint64_t wanted_bytes) {
+  constexpr double kRankedKeys = 1024;
+  const auto size = static_cast<double>(sample.bytes());
+  const double unit = std::max(size / kRankedKeys, static_cast<double>(sample.unit()));
+  std::vector<std::pair<Rank, double>> ranked;
+  double total = 0;
+  for (const KeySample::Entry& entry : sample.entries()) {
+    if (entry.priority < unit) continue;
+    const double weight = std::max(static_cast<double>(entry.key.bytes), unit);
+    ranked.emplace_back(ranking.Of(entry.hash, entry.key.expires_at_ms), weight);
+    total += weight;
+  }
+  std::sort(ranked.begin(), ranked.end());
+  const double wanted = total * static_cast<double>(wanted_bytes) / size;
+  Rank highest;
+  double cold = 0;
+  for (const auto& [rank, weight] : ranked) {
+    if (cold >= wanted && cold + weight > total * kColdFraction) break;
+    cold += weight;
+    highest = rank;
+  }
+  return highest;
+}
+
+}  // namespace
+
+Result<VictimFinder::Findings> VictimFinder::Step(const service::EvictionOptions& options,
+                                                  const KeySample& sample,
+                                                  std::uint64_t wanted_bytes) {
+  const service::Service& service = shard_.service;
+  if (!pass_ || pass_->is_over()) {
+    pass_.emplace(shard_, options);
+    seed_ = service.environment.Seed();
+    keys_of_previous_pass_ = std::exchange(keys_passed_, 0);
+    has_found_victim_ = false;
+  }
+  const Ranking ranking{*service.accesses, options.order, service.clock.MonotonicNanos(), seed_};
+  const Rank highest = HighestColdRank(sample, ranking, wanted_bytes);
+
+  Findings findings;
+  CacheReader reader(shard_, options);
+  std::uint64_t bytes = 0;
+  std::uint64_t cost = 0;
+  std::size_t name_bytes = 0;
+  const auto visit = [&](const types::Record& record) -> Result<bool> {
+    if (ranking.Of(service::AccessTable::HashOf(record.key), record.expires_at_ms) > highest)
+      return true;
+    ASSIGN_OR_RETURN(service::CachedKey victim, reader.Measure(record));
+    bytes += victim.bytes;
+    cost += DeletionCost(victim);
+    name_bytes += victim.name.size();
+    findings.victims.push_back(std::move(victim));
+    return bytes < wanted_bytes && cost < kDeletionCostMax && name_bytes < kVictimNameBytesMax;
+  };
+  RETURN_IF_ERROR(pass_->Step(reader, visit));
+
+  keys_passed_ += reader.keys_passed();
+  has_found_victim_ = has_found_victim_ || !findings.victims.empty();
+  findings.is_futile = pass_->is_over() && !has_found_victim_;
+  findings.part_of_pass =
+      static_cast<double>(reader.keys_passed()) /
+      static_cast<double>(std::max({keys_passed_, keys_of_previous_pass_, sample.keys()}));
+  return findings;
+}
+
+}  // namespace beachdb::eviction

@@ -1,0 +1,40 @@
+// Chooses the keys to evict. It continues a scan over the cache, and takes the keys that belong to
+// the coldest eighth, judged by the sample. So it passes at most about eight keys for each victim.
+// Thread safety: none.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "eviction/key_sample.h"
+#include "eviction/key_scan.h"
+
+namespace beachdb::eviction {
+
+class VictimFinder {
+ public:
+  struct Findings {
+    std::vector<service::CachedKey> victims;
+    double part_of_pass = 0;  // estimates the fraction of a pass that the step has covered
+    bool is_futile = false;   // A whole pass has found no victim, which contradicts the sample.
+  };
+
+  explicit VictimFinder(const service::Shard& shard) : shard_(shard) {}
+
+  // Does one step, which ends early once its victims have `wanted_bytes`.
+  // REQUIRES: the sample is not empty, and all calls have options that cover the same keys.
+  Result<Findings> Step(const service::EvictionOptions& options, const KeySample& sample,
+                        std::uint64_t wanted_bytes);
+
+ private:
+  const service::Shard& shard_;
+  std::optional<Pass> pass_;
+  // The next three fields belong to that pass.
+  std::uint64_t seed_ = 0;
+  std::uint64_t keys_passed_ = 0;
+  bool has_found_victim_ = false;
+  std::uint64_t keys_of_previous_pass_ = 0;
+};
+
+}  // namespace beachdb::eviction

@@ -1,0 +1,51 @@
+// The options that decide which keys may be evicted, in their parsed form.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "beachdb/result.h"
+#include "service/jobs/job_options.h"
+
+namespace beachdb::service {
+
+struct Settings;
+
+// Settings::maxmemory_policy is an index into these words. The allkeys policies and the volatile
+// policies each have the order of EvictionOrder.
+inline constexpr const char* kEvictionPolicies =
+    "noeviction|allkeys-lru|allkeys-lfu|allkeys-lrm|allkeys-random|"
+    "volatile-lru|volatile-lfu|volatile-lrm|volatile-random|volatile-ttl";
+enum class EvictionOrder : std::uint8_t { kNone, kLru, kLfu, kLrm, kRandom, kTtl };
+
+// Parses maxmemory-databases, and returns one bit for each database. An empty text selects all.
+Result<std::uint16_t> ParseEvictedDatabases(std::string_view text);
+
+// Returns the bytes that a key counts towards maxmemory.
+std::uint64_t CachedSize(std::string_view stored_key, std::uint64_t value_bytes);
+
+struct EvictionOptions {
+  // REQUIRES: the settings are valid, as they are after Setting::Set.
+  static EvictionOptions Of(const Settings& settings);
+
+  bool is_on() const { return max_bytes != 0; }
+  bool HasDatabase(int database) const { return (databases >> database & 1) != 0; }
+  // Returns whether the stored key is a client's key in one of the databases.
+  bool IsInDatabases(std::string_view key) const;
+  // Returns whether the stored key may be evicted, and so counts towards the limit.
+  bool Covers(std::string_view key, std::uint64_t expires_at_ms) const;
+  bool CoversSameKeys(const EvictionOptions& other) const;
+  // Returns a warning for the operator if no database is safe from eviction.
+  std::optional<std::string> Warning() const;
+
+  std::uint64_t max_bytes = 0;  // of all shards together; it is 0 under noeviction
+  std::string policy;
+  EvictionOrder order = EvictionOrder::kNone;
+  bool needs_ttl = false;
+  std::uint16_t databases = 0;
+  JobQueues exempt;
+};
+
+}  // namespace beachdb::service

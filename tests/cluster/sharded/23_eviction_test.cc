@@ -1,0 +1,100 @@
+// Checks that the shards of a cluster share one limit, and keep the hot keys.
+#include <string>
+
+#include "tests/cluster/sharded/sharded_cluster.h"
+#include "tests/cluster/simulated/cache_user.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+SHARDED_TEST(ShardedEvictionTest, HotKeysSurviveASplitAMoveAndAFailover) {
+  FormFixed();
+  CacheUser user(*this, "allkeys-lru");
+  user.Churn(0, kOutsider);
+  const int before = user.CachedKeys(0);
+  Split(5);
+  AwaitSettled();
+  EXPECT_EQ(user.CachedKeys(0), before) << "the keys of a sibling must not count";
+  Move(4, 0, kOutsider);
+  user.Churn(1, kOutsider);
+  const int lost = LeaderOf(6);
+  Crash(lost);
+  user.Churn(kOutsider, (lost + 1) % 3);
+  Start(lost);
+  // No node has seen the policy without its databases.
+  for (int i = 0; i < size(); ++i)
+    EXPECT_THAT(node(i).logged, testing::Not(HasSubstr("keys of every database")));
+}
+
+SHARDED_TEST(ShardedEvictionTest, ANewShardDoesNotEvictByTheOptionsFromBeforeAReload) {
+  settings.maxmemory = 1;
+  ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-lru").ok());
+  FormFixed();
+  for (int i = 0; i < size(); ++i) {
+    ShardOf(i).stored_options.Merge(service::StoredOptions::Source::kNode,
+                                    {{"maxmemory-databases", "1"}});
+  }
+  Pass(500);
+  for (const ShardNumber shard : {10u, 11u})
+    ASSERT_EQ(Ask(0, "SET " + KeyIn(shard, "k") + " v"), "OK");
+  Split(5);
+  AwaitSettled();
+  EXPECT_EQ(Ask(0, "DBSIZE"), "2");
+}
+
+SHARDED_TEST(ShardedEvictionTest, AFullCacheSurvivesTheStartOfSharding) {
+  Form(3);
+  CacheUser user(*this, "allkeys-lfu");
+  user.Churn(0, 1);
+  Shard();
+  user.Churn(0, 1);
+  AwaitBalanced();
+}
+
+SHARDED_TEST(ShardedEvictionTest, ASleepingShardGivesUpOnlyTheSpaceThatItHasBorrowed) {
+  settings.raft_log_size = 8u << 20;  // A shard stays awake while its log exceeds this size.
+  FormFixed();
+  CacheUser user(*this, "allkeys-lru", TagIn(4));
+  user.Churn(0, 1, TagIn(5));
+  ExpectUndisturbedSleep(3000);
+
+  // These requests reach only shard 7.
+  for (int i = 0; i < 10; ++i) {
+    user.WriteColdKeys(0, CacheUser::kCapacity / 5, TagIn(7));
+    Pass(300);
+    EXPECT_TRUE(IsAsleep(4) && IsAsleep(6));
+  }
+  AwaitSleep();
+  EXPECT_LE(user.CachedKeys(0), CacheUser::kCapacity);
+  user.ExpectFullCache(0);
+  for (const ShardNumber shard : {5u, 7u}) {
+    EXPECT_GT(std::stoi(Ask(0, "BEACH.COUNT \"\" \"\" PREFIX " + TagIn(shard))),
+              CacheUser::kCapacity * 4 / 10);
+  }
+}
+
+SHARDED_TEST(ShardedEvictionTest, TheLimitHoldsWhileTheRootHasNoQuorum) {
+  FormFixed();
+  GrowTo(5);
+  AwaitVoters(5);
+  CacheUser user(*this, "allkeys-lru");
+  for (const int i : {2, 3, 4}) Crash(i);
+  WaitUntil("the root has no leader", [this] { return !FindLeader(); });
+  user.Churn(0, 1);
+  for (const int i : {2, 3, 4}) Start(i);
+}
+
+SHARDED_TEST(ShardedEvictionTest, ANodeWithoutAReplicaPassesNoTouchOn) {
+  FormFixed();
+  ASSERT_EQ(Ask(kOutsider, "SET k 1\nOBJECT IDLETIME k"), "OK, 0");
+  Pass(2500);
+  EXPECT_EQ(Ask(kOutsider, "CLIENT NO-TOUCH ON\nSTRLEN k\nSETNX k 2"), "OK, 1, 0");
+  Pass(200);
+  for (int i = 0; i < size(); ++i) EXPECT_EQ(Ask(i, "OBJECT IDLETIME k"), "2");
+  EXPECT_EQ(Ask(kOutsider, "STRLEN k"), "1");
+  Pass(200);
+  for (int i = 0; i < size(); ++i) EXPECT_EQ(Ask(i, "OBJECT IDLETIME k"), "0");
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test

@@ -1,0 +1,144 @@
+// Checks that a cluster evicts as one cache, whichever nodes serve the reads and whichever leads.
+#include <string>
+#include <vector>
+
+#include "raft_store/offline.h"
+#include "tests/cluster/simulated/cache_user.h"
+#include "tests/cluster/simulated/scenario_steps.h"
+#include "tests/cluster/simulated/sim_cluster.h"
+
+namespace beachdb::cluster_test {
+namespace {
+
+void ExpectHotKeysToSurviveAFailover(SimCluster& sim, const std::string& policy) {
+  sim.Form(3);
+  CacheUser user(sim, policy);
+  user.Churn(/*writer=*/2, /*reader=*/1);
+  // The new leader evicts before any further read, and has served none of the earlier ones.
+  TransferTo(sim, 2);
+  user.WriteColdKeys(2, CacheUser::kCapacity / 2);
+  user.ExpectFullCache(1);
+  sim.Crash(2);
+  const int leader = sim.LeaderOtherThan(2);
+  user.Churn(leader, sim.Follower());
+  sim.Start(2);
+  ExpectEqualReplicas(sim, 3);
+}
+
+CLUSTER_TEST(ClusterEvictionTest, KeysThatAFollowerReadsSurviveUnderLru) {
+  ExpectHotKeysToSurviveAFailover(*this, "allkeys-lru");
+}
+
+CLUSTER_TEST(ClusterEvictionTest, KeysThatAFollowerReadsSurviveUnderLfu) {
+  ExpectHotKeysToSurviveAFailover(*this, "allkeys-lfu");
+}
+
+CLUSTER_TEST(ClusterEvictionTest, StoredOptionsOverrideTheWiderOnesOfANewLeader) {
+  Form(3);
+  CacheUser user(*this, "allkeys-lru");
+  for (int i = 0; i < 3; ++i) {
+    CutPower(i);
+    service::Settings& own = node(i).settings;
+    ASSERT_TRUE(service::FindSetting("maxmemory").value()->Set(own, "1000").ok());
+    ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(own, "allkeys-random").ok());
+  }
+  for (int i = 1; i < 3; ++i) Start(i);
+  const int leader = Leader();
+  user.Churn(leader, Follower());
+  EXPECT_EQ(Ask(Follower(), "CONFIG GET maxmemory-databases"), R"(["maxmemory-databases" "0"])");
+  Pass(2000);
+  EXPECT_THAT(Ask(Follower(), "INFO"),
+              HasSubstr("evictable_bytes:" +
+                        std::to_string(user.CachedKeys(leader) * CacheUser::kKeyBytes)));
+}
+
+CLUSTER_TEST(ClusterEvictionTest, AStoredPolicyKeepsTheDatabasesOfTheLeaderThatStoredIt) {
+  node(AddNode()).settings.maxmemory_databases = "1";
+  Form(3);
+  ASSERT_EQ(Ask(0, "SET durable 1\nCONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK, OK");
+  TransferTo(*this, 1);
+  Pass(2500);
+  EXPECT_EQ(Ask(1, "EXISTS durable"), "1");
+}
+
+CLUSTER_TEST(ClusterEvictionTest, AServerThatHasLeftItsClusterKeepsTheStoredDatabases) {
+  settings.maxmemory = 1;
+  ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-lru").ok());
+  Form(1);
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory-databases 1\nSET durable 1"), "OK, OK");
+  Stop(0);
+  Options options;
+  options.environment = &machine(0);
+  ASSERT_TRUE(cluster::Leave("/db", options).ok());
+  node(0).settings.cluster = service::kClusterOff;
+  Start(0);
+  Pass(2500);
+  EXPECT_EQ(Ask(0, "EXISTS durable"), "1");
+}
+
+CLUSTER_TEST(ClusterEvictionTest, ItCanBeTurnedOnWhenTheDiskIsFull) {
+  Form(1);
+  ASSERT_EQ(Ask(0, "SET k 1"), "OK");
+  machine(0).faults().LimitSpace(100'000);
+  WaitUntil("values are refused", [&] { return Ask(0, "SET k 1").starts_with("-TRYAGAIN"); });
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 1 maxmemory-policy allkeys-lru"), "OK");
+  WaitUntil("the key is evicted", [&] { return Ask(0, "EXISTS k") == "0"; });
+}
+
+CLUSTER_TEST(ClusterEvictionTest, ForwardedWritesThatWaitForEvictionRunOnce) {
+  Form(3);
+  ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 20k maxmemory-policy volatile-lru"), "OK");
+  std::vector<RespClient> clients;
+  while (clients.size() < 10) clients.push_back(Connect(Follower()));
+  for (int round = 0; round < 10; ++round) {
+    for (RespClient& client : clients) {
+      client.Send(
+          R"lua(EVAL "redis.call('SETEX', redis.call('INCR', 'runs'), 99, ('v'):rep(4000))" 0)lua");
+    }
+    for (RespClient& client : clients) EXPECT_EQ(client.Read(), "nil");
+    EXPECT_LE(std::stoi(Ask(Leader(), "DBSIZE")), 8);
+  }
+  EXPECT_EQ(Ask(Follower(), "GET runs"), R"("100")");
+  EXPECT_GT(ShardOf(Leader()).service.metrics.writes_awaiting_eviction, 0u);
+}
+
+CLUSTER_TEST(ClusterEvictionTest, AllNodesAgreeOnAnIdleTime) {
+  Form(3);
+  ASSERT_EQ(Ask(0, "SET k 1"), "OK");
+  EXPECT_EQ(Ask(1, "OBJECT IDLETIME k"), "0");
+  Pass(5000);
+  EXPECT_EQ(Ask(2, "STRLEN k"), "1");
+  Pass(2200);
+  EXPECT_EQ(Ask(1, "CLIENT NO-TOUCH ON\nSETNX k 2"), "OK, 0");  // It runs on the leader.
+  Pass(200);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(Ask(i, "OBJECT IDLETIME k"), "2");
+}
+
+CLUSTER_TEST(ClusterEvictionTest, AnOlderNodeGetsNoReportAndDelaysTheOptions) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
+  Form(3);
+  const auto upgrade = [this](int i) {
+    node(i).version = cluster::kProtocolVersion;
+    Restart(i);
+    AwaitVoters(3);
+  };
+  upgrade(1);
+  upgrade(2);
+  TransferTo(*this, 1);
+  EXPECT_THAT(Ask(2, "CONFIG SET maxmemory 1mb"), HasSubstr("needs cluster version 3"));
+  EXPECT_EQ(Ask(1, "SET k 1\nOBJECT IDLETIME k"), "OK, 0");
+  Pass(2500);
+  EXPECT_EQ(Ask(2, "OBJECT IDLETIME k"), "2");
+  // The forward must not have the extension yet, so its read counts.
+  EXPECT_EQ(Ask(2, "CLIENT NO-TOUCH ON\nSETNX k 2"), "OK, 0");
+  EXPECT_EQ(Ask(1, "OBJECT IDLETIME k\nDEL k"), "0, 1");
+  EXPECT_THAT(node(0).logged, testing::Not(HasSubstr("ignoring a m")));
+
+  upgrade(0);
+  WaitUntil("the version has risen",
+            [this] { return StatusOf(0).version == cluster::kProtocolVersion; });
+  CacheUser(*this, "allkeys-lru").Churn(/*writer=*/1, /*reader=*/0);
+}
+
+}  // namespace
+}  // namespace beachdb::cluster_test

@@ -1,0 +1,460 @@
+// Tests that a cache stays within maxmemory, and that eviction deletes nothing else.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/random.h"
+#include "tests/server/simulated/collection_checks.h"
+
+namespace beachdb::server_test::eviction_test {
+namespace {
+
+using testing::Not;
+
+constexpr std::uint64_t kLimit = 200'000;
+constexpr std::uint64_t kRoundMs = 1100;  // The evictor runs at least once in this time.
+
+// Returns a value that makes a key with a name of six bytes count as 1000 bytes.
+std::string Filler() { return std::string(930, 'v'); }
+
+void Configure(SimServer& sim, const std::string& options) {
+  ASSERT_EQ(sim.Ask("CONFIG SET " + options), "OK");
+}
+
+void Limit(SimServer& sim, const char* policy, std::uint64_t bytes = kLimit) {
+  Configure(sim, fmt::format("maxmemory {} maxmemory-policy {}", bytes, policy));
+}
+
+void Fill(SimServer& sim, char prefix, int keys, const std::string& options = "") {
+  std::string lines = "PING";
+  for (int i = 0; i < keys; ++i)
+    lines += fmt::format("\nSET {}{:05} {} {}", prefix, i, Filler(), options);
+  ASSERT_THAT(sim.Ask(lines), Not(HasSubstr("-")));
+}
+
+// Adds up all keys and bodies, without any estimate.
+std::uint64_t StoredBytes(SimServer& sim) {
+  std::uint64_t bytes = 0;
+  Iterator at = sim.db().NewIterator(ScanOptions{.upper = "\xff\xffi"});
+  for (at.SeekToFirst(); at.Valid(); at.Next()) {
+    if (service::IsClientKey(at.key())) bytes += at.key().size() + at.value().size() + 64;
+    if (at.key().starts_with(types::kBodyPrefix)) bytes += at.key().size() + at.value().size();
+  }
+  return bytes;
+}
+
+std::uint64_t Info(SimServer& sim, const std::string& field) {
+  const std::string info = sim.Ask("INFO");
+  return std::stoull(info.substr(info.find("\n" + field + ":")).substr(field.size() + 2));
+}
+
+// Lets four clients send all their requests at once, and returns the largest size after any turn.
+std::uint64_t PeakOfFlood(SimServer& sim, int requests,
+                          const std::function<std::string(int)>& request) {
+  constexpr int kClients = 4;
+  sim.log.HoldTurns();
+  std::vector<std::pair<RespClient, std::int64_t>> clients;
+  for (int first = 0; first < kClients; ++first) {
+    std::string lines;
+    for (int i = first; i < requests; i += kClients) lines += request(i) + "\n";
+    clients.emplace_back(sim.Connect(), std::ranges::count(lines, '\n')).first.SendBytes(lines);
+  }
+  std::uint64_t peak = 0;
+  for (auto& [client, replies] : clients) {
+    for (; replies > 0; --replies) {
+      while (!client.HasReply()) {
+        sim.log.PassOneTurn();
+        sim.Pass();
+        peak = std::max(peak, StoredBytes(sim));
+      }
+      EXPECT_THAT(client.Read(), Not(StartsWith("-")));
+    }
+  }
+  sim.log.Release();
+  return peak;
+}
+
+// ---- the size -----------------------------------------------------------------------------------
+
+SIM_TEST(EvictionTest, NoKindOfWriterOutrunsIt) {
+  // The arguments are an ascending, a descending and a scattered number, the number of a
+  // collection, and a value.
+  for (const char* form : {"SET k{0:05} {4}", "SET k{1:05} {4}", "SET k{2:05} {4}",
+                           "HSET k{0} f {4}", "HSET h{3} {0} {4}", "RPUSH only {4}",
+                           "XADD x{3} {0} f {4}", "APPEND s{3} {4}", "MULTI\nSET k{0} {4}\nEXEC",
+                           R"lua(EVAL "redis.call('SET', ARGV[1], ARGV[2])" 0 k{0} {4})lua"}) {
+    SCOPED_TRACE(form);
+    Ask("FLUSHALL\nCONFIG RESETSTAT");
+    Limit(*this, "allkeys-lru");
+    const std::uint64_t peak = PeakOfFlood(*this, 600, [form](int i) {
+      return fmt::format(fmt::runtime(form), i + 1, 99'999 - i, i * 7919 % 10'007, i % 20,
+                         Filler());
+    });
+    EXPECT_GT(peak, kLimit * 95 / 100);
+    EXPECT_LT(peak, kLimit * 13 / 10);
+    EXPECT_GT(Info(*this, "eviction_waits"), 0u);
+    Pass(kRoundMs);
+    EXPECT_LT(StoredBytes(*this), kLimit * 103 / 100);
+    EXPECT_EQ(ExpectSoundCollections(db()).unreachable_bodies, 0u);
+    EXPECT_EQ(service().metrics.bodies_swept, 0u);
+  }
+}
+
+SIM_TEST(EvictionTest, CheapWritesDoNotStarveAnExpensiveOne) {
+  Limit(*this, "volatile-lru");
+  Connect().AskWords({"SET", "large", std::string(800'000, 'v')});
+  RespClient blocker = Connect(), cheap = Connect(), expensive = Connect();
+  log.HoldTurns();
+  blocker.Send("DEL other");
+  Pass(5);
+  cheap.Send("SETEX a 999 " + std::string(kLimit / 5, 'v'));  // It takes all the credit.
+  Pass(5);
+  expensive.Send("MULTI\nCOPY large copy\nSETEX b 999 v\nEXEC");
+  Pass(5);
+  log.Release();
+  EXPECT_EQ(expensive.Read(4), "OK, QUEUED, QUEUED, [1 OK]");
+  EXPECT_EQ(Info(*this, "eviction_waits"), 0u);
+}
+
+SIM_TEST(EvictionTest, ACacheLargerThanTheSampleFollowsItsLimit) {
+  constexpr std::uint64_t kLargeLimit = 2'000'000;
+  Limit(*this, "allkeys-lru", kLargeLimit);
+  for (int next = 99'999; next > 55'000;) {
+    std::vector<std::string> words = {"MSET"};
+    for (int i = 0; i < 1000; ++i) words.insert(words.end(), {std::to_string(next--), "v"});
+    ASSERT_EQ(Connect().AskWords(words), "OK");
+    Pass(10);
+  }
+  for (const std::uint64_t limit : {kLargeLimit, kLargeLimit / 100}) {
+    Limit(*this, "allkeys-lru", limit);
+    Pass(kRoundMs);
+    EXPECT_GT(StoredBytes(*this), limit * 95 / 100);
+    EXPECT_LT(StoredBytes(*this), limit * 103 / 100);
+  }
+  EXPECT_EQ(Info(*this, "evictable_bytes"), StoredBytes(*this));
+}
+
+SIM_TEST(EvictionTest, DeadDataNeverCounts) {
+  Limit(*this, "allkeys-lru");
+  std::vector<Snapshot> pins;  // They keep compactions from dropping anything.
+  char prefix = 'a';
+  for (const std::string removal :
+       {"PING", "FLUSHDB", "BEACH.DELRANGE a z", "FLUSHALL",
+        R"lua(EVAL "redis.call('DEL', unpack(redis.call('KEYS', '*')))" 0)lua", "PING"}) {
+    for (int overwrite = 0; overwrite < 3; ++overwrite) {
+      Fill(*this, prefix, 200, removal == "PING" ? "PX 2000" : "");
+      pins.push_back(db().GetSnapshot());
+    }
+    Pass(kRoundMs);
+    EXPECT_EQ(Info(*this, "evictable_bytes"), kLimit) << removal;
+    Ask("BEACH.FLUSH\n" + removal);
+    if (removal == "PING") Pass(2000 - kRoundMs);
+    ++prefix;
+  }
+  for (int i = 0; i < 600; ++i) Ask("RPUSH list " + Filler() + "\nLTRIM list -180 -1");
+  Configure(*this, "maxmemory-databases 0");  // A new pass meets all the dead data.
+  Pass(kRoundMs);
+  EXPECT_EQ(Info(*this, "evicted_keys"), 0u);
+}
+
+SIM_TEST(EvictionTest, FiftyTimesTheLimitLeavesDiskAndMemoryBounded) {
+  constexpr std::uint64_t kLargeLimit = 2u << 20, kValueBytes = 32u << 10;
+  Limit(*this, "allkeys-lru", kLargeLimit);
+  Random random(1);
+  std::string value(kValueBytes, 0);
+  for (char& byte : value) byte = static_cast<char>(random.Next());
+  RespClient client = Connect();
+  for (int round = 0; round < 50; ++round) {
+    for (std::uint64_t i = 0; i < kLargeLimit / kValueBytes; ++i)
+      ASSERT_EQ(client.AskWords({"SET", std::to_string(random.Next()), value}), "OK");
+    Pass(10);
+    EXPECT_LT(Info(*this, "table_bytes"), 10 * kLargeLimit) << round;
+    EXPECT_LT(Info(*this, "used_memory"), 2 * settings.memory) << round;
+  }
+  EXPECT_LE(StoredBytes(*this), kLargeLimit);
+}
+
+SIM_TEST(EvictionTest, ARestartMeasuresEveryKindOfValue) {
+  Connect().AskWords({"SET", "apart", std::string(2'000'000, 'v')});
+  Ask("SET \"\" \"\"\nSADD packed x\nSELECT 15\nRPUSH body" + Numbers(5000) + "\nBEACH.FLUSH");
+  settings.maxmemory = 3'000'000;
+  ASSERT_TRUE(
+      service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-random").ok());
+  CutPower();
+  Pass();
+  EXPECT_NEAR(static_cast<double>(Info(*this, "evictable_bytes")),
+              static_cast<double>(StoredBytes(*this)), 10'000);
+  Configure(*this, "maxmemory 1");
+  Pass();
+  EXPECT_EQ(Info(*this, "evicted_keys"), 4u);
+  CutPower();
+  EXPECT_EQ(StoredBytes(*this), 0u) << "an eviction is durable";
+}
+
+SIM_TEST(EvictionTest, OneLargeElementDoesNotEmptyTheCache) {
+  Limit(*this, "allkeys-lru");
+  Fill(*this, 'k', 100);
+  Ask("RPUSH z" + Numbers(300) + " " + std::string(kLimit / 10, 'v'));
+  for (int i = 0; i < 40; ++i) {  // The element passes the positions of two samples.
+    Ask("LMOVE z z LEFT RIGHT");
+    Pass(kRoundMs);
+  }
+  EXPECT_EQ(Info(*this, "evicted_keys"), 0u);
+}
+
+SIM_TEST(EvictionTest, ListsOfOneShapeDoNotHideTheirLargeElement) {
+  Configure(*this, "inline-elements 0");
+  Limit(*this, "allkeys-lru", 100 * kLimit);
+  for (int i = 0; i < 200; ++i)
+    Ask(fmt::format("RPUSH l{} {}{}", i, std::string(10'000, 'v'), Numbers(31)));
+  Pass(3 * kRoundMs);
+  const auto stored = static_cast<double>(StoredBytes(*this));
+  EXPECT_NEAR(static_cast<double>(Info(*this, "evictable_bytes")), stored, stored / 4);
+}
+
+SIM_TEST(EvictionTest, ManySmallBodiesDoNotExceedTheLimitsOfOneCommand) {
+  Configure(*this, "max-value-size 64KiB max-request-size 256KiB");
+  for (int i = 0; i < 100; ++i) Ask(fmt::format("SADD s{}{}", i, Numbers(200)));
+  Limit(*this, "allkeys-lru", 1);
+  Pass(3 * kRoundMs);
+  EXPECT_EQ(Ask("DBSIZE"), "0") << logged;
+}
+
+SIM_TEST(EvictionTest, ACollectionCountsOnceItEntersTheCache) {
+  Configure(*this, "maxmemory-databases 1");
+  Limit(*this, "volatile-lru", 1000);
+  Ask("RPUSH a" + Numbers(500) + "\nCOPY a b DB 1\nEXPIRE a 999");
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("MOVE a 1\nSELECT 1\nEXPIRE b 999"), "1, OK, 1");
+  Pass(kRoundMs);
+  EXPECT_EQ(StoredBytes(*this), 0u);
+}
+
+// ---- the victims --------------------------------------------------------------------------------
+
+SIM_TEST(EvictionTest, EachPolicyEvictsItsColdestKeys) {
+  // Group a is written first, b is read first, c is read least often, and d expires first.
+  for (const auto& [policy, coldest] :
+       std::map<std::string, std::string>{{"allkeys-lrm", "a"},
+                                          {"volatile-lrm", "a"},
+                                          {"allkeys-lru", "b"},
+                                          {"volatile-lru", "b"},
+                                          {"allkeys-lfu", "c"},
+                                          {"volatile-lfu", "c"},
+                                          {"volatile-ttl", "d"},
+                                          {"allkeys-random", "abcd"},
+                                          {"volatile-random", "abcd"}}) {
+    Ask("FLUSHALL");
+    CutPower();
+    Limit(*this, policy.c_str());
+    for (const char group : {'a', 'b', 'c', 'd'}) {
+      Fill(*this, group, 50, group == 'd' ? "EX 500" : "EX 900");
+      Pass(20);
+    }
+    for (const char group : {'b', 'a', 'c', 'd'}) {
+      if (group == 'c' && coldest == "c") continue;
+      std::string read = "MGET";
+      for (int i = 0; i < 50; ++i) read += fmt::format(" {}{:05}", group, i);
+      Ask(read);
+      Pass(20);
+    }
+    Limit(*this, policy.c_str(), kLimit * 8 / 10);
+    Pass();
+    std::string shrunk;
+    for (const char* group : {"a", "b", "c", "d"}) {
+      if (CountRecords(db(), group) < 50) shrunk += group;
+    }
+    EXPECT_EQ(shrunk, coldest) << policy;
+  }
+}
+
+// The options of the random test, with its own idea of which keys they cover.
+struct Scope {
+  bool Covers(std::uint64_t key_database, const std::string& name, std::int64_t ttl) const {
+    return policy != "noeviction" && key_database == database && name[0] != exempt &&
+           (ttl >= 0 || policy.starts_with("allkeys"));
+  }
+
+  std::string policy;
+  std::uint64_t database = 0;
+  char exempt = 0;
+};
+
+void ExpectOnlyCoveredKeysToVanish(SimServer& sim, Random& random) {
+  const std::vector<std::string> policies = {"noeviction", "allkeys-lru", "volatile-ttl",
+                                             "volatile-random"};
+  const std::vector<std::string> forms = {"SET {} v",      "SET {} v EX 999", "PERSIST {}",
+                                          "EXPIRE {} 999", "SADD {} x",       "DEL {}"};
+  using Key = std::pair<std::uint64_t, std::string>;
+  std::map<Key, std::int64_t> safe;  // the keys that must still exist, with their TTLs
+  RespClient client = sim.Connect();
+  for (int round = 0; round < 30; ++round) {
+    const Scope scope{policies[random.Uniform(4)], random.Uniform(2), "ab"[random.Uniform(2)]};
+    std::erase_if(safe, [&](const auto& key) {
+      return scope.Covers(key.first.first, key.first.second, key.second);
+    });
+    Configure(sim, fmt::format("inline-elements 0 maxmemory 100 maxmemory-policy {} "
+                               "maxmemory-databases {} job-queues {}*",
+                               scope.policy, scope.database, scope.exempt));
+    std::vector<Key> keys(20);
+    for (auto& [database, name] : keys) {
+      database = random.Uniform(2);
+      name = "ab"[random.Uniform(2)];
+      name += std::to_string(random.Uniform(4));
+      client.Send(
+          fmt::format("SELECT {0}\nMULTI\nEXISTS {1}\n{2}\nTTL {1}\nEXEC", database, name,
+                      fmt::format(fmt::runtime(forms[random.Uniform(forms.size())]), name)));
+    }
+    for (const Key& key : keys) {
+      client.Read(5);
+      const std::string reply = client.Read();
+      ASSERT_TRUE(safe.erase(key) == 0 || reply.starts_with("[1 ")) << key.second << ": " << reply;
+      const std::int64_t ttl = std::stoll(reply.substr(reply.rfind(' ')));
+      if (ttl != -2 && !scope.Covers(key.first, key.second, ttl)) safe[key] = ttl;
+    }
+  }
+  EXPECT_GT(Info(sim, "evicted_keys"), 5u);
+  ExpectSoundCollections(sim.db());
+}
+
+TEST(EvictionTest, NoKeyOutsideThePolicyIsEverEvicted) {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    SCOPED_TRACE(testing::Message() << "seed " << seed);
+    SimServer sim(seed);
+    Random random(seed);
+    sim.Run([&] { ExpectOnlyCoveredKeysToVanish(sim, random); });
+  }
+}
+
+SIM_TEST(EvictionTest, AVictimThatLeavesThePolicyBeforeItsDeletionStays) {
+  for (const std::string& create : {std::string("SET k v"), "SADD k" + Numbers(200)}) {
+    for (const std::string rescue :
+         {"PERSIST k", "SET k new", "CONFIG SET job-queues key:k",
+          "CONFIG SET maxmemory-databases 1", "CONFIG SET maxmemory 1gb", "DEL other"}) {
+      for (const bool shares_turn : {false, true}) {
+        Configure(
+            *this,
+            R"(maxmemory 1gb maxmemory-policy volatile-lru job-queues "" maxmemory-databases 0)");
+        Ask("FLUSHALL\n" + create + "\nEXPIRE k 999");
+        const bool is_write = !rescue.starts_with("CONFIG");
+        RespClient blocker = Connect(), rescuer = Connect();
+        log.HoldTurns();
+        if (shares_turn || !is_write) blocker.Send("DEL other");
+        Pass(5);
+        if (is_write) rescuer.Send(rescue);
+        Pass(5);
+        Configure(*this, "maxmemory 1");
+        Pass(5);
+        if (!is_write) rescuer.Ask(rescue);
+        log.Release();
+        Pass(kRoundMs);
+        EXPECT_EQ(Ask("EXISTS k"), rescue == "DEL other" ? "0" : "1")
+            << create.substr(0, 5) << rescue << shares_turn;
+      }
+    }
+  }
+}
+
+SIM_TEST(EvictionTest, QueuesReceiptsAndTheServersOwnRecordsStay) {
+  Configure(*this, "job-queues key:q");
+  RespClient worker = Connect();
+  worker.Ask("SCRIPT LOAD return\nRPUSH q" + Numbers(200) + "\nLPOP q");
+  ASSERT_GT(CountRecords(db(), "\xff\xffq"), 0);
+  const int records = CountRecords(db(), "");
+  Fill(*this, 'k', 3);
+  Limit(*this, "allkeys-random", 1);
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("BEACH.SWEEP EVICT q\nKEYS *"), R"(OK, ["q"])");
+  EXPECT_EQ(CountRecords(db(), ""), records);
+}
+
+SIM_TEST(EvictionTest, ItPausesDuringAMigration) {
+  Fill(*this, 'k', 3);
+  Ask("BEACH.FOLLOW CLAIM one");
+  Limit(*this, "allkeys-lru", 1);
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask(R"(BEACH.FOLLOW APPLY one two here "\x04\x010\x03SET\x01a\x01v")"), "OK");
+  EXPECT_EQ(Ask(R"(BEACH.FOLLOW APPLY two three here "\x04\x010\x03SET\x01b\x01v")"), "OK");
+  EXPECT_EQ(Ask("DBSIZE\nBEACH.FOLLOW END three"), "5, OK");
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("DBSIZE"), "0");
+}
+
+// ---- what clients and operators see -------------------------------------------------------------
+
+SIM_TEST(EvictionTest, WatchersSubscribersAndClientCachesLearnOfIt) {
+  Ask("CONFIG SET notify-keyspace-events Ege\nSET k v");
+  RespClient watcher = Connect(), subscriber = Connect(), caching = Connect();
+  watcher.Ask("WATCH k");
+  subscriber.Ask("PSUBSCRIBE *");
+  caching.Ask("HELLO 3\nCLIENT TRACKING ON\nGET k");
+  Limit(*this, "allkeys-lru", 1);
+  EXPECT_EQ(subscriber.Read(), R"(["pmessage" "*" "__keyevent@0__:evicted" "k"])");
+  EXPECT_EQ(caching.Read(), R"(>["invalidate" ["k"]])");
+  EXPECT_EQ(watcher.Ask("MULTI\nPING\nEXEC"), "OK, QUEUED, nil");
+  EXPECT_FALSE(subscriber.HasReply());
+}
+
+SIM_TEST(EvictionTest, WhileItFailsOnlyWritesToTheCacheWait) {
+  Fill(*this, 'k', 300);
+  Ask("BEACH.FLUSH");
+  CutPower();
+  Ask("RPUSH list a b");
+  fs.Inject({.ops = {FileOp::kRead}, .name = ".sst"});
+  Configure(*this, "maxmemory-databases 0 deadline 3s");
+  Limit(*this, "allkeys-lru");
+  EXPECT_EQ(Connect().AskWords({"SET", "large", std::string(2 * kLimit, 'v')}), "OK");
+  EXPECT_THAT(Ask("SET refused 1"), StartsWith("-TRYAGAIN"));
+  EXPECT_THAT(Ask("INFO"), HasSubstr("eviction has failed"));
+  EXPECT_THAT(logged, HasSubstr("eviction has failed"));
+
+  RespClient waiter = Connect();
+  waiter.Ask("MULTI\nSET late 1\nSELECT 1\nINCR runs");
+  waiter.Send("EXEC");
+  Pass(5);
+  EXPECT_EQ(Ask("LPOP list\nDEL large\nSELECT 1\nSET durable 1\nGET runs"),
+            R"("a", 1, OK, OK, nil)");
+  fs.Heal();
+  EXPECT_EQ(waiter.Read(), "[OK OK 1]");
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("EXISTS refused"), "0");
+  EXPECT_THAT(Ask("INFO"), Not(HasSubstr("eviction has failed")));
+}
+
+SIM_TEST(EvictionTest, TheOptionsHaveTheMeaningsOfRedis) {
+  for (const auto& [text, bytes] : std::map<std::string, int>{
+           {"7", 7}, {"2k", 2000}, {"2KB", 2048}, {"1m", 1'000'000}, {"1gb", 1 << 30}}) {
+    Configure(*this, "maxmemory " + text);
+    EXPECT_EQ(Ask("CONFIG GET maxmemory"), fmt::format(R"(["maxmemory" "{}"])", bytes));
+  }
+  for (const std::string list : {"16", "-1", "1,", "1;2", "all"})
+    EXPECT_THAT(Ask("CONFIG SET maxmemory-databases " + list), HasSubstr("from 0 to 15"));
+  Configure(*this, "maxmemory 1");
+  Fill(*this, 'k', 3);
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("DBSIZE"), "3");
+  EXPECT_EQ(Info(*this, "maxmemory"), 0u) << "noeviction has no limit";
+}
+
+SIM_TEST(EvictionTest, APolicyThatSparesNoDatabaseGetsAWarning) {
+  const auto warns = HasSubstr("may evict the keys of every database");
+  Limit(*this, "volatile-lru");
+  Pass(kRoundMs);
+  EXPECT_THAT(Ask("INFO") + logged, Not(warns));
+  Limit(*this, "allkeys-lfu");
+  Pass(kRoundMs);
+  EXPECT_THAT(logged, warns);
+  EXPECT_THAT(Ask("INFO"), testing::AllOf(warns, HasSubstr("maxmemory_policy:allkeys-lfu"),
+                                          HasSubstr("maxmemory:200000\r")));
+  Configure(*this, "maxmemory-databases 0,1");
+  EXPECT_THAT(Ask("INFO"), Not(warns));
+}
+
+}  // namespace
+}  // namespace beachdb::server_test::eviction_test
