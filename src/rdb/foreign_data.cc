@@ -22,14 +22,16 @@ Result<std::string> ReadModuleName(Input& input) {
   return name;
 }
 
-// A module saves a sequence of fields. Each starts with a tag that gives its type.
-Status SkipModuleFields(Input& input) {
+// A module saves a sequence of fields. Each starts with a tag that gives its type. Returns the
+// number of fields other than the integer 0.
+Result<std::uint64_t> SkipModuleFields(Input& input) {
   enum Tag : std::uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
-  while (true) {
+  for (std::uint64_t count = 0;;) {
     ASSIGN_OR_RETURN(const std::uint64_t tag, input.Length());
-    if (tag == kEnd) return OkStatus();
+    if (tag == kEnd) return count;
     if (tag == kSigned || tag == kUnsigned) {
-      RETURN_IF_ERROR(input.Length());
+      ASSIGN_OR_RETURN(const std::uint64_t number, input.Length());
+      if (number == 0) continue;
     } else if (tag == kFloat || tag == kDouble) {
       RETURN_IF_ERROR(input.Fixed(tag == kFloat ? 4 : 8));
     } else if (tag == kString) {
@@ -37,6 +39,7 @@ Status SkipModuleFields(Input& input) {
     } else {
       return input.Damaged(fmt::format("a field of a module has the unknown tag {}", tag));
     }
+    ++count;
   }
 }
 
@@ -68,7 +71,8 @@ Status SkipForeignValue(Input& input, Encoding encoding) {
     const std::string what = "a value of the module type " + name;
     if (encoding == Encoding::kPrereleaseModule) return input.Unreadable(what);
     RETURN_IF_ERROR(input.Report(Unsupported::Kind::kValue, what));
-    return SkipModuleFields(input);
+    RETURN_IF_ERROR(SkipModuleFields(input));
+    return OkStatus();
   }
   if (encoding != Encoding::kArray || input.is_valkey())
     return input.Unreadable(fmt::format("a value of type {}", static_cast<int>(encoding)));
@@ -78,9 +82,11 @@ Status SkipForeignValue(Input& input, Encoding encoding) {
 
 Status SkipModuleData(Input& input) {
   ASSIGN_OR_RETURN(const std::string name, ReadModuleName(input));
-  RETURN_IF_ERROR(
-      input.Report(Unsupported::Kind::kServerData, "global data of the module type " + name));
-  return SkipModuleFields(input);
+  ASSIGN_OR_RETURN(const std::uint64_t fields, SkipModuleFields(input));
+  // The first field says when Redis has asked for the data. An unused module may save only counts
+  // of 0 after it, which its user cannot remove.
+  if (fields <= 1) return OkStatus();
+  return input.Report(Unsupported::Kind::kServerData, "global data of the module type " + name);
 }
 
 // slot import = string (the name of the job), count, (first slot, last slot)*

@@ -118,6 +118,10 @@ TEST(RdbReaderTest, BothFormsOfTheTrailerOfAListpackElementAreRead) {
   }
 }
 
+TEST(RdbReaderTest, TheEmptyGlobalDataOfAnUnusedModuleIsNoLoss) {
+  EXPECT_EQ(Read(File("f7 81 45e25238df912c00 02 01 02 00 00 00 01'k' 01'v'"), {}, false), "k:[v]");
+}
+
 TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
   const struct {
     const char* header;
@@ -127,7 +131,7 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
       {"REDIS0009",
        "07 01'k' 81 45e25238df912c00 02 05 03 00000000 04 0000000000000000 05 01'x' 00",
        "(k: a value of the module type ReJSON-RL)"},
-      {"REDIS0009", "f7 81 45e25238df912c00 02 02 00",
+      {"REDIS0009", "f7 81 45e25238df912c00 02 02 02 00 02 01 00",
        "(: global data of the module type ReJSON-RL)"},
       {"REDIS0013", "f3 01 'kmet' 02 05 00 00 01'k' 01'v'", "(k: metadata of a module)k:[v]"},
       {"VALKEY080", "f3 01'j' 01 00 05", "(: an unfinished import of slots)"}};
@@ -145,9 +149,14 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
 TEST(RdbReaderTest, TheUnsupportedDataOfRealServersIsNamed) {
   EXPECT_THAT(Read(CorpusFile("redis_8_8")),
               AllOf(HasSubstr("(array: a value of the type array)"),
-                    HasSubstr("(vectors: a value of the module type vectorset)"),
-                    HasSubstr("(released: the message IDs of idempotent producers)"),
-                    HasSubstr("XNACK has released)[consumer g  0 ][pending g 1-1  0 1]")));
+                    HasSubstr("(vectors: a value of the module type vectorset)")));
+}
+
+TEST(RdbReaderTest, ReleasedEntriesAndProducersAreRows) {
+  EXPECT_THAT(
+      Read(CorpusFile("redis_8_8")),
+      AllOf(HasSubstr("[released g 1-1 1][producers 100 100 0 0][message producer message "),
+            HasSubstr("[producers 100 100 1 0]")));
 }
 
 TEST(RdbReaderTest, LibrariesAreReadFromFilesAndPayloads) {

@@ -6,6 +6,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include <csignal>
 #include <cstddef>
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 #include <iostream>
 
@@ -66,6 +68,12 @@ Signal AwaitSignal(std::uint64_t nanos) {
 
 void SignalStop() { ::kill(::getpid(), SIGTERM); }
 
+bool IsStopPending() {
+  sigset_t pending;
+  return ::sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
 ProcessorCounts Processors() {
   const auto online = static_cast<std::uint64_t>(std::max(::sysconf(_SC_NPROCESSORS_ONLN), 1L));
   cpu_set_t allowed;
@@ -81,8 +89,17 @@ service::ProcessUsage UsageOfProcess() {
   const auto micros = [](timeval time) {
     return static_cast<std::uint64_t>(time.tv_sec * 1'000'000 + time.tv_usec);
   };
-  return {static_cast<std::uint64_t>(::getpid()), (resident - file_backed) * ::getpagesize(),
-          micros(used.ru_utime), micros(used.ru_stime)};
+  utsname system{};
+  ::uname(&system);
+  std::error_code no_proc;  // The path is empty without /proc.
+  return {.id = static_cast<std::uint64_t>(::getpid()),
+          .resident_bytes = (resident - file_backed) * ::getpagesize(),
+          .user_micros = micros(used.ru_utime),
+          .system_micros = micros(used.ru_stime),
+          .machine_bytes = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * ::getpagesize(),
+          .os = std::string(system.sysname) + " " + system.release + " " + system.machine,
+          .executable = std::filesystem::read_symlink("/proc/self/exe", no_proc),
+          .is_supervised = std::getenv("NOTIFY_SOCKET") != nullptr};
 }
 
 Status NotifySupervisor(std::string_view state) {

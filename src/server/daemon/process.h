@@ -19,6 +19,8 @@ enum class Signal : std::uint8_t { kNone, kStop, kReload };
 // within `nanos`.
 Signal AwaitSignal(std::uint64_t nanos);
 void SignalStop();
+// Returns whether SIGTERM or SIGINT has arrived, and AwaitSignal has not returned it yet.
+bool IsStopPending();
 
 ProcessorCounts Processors();
 service::ProcessUsage UsageOfProcess();

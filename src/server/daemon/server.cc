@@ -2,16 +2,17 @@
 
 #include <algorithm>
 #include <iterator>
-#include <sstream>
 #include <string>
 #include <utility>
 
 #include "base/try.h"
 #include "commands/table.h"
+#include "daemon/access/exposure.h"
 #include "daemon/cluster_config.h"
 #include "daemon/rdb_sender.h"
 #include "daemon/replica_workers.h"
 #include "inspector/archive_search.h"
+#include "predecessor/takeover.h"
 #include "raft_store/applied_state.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
@@ -57,47 +58,17 @@ std::unique_ptr<cluster::ReplicaPools> MakeReplicaPools(Environment& environment
                                                  context.prepare_engine_thread);
 }
 
+// Tries to tell a client why it is refused. A failure to send is ignored, because the connection is
+// closed in any case.
+void SendRefusal(net::Stream& stream, std::string_view reply) {
+  while (!reply.empty()) {
+    const Result<std::size_t> sent = stream.Write(reply);
+    if (!sent.ok() || *sent == 0) return;
+    reply.remove_prefix(*sent);
+  }
+}
+
 }  // namespace
-
-std::vector<std::string> HostsOf(const service::Settings& settings) {
-  std::string list = settings.bind;
-  std::replace(list.begin(), list.end(), ',', ' ');
-  std::vector<std::string> hosts;
-  std::istringstream words(list);
-  for (std::string host; words >> host;) {
-    hosts.push_back(host == "localhost" ? "127.0.0.1" : host);
-    if (host == "localhost") hosts.emplace_back("::1");
-  }
-  return hosts;
-}
-
-Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& network,
-                                                             const service::Settings& settings,
-                                                             service::RelaxedAtomic& port) {
-  std::vector<std::unique_ptr<net::Listener>> listeners;
-  if (port == service::kPortOff) return listeners;
-  for (const std::string& host : HostsOf(settings)) {
-    auto listener = network.Listen({host, static_cast<std::uint16_t>(port)});
-    const Code code = listener.ok() ? Code{} : listener.error().code();
-    if (code == Code::kNotSupported && host == "::1" && !listeners.empty())
-      continue;  // This machine has no IPv6.
-    // This machine does not have the address at the moment, but may get it later. Report an I/O
-    // error, because its exit code tells a supervisor such as systemd to restart the server.
-    if (code == Code::kNotSupported) return Error(Code::kIoError, listener.error().message());
-    if (code == Code::kBusy) {
-      const char* option = &port == &settings.http_port            ? "--http-port"
-                           : &port == &settings.peer_port          ? "--peer-port"
-                           : &port == &settings.sentinel_port      ? "--sentinel-port"
-                           : &port == &settings.redis_cluster_port ? "--redis-cluster-port"
-                                                                   : "--port";
-      return Error(code, listener.error().message() + "; choose another port with " + option);
-    }
-    if (!listener.ok()) return listener.error();
-    port = (*listener)->address().port;
-    listeners.push_back(*std::move(listener));
-  }
-  return listeners;
-}
 
 Server::Server(service::Settings& settings, ServerContext context)
     : context_(std::move(context)),
@@ -143,12 +114,16 @@ Status Server::Start(const Access& access) {
   net::Network& network = context_.network;
   ReplaceAccess(access);
   ASSIGN_OR_RETURN(auto listeners, ListenOn(network, settings, settings.port));
+  ASSIGN_OR_RETURN(auto plain, ListenOn(network, settings, settings.plain_port));
+  std::ranges::move(plain, std::back_inserter(listeners));
   if (node_ != nullptr) {
     ASSIGN_OR_RETURN(auto more, ListenOn(network, settings, settings.redis_cluster_port));
     std::ranges::move(more, std::back_inserter(listeners));
   }
   if (!settings.unix_socket.empty()) {
-    ASSIGN_OR_RETURN(listeners.emplace_back(), network.Listen({.path = settings.unix_socket}));
+    ASSIGN_OR_RETURN(
+        listeners.emplace_back(),
+        network.Listen({.path = settings.unix_socket, .mode = settings.access.socket_mode}));
   }
   RETURN_IF_ERROR(OpenDatabase());
   if (node_ == nullptr) RemoveLeftoverCheckpoints(shard_);
@@ -185,6 +160,7 @@ Status Server::OpenDatabase() {
     if (!identity) {
       RETURN_IF_ERROR(cluster::CheckDirectoryWithoutNode(shard_.db.fs(), shard_.directory));
       if (archive_ != nullptr) RETURN_IF_ERROR(archive_->CheckStandaloneStart(engine));
+      RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, context_.should_stop));
       RETURN_IF_ERROR(shard_.db.Open());
       RETURN_IF_ERROR(RefuseCopyOfShard(shard_));
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
@@ -199,6 +175,7 @@ Status Server::OpenDatabase() {
         "standalone with: beach cluster leave " +
         settings.dir);
   }
+  RETURN_IF_ERROR(predecessor::TakeOverFromRedis(service_, context_.should_stop));
   cluster::NodeOptions options{
       .engine = engine, .version = context_.peer_version, .ttl_clock = context_.ttl_clock};
   ASSIGN_OR_RETURN(options.listeners, ListenOn(context_.network, settings, settings.peer_port));
@@ -400,12 +377,15 @@ Status Server::Stop(const std::function<void()>& before_closing) {
 
 void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream> stream) {
   std::optional<net::TlsContext> tls;
-  if (MutexLock lock(mu_); listener.address().path.empty()) tls = tls_;
-  if (service_.metrics.connections >= service_.ConnectionsMax()) {
+  const bool is_tcp = listener.address().path.empty();
+  if (MutexLock lock(mu_); is_tcp && listener.address().port != service_.settings.plain_port)
+    tls = tls_;
+  const bool is_denied = is_tcp && IsDeniedByProtectedMode(service_, *stream);
+  if (is_denied || service_.metrics.connections >= service_.ConnectionsMax()) {
     service_.metrics.connections_refused.Add();
-    // Try to tell the client why it is refused. A failure to send is ignored, because the
-    // connection is closed in any case.
-    if (!tls) static_cast<void>(stream->Write("-ERR max number of clients reached\r\n"));
+    if (!tls)
+      SendRefusal(*stream,
+                  is_denied ? kProtectedModeReply : "-ERR max number of clients reached\r\n");
     return;
   }
   Result<std::unique_ptr<net::Stream>> wrapped =
@@ -414,8 +394,8 @@ void Server::OnAccept(const net::Listener& listener, std::unique_ptr<net::Stream
   service_.metrics.connections.Add();
   service_.metrics.connections_accepted.Add();
   const std::uint64_t id = service_.last_connection.Add();
-  const bool is_cluster_port = node_ != nullptr && listener.address().path.empty() &&
-                               listener.address().port == service_.settings.redis_cluster_port;
+  const bool is_cluster_port =
+      node_ != nullptr && is_tcp && listener.address().port == service_.settings.redis_cluster_port;
   ReactorOf(id).Adopt(id, *std::move(wrapped), is_cluster_port ? Port::kRedisCluster : Port::kMain);
 }
 
@@ -486,6 +466,9 @@ void Server::RedirectInvalidations(std::uint64_t connection, std::vector<std::st
 void Server::ResumePausedClients() {
   for (const auto& reactor : reactors_) reactor->SweepSoon();
 }
+
+// The timers of replicas need no notice, because their coordinator calls them periodically.
+void Server::WakeTimer() { reactors_.front()->Wake(); }
 
 void Server::Disconnect(std::uint64_t connection) {
   ReactorOf(connection).WithConnection(connection, &Connection::Drop);

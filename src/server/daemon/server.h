@@ -24,6 +24,7 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/access/listeners.h"
 #include "daemon/reactor.h"
 #include "daemon/server_archive.h"
 #include "daemon/sweeper.h"
@@ -75,22 +76,16 @@ struct ServerContext {
   std::function<void(std::string_view)> on_hazard = {};  // see Service::NoteHazard
   std::size_t processors = 1;  // sets the number of threads that the replicas share
   std::function<void(Lane)> prepare_engine_thread = {};  // see EnginePools::PrepareThread
+  std::function<bool()> should_stop = {};  // lets a signal end the load of Redis's files
 };
 
 // The authentication settings: the users, and the TLS certificates if TLS is on.
 struct Access {
   std::vector<service::User> users;
   std::optional<net::TlsContext> tls;
-  cluster::PeerSecurity peers = {};  // for the peer port of a cluster's node
+  cluster::PeerSecurity peers = {};        // for the peer port of a cluster's node
+  std::vector<std::string> warnings = {};  // about settings that are probably mistakes
 };
-
-// Returns the hosts that the option `bind` lists. "localhost" expands to 127.0.0.1 and ::1.
-std::vector<std::string> HostsOf(const service::Settings& settings);
-// Listens on `port` on each host of the option `bind`, and returns the listeners. If `port` is 0,
-// it is set to the port that the system assigned.
-Result<std::vector<std::unique_ptr<net::Listener>>> ListenOn(net::Network& network,
-                                                             const service::Settings& settings,
-                                                             service::RelaxedAtomic& port);
 
 class Server final : private service::Host {
  public:
@@ -135,6 +130,7 @@ class Server final : private service::Host {
     SubmitAll(one);
   }
   void WakeSequencer(service::Shard& shard) override { shard.queue->Wake(); }
+  void WakeTimer() override;
   void AskToStop() override { context_.ask_to_stop(); }
   service::ProcessUsage Usage() override { return context_.usage(); }
 

@@ -17,6 +17,8 @@ namespace {
 // An existing file keeps its disk blocks, which another program could otherwise take.
 Result<std::unique_ptr<File>> OpenReplacementOf(FileSystem& fs, const std::string& path) {
   ASSIGN_OR_RETURN(const NameKind kind, fs.KindOf(path + ".new"));
+  // The target of a link is not the server's file.
+  if (kind == NameKind::kLink) RETURN_IF_ERROR(fs.RemoveFile(path + ".new"));
   return fs.Open(path + ".new",
                  kind == NameKind::kFile ? OpenMode::kReadWrite : OpenMode::kReplace);
 }

@@ -19,8 +19,8 @@ bool Has(std::string_view line, std::string_view part) {
 // Advice for TSV lines that do not have exactly one tab. The first matching entry is used.
 constexpr Sign kTsvSigns[] = {
     {[](std::string_view l) { return l == "*2"; },
-     "an append-only file of Redis cannot be loaded: start Redis with it, and fetch a snapshot "
-     "with `redis-cli --rdb`"},
+     "this is an append-only file of Redis, which only a new server loads: start `beachd "
+     "--redis-dir` with its directory"},
     {[](std::string_view l) { return l.starts_with('{'); }, "--format jsonl reads JSON lines"},
     {[](std::string_view l) { return l.starts_with('['); },
      "try `jq -c '.[]' FILE | beach load - --format jsonl`"},

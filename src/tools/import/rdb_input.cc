@@ -8,12 +8,10 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "protocol/words.h"
-#include "rdb_keys/read_value.h"
 #include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "text/numbers.h"
 #include "tools/cli/exit_code.h"
-#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
@@ -21,16 +19,6 @@ namespace {
 constexpr std::string_view kAofBaseLacksWrites =
     "the file is only the base of an append-only file, and lacks the later writes in the .incr.aof "
     "files beside it";
-
-// Returns the reason why a server cannot have this key, or an empty string if it can.
-std::string FaultOfRdbKey(const rdb::Key& key) {
-  if (key.database >= service::kDatabases) return "a database number above 15";
-  const int database = static_cast<int>(key.database);
-  if (service::CheckKey(database, key.name).ok()) return "";
-  if (database == 0 && key.name.starts_with(service::kReservedPrefix))
-    return R"(a name with the reserved prefix \xff\xff)";
-  return "a name of " + Counted(key.name.size(), "byte");
-}
 
 }  // namespace
 
@@ -46,20 +34,19 @@ RdbInput::RdbInput(std::string name, Read read, IfUnsupported if_unsupported, st
 }
 
 Status RdbInput::PutPiece(WriteBatch& batch) const {
-  const std::string key = service::StoredKey(piece_.database, piece_.key);
-  if (piece_.is_chunk) return batch.PutMarked(key, piece_.bytes, piece_.expires_at_ms);
-  return piece_.expires_at_ms != 0 ? batch.PutExpiringMs(key, piece_.bytes, piece_.expires_at_ms)
-                                   : batch.Put(key, piece_.bytes);
+  const std::string key = service::StoredKey(piece().database, piece().key);
+  if (piece().is_chunk) return batch.PutMarked(key, piece().bytes, piece().expires_at_ms);
+  return piece().expires_at_ms != 0 ? batch.PutExpiringMs(key, piece().bytes, piece().expires_at_ms)
+                                    : batch.Put(key, piece().bytes);
 }
 
 Status RdbInput::PutLibraries(WriteBatch& batch) const {
-  for (const auto& [library, text] : libraries_)
+  for (const auto& [library, text] : libraries())
     RETURN_IF_ERROR(batch.Put(std::string(rdb_keys::kLibraryTextPrefix) + library, text));
   return OkStatus();
 }
 
 void RdbInput::Restart() {
-  piece_.more = false;
   skipped_ = scripts_ = 0;
   rdb::ReadOptions options;
   options.now_ms = now_ms_;
@@ -70,17 +57,6 @@ void RdbInput::Restart() {
     if (name != "repl-stream-db") return;
     stream_database_ = static_cast<std::uint64_t>(
         std::max<std::int64_t>(protocol::ParseInteger(value).value_or(0), 0));
-  };
-  libraries_.clear();
-  options.on_library = [this](std::string_view text) -> Status {
-    const Result<rdb_keys::LibraryText> parts = rdb_keys::ParseLibraryText(text);
-    if (!parts.ok()) {
-      return Skip({.kind = rdb::Unsupported::Kind::kServerData,
-                   .what = "a library that is not in Lua",
-                   .offset = reader_->offset()});
-    }
-    libraries_[std::string(parts->name)] = text;
-    return OkStatus();
   };
   const auto source = [this]() -> Result<std::string_view> {
     ASSIGN_OR_RETURN(const std::size_t got, read_(buffer_));
@@ -113,63 +89,15 @@ Result<bool> RdbInput::Next() {
 }
 
 Result<bool> RdbInput::ReadPiece() {
-  if (piece_.more) {
-    RETURN_IF_ERROR(FillChunk());
-    return true;
+  ASSIGN_OR_RETURN(const bool more, reader_->Next());
+  if (is_aof_base_ && if_unsupported_ == IfUnsupported::kRefuse) {
+    return Error(Code::kInvalidArgument,
+                 fmt::format("{}; fetch a snapshot from a running Redis with `redis-cli --rdb`, "
+                             "or load the file as it is with --skip-unsupported",
+                             kAofBaseLacksWrites));
   }
-  for (;;) {
-    ASSIGN_OR_RETURN(const rdb::Key* const key, reader_->NextKey());
-    if (is_aof_base_ && if_unsupported_ == IfUnsupported::kRefuse) {
-      return Error(Code::kInvalidArgument,
-                   fmt::format("{}; fetch a snapshot from a running Redis with `redis-cli --rdb`, "
-                               "or load the file as it is with --skip-unsupported",
-                               kAofBaseLacksWrites));
-    }
-    if (key == nullptr) break;
-    ASSIGN_OR_RETURN(const bool is_stored, StartKey(*key));
-    if (is_stored) return true;
-  }
-  RETURN_IF_ERROR(CheckEnd());
-  return false;
-}
-
-Result<bool> RdbInput::StartKey(const rdb::Key& key) {
-  if (std::string fault = FaultOfRdbKey(key); !fault.empty()) {
-    RETURN_IF_ERROR(Skip({rdb::Unsupported::Kind::kValue, std::move(fault), std::string(key.name),
-                          key.database, key.offset}));
-    return false;
-  }
-  piece_.database = static_cast<int>(key.database);
-  piece_.key = key.name;
-  piece_.offset = key.offset;
-  piece_.expires_at_ms = key.expires_at_ms ? std::max<std::uint64_t>(*key.expires_at_ms, 1) : 0;
-  piece_.is_chunk = key.type != rdb::ValueType::kString;
-  type_ = key.type;
-  part_ = 0;
-  ASSIGN_OR_RETURN(row_, reader_->NextRow());
-  if (row_.empty()) return false;
-  if (piece_.is_chunk) {
-    RETURN_IF_ERROR(FillChunk());
-  } else {
-    piece_.bytes = row_[0];
-  }
-  return true;
-}
-
-Status RdbInput::FillChunk() {
-  // A server adds a chunk in one command, so these limits keep that command short.
-  constexpr std::size_t kRowsMax = 256;
-  constexpr std::size_t kBytesMax = 64u << 10;
-  std::string rows;
-  for (std::size_t count = 0; !row_.empty() && count < kRowsMax && rows.size() < kBytesMax;
-       ++count) {
-    types::AppendRow(rows, row_);
-    ASSIGN_OR_RETURN(row_, reader_->NextRow());
-  }
-  piece_.more = !row_.empty();
-  piece_.bytes =
-      types::Chunk{rdb_keys::CollectionTypeOf(type_), part_++, piece_.more, rows}.Encode();
-  return OkStatus();
+  if (!more) RETURN_IF_ERROR(CheckEnd());
+  return more;
 }
 
 Status RdbInput::CheckEnd() {
@@ -196,6 +124,11 @@ std::vector<std::string> RdbInput::Notes() const {
   if (skipped_ > 0)
     notes.push_back("note: skipped " + Counted(skipped_, "unsupported item") + ", listed above");
   if (is_aof_base_) notes.push_back(fmt::format("note: {}", kAofBaseLacksWrites));
+  if (!libraries().empty()) {
+    notes.emplace_back(
+        "note: BeachDB runs the top level of a function library before each call, so its local "
+        "variables keep no values between calls");
+  }
   if (scripts_ > 0) {
     notes.push_back(fmt::format(
         "note: the script cache ({}) was not copied; clients send a script again after NOSCRIPT",

@@ -1,5 +1,5 @@
-// Reads an RDB file as the pieces that BeachDB stores: strings, and chunks of collections (see
-// types/transfer/chunk.h). It holds only one piece in memory.
+// Reads an RDB file for a tool (see rdb_keys/piece_reader.h), and refuses or reports the data that
+// BeachDB cannot store.
 //
 // This class is not thread-safe. It returns the errors of its source, and kInvalidArgument for
 // input that is damaged or that BeachDB cannot store.
@@ -17,22 +17,14 @@
 
 #include "beachdb/result.h"
 #include "beachdb/write_batch.h"
-#include "rdb/reader.h"
+#include "rdb_keys/piece_reader.h"
 
 namespace beachdb::tools {
 
 // Selects what happens to data that BeachDB cannot store. Each skipped item is printed on stderr.
 enum class IfUnsupported : std::uint8_t { kRefuse, kSkip };
 
-struct RdbPiece {
-  int database = 0;
-  std::string key;
-  std::uint64_t offset = 0;         // the position of the key in the input
-  std::uint64_t expires_at_ms = 0;  // 0 if the key has no TTL
-  bool is_chunk = false;
-  bool more = false;  // true if another chunk of the same key follows
-  std::string bytes;  // the value of a string, or an encoded chunk
-};
+using rdb_keys::RdbPiece;
 
 class RdbInput {
  public:
@@ -46,7 +38,7 @@ class RdbInput {
 
   // Moves to the next piece. Returns false at the end, after it has verified the checksum.
   Result<bool> Next();
-  const RdbPiece& piece() const { return piece_; }
+  const RdbPiece& piece() const { return reader_->piece(); }
   // These functions append the current piece or the libraries under their stored keys, in the form
   // that beach/load_target.h describes.
   Status PutPiece(WriteBatch& batch) const;
@@ -58,15 +50,12 @@ class RdbInput {
   std::vector<std::string> Notes() const;
   std::uint64_t skipped() const { return skipped_; }
   // Returns the texts of the libraries of functions by their names. It is complete at the end.
-  const std::map<std::string, std::string>& libraries() const { return libraries_; }
+  const std::map<std::string, std::string>& libraries() const { return reader_->libraries(); }
   // Returns the database that a replication stream continues with after this snapshot.
   std::uint64_t stream_database() const { return stream_database_; }
 
  private:
   Result<bool> ReadPiece();
-  // Returns false if the key is skipped or empty.
-  Result<bool> StartKey(const rdb::Key& key);
-  Status FillChunk();
   Status Skip(const rdb::Unsupported& data);
   Status CheckEnd();
 
@@ -75,12 +64,7 @@ class RdbInput {
   const IfUnsupported if_unsupported_;
   const std::uint64_t now_ms_;
   std::string buffer_;
-  std::optional<rdb::Reader> reader_;
-  RdbPiece piece_;
-  std::map<std::string, std::string> libraries_;
-  rdb::ValueType type_ = rdb::ValueType::kString;
-  rdb::Row row_;  // the first row of the next chunk
-  std::uint64_t part_ = 0;
+  std::optional<rdb_keys::PieceReader> reader_;
   std::uint64_t skipped_ = 0;
   std::uint64_t printed_ = 0;
   std::uint64_t scripts_ = 0;

@@ -4,6 +4,8 @@
 #include <system_error>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "base/try.h"
 #include "compaction/level_shape.h"
 #include "engine/find_database.h"
@@ -81,6 +83,15 @@ Status FindDatabase(const std::string& directory) {
   if (exists) return OkStatus();
   ASSIGN_OR_RETURN(const bool has_files, fs.Exists(path));
   if (has_files) RETURN_IF_ERROR(CheckCurrentNotLost(fs, path));
+  // A server that starts like Redis keeps its database in one of these folders.
+  for (const char* name : {"beachd-data", "db"}) {
+    const std::string inner = JoinPath(directory, name);
+    const Result<bool> found = fs.Exists(JoinPath(inner, kCurrentName));
+    if (found.ok() && *found)
+      return Error(
+          Code::kInvalidArgument,
+          fmt::format("{} holds no database, but {} does: name that directory", directory, inner));
+  }
   return Error(Code::kInvalidArgument,
                directory + " holds no database: the commands put and load create one");
 }

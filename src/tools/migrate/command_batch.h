@@ -12,8 +12,8 @@
 
 #include "beachdb/result.h"
 #include "protocol/request.h"
+#include "rdb_keys/command_rewriter.h"
 #include "tools/import/rdb_input.h"
-#include "tools/migrate/command_rewriter.h"
 #include "tools/migrate/follow_target.h"
 
 namespace beachdb::tools {
@@ -58,7 +58,7 @@ class CommandBatch {
   FollowTarget& target_;
   FollowPosition& position_;
   const IfUnsupported if_unsupported_;
-  CommandRewriter rewriter_;
+  rdb_keys::CommandRewriter rewriter_;
   std::uint64_t database_;
   bool in_transaction_ = false;
   std::string commands_;

@@ -46,6 +46,7 @@ constexpr struct {
     {"server/archive/restore/expiry_clock.cc", "fs.SyncDirectory("},
     {"server/sharding/sleep_supervisor.cc", "file->Sync("},  // the probe holds no data
     {"server/sharding/sleep_supervisor.cc", "fs.RemoveFile("},
+    {"server/predecessor/takeover.cc", "fs_.SyncDirectory("},  // repeats the sync of a restore
 };
 
 std::string Trimmed(const std::string& text) {

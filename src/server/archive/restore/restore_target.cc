@@ -39,7 +39,17 @@ bool HoldsDatabaseState(const std::string& name) {
          file->type != FileType::kReserve && file->type != FileType::kTemporary;
 }
 
+// Orders a change of the marker and the changes of the files that it covers.
+Status SyncRestoreMarker(FileSystem& fs, const std::string& directory) {
+  // FAILPOINT: archive_restore_marker_sync
+  return SyncStep("archive_restore_marker_sync", [&] { return fs.SyncDirectory(directory); });
+}
+
 }  // namespace
+
+bool IsFileOfRestore(const std::string& name) {
+  return name == kRestoringName || IsLeftByRestore(name);
+}
 
 RestoreTarget::~RestoreTarget() {
   // The restore has already failed with its own error, and the next one removes what remains.
@@ -102,21 +112,36 @@ Status RestoreTarget::Clear() const {
 }
 
 Status RestoreTarget::Begin(std::string_view kept) {
-  kept_ = kept;
   if (directory_.empty()) return Error(Code::kInvalidArgument, "the directory's name is empty");
   // The first check keeps the lock file out of other directories. The second one is not outdated.
   RETURN_IF_ERROR(CheckUnused());
+  RETURN_IF_ERROR(Lock());
+  RETURN_IF_ERROR(CheckUnused());
+  return BeginLocked(kept);
+}
+
+Status RestoreTarget::Lock() {
   RETURN_IF_ERROR(MakeDirectory());
   ASSIGN_OR_RETURN(lock_, fs_.Lock(PathOf(kLockName)));
-  RETURN_IF_ERROR(CheckUnused());
+  return OkStatus();
+}
+
+Status RestoreTarget::BeginLocked(std::string_view kept) {
+  kept_ = kept;
   is_unfinished_ = true;
   ASSIGN_OR_RETURN(const bool has_marker, fs_.Exists(PathOf(kRestoringName)));
   if (!has_marker) RETURN_IF_ERROR(fs_.Open(PathOf(kRestoringName), OpenMode::kCreate));
-  // FAILPOINT: archive_restore_marker_sync
-  RETURN_IF_ERROR(
-      SyncStep("archive_restore_marker_sync", [&] { return fs_.SyncDirectory(directory_); }));
+  RETURN_IF_ERROR(SyncRestoreMarker(fs_, directory_));
   RETURN_IF_ERROR(Clear());
   return fs_.CreateDirectory(work());
+}
+
+Status RestoreTarget::Abandon() {
+  kept_.clear();
+  RETURN_IF_ERROR(Clear());
+  RETURN_IF_ERROR(SyncRestoreMarker(fs_, directory_));
+  RETURN_IF_ERROR(RemoveTree(fs_, PathOf(kRestoringName)));
+  return SyncRestoreMarker(fs_, directory_);
 }
 
 Status RestoreTarget::CheckSpace(std::uint64_t bytes) const {

@@ -26,6 +26,9 @@
 
 namespace beachdb::archive {
 
+// Returns whether a restore creates or removes the file with this name in its directory.
+bool IsFileOfRestore(const std::string& name);
+
 class RestoreTarget {
  public:
   static constexpr std::string_view kWorkName = "RESTORING.work";
@@ -40,6 +43,12 @@ class RestoreTarget {
   // failure, if any. Returns kInvalidArgument unless the directory is missing, is empty apart from
   // lost+found, or holds an unfinished restore. Returns kBusy if another process uses it.
   Status Begin(std::string_view kept = kWorkName);
+  // These are the two halves of Begin without its check, for a directory that also holds other
+  // files. Between them, the caller must check that every file of IsFileOfRestore may be removed.
+  Status Lock();
+  Status BeginLocked(std::string_view kept);
+  // Removes those files durably, the marker last. REQUIRES: that check, and no call of Publish.
+  Status Abandon();
   // Returns kNoSpace if less than `bytes` are free.
   Status CheckSpace(std::uint64_t bytes) const;
   // Returns the error. If it is kNoSpace, no files are kept, so that the disk does not stay full.

@@ -1,4 +1,4 @@
-#include "tools/migrate/command_rewriter.h"
+#include "rdb_keys/command_rewriter.h"
 
 #include <algorithm>
 #include <optional>
@@ -9,7 +9,7 @@
 #include "protocol/words.h"
 #include "types/transfer/follow_state.h"
 
-namespace beachdb::tools {
+namespace beachdb::rdb_keys {
 namespace {
 
 // Returns the option of SET that has the time format of a command, or an empty string.
@@ -85,6 +85,9 @@ void CommandRewriter::RewriteStreamTrim(protocol::Arguments command) {
       i += 2;
     } else if (option == "nomkstream" || option == "delref" || option == "acked") {
       words_.push_back(command[i++]);
+    } else if (option == "idmp" || option == "idmpauto") {
+      const std::size_t end = std::min(i + (option == "idmp" ? 3 : 2), command.size());
+      while (i < end) words_.push_back(command[i++]);
     } else if ((option == "maxlen" || option == "minid") && has_value) {
       words_.push_back(command[i++]);
       if (command[i] == "=" && i + 1 < command.size()) ++i;
@@ -133,4 +136,4 @@ Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command
   return protocol::Arguments(words_);
 }
 
-}  // namespace beachdb::tools
+}  // namespace beachdb::rdb_keys

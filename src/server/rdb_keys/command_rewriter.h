@@ -14,7 +14,7 @@
 #include "beachdb/result.h"
 #include "protocol/request.h"
 
-namespace beachdb::tools {
+namespace beachdb::rdb_keys {
 
 class CommandRewriter {
  public:
@@ -36,4 +36,4 @@ class CommandRewriter {
   std::string expiry_;
 };
 
-}  // namespace beachdb::tools
+}  // namespace beachdb::rdb_keys

@@ -1,4 +1,4 @@
-#include "tools/migrate/command_rewriter.h"
+#include "rdb_keys/command_rewriter.h"
 
 #include <iterator>
 #include <sstream>
@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-namespace beachdb::tools {
+namespace beachdb::rdb_keys {
 namespace {
 
 // Returns the rewritten words, or the error. It abbreviates the start of a held time as "held:".
@@ -55,4 +55,4 @@ TEST(CommandRewriterTest, TheFormsOfAllVersionsBecomeCommandsOfBeachd) {
 }
 
 }  // namespace
-}  // namespace beachdb::tools
+}  // namespace beachdb::rdb_keys

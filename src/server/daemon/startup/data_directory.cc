@@ -1,0 +1,135 @@
+#include "daemon/startup/data_directory.h"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <set>
+#include <string_view>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "format/file_names.h"
+#include "format/member_files.h"
+#include "io/file_system.h"
+#include "predecessor/redis_files.h"
+#include "service/errors.h"
+
+namespace beachdb::server {
+namespace {
+
+// Returns whether the folder holds a database or its remains. Opening the database reports a folder
+// that cannot be read.
+bool ShowsDatabase(const std::filesystem::path& folder) {
+  return std::ranges::any_of(std::array{kCurrentName, kIdentityName, kNodeName, kRestoringName},
+                             [&](std::string_view name) {
+                               std::error_code unreadable;
+                               return std::filesystem::is_regular_file(folder / name, unreadable);
+                             });
+}
+
+// Warns of each database that another way to name one of the folders would have chosen. Every start
+// repeats the warning, because a mistaken start leaves an empty database.
+Status WarnOfOtherDatabases(service::Settings& settings, const std::set<std::string>& folders,
+                            const std::string& name_in_image) {
+  ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
+  std::set<std::string> seen = {chosen};
+  for (const std::string& folder : folders) {
+    for (const std::string& name : {std::string("."), service::Settings().dir, name_in_image}) {
+      ASSIGN_OR_RETURN(const std::string other, ResolvedPath(JoinPath(folder, name)));
+      if (!seen.insert(other).second || !ShowsDatabase(other)) continue;
+      settings.warnings.push_back(
+          fmt::format("the server keeps its database in {0}, but {1} has one too: to serve that "
+                      "one, pass --dir {1}",
+                      settings.dir, other));
+    }
+  }
+  return OkStatus();
+}
+
+// Warns of Redis's files in those of the folders that the load does not search.
+Status WarnOfOtherRedisFiles(service::Settings& settings, std::set<std::string> folders) {
+  for (const std::string& searched : {settings.dir, settings.redis_dir}) {
+    if (searched.empty()) continue;
+    ASSIGN_OR_RETURN(const std::string resolved, ResolvedPath(searched));
+    folders.erase(resolved);
+  }
+  for (const std::string& path : folders) {
+    const auto folder = predecessor::InspectFolder(PosixFileSystem(), settings, path);
+    if (!folder.ok()) continue;  // The server does not need this folder, so it may be unreadable.
+    if (folder->marker.empty() && !folder->data().empty()) {
+      settings.warnings.push_back(
+          fmt::format("{} holds Redis data, which the server does not load; to load it, start with "
+                      "--redis-dir {} and a new folder as --dir",
+                      folder->data(), path));
+    } else if (!folder->marker.empty() && !ShowsDatabase(settings.dir)) {
+      settings.warnings.push_back(
+          fmt::format("{} has no database yet, but {} names one that has the data of Redis",
+                      settings.dir, folder->marker));
+    }
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<std::string> ResolvedPath(const std::string& path) {
+  std::error_code failure;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, failure);
+  if (failure) return service::InvalidArgument("cannot resolve " + path + ": " + failure.message());
+  const std::filesystem::path resolved = std::filesystem::weakly_canonical(absolute, failure);
+  return ((failure ? absolute.lexically_normal() : resolved) / "").parent_path().string();
+}
+
+Status PlaceDatabase(service::Settings& settings, DirSource source, const std::string& image_dir) {
+  using std::filesystem::path;
+  const path usual =
+      (path(image_dir.empty() ? service::Settings().dir : image_dir) / "").parent_path();
+  if (source == DirSource::kDirective) {
+    ASSIGN_OR_RETURN(const std::string folder, ResolvedPath(settings.dir));
+    if (std::error_code failure; !std::filesystem::is_directory(folder, failure))
+      return service::InvalidArgument("dir: " + folder +
+                                      " is not an accessible directory: create or mount it");
+    if (settings.redis_dir.empty()) settings.redis_dir = folder;
+    const path inner = folder / usual.filename();
+    // An earlier start may have used the option dir, or may have run outside an image.
+    const std::array<path, 3> places = {inner, folder, path(folder) / service::Settings().dir};
+    const auto* const used = std::ranges::find_if(places, ShowsDatabase);
+    settings.dir = used != places.end() ? *used : inner;
+  }
+  if (image_dir.empty()) return OkStatus();
+  ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
+  ASSIGN_OR_RETURN(const std::string in_image, ResolvedPath(image_dir));
+  if (chosen == in_image) {
+    if (settings.redis_dir.empty()) settings.redis_dir = path(in_image).parent_path();
+    return OkStatus();
+  }
+  // The image of release 0.4.0 overrode the file, so the current data is in the image's directory.
+  if (source == DirSource::kTomlFile && ShowsDatabase(in_image)) {
+    return service::InvalidArgument(fmt::format(
+        "the configuration file sets dir to {0}, but the image's directory {1} holds a database: "
+        "remove dir from the file to keep serving it, or confirm the change with BEACHD_DIR={0}",
+        settings.dir, in_image));
+  }
+  return OkStatus();
+}
+
+Status WarnOfUnusedData(service::Settings& settings, const std::string& directive_dir,
+                        const std::string& image_dir) {
+  const std::filesystem::path in_image = (std::filesystem::path(image_dir) / "").parent_path();
+  ASSIGN_OR_RETURN(const std::string chosen, ResolvedPath(settings.dir));
+  std::set<std::string> folders = {chosen};
+  for (const std::string& folder : {directive_dir, in_image.parent_path().string()}) {
+    if (folder.empty()) continue;
+    ASSIGN_OR_RETURN(const std::string resolved, ResolvedPath(folder));
+    folders.insert(resolved);
+  }
+  RETURN_IF_ERROR(WarnOfOtherDatabases(settings, folders,
+                                       image_dir.empty() ? "db" : in_image.filename().string()));
+  // A volume of Redis often gets the database as a subdirectory.
+  folders.insert(std::filesystem::path(chosen).parent_path());
+  return WarnOfOtherRedisFiles(settings, folders);
+}
+
+}  // namespace beachdb::server

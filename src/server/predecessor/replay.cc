@@ -1,0 +1,302 @@
+#include "predecessor/replay.h"
+
+#include <algorithm>
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <initializer_list>
+#include <memory>
+#include <numeric>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "predecessor/aof_reader.h"
+#include "predecessor/private_server.h"
+#include "protocol/words.h"
+#include "rdb_keys/command_rewriter.h"
+#include "rdb_keys/piece_reader.h"
+#include "service/errors.h"
+#include "service/keyspace.h"
+#include "service/time_units.h"
+#include "text/numbers.h"
+#include "types/transfer/follow_state.h"
+
+namespace beachdb::predecessor {
+namespace {
+
+using service::InvalidArgument;
+
+// Holds, for each database of Redis, the database that receives its writes. BeachDB has no SWAPDB,
+// so a key is written at once to the database in which the later swaps would leave it.
+using DatabaseMap = std::array<std::size_t, service::kDatabases>;
+
+// Returns the index of the word that names another database, or 0 if the command has none.
+std::size_t IndexOfOtherDatabase(protocol::Arguments words) {
+  if (protocol::Is(words[0], "move")) return words.size() > 2 ? 2 : 0;
+  if (!protocol::Is(words[0], "copy")) return 0;
+  for (std::size_t i = words.size() - 1; i > 3; --i) {
+    if (protocol::Is(words[i - 1], "db")) return i;
+  }
+  return 0;
+}
+
+Result<std::size_t> DatabaseNamedBy(std::string_view word) {
+  const std::int64_t number = protocol::ParseInteger(word).value_or(-1);
+  if (number >= 0 && number < service::kDatabases) return static_cast<std::size_t>(number);
+  return InvalidArgument(fmt::format(
+      "it uses database {}, but BeachDB has only the databases 0 to 15", EscapeBytes(word)));
+}
+
+// Returns whether the command stores nothing in the selected database.
+bool NeedsNoDatabase(std::string_view name) {
+  return protocol::Is(name, "flushall") || protocol::Is(name, "function") ||
+         protocol::Is(name, "publish") || protocol::Is(name, "spublish");
+}
+
+class Replay {
+ public:
+  Replay(const service::Service& node, const RedisFiles& files, const std::string& directory,
+         const std::function<bool()>& should_stop)
+      : node_(node), files_(files), should_stop_(should_stop), server_(node, directory) {}
+
+  Status Run() {
+    for (const std::string& path : files_.paths) {
+      Input& input = inputs_.emplace_back();
+      ASSIGN_OR_RETURN(input.file, node_.environment.file_system().Open(path, OpenMode::kRead));
+      ASSIGN_OR_RETURN(input.end, input.file->Size());
+      total_bytes_ += input.end;
+      node_.logger.Info(fmt::format("loading Redis's file {} ({})", path, FormatBytes(input.end)));
+    }
+    std::iota(targets_.begin(), targets_.end(), std::size_t{0});
+    RETURN_IF_ERROR(ReadAll());
+
+    const DatabaseMap origins = targets_;
+    for (std::size_t i = 0; i < origins.size(); ++i) targets_[origins[i]] = i;
+    is_checking_ = false;
+    RETURN_IF_ERROR(server_.Open());
+    RETURN_IF_ERROR(ReadAll());
+    RETURN_IF_ERROR(server_.Finish([this] { return NoteProgress("starting the TTLs"); }));
+    node_.logger.Info(fmt::format("read a snapshot of {}, and {} after it", Counted(keys_, "key"),
+                                  Counted(commands_, "command")));
+    return OkStatus();
+  }
+
+ private:
+  static constexpr std::uint64_t kReportInterval = 2 * service::kSecond;
+
+  struct Input {
+    std::unique_ptr<File> file;
+    std::uint64_t end = 0;  // The first pass lowers it if the file is torn.
+  };
+
+  Status NoteProgress(const std::string& state) {
+    if (should_stop_ && should_stop_()) return Error(Code::kShutDown, "the server was stopped");
+    if (const std::uint64_t now = node_.clock.MonotonicNanos(); now >= report_at_) {
+      node_.logger.Info("loading Redis's files: " + state);
+      report_at_ = now + kReportInterval;
+    }
+    return OkStatus();
+  }
+
+  // All sources share one buffer.
+  rdb::ByteSource SourceOf(const Input& input, std::uint64_t from) {
+    return [this, &input, at = from]() mutable -> Result<std::string_view> {
+      constexpr std::uint64_t kReadBytes = 64u << 10;
+      RETURN_IF_ERROR(
+          NoteProgress(fmt::format("{} {} of {}", is_checking_ ? "checked" : "stored",
+                                   FormatBytes(earlier_bytes_ + at), FormatBytes(total_bytes_))));
+      buffer_.resize(std::min(kReadBytes, input.end - at));
+      ASSIGN_OR_RETURN(const std::size_t got, input.file->ReadAt(at, buffer_));
+      if (got < buffer_.size()) return Error(Code::kIoError, "the file has become shorter");
+      at += got;
+      return std::string_view(buffer_);
+    };
+  }
+
+  Status ReadAll() {
+    earlier_bytes_ = keys_ = commands_ = 0;
+    for (Input& input : inputs_) {
+      RETURN_IF_ERROR(ReadOne(input).WithContext(input.file->path() + ": "));
+      earlier_bytes_ += input.end;
+    }
+    return OkStatus();
+  }
+
+  Status ReadOne(Input& input) {
+    constexpr std::uint64_t kTransferMarkBytes = 40;  // `redis-cli --rdb` leaves it in a pipe.
+    ASSIGN_OR_RETURN(const std::string_view front, SourceOf(input, 0)());
+    std::uint64_t offset = 0;
+    if (!files_.is_append_only || rdb::VersionOfHeader(front)) {
+      ASSIGN_OR_RETURN(offset, ReadSnapshot(input));
+    }
+    if (files_.is_append_only) {
+      RETURN_IF_ERROR(ReadCommands(input, offset));
+    } else {
+      ASSIGN_OR_RETURN(const std::string_view rest, SourceOf(input, offset)());
+      if (!rest.empty() && (rest.size() != kTransferMarkBytes || rest[0] == '*')) {
+        return InvalidArgument(
+            fmt::format("at offset {}: '{}' follows the end of the snapshot; an append-only file "
+                        "must have the name in appendfilename",
+                        offset, EscapeBytes(rest, 16)));
+      }
+    }
+    return server_.Flush();
+  }
+
+  Status Write(std::size_t database, protocol::Arguments words, std::uint64_t offset) {
+    return is_checking_ ? OkStatus() : server_.Add(targets_[database], words, offset);
+  }
+
+  // Returns the offset after the snapshot.
+  Result<std::uint64_t> ReadSnapshot(const Input& input) {
+    const auto refuse = [&](const rdb::Unsupported& data) -> Status {
+      const std::string remedy =
+          files_.is_append_only
+              ? "and run BGREWRITEAOF"
+              : fmt::format("or omit such data with: beach --db {} load {} --skip-unsupported",
+                            node_.settings.dir, input.file->path());
+      return InvalidArgument(fmt::format("at offset {}: {}; remove it in Redis, {}", data.offset,
+                                         data.ToString(), remedy));
+    };
+    rdb_keys::PieceReader reader(SourceOf(input, 0), {.on_unsupported = refuse});
+    for (;;) {
+      ASSIGN_OR_RETURN(const bool more, reader.Next());
+      if (!more) break;
+      RETURN_IF_ERROR(WritePiece(reader.piece()));
+    }
+    for (const auto& library : reader.libraries()) {
+      const std::string_view words[] = {"FUNCTION", "LOAD", library.second};
+      RETURN_IF_ERROR(Write(0, words, reader.offset()));
+    }
+    return reader.offset();
+  }
+
+  Status WritePiece(const rdb_keys::RdbPiece& piece) {
+    if (!piece.is_chunk && piece.bytes.size() > node_.settings.max_value_size) {
+      return InvalidArgument(
+          fmt::format("the key '{}' in database {} has a value of {}; raise max-value-size",
+                      EscapeBytes(piece.key), piece.database, FormatBytes(piece.bytes.size())));
+    }
+    keys_ += piece.more ? 0 : 1;
+    const std::string expiry = std::to_string(types::HoldExpiry(piece.expires_at_ms));
+    const auto write = [&](std::initializer_list<std::string_view> words) {
+      return Write(static_cast<std::size_t>(piece.database), words, piece.offset);
+    };
+    const std::string_view bytes = piece.bytes;
+    if (piece.is_chunk) return write({"BEACH.IMPORT", piece.key, expiry, bytes});
+    // A large string is written in parts, so that only max-value-size limits it.
+    constexpr std::size_t kPartBytes = 8u << 20;
+    const std::string_view first = bytes.substr(0, kPartBytes);
+    RETURN_IF_ERROR(piece.expires_at_ms == 0 ? write({"SET", piece.key, first})
+                                             : write({"SET", piece.key, first, "PXAT", expiry}));
+    for (std::size_t at = kPartBytes; at < bytes.size(); at += kPartBytes)
+      RETURN_IF_ERROR(write({"APPEND", piece.key, bytes.substr(at, kPartBytes)}));
+    return OkStatus();
+  }
+
+  Status ReadCommands(Input& input, std::uint64_t from) {
+    AofReader reader(SourceOf(input, from), from, server_.settings().max_request_size);
+    DatabaseMap complete_targets = targets_;  // without the swaps of an open transaction
+    std::uint64_t previous = from;            // the offset of the previous command
+    selected_ = "0";
+    for (;;) {
+      ASSIGN_OR_RETURN(const protocol::Arguments command, reader.Next());
+      if (reader.complete() > previous) complete_targets = targets_;
+      if (command.empty()) break;
+      previous = reader.offset();
+      const Result<std::optional<std::size_t>> database = Translate(command);
+      if (!database.ok()) {
+        return InvalidArgument(fmt::format(
+            "at offset {}: {} {}: {}; start Redis, remove any data that BeachDB cannot store, and "
+            "run BGREWRITEAOF, which replaces the commands with their results",
+            reader.offset(), EscapeBytes(command[0]),
+            command.size() > 1 ? EscapeBytes(command[1]) : "", database.error().message()));
+      }
+      if (*database) RETURN_IF_ERROR(Write(**database, words_, reader.offset()));
+    }
+    targets_ = complete_targets;
+    return reader.complete() == input.end ? OkStatus() : DropTornEnd(input, reader.complete());
+  }
+
+  Status DropTornEnd(Input& input, std::uint64_t end) {
+    const std::string torn =
+        fmt::format("at offset {}: the file ends with {} of an incomplete command or transaction",
+                    end, Counted(input.end - end, "byte"));
+    if (&input != &inputs_.back())
+      return InvalidArgument(torn + ", although another file follows; restore it from a backup");
+    if (node_.settings.aof_load_truncated == 0)
+      return InvalidArgument(torn + "; drop them with --aof-load-truncated yes");
+    node_.logger.Warning(fmt::format("{}: {}, which the load drops", input.file->path(), torn));
+    input.end = end;
+    return OkStatus();
+  }
+
+  // Puts the write that reproduces `command` into words_, and returns Redis's database for it.
+  // Returns nullopt if there is nothing to write.
+  Result<std::optional<std::size_t>> Translate(protocol::Arguments command) {
+    constexpr std::optional<std::size_t> kNoWrite;
+    if (protocol::Is(command[0], "select") && command.size() == 2) {
+      selected_ = command[1];
+      return kNoWrite;
+    }
+    ++commands_;
+    if (protocol::Is(command[0], "swapdb") && command.size() == 3) {
+      ASSIGN_OR_RETURN(const std::size_t first, DatabaseNamedBy(command[1]));
+      ASSIGN_OR_RETURN(const std::size_t second, DatabaseNamedBy(command[2]));
+      std::swap(targets_[first], targets_[second]);
+      return kNoWrite;
+    }
+    ASSIGN_OR_RETURN(const protocol::Arguments words, rewriter_.Rewrite(command, now_ms_));
+    if (words.empty()) return kNoWrite;
+    if (node_.commands.Find(words[0]) == nullptr)
+      return InvalidArgument("beachd does not have this command");
+    words_.assign(words.begin(), words.end());
+    if (const std::size_t index = IndexOfOtherDatabase(words); index != 0) {
+      ASSIGN_OR_RETURN(const std::size_t other, DatabaseNamedBy(words[index]));
+      words_[index] = other_database_ = std::to_string(targets_[other]);
+    }
+    if (NeedsNoDatabase(words[0])) return std::optional<std::size_t>(0);
+    ASSIGN_OR_RETURN(const std::size_t database, DatabaseNamedBy(selected_));
+    return std::optional(database);
+  }
+
+  const service::Service& node_;
+  const RedisFiles& files_;
+  const std::function<bool()>& should_stop_;
+  PrivateServer server_;
+  std::vector<Input> inputs_;
+  std::string buffer_;
+  bool is_checking_ = true;
+
+  // Redis 6 records the TTL of RESTORE as a duration, which each replay starts again.
+  const std::uint64_t now_ms_ = node_.clock.WallMicros() / 1000;
+  rdb_keys::CommandRewriter rewriter_;
+  DatabaseMap targets_{};
+  std::string selected_;
+  std::string other_database_;
+  std::vector<std::string_view> words_;
+
+  std::uint64_t report_at_ = node_.clock.MonotonicNanos() + kReportInterval;
+  std::uint64_t total_bytes_ = 0;
+  std::uint64_t earlier_bytes_ = 0;  // in the files before the current one
+  std::uint64_t keys_ = 0;
+  std::uint64_t commands_ = 0;
+};
+
+}  // namespace
+
+Status BuildDatabase(const service::Service& node, const RedisFiles& files,
+                     const std::string& directory, const std::function<bool()>& should_stop) {
+  // The object holds a whole service, which is too large for the stack.
+  return std::make_unique<Replay>(node, files, directory, should_stop)->Run();
+}
+
+}  // namespace beachdb::predecessor

@@ -1,0 +1,19 @@
+// Builds a database from the files of Redis. It reads them twice. The first pass writes nothing: it
+// finds damage early, the end of the last complete transaction, and the effect of all SWAPDBs.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "beachdb/result.h"
+#include "predecessor/redis_files.h"
+#include "service/service.h"
+
+namespace beachdb::predecessor {
+
+// Creates a closed and durable database in `directory`, and logs the progress. Returns kShutDown
+// soon after `should_stop` has returned true. That function may be empty.
+Status BuildDatabase(const service::Service& node, const RedisFiles& files,
+                     const std::string& directory, const std::function<bool()>& should_stop);
+
+}  // namespace beachdb::predecessor
