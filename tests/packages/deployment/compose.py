@@ -13,8 +13,17 @@ from pod import Host, HttpProbe, Pod, PodSpec
 from steps import ROOT, Failure, Json, run
 
 COMPOSE = os.environ.get("COMPOSE") or str(ROOT / "build/conda/compose/bin/docker-compose")
-# Container runs every process in this way, so the file must ask for exactly that.
+# The pods run in this way, so the file must ask for exactly that.
 SECURITY = {"read_only": True, "cap_drop": ["ALL"], "security_opt": ["no-new-privileges:true"]}
+
+
+def expand(file: Path, folder: Path) -> Json:
+    """Copies a Compose file into a folder, and returns the project as Compose understands it there."""
+    # The command `config` needs no Docker engine. The environment holds none of the user's AWS variables.
+    environment = {"HOME": str(folder), "PATH": os.environ["PATH"], "DOCKER_HOST": f"unix://{folder}/absent"}
+    text = run(COMPOSE, "--file", shutil.copy(file, folder), "config", "--format", "json", env=environment)
+    project: Json = json.loads(text.replace("$$", "$"))  # The output escapes each dollar sign again.
+    return project
 
 
 class ComposeProject(Deployment):
@@ -23,11 +32,7 @@ class ComposeProject(Deployment):
         (self._folder / "secrets").mkdir(parents=True, mode=0o700)
         for name in ("password", "peer-secret"):
             (self._folder / "secrets" / name).write_text(secrets.token_hex(32) + "\n")
-        file = shutil.copy(ROOT / "packaging/container/compose.yaml", self._folder)
-        # The command `config` needs no Docker engine. The environment holds none of the user's AWS variables.
-        no_engine = f"unix://{self._folder}/absent"
-        environment = {"HOME": str(self._folder), "PATH": os.environ["PATH"], "DOCKER_HOST": no_engine}
-        self._project: Json = json.loads(run(COMPOSE, "--file", file, "config", "--format", "json", env=environment))
+        self._project = expand(ROOT / "packaging/container/compose.yaml", self._folder)
         self._names = sorted(self._project["services"])
         super().__init__(host, len(self._names))
 

@@ -1,6 +1,6 @@
 """Runs a process as a container runtime would, but without seccomp and control groups.
 
-The process is PID 1, has a read-only root and no capabilities, and cannot gain privileges.
+The process is PID 1, and cannot gain privileges. By default it has a read-only root and no capabilities.
 """
 
 import contextlib
@@ -29,6 +29,8 @@ class ContainerSpec:
     user: str  # UID:GID
     mounts: list[Mount]
     groups: tuple[int, ...] = ()
+    capabilities: tuple[str, ...] = ()  # Only root can use them.
+    has_writable_root: bool = False
 
 
 def setup_script(image: Image, spec: ContainerSpec, hostname: str) -> str:
@@ -46,13 +48,15 @@ def setup_script(image: Image, spec: ContainerSpec, hostname: str) -> str:
             else:
                 target.touch()
         commands.append(["mount", "--bind", "-o", "ro" if mount.read_only else "rw", str(mount.source), str(target)])
-    commands.append(["mount", "-o", "remount,bind,ro", root])
+    if not spec.has_writable_root:
+        commands.append(["mount", "-o", "remount,bind,ro", root])
     user, group = spec.user.split(":")
     groups = f"--groups={','.join(map(str, spec.groups))}" if spec.groups else "--clear-groups"
+    bounds = "--bounding-set=-all" + "".join(f",+{name.lower()}" for name in spec.capabilities)
     variables = image.env | {"HOSTNAME": hostname, "HOME": image.directory} | spec.env
     commands.append(
         ["exec", "unshare", f"--root={root}", f"--wd={image.directory}"]
-        + ["/usr/bin/setpriv", f"--reuid={user}", f"--regid={group}", groups, "--no-new-privs", "--bounding-set=-all"]
+        + ["/usr/bin/setpriv", f"--reuid={user}", f"--regid={group}", groups, "--no-new-privs", "--inh-caps=-all", bounds]
         + ["/usr/bin/env", "-i", *(f"{name}={value}" for name, value in variables.items()), *spec.command]
     )
     return "\n".join(shlex.join(command) for command in commands)
@@ -79,6 +83,11 @@ class Container:
 
     def exit_code(self) -> int | None:
         return self._parent.poll()
+
+    def user(self) -> int:
+        """Returns the effective user of the container's first process, which must be running."""
+        status = Path(f"/proc/{child_of(self._parent.pid)}/status").read_text()
+        return int(status.partition("\nUid:")[2].split()[1])
 
     def send(self, number: signal.Signals) -> None:
         """Sends a signal to the container's first process, unless that has ended."""

@@ -1,8 +1,8 @@
-"""Builds the Containerfile with Buildah, on a base from this machine's Debian mirror.
+"""Builds both images of the Containerfile with Buildah, on a base from this machine's Debian mirror.
 
     image.py [--programs FOLDER]
 
-The description of the result goes into build/deployment/image.json.
+The descriptions of the results go into build/deployment/images.json.
 """
 
 import argparse
@@ -18,7 +18,8 @@ from pathlib import Path
 from steps import BUILD, ROOT, Failure, check, run
 
 CONTAINERFILE = ROOT / "packaging/container/Containerfile"
-DESCRIPTION = BUILD / "image.json"
+DESCRIPTION = BUILD / "images.json"
+DEFAULT, REDIS_COMPATIBLE = "default", "redis-compatible"
 RELEASE = "bookworm"
 # The driver vfs needs no mounts, and keeps each container as a plain folder.
 BUILDAH = ("buildah", "--root", f"{BUILD}/storage", "--runroot", f"{BUILD}/run", "--storage-driver", "vfs")
@@ -30,13 +31,15 @@ class Image:
     files: str
     user: str
     entrypoint: list[str]
+    command: list[str]
+    ports: list[str]
     env: dict[str, str]
     directory: str
     has_run_build_stage: bool
 
     @staticmethod
-    def load() -> "Image":
-        return Image(**json.loads(DESCRIPTION.read_text()))
+    def load(target: str) -> "Image":
+        return Image(**json.loads(DESCRIPTION.read_text())[target])
 
 
 def debian_sources() -> list[str]:
@@ -96,26 +99,32 @@ def package_volumes() -> list[str]:
     return ["--volume", f"{cargo}:/.cargo", "--volume", f"{web}:/source/build/web-packages"]
 
 
-def build(programs: Path | None) -> Image:
+def reset_storage() -> None:
     DESCRIPTION.unlink(missing_ok=True)
     for name in ("storage", "run"):
         shutil.rmtree(BUILD / name, ignore_errors=True)
     import_image("localhost/base", [bootstrap_base()], "/")
+
+
+def build(target: str, programs: Path | None) -> Image:
     file = replace_build_stage(programs) if programs else CONTAINERFILE
     options = ["--isolation", "chroot", "--pull-never", "--build-arg", "BASE=localhost/base", "--file", str(file)]
     options += [] if programs else package_volumes()
-    log = BUILD / "image.log"
-    print(f"building the image, with its output in {log}", flush=True)
+    options += [] if target == DEFAULT else ["--target", target]
+    tag, log = f"localhost/{target}", BUILD / f"{target}.log"
+    print(f"building the {target} image, with its output in {log}", flush=True)
     with log.open("w") as output:
-        command = [*BUILDAH, "build", *options, "--tag", "localhost/beachdb", str(ROOT)]
+        command = [*BUILDAH, "build", *options, "--tag", tag, str(ROOT)]
         if subprocess.run(command, stdout=output, stderr=output, check=False).returncode != 0:
             raise Failure("the build of the image has failed:\n" + log.read_text()[-3000:])
-    config = json.loads(run(*BUILDAH, "inspect", "--type", "image", "localhost/beachdb"))["OCIv1"]["config"]
-    container = run(*BUILDAH, "from", "--pull-never", "localhost/beachdb").strip()
+    config = json.loads(run(*BUILDAH, "inspect", "--type", "image", tag))["OCIv1"]["config"]
+    container = run(*BUILDAH, "from", "--pull-never", tag).strip()
     return Image(
         files=run(*BUILDAH, "mount", container).strip(),
-        user=config["User"],
+        user=config.get("User", "0:0"),
         entrypoint=config["Entrypoint"],
+        command=config.get("Cmd", []),
+        ports=sorted(config["ExposedPorts"]),
         env=dict(entry.split("=", 1) for entry in config["Env"]),
         directory=config["WorkingDir"],
         has_run_build_stage=programs is None,
@@ -125,6 +134,7 @@ def build(programs: Path | None) -> Image:
 def check_contents(image: Image) -> None:
     files = Path(image.files)
     check("the image's user is numeric, and is not root", image.user, "10001:10001")
+    check("it runs only the server", image.entrypoint + image.command, ["beachd"])
     check("it has both programs", sorted(os.listdir(files / "usr/local/bin")), ["beach", "beachd"])
     check("it has CA certificates", (files / "etc/ssl/certs/ca-certificates.crt").stat().st_size > 0)
     check("it has no build tools", {"cc", "cmake", "cargo", "node"} & set(os.listdir(files / "usr/bin")), set())
@@ -137,12 +147,16 @@ def main() -> int:
     programs = parser.parse_args().programs
     BUILD.mkdir(parents=True, exist_ok=True)
     try:
-        image = build(programs.resolve() if programs else None)
+        reset_storage()
+        image = build(DEFAULT, programs.resolve() if programs else None)
         check_contents(image)
+        # Buildah keeps no layers here, and would compile the programs again.
+        compatible = build(REDIS_COMPATIBLE, Path(image.files, "usr/local/bin"))
+        check("it declares only the port of Redis", compatible.ports, ["6379/tcp"])
     except Failure as failure:
         print(f"FAILED: {failure}")
         return 1
-    DESCRIPTION.write_text(json.dumps(asdict(image)))
+    DESCRIPTION.write_text(json.dumps({DEFAULT: asdict(image), REDIS_COMPATIBLE: asdict(compatible)}))
     return 0
 
 

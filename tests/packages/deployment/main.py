@@ -1,4 +1,4 @@
-"""Checks the chart and the Compose file, and runs their pods from the image that image.py has built."""
+"""Checks the chart and the Compose files, and runs their pods from the images that image.py has built."""
 
 import argparse
 import contextlib
@@ -9,14 +9,15 @@ import sys
 from chart_checks import check_chart
 from disasters import run_recovery, run_shards
 from helm import Helm
-from image import Image
+from image import DEFAULT, Image
 from network import Network
 from pod import Host
+from redis_image import run_redis_image
 from scenarios import run_chart, run_compose, run_single_pod
 from seaweedfs import SeaweedFS
 from steps import BUILD, Failure
 
-PARTS = ("lint", "compose", "single", "recovery", "chart", "shards")
+PARTS = ("lint", "redis", "compose", "single", "recovery", "chart", "shards")
 FOLDER = BUILD / "pods"
 
 
@@ -27,7 +28,9 @@ def run_parts(parts: list[str]) -> None:
         check_chart(helm)
     if parts == ["lint"]:
         return  # This part needs no image.
-    host = Host(Image.load(), network, FOLDER)
+    host = Host(Image.load(DEFAULT), network, FOLDER)
+    if "redis" in parts:
+        run_redis_image(host)
     if "compose" in parts:
         run_compose(host)
     if "single" in parts:
@@ -44,7 +47,7 @@ def run_parts(parts: list[str]) -> None:
                 run_chart(host, helm, store, endpoint)
             if "shards" in parts:
                 run_shards(host, helm, store, endpoint)
-    stages = "both stages" if host.image.has_run_build_stage else "only the runtime stage, not the build stage"
+    stages = "all stages" if host.image.has_run_build_stage else "only the runtime stages, not the build stage"
     print(f"passed: {', '.join(parts)}; Buildah ran {stages} of the Containerfile")
 
 
