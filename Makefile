@@ -118,6 +118,7 @@ test-tools: ## install what the tests need
 	@scripts/setup/install-web-packages --tools
 	@scripts/setup/install-conda-packages clients redis-py redis-server
 	@$(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
+	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
 	@$(if $(KUBERNETES_BIN),,scripts/setup/install-conda-packages kubernetes etcd kubernetes-server)
 	@scripts/setup/install-python-tools
 	@scripts/setup/install-promtool
@@ -241,6 +242,14 @@ bench-archive: object-store-tools ## the archive's cost, requests, restore rate 
 	@scripts/build release beach beachd bench_load
 	@scripts/bench/bench-archive $(ARGS)
 
+.PHONY: bench-eviction
+bench-eviction: ## a bounded cache's hit rates beside Redis, its size and its speed: 5 minutes; ARGS=sections and options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(REDIS),,scripts/setup/install-conda-packages redis-server redis-server)
+	@scripts/build release beachd bench_load
+	@scripts/bench/bench-eviction $(ARGS)
+
 .PHONY: bench-sharding
 bench-sharding: ## sharded clusters of three to six nodes, beside Valkey's cluster: 10 minutes; ARGS=sections and options
 	@scripts/setup/install-packages run
@@ -329,7 +338,7 @@ object-store: object-store-tools ## the S3 client against SeaweedFS, behind a pr
 	@python3 -B tests/tools/object_store/contract.py build/release/tests_tools_object_store $(ARGS)
 
 .PHONY: deployment
-deployment: object-store-tools ## build the image, and run the chart and the Compose file; PREFIX= skips the compilation
+deployment: object-store-tools ## build the images, and run the chart and the Compose files; PREFIX= skips the compilation
 	@scripts/setup/install-packages --only buildah mmdebstrap binutils iproute2 openssl curl
 	@$(if $(HELM),,scripts/setup/install-conda-packages helm kubernetes-helm)
 	@$(if $(KUBERNETES_BIN),,scripts/setup/install-conda-packages kubernetes etcd kubernetes-server)
@@ -434,7 +443,7 @@ format: ## rewrite the sources in the house format
 	@scripts/check/check-web --fix
 
 .PHONY: reference
-reference: ## regenerate the pages of commands, options and metrics in docs/reference
+reference: ## regenerate the pages of commands, options, directives and metrics in docs/reference
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
 	@scripts/build dev tests_server_simulated

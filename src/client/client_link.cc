@@ -141,6 +141,9 @@ Status ClientLink::Greet() {
   for (std::size_t i = 1; i < answers.size(); ++i) {
     const Status& status = answers[i].status;
     if (Client::IsUnknown(status)) return Error(Code::kBusy, status.error().message());
+    // ACL rules may forbid SELECT, but a new connection already uses database 0.
+    if (!status.ok() && options_.database == 0 && status.error().message().starts_with("NOPERM"))
+      continue;
     RETURN_IF_ERROR(status);
   }
   if (done.ok()) return done;

@@ -54,6 +54,14 @@ bool TakeWord(std::string_view& line, std::string& out) {
 
 }  // namespace
 
+std::optional<std::vector<std::string>> SplitQuotedWords(std::string_view line) {
+  for (std::vector<std::string> words;;) {
+    line = {std::find_if_not(line.begin(), line.end(), IsBlank), line.end()};
+    if (line.empty()) return words;
+    if (!TakeWord(line, words.emplace_back())) return std::nullopt;
+  }
+}
+
 std::optional<std::string_view> RespParser::Line(std::string_view in, std::size_t& next) const {
   std::string_view line = in.substr(at_, kLineMax);
   const std::size_t end = line.find('\n');

@@ -58,4 +58,8 @@ class RespParser {
   std::string words_;  // the unquoted words of an inline request
 };
 
+// Splits a line into words, with the quotes and escapes of an inline request. Returns nullopt if a
+// quote is not closed, or if a word continues after its closing quote.
+std::optional<std::vector<std::string>> SplitQuotedWords(std::string_view line);
+
 }  // namespace beachdb::protocol

@@ -12,7 +12,8 @@ namespace beachdb::net {
 struct Address {
   std::string host;  // a host name or an IP address
   std::uint16_t port = 0;
-  std::string path = {};  // the path of a Unix socket; if it is set, host and port are unused
+  std::string path = {};      // the path of a Unix socket; if it is set, host and port are unused
+  std::uint16_t mode = 0660;  // the permissions of a new Unix socket; 0 leaves them to the umask
 
   // Parses an address such as "tidepool:6379" or "[::1]:6379". A host without a port gets
   // `default_port`. Text that contains a slash is the path of a Unix socket.

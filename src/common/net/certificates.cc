@@ -133,7 +133,8 @@ std::string ExplainVerdict(int error, const X509* culprit, TlsRole role) {
 Status VerifyPeer(const SSL* ssl, const SSL_CTX* context) {
   X509* const certificate = SSL_get0_peer_certificate(ssl);
   if (certificate == nullptr) {
-    return SSL_CTX_get_verify_mode(context) == SSL_VERIFY_NONE
+    return SSL_is_server(ssl) != 0 &&
+                   (SSL_CTX_get_verify_mode(context) & SSL_VERIFY_FAIL_IF_NO_PEER_CERT) == 0
                ? OkStatus()
                : Error(Code::kIoError, "the client has sent no certificate");
   }

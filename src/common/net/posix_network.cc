@@ -335,7 +335,8 @@ class RealNetwork final : public Network {
       TryOption(fd.get(), IPPROTO_IPV6, IPV6_V6ONLY, 1);
     }
     if (fd.get() >= 0 && ::bind(fd.get(), name.get(), name.size) == 0 &&
-        (address.path.empty() || ::chmod(address.path.c_str(), 0660) == 0) &&
+        (address.path.empty() || address.mode == 0 ||
+         ::chmod(address.path.c_str(), address.mode) == 0) &&
         ::listen(fd.get(), kBacklog) == 0) {
       return std::unique_ptr<Listener>(new PosixListener(std::move(fd), address));
     }

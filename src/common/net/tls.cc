@@ -67,20 +67,29 @@ Result<std::shared_ptr<SSL_CTX>> MakeContext(const SSL_METHOD* method, const Tls
   SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
-  // Fail on an encrypted key instead of prompting for its passphrase.
-  SSL_CTX_set_default_passwd_cb(context, [](char*, int, int, void*) { return 0; });
+  // OpenSSL would otherwise prompt for the password of an encrypted key.
+  std::string password = files.key_password;
+  SSL_CTX_set_default_passwd_cb_userdata(context, &password);
+  SSL_CTX_set_default_passwd_cb(context, [](char* out, int size, int, void* text) {
+    if (text == nullptr) return 0;
+    return static_cast<int>(
+        static_cast<std::string*>(text)->copy(out, static_cast<std::size_t>(size)));
+  });
   if (!files.certificate.empty()) {
     if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
       return TlsError(Code::kInvalidArgument, files.certificate + " (a certificate in PEM)");
     }
     if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||
         SSL_CTX_check_private_key(context) != 1) {
-      return TlsError(Code::kInvalidArgument, files.key + " (the certificate's key, in plain PEM)");
+      return TlsError(Code::kInvalidArgument,
+                      files.key + " (the certificate's key, in " +
+                          (password.empty() ? "plain PEM)" : "PEM with this password)"));
     }
   }
   if (!files.authority.empty() && SSL_CTX_load_verify_file(context, files.authority.c_str()) != 1) {
     return TlsError(Code::kInvalidArgument, files.authority + " (certificates in PEM)");
   }
+  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
   return owned;
 }
 
@@ -258,11 +267,24 @@ class TlsStream final : public Stream {
 
 }  // namespace
 
-Result<TlsContext> TlsContext::ForServer(const TlsFiles& files) {
+Result<TlsContext> TlsContext::ForServer(const TlsFiles& files, const TlsPolicy& policy) {
   ASSIGN_OR_RETURN(auto context, MakeContext(TLS_server_method(), files));
   if (!files.authority.empty()) {
-    SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+    SSL_CTX_set_verify(
+        context.get(),
+        SSL_VERIFY_PEER | (policy.requires_certificate ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+        nullptr);
   }
+  if (!policy.allows_1_2) SSL_CTX_set_min_proto_version(context.get(), TLS1_3_VERSION);
+  if (!policy.allows_1_3) SSL_CTX_set_max_proto_version(context.get(), TLS1_2_VERSION);
+  if (policy.prefers_own_ciphers)
+    SSL_CTX_set_options(context.get(), SSL_OP_CIPHER_SERVER_PREFERENCE);
+  if (!policy.ciphers_1_2.empty() &&
+      SSL_CTX_set_cipher_list(context.get(), policy.ciphers_1_2.c_str()) != 1)
+    return TlsError(Code::kInvalidArgument, policy.ciphers_1_2 + " (ciphers of TLS 1.2)");
+  if (!policy.ciphers_1_3.empty() &&
+      SSL_CTX_set_ciphersuites(context.get(), policy.ciphers_1_3.c_str()) != 1)
+    return TlsError(Code::kInvalidArgument, policy.ciphers_1_3 + " (cipher suites of TLS 1.3)");
   return TlsContext(std::make_shared<TlsCredentials>(std::move(context)));
 }
 

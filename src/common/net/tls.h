@@ -24,6 +24,18 @@ struct TlsFiles {
   // path is empty, a server does not request client certificates, and a client uses the system's
   // trust store.
   std::string authority;
+  std::string key_password = {};  // needed if the key is encrypted
+};
+
+// Says which handshakes a server accepts.
+struct TlsPolicy {
+  bool requires_certificate = true;  // If false, only a certificate that a client sends is checked.
+  bool allows_1_2 = true;
+  bool allows_1_3 = true;
+  bool prefers_own_ciphers = false;
+  // The ciphers of each version in the notation of OpenSSL, or empty for its defaults.
+  std::string ciphers_1_2 = {};
+  std::string ciphers_1_3 = {};
 };
 
 // Selects what a server does if it requires client certificates and a client does not present a
@@ -39,7 +51,7 @@ class TlsCredentials;
 
 class TlsContext {
  public:
-  static Result<TlsContext> ForServer(const TlsFiles& files);
+  static Result<TlsContext> ForServer(const TlsFiles& files, const TlsPolicy& policy = {});
   static Result<TlsContext> ForClient(const TlsFiles& files);
 
   // Switches this context and all its copies to the certificate and the CAs of `next`. On streams

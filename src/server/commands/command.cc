@@ -101,7 +101,7 @@ FlagWords FlagsOf(const CommandDescription& command) {
   return flags;
 }
 
-FlagWords CategoriesOf(const CommandDescription& command) {
+FlagWords UsualCategoriesOf(const CommandDescription& command) {
   constexpr std::pair<std::string_view, std::string_view> kGroupCategories[] = {
       {"generic", "@keyspace"},
       {"string", "@string"},
@@ -135,6 +135,30 @@ FlagWords SplitFlags(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); at += words.back().size() + 1)
     words.push_back(text.substr(at, text.find(' ', at) - at));
   return words;
+}
+
+// ACL rules need exactly the categories of Redis. Those of a few commands do not follow from their
+// flags, which say what a user of the users file may do.
+FlagWords CategoriesOf(const CommandDescription& command) {
+  static const auto kExceptions = [] {
+    std::map<std::string_view, FlagWords> categories;
+    const auto add = [&](std::string_view names, std::string_view words) {
+      for (const std::string_view name : SplitFlags(names)) categories[name] = SplitFlags(words);
+    };
+    add("bgsave config|get module|list psync replconf save sync", "@admin @slow @dangerous");
+    add("lastsave role", "@admin @fast @dangerous");
+    add("client|no-evict", "@admin @connection @slow @dangerous");
+    add("command", "@connection @slow");
+    add("wait waitaof", "@connection @slow @blocking");
+    add("eval_ro evalsha_ro fcall_ro function|dump script|flush", "@scripting @slow");
+    add("function|delete function|flush function|load function|restore", "@write @scripting @slow");
+    add("latency latency|help slowlog slowlog|help", "@slow");
+    add("sort", "@write @list @set @sortedset @slow @dangerous");
+    add("sort_ro", "@read @list @set @sortedset @slow @dangerous");
+    return categories;
+  }();
+  const auto exception = kExceptions.find(command.name);
+  return exception != kExceptions.end() ? exception->second : UsualCategoriesOf(command);
 }
 
 void WriteFlagWords(const FlagWords& words, protocol::Reply& reply) {

@@ -63,7 +63,7 @@ Status Subscribe(Call& call) {
     if (kind == Subscription::Kind::kChannel && name == kInvalidationChannel) continue;
     const bool is_pattern = kind == Subscription::Kind::kPattern;
     RETURN_IF_ERROR(
-        call.user().Check(Right::kRead, is_pattern ? protocol::GlobPrefix(name) : name));
+        call.user().CheckChannel(Right::kRead, is_pattern ? protocol::GlobPrefix(name) : name));
   }
   for (const Subscription& subscription : named) {
     const Status added = call.session().Subscribe(subscription);
@@ -93,7 +93,7 @@ Status Unsubscribe(Call& call) {
 
 Status Publish(Call& call) {
   RETURN_IF_ERROR(call.AsLimit(CheckChannel(call.args[1])));
-  RETURN_IF_ERROR(call.user().Check(Right::kWrite, call.args[1]));
+  RETURN_IF_ERROR(call.user().CheckChannel(Right::kWrite, call.args[1]));
   // Refuse to publish if many messages still await delivery and the memory budget is exhausted.
   // This is rare, because a publisher normally waits until its message is delivered. A backlog
   // builds up only when publishers time out and send more messages.
@@ -112,7 +112,7 @@ Status Publish(Call& call) {
   const std::uint64_t copied =
       call.args[1].size() + std::min(call.args[2].size(), Message::kCopiedBytesMax);
   RETURN_IF_ERROR(call.Spend(call.work() - before + receivers * (kDeliveryWork + copied)));
-  RETURN_IF_ERROR(call.writes().Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
+  RETURN_IF_ERROR(call.Reserve(audiences.size() * sizeof(Broadcast::Delivery)));
   call.reply.Integer(static_cast<std::int64_t>(receivers));
   return call.Write({.what = Change::What::kPublish,
                      .key = call.args[1],
@@ -132,7 +132,7 @@ class ListChannels final : public Task {
       RETURN_IF_ERROR(call.Spend(kEntryWork + at->name.size()));
       const std::optional<bool> matches = glob_.Matches(call, at->name);
       if (!matches) return false;
-      if (*matches && call.user().May(Right::kRead, at->name)) {
+      if (*matches && call.user().MayUseChannel(Right::kRead, at->name)) {
         call.reply.Bytes(at->name);
         ++count_;
       }
@@ -165,7 +165,7 @@ Status Pubsub(Call& call) {
   }
   call.reply.Array(2 * (call.args.size() - 2));
   for (const std::string_view name : call.args.subspan(2)) {
-    RETURN_IF_ERROR(call.user().Check(Right::kRead, name));
+    RETURN_IF_ERROR(call.user().CheckChannel(Right::kRead, name));
     call.reply.Bytes(name).Integer(channels.CountOf({kind, std::string(name)}));
   }
   return OkStatus();

@@ -16,7 +16,8 @@ const std::vector<CommandRow>& AllCommandRows() {
           SweepCommands,       SettleCommands,        ClusterAdminCommands, RedisClusterCommands,
           ScriptCommands,      FunctionCommands,      BitCommands,          SubsequenceCommands,
           HyperLogLogCommands, FollowCommands,        RdbCommands,          AclCommands,
-          DownloadCommands,    ReceiptCommands,       SharedStateCommands,  ReplaceCommands}) {
+          DownloadCommands,    ReceiptCommands,       SharedStateCommands,  ReplaceCommands,
+          ConfigCommands}) {
       for (const CommandRow& row : part()) all.push_back(row);
     }
     for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,

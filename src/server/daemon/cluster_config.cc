@@ -12,11 +12,12 @@
 
 #include "base/strings.h"
 #include "base/try.h"
-#include "daemon/server.h"
+#include "daemon/access/listeners.h"
 #include "io/environment.h"
 #include "net/address.h"
 #include "net/tls.h"
 #include "reports/topology.h"
+#include "service/auth/access_directives.h"
 #include "service/errors.h"
 
 namespace beachdb::server {
@@ -39,14 +40,6 @@ constexpr std::string_view kClusterOptions[] = {
 
 bool IsWildcardHost(std::string_view host) {
   return host == "*" || host.find_first_not_of("0.:") == std::string_view::npos;
-}
-
-// Returns the first host of the option bind that is not a loopback address, or an empty string.
-std::string ExposedHost(const Settings& settings) {
-  for (const std::string& host : HostsOf(settings)) {
-    if (!net::Address{host}.IsLocal()) return host;
-  }
-  return "";
 }
 
 bool IsConnectable(const net::Address& address) {
@@ -129,7 +122,8 @@ Result<cluster::PeerSecurity> LoadPeerSecurity(const Settings& settings) {
   if (!settings.peer_ca.empty()) {
     if (settings.tls_cert.empty() || settings.tls_key.empty())
       return InvalidArgument("peer-ca needs tls-cert and tls-key, which identify this node");
-    const net::TlsFiles files{settings.tls_cert, settings.tls_key, settings.peer_ca};
+    const net::TlsFiles files{settings.tls_cert, settings.tls_key, settings.peer_ca,
+                              settings.access.Get("tls-key-file-pass")};
     ASSIGN_OR_RETURN(security.tls_server, net::TlsContext::ForServer(files));
     ASSIGN_OR_RETURN(security.tls_client, net::TlsContext::ForClient(files));
     ASSIGN_OR_RETURN(const std::string host, AdvertisedHost(settings));
@@ -208,7 +202,7 @@ std::vector<std::string> ClusterWarnings(const Settings& settings) {
   const std::string exposed = ExposedHost(settings);
   if (exposed.empty()) return warnings;
   if (settings.sentinel_port != service::kPortOff && settings.sentinel_password_hash.empty() &&
-      settings.tls_client_ca.empty()) {
+      !service::RequiresClientCertificates(settings)) {
     warnings.push_back(
         fmt::format("sentinel-port needs no password, so on {} anybody can list the addresses of "
                     "the nodes: set sentinel-password-hash",

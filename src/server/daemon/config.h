@@ -1,48 +1,29 @@
-// Loads the options of beachd. A command-line flag overrides an environment variable, which
-// overrides the configuration file, which overrides the default. The three forms look like this:
-//
-//   --max-connections 100     BEACHD_MAX_CONNECTIONS=100     max-connections = 100
+// Loads the options of beachd from the sources in startup/sources.h, and checks them as a whole.
 //
 // Errors have the code kInvalidArgument, and name the flag, the variable, or the file and line.
 #pragma once
 
-#include <cstdint>
-#include <span>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 #include "beachdb/result.h"
 #include "daemon/container_limits.h"
 #include "daemon/server.h"
+#include "daemon/startup/command_line.h"
 #include "service/settings.h"
 
 namespace beachdb::server {
 
-// The parsed command line.
-struct Invocation {
-  enum class Action : std::uint8_t { kServe, kHelp, kMan, kVersion, kCheckConfig, kHashPassword };
-  Action action = Action::kServe;
-  std::string config_file;
-  std::vector<std::pair<const service::Setting*, std::string>> flags;
-};
-
-// Parses the command-line arguments that follow the program's name.
-Result<Invocation> ParseInvocation(std::span<const std::string_view> words);
 // Returns the settings that result from the configuration file, the environment and the flags.
 // `limits` determine the defaults.
 Result<service::Settings> LoadSettings(const Invocation& invocation,
                                        const ContainerLimits& limits = {});
-// Reads the users and the TLS files that the settings name. Returns an error if the server would
-// accept unauthenticated clients on a non-local address, unless the option `insecure` is set.
-// In a cluster it also calls LoadPeerSecurity. A reload passes the `current` users, so that an
-// unchanged password-file keeps its hash. A new salt would end the login of every client.
-Result<Access> LoadAccess(const service::Settings& settings, service::Users* current = nullptr);
-// Returns a warning for each setting that will not have its intended effect, for each unknown
-// BEACHD_ variable, and for each Redis data file in the data directory.
+// Returns a warning for each setting that will not have its intended effect, and for each unknown
+// BEACHD_ variable.
 std::vector<std::string> ConfigWarnings(const service::Settings& settings,
                                         const ContainerLimits& limits = {});
+// Returns the log line that names the ignored directives, or an empty string if there is none.
+std::string DescribeIgnoredDirectives(const service::Settings& settings);
 
 // Checks the archive's address, but sends no request. Returns OK without the option `archive`.
 Status CheckArchiveSettings(const service::Settings& settings);

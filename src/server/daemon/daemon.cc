@@ -14,11 +14,14 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "daemon/access/exposure.h"
+#include "daemon/access/load_access.h"
 #include "daemon/config.h"
 #include "daemon/http_routes.h"
 #include "daemon/log_writer.h"
 #include "daemon/process.h"
 #include "daemon/sentinel_server.h"
+#include "daemon/startup/background.h"
 #include "daemon/usage.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
@@ -26,7 +29,10 @@
 #include "inspector/page.h"
 #include "io/lane_priority.h"
 #include "server_base/standalone_log.h"
+#include "service/auth/access_directives.h"
+#include "service/directives/directive_table.h"
 #include "service/errors.h"
+#include "service/eviction/eviction_options.h"
 #include "service/time_units.h"
 #include "text/encodings.h"
 
@@ -75,13 +81,15 @@ class Daemon {
     if (settings_.reactors == 0) settings_.reactors = std::max<std::uint64_t>(processors_ / 3, 1);
   }
 
-  Status Run(const Access& access) {
+  Status Run(const Access& access, BackgroundProcess& background) {
     if (const std::string line = DescribeLimits(settings_, limits_); !line.empty())
       logger().Info(line);
-    for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
+    ReportOnConfiguration();
     // Start the HTTP server before opening the database, so that health probes are answered during
     // a long recovery.
     server_.ReplaceAccess(access);
+    for (const std::string& warning : access.warnings) logger().Warning(warning);
+    if (KeepsHttpClosed(settings_, access)) settings_.http_port = service::kPortOff;
     ASSIGN_OR_RETURN(auto http_listeners,
                      ListenOn(net::PosixNetwork(), settings_, settings_.http_port));
     const std::string page =
@@ -94,29 +102,45 @@ class Daemon {
       ASSIGN_OR_RETURN(sentinel_listeners,
                        ListenOn(net::PosixNetwork(), settings_, settings_.sentinel_port));
     }
-    RETURN_IF_ERROR(server_.Start(access));
+    if (Status started = server_.Start(access); !started.ok()) {
+      if (started.error().code() != Code::kShutDown || !IsStopPending()) return started;
+      logger().Info("stopped; the next start loads Redis's files from their beginning");
+      return OkStatus();
+    }
     RETURN_IF_ERROR(sentinel_.Start(std::move(sentinel_listeners), access.tls));
     http_.NoteDatabaseOpen();
     if (settings_.insecure != 0 && access.users.empty())
       logger().Warning("insecure: authentication is off, so every client has full access");
+    if (const auto warning = NoPasswordWarning(server_.service())) logger().Warning(*warning);
     std::string where;
     for (const char* name : {"bind", "port", "http-port", "unix-socket", "dir"}) {
       const std::string value = (*service::FindSetting(name))->Get(settings_);
       if (!value.empty()) where += fmt::format(" {}={}", name, value);
     }
+    if (settings_.plain_port != service::kPortOff)
+      where += fmt::format(" plain-port={}", std::uint64_t{settings_.plain_port});
     if (!page.empty()) logger().Info("the inspector is at " + page);
     const auto announce = [&](std::string_view state) {
       logger().Info(fmt::format("beachd {} {}{}:{}", service::Version(), state,
                                 access.tls ? ", with TLS" : "", where));
     };
+    // As in Redis, this is no error: its usual file names a path that a container cannot write.
+    if (const Status written = background.WritePidFile(settings_.pid_file); !written.ok())
+      logger().Warning(written.error().message());
+    const auto announce_ready = [&] {
+      announce("is ready");
+      // Programs that start a Redis for their tests wait for these words.
+      if (invocation_.starts_like_redis()) logger().Info("Ready to accept connections");
+    };
     bool was_waiting = server_.is_in_lobby();
-    announce(was_waiting ? "waits for its peers" : "is ready");
+    was_waiting ? announce("waits for its peers") : announce_ready();
     // A waiting node reports its start too, or the supervisor would end it after a timeout.
     Notify("READY=1");
+    RETURN_IF_ERROR(background.ReleaseParent());
     for (Signal signal{}; (signal = AwaitSignal(kReleaseInterval)) != Signal::kStop;) {
       if (was_waiting && !server_.is_in_lobby()) {
         was_waiting = false;
-        announce("is ready");
+        announce_ready();
       }
       ReleaseFreeMemory(AccountedMemory());
       if (!page.empty()) site_.RecordSample();
@@ -183,35 +207,56 @@ class Daemon {
       RETURN_IF_ERROR(setting.Set(next, setting.Get(loaded_)));
     }
     ASSIGN_OR_RETURN(const Access access, LoadAccess(next, &server_.service().users));
-    // Refuse a reload that removes all users. That would turn authentication off, and every
-    // connected client would become an admin.
-    if (access.users.empty() && server_.service().users.WithoutPassword("") == nullptr) {
-      return service::InvalidArgument("removing all passwords and users needs a restart");
-    }
+    RETURN_IF_ERROR(CheckAccessChange(server_.service(), next, access));
     if (next.sentinel_password_hash.empty() && !loaded_.sentinel_password_hash.empty())
       return service::InvalidArgument("removing sentinel-password-hash needs a restart");
     // Apply the new configuration. None of the following steps can fail, so a reload is never
     // applied partially. ReplaceAccess also gives the HTTP server the new certificates, because
     // both servers share one TLS context.
     server_.ReplaceAccess(access);
+    for (const std::string& warning : access.warnings) logger().Warning(warning);
     sentinel_.ReplacePassword(next.sentinel_password_hash);
-    for (const service::Setting* setting : changed) ReloadOption(*setting, next);
+    ReloadOptions(changed, next);
+    ReloadIgnoredValues(next);
+    service::ReloadAccessValues(settings_.access, next.access);
+    settings_.warnings = next.warnings;
     loaded_ = next;
-    for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
+    ReportOnConfiguration();
     return OkStatus();
   }
 
-  void ReloadOption(const service::Setting& setting, const service::Settings& next) {
-    if (!IsStoredOption(setting)) {
-      settings_.*setting.number = next.*setting.number;
-      return;
+  void ReloadIgnoredValues(const service::Settings& next) {
+    for (const service::DirectiveSpec& directive : service::AllDirectives()) {
+      auto value = next.ignored.Get(directive.name);
+      if (value != loaded_.ignored.Get(directive.name))
+        settings_.ignored.Set(directive.name, std::move(value));
+    }
+  }
+
+  void ReportOnConfiguration() {
+    if (const std::string line = DescribeIgnoredDirectives(loaded_); !line.empty())
+      logger().Info(line);
+    for (const std::string& warning : ConfigWarnings(settings_, limits_)) logger().Warning(warning);
+  }
+
+  void ReloadOptions(const std::vector<const service::Setting*>& changed,
+                     const service::Settings& next) {
+    std::vector<service::OptionValue> values;
+    for (const service::Setting* setting : changed) {
+      if (IsStoredOption(*setting)) {
+        values.push_back({setting->name, setting->Get(next)});
+      } else {
+        settings_.*setting->number = next.*setting->number;
+      }
     }
     service::StoredOptions& options = server_.service().shard().stored_options;
-    options.Exchange(service::StoredOptions::Source::kNode, setting, setting.Get(next));
-    if (const std::string stored = options.Get(setting); stored != setting.Get(next)) {
+    options.Merge(service::StoredOptions::Source::kNode, values);
+    for (const auto& [name, value] : values) {
+      const std::string stored = options.Get(*service::FindSetting(name).value());
+      if (stored == value) continue;
       logger().Warning(
           fmt::format("{} stays '{}', which the cluster has stored; change it with CONFIG SET",
-                      setting.name, EscapeBytes(stored)));
+                      name, EscapeBytes(stored)));
     }
   }
 
@@ -221,7 +266,7 @@ class Daemon {
   // The settings as last loaded from the flags, the environment and the file.
   service::Settings loaded_;
   service::Settings settings_;  // The settings in effect, including changes made with CONFIG SET.
-  LogWriter log_writer_{settings_, STDERR_FILENO};
+  LogWriter log_writer_{settings_, invocation_.has_redis_name ? STDOUT_FILENO : STDERR_FILENO};
   StandaloneLog log_{SystemClock()};
   Server server_{settings_,
                  {.environment = SystemEnvironment(),
@@ -232,7 +277,8 @@ class Daemon {
                   .usage = UsageOfProcess,
                   .on_fatal = std::bind_front(&Daemon::EndAtOnce, this),
                   .processors = processors_,
-                  .prepare_engine_thread = TakePriorityOf}};
+                  .prepare_engine_thread = TakePriorityOf,
+                  .should_stop = IsStopPending}};
   ServerSite site_{server_.service(), server_.archive_search()};
   HttpServer http_{site_, net::PosixNetwork()};
   SentinelServer sentinel_{server_.service(), net::PosixNetwork()};
@@ -243,12 +289,19 @@ Result<int> Print(const std::string& text) {
   return Error(Code::kIoError, "cannot write to standard output");
 }
 
-Result<int> RunInvocation(const std::vector<std::string_view>& words, std::string_view version) {
+// Programs that start redis-server take the first number of this line as its version.
+std::string VersionLine(const Invocation& invocation, std::string_view version) {
+  if (!invocation.has_redis_name) return fmt::format("beachd {}\n", version);
+  return fmt::format("Redis server v={} compatible: beachd {}\n", service::kRedisVersion, version);
+}
+
+Result<int> RunInvocation(std::string_view program, const std::vector<std::string_view>& words,
+                          std::string_view version) {
   using enum Invocation::Action;
-  ASSIGN_OR_RETURN(const Invocation invocation, ParseInvocation(words));
+  ASSIGN_OR_RETURN(const Invocation invocation, ParseInvocation(words, program));
   if (invocation.action == kHelp) return Print(HelpText());
   if (invocation.action == kMan) return Print(ManualPage());
-  if (invocation.action == kVersion) return Print(fmt::format("beachd {}\n", version));
+  if (invocation.action == kVersion) return Print(VersionLine(invocation, version));
   if (invocation.action == kHashPassword) {
     const std::string password = ReadSecret("password: ");
     ASSIGN_OR_RETURN(const std::string hash, password.empty()
@@ -262,23 +315,35 @@ Result<int> RunInvocation(const std::vector<std::string_view>& words, std::strin
   RETURN_IF_ERROR(CheckArchiveSettings(settings));
   if (invocation.action == kCheckConfig) {
     RETURN_IF_ERROR(CheckArchiveSecrets(settings));
+    for (const std::string& warning : access.warnings)
+      std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
     for (const std::string& warning : ConfigWarnings(settings, limits))
       std::fprintf(stderr, "beachd: warning: %s\n", Readable(warning).c_str());
+    if (const auto warning = service::EvictionOptions::Of(settings).Warning())
+      std::fprintf(stderr, "beachd: warning: %s\n", warning->c_str());
+    if (const std::string line = DescribeIgnoredDirectives(settings); !line.empty())
+      std::fprintf(stderr, "beachd: %s\n", line.c_str());
     return Print(SettingsAsToml(settings));
   }
 
+  RETURN_IF_ERROR(CheckLogFile(settings.log_file));
   PrepareProcess();
+  BackgroundProcess background;
+  RETURN_IF_ERROR(background.Fork(settings));
   Daemon daemon(invocation, limits, settings);
-  const Status ran = daemon.Run(access);
+  const Status ran = daemon.Run(access, background);
   if (ran.ok()) return 0;
-  daemon.logger().Log(LogLevel::kError, ran.ToString() + RemedyFor(ran.error(), settings.dir));
+  const std::string reason = ran.ToString() + RemedyFor(ran.error(), settings.dir);
+  daemon.logger().Log(LogLevel::kError, reason);
+  // The terminal or the journal should show the reason too.
+  if (!settings.log_file.empty()) return Error(ran.error().code(), reason);
   return ExitCodeFor(ran.error());
 }
 
 }  // namespace
 
 int RunBeachd(int argc, char** argv, const char* version) {
-  const Result<int> code = RunInvocation({argv + 1, argv + argc}, version);
+  const Result<int> code = RunInvocation(argv[0], {argv + 1, argv + argc}, version);
   if (code.ok()) return *code;
   std::fprintf(stderr, "beachd: %s\n", Readable(code.error().message()).c_str());
   return ExitCodeFor(code.error());

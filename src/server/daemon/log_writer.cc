@@ -1,5 +1,9 @@
 #include "daemon/log_writer.h"
 
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -13,6 +17,7 @@
 #include "base/mutex.h"
 #include "io/blocking_write.h"
 #include "io/clock.h"
+#include "io/posix_error.h"
 #include "text/encodings.h"
 
 namespace beachdb::server {
@@ -28,14 +33,28 @@ std::string FormatLogLine(LogLevel level, std::string_view message, bool json) {
   return JsonObject().Add("time", time).Add("level", name).Add("message", message).Text() + "\n";
 }
 
+// Opens the file for each line, because the usual rules of logrotate for Redis send no signal.
+bool AppendToLogFile(const std::string& path, std::string_view line) {
+  const int file = ::open(path.c_str(), O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0644);
+  if (file < 0) return false;
+  const bool written = WriteBlocking(file, line);
+  return ::close(file) == 0 && written;
+}
+
 }  // namespace
 
+Status CheckLogFile(const std::string& path) {
+  if (path.empty() || AppendToLogFile(path, "")) return OkStatus();
+  const int error = errno;
+  return PosixError("cannot open the log file " + path, error);
+}
+
 struct LogWriter::Queue {
-  void Drain(int descriptor) EXCLUDES(mu) {
+  void Drain(int descriptor, const std::string& file) EXCLUDES(mu) {
     MutexLock lock(mu);
     const auto write = [&](const std::string& line) REQUIRES(mu) {
       const MutexUnlock unlock(mu);
-      return WriteBlocking(descriptor, line);
+      return file.empty() ? WriteBlocking(descriptor, line) : AppendToLogFile(file, line);
     };
     while (!lines.empty() || !closing) {
       if (lines.empty()) {
@@ -49,7 +68,8 @@ struct LogWriter::Queue {
         ++dropped;
       } else if (const std::uint64_t count = dropped; count > 0 && lines.empty()) {
         const std::string text = fmt::format(
-            "{} log lines were dropped because standard error did not accept them", count);
+            "{} log lines were dropped because the log's file or stream did not accept them",
+            count);
         if (write(FormatLogLine(LogLevel::kWarning, text, json))) dropped -= count;
       }
     }
@@ -70,7 +90,9 @@ struct LogWriter::Queue {
 LogWriter::LogWriter(const service::Settings& settings, int descriptor)
     : settings_(settings),
       queue_(std::make_shared<Queue>()),
-      thread_("beachd-log", [queue = queue_, descriptor] { queue->Drain(descriptor); }) {}
+      thread_("beachd-log", [queue = queue_, descriptor, file = settings.log_file] {
+        queue->Drain(descriptor, file);
+      }) {}
 
 LogWriter::~LogWriter() { Close() ? thread_.Join() : thread_.Detach(); }
 

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "beachdb/options.h"
@@ -15,11 +16,15 @@
 
 namespace beachdb::server {
 
+// Creates the file unless `path` is empty. Returns an error if lines cannot be appended to it.
+Status CheckLogFile(const std::string& path);
+
 class LogWriter {
  public:
   static constexpr std::size_t kQueueBytesMax = 1u << 20;
 
-  // The level and the format are read from `settings` for each line.
+  // The level and the format are read from `settings` for each line. The option log-file overrides
+  // `descriptor`.
   LogWriter(const service::Settings& settings, int descriptor);
   LogWriter(const LogWriter&) = delete;
   LogWriter& operator=(const LogWriter&) = delete;

@@ -25,6 +25,11 @@ A flag overrides the variable, and the variable overrides the file. Defaults are
 shown in brackets. A SIZE is a number of bytes or has the unit kb, mb, gb or tb
 (powers of 1024). A TIME has the unit us, ms, s, m, h or d.
 
+The server also reads a redis.conf, given as the first argument or as - for
+standard input, and takes the directives of Redis as flags, such as --save 60 1.
+Each directive is honoured, ignored with a line in the log, or refused, as
+docs/reference/redis-conf.md lists.
+
 Options marked (live) can be changed at run time with CONFIG SET. SIGHUP reloads
 the options marked (live) or (SIGHUP), the users and the TLS certificates. All
 other options need a restart. On SIGTERM the server answers the requests in
@@ -62,10 +67,17 @@ std::vector<FlagHelp> AllFlags() {
     constexpr const char* kMarks[] = {"", " (SIGHUP)", " (live)"};
     const std::string default_value = setting.Get({});
     std::string flag = std::string("--") + setting.name;
+    std::string form = setting.form, help = setting.help;
+    // A long list of choices does not fit into the heading.
+    if (constexpr std::size_t kFormMax = 48; form.size() > kFormMax) {
+      help += " The names are: ";
+      for (const char c : form) help += c == '|' ? ", " : std::string(1, c);
+      help += '.';
+      form = "NAME";
+    }
     if (!setting.is_switch())
-      flag += fmt::format(" {}{}", setting.form,
-                          default_value.empty() ? "" : " [" + default_value + "]");
-    flags.push_back({flag + kMarks[static_cast<int>(setting.changes)], setting.help});
+      flag += fmt::format(" {}{}", form, default_value.empty() ? "" : " [" + default_value + "]");
+    flags.push_back({flag + kMarks[static_cast<int>(setting.changes)], help});
   }
   return flags;
 }
@@ -95,7 +107,7 @@ std::string Roff(std::string_view text) {
 }  // namespace
 
 std::string HelpText() {
-  std::string text = fmt::format("{}\nUsage: beachd [OPTIONS]\n\n", kAbout);
+  std::string text = fmt::format("{}\nUsage: beachd [redis.conf] [OPTIONS]\n\n", kAbout);
   for (const FlagHelp& flag : AllFlags())
     text += fmt::format("  {}\n{}", flag.flag, IndentedLines(flag.text));
   return fmt::format("{}\n{}", text, kRules);
@@ -104,7 +116,7 @@ std::string HelpText() {
 std::string ManualPage() {
   std::string page = fmt::format(
       ".TH BEACHD 1 \"\" \"beachd {}\"\n.SH NAME\nbeachd \\- serve a BeachDB database\n"
-      ".SH SYNOPSIS\n.B beachd\n[OPTIONS]\n.SH DESCRIPTION\n{}.PP\n{}.SH OPTIONS\n",
+      ".SH SYNOPSIS\n.B beachd\n[redis.conf] [OPTIONS]\n.SH DESCRIPTION\n{}.PP\n{}.SH OPTIONS\n",
       service::Version(), Roff(kAbout), Roff(kRules));
   for (const FlagHelp& flag : AllFlags())
     page += fmt::format(".TP\n.B {}\n{}\n", Roff(flag.flag), Roff(flag.text));
@@ -122,6 +134,12 @@ std::string SettingsAsToml(const service::Settings& settings) {
                    : fmt::format("{} = {}\n", setting.name,
                                  IsUtf8(value) ? JsonQuote(value) : JsonText(value));
   }
+  const auto note = [&](std::string_view name) {
+    text += fmt::format("# {} is set, but only a redis.conf or a flag can say so\n", name);
+  };
+  for (const auto& [name, value] : settings.access.given.All()) note(name);
+  if (!settings.access.users.empty()) note("user");
+  if (!settings.access.disabled_commands.empty()) note("rename-command");
   return text;
 }
 

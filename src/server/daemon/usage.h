@@ -12,8 +12,8 @@ namespace beachdb::server {
 std::string HelpText();
 // Returns the output of --man, which is the manual page in roff format.
 std::string ManualPage();
-// Returns the settings as a TOML file that --config can read. The password hash is secret, so a
-// comment replaces it.
+// Returns the settings as a TOML file that --config can read. Comments stand for the password
+// hashes, which are secret, and for Redis's directives about access.
 std::string SettingsAsToml(const service::Settings& settings);
 
 }  // namespace beachdb::server

@@ -59,6 +59,7 @@ std::string OwnAddress(const service::Settings& settings) {
   if (settings.port == service::kPortOff) return PathFromAnywhere(settings.unix_socket);
   std::string host = settings.advertise_host;
   if (host.empty()) host = settings.bind.substr(0, settings.bind.find_first_of(", "));
+  if (host.starts_with('-')) host.erase(0, 1);
   if (host.find_first_not_of("*0.:") == std::string::npos) host = "localhost";
   std::erase_if(host, [](char c) { return c == '[' || c == ']'; });
   return net::Address{host, static_cast<std::uint16_t>(settings.port)}.ToString();

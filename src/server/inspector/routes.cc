@@ -66,7 +66,16 @@ const InspectorRoute* FindRoute(std::string_view path) {
   return nullptr;
 }
 
+// A user with the ACL rules of Redis needs the commands that would show the same.
+Status CheckRulesOfRoute(const InspectorRoute& route, const service::User& user) {
+  if (route.name == "session") return OkStatus();
+  if (route.work == HttpWork::kMonitor && route.name != "archive") return user.CheckRule("info");
+  RETURN_IF_ERROR(user.CheckRule("select"));
+  return user.CheckRule("beach.stored");
+}
+
 Reply RunRoute(const InspectorRoute& route, const Call& call, const server::HttpRequest& request) {
+  RETURN_IF_ERROR(CheckRulesOfRoute(route, call.user()));
   if (route.needs == Needs::kAdmin) RETURN_IF_ERROR(call.RequireAdmin());
   if (route.needs == Needs::kAllKeys)
     RETURN_IF_ERROR(call.user().Check(service::Right::kRead, service::KeyRange()));

@@ -9,6 +9,8 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "service/errors.h"
+#include "service/eviction/access_table.h"
+#include "service/eviction/key_uses.h"
 #include "service/expired_hashes.h"
 #include "service/limits/write_limit.h"
 #include "service/notify/client_tracking.h"
@@ -169,6 +171,7 @@ void Call::Undo() {
 
 void Call::Fail(const Error& error) {
   service.metrics.Of(*command.spec).failed.Add();
+  service.metrics.info.AddError(error);
   LogIfDenied(*this, *command.spec, is_enclosed_ ? DenialContext::kMulti : DenialContext::kTopLevel,
               error);
   // If the failed command is a WATCH, the client may already have sent the EXEC that relies on it.
@@ -200,6 +203,7 @@ Status Call::RunMember(std::size_t i) {
 Status Call::RunNested(const CommandSpec& spec, Arguments nested_args, std::uint8_t database,
                        protocol::Reply& nested_reply) {
   RETURN_IF_ERROR(CheckCommandRight(&user(), spec));
+  RETURN_IF_ERROR(CheckRules(&user(), spec, nested_args, KeyForm::kAsSent));
   if (const SlotGuard& guard = evaluator_.slot_guard_; guard.is_on())
     RETURN_IF_ERROR(guard.CheckNested(spec, nested_args, database));
   std::vector<std::string_view> stored_args;  // used only if a key needs a prefix
@@ -239,6 +243,7 @@ Status Call::Block(WaitFor wanted) {
       RETURN_IF_ERROR(Spend(keys * 4 * kEntryWork));
       RETURN_IF_ERROR(records().Hold(keys * Waiters::kBytesPerKey + wanted.memo.size()));
     }
+    if (shard().waiters.NoteRetry(wanted.retry_at_ms)) service.host.WakeTimer();
     wait.wanted = std::move(wanted);
     wait.has_begun = true;
   } else if (!command.spec->WaitMs(args)) {
@@ -288,14 +293,25 @@ Status Call::RequireUnboundedPool() {
              : TryAgain("the command must run on another thread");
 }
 
+Status Call::Grow(Charge& charge, std::size_t more) {
+  charge.CountIn(evaluator_.command_memory_);
+  if (charge.Grow(more).ok()) return OkStatus();
+  return Budget::RefusalError(evaluator_.MayFitLater(more, &charge));
+}
+
+Status Call::Reserve(std::size_t bytes) {
+  if (writes().Reserve(bytes).ok()) return OkStatus();
+  return Budget::RefusalError(evaluator_.MayFitLater(bytes, nullptr));
+}
+
 Result<std::string*> Call::NewBuffer(std::size_t bytes) {
   RETURN_IF_ERROR(Spend(bytes));
   if (in_turn()) {
-    RETURN_IF_ERROR(writes().Reserve(bytes));
+    RETURN_IF_ERROR(Reserve(bytes));
     return &writes().NewBuffer();
   }
   buffer_ = std::make_unique<Buffer>(service.memory);
-  RETURN_IF_ERROR(buffer_->charge.Grow(bytes));
+  RETURN_IF_ERROR(Grow(buffer_->charge, bytes));
   return &buffer_->bytes;
 }
 
@@ -420,6 +436,10 @@ Result<Found> Call::LookUp(std::size_t i, types::ScanValues values) {
       if (Status told = Notify(kMissEvent, "keymiss", args[i]); !told.ok()) value = told.error();
     }
   }
+  if (service.accesses->is_on() && value.ok() && *value && used_argument_ != i) {
+    used_argument_ = static_cast<std::uint32_t>(i);
+    NoteKeyRead(*this, args[i]);
+  }
   return value;
 }
 
@@ -444,6 +464,12 @@ Status Call::RequireExtensions() const {
 Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
   if (!value.is_metadata) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
+  // The status shows the version of the root, which rises a moment before that of a shard.
+  if (value.is_metadata && types::HasReliableQueues(value.bytes) &&
+      !shard().log.allows_receipts() && !service.shard().log.allows_receipts()) {
+    return LimitExceeded(
+        "idempotent producers, CLAIM and XNACK need cluster version 3; upgrade all nodes");
+  }
   if (value.is_metadata && types::HasExtensions(value.bytes)) RETURN_IF_ERROR(RequireExtensions());
   // The sweeper changes only what no client can see, so its writes do not concern WATCH.
   const bool is_cleanup = value.is_metadata && command.spec->name == "beach.sweep";
@@ -470,7 +496,7 @@ Status Call::Write(Change change) {
   const std::size_t size = change.key.size() + change.value.size();
   RETURN_IF_ERROR(
       Spend(size + (change.what == Change::What::kDeleteRange ? kRangeDeleteWork : kEntryWork)));
-  RETURN_IF_ERROR(writes().Reserve(size + kChangeBytes));
+  RETURN_IF_ERROR(Reserve(size + kChangeBytes));
   // A blocked pipeline can move to another node before its turn ends, so its writes must not point
   // into it.
   const bool may_share = command.spec->timeout == Timeout::kNone;
@@ -481,7 +507,7 @@ Status Call::Write(Change change) {
   for (std::string_view* bytes : {&change.value, &change.key}) {
     if (bytes->empty() || (may_share && pipeline.Holds(*bytes)) || writes().IsNewestBuffer(*bytes))
       continue;
-    RETURN_IF_ERROR(writes().Reserve(bytes->size()));
+    RETURN_IF_ERROR(Reserve(bytes->size()));
     if (!is_droppable || bytes != &change.value) *bytes = writes().Keep(*bytes);
   }
   if ((shard().keyspace_events | shard().has_expiry_index) != 0) [[unlikely]] {
@@ -492,6 +518,8 @@ Status Call::Write(Change change) {
   }
   if (change.purpose == Change::Purpose::kNewData)
     change.purpose = is_removal_ ? Change::Purpose::kRemoval : PurposeOf(*command.spec);
+  if (service.accesses->is_on() && change.what == Change::What::kPut)
+    NoteKeyWritten(*this, change.key);
   change.writer = pipeline.is_forwarded() ? pipeline.origin.writer : pipeline.connection;
   is_droppable ? writes().AddWithCopy(change) : writes().Add(change);
   return OkStatus();

@@ -193,6 +193,10 @@ class Call {
     met_limit_ = met_limit_ || !status.ok();
     return status;
   }
+  // These two functions work like Charge::Grow and WriteSet::Reserve, but consider all memory of
+  // the command to decide whether a retry can succeed. The charge must not outlive the call.
+  Status Grow(Charge& charge, std::size_t more);
+  Status Reserve(std::size_t bytes);
   Status CheckValueSize(std::uint64_t bytes) const;
   // Returns an error while a member of the cluster cannot read the records that release 0.3.0 does
   // not know. Put checks this for metadata.
@@ -266,6 +270,7 @@ class Call {
   bool is_enclosed_ = false;         // true in a transaction or a script
   bool is_removal_ = false;          // see CountAsRemoval
   mutable bool met_limit_ = false;   // see AsLimit
+  std::uint32_t used_argument_ = 0;  // Repeated lookups of this key count as one use.
   TakenJobs* taken_jobs_ = nullptr;  // A script shares it with its commands.
   std::optional<CallRecords> records_;
 };

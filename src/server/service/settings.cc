@@ -10,6 +10,8 @@
 
 #include "base/strings.h"
 #include "protocol/words.h"
+#include "service/directives/directive_table.h"
+#include "service/eviction/eviction_options.h"
 #include "service/jobs/job_options.h"
 #include "service/notify/key_events.h"
 #include "service/status/relaxed_atomic.h"
@@ -91,6 +93,9 @@ constexpr Setting kSettings[] = {
     Text("tls-client-ca", "FILE", &Settings::tls_client_ca, kByReload,
          "PEM file with CA certificates for mutual TLS. When this option is set, each client "
          "must present a certificate that one of these CAs has signed."),
+    Port("plain-port", &Settings::plain_port,
+         "Second TCP port for clients, which has no TLS although tls-cert is set. It lets clients "
+         "move to TLS one at a time."),
     Choice("cluster", "off|init|join|auto", &Settings::cluster, kAtStart,
            "Runs the server as a node of a cluster. With auto, the node joins the cluster of "
            "cluster-peers, or forms one with them when all are present. With init, it starts a new "
@@ -172,6 +177,22 @@ constexpr Setting kSettings[] = {
     Size("archive-buffer", &Settings::archive_buffer, 2 * kMiB, kTiB, kAnyTime,
          "Maximum size of the log that the server keeps on disk while the archive is "
          "unreachable. Beyond it, the archive gets a gap and then a new base."),
+    Text("redis-dir", "DIR", &Settings::redis_dir, kAtStart,
+         "Directory with the data files of a Redis that this server replaces. A server that "
+         "creates its database loads them first, and never changes them. The default is dir."),
+    Text("dbfilename", "NAME", &Settings::dbfilename, kAtStart,
+         "Name of Redis's snapshot in redis-dir."),
+    Choice("appendonly", "no|yes|auto", &Settings::appendonly, kAtStart,
+           "Selects the files in redis-dir that a new database loads: the append-only files with "
+           "yes, the snapshot with no, and the only kind that exists with auto. Writes are durable "
+           "with all three values."),
+    Text("appendfilename", "NAME", &Settings::appendfilename, kAtStart,
+         "Name of Redis's append-only file, or the start of the name of its manifest."),
+    Text("appenddirname", "NAME", &Settings::appenddirname, kAtStart,
+         "Name of the folder in redis-dir that holds the append-only files of Redis 7 and later."),
+    Choice("aof-load-truncated", "no|yes", &Settings::aof_load_truncated, kAtStart,
+           "Whether an incomplete command or transaction at the end of Redis's append-only files "
+           "is dropped with a warning. With no, the server refuses to load them."),
     Size("memory", &Settings::memory, 4 * kMiB, 16 * kTiB, kAtStart,
          "Memory limit of the storage engine, which covers memtables, the block cache, indexes "
          "and filters. The data on disk may be much larger. "
@@ -216,6 +237,12 @@ constexpr Setting kSettings[] = {
     Size("inline-size", &Settings::inline_size, 0, 32 * kKiB, kAnyTime,
          "Maximum size of a hash, list, set or sorted set that is stored as one record. A larger "
          "string is stored in chunks once a command changes a part of it."),
+    Count("stream-idmp-duration", &Settings::stream_idmp_duration, 1, 86'400, kAnyTime,
+          "Number of seconds for which a stream remembers a message of XADD with IDMP or IDMPAUTO. "
+          "A stream keeps the value that it has first used, and XCFGSET changes it."),
+    Count("stream-idmp-maxsize", &Settings::stream_idmp_maxsize, 1, 10'000, kAnyTime,
+          "Maximum number of messages that a stream remembers for each producer. A stream keeps "
+          "the value that it has first used, and XCFGSET changes it."),
     {"notify-keyspace-events", "CLASSES", Type::kEvents, kAnyTime, nullptr,
      &Settings::keyspace_events, 0, kForever,
      "Classes of keyspace notifications to publish, as the letters that Redis uses, such as KEA. "
@@ -231,6 +258,16 @@ constexpr Setting kSettings[] = {
     Choice("job-queues-trust-close", "no|yes", &Settings::job_queues_trust_close, kAnyTime,
            "Whether a clean close of a connection confirms its popped jobs. Set it to no if the "
            "workers connect through a proxy."),
+    Size("maxmemory", &Settings::maxmemory, 0, 1024 * kTiB, kAnyTime,
+         "Limit on the stored size of the keys that maxmemory-policy may evict, or 0 for none. It "
+         "does not limit RAM. As in Redis, k, m and g are powers of 1000. In a cluster, CONFIG SET "
+         "stores this option and the next two for all nodes."),
+    Choice("maxmemory-policy", kEvictionPolicies, &Settings::maxmemory_policy, kAnyTime,
+           "Selects the keys that the server deletes to stay within maxmemory. The volatile "
+           "policies count and evict only keys with a TTL. With noeviction, there is no limit."),
+    Text("maxmemory-databases", "LIST", &Settings::maxmemory_databases, kAnyTime,
+         "Numbers of the databases whose keys may be evicted, separated by commas. By default, "
+         "all databases are included. The keys that job-queues selects are never evicted."),
     Duration("script-time", &Settings::script_time, kMillisecond,
              "Maximum time that a Lua script may run. All other writes wait for a script. At this "
              "limit the script fails, and its writes are undone."),
@@ -260,7 +297,18 @@ constexpr Setting kSettings[] = {
     Choice("log-level", "debug|info|warning|error", &Settings::log_level, kAnyTime,
            "Lowest severity of the messages that the server logs."),
     Choice("log-format", "text|json", &Settings::log_format, kAnyTime,
-           "Format of the log, which the server writes to standard error."),
+           "Format of the log."),
+    Text("log-file", "FILE", &Settings::log_file, kAtStart,
+         "File to which the server appends its log instead of writing it to standard error. The "
+         "file can be rotated without a signal."),
+    Text("pid-file", "FILE", &Settings::pid_file, kAtStart,
+         "File that holds the server's process ID from the end of its start until it stops."),
+    Choice("daemonize", "no|yes", &Settings::daemonize, kAtStart,
+           "Runs the server in the background. The command returns when the start has succeeded "
+           "or failed. Later log lines are lost unless log-file is set."),
+    Choice("supervised", "no|systemd|auto", &Settings::supervised, kAtStart,
+           "With systemd or auto, a service of Type=notify stays in the foreground despite "
+           "daemonize. The server notifies systemd with all three values."),
 };
 // clang-format on
 
@@ -276,6 +324,8 @@ constexpr Unit kSizeUnits[] = {
     {"k", kKiB},   {"ti", kTiB},  {"gi", kGiB},  {"mi", kMiB},  {"ki", kKiB}};
 constexpr Unit kTimeUnits[] = {{"h", kHour},         {"m", 60 * kSecond}, {"s", kSecond},
                                {"ms", kMillisecond}, {"us", 1000},        {"d", kDay}};
+// In maxmemory, these units have Redis's meaning.
+constexpr Unit kDecimalSizeUnits[] = {{"k", 1000}, {"m", 1'000'000}, {"g", 1'000'000'000}};
 constexpr Unit kNoUnit[] = {{"", 1}};
 
 std::span<const Unit> UnitsOf(Type type) {
@@ -326,6 +376,11 @@ std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::stri
     return std::nullopt;
   text = {end, text.end()};
   if (text.starts_with(' ')) text.remove_prefix(1);
+  for (const Unit& unit : kDecimalSizeUnits) {
+    if (setting.number == &Settings::maxmemory && text == unit.name &&
+        number <= UINT64_MAX / unit.factor)
+      return number * unit.factor;
+  }
   for (const Unit& unit : UnitsOf(setting.type)) {
     if (text == unit.name && number <= UINT64_MAX / unit.factor) return number * unit.factor;
   }
@@ -334,7 +389,7 @@ std::optional<std::uint64_t> ParseSettingValue(const Setting& setting, std::stri
 
 // Returns a description of the values that an option accepts, for an error message.
 std::string DescribeAcceptedValues(const Setting& setting) {
-  if (setting.type == Type::kEvents) return "event classes from the letters KEg$lshzxetdmnA";
+  if (setting.type == Type::kEvents) return "event classes from the letters KEg$lshzxetdmnocA";
   if (setting.type == Type::kChoice) return fmt::format("one of {}", setting.form);
   if (setting.type == Type::kPort) return "a port number from 0 to 65535, or off";
   const char* units = setting.type == Type::kDuration ? " with a unit (us, ms, s, m, h or d)" : "";
@@ -344,35 +399,16 @@ std::string DescribeAcceptedValues(const Setting& setting) {
                      FormatSettingValue(setting, setting.max));
 }
 
-// Hints for the error "no such option". Each entry maps a name that users are likely to try, such
-// as a Redis option, to advice on what to use instead.
-constexpr std::pair<std::string_view, std::string_view> kOptionHints[] = {
-    {"requirepass",
-     "use password-hash, with the output of beachd --hash-password, or password-file"},
-    {"password", "use password-hash, with the output of beachd --hash-password, or password-file"},
-    {"aclfile", "use users-file"},
-    {"maxmemory", "use memory, which limits the cache; the data may be larger"},
-    {"maxmemory-policy", "beachd keeps all keys on disk and evicts none"},
-    {"maxclients", "use max-connections"},
-    {"unixsocket", "use unix-socket"},
-    {"loglevel", "use log-level"},
-    {"logfile", "beachd logs to standard error"},
-    {"timeout", "use idle-timeout"},
-    {"io-threads", "use reactors"},
-    {"protected-mode", "use insecure"},
-    {"proto-max-bulk-len", "use max-value-size"},
-    {"client-query-buffer-limit", "use max-request-size"},
-    {"client-output-buffer-limit", "use connection-window"},
-    {"slowlog-log-slower-than", "use slow-request"},
-    {"tls-port", "use port, which uses TLS when tls-cert is set"},
-    {"tls-cert-file", "use tls-cert"},
-    {"tls-key-file", "use tls-key"},
-    {"tls-ca-cert-file", "use tls-client-ca"},
-    {"appendonly", "beachd syncs every write before it replies"},
-    {"appendfsync", "beachd syncs every write before it replies"},
-    {"save", "beachd syncs every write before it replies"},
-    {"daemonize", "beachd always runs in the foreground"},
-};
+// Returns advice for a name that is not an option.
+std::string HintForOption(std::string_view name) {
+  if (name == "password" || name == "requirepass")
+    return "use password-hash, with the output of beachd --hash-password, or password-file";
+  const DirectiveSpec* const directive = FindDirective(name);
+  if (directive == nullptr) return "beachd --help lists the options";
+  if (directive->option != nullptr) return fmt::format("use {}", directive->option);
+  return "a directive of Redis is read only from a redis.conf or a flag; see "
+         "docs/reference/redis-conf.md";
+}
 
 }  // namespace
 
@@ -380,6 +416,10 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
   if (text == &Settings::job_queues) {
     if (const Result<JobQueues> queues = JobQueues::Parse(value); !queues.ok())
       return Status(queues.error()).WithContext("job-queues: ");
+  }
+  if (text == &Settings::maxmemory_databases) {
+    if (const auto databases = ParseEvictedDatabases(value); !databases.ok())
+      return databases.error();
   }
   if (type == Type::kText) {
     settings.*text = value;
@@ -394,10 +434,13 @@ Status Setting::Set(Settings& settings, std::string_view value) const {
                              EscapeBytes(value)));
   }
   settings.*number = *read;
+  if (number == &Settings::http_port) settings.access.is_http_port_given = true;
   return OkStatus();
 }
 
 std::string Setting::Get(const Settings& settings) const {
+  // Clients of Redis expect a plain number.
+  if (number == &Settings::maxmemory) return std::to_string(settings.maxmemory);
   return type == Type::kText ? settings.*text : FormatSettingValue(*this, settings.*number);
 }
 
@@ -409,12 +452,8 @@ Result<const Setting*> FindSetting(std::string_view name) {
   for (const Setting& setting : kSettings) {
     if (plain == setting.name) return &setting;
   }
-  std::string_view hint = "beachd --help lists the options";
-  for (const auto& [other, advice] : kOptionHints) {
-    if (plain == other) hint = advice;
-  }
   return Error(Code::kInvalidArgument,
-               fmt::format("no such option: {} ({})", EscapeBytes(name), hint));
+               fmt::format("no such option: {} ({})", EscapeBytes(name), HintForOption(plain)));
 }
 
 }  // namespace beachdb::service

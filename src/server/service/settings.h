@@ -9,8 +9,11 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/result.h"
+#include "service/auth/access_settings.h"
+#include "service/directives/given_values.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/time_units.h"
 
@@ -21,6 +24,8 @@ inline constexpr std::uint64_t kPortOff = 65536;
 
 // The values of the option `cluster`.
 enum ClusterMode : std::uint8_t { kClusterOff, kClusterInit, kClusterJoin, kClusterAuto };
+// The values of the option `appendonly`.
+enum AppendOnly : std::uint8_t { kAppendOnlyNo, kAppendOnlyYes, kAppendOnlyAuto };
 
 // The values of all options. The table in settings.cc describes each one.
 struct Settings {
@@ -37,6 +42,8 @@ struct Settings {
   std::string tls_cert;
   std::string tls_key;
   std::string tls_client_ca;
+  RelaxedAtomic plain_port = kPortOff;
+  AccessSettings access;  // This is not an option.
 
   RelaxedAtomic cluster;  // the numeric value of a ClusterMode
   std::string cluster_peers;
@@ -66,6 +73,13 @@ struct Settings {
   RelaxedAtomic archive_keep = 604'800 * kSecond;          // 7 days
   RelaxedAtomic archive_buffer = 1u << 30;
 
+  std::string redis_dir;
+  std::string dbfilename = "dump.rdb";
+  RelaxedAtomic appendonly = kAppendOnlyAuto;  // the numeric value of an AppendOnly
+  std::string appendfilename = "appendonly.aof";
+  std::string appenddirname = "appendonlydir";
+  RelaxedAtomic aof_load_truncated = 1;
+
   RelaxedAtomic memory = 256u << 20;
   RelaxedAtomic write_buffer = 32u << 20;
   RelaxedAtomic direct_reads;
@@ -88,6 +102,8 @@ struct Settings {
 
   RelaxedAtomic inline_elements = 128;
   RelaxedAtomic inline_size = 4096;
+  RelaxedAtomic stream_idmp_duration = 100;  // in seconds
+  RelaxedAtomic stream_idmp_maxsize = 100;
   RelaxedAtomic keyspace_events;  // the first value of Shard::keyspace_events
   RelaxedAtomic script_time = 5 * kSecond;
   RelaxedAtomic script_memory = 64u << 20;
@@ -97,9 +113,23 @@ struct Settings {
   RelaxedAtomic job_queues_hold = 10 * kSecond;
   RelaxedAtomic job_queues_trust_close = 1;
 
+  // The next three options are the first value of BoundedCache::options.
+  RelaxedAtomic maxmemory;
+  RelaxedAtomic maxmemory_policy;  // an index into kEvictionPolicies
+  std::string maxmemory_databases;
+
   RelaxedAtomic slow_request = 10 * kMillisecond;
   RelaxedAtomic log_level = 1;  // the numeric value of a LogLevel
   RelaxedAtomic log_format;     // 0 for text, 1 for JSON
+  std::string log_file;
+  std::string pid_file;
+  RelaxedAtomic daemonize;
+  RelaxedAtomic supervised;
+
+  // The other fields are not options. They describe how the server was configured.
+  std::string config_file;  // an absolute path, or empty
+  GivenValues ignored;
+  std::vector<std::string> warnings;  // about values that were not taken as given
 };
 
 // Describes one option. Either `text` or `number` points to the option's field in Settings.

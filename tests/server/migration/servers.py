@@ -53,6 +53,9 @@ class Server:
 
         wait_until(f"{self.socket} answers", answers)
 
+    def send_signal(self, number: int) -> None:
+        self._process.send_signal(number)
+
     def kill(self) -> None:
         self._process.kill()
         self._process.wait()
@@ -115,11 +118,11 @@ class MigrationTest(unittest.TestCase):
         self.random = random.Random(SEED)
         self._followers = 0
 
-    def redis(self, name: str = "redis", *options: str) -> Server:
+    def redis(self, name: str = "redis", *options: str, program: str = "REDIS") -> Server:
         """Starts a Redis that loads and saves the file NAME.rdb."""
         socket = self.work / f"{name}.sock"
         fixed = ["--port", 0, "--unixsocket", socket, "--dir", self.work, "--dbfilename", f"{name}.rdb", "--save", ""]
-        server = Server(socket, [os.environ["REDIS"], *fixed, "--repl-diskless-sync-delay", 0, *options])
+        server = Server(socket, [os.environ[program], *fixed, "--repl-diskless-sync-delay", 0, *options])
         self.addCleanup(server.kill)
         return server
 

@@ -11,14 +11,15 @@ check_same "it reads what it prints" cat all.toml == beachd --config all.toml --
 echo 'deadline = 5' >> a.toml
 check "a mistake has its line" "*a.toml:4: deadline: expected*ms*<exit 2>" beachd --config a.toml --check-config
 printf '# Redis\nport 7000\nappendonly yes\n' > redis.conf
-check "a file of Redis" "*redis.conf:2: *move-from-redis.md*<exit 2>" beachd --config redis.conf --check-config
+check "a file of Redis" "*redis.conf:2: *first argument*<exit 2>" beachd --config redis.conf --check-config
 check "one port for two doors" "*port and http-port are the same*<exit 2>" beachd --port 7 --http-port 7 --check-config
 check "an unknown flag" "*no such option: prot*<exit 2>" beachd --prot 1 --check-config
 check "not beyond loopback unasked" "*--insecure <exit 2>" beachd --bind 0.0.0.0 --check-config
 : > users.toml
 check "an empty file of users opens no door" "*names no user <exit 2>" beachd --users-file users.toml --check-config
 check "a password is no hash" "*--hash-password*<exit 2>" beachd --password-hash secret --check-config
-check "an option of Redis names ours" "*requirepass (use password-hash*<exit 2>" beachd --requirepass x --check-config
+echo 'maxclients = 5' > redis.toml
+check "an option of Redis names ours" "*maxclients (use max-connections)*<exit 2>" beachd --config redis.toml --check-config
 check "sizes as Kubernetes writes them" '*memory = "2gb"*' beachd --memory 2Gi --check-config
 check "an unknown variable" "*warning: the variable BEACHD_PASSWORD is ignored*password-hash*" env BEACHD_PASSWORD=x beachd --check-config
 check "a value limit without effect" "*warning: max-value-size*max-request-size*" beachd --max-value-size 512mb --check-config
@@ -26,13 +27,13 @@ check "a window without effect" "*warning: connection-window*client-memory*" bea
 check "the defaults give no warning" 'dir = *' beachd --check-config
 
 mkdir db
-echo REDIS0009 > db/dump.rdb
+echo REDIS0009 > db/old.rdb
 start_beachd log --dir db --unix-socket "$work/socket" --log-format json
 get() { curl --silent --write-out '%{http_code}' "http://127.0.0.1:$http_port$1" "${@:2}"; }
 check "the socket" "OK OK" redis-cli -s socket <<< 'MSET a 1 b "<b>"
 SET "c/\x00+" "\xff" PXAT 4000000000123'
 check "the socket is for owner and group" 660 stat -c %a socket
-check "a dump of Redis is named" "*warning*db/dump.rdb*" cat log
+check "a dump of Redis is named" "*warning*db/old.rdb*" cat log
 check "one server for a database" "*<exit 5>" beachd --dir db --port 0 --http-port off --bind 127.0.0.1
 check "and for a port" "*--port <exit 5>" beachd --dir other --port "$port" --http-port off --bind 127.0.0.1
 check "ready" "ready 200" get /ready

@@ -40,8 +40,9 @@ SIM_TEST(AdminTest, AConfigSetWithOneInvalidPairChangesNothing) {
   const std::string before = client.Ask("CONFIG GET *");
   for (const std::string invalid :
        {"nosuch 1", "deadline soon", "deadline", "max-request-size 1", "max-value-size 513mb",
-        "port 1", "memory 1gb", "insecure yes", "password-hash x", "users-file x", "databases 2"}) {
-    EXPECT_EQ(AskBrief(client, "CONFIG SET idle-timeout 1h " + invalid), "-ERR") << invalid;
+        "port 1", "memory 1gb", "insecure yes", "password-hash x", "users-file x", "databases 2",
+        "logfile x", "include x", "replicaof x", "dbfilename x"}) {
+    EXPECT_EQ(AskBrief(client, "CONFIG SET hz 7 idle-timeout 1h " + invalid), "-ERR") << invalid;
     EXPECT_EQ(client.Ask("CONFIG GET *"), before) << invalid;
   }
 }
@@ -49,10 +50,12 @@ SIM_TEST(AdminTest, AConfigSetWithOneInvalidPairChangesNothing) {
 SIM_TEST(AdminTest, ConfigGetShowsOptionsOnlyToAdminsAndSecretsToNoUser) {
   EXPECT_EQ(Ask("CONFIG GET requirepass"), R"(["requirepass" ""])");
   SetShopRights(*this, {""}, {""});
-  const std::string for_admin = Ask("AUTH root\nCONFIG GET *");
+  const std::string for_admin = Ask("AUTH root\nCONFIG SET masterauth whelk\nCONFIG GET *");
   EXPECT_THAT(for_admin, HasSubstr("\"client-memory\""));
-  EXPECT_THAT(for_admin, Not(testing::ContainsRegex("password|requirepass|users-file|tls-")));
-  EXPECT_EQ(Ask("AUTH shop till\nCONFIG GET dir client-memory databases"),
+  EXPECT_THAT(for_admin,
+              Not(testing::ContainsRegex(
+                  "password|requirepass|users-file|tls-(cert|key|client|ca-cert-file)|whelk")));
+  EXPECT_EQ(Ask("AUTH shop till\nCONFIG GET dir logfile unixsocket bind client-memory databases"),
             R"(OK, ["databases" "16"])");
 }
 
@@ -69,11 +72,11 @@ SIM_TEST(AdminTest, FileCommandsAcceptOnlyDatabaseFilesAndAbsolutePaths) {
     EXPECT_EQ(AskBrief(client, line), "-ERR") << line;
 }
 
-SIM_TEST(AdminTest, AScanCursorFromBeforeARestartIsAnError) {
+SIM_TEST(AdminTest, AScanCursorFromBeforeARestartStartsTheScanAgain) {
   const std::string reply = ConnectAfter(*this, "MSET a 1 b 1 c 1").Ask("SCAN 0 COUNT 1");
   Restart(*this);
   Ask("SCAN 0 COUNT 2");
-  EXPECT_EQ(Brief(Ask("SCAN " + reply.substr(2, reply.find('"', 2) - 2))), "-ERR");
+  EXPECT_EQ(Ask("SCAN " + reply.substr(2, reply.find('"', 2) - 2)), R"(["0" ["a" "b" "c"]])");
 }
 
 SIM_TEST(AdminTest, ClientKillInATransactionClosesNothingIfTheTransactionFails) {

@@ -9,6 +9,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "daemon/access/load_access.h"
 #include "daemon/config.h"
 #include "daemon/usage.h"
 #include "tests/support/scratch.h"

@@ -1,8 +1,6 @@
 // Tests how beachd reads its options and users from flags, variables and files.
 #include "daemon/config.h"
 
-#include <unistd.h>
-
 #include <cstdint>
 #include <cstdlib>
 #include <filesystem>
@@ -14,7 +12,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "base/try.h"
+#include "daemon/access/load_access.h"
+#include "tests/server/simulated/config_fixture.h"
 
 namespace beachdb::server_test::config_test {
 namespace {
@@ -22,42 +21,6 @@ namespace {
 using service::Setting;
 using service::Settings;
 using testing::HasSubstr;
-using Words = std::vector<std::string_view>;
-
-class ConfigTest : public testing::Test {
- protected:
-  ConfigTest() { std::filesystem::create_directories(directory_); }
-  ~ConfigTest() override { std::filesystem::remove_all(directory_); }
-
-  std::string Write(const std::string& name, const std::string& text) const {
-    std::ofstream(directory_ + "/" + name) << text;
-    return directory_ + "/" + name;
-  }
-
-  const std::string directory_ = testing::TempDir() + "beachd_config_" + std::to_string(::getpid());
-};
-
-// Sets an environment variable for the lifetime of the object.
-struct Variable {
-  Variable(const char* its_name, const std::string& value) : name(its_name) {
-    ::setenv(name, value.c_str(), 1);
-  }
-  ~Variable() { ::unsetenv(name); }
-  const char* name;
-};
-
-Result<Settings> Load(const Words& words) {
-  ASSIGN_OR_RETURN(const server::Invocation invocation, server::ParseInvocation(words));
-  return server::LoadSettings(invocation);
-}
-
-// Returns "=VALUE" for the option `name`, or the message of the error.
-std::string Loaded(const Words& words, const char* name) {
-  const Result<Settings> settings = Load(words);
-  if (settings.ok()) return "=" + (*service::FindSetting(name))->Get(*settings);
-  EXPECT_EQ(settings.error().code(), Code::kInvalidArgument);
-  return settings.error().message();
-}
 
 TEST_F(ConfigTest, EveryNumericOptionAcceptsItsBoundsAndChangesOnlyItself) {
   for (const Setting& option : service::AllSettings()) {
@@ -199,6 +162,9 @@ TEST_F(ConfigTest, AWarningAppearsExactlyWhenSomethingHasNoEffect) {
     }
     return text;
   };
+  EXPECT_THAT(warnings({"--maxmemory=1gb"}), HasSubstr("limits nothing"));
+  EXPECT_THAT(warnings({"--maxmemory-policy=volatile-lru"}), HasSubstr("evicts nothing"));
+  EXPECT_EQ(warnings({"--maxmemory=1gb", "--maxmemory-policy=volatile-lru"}), "");
   EXPECT_EQ(warnings({"--max-value-size=128mb", "--connection-window=256mb"}), "");
   EXPECT_THAT(warnings({"--max-value-size=134217729"}), HasSubstr("max-value-size is"));
   EXPECT_THAT(warnings({"--connection-window=268435457"}), HasSubstr("connection-window is"));
@@ -209,11 +175,6 @@ TEST_F(ConfigTest, AWarningAppearsExactlyWhenSomethingHasNoEffect) {
   {
     const Variable variable("BEACHD_memory", "1gb");
     EXPECT_THAT(warnings({}), HasSubstr("write it as BEACHD_MEMORY"));
-  }
-  for (const std::string name : {"dump.rdb", "log.aof", "appendonlydir", "dump.rdb.txt"}) {
-    const std::string path = Write(name, "");
-    EXPECT_EQ(warnings({}).starts_with(path + " holds Redis data"), !name.ends_with("txt")) << name;
-    std::filesystem::remove(path);
   }
 }
 

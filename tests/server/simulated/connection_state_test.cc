@@ -97,8 +97,9 @@ SIM_TEST(ConnectionStateTest, ATransactionThatFailsAsAWholeHasNoEffectOfAnyKind)
   Ask("SET here 0");
   RespClient listener = ConnectAfter(*this, "SUBSCRIBE c");
   const std::string members =
-      "MULTI\nSET here 1\nSELECT 5\nCLIENT SETNAME crab\nCONFIG SET idle-timeout 1h\nPUBLISH c x\n";
-  const std::string probe = "GET here\nCLIENT GETNAME\nCONFIG GET idle-timeout";
+      "MULTI\nSET here 1\nSELECT 5\nCLIENT SETNAME crab\nCONFIG SET idle-timeout 1h hz 7\nPUBLISH "
+      "c x\n";
+  const std::string probe = "GET here\nCLIENT GETNAME\nCONFIG GET idle-timeout hz";
   const std::string before = Ask(probe);
   for (const std::string& lines :
        {members + "DISCARD", members + "NOSUCH\nEXEC", "WATCH w\nSET w 1\n" + members + "EXEC",
@@ -115,7 +116,7 @@ SIM_TEST(ConnectionStateTest, ATransactionThatFailsAsAWholeHasNoEffectOfAnyKind)
   EXPECT_EQ(client.Ask(probe), before);
   client.Ask(members + "EXEC");
   EXPECT_THAT(client.Ask(probe), StartsWith("nil, \"crab\""));
-  EXPECT_NE(Ask("CONFIG GET idle-timeout"), before.substr(before.find('[')));
+  EXPECT_NE(Ask("CONFIG GET idle-timeout hz"), before.substr(before.find('[')));
   EXPECT_EQ(listener.Read(), R"(["message" "c" "x"])");
 }
 

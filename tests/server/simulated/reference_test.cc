@@ -1,7 +1,7 @@
-// Generates the tables of docs/reference/commands.md, options.md and metrics.md from the server's
-// code, and fails if a page is out of date. With BEACHDB_UPDATE_REFERENCE=1 in the environment, as
-// `make reference` sets it, the tests rewrite the pages instead. Only the text between the two
-// marker comments of a page is generated.
+// Generates the tables of docs/reference/commands.md, options.md, redis-conf.md and metrics.md from
+// the server's code, and fails if a page is out of date. With BEACHDB_UPDATE_REFERENCE=1 in the
+// environment, as `make reference` sets it, the tests rewrite the pages instead. Only the text
+// between the two marker comments of a page is generated.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -21,6 +21,7 @@
 #include "daemon/config.h"
 #include "reports/metric_export.h"
 #include "service/command_docs.h"
+#include "service/directives/directive_table.h"
 #include "service/settings.h"
 #include "tests/server/simulated/fake_cluster.h"
 #include "tests/support/paths.h"
@@ -215,7 +216,7 @@ std::string ValueText(const Setting& setting, std::uint64_t number) {
 std::string AcceptedValues(const Setting& setting) {
   if (setting.type == Setting::Type::kText || setting.type == Setting::Type::kChoice)
     return InlineCode(setting.form);
-  if (setting.type == Setting::Type::kEvents) return "letters from `KEg$lshzxetdmnA`";
+  if (setting.type == Setting::Type::kEvents) return "letters from `KEg$lshzxetdmnocA`";
   if (setting.type == Setting::Type::kPort) return "`0` to `65535`, or `off`";
   return ValueText(setting, setting.min) + " to " + ValueText(setting, setting.max);
 }
@@ -251,6 +252,46 @@ TEST(ReferenceTest, TheServerReadsEveryDocumentedEnvironmentVariable) {
       EXPECT_THAT(loaded.error().message(), HasSubstr(variable));
     }
   }
+}
+
+// ---- directives ---------------------------------------------------------------------------------
+
+std::string DescribeDirective(const service::DirectiveSpec& spec) {
+  std::vector<std::string> sentences;
+  if (spec.option != nullptr)
+    sentences.push_back(spec.name == spec.option ? "Sets the option of the same name."
+                                                 : fmt::format("Sets `{}`.", spec.option));
+  if (!spec.note.empty()) sentences.emplace_back(spec.note);
+  if (spec.treatment == service::DirectiveSpec::Class::kRefused && spec.value != nullptr)
+    sentences.push_back(fmt::format(R"(The value `"{}"` is accepted.)", spec.value));
+  if ((spec.flags & service::DirectiveSpec::kWarns) != 0)
+    sentences.push_back(fmt::format("Any value but `{}` causes a warning.",
+                                    *spec.value == 0 ? R"("")" : spec.value));
+  return fmt::format("{}", fmt::join(sentences, " "));
+}
+
+TEST(ReferenceTest, TheDirectivesPageIsCurrent) {
+  using enum service::DirectiveSpec::Class;
+  std::string text;
+  for (const auto& [treatment, heading] : {std::pair{kHonoured, "## Honoured directives"},
+                                           {kRefused, "## Refused directives"},
+                                           {kIgnored, "## Ignored directives"}}) {
+    // Neighbours with the same description share a row.
+    std::vector<std::vector<std::string>> rows;
+    for (const service::DirectiveSpec& spec : service::AllDirectives()) {
+      if (spec.treatment != treatment) continue;
+      const std::string names =
+          InlineCode(spec.name) + (spec.alias.empty() ? "" : " or ") + InlineCode(spec.alias);
+      if (!rows.empty() && rows.back()[1] == DescribeDirective(spec)) {
+        rows.back()[0] += ", " + names;
+      } else {
+        rows.push_back({names, DescribeDirective(spec)});
+      }
+    }
+    text += TableHeader(heading, {"directive", "description"});
+    for (const auto& row : rows) text += Row(row);
+  }
+  CheckOrUpdatePage("redis-conf.md", text);
 }
 
 // ---- metrics ------------------------------------------------------------------------------------

@@ -214,7 +214,7 @@ SIM_TEST(TlsTest, ARevocationReachesWaitingRequestsAndTheCppClient) {
   pki.Serve(*this, "server", "root");
   SimHttp http(*this);
   const net::TlsFiles files = pki.Files("ops", "root");
-  const auto& [certificate, key, ca] = files;
+  const auto& [certificate, key, ca, key_password] = files;
   const ClientOptions options{.retries = 0,
                               .tls = true,
                               .tls_ca = ca,

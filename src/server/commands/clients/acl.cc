@@ -33,11 +33,18 @@ std::string AclWord(std::string_view text, std::string_view special) {
 }
 
 // The rights of a user. Each field holds rules that are separated by spaces.
-struct AclRules {
-  explicit AclRules(const User& user)
+struct ShownRules {
+  explicit ShownRules(const User& user)
       : commands(user.admin     ? "+@all"
                  : user.scripts ? "+@all -@admin"
                                 : "+@all -@admin -@scripting") {
+    if (user.rules) {
+      commands = user.rules->command_rules;
+      for (const auto& [glob, uses] : user.rules->keys)
+        Append(keys, KeyRuleSign(uses), AclWord(glob, ""));
+      for (const std::string& glob : user.rules->channels) Append(channels, "&", AclWord(glob, ""));
+      return;
+    }
     if (user.admin) {
       Add("~", "");
       return;
@@ -48,8 +55,12 @@ struct AclRules {
 
   void Add(std::string_view sign, std::string_view prefix) {
     const std::string pattern = AclWord(prefix, "*?[]\\") + "*";
-    keys += fmt::format("{}{}{}", keys.empty() ? "" : " ", sign, pattern);
-    channels += fmt::format("{}&{}", channels.empty() ? "" : " ", pattern);
+    Append(keys, sign, pattern);
+    Append(channels, "&", pattern);
+  }
+
+  static void Append(std::string& rules, std::string_view sign, std::string_view pattern) {
+    rules += fmt::format("{}{}{}", rules.empty() ? "" : " ", sign, pattern);
   }
 
   std::string commands;
@@ -58,7 +69,7 @@ struct AclRules {
 };
 
 bool NeedsNoLogin(const Call& call, const UserRef& user) {
-  return user == call.service.users.WithoutPassword("");
+  return user->accepts_any_password || user == call.service.users.WithoutPassword("");
 }
 
 Status AclUsers(Call& call) {
@@ -72,10 +83,11 @@ Status AclList(Call& call) {
   const std::vector<UserRef> users = call.service.users.All();
   call.reply.Array(users.size());
   for (const UserRef& user : users) {
-    const AclRules rules(*user);
+    const ShownRules rules(*user);
     call.reply.Bytes(fmt::format(
-        "user {} on{} {} {}", AclWord(user->name, ""), NeedsNoLogin(call, user) ? " nopass" : "",
-        rules.keys.empty() ? "resetchannels" : rules.keys + " " + rules.channels, rules.commands));
+        "user {} {}{} {}{} {}", AclWord(user->name, ""), user->is_enabled ? "on" : "off",
+        NeedsNoLogin(call, user) ? " nopass" : "", rules.keys.empty() ? "" : rules.keys + " ",
+        rules.channels.empty() ? "resetchannels" : rules.channels, rules.commands));
   }
   return OkStatus();
 }
@@ -87,9 +99,9 @@ Status AclGetUser(Call& call) {
   });
   if (user == users.end()) return Call::Replied(call.reply.Null());
   const bool is_open = NeedsNoLogin(call, *user);
-  call.reply.Map(6).Bytes("flags").Set(is_open ? 2 : 1).Bytes("on");
+  call.reply.Map(6).Bytes("flags").Set(is_open ? 2 : 1).Bytes((*user)->is_enabled ? "on" : "off");
   if (is_open) call.reply.Bytes("nopass");
-  const AclRules rules(**user);
+  const ShownRules rules(**user);
   call.reply.Bytes("passwords").Array(0).Bytes("commands").Bytes(rules.commands);
   call.reply.Bytes("keys").Bytes(rules.keys).Bytes("channels").Bytes(rules.channels);
   return Call::Replied(call.reply.Bytes("selectors").Array(0));
@@ -165,7 +177,7 @@ Status Acl(Call& call) {
   if (call.Is(1, "setuser") || call.Is(1, "deluser") || call.Is(1, "load") || call.Is(1, "save")) {
     return InvalidArgument(
         "ACL cannot change users: define them and their rights in the users file (option "
-        "users-file), and reload it with SIGHUP");
+        "users-file), the aclfile or the user lines of redis.conf, and reload it with SIGHUP");
   }
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
   if (subcommand == "list") return AclList(call);

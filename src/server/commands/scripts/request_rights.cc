@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/try.h"
 #include "commands/lists/sort_options.h"
 #include "protocol/batch_steps.h"
 #include "protocol/words.h"
@@ -52,7 +53,8 @@ bool MayUseRange(const User& user, Right right, Arguments args) {
 
 bool MayWriteBatch(const User& user, std::string_view batch) {
   using enum protocol::BatchStep::What;
-  const auto check = [&](const protocol::BatchStep& step) {
+  const auto check = [&](const protocol::BatchStep& step) -> Status {
+    if (step.what == kDeleteRange) RETURN_IF_ERROR(user.CheckRule("beach.delrange"));
     if (step.what == kDeleteRange)
       return user.Check(Right::kWrite, KeyRange{std::string(step.key), std::string(step.value)});
     return user.Check(step.what >= kPut ? Right::kWrite : Right::kRead, step.key);
@@ -63,12 +65,13 @@ bool MayWriteBatch(const User& user, std::string_view batch) {
 // Checks the channels, ranges, patterns and batches that the command table does not describe.
 bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments args) {
   const std::string_view name = spec.name;
-  if (name == "publish" || name == "spublish") return user.May(Right::kWrite, args[1]);
+  if (name == "publish" || name == "spublish") return user.MayUseChannel(Right::kWrite, args[1]);
   if (name == "subscribe" || name == "psubscribe" || name == "ssubscribe")
-    return MaySubscribe(user, spec, args);
+    return user.rules || MaySubscribe(user, spec, args);
   if (name == "pubsub")
-    return !protocol::Lower(args[1]).ends_with("numsub") || MayReadAll(user, args.subspan(2));
-  if (name == "flushall" || name == "flushdb") return user.May(Right::kWrite, "");
+    return user.rules || !protocol::Lower(args[1]).ends_with("numsub") ||
+           MayReadAll(user, args.subspan(2));
+  if (name == "flushall" || name == "flushdb") return user.Check(Right::kWrite, KeyRange()).ok();
   if (name == "sort" || name == "sort_ro") return MaySort(user, spec, args);
   if (name == "beach.range" || name == "beach.count" || name == "beach.open")
     return MayUseRange(user, Right::kRead, args);
@@ -80,10 +83,11 @@ bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments a
 }  // namespace
 
 bool MayRunRequest(const User& user, const CommandSpec& spec, Arguments args) {
+  if (!CheckRules(&user, spec, args, KeyForm::kAsSent).ok()) return false;
   if (user.admin) return true;
   if (!CheckCommandRight(&user, spec).ok()) return false;
   const SubcommandDoc* const subcommand = args.size() > 1 ? FindSubcommand(spec, args[1]) : nullptr;
-  if (subcommand != nullptr && (subcommand->flags & kDocAdmin) != 0) return false;
+  if (subcommand != nullptr && (subcommand->flags & kDocAdmin) != 0 && !user.rules) return false;
   bool may_use_keys = true;
   VisitRequestKeys(spec, args, KeyForm::kAsSent, [&](std::size_t i, std::string_view key) {
     may_use_keys = may_use_keys && CheckKeyRight(user, spec, i, key).ok();

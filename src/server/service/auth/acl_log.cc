@@ -19,6 +19,10 @@ void AddDenialOf(Service& service, std::uint64_t connection, Denial denial) {
   // The entry must not change with the connection, or keep its tracked prefixes in memory.
   denial.client.activity = std::make_shared<ClientActivity>(*denial.client.activity);
   denial.client.tracking = nullptr;
+  using enum InfoCounters::Name;
+  if (denial.reason == "command") service.metrics.info.Add(kDeniedCommands);
+  if (denial.reason == "key") service.metrics.info.Add(kDeniedKeys);
+  if (denial.reason == "channel") service.metrics.info.Add(kDeniedChannels);
   service.acl_log.Add(std::move(denial));
 }
 

@@ -3,16 +3,30 @@
 #include <fmt/format.h>
 
 #include "protocol/words.h"
+#include "service/auth/password_views.h"
 #include "service/errors.h"
 #include "service/service.h"
 
 namespace beachdb::service {
+namespace {
+
+// Finds a logged-in user again after a reload. Returns nullptr if the reload has removed the user,
+// or the password with which the client logged in.
+UserRef FindWithSamePassword(const Users& users, const User& before) {
+  for (const std::string& digest : before.password_digests) {
+    if (UserRef view = users.Find(PasswordViewKey(before, digest))) return view;
+  }
+  UserRef now = users.Find(before.name);
+  if (now == nullptr || now->accepts_any_password) return now;
+  return !now->password_hash.empty() && now->password_hash == before.password_hash ? now : nullptr;
+}
+
+}  // namespace
 
 void Login::Resolve(const Users& users) {
   generation = users.generation();
-  const UserRef same = by_password ? users.Find(user->name) : nullptr;
-  by_password =
-      same != nullptr && !same->password_hash.empty() && same->password_hash == user->password_hash;
+  const UserRef same = by_password ? FindWithSamePassword(users, *user) : nullptr;
+  by_password = same != nullptr;
   user = by_password ? same : users.WithoutPassword(certified_name);
 }
 
@@ -38,20 +52,29 @@ UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins&
 Status CheckCommandRight(const User* user, const CommandSpec& spec) {
   if (user == nullptr)
     return spec.has(kBeforeLogin) ? OkStatus() : InvalidArgument("NOAUTH Authentication required.");
-  if ((spec.has(kAdmin) && !user->admin) ||
-      (spec.has(kScripting) && !user->admin && !user->scripts) ||
-      (spec.has(kReadsAllKeys) && !user->May(Right::kRead, ""))) {
-    return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}' command",
+  if (user->admin) return OkStatus();
+  if (spec.has(kReadsAllKeys) && user->rules && user->rules->AllowsCommand(spec.name) &&
+      !user->May(Right::kRead, "")) {
+    return InvalidArgument(fmt::format("NOPERM User {} needs the rule %R~* to run the '{}' command",
                                        user->name, spec.name));
   }
+  const bool lacks_role = spec.has(kAdmin) || (spec.has(kScripting) && !user->scripts);
+  if ((lacks_role && !user->rules) || (spec.has(kReadsAllKeys) && !user->May(Right::kRead, "")))
+    return NoCommandPermission(user->name, spec.name);
   return OkStatus();
 }
 
 Status CheckAdminSubcommand(const User& user, const CommandSpec& spec,
                             std::string_view subcommand) {
   if (user.admin) return OkStatus();
-  return InvalidArgument(fmt::format("NOPERM User {} has no permissions to run the '{}|{}' command",
-                                     user.name, spec.name, protocol::Lower(subcommand)));
+  const std::string name = fmt::format("{}|{}", spec.name, protocol::Lower(subcommand));
+  return user.rules ? user.CheckRule(name) : NoCommandPermission(user.name, name);
+}
+
+const CommandSpec* FindEnabledCommand(const Service& service, std::string_view name) {
+  const CommandSpec* const spec = service.commands.Find(name);
+  return spec != nullptr && service.settings.access.disabled_commands.contains(spec->name) ? nullptr
+                                                                                           : spec;
 }
 
 Login ServerLogin(const Users& users) {

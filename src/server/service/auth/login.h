@@ -59,20 +59,31 @@ struct Service;
 // password hash, so do not call it on a reactor.
 UserRef VerifyPassword(Service& service, const Credentials& given, FailedLogins& failures);
 
+// Returns NOPERM if the user has ACL rules of Redis that forbid the request. Every request needs
+// this check, because CheckCommandRight and CheckKeyRight leave such users to it.
+inline Status CheckRules(const User* user, const CommandSpec& spec, Arguments args, KeyForm form) {
+  if (user == nullptr || !user->rules) return OkStatus();
+  return user->rules->Check(user->name, spec, args, form);
+}
 // Returns NOAUTH or NOPERM if the user is not allowed to run the command. `user` is null for a
 // client that is not authenticated.
 Status CheckCommandRight(const User* user, const CommandSpec& spec);
-// Returns OK for an admin, and otherwise a NOPERM error that names the subcommand.
+// Returns NOPERM unless the user is an admin, or has rules that allow the subcommand.
 Status CheckAdminSubcommand(const User& user, const CommandSpec& spec, std::string_view subcommand);
 // Returns NOPERM if the user is not allowed to access `key`, which is argument i of the command.
 inline Status CheckKeyRight(const User& user, const CommandSpec& spec, std::size_t i,
                             std::string_view key) {
+  if (user.rules) return OkStatus();
   const bool is_first = spec.keys.has_destination ? i == 1 : std::cmp_equal(i, spec.keys.first);
   const bool only_reads =
       spec.has(kScripting) || (is_first ? spec.has(kKeepsSource) : spec.has(kWritesFirstKey));
   const bool writes = spec.writes() && !only_reads;
   return user.Check(writes ? Right::kWrite : Right::kRead, key);
 }
+
+// Returns the command that a client or a script names, or nullptr if it is unknown or if the
+// directive rename-command has disabled it.
+const CommandSpec* FindEnabledCommand(const Service& service, std::string_view name);
 
 // Returns the login with which the server runs commands in its own name.
 Login ServerLogin(const Users& users);

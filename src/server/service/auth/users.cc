@@ -11,6 +11,7 @@
 #include "base/crc32c.h"
 #include "protocol/words.h"
 #include "server_base/codec.h"
+#include "service/auth/password_views.h"
 #include "service/errors.h"
 #include "text/encodings.h"
 
@@ -65,9 +66,19 @@ Error NoPermission(const User& user, Right right, const std::string& what) {
                       right == Right::kRead ? "read" : "write", what)};
 }
 
+// Returns the user's view for this password, or nullptr if no digest matches.
+UserRef FindPasswordView(const Users& users, const User& user, std::string_view password) {
+  for (const std::string& digest : user.password_digests) {
+    if (IsSameSecret(PasswordDigest(password), digest))
+      return users.Find(PasswordViewKey(user, digest));
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 bool User::May(Right right, std::string_view key) const {
+  if (rules) return rules->AllowsKey(right == Right::kRead ? kAclRead : kAclWrite, key);
   return HasRight(*this, right,
                   [key](const std::string& prefix) { return key.starts_with(prefix); });
 }
@@ -82,6 +93,26 @@ Status User::Check(Right right, const KeyRange& range) const {
   };
   return HasRight(*this, right, covers) ? OkStatus()
                                         : NoPermission(*this, right, "all of these keys");
+}
+
+bool User::MayUseChannel(Right right, std::string_view channel) const {
+  return rules ? rules->AllowsChannel(channel) : May(right, channel);
+}
+
+Status User::CheckChannel(Right right, std::string_view channel) const {
+  return rules ? OkStatus() : Check(right, channel);
+}
+
+Status User::CheckRule(std::string_view command) const {
+  return !rules || rules->AllowsCommand(command) ? OkStatus() : NoCommandPermission(name, command);
+}
+
+Result<std::string> PasswordDigest(std::string_view password) {
+  std::string hash(kHashSize, '\0');
+  if (EVP_Q_digest(nullptr, "SHA256", nullptr, password.data(), password.size(),
+                   reinterpret_cast<unsigned char*>(hash.data()), nullptr) != 1)
+    return Error(Code::kIoError, "cannot hash the password: SHA-256 failed");
+  return HexEncode(hash);
 }
 
 Result<std::string> HashPassword(std::string_view password, int cost) {
@@ -133,46 +164,65 @@ void Users::Replace(const std::vector<User>& users) {
   users_.clear();
   verified_.clear();
   for (const User& user : users) users_[user.name] = std::make_shared<User>(user);
+  anonymous_ =
+      users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
   std::string rights;
   for (const auto& [name, user] : users_) {
     cluster::Encoder{rights}(name, user->reads, user->writes, user->admin);
     // Users without this right keep the digest that older versions compute.
     if (user->scripts) rights += "scripts";
+    if (user->rules) rights += user->rules->ToString();
+    if (!user->is_enabled) rights += "off";
+    if (user->is_anonymous()) anonymous_ = user;
   }
   digest_ = crc32c::Value(rights);
-  anonymous_ =
-      users.empty() ? std::make_shared<User>(User{.name = "default", .admin = true}) : nullptr;
+  for (const User& user : users) {
+    for (const std::string& digest : user.password_digests) {
+      const auto view = std::make_shared<User>(user);
+      view->password_digests = {digest};
+      users_[PasswordViewKey(user, digest)] = view;
+    }
+  }
   generation_.Add();
 }
 
 std::vector<UserRef> Users::All() const {
   MutexLock lock(mu_);
-  if (anonymous_ != nullptr) return {anonymous_};
+  if (users_.empty()) return {anonymous_};
   std::vector<UserRef> all;
   all.reserve(users_.size());
-  for (const auto& [name, user] : users_) all.push_back(user);
+  for (const auto& [name, user] : users_) {
+    if (name == user->name) all.push_back(user);
+  }
   return all;
 }
 
 UserRef Users::Find(std::string_view name) const {
   MutexLock lock(mu_);
   const auto user = users_.find(name);
-  return user != users_.end() ? user->second : nullptr;
+  return user != users_.end() && user->second->is_enabled ? user->second : nullptr;
 }
 
 UserRef Users::WithoutPassword(std::string_view certified_name) const {
-  if (UserRef user = certified_name.empty() ? nullptr : Find(certified_name)) return user;
+  UserRef user = certified_name.empty() ? nullptr : Find(certified_name);
+  if (user != nullptr && user->name == certified_name && user->accepts_certificate) return user;
   MutexLock lock(mu_);
   return anonymous_;
 }
 
 UserRef Users::Verify(std::string_view name, std::string_view password) {
-  if (UserRef anonymous = WithoutPassword("")) return name == anonymous->name ? anonymous : nullptr;
+  if (UserRef anonymous = WithoutPassword(""); anonymous && name == anonymous->name)
+    return anonymous;
+  UserRef user = Find(name);
+  if (user != nullptr && user->name == name) {
+    if (user->accepts_any_password) return user;
+    if (UserRef view = FindPasswordView(*this, *user, password)) return view;
+  }
   // Reject a password that ends with a zero byte. HMAC pads its key with zero bytes, so scrypt
   // would otherwise accept the correct password followed by zero bytes.
   if (password.ends_with('\0')) return nullptr;
   // Compute a hash even for an unknown user, so that timing does not reveal which user names exist.
-  UserRef user = Find(name);
+  // That also slows down the guessing of passwords that have only a fast hash.
   const std::string hash = user != nullptr ? user->password_hash : "";
   const ScryptParams params = ParseScryptParams(hash).value_or(ScryptParams());
   const Result<std::string> quick = Scrypt(password, {1, params.salt});

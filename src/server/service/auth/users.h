@@ -1,7 +1,8 @@
 // The server's users, with their password hashes and ACLs.
 //
 // A password is stored as "scrypt:COST:SALT:HASH". scrypt runs with 2^COST blocks of 1 KiB, and
-// SALT and HASH are hexadecimal.
+// SALT and HASH are hexadecimal. The passwords from Redis's directives are stored as in Redis, with
+// SHA-256.
 //
 // Thread safety: thread-safe. A User is immutable, and a reload creates new User objects.
 #pragma once
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +19,7 @@
 #include "base/mutex.h"
 #include "beachdb/result.h"
 #include "io/file_system.h"
+#include "service/auth/acl_rules.h"
 #include "service/keyspace.h"
 #include "service/status/relaxed_atomic.h"
 
@@ -26,7 +29,7 @@ enum class Right : std::uint8_t { kRead, kWrite };
 
 struct User {
   std::string name;
-  std::string password_hash;  // If empty, the user cannot log in with a password.
+  std::string password_hash;  // It may be empty.
   // The prefixes of the keys and channels that the user may read and write, in every database. The
   // empty prefix matches everything. Write access includes read access.
   std::vector<std::string> reads;
@@ -34,11 +37,29 @@ struct User {
   bool admin = false;    // An admin may run every command on every key.
   bool scripts = false;  // If true, the user may run Lua scripts.
 
+  // Only Redis's directives set the following fields.
+  bool is_enabled = true;
+  bool accepts_certificate = true;  // A certificate with the user's name replaces a password.
+  bool accepts_any_password = false;
+  std::vector<std::string> password_digests = {};  // see PasswordDigest
+  // If set, these rules decide about commands, keys and channels. `reads` and `writes` then hold
+  // the patterns that are prefixes, and serve only for ranges of keys.
+  std::optional<AclRules> rules = {};
+
+  // Returns whether a client is this user before it logs in.
+  bool is_anonymous() const { return is_enabled && accepts_any_password && name == "default"; }
+
   // Check() returns a NOPERM error unless the user has the permission `right` for the key, or for
   // the whole range. May() makes the same check and returns a bool.
   Status Check(Right right, std::string_view key) const;
   Status Check(Right right, const KeyRange& range) const;
   bool May(Right right, std::string_view key) const;
+  // These two do the same for a channel, to which kRead subscribes and kWrite publishes.
+  // CheckChannel leaves a user with rules to CheckRules (see login.h).
+  Status CheckChannel(Right right, std::string_view channel) const;
+  bool MayUseChannel(Right right, std::string_view channel) const;
+  // Returns NOPERM if the user has rules that forbid this command, such as "config|get".
+  Status CheckRule(std::string_view command) const;
   friend bool operator==(const User&, const User&) = default;
 };
 using UserRef = std::shared_ptr<const User>;
@@ -48,6 +69,8 @@ inline constexpr int kPasswordCost = 14;  // A hash at this cost takes 16 MiB an
 Result<std::string> HashPassword(std::string_view password, int cost = kPasswordCost);
 // Returns kInvalidArgument if `hash` is not in the format "scrypt:COST:SALT:HASH".
 Status CheckPasswordHash(std::string_view hash);
+// Returns the SHA-256 hash of `password` in hexadecimal.
+Result<std::string> PasswordDigest(std::string_view password);
 // Returns `digits` hexadecimal digits from a cryptographically secure source.
 Result<std::string> GeneratePassword(std::size_t digits);
 // Reads a password from a file, such as a secret of Kubernetes or Compose. beachd and beach share
@@ -70,9 +93,10 @@ class Users {
   std::uint64_t digest() const { return digest_; }
   // Returns all users in the order of their names. If authentication is off, that is "default".
   std::vector<UserRef> All() const EXCLUDES(mu_);
+  // Returns nullptr if the user is unknown or disabled.
   UserRef Find(std::string_view name) const EXCLUDES(mu_);
   // Returns the user of a connection that has not sent a password. That is the user named in its
-  // TLS certificate, or "default" if authentication is off. Returns nullptr if the connection must
+  // TLS certificate, or "default" if it needs no password. Returns nullptr if the connection must
   // log in first.
   UserRef WithoutPassword(std::string_view certified_name) const EXCLUDES(mu_);
   // Returns the user if the password is correct, and nullptr otherwise. The first check of a

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "protocol/words.h"
+#include "service/auth/credentials.h"
 #include "service/command_docs.h"
 #include "service/keyspace.h"
 
@@ -24,14 +25,6 @@ void AppendMonitorEscaped(std::string_view bytes, std::string& out) {
       out += fmt::format("\\x{:02x}", static_cast<unsigned char>(c));
     }
   }
-}
-
-// Returns whether argument i may be a credential. It allows for a malformed command.
-bool MayBeCredential(const CommandSpec& spec, Arguments args, std::size_t i) {
-  if (spec.name == "acl") return i > 1;
-  if (spec.route != Route::kPassword || i == 0) return false;
-  if (spec.is(Special::kAuth)) return true;
-  return !(i == 1 && args[i].size() == 1) && !(i == 2 && protocol::Is(args[i], "auth"));
 }
 
 }  // namespace

@@ -158,6 +158,7 @@ Status Session::Check(const CommandSpec* spec, Arguments args) {
   RETURN_IF_ERROR(CheckCommandRight(user, *spec));
   if (spec->has(kServerOnly))
     return InvalidArgument(fmt::format("only the server itself may run '{}'", spec->name));
+  RETURN_IF_ERROR(CheckRules(user, *spec, args, KeyForm::kAsSent));
   if (in_subscribed_mode() && !spec->has(kSubscribed)) {
     return InvalidArgument(
         fmt::format("Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
@@ -232,6 +233,7 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
   pipeline.client.scans = route == Route::kScan ? scans_ : nullptr;
   pipeline.client.tracker = tracked ? tracking->tracker() : nullptr;
   pipeline.client.no_loop = tracking != nullptr && tracking->options().no_loop;
+  pipeline.client.no_touch = activity_->no_touch != 0;
   pipeline.client.silent = silent;
   pipeline.client.on_cluster_port = on_cluster_port;
   pipeline.client.in_slot_order = in_slot_order();
@@ -244,7 +246,7 @@ bool Session::Fit(Pipeline& pipeline, Route route, const CommandSpec* spec,
 }
 
 const CommandSpec* Session::WouldRun(const protocol::Request& request) const {
-  const CommandSpec* const spec = service_.commands.Find(request.args[0]);
+  const CommandSpec* const spec = FindEnabledCommand(service_, request.args[0]);
   const bool runs =
       spec != nullptr && FitsArity(spec->arity, request.args) && !transaction_.active();
   return runs ? spec : nullptr;
@@ -253,7 +255,7 @@ const CommandSpec* Session::WouldRun(const protocol::Request& request) const {
 bool Session::Admit(const protocol::Request& request, Pipeline& pipeline) {
   const Arguments args = request.args;
   if (latest_spec_ == nullptr || !protocol::Is(args[0], latest_spec_->name))
-    latest_spec_ = service_.commands.Find(args[0]);
+    latest_spec_ = FindEnabledCommand(service_, args[0]);
   const CommandSpec* const spec = latest_spec_;
   if (pipeline.commands().empty()) {
     database_undecided_ = false;
@@ -351,6 +353,7 @@ void Session::SetMonitoring(bool on) {
 
 void Session::Reject(const CommandSpec* spec, const Error& why, protocol::Reply& reply) {
   reply.Failure(why);
+  service_.metrics.info.AddError(why);
   LogIfDenied(service_, id_, login_.user.get(), spec,
               transaction_.active() ? DenialContext::kMulti : DenialContext::kTopLevel, why);
   if (!transaction_.active()) return;
@@ -469,7 +472,7 @@ void Session::Unsubscribe(const Subscription& subscription) {
 
 bool Session::Wants(const Subscription& subscription, const Message& message) {
   return subscriptions_.contains(subscription) && logged_in() &&
-         login_.user->May(Right::kRead, message.channel) &&
+         login_.user->MayUseChannel(Right::kRead, message.channel) &&
          !(on_cluster_port &&
            service_.led_shards.IsEventOfOtherNode(message.channel, message.text));
 }

@@ -104,10 +104,12 @@ class Session {
   enum class Replies : std::uint8_t { kOn, kOff, kSkipNext };
   Replies replies = Replies::kOn;            // the mode of CLIENT REPLY
   std::unique_ptr<ClientTracking> tracking;  // null while client-side caching is off
-  // REPLCONF sets the first two fields. SYNC sets the last, and the connection then sends the file.
+  // REPLCONF sets the first three fields. SYNC sets the last, and the connection then sends the
+  // file.
   struct Sync {
     bool accepts_end_mark = false;
     bool wants_only_rdb = false;
+    bool is_for_valkey = false;
     bool is_requested = false;
   } sync;
 

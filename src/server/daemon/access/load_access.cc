@@ -1,0 +1,231 @@
+#include "daemon/access/load_access.h"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "commands/clients/acl_commands.h"
+#include "daemon/access/exposure.h"
+#include "daemon/access/users_file.h"
+#include "daemon/cluster_config.h"
+#include "protocol/words.h"
+#include "service/auth/access_directives.h"
+#include "service/errors.h"
+
+namespace beachdb::server {
+namespace {
+
+using service::InvalidArgument;
+using service::Settings;
+
+Result<std::string> HashOfPasswordFile(const std::string& path, service::Users* current) {
+  ASSIGN_OR_RETURN(const std::string password, service::ReadPasswordFile(PosixFileSystem(), path));
+  const service::UserRef same = current != nullptr ? current->Verify("default", password) : nullptr;
+  if (same != nullptr && !same->password_hash.empty()) return same->password_hash;
+  return service::HashPassword(password);
+}
+
+// Adds the user "default" to `users` if password-hash or password-file is set.
+Status AddDefaultUser(const Settings& settings, service::Users* current,
+                      std::vector<service::User>& users) {
+  const bool has_file = !settings.password_file.empty();
+  if (!has_file && settings.password_hash.empty()) return OkStatus();
+  const auto conflict = [has_file](const std::string& other) {
+    return InvalidArgument(
+        fmt::format("both {} and {} define the user 'default': remove one of them",
+                    has_file ? "password-file" : "password-hash", other));
+  };
+  if (has_file && !settings.password_hash.empty()) return conflict("password-hash");
+  if (!settings.access.Get("requirepass").empty()) return conflict("requirepass");
+  std::string hash = settings.password_hash;
+  if (has_file) {
+    ASSIGN_OR_RETURN(
+        hash, HashOfPasswordFile(settings.password_file, current).WithContext("password-file: "));
+  }
+  RETURN_IF_ERROR(service::CheckPasswordHash(hash));
+  if (std::any_of(users.begin(), users.end(),
+                  [](const auto& user) { return user.name == "default"; }))
+    return conflict(settings.users_file.empty() ? "an ACL rule" : settings.users_file);
+  users.push_back({.name = "default", .password_hash = hash, .admin = true});
+  return OkStatus();
+}
+
+bool CertificatesNameUsers(const Settings& settings) {
+  return settings.access.Get("tls-auth-clients-user") == "cn";
+}
+
+// Adds the user "default" as Redis defines it, unless it is already defined.
+Status AddRedisDefaultUser(const Settings& settings, Access& access) {
+  const std::string password = settings.access.Get("requirepass");
+  ASSIGN_OR_RETURN(const std::string digest, service::PasswordDigest(password));
+  const auto defined =
+      std::ranges::find(access.users, std::string_view("default"), &service::User::name);
+  if (defined != access.users.end()) {
+    // CONFIG REWRITE of Redis writes the password in both forms.
+    if (password.empty() || !defined->is_enabled ||
+        std::ranges::count(defined->password_digests, digest) > 0)
+      return OkStatus();
+    return InvalidArgument(
+        "requirepass differs from the definition of the user 'default': remove one of them");
+  }
+  if (!password.empty()) {
+    access.users.push_back({.name = "default",
+                            .admin = true,
+                            .accepts_certificate = CertificatesNameUsers(settings),
+                            .password_digests = {digest}});
+  } else if (settings.users_file.empty() && !access.users.empty()) {
+    access.users.push_back({.name = "default", .admin = true, .accepts_any_password = true});
+    access.warnings.emplace_back(
+        "the ACL rules do not define the user 'default', so a client that does not log in may do "
+        "everything: add 'user default off'");
+  }
+  return OkStatus();
+}
+
+void WarnOfStars(const std::string& path, Access& access) {
+  for (const service::User& user : access.users) {
+    for (const auto* prefixes : {&user.reads, &user.writes}) {
+      for (const std::string& prefix : *prefixes) {
+        if (prefix.find_first_of("*?") == std::string::npos && !prefix.starts_with('~')) continue;
+        access.warnings.push_back(fmt::format(
+            "{}: '{}' of the user {} is a prefix and not a pattern, so keys must start with "
+            "exactly these characters: write only the start of the keys, or use aclfile for "
+            "patterns",
+            path, EscapeBytes(prefix), user.name));
+      }
+    }
+  }
+}
+
+// In Redis, the users of backups and exporters need no keys.
+void WarnOfMissingKeys(const service::User& user, std::vector<std::string>& warnings) {
+  if (!user.rules || !user.is_enabled || !user.rules->keys.empty()) return;
+  if (!user.rules->AllowsCommand("sync") && !user.rules->AllowsCommand("info")) return;
+  warnings.push_back(fmt::format(
+      "the user {} may read no keys, so it gets no SYNC and no key counts in INFO: add %R~* if it "
+      "needs them",
+      user.name));
+}
+
+Status LoadUsers(const Settings& settings, service::Users* current, Access& access) {
+  if (!settings.users_file.empty()) {
+    ASSIGN_OR_RETURN(access.users, ReadUsers(settings.users_file));
+    WarnOfStars(settings.users_file, access);
+  }
+  ASSIGN_OR_RETURN(std::vector<service::User> of_redis, ReadRedisUsers(settings.access));
+  for (service::User& user : of_redis) {
+    if (std::ranges::count(access.users, user.name, &service::User::name) > 0)
+      return InvalidArgument("the user " + user.name + " is defined twice: remove one definition");
+    user.accepts_certificate = CertificatesNameUsers(settings);
+    WarnOfMissingKeys(user, access.warnings);
+    access.users.push_back(std::move(user));
+  }
+  RETURN_IF_ERROR(AddDefaultUser(settings, current, access.users));
+  // Unlike with tls-client-ca, a certificate from Redis's CA is by default no login for any user.
+  if (!settings.tls_client_ca.empty() &&
+      settings.tls_client_ca == settings.access.Get("tls-ca-cert-file")) {
+    for (service::User& user : access.users)
+      user.accepts_certificate = CertificatesNameUsers(settings);
+  }
+  return AddRedisDefaultUser(settings, access);
+}
+
+Status LoadTls(const Settings& settings, Access& access) {
+  const service::AccessSettings& given = settings.access;
+  if ((settings.tls_cert + settings.tls_key + settings.tls_client_ca).empty()) {
+    if (!given.Get("tls-cert-file").empty())
+      access.warnings.emplace_back("TLS is off although tls-cert-file is set: set tls-port");
+    return OkStatus();
+  }
+  if (settings.tls_cert.empty() || settings.tls_key.empty())
+    return InvalidArgument("TLS needs both tls-cert and tls-key");
+  const std::string protocols = protocol::Lower(given.Get("tls-protocols"));
+  const bool names_1_2 = protocols.find("tlsv1.2") != std::string::npos;
+  const bool names_1_3 = protocols.find("tlsv1.3") != std::string::npos;
+  const net::TlsFiles files{settings.tls_cert, settings.tls_key, settings.tls_client_ca,
+                            given.Get("tls-key-file-pass")};
+  const net::TlsPolicy policy{
+      .requires_certificate = given.Get("tls-auth-clients") != "optional",
+      .allows_1_2 = names_1_2 || !names_1_3,
+      .allows_1_3 = names_1_3 || !names_1_2,
+      .prefers_own_ciphers = given.Get("tls-prefer-server-ciphers") == "yes",
+      .ciphers_1_2 = given.Get("tls-ciphers"),
+      .ciphers_1_3 = given.Get("tls-ciphersuites")};
+  ASSIGN_OR_RETURN(access.tls, net::TlsContext::ForServer(files, policy));
+  return OkStatus();
+}
+
+// A standalone server ignores these directives, because it has no peers.
+Status CheckPeersUseTls(const Settings& settings) {
+  for (const std::string_view name : {"tls-replication", "tls-cluster"}) {
+    if (settings.peer_ca.empty() && protocol::Is(settings.ignored.Get(name).value_or(""), "yes")) {
+      return InvalidArgument(fmt::format(
+          "{} is yes, but the traffic between nodes would not be encrypted: set peer-ca", name));
+    }
+  }
+  return OkStatus();
+}
+
+Status CheckDisabledCommands(const Settings& settings) {
+  for (const std::string& name : settings.access.disabled_commands) {
+    if (name.find('|') == std::string::npos && service::IsKnownCommand(name)) continue;
+    return InvalidArgument(fmt::format(
+        "rename-command: there is no command '{}': correct or remove it", EscapeBytes(name)));
+  }
+  return OkStatus();
+}
+
+}  // namespace
+
+Result<Access> LoadAccess(const Settings& settings, service::Users* current) {
+  Access access;
+  RETURN_IF_ERROR(LoadUsers(settings, current, access));
+  RETURN_IF_ERROR(LoadTls(settings, access));
+  RETURN_IF_ERROR(CheckDisabledCommands(settings));
+  if (!settings.sentinel_password_hash.empty()) {
+    RETURN_IF_ERROR(service::CheckPasswordHash(settings.sentinel_password_hash)
+                        .WithContext("sentinel-password-hash: "));
+  }
+  if (settings.cluster != service::kClusterOff) {
+    RETURN_IF_ERROR(CheckPeersUseTls(settings));
+    ASSIGN_OR_RETURN(access.peers, LoadPeerSecurity(settings));
+  }
+  RETURN_IF_ERROR(CheckExposure(settings, access));
+  if (settings.access.protected_mode == true && settings.insecure == 0 && NeedsNoPassword(access) &&
+      settings.port != service::kPortOff && !ExposedHost(settings).empty()) {
+    access.warnings.emplace_back(
+        "there is no password, so protected mode admits only clients on loopback: set requirepass "
+        "to admit others");
+  }
+  if (settings.port == 0 && !settings.access.Get("unixsocket").empty()) {
+    access.warnings.emplace_back(
+        "--port 0 opens a free TCP port, unlike in Redis: to serve only unixsocket, pass "
+        "--port off --http-port off");
+  }
+  return access;
+}
+
+Status CheckAccessChange(const service::Service& service, const Settings& next,
+                         const Access& access) {
+  // A file can be empty by accident, and every connected client would then become an admin.
+  if (access.users.empty() &&
+      (service.users.WithoutPassword("") == nullptr || service.users.Find("default") != nullptr))
+    return InvalidArgument("removing all passwords and users needs a restart");
+  if (NeedsNoPassword(access) && service.users.WithoutPassword("") == nullptr)
+    return InvalidArgument("removing the password of the user 'default' needs a restart");
+  const service::AccessSettings& now = service.settings.access;
+  if (next.access.protected_mode != now.protected_mode ||
+      next.access.socket_mode != now.socket_mode ||
+      next.access.disabled_commands != now.disabled_commands)
+    return InvalidArgument(
+        "changing protected-mode, rename-command or unixsocketperm needs a restart");
+  // The HTTP port is open because of those certificates, and protected mode does not guard it.
+  if (now.protected_mode.has_value() && NeedsNoPassword(access) &&
+      RequiresClientCertificates(service.settings) && !RequiresClientCertificates(next))
+    return InvalidArgument("admitting clients without a certificate needs a restart");
+  return OkStatus();
+}
+
+}  // namespace beachdb::server
