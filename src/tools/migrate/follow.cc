@@ -21,6 +21,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "io/clock.h"
 #include "protocol/words.h"
@@ -79,6 +80,26 @@ bool ContinuesHistory(const FollowPosition& copy, const ReplicaLink& link, std::
   const std::int64_t end =
       protocol::ParseInteger(InfoField(info, "second_repl_offset")).value_or(0);
   return InfoField(info, "master_replid2") == copy.id && std::cmp_greater(end, copy.offset);
+}
+
+// Redis does not replicate the settings that a new stream takes from these options, so such a
+// stream gets those of beachd. The check is optional, because Redis may refuse CONFIG.
+void WarnOfOtherIdmpOptions(RedisConnection& redis, Client& beachd) {
+  const auto value_in = [](const Answer& answer) {
+    return answer.items.size() == 2 ? answer.items[1].bytes.value_or("") : "";
+  };
+  for (const std::string_view name : {"stream-idmp-duration", "stream-idmp-maxsize"}) {
+    const Client::Words request = {"CONFIG", "GET", name};
+    const Result<Answer> answer = redis.Ask(request);
+    const std::string wanted = answer.ok() ? value_in(*answer) : "";
+    if (wanted.empty()) return;
+    const std::string found = value_in(beachd.Call(request));
+    if (found.empty() || found == wanted) continue;
+    Say("beach",
+        fmt::format("warning: {0} is {1} in Redis and {2} in BeachDB, so a new stream remembers "
+                    "other messages of XADD IDMP than in Redis; set {0} to {1} on every node",
+                    name, EscapeBytes(wanted), found));
+  }
 }
 
 class Follower {
@@ -201,7 +222,8 @@ class Follower {
                    "its writers and use `beach copy`, which reads all primaries");
     }
     RETURN_IF_ERROR(CheckMayFinish(info));
-    has_answered_ = true;
+    if (!std::exchange(has_answered_, true))
+      WarnOfOtherIdmpOptions(connection, target_.remote().client());
     if (!has_claimed_) {
       ASSIGN_OR_RETURN(position_, target_.ReadPosition());
     }

@@ -45,6 +45,12 @@ class ReliableQueuesTest(MigrationTest):
         target("XCFGSET", "s", "IDMP-DURATION", 5)
         self.assertIn("idmp-duration", self.beach("--connect", target.socket, "compare", source.socket, code=1))
 
+    def test_follow_warns_of_options_that_new_streams_would_not_share(self) -> None:
+        source, target = self.source("--stream-idmp-maxsize", "300"), self.beachd()
+        said = self.beach("--connect", target.socket, "follow", source.socket, "--finish")
+        self.assertIn("stream-idmp-maxsize is 300 in Redis and 100 in BeachDB", said)
+        self.assertNotIn("stream-idmp-duration", said)
+
     def test_a_rewritten_append_only_file_is_loaded(self) -> None:
         source = self.source("--appendonly", "yes", "--aof-use-rdb-preamble", "no")
         self.fill(source)
