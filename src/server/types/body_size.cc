@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "base/try.h"
 #include "types/list/list_body.h"
@@ -18,14 +19,14 @@ struct SizeSample {
     bytes += kPartPrefixSize + sizeof(std::uint64_t) + element_bytes;
     return ++taken < wanted;
   }
-  // Divides [0, length) into `wanted` equal parts, and returns a position in part i. The offsets
-  // within the parts vary, so that sizes that repeat with a period do not distort the sample.
-  std::uint64_t Position(std::uint64_t i, std::uint64_t length) const {
+  // Divides [0, length) into equal parts, and returns a position in part i. The offsets within the
+  // parts vary, so that sizes that repeat with a period do not distort the sample.
+  std::uint64_t Position(std::uint64_t i, std::uint64_t parts, std::uint64_t length) const {
     const auto start = [&](std::uint64_t part) {
-      return length / wanted * part + length % wanted * part / wanted;
+      return length / parts * part + length % parts * part / parts;
     };
     return start(i) +
-           Random(seed * wanted + i).Uniform(std::max<std::uint64_t>(start(i + 1) - start(i), 1));
+           Random(seed * parts + i).Uniform(std::max<std::uint64_t>(start(i + 1) - start(i), 1));
   }
 
   std::uint64_t seed = 0;  // Collections of the same shape must not all miss the same elements.
@@ -38,28 +39,39 @@ Status SampleListSizes(const Collection& list, SizeSample& sample) {
   const std::uint64_t count = list.metadata.count;
   const ListVisitor add = [&](std::string_view element) { return sample.Add(element.size()); };
   if (sample.wanted == count) return list_body::Visit(list, {0, count}, ListEnd::kLeft, add);
-  for (std::uint64_t i = 0; i < sample.wanted; ++i)
-    RETURN_IF_ERROR(list_body::Visit(list, {sample.Position(i, count), 1}, ListEnd::kLeft, add));
+  for (std::uint64_t i = 0; i < sample.wanted; ++i) {
+    const std::uint64_t position = sample.Position(i, sample.wanted, count);
+    RETURN_IF_ERROR(list_body::Visit(list, {position, 1}, ListEnd::kLeft, add));
+  }
   return OkStatus();
 }
 
 // Finding an entry by its rank needs a scan, so the samples are spread over the IDs instead. They
 // look forward and backward in turn, so that a long pause favours neither of its sides.
+//
+// All seeks into a pause find the same two entries, which are often untypical, like the header of a
+// burst. So each run of samples skips its first entry, and a larger sample has longer runs instead
+// of more seeks.
 Status SampleStreamSizes(const Collection& collection, SizeSample& sample) {
   ASSIGN_OR_RETURN(const Stream stream, Stream::Open(collection));
-  const bool takes_all = sample.wanted == stream.size();
+  std::uint64_t run_end = sample.wanted;
+  bool skips = false;
   const StreamEntryVisitor add = [&](const StreamEntry& entry) {
+    if (std::exchange(skips, false)) return true;
     std::uint64_t bytes = 0;
     for (const std::string_view field : entry.fields) bytes += field.size();
-    return sample.Add(bytes) && takes_all;
+    return sample.Add(bytes) && sample.taken < run_end;
   };
-  if (takes_all) return stream.Visit({}, ScanOrder::kForward, add);
+  if (sample.wanted == stream.size()) return stream.Visit({}, ScanOrder::kForward, add);
   const StreamId first = stream.first_id();
   ASSIGN_OR_RETURN(const StreamId last, stream.NewestId());
   const auto varying = first.ms == last.ms ? &StreamId::sequence : &StreamId::ms;
-  for (std::uint64_t i = 0; i < sample.wanted; ++i) {
+  const std::uint64_t runs = std::min(sample.wanted, kDefaultSizeSamples);
+  for (std::uint64_t i = 0; i < runs; ++i) {
+    run_end = sample.taken + (sample.wanted + i) / runs;
+    skips = true;
     StreamId at = first;
-    at.*varying += sample.Position(i, last.*varying - first.*varying);
+    at.*varying += sample.Position(i, runs, last.*varying - first.*varying);
     RETURN_IF_ERROR(i % 2 == 0 ? stream.Visit({at, last}, ScanOrder::kForward, add)
                                : stream.Visit({first, at}, ScanOrder::kReverse, add));
   }

@@ -15,7 +15,7 @@ inline constexpr std::uint64_t kDefaultSizeSamples = 16;
 // gives the same result. That is exact for a string in chunks and for a collection of at most
 // `samples` elements, and 0 for a collection without a body.
 //
-// A longer list or stream costs one seek for each sample, and any other collection a single one.
+// A longer list costs one seek for each sample, a stream at most 16, and any other collection one.
 // REQUIRES: samples > 0.
 Result<std::uint64_t> EstimateBodySize(const Collection& collection,
                                        std::uint64_t samples = kDefaultSizeSamples);

@@ -208,6 +208,29 @@ SIM_TEST(EvictionTest, OneLargeElementDoesNotEmptyTheCache) {
   EXPECT_EQ(Info(*this, "evicted_keys"), 0u);
 }
 
+SIM_TEST(EvictionTest, LargeEntriesBeforeAPauseOfAStreamDoNotEmptyTheCache) {
+  Limit(*this, "allkeys-lru");
+  Fill(*this, 'k', 100);
+  std::string lines =
+      fmt::format("MULTI\nXADD s 1-0 f {0}\nXADD s 1-1 f {0}", std::string(kLimit / 20, 'v'));
+  for (int i = 0; i < 500; ++i) lines += fmt::format("\nXADD s 9000-{} f v", i);
+  Ask(lines + "\nEXEC");
+  Pass(kRoundMs);
+  EXPECT_EQ(Ask("XLEN s\nDBSIZE"), "502, 101");
+}
+
+SIM_TEST(EvictionTest, SmallEntriesAroundTheBurstsOfAStreamDoNotHideItsSize) {
+  Limit(*this, "allkeys-lru", 100 * kLimit);
+  for (int burst = 1; burst <= 40; ++burst) {
+    std::string lines = fmt::format("XADD s {}000-* f start", burst);
+    for (int i = 0; i < 20; ++i) lines += fmt::format("\nXADD s {}000-* f {}", burst, Filler());
+    Ask(lines + fmt::format("\nXADD s {}000-* f end", burst));
+  }
+  Pass(3 * kRoundMs);
+  const auto stored = static_cast<double>(StoredBytes(*this));
+  EXPECT_NEAR(static_cast<double>(Info(*this, "evictable_bytes")), stored, stored / 4);
+}
+
 SIM_TEST(EvictionTest, ListsOfOneShapeDoNotHideTheirLargeElement) {
   Configure(*this, "inline-elements 0");
   Limit(*this, "allkeys-lru", 100 * kLimit);
