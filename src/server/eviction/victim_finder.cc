@@ -6,6 +6,7 @@
 
 #include "base/try.h"
 #include "service/eviction/access_table.h"
+#include "service/limits/write_limit.h"
 #include "service/service.h"
 
 namespace beachdb::eviction {
@@ -22,6 +23,16 @@ std::uint64_t DeletionCost(const service::CachedKey& victim) {
   constexpr std::uint64_t kKeyCost = 4, kBodyCost = 32;
   if (!victim.body_elements) return kKeyCost;
   return kBodyCost + std::min(*victim.body_elements, types::Collection::kFewRecords);
+}
+
+// Returns a generous estimate of what the deletion counts towards CommandWriteBytes. The key's name
+// is also in two events and in the index of expiry times. A member's name may be in two keys.
+std::uint64_t DeletionBytes(const service::CachedKey& victim) {
+  constexpr std::uint64_t kBytesPerCost = 256;
+  const bool has_small_body =
+      victim.body_elements && *victim.body_elements < types::Collection::kFewRecords;
+  return DeletionCost(victim) * kBytesPerCost + 4 * victim.name.size() +
+         (has_small_body ? 2 * victim.bytes : 0);
 }
 
 // Keys with lower ranks are evicted first. The second number is random, and breaks ties.
@@ -87,6 +98,9 @@ Result<VictimFinder::Findings> VictimFinder::Step(const service::EvictionOptions
   std::uint64_t bytes = 0;
   std::uint64_t cost = 0;
   std::size_t name_bytes = 0;
+  std::uint64_t written = 0;
+  // The other half is left for the last victim.
+  const std::uint64_t written_max = service::CommandWriteBytes(service.settings) / 2;
   const auto visit = [&](const types::Record& record) -> Result<bool> {
     if (ranking.Of(service::AccessTable::HashOf(record.key), record.expires_at_ms) > highest)
       return true;
@@ -94,8 +108,10 @@ Result<VictimFinder::Findings> VictimFinder::Step(const service::EvictionOptions
     bytes += victim.bytes;
     cost += DeletionCost(victim);
     name_bytes += victim.name.size();
+    written += DeletionBytes(victim);
     findings.victims.push_back(std::move(victim));
-    return bytes < wanted_bytes && cost < kDeletionCostMax && name_bytes < kVictimNameBytesMax;
+    return bytes < wanted_bytes && cost < kDeletionCostMax && name_bytes < kVictimNameBytesMax &&
+           written < written_max;
   };
   RETURN_IF_ERROR(pass_->Step(reader, visit));
 

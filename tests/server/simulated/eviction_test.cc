@@ -249,6 +249,17 @@ SIM_TEST(EvictionTest, ManySmallBodiesDoNotExceedTheLimitsOfOneCommand) {
   EXPECT_EQ(Ask("DBSIZE"), "0") << logged;
 }
 
+SIM_TEST(EvictionTest, ManySmallKeysDoNotExceedTheSmallestRequestSize) {
+  std::string lines = "CONFIG SET notify-keyspace-events KEex";
+  for (int i = 0; i < 3000; ++i) lines += fmt::format("\nSET {:060} v EX 999", i);
+  Ask(lines);
+  Configure(*this, "max-value-size 1KiB max-request-size 16KiB");
+  Limit(*this, "allkeys-lru", 1);
+  Pass(3 * kRoundMs);
+  EXPECT_EQ(Ask("DBSIZE"), "0");
+  EXPECT_THAT(logged, Not(HasSubstr("eviction has failed")));
+}
+
 SIM_TEST(EvictionTest, ACollectionCountsOnceItEntersTheCache) {
   Configure(*this, "maxmemory-databases 1");
   Limit(*this, "volatile-lru", 1000);
