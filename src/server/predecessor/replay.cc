@@ -134,6 +134,9 @@ class Replay {
     constexpr std::uint64_t kTransferMarkBytes = 40;  // `redis-cli --rdb` leaves it in a pipe.
     ASSIGN_OR_RETURN(const std::string_view front, SourceOf(input, 0)());
     std::uint64_t offset = 0;
+    // A file of commands may be empty, but even the snapshot of no keys has a header.
+    if (front.empty() && input.file->path().ends_with(".base.rdb"))
+      return InvalidArgument("the file has lost its snapshot; restore it from a backup");
     if (!files_.is_append_only || rdb::VersionOfHeader(front)) {
       ASSIGN_OR_RETURN(offset, ReadSnapshot(input));
     }

@@ -155,6 +155,8 @@ TEST(PredecessorTest, ALoadThatCannotBeCompleteLeavesNothing) {
       {{{kAof, "*1\r$7\rFLUSHDB\r"}}, "without a line feed"},
       {{{kManifest, "file x seq 1 type b\rfile y seq 1 type i\r"}}, "names two files"},
       {{{kManifest, ""}}, "lists no file"},
+      {{{kManifest, "file x.base.rdb seq 1 type b"}, {"appendonlydir/x.base.rdb", ""}},
+       "x.base.rdb: the file has lost its snapshot"},
       {{{kManifest, two + "file z seq 2 type i"}}, "line 3: the numbers"},
       {{{kManifest, two + "file x seq 3 type i"}}, "line 3: the file is listed twice"},
       {{{kManifest, two + "file z seq 3"}}, "line 3: expected"},
