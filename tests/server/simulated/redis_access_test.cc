@@ -113,6 +113,15 @@ TEST(RedisAccessTest, APatternInTheUsersFileGetsAWarning) {
   std::filesystem::remove(path);
 }
 
+TEST(RedisAccessTest, ACommentInTheAclFileEndsAtEachKindOfLineEnd) {
+  const std::string path = testing::TempDir() + *service::GeneratePassword(16);
+  for (const char* end : {"\n", "\r\n", "\r"}) {
+    std::ofstream(path) << "# users" << end << "user default off" << end << "user u bad" << end;
+    EXPECT_THAT(Complaints("aclfile " + path), HasSubstr(":3: rule 1 of the user u"));
+  }
+  std::filesystem::remove(path);
+}
+
 TEST(RedisAccessTest, WithoutAPasswordOnlyTheRedisPortOpens) {
   const service::Settings everywhere{.bind = "* -::*"};
   EXPECT_THAT(server::HostsOf(everywhere), testing::ElementsAre("0.0.0.0", "::"));

@@ -169,10 +169,13 @@ Result<std::vector<User>> ParseAclFile(std::string_view text, FirstChannels chan
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
   if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
   std::vector<User> users;
-  std::istringstream lines{std::string(text)};
-  std::size_t number = 0;
-  for (std::string line; std::getline(lines, line);) {
-    const std::string where = fmt::format("{}: ", ++number);
+  for (std::size_t number = 1; !text.empty(); ++number) {
+    const std::string where = fmt::format("{}: ", number);
+    // A lone CR ends a line too, because a first comment would otherwise hide all users.
+    const std::string line(text.substr(0, text.find_first_of("\r\n")));
+    text.remove_prefix(line.size());
+    if (text.starts_with('\r')) text.remove_prefix(1);
+    if (text.starts_with('\n')) text.remove_prefix(1);
     // Unlike redis.conf, this file has no quoting.
     std::istringstream stream(line);
     const std::vector<std::string> words(std::istream_iterator<std::string>(stream), {});
