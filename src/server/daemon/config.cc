@@ -62,6 +62,16 @@ std::vector<std::string> ArchiveWarnings(const Settings& settings) {
   return warnings;
 }
 
+// A path would match no file, and the empty database would then prevent a later load.
+Status CheckNamesOfRedisFiles(const Settings& settings) {
+  for (const char* name : {"dbfilename", "appendfilename", "appenddirname"}) {
+    if (service::FindSetting(name).value()->Get(settings).find('/') == std::string::npos) continue;
+    return InvalidArgument(
+        fmt::format("{} must be a name without '/': put the directory into redis-dir", name));
+  }
+  return OkStatus();
+}
+
 void WarnOfIncompleteEviction(Settings& settings) {
   const bool has_limit = settings.maxmemory != 0;
   if (has_limit == (settings.maxmemory_policy != 0)) return;
@@ -83,6 +93,7 @@ Result<Settings> LoadSettings(const Invocation& invocation, const ContainerLimit
   if (settings.port == settings.http_port && settings.port != 0 &&
       settings.port != service::kPortOff)
     return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
+  RETURN_IF_ERROR(CheckNamesOfRedisFiles(settings));
   RETURN_IF_ERROR(CheckClusterSettings(settings));
   WarnOfIncompleteEviction(settings);
   return settings;

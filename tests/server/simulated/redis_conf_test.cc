@@ -105,6 +105,11 @@ TEST_F(RedisConfTest, AnErrorNamesTheLineAndTheRemedyButNoPassword) {
   EXPECT_THAT(FromFile(std::string("p\0o\0", 4), "dir"), HasSubstr("save it as UTF-8"));
 }
 
+TEST_F(RedisConfTest, APathAsTheNameOfARedisFileIsRefused) {
+  for (const char* flag : {"--dbfilename", "--appendfilename", "--appenddirname"})
+    EXPECT_THAT(Loaded({flag, "backup/x"}, "dir"), HasSubstr("a name without '/'")) << flag;
+}
+
 TEST_F(RedisConfTest, IgnoringMoreThanTuningCausesAWarning) {
   for (const char* flag : {"--hide-user-data-from-log yes", "--locale-collate de_DE.UTF-8"})
     EXPECT_THAT(Load({flag})->warnings, testing::Contains(HasSubstr("is ignored"))) << flag;
