@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 
+#include "daemon/access/load_access.h"
 #include "service/auth/access_directives.h"
 #include "service/directives/directive_values.h"
 #include "tests/server/simulated/config_fixture.h"
@@ -246,6 +247,18 @@ TEST_F(RedisConfTest, EachSourceOverridesThoseBeforeIt) {
   const Variable variable("BEACHD_PORT", "4");
   EXPECT_EQ(Loaded({conf}, "port"), "=4");
   EXPECT_EQ(Loaded({conf, "--port", "5"}, "port"), "=5");
+}
+
+TEST_F(RedisConfTest, TheDefaultImageDemandsAPasswordWithACommandOfRedis) {
+  const Variable dir("BEACHD_DEFAULT_DIR", directory_ + "/db");
+  const Variable bind("BEACHD_DEFAULT_BIND", "0.0.0.0");
+  const std::string conf = Write("redis.conf", "appendonly yes");
+  for (const Words& words : {Words{"redis-server"}, Words{conf}}) {
+    const Result<server::Access> access = server::LoadAccess(Load(words).value());
+    ASSERT_FALSE(access.ok());
+    EXPECT_THAT(access.error().message(), HasSubstr("without authentication"));
+  }
+  EXPECT_TRUE(server::LoadAccess(Load({"redis-server", "--requirepass", "whelk"}).value()).ok());
 }
 
 TEST_F(RedisConfTest, AFileCannotSilentlyLeaveTheDatabaseOfAnImage) {

@@ -81,7 +81,8 @@ class SourceReader {
   Status ApplyDefaults() {
     if (invocation_.starts_like_redis()) {
       settings_.bind = "* -::*";
-      settings_.access.protected_mode = true;
+      // The default image demands a password with every command. The other one names its mode.
+      if (image_dir_.empty()) settings_.access.protected_mode = true;
       // Redis opens no second port, so several servers on one host would collide on it.
       settings_.http_port = service::kPortOff;
     }
