@@ -196,9 +196,8 @@ class Takeover {
     if (!std::ranges::all_of(lines, is_listed)) {
       node_.logger.Warning(fmt::format(
           "Redis's files, such as {}, have changed since they were loaded, and this server "
-          "does not have those changes; if Redis has the newer data, stop the server, "
-          "delete {}, and start with --redis-dir {} and a new folder as --dir",
-          folder_.data(), folder_.marker, folder_.directory));
+          "does not have those changes; if Redis has the newer data, {}",
+          folder_.data(), HowToLoadAgain()));
     } else if (text.starts_with(MarkerHeading())) {
       node_.logger.Warning(folder_.data() +
                            " was loaded earlier, and lacks all later writes; remove Redis's files "
@@ -210,6 +209,19 @@ class Takeover {
                       folder_.data(), folder_.marker, directory_));
     }
     return OkStatus();
+  }
+
+  std::string HowToLoadAgain() const {
+    const std::string& outer = folder_.directory;
+    const std::string prefix = outer.ends_with('/') ? outer : outer + "/";
+    // A start without --dir would find a subfolder again, and serve its outdated data.
+    const bool is_subfolder = directory_.starts_with(prefix) && directory_ != prefix;
+    return fmt::format(
+        "stop the server, delete {}, {}", JoinPath(outer, kLoadedName),
+        is_subfolder
+            ? fmt::format("move {} away, and start again", directory_)
+            : fmt::format("and from then on start with --redis-dir {} and a new folder as --dir",
+                          outer));
   }
 
   std::string HowToAddKeys() const {

@@ -218,6 +218,19 @@ TEST(PredecessorTest, TheFilesNeverReplaceNewerData) {
   EXPECT_EQ(volume.Serve("INCR a"), "8");
 }
 
+TEST(PredecessorTest, TheAdviceForChangedFilesLeavesNoOutdatedDatabaseInUse) {
+  for (const auto& [directory, advice] : {std::pair{"/redis/db", "move /redis/db away"},
+                                          {"/redis", "--redis-dir /redis and a new folder"},
+                                          {"/redis2", "--redis-dir /redis and a new folder"}}) {
+    Volume volume(Files{{kAof, Aof("SET a 1")}});
+    volume.settings.dir = directory;
+    EXPECT_EQ(volume.Serve(), R"("1")");
+    volume.disk.SetContents("/redis/appendonly.aof", Aof("SET a 7"));
+    EXPECT_EQ(volume.Serve(), R"("1")");
+    EXPECT_THAT(volume.logged, HasSubstr(advice));
+  }
+}
+
 TEST(PredecessorTest, ALoadIntoAnotherDirectoryDoesNotCountForThisOne) {
   Volume volume(Files{});
   EXPECT_EQ(volume.Serve("DBSIZE"), "0");
