@@ -105,8 +105,14 @@ void FindOtherAofFolders(FileSystem& fs, const service::Settings& settings, Redi
 Result<RedisFiles> ChooseFiles(FileSystem& fs, const service::Settings& settings,
                                const RedisFolder& folder) {
   const bool has_snapshot = !folder.snapshot.empty();
-  if (folder.aof().empty() || (has_snapshot && settings.appendonly == service::kAppendOnlyNo))
-    return RedisFiles{.paths = {folder.snapshot}};
+  if (folder.aof().empty() || (has_snapshot && settings.appendonly == service::kAppendOnlyNo)) {
+    RedisFiles files{.paths = {folder.snapshot}};
+    for (const std::string& path : {folder.aof_folder, folder.single_aof}) {
+      if (!path.empty())
+        files.skipped.push_back({path, "appendonly is no", "with --appendonly yes"});
+    }
+    return files;
+  }
   if (settings.appendonly == service::kAppendOnlyNo) {
     return service::InvalidArgument(
         fmt::format("appendonly is no, but {} holds the only data: load it with --appendonly yes, "
@@ -120,7 +126,14 @@ Result<RedisFiles> ChooseFiles(FileSystem& fs, const service::Settings& settings
         folder.aof(), folder.snapshot));
   }
   ASSIGN_OR_RETURN(std::vector<std::string> paths, PathsOfAof(fs, settings, folder));
-  return RedisFiles{.is_append_only = true, .paths = std::move(paths)};
+  RedisFiles files{.is_append_only = true, .paths = std::move(paths)};
+  if (has_snapshot)
+    files.skipped.push_back({folder.snapshot, "appendonly is yes", "with --appendonly no"});
+  if (!folder.single_aof.empty() && files.paths.front() != folder.single_aof) {
+    files.skipped.push_back({folder.single_aof, "the manifest does not list it",
+                             "after moving " + folder.aof_folder + " away"});
+  }
+  return files;
 }
 
 Result<std::vector<std::string>> Fingerprints(FileSystem& fs, const RedisFolder& folder) {

@@ -37,9 +37,19 @@ Result<RedisFolder> FindRedisFolder(FileSystem& fs, const service::Settings& set
 // It ignores what it cannot read, such as lost+found.
 void FindOtherAofFolders(FileSystem& fs, const service::Settings& settings, RedisFolder& folder);
 
+// A file or folder with data that the load does not read.
+struct SkippedData {
+  std::string path;
+  std::string reason;
+  std::string remedy;  // how to choose this data instead
+
+  std::string Describe() const { return "the load leaves out " + path + ", because " + reason; }
+};
+
 struct RedisFiles {
   bool is_append_only = false;
   std::vector<std::string> paths;  // in the order of the replay
+  std::vector<SkippedData> skipped = {};
 };
 
 // Returns the files to load, or kInvalidArgument if the user must choose or a file is missing.

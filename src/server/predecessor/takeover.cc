@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "archive/restore/restore_target.h"
+#include "base/strings.h"
 #include "base/try.h"
 #include "format/file_names.h"
 #include "format/member_files.h"
@@ -25,6 +26,12 @@ namespace {
 
 constexpr std::string_view kPendingLoadName = "REDIS-LOAD";
 constexpr std::uint64_t kMarkerBytesMax = 4u << 20;
+
+// Returns the line with which the marker records that the load has not read `path`.
+std::string SkippedLine(const std::string& path) {
+  return fmt::format("# Not loaded: {}\n",
+                     EscapeBytes(path.substr(path.rfind('/') + 1), path.size()));
+}
 
 class Takeover {
  public:
@@ -125,6 +132,10 @@ class Takeover {
       node_.logger.Warning(
           "appendonly is yes, but there are no append-only files, so the server loads " +
           folder_.snapshot);
+    for (const SkippedData& skipped : files.skipped) {
+      node_.logger.Warning(fmt::format("{}; if it has the newer data, {} {}", skipped.Describe(),
+                                       HowToLoadAgain(), skipped.remedy));
+    }
     archive::RestoreTarget target(fs_, directory_);
     RETURN_IF_ERROR(Claim(target));
     if (Status built = Build(target, files, marker, should_stop); !built.ok()) {
@@ -139,9 +150,11 @@ class Takeover {
 
   Status Build(archive::RestoreTarget& target, const RedisFiles& files, const std::string& marker,
                const std::function<bool()>& should_stop) const {
-    RETURN_IF_ERROR(ReplaceFileDurably(fs_, directory_, kPendingLoadName, marker));
+    std::string text = marker;
+    for (const SkippedData& skipped : files.skipped) text += SkippedLine(skipped.path);
+    RETURN_IF_ERROR(ReplaceFileDurably(fs_, directory_, kPendingLoadName, text));
     RETURN_IF_ERROR(target.BeginLocked(/*kept=*/""));
-    RETURN_IF_ERROR(ReserveReplacement(fs_, folder_.directory, kLoadedName, marker.size())
+    RETURN_IF_ERROR(ReserveReplacement(fs_, folder_.directory, kLoadedName, text.size())
                         .WithContext("the server must be able to write a marker beside them: "));
     Status built = BuildDatabase(node_, files, target.work(), should_stop);
     ASSIGN_OR_RETURN(const std::string marker_now, MarkerText());
@@ -193,11 +206,18 @@ class Takeover {
     const auto is_listed = [&](const std::string& line) {
       return text.find(line) != std::string::npos;
     };
+    std::vector<std::string> skipped = {folder_.aof_folder, folder_.single_aof, folder_.snapshot};
+    std::erase_if(skipped, [&](const std::string& path) { return !is_listed(SkippedLine(path)); });
     if (!std::ranges::all_of(lines, is_listed)) {
       node_.logger.Warning(fmt::format(
           "Redis's files, such as {}, have changed since they were loaded, and this server "
           "does not have those changes; if Redis has the newer data, {}",
           folder_.data(), HowToLoadAgain()));
+    } else if (!skipped.empty() && text.starts_with(MarkerHeading())) {
+      node_.logger.Warning(fmt::format(
+          "Redis's files lack all writes since their load, which left out {}; check that this "
+          "database has the keys before you remove them",
+          fmt::join(skipped, " and ")));
     } else if (text.starts_with(MarkerHeading())) {
       node_.logger.Warning(folder_.data() +
                            " was loaded earlier, and lacks all later writes; remove Redis's files "

@@ -197,6 +197,34 @@ TEST(PredecessorTest, TheOptionsChooseTheFiles) {
               HasSubstr("--aof-load-truncated yes"));
 }
 
+TEST(PredecessorTest, EachStartNamesTheFilesThatTheLoadLeftOut) {
+  const Files both = {{"dump.rdb", Rdb()}, {kAof, Aof("SET a 2")}};
+  const Files folder = {{"dump.rdb", Rdb()},
+                        {kManifest, "file x seq 1 type i\n"},
+                        {"appendonlydir/x", Aof("SET a 3")}};
+  Files all = folder;
+  all[kAof] = Aof("SET a 2");
+  const struct {
+    Files files;
+    const char* appendonly;
+    std::string skipped;
+    const char* remedy;
+  } kCases[] = {{both, "no", "/redis/appendonly.aof", "start again with --appendonly yes"},
+                {folder, "no", "/redis/appendonlydir", "start again with --appendonly yes"},
+                {both, "yes", "/redis/dump.rdb", "start again with --appendonly no"},
+                {all, "yes", "/redis/appendonly.aof", "after moving /redis/appendonlydir away"}};
+  for (const auto& c : kCases) {
+    Volume volume(c.files);
+    ASSERT_TRUE((*service::FindSetting("appendonly"))->Set(volume.settings, c.appendonly).ok());
+    EXPECT_EQ(volume.Serve("DBSIZE"), "1");
+    EXPECT_THAT(volume.logged, HasSubstr("leaves out " + c.skipped));
+    EXPECT_THAT(volume.logged, HasSubstr(c.remedy));
+    EXPECT_EQ(volume.Serve("DBSIZE"), "1");
+    EXPECT_THAT(volume.logged, HasSubstr("left out " + c.skipped));
+    EXPECT_THAT(volume.logged, testing::Not(HasSubstr("was loaded earlier")));
+  }
+}
+
 TEST(PredecessorTest, TheFilesNeverReplaceNewerData) {
   Volume volume(Files{{kAof, Aof("SET a 1")}});
   EXPECT_EQ(volume.Serve("INCR a"), "2");
