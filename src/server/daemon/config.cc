@@ -95,6 +95,8 @@ Result<Settings> LoadSettings(const Invocation& invocation, const ContainerLimit
     return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
   RETURN_IF_ERROR(CheckNamesOfRedisFiles(settings));
   RETURN_IF_ERROR(CheckClusterSettings(settings));
+  if (invocation.action == Invocation::Action::kCheckConfig)
+    RETURN_IF_ERROR(CheckChoiceOfRedisFiles(settings));
   WarnOfIncompleteEviction(settings);
   return settings;
 }

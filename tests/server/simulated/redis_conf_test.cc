@@ -235,6 +235,17 @@ TEST_F(RedisConfTest, EachStartUsesOrNamesTheDataInItsDirectory) {
               testing::Contains(HasSubstr("loaded.txt names one")));
 }
 
+TEST_F(RedisConfTest, TheCheckReportsTheChoiceAmongTheFilesOfRedis) {
+  const std::string conf = Write("redis.conf", "dir '" + directory_ + "'");
+  Write("dump.rdb", "");
+  Write("appendonly.aof", "");
+  EXPECT_THAT(Loaded({conf, "--check-config"}, "port"), HasSubstr("one may be outdated"));
+  EXPECT_THAT(Load({conf, "--check-config", "--appendonly", "no"}).value().warnings,
+              testing::Contains(HasSubstr("leaves out " + directory_ + "/appendonly.aof")));
+  MakeDatabase("beachd-data");
+  EXPECT_EQ(Loaded({conf, "--check-config"}, "port"), "=6379");
+}
+
 TEST_F(RedisConfTest, EachSourceOverridesThoseBeforeIt) {
   const std::string toml = Write("a.toml", "port = 2"), conf = Write("redis.conf", "port 3");
   const Variable image("BEACHD_DEFAULT_PORT", "1"), mode("BEACHD_DEFAULT_PROTECTED_MODE", "no");

@@ -29,6 +29,10 @@ bool ShowsDatabase(const std::filesystem::path& folder) {
                              });
 }
 
+bool MayLoadRedisFiles(const service::Settings& settings) {
+  return settings.cluster == service::kClusterOff && !ShowsDatabase(settings.dir);
+}
+
 // Warns of each database that another way to name one of the folders would have chosen. Every start
 // repeats the warning, because a mistaken start leaves an empty database.
 Status WarnOfOtherDatabases(service::Settings& settings, const std::set<std::string>& folders,
@@ -130,6 +134,26 @@ Status WarnOfUnusedData(service::Settings& settings, const std::string& directiv
   // A volume of Redis often gets the database as a subdirectory.
   folders.insert(std::filesystem::path(chosen).parent_path());
   return WarnOfOtherRedisFiles(settings, folders);
+}
+
+Status CheckChoiceOfRedisFiles(service::Settings& settings) {
+  if (!MayLoadRedisFiles(settings)) return OkStatus();
+  const auto check = [&]() -> Status {
+    ASSIGN_OR_RETURN(const auto folder, predecessor::FindRedisFolder(PosixFileSystem(), settings));
+    if (folder.data().empty() || !folder.marker.empty()) return OkStatus();
+    ASSIGN_OR_RETURN(const auto files,
+                     predecessor::ChooseFiles(PosixFileSystem(), settings, folder));
+    for (const predecessor::SkippedData& skipped : files.skipped) {
+      settings.warnings.push_back(fmt::format("{}; if it has the newer data, start {}",
+                                              skipped.Describe(), skipped.remedy));
+    }
+    return OkStatus();
+  };
+  Status checked = check();
+  if (checked.ok() || checked.error().code() == Code::kInvalidArgument) return checked;
+  // The server may run as another user, who can read the directory.
+  settings.warnings.push_back("cannot examine the files of Redis: " + checked.error().message());
+  return OkStatus();
 }
 
 }  // namespace beachdb::server

@@ -28,4 +28,8 @@ Status WarnOfUnusedData(service::Settings& settings, const std::string& directiv
 // path.
 Result<std::string> ResolvedPath(const std::string& path);
 
+// Returns the error with which a first start would refuse to choose among Redis's files, and warns
+// of those that it would leave out. It does not read their data.
+Status CheckChoiceOfRedisFiles(service::Settings& settings);
+
 }  // namespace beachdb::server
