@@ -95,8 +95,8 @@ Result<Settings> LoadSettings(const Invocation& invocation, const ContainerLimit
     return InvalidArgument("port and http-port are the same: change one, or set http-port to off");
   RETURN_IF_ERROR(CheckNamesOfRedisFiles(settings));
   RETURN_IF_ERROR(CheckClusterSettings(settings));
-  if (invocation.action == Invocation::Action::kCheckConfig)
-    RETURN_IF_ERROR(CheckChoiceOfRedisFiles(settings));
+  const bool only_checks = invocation.action == Invocation::Action::kCheckConfig;
+  RETURN_IF_ERROR(only_checks ? CheckChoiceOfRedisFiles(settings) : CheckRedisHasStopped(settings));
   WarnOfIncompleteEviction(settings);
   return settings;
 }

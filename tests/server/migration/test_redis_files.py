@@ -128,6 +128,20 @@ class TakeoverTest(MigrationTest):
         self.beachd("beachd", "--redis-dir", str(self.work))
         self.assertIn("journal may hold Redis data", (self.work / "beachd.sock.log").read_text())
 
+    def test_a_first_start_is_refused_while_redis_runs(self) -> None:
+        pid_file = self.work / "pid"
+        source = self.redis("dump", "--pidfile", str(pid_file))
+        source("SET", "a", 1)
+        source("SAVE")
+        options = ["--redis-dir", str(self.work), "--pidfile", str(pid_file)]
+        command = [BIN / "beachd", "--dir", self.work / "beachd", "--port", "0", "--http-port", "off", *options]
+        refused = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+        self.assertIn("stop it first", refused.stderr)
+        self.assertEqual((refused.returncode, pid_file.read_text().strip()), (2, source.info("process_id")))
+        subprocess.run([*command, "--check-config"], capture_output=True, check=True)
+        source.kill()
+        self.assertEqual(self.beachd("beachd", *options)("GET", "a"), b"1")
+
     def test_a_new_node_names_a_marker_without_its_database(self) -> None:
         (self.work / "node0").mkdir()
         (self.work / "node0" / "beachd-loaded.txt").touch()

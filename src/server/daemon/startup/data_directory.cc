@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 #include <filesystem>
+#include <fstream>
 #include <set>
 #include <string_view>
 #include <system_error>
@@ -154,6 +156,28 @@ Status CheckChoiceOfRedisFiles(service::Settings& settings) {
   // The server may run as another user, who can read the directory.
   settings.warnings.push_back("cannot examine the files of Redis: " + checked.error().message());
   return OkStatus();
+}
+
+Status CheckRedisHasStopped(const service::Settings& settings) {
+  std::error_code unknown;  // A process that cannot be examined does not prevent the start.
+  if (!MayLoadRedisFiles(settings) || !std::filesystem::is_regular_file(settings.pid_file, unknown))
+    return OkStatus();
+  std::uint64_t pid = 0;
+  std::ifstream(settings.pid_file) >> pid;
+  const std::filesystem::path process = fmt::format("/proc/{}", pid);
+  std::string name;
+  std::ifstream(process / "comm") >> name;
+  if (name != "redis-server" && name != "valkey-server") return OkStatus();
+  const auto is_same = [&](const char* link, const std::string& path) {
+    return std::filesystem::equivalent(process / link, path, unknown);
+  };
+  // Process IDs repeat in a container, where this program has Redis's name too.
+  if (is_same("exe", "/proc/self/exe")) return OkStatus();
+  if (!is_same("cwd", settings.redis_dir) && !is_same("cwd", settings.dir)) return OkStatus();
+  return service::InvalidArgument(fmt::format(
+      "{} names the running {} {}, whose later writes a load would miss: stop it first, or give "
+      "this server its own dir and pid file, and copy the data with `beach follow`",
+      settings.pid_file, name, pid));
 }
 
 }  // namespace beachdb::server

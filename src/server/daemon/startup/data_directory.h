@@ -32,4 +32,7 @@ Result<std::string> ResolvedPath(const std::string& path);
 // of those that it would leave out. It does not read their data.
 Status CheckChoiceOfRedisFiles(service::Settings& settings);
 
+// Refuses a first start if the pid file names a Redis that runs in the directory to be loaded.
+Status CheckRedisHasStopped(const service::Settings& settings);
+
 }  // namespace beachdb::server
