@@ -135,7 +135,8 @@ std::string SettingsAsToml(const service::Settings& settings) {
                                  IsUtf8(value) ? JsonQuote(value) : JsonText(value));
   }
   const auto note = [&](std::string_view name) {
-    text += fmt::format("# {} is set, but only a redis.conf or a flag can say so\n", name);
+    text +=
+        fmt::format("# {} is set; it is not shown, because TOML files have no such option\n", name);
   };
   for (const auto& [name, value] : settings.access.given.All()) note(name);
   if (!settings.access.users.empty()) note("user");

@@ -65,7 +65,7 @@ check "it is ready when the command returns" "*process_id:$daemon*" cli second -
 check "a failed start reports its reason and exit code" "beachd: *<exit 5>" start_daemon --unixsocket other
 check "it leaves the pid file alone" "$daemon" cat second/pid
 beachd --check-config second.conf > printed 2>&1
-check "the printed configuration mentions the password" "*# requirepass is set*" cat printed
+check "the printed configuration mentions the password" "*# requirepass is set; it is not shown*" cat printed
 cli second -a whelk CONFIG GET '*' >> printed
 check "nothing shows it" "<exit 1>" grep whelk printed second/log
 mv second/log second/log.1

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "commands/clients/acl_parser.h"
 #include "daemon/startup/data_directory.h"
 #include "daemon/toml_file.h"
 #include "service/directives/directive_values.h"
@@ -136,9 +137,17 @@ class SourceReader {
         RETURN_IF_ERROR(service::CheckForHiddenFlags(given.values).WithContext(given.name + ": "));
         for (std::string& path : given.values) path = conf_.Resolve(path);
       }
-      return service::ApplyDirective(settings_, *spec, given.values);
+      RETURN_IF_ERROR(service::ApplyDirective(settings_, *spec, given.values));
+      if (given.name != "user") return OkStatus();
+      // The users are built later, when the line is no longer known.
+      const auto user = service::ParseAclUser(given.values, service::FirstChannels::kNone);
+      return user.ok() ? OkStatus() : InvalidArgument("user: " + user.error().message());
     }
     ASSIGN_OR_RETURN(const Setting* option, service::FindSetting(given.name));
+    const std::string_view form = option->form;
+    if (given.values.size() > 1 && (form == "LIST" || form == "ADDRESSES"))
+      return InvalidArgument(given.name +
+                             ": expected one list: separate its items with commas and no spaces");
     if (given.values.size() != 1)
       return InvalidArgument(given.name +
                              ": expected one value: put a value with spaces in quotes");
