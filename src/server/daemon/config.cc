@@ -73,7 +73,14 @@ Status CheckNamesOfRedisFiles(const Settings& settings) {
 }
 
 void WarnOfIncompleteEviction(Settings& settings) {
+  constexpr std::uint64_t kPlausibleBytesMin = 1'000'000;
   const bool has_limit = settings.maxmemory != 0;
+  if (has_limit && settings.maxmemory_policy != 0 && settings.maxmemory < kPlausibleBytesMin) {
+    settings.warnings.push_back(
+        fmt::format("maxmemory is only {} bytes, so the cache keeps few keys: add a unit such as "
+                    "mb if it is missing",
+                    std::uint64_t{settings.maxmemory}));
+  }
   if (has_limit == (settings.maxmemory_policy != 0)) return;
   settings.warnings.emplace_back(
       has_limit ? "maxmemory limits nothing under the policy noeviction: set maxmemory-policy to "
