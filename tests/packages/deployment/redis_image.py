@@ -150,6 +150,8 @@ def check_way_back(service: RedisService) -> None:
     service.start()
     service.check("a second switch loads the newer data", service.jobs(), ["old", "stopped", "killed", "back"])
     service.stop()
+    code, output = service.run_to_end(*shlex.split(commands[0]))
+    service.check("the guide's command succeeds a second time", code == 0 or output)
 
 
 def check_takeover(service: RedisService) -> None:
