@@ -165,6 +165,13 @@ Reply& Reply::Failure(Code code, std::string message) {
   return Raw("-").Raw(message).Raw("\r\n");
 }
 
+std::string_view Reply::ErrorSince(std::size_t mark) const {
+  std::string_view written = std::string_view(out_).substr(mark), message;
+  if (!native()) return written.substr(1, written.size() - 3);  // without "-" and "\r\n"
+  written.remove_prefix(2);                                     // the tag and the code
+  return GetLengthPrefixed(written, message) ? message : "";
+}
+
 Reply& Reply::Map(std::size_t count) {
   return dialect_ == Dialect::kResp2 ? Array(2 * count) : Head('%', Tag::kMap, count);
 }

@@ -100,6 +100,8 @@ class Reply {
   void MoveBefore(std::size_t mark, std::size_t late);
   // Turns the `count` values that were written since `mark` into an array.
   void EncloseSince(std::size_t mark, std::size_t count);
+  // Returns the message of an error reply. REQUIRES: only that reply was written since `mark`.
+  std::string_view ErrorSince(std::size_t mark) const;
   bool overflowed() const { return overflowed_ || out_.size() > end_max_; }
 
  private:

@@ -4,6 +4,8 @@
 #include <initializer_list>
 #include <memory>
 #include <optional>
+#include <sstream>
+#include <string>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +13,7 @@
 #include "base/strings.h"
 #include "rdb_keys/stored_libraries.h"
 #include "reports/node_stats.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 namespace {
@@ -31,6 +34,15 @@ struct InfoLines {
   std::string text;
 };
 
+// Returns ",bind=HOST" for each host in the option `bind`.
+std::string BindItems(std::string list) {
+  std::ranges::replace(list, ',', ' ');
+  std::string items;
+  std::istringstream words(list);
+  for (std::string host; words >> host;) items += ",bind=" + EscapeBytes(host);
+  return items;
+}
+
 void AddServerFields(const Call& call, InfoLines& lines) {
   constexpr std::size_t kPathMax = 4096;
   const ProcessUsage process = call.service.host.Usage();
@@ -44,7 +56,19 @@ void AddServerFields(const Call& call, InfoLines& lines) {
     return call.user().admin ? EscapeBytes(text, kPathMax) : "";
   };
   lines.Add("executable", path(process.executable));
-  lines.Add("config_file", path(call.service.settings.config_file));
+  const Settings& settings = call.service.settings;
+  lines.Add("config_file", path(settings.config_file));
+
+  // Redis numbers the kinds of listener in this order, and omits those that it does not use.
+  const std::string hosts = BindItems(settings.bind);
+  const bool has_tls = !settings.tls_cert.empty();
+  const std::uint64_t tcp_port = has_tls ? settings.plain_port : settings.port;
+  if (tcp_port != kPortOff)
+    lines.Add("listener0", fmt::format("name=tcp{},port={}", hosts, tcp_port));
+  if (!settings.unix_socket.empty())
+    lines.Add("listener1", "name=unix,bind=" + path(settings.unix_socket));
+  if (const std::uint64_t port = settings.port; has_tls && port != kPortOff)
+    lines.Add("listener2", fmt::format("name=tls{},port={}", hosts, port));
 }
 
 void AddClientFields(Service& service, InfoLines& lines) {
@@ -52,15 +76,19 @@ void AddClientFields(Service& service, InfoLines& lines) {
   lines.Add("client_recent_max_input_buffer", totals.input_bytes_max);
   lines.Add("client_recent_max_output_buffer", totals.output_bytes_max);
   lines.Add("pubsub_clients", totals.subscribers);
-  std::uint64_t watches = 0, watched_keys = 0, awaited_keys = 0;
+  lines.Add("clients_in_timeout_table", totals.timed_waiters);
+  std::uint64_t watches = 0, watched_keys = 0, awaited_keys = 0, keys_awaiting_removal = 0;
   for (const std::shared_ptr<Shard>& shard : ShardsOfNode(service)) {
     watches += shard->watches.open();
     watched_keys += shard->watches.keys();
     awaited_keys += shard->waiters.awaited_keys();
+    keys_awaiting_removal += shard->waiters.keys_awaiting_removal();
   }
   lines.Add("watching_clients", watches);
   lines.Add("total_watched_keys", watched_keys);
   lines.Add("total_blocking_keys", awaited_keys);
+  lines.Add("total_blocking_keys_on_nokey", keys_awaiting_removal);
+  lines.AddZeros({"cluster_connections"});
 }
 
 // Returns nullopt if the records are too many or unreadable, because INFO must stay cheap, and must
@@ -113,6 +141,8 @@ void AddMemoryFields(const Call& call, std::span<const ExportedMetric> metrics, 
 
 void AddPersistenceFields(const Service& service, InfoLines& lines) {
   lines.Add("rdb_saves", service.metrics.info.Of(InfoCounters::Name::kSaves));
+  lines.Add("rdb_last_load_keys_loaded", std::uint64_t{service.metrics.info.keys_loaded});
+  lines.Add("rdb_last_load_keys_expired", std::uint64_t{service.metrics.info.keys_expired_at_load});
   for (const char* name : {"rdb_last_bgsave_time_sec", "rdb_current_bgsave_time_sec",
                            "aof_last_rewrite_time_sec", "aof_current_rewrite_time_sec"})
     lines.Add(name, -1);
@@ -137,6 +167,16 @@ void AddStatsFields(const Service& service, InfoLines& lines) {
   lines.Add("acl_access_denied_cmd", counters.Of(kDeniedCommands));
   lines.Add("acl_access_denied_key", counters.Of(kDeniedKeys));
   lines.Add("acl_access_denied_channel", counters.Of(kDeniedChannels));
+  const std::uint64_t pipelines = counters.Of(kPipelines),
+                      requests = counters.Of(kPipelinedRequests);
+  lines.Add("avg_pipeline_length_sum", requests);
+  lines.Add("avg_pipeline_length_cnt", pipelines);
+  lines.Add("avg_pipeline_length",
+            fmt::format("{:.2f}", static_cast<double>(requests) /
+                                      std::max(1.0, static_cast<double>(pipelines))));
+  const ExcessTime::Durations excess = counters.cache_excess.Until(service.clock.MonotonicNanos());
+  lines.Add("total_eviction_exceeded_time", excess.total / kMillisecond);
+  lines.Add("current_eviction_exceeded_time", excess.current / kMillisecond);
   const SlowLog::Totals slow = service.slow_log.totals();
   const auto ms = [](std::int64_t micros) {
     return fmt::format("{:.2f}", static_cast<double>(micros) / 1000);

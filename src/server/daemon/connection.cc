@@ -174,9 +174,15 @@ bool Connection::FillPipeline() {
     if (*size > 0 && !loop_.request.args.empty()) {
       holds_pop_ = (loop_.holds_pops || has_receipts()) && NoteRequestOfWorker();
       if (!(holds_pop_ ? TimeOutHeldPop() : session_.Admit(loop_.request, *pipeline_))) break;
+      ++requests_of_input_;
     }
     parsed_ += *size;
     needs_input_ = *size == 0 || unparsed() == 0;
+  }
+  if (needs_input_ && requests_of_input_ > 0) {
+    using enum service::InfoCounters::Name;
+    service_.metrics.info.Add(kPipelines);
+    service_.metrics.info.Add(kPipelinedRequests, std::exchange(requests_of_input_, 0));
   }
   Consume(in_, parsed_);
   if (loop_.request.args.capacity() > Pipeline::kCommandsMax) loop_.request = {};

@@ -211,6 +211,7 @@ class Connection {
 
   std::string in_;
   std::size_t parsed_ = 0;
+  std::size_t requests_of_input_ = 0;  // parsed since the input last held no complete request
   protocol::RespParser parser_;
   service::ReplyQueue out_;
   StallTimer receiving_;

@@ -19,10 +19,22 @@ std::uint64_t Evictor::limit() const {
   return shard_.service.cache_shares->LimitOf(shard_.number, basis_.options->max_bytes);
 }
 
+void Evictor::NoteExcess(bool is_too_large) {
+  if (std::exchange(is_too_large_, is_too_large) == is_too_large) return;
+  service::ExcessTime& time = shard_.service.metrics.info.cache_excess;
+  const std::uint64_t now = shard_.service.clock.MonotonicNanos();
+  if (is_too_large) {
+    time.Begin(now);
+  } else {
+    time.End(now);
+  }
+}
+
 Result<bool> Evictor::Step() {
   const std::optional<Status> outcome = cache_.TakeOutcome();
   if (!leads() || !cache_.is_on()) {
     measurement_.reset();
+    NoteExcess(/*is_too_large=*/false);
     if (leads()) shard_.service.cache_shares->NoteSize(shard_.number, 0);
     cache_.ReleaseWriters();
     return false;
@@ -68,6 +80,7 @@ Result<bool> Evictor::Evict(Measurement& measurement) {
   shard_.service.cache_shares->NoteSize(shard_.number, size);
   service::BoundedCache::Progress progress{limit(), size + meter.unmeasured_bytes()};
   const std::uint64_t batch = service::BoundedCache::BatchBytes(progress.limit);
+  NoteExcess(size > progress.limit);
   if (shard_.is_following != 0) {
     cache_.ReleaseWriters();
     return false;

@@ -22,6 +22,9 @@ class Evictor {
   using SendTicket = std::function<void(std::string)>;
 
   Evictor(service::Shard& shard, SendTicket send) : shard_(shard), send_(std::move(send)) {}
+  Evictor(const Evictor&) = delete;
+  Evictor& operator=(const Evictor&) = delete;
+  ~Evictor() { NoteExcess(/*is_too_large=*/false); }
 
   // Returns whether another step should follow at once. After an error, a later step tries again.
   Result<bool> Step();
@@ -34,6 +37,7 @@ class Evictor {
 
   bool leads() const;
   std::uint64_t limit() const;
+  void NoteExcess(bool is_too_large);
   // Applies the committed writes, and discards a measurement that is no longer valid.
   void CatchUp();
   Status MeasureChangedBodies(CacheMeter& meter) const;
@@ -45,6 +49,7 @@ class Evictor {
   const SendTicket send_;
   service::BoundedCache::Basis basis_;
   std::optional<Measurement> measurement_;
+  bool is_too_large_ = false;  // as INFO knows it
 };
 
 }  // namespace beachdb::eviction

@@ -63,7 +63,7 @@ bool NeedsNoDatabase(std::string_view name) {
 
 class Replay {
  public:
-  Replay(const service::Service& node, const RedisFiles& files, const std::string& directory,
+  Replay(service::Service& node, const RedisFiles& files, const std::string& directory,
          const std::function<bool()>& should_stop)
       : node_(node), files_(files), should_stop_(should_stop), server_(node, directory) {}
 
@@ -86,6 +86,8 @@ class Replay {
     RETURN_IF_ERROR(server_.Finish([this] { return NoteProgress("starting the TTLs"); }));
     node_.logger.Info(fmt::format("read a snapshot of {}, and {} after it", Counted(keys_, "key"),
                                   Counted(commands_, "command")));
+    node_.metrics.info.keys_loaded = keys_ - expired_keys_;
+    node_.metrics.info.keys_expired_at_load = expired_keys_;
     return OkStatus();
   }
 
@@ -122,7 +124,7 @@ class Replay {
   }
 
   Status ReadAll() {
-    earlier_bytes_ = keys_ = commands_ = 0;
+    earlier_bytes_ = keys_ = expired_keys_ = commands_ = 0;
     for (Input& input : inputs_) {
       RETURN_IF_ERROR(ReadOne(input).WithContext(input.file->path() + ": "));
       earlier_bytes_ += input.end;
@@ -189,6 +191,9 @@ class Replay {
                       EscapeBytes(piece.key), piece.database, FormatBytes(piece.bytes.size())));
     }
     keys_ += piece.more ? 0 : 1;
+    // In append-only files, a later command may still extend a TTL that has passed.
+    const bool has_expired = piece.expires_at_ms != 0 && piece.expires_at_ms <= now_ms_;
+    if (has_expired && !piece.more && !files_.is_append_only) ++expired_keys_;
     const std::string expiry = std::to_string(types::HoldExpiry(piece.expires_at_ms));
     const auto write = [&](std::initializer_list<std::string_view> words) {
       return Write(static_cast<std::size_t>(piece.database), words, piece.offset);
@@ -271,7 +276,7 @@ class Replay {
     return std::optional(database);
   }
 
-  const service::Service& node_;
+  service::Service& node_;
   const RedisFiles& files_;
   const std::function<bool()>& should_stop_;
   PrivateServer server_;
@@ -291,13 +296,14 @@ class Replay {
   std::uint64_t total_bytes_ = 0;
   std::uint64_t earlier_bytes_ = 0;  // in the files before the current one
   std::uint64_t keys_ = 0;
+  std::uint64_t expired_keys_ = 0;
   std::uint64_t commands_ = 0;
 };
 
 }  // namespace
 
-Status BuildDatabase(const service::Service& node, const RedisFiles& files,
-                     const std::string& directory, const std::function<bool()>& should_stop) {
+Status BuildDatabase(service::Service& node, const RedisFiles& files, const std::string& directory,
+                     const std::function<bool()>& should_stop) {
   // The object holds a whole service, which is too large for the stack.
   return std::make_unique<Replay>(node, files, directory, should_stop)->Run();
 }

@@ -13,7 +13,7 @@ namespace beachdb::predecessor {
 
 // Creates a closed and durable database in `directory`, and logs the progress. Returns kShutDown
 // soon after `should_stop` has returned true. That function may be empty.
-Status BuildDatabase(const service::Service& node, const RedisFiles& files,
-                     const std::string& directory, const std::function<bool()>& should_stop);
+Status BuildDatabase(service::Service& node, const RedisFiles& files, const std::string& directory,
+                     const std::function<bool()>& should_stop);
 
 }  // namespace beachdb::predecessor

@@ -35,7 +35,7 @@ std::string SkippedLine(const std::string& path) {
 
 class Takeover {
  public:
-  explicit Takeover(const service::Service& node) : node_(node) {}
+  explicit Takeover(service::Service& node) : node_(node) {}
 
   Status Run(const std::function<bool()>& should_stop) {
     ASSIGN_OR_RETURN(const std::vector<std::string> names, OwnNames());
@@ -280,7 +280,7 @@ class Takeover {
     return OkStatus();
   }
 
-  const service::Service& node_;
+  service::Service& node_;
   const service::Settings& settings_ = node_.settings;
   const std::string& directory_ = settings_.dir;
   FileSystem& fs_ = node_.environment.file_system();
@@ -289,7 +289,7 @@ class Takeover {
 
 }  // namespace
 
-Status TakeOverFromRedis(const service::Service& node, const std::function<bool()>& should_stop) {
+Status TakeOverFromRedis(service::Service& node, const std::function<bool()>& should_stop) {
   return Takeover(node).Run(should_stop);
 }
 

@@ -20,6 +20,6 @@ namespace beachdb::predecessor {
 // Loads Redis's files if the server is standalone and has no database, and otherwise warns of them.
 // The server must not start after an error, which is kShutDown if `should_stop` has returned true.
 // REQUIRES: the node's database is not open.
-Status TakeOverFromRedis(const service::Service& node, const std::function<bool()>& should_stop);
+Status TakeOverFromRedis(service::Service& node, const std::function<bool()>& should_stop);
 
 }  // namespace beachdb::predecessor

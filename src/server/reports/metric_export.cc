@@ -395,7 +395,7 @@ void ResetInfoCounters(Service& service) {
     });
   }
   service.metrics.baseline.Reset(std::move(counters));
-  service.metrics.info.Reset();
+  service.metrics.info.Reset(service.clock.MonotonicNanos());
   service.slow_log.ResetTotals();
 }
 

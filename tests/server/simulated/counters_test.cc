@@ -149,8 +149,10 @@ SIM_TEST(CountersTest, ResetstatClearsInfoButNotTheMetrics) {
   for (std::string line; std::getline(lines, line);) {
     if (line.find(':') == std::string::npos || line.ends_with(":0\r")) continue;
     // Only CONFIG RESETSTAT and INFO themselves have run since the reset.
-    EXPECT_THAT(line, testing::ContainsRegex(
-                          "^(instantaneous|total_net|total_.*_processed|cmdstat_info)|:0\\.00"));
+    EXPECT_THAT(
+        line,
+        testing::ContainsRegex(
+            "^(instantaneous|total_net|total_.*_processed|avg_pipeline|cmdstat_info)|:0\\.00"));
   }
   client.Ask("GET b");
   EXPECT_EQ(InfoField(client, "keyspace_misses"), "1");

@@ -106,6 +106,26 @@ SIM_TEST(EvictionTest, NoKindOfWriterOutrunsIt) {
   }
 }
 
+SIM_TEST(EvictionTest, InfoMeasuresTheTimeAboveTheLimit) {
+  Fill(*this, 'k', 300);
+  Limit(*this, "allkeys-lru", 2 * kLimit);
+  Pass(kRoundMs);
+  EXPECT_EQ(Info(*this, "total_eviction_exceeded_time"), 0u);
+
+  RespClient client = Connect();
+  log.HoldTurns();  // The victims cannot be deleted.
+  client.Send(fmt::format("CONFIG SET maxmemory {}", kLimit));
+  Pass(3 * kRoundMs);
+  const service::ExcessTime& time = service().metrics.info.cache_excess;
+  EXPECT_GT(time.Until(service().clock.MonotonicNanos()).current, service::kSecond);
+  log.Release();
+  Pass(kRoundMs);
+  EXPECT_EQ(Info(*this, "current_eviction_exceeded_time"), 0u);
+  EXPECT_GT(Info(*this, "total_eviction_exceeded_time"), 1000u);
+  Ask("CONFIG RESETSTAT");
+  EXPECT_EQ(Info(*this, "total_eviction_exceeded_time"), 0u);
+}
+
 SIM_TEST(EvictionTest, CheapWritesDoNotStarveAnExpensiveOne) {
   Limit(*this, "volatile-lru");
   Connect().AskWords({"SET", "large", std::string(800'000, 'v')});

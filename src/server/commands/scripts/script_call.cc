@@ -39,6 +39,7 @@ ScriptCall::ScriptCall(Call& call)
       interpreter_(runtime_.Acquire(call.user().name)),
       began_nanos_(call.service.clock.MonotonicNanos()),
       began_work_(call.work()),
+      reply_mark_(call.reply.mark()),
       database_(call.command.database) {}
 
 Result<scripts::Invocation> ScriptCall::Prepare(scripts::Writes writes, std::int64_t key_count) {
@@ -58,7 +59,7 @@ Status ScriptCall::Finish(const Result<scripts::Outcome>& outcome) {
   // An error of the script is a reply, not a failed status, so that its earlier writes stay.
   if (*outcome == scripts::Outcome::kErrorReply) {
     call_.service.metrics.Of(*call_.command.spec).failed.Add();
-    call_.service.metrics.info.Add(InfoCounters::Name::kErrors);
+    call_.service.metrics.info.AddErrorReply(call_.reply.ErrorSince(reply_mark_));
   }
   return OkStatus();
 }

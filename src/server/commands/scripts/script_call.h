@@ -50,6 +50,7 @@ class ScriptCall final : public scripts::Host {
   scripts::Interpreter& interpreter_;
   const std::uint64_t began_nanos_;
   const std::uint64_t began_work_;
+  const std::size_t reply_mark_;
   std::uint8_t database_;  // SELECT changes it for this script only.
   std::optional<std::uint64_t> time_micros_;
   bool may_write_ = true;

@@ -30,6 +30,7 @@ Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router>
     waits_until_ = EndOfWait(sent_, *wait_ms);
     deadline_ = Later(*waits_until_, pipeline_->client.timeout);
     context_.session.activity().waits.Add();
+    if (*waits_until_ != kForever) context_.session.activity().timed_waits.Add();
     // A command whose client has left must not wait. It still takes data that is available at once.
     if (context_.client_has_left) EndWaits(WaitEnd::kTimeout);
   }
@@ -38,7 +39,7 @@ Run::Run(DispatchContext& context, PipelineRef pipeline, std::unique_ptr<Router>
 
 Run::~Run() {
   for (const Part& part : parts_) part.Abandon();
-  if (waits_until_) context_.session.activity().waits.Subtract();
+  if (waits_until_) StopWaiting();
 }
 
 // ---- parts --------------------------------------------------------------------------------------
@@ -152,9 +153,15 @@ void Run::RecoverWait(Part& part) {
     part.replies().clear();
 }
 
+void Run::StopWaiting() {
+  ClientActivity& activity = context_.session.activity();
+  activity.waits.Subtract();
+  if (std::exchange(waits_until_, std::nullopt) != kForever) activity.timed_waits.Subtract();
+}
+
 void Run::EndWaits(WaitEnd why) {
-  if (std::exchange(waits_until_, std::nullopt)) {
-    context_.session.activity().waits.Subtract();
+  if (waits_until_) {
+    StopWaiting();
     deadline_ = std::min(deadline_, Later(context_.loop.now, pipeline_->client.timeout));
     blocked_->end = why;
   }

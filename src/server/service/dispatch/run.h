@@ -86,6 +86,8 @@ class Run {
   // These two functions hand the state of the blocking command to its part, and take it back.
   void LendWait(Part& part) const;
   void RecoverWait(Part& part);
+  // Ends the time in which the command may block. REQUIRES: waits_until_ is set.
+  void StopWaiting();
 
   DispatchContext& context_;
   PipelineRef pipeline_;

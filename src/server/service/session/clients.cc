@@ -69,6 +69,7 @@ Clients::Totals Clients::TotalsAt(std::uint64_t now) {
   Visit(0, UINT64_MAX, [&totals](const ClientInfo& client) {
     const ClientActivity& activity = *client.activity;
     if (activity.subscribes()) ++totals.subscribers;
+    if (activity.timed_waits > 0) ++totals.timed_waiters;
     totals.input_bytes_max =
         std::max<std::uint64_t>(totals.input_bytes_max, activity.input_capacity_bytes);
     totals.output_bytes_max =

@@ -51,10 +51,11 @@ struct ClientActivity {
   static constexpr std::uint64_t kNoTransaction = UINT64_MAX;
   RelaxedAtomic received_at;  // monotonic nanoseconds; 0 before the first request
   RelaxedAtomic channels, patterns, shard_channels;
-  RelaxedAtomic paused;    // 1 while CLIENT PAUSE holds a command back
-  RelaxedAtomic closed;    // 1 once the connection accepts no more requests or messages
-  RelaxedAtomic waits;     // the number of blocking commands in progress
-  RelaxedAtomic no_touch;  // a copy of ClientInfo::no_touch, which Clients::Update maintains
+  RelaxedAtomic paused;       // 1 while CLIENT PAUSE holds a command back
+  RelaxedAtomic closed;       // 1 once the connection accepts no more requests or messages
+  RelaxedAtomic waits;        // the number of blocking commands in progress
+  RelaxedAtomic timed_waits;  // the number of those commands that have a timeout
+  RelaxedAtomic no_touch;     // a copy of ClientInfo::no_touch, which Clients::Update maintains
   RelaxedAtomic queued = kNoTransaction;
   RelaxedAtomic unparsed_bytes, input_capacity_bytes, unsent_bytes, memory_bytes;
 
@@ -128,7 +129,7 @@ class Clients {
              const std::function<bool(const ClientInfo&)>& visit) const EXCLUDES(mu_);
 
   struct Totals {
-    std::uint64_t subscribers = 0, input_bytes_max = 0, output_bytes_max = 0;
+    std::uint64_t subscribers = 0, timed_waiters = 0, input_bytes_max = 0, output_bytes_max = 0;
   };
   // Some clients ask for these figures on every new connection. They are therefore reused for a
   // tenth of a second for each thousand connections.

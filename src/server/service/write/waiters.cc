@@ -53,6 +53,11 @@ bool Waiters::IsAwaited(std::string_view key) const {
   return first != queues_.end() && std::get<0>(first->first) == key;
 }
 
+bool Waiters::IsRemovalAwaited(std::string_view key) const {
+  const auto first = removal_places_.lower_bound({key, 0});
+  return first != removal_places_.end() && first->first == key;
+}
+
 void Waiters::Park(const PipelineRef& pipeline) {
   Wait& wait = pipeline->wait;
   if (wait.order == 0) wait.order = ++last_order_;
@@ -61,6 +66,9 @@ void Waiters::Park(const PipelineRef& pipeline) {
     MutexLock lock(queues_mu_);
     if (!IsAwaited(key)) awaited_keys_.Add();
     queues_.emplace(Place{key, wait.wanted.type, wait.order}, pipeline);
+    if (!wait.wanted.or_removal) return;
+    if (!IsRemovalAwaited(key)) keys_awaiting_removal_.Add();
+    removal_places_.emplace(key, wait.order);
   });
   charge_.Set(queues_.size() * kBytesPerKey);
   if (!pipeline->is_forwarded()) blocked_clients_.Add();
@@ -72,6 +80,8 @@ bool Waiters::Remove(const Pipeline& pipeline) {
     MutexLock lock(queues_mu_);
     if (queues_.erase({key, pipeline.wait.wanted.type, pipeline.wait.order}) > 0 && !IsAwaited(key))
       awaited_keys_.Subtract();
+    if (removal_places_.erase({key, pipeline.wait.order}) > 0 && !IsRemovalAwaited(key))
+      keys_awaiting_removal_.Subtract();
     if (!signatures_.empty() && !AwaitsStream(key)) ForgetSignature(key);
   });
   charge_.Set(queues_.size() * kBytesPerKey);

@@ -53,8 +53,10 @@ class Waiters {
   };
   // Returns the first engine key at or after `from` that has waiters, or nullopt.
   std::optional<Awaited> FirstAwaited(std::string_view from) const EXCLUDES(queues_mu_);
-  // Returns the number of distinct awaited keys. Any thread may call it.
+  // These two functions return the number of distinct awaited keys, and of those whose removal ends
+  // a wait. Any thread may call them.
   std::uint64_t awaited_keys() const { return awaited_keys_; }
+  std::uint64_t keys_awaiting_removal() const { return keys_awaiting_removal_; }
 
   bool empty() const { return queues_.empty(); }
   // Returns whether a waiter may be able to finish, so that the sequencer must begin a turn.
@@ -97,11 +99,14 @@ class Waiters {
   void MarkReady(std::string_view from, std::optional<std::string_view> to);
   bool AwaitsStream(std::string_view key) const;
   bool IsAwaited(std::string_view key) const;
+  bool IsRemovalAwaited(std::string_view key) const;
   void ForgetSignature(std::string_view key);
 
   // The sequencer holds this lock to change queues_, and other threads hold it to read them.
   mutable Mutex queues_mu_;
   std::map<Place, PipelineRef> queues_;  // The keys point into the pipelines.
+  // The key and the order of each place in queues_ whose waiter has WaitFor::or_removal.
+  std::set<std::pair<std::string_view, std::uint64_t>> removal_places_;
   // For each waiter, the value of changes_ when it last ran. A waiter with many keys thus runs once
   // after a transaction that writes all of them.
   std::unordered_map<const Pipeline*, std::uint64_t> parked_;
@@ -114,7 +119,7 @@ class Waiters {
   std::map<std::string, std::string, std::less<>> signatures_;
   std::uint64_t last_order_ = 0;
   RelaxedAtomic& blocked_clients_;
-  RelaxedAtomic awaited_keys_;
+  RelaxedAtomic awaited_keys_, keys_awaiting_removal_;
   Charge charge_;
 
   std::atomic<std::uint64_t> next_retry_ms_{kForever};
