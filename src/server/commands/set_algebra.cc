@@ -18,21 +18,25 @@ double ZeroIfNaN(double score) { return std::isnan(score) ? 0 : score; }
 
 // REQUIRES: `total` is not NaN.
 double Combine(Aggregate aggregate, double total, double score) {
-  if (aggregate == Aggregate::kSum) return ZeroIfNaN(total + score);
+  if (aggregate == Aggregate::kSum || aggregate == Aggregate::kCount)
+    return ZeroIfNaN(total + score);
   return aggregate == Aggregate::kMin ? std::min(total, score) : std::max(total, score);
 }
 
 // Reads an operand of either type, and multiplies its scores by its weight.
 class OperandReader {
  public:
-  explicit OperandReader(Operand& operand) : weight_(operand.weight), sorted_(operand.collection) {
+  OperandReader(Operand& operand, Aggregate aggregate)
+      : weight_(operand.weight),
+        ignores_scores_(aggregate == Aggregate::kCount),
+        sorted_(operand.collection) {
     if (operand.collection.metadata.type == types::Type::kSet) set_.emplace(operand.collection);
   }
 
   Status Visit(const types::ScoreVisitor& visit) {
     if (set_) return set_->Visit([&](std::string_view member) { return visit(member, weight_); });
     return sorted_.Visit(
-        [&](std::string_view member, double score) { return visit(member, score * weight_); });
+        [&](std::string_view member, double score) { return visit(member, Weighted(score)); });
   }
 
   Result<std::optional<double>> Score(std::string_view member) const {
@@ -41,11 +45,14 @@ class OperandReader {
       return contains ? std::optional(weight_) : std::nullopt;
     }
     ASSIGN_OR_RETURN(const std::optional<double> score, sorted_.Score(member));
-    return score ? std::optional(*score * weight_) : std::nullopt;
+    return score ? std::optional(Weighted(*score)) : std::nullopt;
   }
 
  private:
+  double Weighted(double score) const { return ignores_scores_ ? weight_ : score * weight_; }
+
   const double weight_;
+  const bool ignores_scores_;
   types::SortedSet sorted_;  // unused if the operand is a set
   std::optional<types::Set> set_;
 };
@@ -64,7 +71,7 @@ class FirstOperandFilter {
     constexpr std::uint64_t kGrowth = 4;
     const std::uint64_t bytes_max = call_.service.settings.client_memory / 16;
     bool wants_more = true;
-    OperandReader first(expression_.operands.front());
+    OperandReader first(expression_.operands.front(), expression_.aggregate);
     RETURN_IF_ERROR(first.Visit([&](std::string_view member, double score) -> Result<bool> {
       RETURN_IF_ERROR(batch_.Append(member, ZeroIfNaN(score)));
       if (batch_.size() < batch_size && batch_.bytes() < bytes_max) return true;
@@ -101,7 +108,7 @@ class FirstOperandFilter {
   Status Match(Operand& other) {
     // A lookup costs about as much as this many steps of a scan.
     constexpr std::uint64_t kStepsPerLookup = 8;
-    OperandReader reader(other);
+    OperandReader reader(other, expression_.aggregate);
     found_ = 0;
     RETURN_IF_ERROR(other.size() <= kStepsPerLookup * candidates_ ? MatchByScan(reader)
                                                                   : MatchByLookups(reader));
@@ -163,7 +170,7 @@ Status CollectUnion(Expression& expression, MemberPool& result) {
       }
       return true;
     };
-    RETURN_IF_ERROR(OperandReader(operand).Visit(add));
+    RETURN_IF_ERROR(OperandReader(operand, expression.aggregate).Visit(add));
   }
   return OkStatus();
 }

@@ -12,7 +12,8 @@
 namespace beachdb::service::algebra {
 
 enum class Operation : std::uint8_t { kUnion, kIntersection, kDifference };
-enum class Aggregate : std::uint8_t { kSum, kMin, kMax };
+// kCount ignores the scores, and adds up the weights of the operands that have the member.
+enum class Aggregate : std::uint8_t { kSum, kMin, kMax, kCount };
 
 struct Operand {
   std::uint64_t size() const { return collection.metadata.count; }

@@ -9,7 +9,8 @@ Family SortedSetFamily() {
   // Redis keeps a score of -0 in some layouts, so no weight is zero or negative.
   const std::string sources =
       " 1,<zset>|1,<zset>,WEIGHTS,<weight>|2,<zset>,<zset>|2,<zset>,<set>|"
-      "2,<zset>,<zset>,WEIGHTS,<weight>,<weight> AGGREGATE,SUM|AGGREGATE,MIN|AGGREGATE,MAX?";
+      "2,<zset>,<zset>,WEIGHTS,<weight>,<weight>";
+  const std::string aggregated = sources + " AGGREGATE,SUM|AGGREGATE,MIN|AGGREGATE,MAX?";
   const std::string operands = " 1,<zset>|2,<zset>,<zset>|2,<set>,<zset>|3,<zset>,<zset>,<set>";
   const std::string limit = " LIMIT,<rank>,<signed-count>?";
   Family family;
@@ -50,11 +51,15 @@ Family SortedSetFamily() {
       {"BZMPOP <timeout> 1,<zset>|2,<zset>,<zset> MIN|MAX COUNT,<count>?"},
       {"ZRANDMEMBER <zset> <signed-count>|<signed-count>,WITHSCORES?", kChoice, kRandomMembers},
       Matching(kAnyPairOrder, {"ZSCAN <zset> 0 COUNT 100000 MATCH,<pattern>|MATCH,m1*?"}),
-      {"ZUNION" + sources + " WITHSCORES?"},
-      {"ZINTER" + sources + " WITHSCORES?"},
+      {"ZUNION" + aggregated + " WITHSCORES?"},
+      {"ZINTER" + aggregated + " WITHSCORES?"},
       {"ZDIFF" + operands + " WITHSCORES?"},
-      {"ZUNIONSTORE <zset>" + sources},
-      {"ZINTERSTORE <zset>" + sources},
+      {"ZUNIONSTORE <zset>" + aggregated},
+      {"ZINTERSTORE <zset>" + aggregated},
+      Since(kRedis88, {"ZUNION" + sources + " AGGREGATE COUNT WITHSCORES"}),
+      Since(kRedis88, {"ZINTER" + sources + " AGGREGATE COUNT WITHSCORES"}),
+      Since(kRedis88, {"ZUNIONSTORE <zset>" + sources + " AGGREGATE COUNT"}),
+      Since(kRedis88, {"ZINTERSTORE <zset>" + sources + " AGGREGATE COUNT"}),
       {"ZDIFFSTORE <zset>" + operands},
       {"ZINTERCARD" + operands + " LIMIT,<count>?"},
       // Ranges of names are only defined if all scores are equal, as they are in the key "names".

@@ -39,6 +39,7 @@ Result<Aggregate> ParseAggregate(const Call& call, std::size_t i) {
   if (call.Is(i, "sum")) return Aggregate::kSum;
   if (call.Is(i, "min")) return Aggregate::kMin;
   if (call.Is(i, "max")) return Aggregate::kMax;
+  if (call.Is(i, "count")) return Aggregate::kCount;
   return SyntaxError();
 }
 
