@@ -91,9 +91,14 @@ Result<bool> Evictor::Evict(Measurement& measurement) {
     return meter.unmeasured_bytes() > progress.limit / 32;
   }
 
-  ASSIGN_OR_RETURN(
-      VictimFinder::Findings findings,
-      measurement.finder.Step(*basis_.options, meter.sample(), size - progress.limit + batch));
+  // A key that can never stay must not take space from other shards either.
+  const auto oversized = meter.sample().LargerThan(progress.limit);
+  std::uint64_t claimed = size;
+  for (const KeySample::Entry* const entry : oversized) claimed -= entry->key.bytes;
+  shard_.service.cache_shares->NoteSize(shard_.number, claimed);
+  ASSIGN_OR_RETURN(VictimFinder::Findings findings,
+                   measurement.finder.Step(*basis_.options, meter.sample(), oversized,
+                                           size - progress.limit + batch));
   const bool has_victims = !findings.victims.empty();
   if (has_victims) {
     std::string ticket = std::to_string(shard_.service.environment.Seed());

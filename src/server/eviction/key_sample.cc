@@ -85,6 +85,14 @@ bool KeySample::RemoveRange(std::string_view from, std::string_view to) {
   return is_certain;
 }
 
+std::vector<const KeySample::Entry*> KeySample::LargerThan(std::uint64_t limit) const {
+  std::vector<const Entry*> larger;
+  for (const Entry& entry : entries_) {
+    if (entry.key.bytes > limit && entry.key.bytes >= unit_) larger.push_back(&entry);
+  }
+  return larger;
+}
+
 void KeySample::RemoveExpired(std::uint64_t now_ms) {
   if (now_ms < first_expiry_ms_) return;
   first_expiry_ms_ = UINT64_MAX;

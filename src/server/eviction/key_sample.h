@@ -49,6 +49,9 @@ class KeySample {
   std::uint64_t bytes() const { return bytes_; }
   std::uint64_t keys() const { return keys_; }
   std::span<const Entry> entries() const { return entries_; }
+  // Returns the entries of the keys that are larger than `limit`, until the sample changes. It
+  // omits keys below unit(), because deleting just the sampled ones would falsify the estimate.
+  std::vector<const Entry*> LargerThan(std::uint64_t limit) const;
 
  private:
   std::uint64_t WeightOf(const Entry& entry) const;

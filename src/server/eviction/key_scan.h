@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "service/eviction/bounded_cache.h"
@@ -49,10 +50,11 @@ class CacheReader {
   std::uint64_t keys_passed_ = 0;
 };
 
-// One pass over the cache's databases.
+// One pass over the cache's databases, or over some ranges of them.
 class Pass {
  public:
   Pass(const service::Shard& shard, const service::EvictionOptions& options);
+  explicit Pass(std::vector<service::KeyRange> ranges) : ranges_(std::move(ranges)) {}
 
   bool is_over() const { return ranges_.empty(); }
   // Continues the pass (see CacheReader::Scan).

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <set>
+#include <string>
 #include <utility>
 
 #include "base/try.h"
@@ -78,11 +80,73 @@ Rank HighestColdRank(const KeySample& sample, const Ranking& ranking, std::uint6
   return highest;
 }
 
+// Returns disjoint ranges that contain the keys of the entries. A name that is cut off stands for
+// all keys that begin with it.
+std::vector<service::KeyRange> RangesOf(std::span<const KeySample::Entry* const> entries) {
+  std::set<std::string> names;
+  for (const KeySample::Entry* const entry : entries) names.insert(entry->key.name);
+  std::vector<service::KeyRange> ranges;
+  ranges.reserve(names.size());
+  for (const std::string& name : names) {
+    ranges.push_back(name.size() < KeySample::kNameBytesMax ? service::KeyRange{name, name + '\0'}
+                                                            : service::KeyRange::OfPrefix(name));
+  }
+  return ranges;
+}
+
 }  // namespace
 
-Result<VictimFinder::Findings> VictimFinder::Step(const service::EvictionOptions& options,
-                                                  const KeySample& sample,
-                                                  std::uint64_t wanted_bytes) {
+Result<VictimFinder::Findings> VictimFinder::Collect(Pass& pass, CacheReader& reader,
+                                                     std::uint64_t wanted_bytes,
+                                                     const auto& selects) const {
+  Findings findings;
+  std::uint64_t bytes = 0;
+  std::uint64_t cost = 0;
+  std::size_t name_bytes = 0;
+  std::uint64_t written = 0;
+  // The other half is left for the last victim.
+  const std::uint64_t written_max = service::CommandWriteBytes(shard_.service.settings) / 2;
+  const auto visit = [&](const types::Record& record) -> Result<bool> {
+    if (!selects(service::AccessTable::HashOf(record.key), record.expires_at_ms)) return true;
+    ASSIGN_OR_RETURN(service::CachedKey victim, reader.Measure(record));
+    bytes += victim.bytes;
+    cost += DeletionCost(victim);
+    name_bytes += victim.name.size();
+    written += DeletionBytes(victim);
+    findings.victims.push_back(std::move(victim));
+    return bytes < wanted_bytes && cost < kDeletionCostMax && name_bytes < kVictimNameBytesMax &&
+           written < written_max;
+  };
+  RETURN_IF_ERROR(pass.Step(reader, visit));
+  return findings;
+}
+
+Result<VictimFinder::Findings> VictimFinder::FindOversized(
+    const service::EvictionOptions& options, std::span<const KeySample::Entry* const> oversized,
+    std::uint64_t wanted_bytes) {
+  if (!oversized_pass_ || oversized_pass_->is_over()) {
+    oversized_pass_.emplace(RangesOf(oversized));
+    has_found_oversized_ = false;
+  }
+  std::set<std::uint64_t> hashes;
+  for (const KeySample::Entry* const entry : oversized) hashes.insert(entry->hash);
+  const auto is_oversized = [&](std::uint64_t hash, std::uint64_t) {
+    return hashes.contains(hash);
+  };
+  CacheReader reader(shard_, options);
+  ASSIGN_OR_RETURN(Findings findings,
+                   Collect(*oversized_pass_, reader, wanted_bytes, is_oversized));
+  has_found_oversized_ = has_found_oversized_ || !findings.victims.empty();
+  findings.is_futile = oversized_pass_->is_over() && !has_found_oversized_;
+  return findings;
+}
+
+Result<VictimFinder::Findings> VictimFinder::Step(
+    const service::EvictionOptions& options, const KeySample& sample,
+    std::span<const KeySample::Entry* const> oversized, std::uint64_t wanted_bytes) {
+  if (!oversized.empty()) return FindOversized(options, oversized, wanted_bytes);
+  oversized_pass_.reset();
+
   const service::Service& service = shard_.service;
   if (!pass_ || pass_->is_over()) {
     pass_.emplace(shard_, options);
@@ -93,27 +157,11 @@ Result<VictimFinder::Findings> VictimFinder::Step(const service::EvictionOptions
   const Ranking ranking{*service.accesses, options.order, service.clock.MonotonicNanos(), seed_};
   const Rank highest = HighestColdRank(sample, ranking, wanted_bytes);
 
-  Findings findings;
-  CacheReader reader(shard_, options);
-  std::uint64_t bytes = 0;
-  std::uint64_t cost = 0;
-  std::size_t name_bytes = 0;
-  std::uint64_t written = 0;
-  // The other half is left for the last victim.
-  const std::uint64_t written_max = service::CommandWriteBytes(service.settings) / 2;
-  const auto visit = [&](const types::Record& record) -> Result<bool> {
-    if (ranking.Of(service::AccessTable::HashOf(record.key), record.expires_at_ms) > highest)
-      return true;
-    ASSIGN_OR_RETURN(service::CachedKey victim, reader.Measure(record));
-    bytes += victim.bytes;
-    cost += DeletionCost(victim);
-    name_bytes += victim.name.size();
-    written += DeletionBytes(victim);
-    findings.victims.push_back(std::move(victim));
-    return bytes < wanted_bytes && cost < kDeletionCostMax && name_bytes < kVictimNameBytesMax &&
-           written < written_max;
+  const auto is_cold = [&](std::uint64_t hash, std::uint64_t expires_at_ms) {
+    return ranking.Of(hash, expires_at_ms) <= highest;
   };
-  RETURN_IF_ERROR(pass_->Step(reader, visit));
+  CacheReader reader(shard_, options);
+  ASSIGN_OR_RETURN(Findings findings, Collect(*pass_, reader, wanted_bytes, is_cold));
 
   keys_passed_ += reader.keys_passed();
   has_found_victim_ = has_found_victim_ || !findings.victims.empty();

@@ -328,6 +328,26 @@ SIM_TEST(EvictionTest, EachPolicyEvictsItsColdestKeys) {
   }
 }
 
+SIM_TEST(EvictionTest, AKeyAboveTheLimitDisplacesNoOtherKey) {
+  Limit(*this, "allkeys-lru");
+  const std::string value(kLimit * 3 / 2, 'v');
+  const std::string prefix(300, 'p');  // The sample cuts such names off.
+  Fill(*this, 'k', 190);
+  Ask(fmt::format("SET {0}a v\nSET {0}z v\nSET large:not v", prefix));
+  for (const std::vector<std::string>& write : std::vector<std::vector<std::string>>{
+           {"SET", "large", value},
+           {"SET", "", value},
+           {"RPUSH", "large", value},
+           {"MSET", prefix + "m", value, prefix + "n", value, "large", value}}) {
+    Pass(kRoundMs);
+    ASSERT_THAT(Connect().AskWords(write), Not(StartsWith("-")));
+    Pass(2 * kRoundMs);
+    EXPECT_EQ(Connect().AskWords({"EXISTS", write[1]}), "0") << write[0];
+    ASSERT_EQ(Ask("DBSIZE"), "193") << write[0];
+  }
+  EXPECT_EQ(Info(*this, "evicted_keys"), 6u);
+}
+
 // The options of the random test, with its own idea of which keys they cover.
 struct Scope {
   bool Covers(std::uint64_t key_database, const std::string& name, std::int64_t ttl) const {
