@@ -31,7 +31,13 @@ struct LogEntry {
 
 // From version 3 on, an entry or a message may end with extensions, in the order of their tags.
 // Each is its tag followed by its fields, and is omitted if it has no content.
-enum class ExtensionTag : std::uint8_t { kTickets = 1, kFilters = 2, kDate = 3, kNoTouch = 4 };
+enum class ExtensionTag : std::uint8_t {
+  kTickets = 1,
+  kFilters = 2,
+  kDate = 3,
+  kNoTouch = 4,
+  kOptions = 5
+};
 
 // Identifies one attempt to forward a pipeline to the leader.
 struct ForwardId {

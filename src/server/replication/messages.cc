@@ -55,6 +55,9 @@ void EncodeMessageExtensions(Encoder& encoder, const PeerMessage& message) {
     encoder(ExtensionTag::kTickets, result->tickets);
   const auto* const observe = std::get_if<Observe>(&message);
   if (observe != nullptr && observe->filters) encoder(ExtensionTag::kFilters, *observe->filters);
+  const auto* const health = std::get_if<HealthReport>(&message);
+  if (health != nullptr && !health->report.options.empty())
+    encoder(ExtensionTag::kOptions, health->report.options);
 }
 
 // Returns false if an extension has invalid content.
@@ -67,6 +70,11 @@ bool DecodeMessageExtensions(Decoder& decoder, PeerMessage& message) {
     decoder(filters);
     return filters.channels.is_valid() && filters.shard_channels.is_valid() &&
            filters.keys.is_valid();
+  }
+  auto* const health = std::get_if<HealthReport>(&message);
+  if (health != nullptr && decoder.TakeIf(ExtensionTag::kOptions)) {
+    decoder(health->report.options);
+    return !health->report.options.empty();
   }
   auto* const result = std::get_if<ForwardResult>(&message);
   if (result == nullptr || !decoder.TakeIf(ExtensionTag::kTickets)) return true;

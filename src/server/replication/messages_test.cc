@@ -30,5 +30,15 @@ TEST(PeerMessageTest, TicketsFollowTheUnchangedBytesOfAResult) {
   EXPECT_FALSE(DecodeMessage(EncodeMessage(result)));
 }
 
+TEST(PeerMessageTest, OptionsFollowTheUnchangedBytesOfAHealthReport) {
+  HealthReport health;
+  const std::string plain = EncodeMessage(health);
+  health.report.options = {{"a", "1"}};
+  const std::string bytes = EncodeMessage(health);
+  EXPECT_EQ(HexEncode(bytes), HexEncode(plain) + "050101610131");
+  EXPECT_EQ(EncodeMessage(DecodeMessage(bytes).value()), bytes);
+  EXPECT_FALSE(DecodeMessage(plain + '\5' + '\0')) << "an empty extension is omitted";
+}
+
 }  // namespace
 }  // namespace beachdb::cluster

@@ -36,6 +36,7 @@ class ClusterDiagnoser {
       for (const MemberStatus& member : status_.members)
         member.live ? CheckLiveMember(member) : ExplainSilence(member);
       CheckAgreement();
+      CheckReportedOptions();
       if (sharding_ != nullptr) AddShardProblems();
     }
     const bool healthy = problems_.empty();
@@ -51,6 +52,8 @@ class ClusterDiagnoser {
   }
 
  private:
+  using MembersByValue = std::map<std::string, std::string>;  // Each value has a list of IDs.
+
   template <typename... Args>
   void Add(fmt::format_string<Args...> format, Args&&... args) {
     problems_.push_back(fmt::format(format, std::forward<Args>(args)...));
@@ -234,6 +237,32 @@ class ClusterDiagnoser {
     }
   }
 
+  void CheckReportedOptions() {
+    std::map<std::string, MembersByValue> options;
+    for (const MemberStatus& member : status_.members) {
+      if (!member.live || !member.report) continue;
+      for (const auto& [name, value] : member.report->options)
+        NoteValue(options[name], fmt::format("'{}'", EscapePeerText(value)), member);
+    }
+    for (const auto& [name, members_by_value] : options) {
+      const std::string values = Disagreement(members_by_value);
+      if (values.empty()) continue;
+      Add("The members have different values of {} ({}), so {}.", EscapePeerText(name), values,
+          EffectAndRemedy(name));
+    }
+  }
+
+  std::string EffectAndRemedy(std::string_view option) const {
+    if (option.starts_with("stream-")) {
+      return "a failover changes which messages a new stream remembers. Configure the same value "
+             "on all nodes, because CONFIG SET changes only one";
+    }
+    return fmt::format(
+        "a failover changes which keys are evicted. Configure the same value on all nodes{}",
+        status_.version >= cluster::kReceiptsVersion ? ", or store it for all with CONFIG SET"
+                                                     : "");
+  }
+
   void AdviseOnRemovals() {
     for (const MemberStatus& member : status_.members) {
       if (!IsDraining(member)) continue;
@@ -274,12 +303,21 @@ class ClusterDiagnoser {
   // Returns a list of the values that the live members report, each with the IDs of those members.
   // Returns an empty string if they all report the same value.
   std::string Disagreement(std::string (*value_of)(const cluster::NodeReport&)) const {
-    std::map<std::string, std::string> members_by_value;
+    MembersByValue members_by_value;
     for (const MemberStatus& member : status_.members) {
-      if (!member.live || !member.report) continue;
-      std::string& ids = members_by_value[value_of(*member.report)];
-      ids += (ids.empty() ? "" : ", ") + IdText(member.member.id);
+      if (member.live && member.report)
+        NoteValue(members_by_value, value_of(*member.report), member);
     }
+    return Disagreement(members_by_value);
+  }
+
+  static void NoteValue(MembersByValue& members_by_value, const std::string& value,
+                        const MemberStatus& member) {
+    std::string& ids = members_by_value[value];
+    ids += (ids.empty() ? "" : ", ") + IdText(member.member.id);
+  }
+
+  static std::string Disagreement(const MembersByValue& members_by_value) {
     if (members_by_value.size() < 2) return "";
     std::string text;
     for (const auto& [value, ids] : members_by_value)

@@ -27,6 +27,16 @@ struct Checksum {
   static void Fields(auto& self, auto& visit) { visit(self.index, self.hash, self.keys); }
 };
 
+// The value in force of an option on which all members must agree. Equal settings have equal texts.
+struct ReportedOption {
+  static constexpr std::uint32_t kVersion = 3;  // The receiver needs this protocol version.
+
+  std::string name;
+  std::string value;
+
+  static void Fields(auto& self, auto& visit) { visit(self.name, self.value); }
+};
+
 // The state of one node, which that node sends to all other members ten times per second.
 struct NodeReport {
   std::uint32_t protocol_version = kProtocolVersion;
@@ -47,6 +57,9 @@ struct NodeReport {
   Checksum checksum;
   // This field is sent only in a HealthReport, so a node of protocol version 1 has none.
   std::optional<NodeHealth> health = {};
+  // The options that `config_digest` does not cover. They are an extension of the root's
+  // HealthReport. An option that a node omits is not compared.
+  std::vector<ReportedOption> options = {};
 
   // Returns the node's condition, or what the other fields show of it.
   Condition condition() const {

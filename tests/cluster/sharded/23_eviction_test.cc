@@ -3,6 +3,7 @@
 
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/simulated/cache_user.h"
+#include "tests/cluster/simulated/option_steps.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -40,6 +41,11 @@ SHARDED_TEST(ShardedEvictionTest, ANewShardDoesNotEvictByTheOptionsFromBeforeARe
   Split(5);
   AwaitSettled();
   EXPECT_EQ(Ask(0, "DBSIZE"), "2");
+}
+
+SHARDED_TEST(ShardedEvictionTest, TheStatusNamesTheOptionsThatDiffer) {
+  FormFixed();
+  ExpectDifferentOptionsToBeReported(*this, kOutsider);
 }
 
 SHARDED_TEST(ShardedEvictionTest, AFullCacheSurvivesTheStartOfSharding) {

@@ -4,6 +4,7 @@
 
 #include "raft_store/offline.h"
 #include "tests/cluster/simulated/cache_user.h"
+#include "tests/cluster/simulated/option_steps.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
 
@@ -59,6 +60,31 @@ CLUSTER_TEST(ClusterEvictionTest, AStoredPolicyKeepsTheDatabasesOfTheLeaderThatS
   TransferTo(*this, 1);
   Pass(2500);
   EXPECT_EQ(Ask(1, "EXISTS durable"), "1");
+}
+
+CLUSTER_TEST(ClusterEvictionTest, TheStatusNamesTheOptionsThatDiffer) {
+  Form(3);
+  ExpectDifferentOptionsToBeReported(*this, 2);
+}
+
+CLUSTER_TEST(ClusterEvictionTest, TheOptionsOfAnOlderNodeAreNotCompared) {
+  for (int i = 0; i < 3; ++i) node(AddNode()).version = cluster::kShardsVersion;
+  Form(3);
+  for (const int i : {1, 2}) {
+    service::Settings& own = node(i).settings;
+    own.maxmemory = 1'000'000;
+    ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(own, "allkeys-lru").ok());
+    node(i).version = cluster::kProtocolVersion;
+    Restart(i);
+    AwaitVoters(3);
+  }
+  Pass(2000);
+  for (int i = 0; i < 3; ++i)
+    EXPECT_THAT(Ask(i, "BEACH.CLUSTER STATUS"), testing::Not(HasSubstr("members have different")));
+
+  ShardOf(2).stored_options.Merge(service::StoredOptions::Source::kNode, {{"job-queues", "rq"}});
+  Pass(1000);
+  EXPECT_THAT(Ask(1, "BEACH.CLUSTER STATUS"), HasSubstr("different values of job-queues ("));
 }
 
 CLUSTER_TEST(ClusterEvictionTest, AServerThatHasLeftItsClusterKeepsTheStoredDatabases) {

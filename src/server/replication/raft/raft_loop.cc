@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -13,6 +14,8 @@
 #include "base/try.h"
 #include "replication/shards/replica_pools.h"
 #include "server_base/codec.h"
+#include "service/eviction/bounded_cache.h"
+#include "service/keyspace.h"
 #include "service/notify/tracking.h"
 
 namespace beachdb::cluster {
@@ -28,6 +31,34 @@ std::uint64_t ConfigDigestOf(const service::Service& service) {
     options += Encode(jobs->queues.patterns(), jobs->hold_seconds, jobs->trusts_close);
   }
   return crc32c::Value(options);
+}
+
+std::string EvictedDatabasesText(const service::EvictionOptions& cache) {
+  std::string text;
+  bool has_all = true;
+  for (int database = 0; database < service::kDatabases; ++database) {
+    has_all = has_all && cache.HasDatabase(database);
+    if (cache.HasDatabase(database)) text += fmt::format("{}{}", text.empty() ? "" : ",", database);
+  }
+  return has_all ? "" : text;
+}
+
+// Returns the other options on which all members must agree. They stay out of the digest, because
+// release 0.4.0 does not know them.
+std::vector<ReportedOption> ReportedOptionsOf(const service::Service& service) {
+  const service::Settings& settings = service.settings;
+  const auto cache = service.shard().cache->options();
+  std::vector<ReportedOption> options = {
+      {"maxmemory-policy", cache->policy},
+      {"maxmemory-databases", EvictedDatabasesText(*cache)},
+      {"stream-idmp-duration", std::to_string(std::uint64_t{settings.stream_idmp_duration})},
+      {"stream-idmp-maxsize", std::to_string(std::uint64_t{settings.stream_idmp_maxsize})}};
+  if (cache->order != service::EvictionOrder::kNone)
+    options.push_back({"maxmemory", std::to_string(cache->max_bytes)});
+  // Eviction spares the queues even before the digest covers them.
+  if (cache->is_on() && !service.shard().log.allows_receipts())
+    options.push_back({"job-queues", cache->exempt.text()});
+  return options;
 }
 
 }  // namespace
@@ -331,7 +362,9 @@ NodeReport RaftLoop::Report() const {
           .snapshot_bytes = fetch.active ? fetch.bytes : 0,
           .comparing = comparing > checksum.index,
           .checksum = checksum,
-          .health = health_};
+          .health = health_,
+          .options = context_.shard.number == kRootShard ? ReportedOptionsOf(service)
+                                                         : std::vector<ReportedOption>()};
 }
 
 void RaftLoop::CheckChecksums() {
