@@ -87,5 +87,9 @@ std::span<const CommandRow> FunctionCommands();
 std::span<const CommandRow> BitCommands();
 std::span<const CommandRow> SubsequenceCommands();
 std::span<const CommandRow> HyperLogLogCommands();
+std::span<const CommandRow> JsonCommands();
+std::span<const CommandRow> BloomCommands();
+std::span<const CommandRow> IndexCommands();
+std::span<const CommandRow> QueryCommands();
 
 }  // namespace beachdb::service

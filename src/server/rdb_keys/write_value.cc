@@ -225,6 +225,8 @@ rdb::ValueType ValueTypeOf(types::Type type) {
     case types::Type::kSortedSet:
       return rdb::ValueType::kSortedSet;
     case types::Type::kString:
+    case types::Type::kJson:
+    case types::Type::kBloom:
       return rdb::ValueType::kString;
     case types::Type::kStream:
       break;

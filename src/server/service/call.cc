@@ -261,6 +261,11 @@ Status Call::EndWait() {
   return Replied(reply.NullArray());
 }
 
+Status Call::Postpone(std::uint64_t nanos) {
+  pipeline.evaluation.postponed_until = service.clock.MonotonicNanos() + nanos;
+  return OkStatus();
+}
+
 Status Call::RunInSlices(std::unique_ptr<Task> task) {
   // Remove the work limit for a scan or a long command that runs in a worker pool. Such a command
   // pauses regularly to let other connections run, so it cannot hog the thread. Every other command
@@ -461,14 +466,19 @@ Status Call::RequireExtensions() const {
       "this write needs cluster version 2: upgrade all members of the cluster to release 0.4.0");
 }
 
+Status Call::RequireVersion3(std::string_view features) const {
+  // The status shows the version of the root, which rises a moment before that of a shard.
+  if (shard().log.allows_receipts() || service.shard().log.allows_receipts()) return OkStatus();
+  return LimitExceeded(fmt::format("{} need cluster version 3; upgrade all nodes", features));
+}
+
 Status Call::Put(std::string_view key, Value value) {
   if (value.expires_at_ms != 0 && value.expires_at_ms <= evaluator_.now_ms_) return Delete(key);
   if (!value.is_metadata) RETURN_IF_ERROR(CheckValueSize(value.bytes.size()));
-  // The status shows the version of the root, which rises a moment before that of a shard.
-  if (value.is_metadata && types::HasReliableQueues(value.bytes) &&
-      !shard().log.allows_receipts() && !service.shard().log.allows_receipts()) {
-    return LimitExceeded(
-        "idempotent producers, CLAIM and XNACK need cluster version 3; upgrade all nodes");
+  if (value.is_metadata && types::NeedsClusterVersion3(value.bytes)) {
+    RETURN_IF_ERROR(RequireVersion3(types::HasReliableQueues(value.bytes)
+                                        ? "idempotent producers, CLAIM and XNACK"
+                                        : "JSON documents and Bloom filters"));
   }
   if (value.is_metadata && types::HasExtensions(value.bytes)) RETURN_IF_ERROR(RequireExtensions());
   // The sweeper changes only what no client can see, so its writes do not concern WATCH.

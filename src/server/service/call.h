@@ -64,6 +64,11 @@ class Call {
                                                           : std::string_view();
   }
 
+  // Ends a read that cannot be answered yet, without occupying a thread. The handler must return
+  // the result at once. It runs again from its start after `nanos`, on a newer state, unless its
+  // deadline passes. REQUIRES: the command has Route::kScan, and !in_turn().
+  Status Postpone(std::uint64_t nanos);
+
   // Adds `units` to the amount of work that the command has done (see work.h). Returns an error if
   // the command would exceed its work limit. Handlers need not report lookups, writes, arguments
   // and replies, which are counted automatically.
@@ -102,6 +107,9 @@ class Call {
     flag = value;
   }
   std::size_t index() const { return index_; }  // the command's position in its pipeline
+  // Returns the index in writes() of the first change of this command, or of the transaction or
+  // script that contains it.
+  std::size_t first_change() const { return evaluator_.first_change_; }
   bool in_turn() const { return evaluator_.place_.writes != nullptr; }
 
   // Returns whether this client sees the server as a node of Redis Cluster.
@@ -201,6 +209,9 @@ class Call {
   // Returns an error while a member of the cluster cannot read the records that release 0.3.0 does
   // not know. Put checks this for metadata.
   Status RequireExtensions() const;
+  // Works like RequireExtensions, for the records that release 0.4.0 does not know. `features`
+  // names them in the plural.
+  Status RequireVersion3(std::string_view features) const;
 
   // These functions write a reply and return OK, so that a handler can end with `return
   // call.ReplyOk();`.

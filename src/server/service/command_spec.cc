@@ -87,6 +87,7 @@ Result<std::uint64_t> ParseTimeoutSeconds(std::string_view text) {
 
 std::optional<std::uint64_t> CommandSpec::WaitMs(Arguments args) const {
   if (timeout == Timeout::kNone) return std::nullopt;
+  if (timeout == Timeout::kUnlimited) return 0;
   if (timeout != Timeout::kBlockOption) {
     const auto ms = ParseTimeoutSeconds(timeout == Timeout::kFirstArgument ? args[1] : args.back());
     return ms.ok() ? std::optional(*ms) : std::nullopt;

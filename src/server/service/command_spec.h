@@ -113,6 +113,7 @@ enum class Timeout : std::uint8_t {
   kFirstArgument,  // in seconds
   kLastArgument,   // in seconds
   kBlockOption,    // BLOCK milliseconds. Without that option, the command does not block.
+  kUnlimited,      // The command has no keys, and waits between the steps of its own work.
 };
 // Parses the timeout of a blocking command, and returns it in milliseconds; 0 means no limit.
 Result<std::uint64_t> ParseTimeoutSeconds(std::string_view text);

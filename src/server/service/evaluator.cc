@@ -34,6 +34,10 @@ bool HasOneRequest(const Pipeline& pipeline) {
 bool HasReachedAwaitedTime(Pipeline& pipeline) {
   // A shard that has split logs no further time. The read then returns to the router.
   if (pipeline.shard->has_stopped_reads()) pipeline.evaluation.awaited_time_ms = 0;
+  if (std::uint64_t& until = pipeline.evaluation.postponed_until; until != 0) {
+    if (pipeline.shard->service.clock.MonotonicNanos() < until) return false;
+    until = 0;
+  }
   if (pipeline.evaluation.awaited_time_ms == 0) return true;
   LogView& log = pipeline.shard->log;
   // The estimate falls if it came from a wrong system clock, and the leader has corrected it.
@@ -253,6 +257,7 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
   const bool runs_again =
       pipeline_ == &pipeline && over_budget_ && pipeline.evaluation.work_class != WorkClass::kShort;
   if (place_.writes != nullptr && !runs_again) reserved_at_start_ = place_.writes->reserved();
+  if (place_.writes != nullptr) first_change_ = place_.writes->changes().size();
   pipeline_ = &pipeline;
   needs_ = pipeline.evaluation.work_class;
   over_budget_ = reply_memory_refused_ = needs_disk_ = blocked_ = false;
@@ -285,8 +290,9 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
 
   // The check follows the read, because only then is it certain which state the read has seen.
   const bool returns = !shard_.serves_reads && IsRepeatable(command.spec) && MustReturn(pipeline);
-  if (returns || MustAwaitTime()) {
-    pipeline.evaluation.awaited_time_ms = returns ? 0 : now_ms_;
+  if (returns || MustAwaitTime() || pipeline.evaluation.postponed_until != 0) {
+    if (returns) pipeline.evaluation.postponed_until = 0;
+    pipeline.evaluation.awaited_time_ms = !returns && MustAwaitTime() ? now_ms_ : 0;
     saw_new_expiry_ = false;
     key_reads_ = reads_before;
     unfinished_.reset();

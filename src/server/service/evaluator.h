@@ -72,8 +72,8 @@ struct Suspension {
   std::size_t reply_mark = 0;
 };
 
-// Returns whether the pipeline need not wait for the cluster to log a time any longer (see
-// Pipeline::evaluation.awaited_time_ms). Otherwise it asks for that time.
+// Returns whether the pipeline need not wait any longer for the end of a postponement, or for the
+// cluster to log a time (see Pipeline::evaluation). In the latter case it asks for that time.
 bool HasReachedAwaitedTime(Pipeline& pipeline);
 
 class Evaluator final : private protocol::ReplyMemory {
@@ -120,12 +120,13 @@ class Evaluator final : private protocol::ReplyMemory {
   // of the pipeline's first key in that list, which the caller must pass to Run as `planned`.
   std::size_t Plan(const Pipeline& pipeline);
   // Runs the pipeline's next command and appends its reply to `out`. Returns false if the command
-  // has not finished, for one of six reasons:
+  // has not finished, for one of these reasons:
   //  - It must read from disk, but this is an event loop thread or the sequencer (see ColdRead).
   //  - It waits for data (see blocked). Its writes, if any, are kept.
   //  - It exceeded its work limit, and must run again with a higher work_class.
   //  - It has found a key that has expired since the cluster last logged its time (see
   //    Pipeline::evaluation.awaited_time_ms).
+  //  - It has postponed itself (see Call::Postpone).
   //  - It was suspended at the end of its time slice.
   //  - It is a read, and the shard no longer serves reads (see Shard::serves_reads).
   bool Run(Pipeline& pipeline, std::size_t planned, std::string& out);
@@ -242,6 +243,7 @@ class Evaluator final : private protocol::ReplyMemory {
   std::uint64_t command_work_end_ = 0;
   CommandMemory command_memory_;
   std::size_t reserved_at_start_ = 0;  // of the write set
+  std::size_t first_change_ = 0;       // the number of changes in the write set at its start
   WorkClass needs_ = WorkClass::kShort;
   bool over_budget_ = false;
   bool needs_disk_ = false;

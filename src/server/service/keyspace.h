@@ -10,6 +10,7 @@
 //   \xff\xff b ...        The values that BEACH.STAGE builds (see commands/keys/replace.cc).
 //   \xff\xff c ...        Reserved for the cluster, and for server_base/clock_records.h.
 //   \xff\xff e, i, o, w   The bodies of large collections (see types/body_keys.h).
+//   \xff\xff k ...        The search indexes (see search/index_keys.h).
 //   \xff\xff l, s ...     The libraries of functions, and the stored scripts.
 //   \xff\xff n, x, y ...  The state of keyspace notifications (see key_events.h).
 //   \xff\xff q ...        The receipts of job queues (see types/receipt.h).

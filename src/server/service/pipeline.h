@@ -259,6 +259,9 @@ class Pipeline {
     // once.
     std::uint64_t awaited_time_ms = 0;
     bool has_awaited_time = false;
+    // A postponed read runs again at this monotonic time, unless it is 0 (see Call::Postpone).
+    std::uint64_t postponed_until = 0;
+    bool awaits_time() const { return awaited_time_ms != 0 || postponed_until != 0; }
     // The read that the command has just missed on the sequencer, and the number of its misses.
     std::unique_ptr<ColdRead> cold_read;
     std::uint8_t cold_tries = 0;

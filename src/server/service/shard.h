@@ -32,6 +32,7 @@
 namespace beachdb::service {
 
 class BoundedCache;
+class IndexCache;
 class ScriptRuntime;
 struct Service;
 
@@ -104,6 +105,8 @@ struct Shard : std::enable_shared_from_this<Shard> {
   RelaxedAtomic has_expiry_index;
   // It is 1 during a migration (see follow_guard.h). Only the sequencer changes it.
   RelaxedAtomic is_following;
+  // The definitions of the search indexes, or null if there are none. Only the sequencer uses it.
+  std::shared_ptr<const IndexCache> indexes;
   SharedJobOptions job_options;
   const std::unique_ptr<BoundedCache> cache;
   StoredOptions stored_options{*this};  // sets `keyspace_events`, `job_options` and `cache`

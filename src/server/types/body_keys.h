@@ -19,6 +19,10 @@ inline constexpr std::string_view kOwnerPrefix = "\xff\xffo";
 inline constexpr std::string_view kCleanupPrefix = "\xff\xffw";
 // The record that holds the latest body ID that was assigned.
 inline constexpr std::string_view kLastIdKey = "\xff\xffi";
+// All records of search indexes lie in [kLastIndexKey, kIndexesEnd); see search/index_keys.h. The
+// first one is a marked put that is no collection.
+inline constexpr std::string_view kLastIndexKey = "\xff\xffk";
+inline constexpr std::string_view kIndexesEnd = "\xff\xffl";
 
 // The parts of a body. The letter follows the body's ID in each key.
 enum class Part : char {
@@ -29,6 +33,7 @@ enum class Part : char {
   kListElements = 'l',
   kMembers = 'm',
   kNames = 'n',
+  kPieces = 'p',
   kScores = 's',
   kTreeNodes = 't',
   kStreamEntries = 'x',

@@ -8,8 +8,15 @@ namespace {
 // This bit of the type byte says that the extensions follow. It also makes the engine set a feature
 // bit (see WriteBatch::PutMarked).
 constexpr unsigned kExtendedBit = 0x80;
-// The type byte of a stream with kReliableQueues. It sets the feature bit that release 0.4.0 lacks.
-constexpr char kReliableStreamByte = '\xc5';
+// A type byte with both of these bits sets the feature bit that release 0.4.0 lacks.
+constexpr unsigned kVersion3Bits = 0xc0;
+
+constexpr char Version3Byte(Type type) {
+  return static_cast<char>(static_cast<unsigned>(type) | kVersion3Bits);
+}
+
+// The type byte of a stream with kReliableQueues.
+constexpr char kReliableStreamByte = Version3Byte(Type::kStream);
 
 Error UnknownLayout() {
   return {Code::kNotSupported, "the key holds a collection of an unknown type; upgrade BeachDB"};
@@ -18,7 +25,8 @@ Error UnknownLayout() {
 }  // namespace
 
 std::string_view NameOf(Type type) {
-  constexpr std::string_view kNames[] = {"hash", "list", "set", "zset", "stream", "string"};
+  constexpr std::string_view kNames[] = {"hash",   "list",   "set",       "zset",
+                                         "stream", "string", "ReJSON-RL", "MBbloom--"};
   return kNames[static_cast<std::size_t>(type) - 1];
 }
 
@@ -26,7 +34,8 @@ std::string EncodeMetadata(const Metadata& metadata) {
   constexpr std::size_t kFixedPartMax = 32;
   std::string bytes;
   bytes.reserve(kFixedPartMax + metadata.payload.size());
-  bytes += static_cast<char>(metadata.type);
+  bytes +=
+      metadata.type >= Type::kJson ? Version3Byte(metadata.type) : static_cast<char>(metadata.type);
   if (metadata.extensions != 0) {
     bytes[0] = static_cast<char>(static_cast<unsigned>(metadata.type) | kExtendedBit);
     if (metadata.has(kReliableQueues)) bytes[0] = kReliableStreamByte;
@@ -43,14 +52,25 @@ std::string EncodeMetadata(const Metadata& metadata) {
 }
 
 bool HasExtensions(std::string_view bytes) {
-  return !bytes.empty() && (static_cast<unsigned char>(bytes.front()) & kExtendedBit) != 0;
+  if (bytes.empty()) return false;
+  return (static_cast<unsigned char>(bytes.front()) & kVersion3Bits) == kExtendedBit ||
+         HasReliableQueues(bytes);
+}
+
+bool NeedsClusterVersion3(std::string_view bytes) {
+  return !bytes.empty() && static_cast<unsigned char>(bytes.front()) >= kVersion3Bits;
 }
 
 bool HasReliableQueues(std::string_view bytes) { return bytes.starts_with(kReliableStreamByte); }
 
 std::optional<Type> TypeOfMetadata(std::string_view bytes) {
   if (bytes.empty()) return std::nullopt;
-  if (HasReliableQueues(bytes)) return Type::kStream;
+  if (NeedsClusterVersion3(bytes)) {
+    for (const Type type : {Type::kStream, Type::kJson, Type::kBloom}) {
+      if (bytes.front() == Version3Byte(type)) return type;
+    }
+    return std::nullopt;
+  }
   const auto type = static_cast<Type>(static_cast<unsigned char>(bytes.front()) & ~kExtendedBit);
   const Type last = HasExtensions(bytes) ? Type::kString : Type::kStream;
   return type >= Type::kHash && type <= last ? std::optional(type) : std::nullopt;

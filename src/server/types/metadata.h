@@ -13,7 +13,17 @@
 namespace beachdb::types {
 
 // The numbers are stored.
-enum class Type : std::uint8_t { kHash = 1, kList, kSet, kSortedSet, kStream, kString };
+enum class Type : std::uint8_t {
+  kHash = 1,
+  kList,
+  kSet,
+  kSortedSet,
+  kStream,
+  kString,
+  // Release 0.4.0 does not know the following types. They have no extensions.
+  kJson,
+  kBloom,
+};
 
 // The layouts that release 0.3.0 does not know. The numbers are stored, as bits.
 enum Extension : std::uint8_t {
@@ -59,6 +69,8 @@ std::optional<Type> TypeOfMetadata(std::string_view bytes);
 bool HasExtensions(std::string_view bytes);
 // Returns whether encoded metadata has kReliableQueues, without decoding the rest.
 bool HasReliableQueues(std::string_view bytes);
+// Returns whether encoded metadata has a type or a layout that release 0.4.0 does not know.
+bool NeedsClusterVersion3(std::string_view bytes);
 // Returns false if the encoded metadata certainly does not have the body `id`. Metadata that cannot
 // be decoded may have any body.
 bool MayHaveBody(std::string_view bytes, std::uint64_t id);

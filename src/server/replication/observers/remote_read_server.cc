@@ -111,7 +111,7 @@ void RemoteReadServer::Finish(const service::Pipeline& pipeline, RemoteReadResul
 void RemoteReadServer::Advance(std::vector<OutgoingMessage>& out) {
   for (service::PipelineRef& pipeline : completed_->Take()) {
     if (pipeline->abandoned()) continue;
-    if (pipeline->next == 0 && pipeline->evaluation.awaited_time_ms != 0) {
+    if (pipeline->next == 0 && pipeline->evaluation.awaits_time()) {
       awaits_time_.push_back(std::move(pipeline));
     } else {
       Finish(*pipeline, RemoteReadResult::IfNone::kReturned);

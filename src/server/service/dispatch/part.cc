@@ -117,7 +117,7 @@ void Part::Run() {
       pipeline.route == Route::kSession ||
       (pipeline.route == Route::kRead && pipeline.evaluation.work_class == WorkClass::kShort);
   if (is_quick && loop.is_reactor && target_ != Target::kObserver && RunHere()) return End();
-  if (pipeline.evaluation.awaited_time_ms == 0) return Submit();
+  if (!pipeline.evaluation.awaits_time()) return Submit();
   state_ = State::kAwaitsTime;
 }
 
@@ -159,7 +159,7 @@ void Part::Submit() {
 
 void Part::OnComplete() {
   if (state_ != State::kSubmitted) return;
-  if (pipeline_->evaluation.awaited_time_ms != 0) {
+  if (pipeline_->evaluation.awaits_time()) {
     state_ = State::kAwaitsTime;
     return;
   }

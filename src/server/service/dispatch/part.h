@@ -26,6 +26,7 @@
 #include "server_base/slots.h"
 #include "service/dispatch/dispatch_context.h"
 #include "service/pipeline.h"
+#include "service/time_units.h"
 
 namespace beachdb::service {
 
@@ -71,6 +72,12 @@ class Part {
   bool has_ended() const { return state_ == State::kEnded; }
   // Returns whether the part waits for something that only Advance notices.
   bool polls() const { return state_ == State::kAwaitsBarrier || state_ == State::kAwaitsTime; }
+  // Returns the time at which a postponed read runs again, or kForever.
+  std::uint64_t due() const {
+    const std::uint64_t until =
+        state_ == State::kAwaitsTime ? pipeline_->evaluation.postponed_until : 0;
+    return until != 0 ? until : kForever;
+  }
   // Another thread may still own the pipeline of a refused part, so read only its commands.
   bool was_refused() const { return was_refused_; }
   const PipelineRef& pipeline() const { return pipeline_; }

@@ -98,6 +98,12 @@ bool Run::GiveUpWaitingForView() {
   return true;
 }
 
+std::uint64_t Run::due() const {
+  std::uint64_t due = std::min(waits_until_.value_or(deadline_), parts_deadline_);
+  for (const Part& part : parts_) due = std::min(due, part.due());
+  return due;
+}
+
 bool Run::polls() const {
   return std::ranges::any_of(parts_, &Part::polls) || std::ranges::all_of(parts_, &Part::has_ended);
 }

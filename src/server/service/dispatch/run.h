@@ -40,7 +40,7 @@ class Run {
   // Enforces the timeouts, and notices unavailable shards.
   void Expire();
 
-  std::uint64_t due() const { return std::min(waits_until_.value_or(deadline_), parts_deadline_); }
+  std::uint64_t due() const;
   // Returns whether only a call of Advance can notice what the run waits for.
   bool polls() const;
   std::uint64_t sent() const { return sent_; }

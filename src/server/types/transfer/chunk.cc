@@ -42,6 +42,8 @@ const char* FaultOfRow(Type type, Row row) {
     case Type::kSortedSet:
       return row.size() == 2 && ParseRowScore(row[1]) ? nullptr : "a member and a numeric score";
     case Type::kString:  // Decode refuses it, because a string is exported as its bytes.
+    case Type::kJson:
+    case Type::kBloom:
     case Type::kStream:
       break;
   }

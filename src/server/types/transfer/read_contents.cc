@@ -115,7 +115,9 @@ Status VisitContents(const Collection& collection, const RowVisitor& visit) {
       });
     }
     case Type::kString:
-      return Error(Code::kInvalidArgument, "a string has no rows");
+    case Type::kJson:
+    case Type::kBloom:
+      return Error(Code::kInvalidArgument, "this type has no rows");
     case Type::kStream:
       break;
   }
