@@ -1,0 +1,69 @@
+// Reads the hash or JSON document that an index describes, and the values of its fields.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "beachdb/result.h"
+#include "search/schema.h"
+#include "search/store.h"
+#include "types/hash/hash.h"
+
+namespace beachdb::search {
+
+// The values of one field of a document. Only the member for the field's type is filled.
+struct FieldValues {
+  bool is_present = false;           // It is true even for a JSON null, which has no value.
+  std::uint64_t expires_at_ms = 0;   // of a hash's field
+  std::vector<std::string> strings;  // of TAG and TEXT, before they are split
+  std::vector<double> numbers;       // of NUMERIC; of GEO, longitudes and latitudes in turn
+  std::vector<Vector> vectors;
+};
+
+// Lifetime: a source serves one command or one time slice. The store and the schema must outlive
+// it. It can open one key after another, and counts its memory only for the largest.
+class Source {
+ public:
+  // An index describes the stored fields, and masks the expired ones when it is queried.
+  enum class ExpiredFields : std::uint8_t { kHide, kShow };
+
+  Source(Store& store, const Schema& schema, ExpiredFields expired = ExpiredFields::kHide)
+      : store_(store), schema_(schema), expired_(expired) {}
+  Source(const Source&) = delete;
+  Source& operator=(const Source&) = delete;
+
+  // Opens a client's key. Returns false if it is absent, or has another type than the index.
+  Result<bool> Open(std::string_view key);
+
+  // The remaining functions require that Open has returned true.
+  // Returns when the key ends, by its own TTL or by those of all its fields, or 0.
+  std::uint64_t expires_at_ms() const { return expires_at_ms_; }
+  // REQUIRES: the index is on hashes.
+  types::Hash& hash() { return *hash_; }
+  // Returns the compact text of the document. REQUIRES: the index is on JSON.
+  std::string_view json() const { return json_; }
+
+  // Returns the values of a field. Returns kInvalidArgument if one does not suit its type.
+  Result<FieldValues> ValuesOf(const Field& field);
+
+ private:
+  Result<FieldValues> ValuesInHash(const Field& field);
+  Result<FieldValues> ValuesInJson(const Field& field);
+  // Counts the memory of the open key beyond that of the largest key before it.
+  Status Hold(std::size_t bytes);
+
+  Store& store_;
+  const Schema& schema_;
+  const ExpiredFields expired_;
+  std::string stored_key_;
+  std::uint64_t expires_at_ms_ = 0;
+  std::optional<types::Hash> hash_;
+  std::string json_;
+  std::size_t used_bytes_ = 0;
+  std::size_t held_bytes_ = 0;
+};
+
+}  // namespace beachdb::search
