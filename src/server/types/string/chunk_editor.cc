@@ -24,15 +24,21 @@ Result<ChunkEditor> ChunkEditor::Open(Records& records, const Record& stored) {
 
 void ChunkEditor::Extend(std::uint64_t bytes) { chunks_.metadata.count = std::max(size(), bytes); }
 
+Status ChunkEditor::Fetch(std::uint64_t index, std::string& bytes) const {
+  bytes.clear();
+  bytes.reserve(kStringChunkBytes);
+  if (index * kStringChunkBytes < stored_end_)
+    RETURN_IF_ERROR(ReadStringChunk(chunks_, index, bytes));
+  bytes.resize(kStringChunkBytes);
+  return OkStatus();
+}
+
 Result<ChunkEditor::Loaded*> ChunkEditor::Load(std::uint64_t index) {
   if (const auto found = loaded_.find(index); found != loaded_.end()) return &found->second;
   constexpr std::size_t kNodeBytes = 128;
   RETURN_IF_ERROR(chunks_.records().Hold(kStringChunkBytes + kNodeBytes));
   Loaded chunk;
-  chunk.bytes.reserve(kStringChunkBytes);
-  if (index * kStringChunkBytes < stored_end_)
-    RETURN_IF_ERROR(ReadStringChunk(chunks_, index, chunk.bytes));
-  chunk.bytes.resize(kStringChunkBytes);
+  RETURN_IF_ERROR(Fetch(index, chunk.bytes));
   return &loaded_.emplace(index, std::move(chunk)).first->second;
 }
 
@@ -80,6 +86,22 @@ Status ChunkEditor::Write(std::uint64_t offset, std::string_view bytes) {
     offset += piece.size();
   }
   return OkStatus();
+}
+
+Result<std::string_view> ChunkEditor::ViewChunk(std::uint64_t index) {
+  constexpr std::size_t kKeptChunksMax = 1024;
+  if (loaded_.size() >= kKeptChunksMax && !loaded_.contains(index)) {
+    RETURN_IF_ERROR(Fetch(index, viewed_));
+    return std::string_view(viewed_);
+  }
+  ASSIGN_OR_RETURN(const Loaded* const chunk, Load(index));
+  return std::string_view(chunk->bytes);
+}
+
+Result<std::span<char>> ChunkEditor::EditChunk(std::uint64_t index) {
+  ASSIGN_OR_RETURN(Loaded* const chunk, Load(index));
+  chunk->is_changed = true;
+  return std::span<char>(chunk->bytes);
 }
 
 Status ChunkEditor::Save() {

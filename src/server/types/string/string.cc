@@ -70,15 +70,6 @@ Status CheckChunkSize(const Collection& chunks, std::uint64_t index, std::string
   return OkStatus();
 }
 
-// Checks a record of the body, and returns the index of its chunk.
-Result<std::uint64_t> IndexOfChunk(const Collection& chunks, const Record& record) {
-  if (record.key.size() != kPartPrefixSize + sizeof(std::uint64_t))
-    return chunks.Damaged("the key of a chunk is malformed");
-  const std::uint64_t index = ReadBigEndian(record.key.substr(kPartPrefixSize));
-  RETURN_IF_ERROR(CheckChunkSize(chunks, index, record.value));
-  return index;
-}
-
 // Sends the stored chunks with the indexes in [first, end).
 Status SendChunks(const Collection& chunks, std::uint64_t first, std::uint64_t end,
                   PieceSender& sender) {
@@ -162,8 +153,15 @@ Status ReadStringChunk(const Collection& chunks, std::uint64_t index, std::strin
   return OkStatus();
 }
 
-Status CheckString(const Collection& chunks) {
-  RETURN_IF_ERROR(CheckStringMetadata(chunks));
+Result<std::uint64_t> IndexOfChunk(const Collection& chunks, const Record& record) {
+  if (record.key.size() != kPartPrefixSize + sizeof(std::uint64_t))
+    return chunks.Damaged("the key of a chunk is malformed");
+  const std::uint64_t index = ReadBigEndian(record.key.substr(kPartPrefixSize));
+  RETURN_IF_ERROR(CheckChunkSize(chunks, index, record.value));
+  return index;
+}
+
+Status CheckChunks(const Collection& chunks) {
   const std::uint64_t id = chunks.metadata.id;
   return chunks.records().Scan(
       BodyKey(id), BodyKey(id + 1), ScanOrder::kForward, [&](const Record& record) -> Result<bool> {
@@ -174,6 +172,11 @@ Status CheckString(const Collection& chunks) {
           return chunks.Damaged("a chunk is empty or ends with a zero");
         return true;
       });
+}
+
+Status CheckString(const Collection& chunks) {
+  RETURN_IF_ERROR(CheckStringMetadata(chunks));
+  return CheckChunks(chunks);
 }
 
 }  // namespace beachdb::types

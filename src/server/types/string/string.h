@@ -72,6 +72,10 @@ std::string StringChunkKey(const Collection& chunks, std::uint64_t index);
 // Reads a chunk into `bytes`, which is empty if the chunk has no record.
 Status ReadStringChunk(const Collection& chunks, std::uint64_t index, std::string& bytes);
 
+// Checks a record of the body, and returns the index of its chunk.
+Result<std::uint64_t> IndexOfChunk(const Collection& chunks, const Record& record);
+// Returns kCorruption if the body breaks an invariant. The collection may be of any type.
+Status CheckChunks(const Collection& chunks);
 // Returns kCorruption if a string in chunks breaks an invariant.
 Status CheckString(const Collection& chunks);
 
