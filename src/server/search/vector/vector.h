@@ -29,10 +29,16 @@ using Vector = std::vector<double>;
 // kInvalidArgument if the size is wrong or an element is not finite.
 Result<Vector> DecodeVector(const VectorFormat& format, std::string_view blob);
 // Rounds the numbers of a JSON array to the element type. Returns kInvalidArgument if their count
-// is wrong, or if the type cannot hold one of them.
+// is wrong, or if one of them is out of range or is a fraction for an integer type.
 Result<Vector> RoundVector(const VectorFormat& format, std::vector<double> numbers);
 
-// Returns the exact distance. REQUIRES: both vectors have the same size.
+// Returns an exponent such that sums of squares neither overflow nor vanish after the vector is
+// divided by 2 to this power.
+int ScaleExponent(const Vector& vector);
+
+// Returns the distance in double precision, which is the same on every processor. It is infinite if
+// it exceeds the range of a double, and never NaN. The cosine distance to a zero vector is 1.
+// REQUIRES: both vectors have the same size.
 double Distance(Metric metric, const Vector& a, const Vector& b);
 
 }  // namespace beachdb::search
