@@ -40,6 +40,7 @@ foreach(name backup_record batch export file_header key load_input log manifest 
 endforeach()
 beachdb_fuzz_target(aof predecessor)
 beachdb_fuzz_target(acl commands)
+beachdb_fuzz_target(aggregate search)
 beachdb_fuzz_target(api engine sim)
 beachdb_fuzz_target(applied_state raft_store engine)
 beachdb_fuzz_target(archive_segment archive)
