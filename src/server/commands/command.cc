@@ -113,6 +113,7 @@ FlagWords UsualCategoriesOf(const CommandDescription& command) {
       {"geo", "@geo"},
       {"stream", "@stream"},
       {"hyperloglog", "@hyperloglog"},
+      {"bf", "@bloom"},
       {"scripting", "@scripting"},
       {"connection", "@connection"},
       {"transactions", "@transaction"}};

@@ -20,8 +20,9 @@ const std::vector<CommandRow>& AllCommandRows() {
           ConfigCommands}) {
       for (const CommandRow& row : part()) all.push_back(row);
     }
-    for (const auto part : {HashCommands, FieldExpiryCommands, SetCommands, ListCommands,
-                            SortCommands, SortedSetCommands, GeoCommands, StreamCommands}) {
+    for (const auto part :
+         {HashCommands, FieldExpiryCommands, SetCommands, ListCommands, SortCommands,
+          SortedSetCommands, GeoCommands, StreamCommands, BloomCommands}) {
       for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
     }
     return all;

@@ -101,6 +101,7 @@ Family SortedSetFamily();
 Family GeoFamily();
 Family StreamFamily();
 Family BitFamily();
+Family BloomFamily();
 Family SortFamily();
 Family ScriptFamily();
 // Returns the forms that ModelRun::UseReliableQueue sends for the stream KEY.

@@ -98,6 +98,7 @@ constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
     {"string", "Strings"},
     {"bitmap", "Bitmaps"},
     {"hyperloglog", "HyperLogLogs"},
+    {"bf", "Bloom filters"},
     {"hash", "Hashes"},
     {"list", "Lists"},
     {"set", "Sets"},

@@ -39,6 +39,9 @@ inline constexpr const char* kLongCollectionRows =
     "XRANGE x - +|XREVRANGE x + -|XREAD STREAMS x 0|XREADGROUP GROUP new c STREAMS x >|"
     "XREADGROUP GROUP g c STREAMS x 0|XADD x * f <big>|XAUTOCLAIM x g other 0 0 COUNT 99999|"
     "XINFO STREAM x FULL COUNT 0|XREADGROUP GROUP g c CLAIM 0 STREAMS x >|"
+    // Bloom filters.
+    "BF.ADD a <big>|BF.MADD a <big>|BF.INSERT a ITEMS <big>|BF.EXISTS a <big>|BF.MEXISTS a <big>|"
+    "BF.LOADCHUNK a 1 <big>|"
     // Any type.
     "DUMP h|DUMP l|DUMP s|DUMP z|DUMP x|COPY h a|SORT l ALPHA|SORT_RO s ALPHA LIMIT 0 1|"
     "EVAL return(#redis.call('LRANGE','l',0,-1)) 0|EVAL_RO return(#redis.call('SMEMBERS','s')) 0|"
@@ -71,6 +74,8 @@ inline constexpr const char* kConstantCollectionRows =
     "XACK x g 600-0|XCLAIM x g other 0 600-0|XGROUP CREATE x other 0|XINFO STREAM x|XPENDING x g|"
     "XDELEX x DELREF IDS 1 600-0|XACKDEL x g ACKED IDS 1 600-0|XNACK x g FAIL IDS 1 600-0|"
     "XADD x IDMP p i * f v|XCFGSET x IDMP-MAXSIZE 5|XIDMPRECORD x p i 600-0|"
+    // Bloom filters.
+    "BF.RESERVE a 1e-20 1073741824|BF.CARD a|BF.INFO a|BF.DEBUG a|BF.SCANDUMP a 1|"
     // Any type.
     "DEL h l s z x|RENAME z a|MOVE l 1|EXPIRE s 100|SET h v|MEMORY USAGE z|BEACH.SWEEP BODIES 0|"
     "EVALSHA 0000000000000000000000000000000000000000 0|"

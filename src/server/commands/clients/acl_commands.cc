@@ -35,7 +35,7 @@ constexpr std::string_view kAbsentCommands =
     "trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem "
     "vsetattr vsim xcfgset xidmprecord";
 constexpr std::string_view kAbsentCategories =
-    "array bloom cms cuckoo json search tdigest timeseries topk";
+    "array cms cuckoo json search tdigest timeseries topk";
 
 bool IsAmongWords(std::string_view word, std::string_view words) {
   return word.find(' ') == std::string_view::npos &&

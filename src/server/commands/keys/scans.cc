@@ -80,7 +80,7 @@ class MatchKeys final : public KeyScan {
   Result<Step> Visit(Call& call, const types::Record& at) override {
     if (left_ == 0 || (page_ && page_->IsFull(call))) return Step::kStop;
     std::optional<bool> matches;
-    if (filter_.type && !protocol::Is(*filter_.type, TypeNameOf(at))) {
+    if (filter_.type && !protocol::Is(*filter_.type, protocol::Lower(TypeNameOf(at)))) {
       matches = false;
     } else if (call.in_turn()) {
       ASSIGN_OR_RETURN(matches, MatchesPattern(call, filter_.pattern, at.key));
