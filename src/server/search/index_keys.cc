@@ -52,8 +52,9 @@ std::string NumberTerm(double number) {
 }
 
 std::string EndOfPrefix(std::string prefix) {
-  while (prefix.back() == '\xff') prefix.pop_back();
-  prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
+  while (prefix.ends_with('\xff')) prefix.pop_back();
+  if (!prefix.empty())
+    prefix.back() = static_cast<char>(static_cast<unsigned char>(prefix.back()) + 1);
   return prefix;
 }
 

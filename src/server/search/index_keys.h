@@ -51,7 +51,8 @@ std::string NumberTerm(double number);
 // Returns the only term of kMissing or kVector.
 inline std::string PlainTerm(TermKind kind) { return {static_cast<char>(kind)}; }
 
-// Returns the first key after all keys that start with `prefix`. REQUIRES: not all bytes are \xff.
+// Returns the first key after all keys that start with `prefix`. Returns an empty string if there
+// is no such key.
 std::string EndOfPrefix(std::string prefix);
 
 // The record of a word, a tag or a stem in one field of one document.

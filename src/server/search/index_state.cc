@@ -41,13 +41,14 @@ Status WriteMembers(types::Records& records, const std::string& key, const Membe
 Result<Counters> Counters::Read(types::Records& records, const IndexKeys& keys) {
   Counters read;
   RETURN_IF_ERROR(ReadMembers(records, keys.Of(IndexKeys::Kind::kCounters), read.last_document,
-                              read.documents, read.words, read.postings, read.due_from_ms));
+                              read.documents, read.words, read.postings, read.due_from_ms,
+                              read.due_from_document, read.first_document));
   return read;
 }
 
 Status Counters::Write(types::Records& records, const IndexKeys& keys) const {
   return WriteMembers(records, keys.Of(IndexKeys::Kind::kCounters), last_document, documents, words,
-                      postings, due_from_ms);
+                      postings, due_from_ms, due_from_document, first_document);
 }
 
 Result<Failures> Failures::Read(types::Records& records, const IndexKeys& keys) {

@@ -23,8 +23,13 @@ struct Counters {
   std::uint64_t documents = 0;
   std::uint64_t words = 0;
   std::uint64_t postings = 0;
-  // No due record has an earlier time. A scan starts here, and so avoids the deleted ones.
+  // No due record sorts before the next two numbers, and no row before the third. A scan starts
+  // there, and so avoids the deleted records.
   std::uint64_t due_from_ms = 0;
+  DocumentId due_from_document = 0;
+  DocumentId first_document = 0;
+
+  Due due_from() const { return {due_from_ms, due_from_document, 0}; }
 };
 
 // Counts the writes of documents that could not be indexed.

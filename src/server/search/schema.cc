@@ -258,6 +258,16 @@ bool Schema::Covers(std::string_view key) const {
                              [key](const std::string& prefix) { return key.starts_with(prefix); });
 }
 
+std::vector<std::string> Schema::DisjointPrefixes() const {
+  std::vector<std::string> sorted = prefixes, disjoint;
+  std::ranges::sort(sorted);
+  for (std::string& prefix : sorted) {
+    if (disjoint.empty() || !prefix.starts_with(disjoint.back()))
+      disjoint.push_back(std::move(prefix));
+  }
+  return disjoint;
+}
+
 std::optional<FieldNumber> Schema::FindField(std::string_view name) const {
   const auto found = std::ranges::find(fields, name, &Field::name);
   if (found == fields.end()) return std::nullopt;

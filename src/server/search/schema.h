@@ -58,6 +58,8 @@ struct Schema {
 
   // Returns whether the key starts with one of the prefixes.
   bool Covers(std::string_view key) const;
+  // Returns the sorted prefixes, without those that start with another one.
+  std::vector<std::string> DisjointPrefixes() const;
   // Returns the field with this name in queries.
   std::optional<FieldNumber> FindField(std::string_view name) const;
 

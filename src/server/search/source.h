@@ -1,10 +1,12 @@
 // Reads the hash or JSON document that an index describes, and the values of its fields.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "beachdb/result.h"
@@ -23,6 +25,23 @@ struct FieldValues {
   std::vector<Vector> vectors;
 };
 
+// Counts the memory of one document after another. A command is charged only for the largest.
+class DocumentMemory {
+ public:
+  explicit DocumentMemory(types::Records& records) : records_(records) {}
+
+  void BeginDocument() { used_ = 0; }
+  Status Hold(std::size_t bytes) {
+    used_ += bytes;
+    return used_ <= held_ ? OkStatus() : records_.Hold(used_ - std::exchange(held_, used_));
+  }
+
+ private:
+  types::Records& records_;
+  std::size_t used_ = 0;
+  std::size_t held_ = 0;
+};
+
 // Lifetime: a source serves one command or one time slice. The store and the schema must outlive
 // it. It can open one key after another, and counts its memory only for the largest.
 class Source {
@@ -31,12 +50,15 @@ class Source {
   enum class ExpiredFields : std::uint8_t { kHide, kShow };
 
   Source(Store& store, const Schema& schema, ExpiredFields expired = ExpiredFields::kHide)
-      : store_(store), schema_(schema), expired_(expired) {}
+      : store_(store), schema_(schema), expired_(expired), memory_(store.records()) {}
   Source(const Source&) = delete;
   Source& operator=(const Source&) = delete;
 
   // Opens a client's key. Returns false if it is absent, or has another type than the index.
   Result<bool> Open(std::string_view key);
+
+  // Open begins a new document in this memory.
+  DocumentMemory& memory() { return memory_; }
 
   // The remaining functions require that Open has returned true.
   // Returns when the key ends, by its own TTL or by those of all its fields, or 0.
@@ -44,7 +66,7 @@ class Source {
   // REQUIRES: the index is on hashes.
   types::Hash& hash() { return *hash_; }
   // Returns the compact text of the document. REQUIRES: the index is on JSON.
-  std::string_view json() const { return json_; }
+  std::string_view json() const { return buffer_; }
 
   // Returns the values of a field. Returns kInvalidArgument if one does not suit its type.
   Result<FieldValues> ValuesOf(const Field& field);
@@ -52,8 +74,6 @@ class Source {
  private:
   Result<FieldValues> ValuesInHash(const Field& field);
   Result<FieldValues> ValuesInJson(const Field& field);
-  // Counts the memory of the open key beyond that of the largest key before it.
-  Status Hold(std::size_t bytes);
 
   Store& store_;
   const Schema& schema_;
@@ -61,9 +81,8 @@ class Source {
   std::string stored_key_;
   std::uint64_t expires_at_ms_ = 0;
   std::optional<types::Hash> hash_;
-  std::string json_;
-  std::size_t used_bytes_ = 0;
-  std::size_t held_bytes_ = 0;
+  std::string buffer_;  // the text of a JSON document, or the latest field of a hash
+  DocumentMemory memory_;
 };
 
 }  // namespace beachdb::search
