@@ -9,6 +9,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/info_of_redis.h"
+#include "commands/modules.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "reports/cluster_report.h"
@@ -201,6 +202,7 @@ std::string LinesOf(std::string_view section, const Call& call, const Stats& sta
                                                call.pipeline.client.on_cluster_port)
                                  : "");
   }
+  if (section == "Modules") return ModuleLines();
   if (section == "Engine") return EngineLines(service, stats);
   if (section == "Commandstats") return CommandLines(service.metrics);
   return section == "Keyspace" ? KeyspaceLines(call) : "";
