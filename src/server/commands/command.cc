@@ -86,6 +86,10 @@ bool AreMovable(KeySpec keys) {
 // end.
 int LastKeyOf(KeySpec keys) { return keys.last == KeySpec::kAllButLast ? -2 : keys.last; }
 
+bool WaitsForData(const CommandSpec& spec) {
+  return spec.timeout != Timeout::kNone && spec.timeout != Timeout::kUnlimited;
+}
+
 FlagWords FlagsOf(const CommandDescription& command) {
   FlagWords flags;
   if ((command.flags & kDocWrites) != 0) flags.emplace_back("write");
@@ -93,7 +97,7 @@ FlagWords FlagsOf(const CommandDescription& command) {
   if ((command.flags & kDocAdmin) != 0) flags.emplace_back("admin");
   if ((command.flags & kDocPubsub) != 0) flags.emplace_back("pubsub");
   if ((command.flags & kDocFast) != 0) flags.emplace_back("fast");
-  if (command.spec->timeout != Timeout::kNone) flags.emplace_back("blocking");
+  if (WaitsForData(*command.spec)) flags.emplace_back("blocking");
   if (command.spec->has(kBeforeLogin)) flags.emplace_back("no_auth");
   // Clients that see this flag find the keys with COMMAND GETKEYS.
   if (AreMovable(command.keys) || FirstStoreOption(*command.spec) != 0)
@@ -116,6 +120,7 @@ FlagWords UsualCategoriesOf(const CommandDescription& command) {
       {"bf", "@bloom"},
       {"scripting", "@scripting"},
       {"connection", "@connection"},
+      {"search", "@search"},
       {"transactions", "@transaction"}};
   FlagWords categories;
   if ((command.flags & kDocWrites) != 0) categories.emplace_back("@write");
@@ -126,7 +131,7 @@ FlagWords UsualCategoriesOf(const CommandDescription& command) {
     if (group == command.group && command.subcommands.empty()) categories.push_back(category);
   }
   categories.emplace_back((command.flags & kDocFast) != 0 ? "@fast" : "@slow");
-  if (command.spec->timeout != Timeout::kNone) categories.emplace_back("@blocking");
+  if (WaitsForData(*command.spec)) categories.emplace_back("@blocking");
   if ((command.flags & (kDocAdmin | kDocDangerous)) != 0) categories.emplace_back("@dangerous");
   return categories;
 }

@@ -22,7 +22,7 @@
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/scan_arguments.h"
-#include "types/checker.h"
+#include "service/search/check_indexes.h"
 #include "types/description.h"
 #include "types/snapshot_records.h"
 
@@ -248,9 +248,7 @@ Result<VerifyReport> VerifyShard(Shard& shard, VerifyDepth depth) {
   ASSIGN_OR_RETURN(VerifyReport report, db->Verify({depth}));
   // The check of the collections would only repeat the errors of damaged files.
   if (report.problems.empty()) {
-    types::SnapshotRecords records(*db);
-    ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
-    report.problems = std::move(collections.problems);
+    ASSIGN_OR_RETURN(report.problems, CheckCollectionsAndIndexes(*db));
   } else {
     shard.health.NoteRead(Error(Code::kCorruption, report.problems.front()));
   }

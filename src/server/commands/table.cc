@@ -25,6 +25,7 @@ const std::vector<CommandRow>& AllCommandRows() {
           SortedSetCommands, GeoCommands, StreamCommands, BloomCommands}) {
       for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
     }
+    for (const CommandRow& row : IndexCommands()) all.emplace_back(row).spec.flags |= kReadsBodies;
     return all;
   }();
   return kRows;

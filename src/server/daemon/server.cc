@@ -20,6 +20,7 @@
 #include "replication/cluster_node.h"
 #include "replication/shards/replica_pools.h"
 #include "service/notify/key_events.h"
+#include "service/search/index_updates.h"
 #include "service/session/downloads.h"
 #include "service/status/relaxed_atomic.h"
 #include "service/write/follow_guard.h"
@@ -166,6 +167,7 @@ Status Server::OpenDatabase() {
       RETURN_IF_ERROR(cluster::WarnOfOldEngines(shard_.db.fs(), shard_.directory, service_.logger));
       RETURN_IF_ERROR(service::LoadFollowState(shard_));
       RETURN_IF_ERROR(shard_.stored_options.Load());
+      RETURN_IF_ERROR(service::LoadIndexes(shard_));
       return service::LoadKeyEventState(shard_);
     }
     if (identity->sharded) return PartOfShardedCluster(settings.dir);

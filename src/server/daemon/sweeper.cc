@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/try.h"
 #include "commands/keys/sweep.h"
 #include "replication/shards/replica_pools.h"
@@ -17,6 +19,7 @@ namespace {
 
 constexpr std::uint64_t kBusyRoundInterval = 50 * service::kMillisecond;
 constexpr std::uint64_t kIdleRoundInterval = service::kSecond;
+constexpr std::uint64_t kIndexRoundInterval = 2 * service::kMillisecond;
 constexpr std::size_t kSweepsPerRound = 16;
 
 }  // namespace
@@ -29,6 +32,7 @@ Sweeper::Sweeper(service::Shard& shard, net::Network& network, cluster::ReplicaP
       eviction_(shard, network, pools != nullptr ? &pools->upkeep : nullptr, submit),
       sender_(shard, submit),
       returner_(shard, submit),
+      index_upkeep_(shard, submit),
       thread_(network, pools != nullptr ? &pools->upkeep : nullptr) {
   if (pools != nullptr) purger_.emplace(shard, network, pools->passes, submit);
 }
@@ -39,8 +43,21 @@ Status Sweeper::Start() {
 }
 
 std::uint64_t Sweeper::Tick(std::uint64_t now) {
-  const std::uint64_t next = std::min(TickRounds(now), wait_alarm_.Tick(now));
+  const std::uint64_t next = std::min({TickRounds(now), TickIndexes(now), wait_alarm_.Tick(now)});
   return purger_ ? std::min(next, purger_->Tick(now)) : next;
+}
+
+std::uint64_t Sweeper::TickIndexes(std::uint64_t now) {
+  if (!leads_ || shard_.sealed || !index_upkeep_.has_backlog()) return service::kForever;
+  if (thread_.idle()) thread_.Post([this] { RunIndexRound(); });
+  return now + kIndexRoundInterval;
+}
+
+void Sweeper::RunIndexRound() {
+  const bool had_backlog = index_upkeep_.has_backlog();
+  if (const Status ran = index_upkeep_.RunRound(); !ran.ok())
+    Warn(ran.error(), "maintain a search index");
+  if (!had_backlog && index_upkeep_.has_backlog()) service_.host.WakeTimer();
 }
 
 bool Sweeper::IsAsleep() const {
@@ -56,6 +73,8 @@ std::uint64_t Sweeper::TickRounds(std::uint64_t now) {
   const std::uint64_t interval =
       is_busy && !shard_.sealed ? kBusyRoundInterval : kIdleRoundInterval;
   if (now < last_round_at_ + interval) return last_round_at_ + interval;
+  // The frequent rounds of the indexes must not make this one lose its turn.
+  if (!thread_.idle() && index_upkeep_.has_backlog()) return now + kIndexRoundInterval;
   last_round_at_ = now;
   eviction_.Tick();
   if (!thread_.idle()) return now + interval;
@@ -76,6 +95,7 @@ void Sweeper::ReleaseUnusedSnapshots(std::uint64_t now) {
 
 void Sweeper::RunRound(std::uint64_t now) {
   if (const Status stepped = returner_.Step(now); !stepped.ok()) Warn(stepped.error());
+  RunIndexRound();
   if (!sender_.idle()) return;
   const bool wants_events = service::WantsExpiryEvents(shard_.keyspace_events);
   // Keys that a failed command should have indexed would be missed, so the indexing starts again.
@@ -101,12 +121,12 @@ void Sweeper::RunRound(std::uint64_t now) {
   for (std::vector<std::string>& words : commands) sender_.Sweep(std::move(words));
 }
 
-void Sweeper::Warn(const Error& error) {
+void Sweeper::Warn(const Error& error, std::string_view failed_to) {
   constexpr std::uint64_t kWarningInterval = 600 * service::kSecond;
   const std::uint64_t now = service_.clock.MonotonicNanos();
   if (now < next_warning_at_) return;
   next_warning_at_ = now + kWarningInterval;
-  service_.logger.Warning("the sweeper cannot read the database: " + error.ToString());
+  service_.logger.Warning(fmt::format("the sweeper cannot {}: {}", failed_to, error.ToString()));
 }
 
 // A read asks for the time that it needs. Compactions and FindBodies see only the logged time.

@@ -4,7 +4,8 @@
 //   - While expiry events are on, it indexes the keys with a TTL, and deletes those that are due.
 //   - While its shard sleeps, it has the time logged when a TTL has ended.
 // It also drives the return of unconfirmed jobs (receipts/returner.h), eviction
-// (eviction_thread.h), and the commands that wait for a time (wait_alarm.h).
+// (eviction_thread.h), the search indexes (index_upkeep.h), and the commands that wait for a time
+// (wait_alarm.h).
 //
 // The sweeper reads in the background, so that the sequencer finds the records in memory. It does
 // one small round at a time, and in a cluster it works only on the leader. A command that fails,
@@ -25,6 +26,7 @@
 
 #include "daemon/body_finder.h"
 #include "daemon/eviction_thread.h"
+#include "daemon/index_upkeep.h"
 #include "daemon/purger.h"
 #include "daemon/receipts/returner.h"
 #include "daemon/server_command.h"
@@ -55,10 +57,12 @@ class Sweeper {
   using Commands = std::vector<std::vector<std::string>>;
 
   std::uint64_t TickRounds(std::uint64_t now);
+  std::uint64_t TickIndexes(std::uint64_t now);
+  void RunIndexRound();
   void ReleaseUnusedSnapshots(std::uint64_t now);
   void RunRound(std::uint64_t now);
-  // Logs a read error, at most once in ten minutes, because each round meets it again.
-  void Warn(const Error& error);
+  // Logs an error, at most once in ten minutes, because each round meets it again.
+  void Warn(const Error& error, std::string_view failed_to = "read the database");
   bool IsAsleep() const;
   // Wakes a sleeping shard if a TTL has ended, and updates `has_no_event_soon_`.
   Status WatchTtls(const Db& db);
@@ -81,6 +85,7 @@ class Sweeper {
   // Only the sweeper's thread uses the following fields.
   CommandSender sender_;
   Returner returner_;
+  IndexUpkeep index_upkeep_;
   BodyFinder body_finder_{shard_};
   std::uint64_t expired_from_ms_ = 0;
   std::uint64_t rounds_ = 0;

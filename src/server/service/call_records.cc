@@ -35,6 +35,13 @@ bool IsLimitedElement(const types::Record& record) {
            record.key[types::kPartPrefixSize - 1] == static_cast<char>(types::Part::kTreeNodes));
 }
 
+// Returns whether the range lies within the bodies or within the indexes, whose records have no TTL
+// and no mark.
+bool HoldsOnlyPlainRecords(std::string_view from, std::string_view to) {
+  return (from.starts_with(types::kBodyPrefix) && to.starts_with(types::kBodyPrefix)) ||
+         (from > types::kLastIndexKey && to <= types::kIndexesEnd);
+}
+
 }  // namespace
 
 Result<bool> CallRecords::Get(std::string_view key, std::string& value) {
@@ -58,8 +65,7 @@ Status CallRecords::ScanWith(types::ScanValues values, std::string_view from, st
   if (values == types::ScanValues::kSkip) stored.SkipValues();
   std::uint64_t steps = 0;
   Status status;
-  if (!call_.in_turn() && from.starts_with(types::kBodyPrefix) &&
-      to.starts_with(types::kBodyPrefix)) {
+  if (!call_.in_turn() && HoldsOnlyPlainRecords(from, to)) {
     const SkippedWork skipped(call_, stored);
     RETURN_IF_ERROR(ScanStored(stored, order, visit, steps));
     status = stored.status();

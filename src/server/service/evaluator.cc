@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/search/index_updates.h"
 
 namespace beachdb::service {
 namespace {
@@ -286,6 +287,10 @@ bool Evaluator::Run(Pipeline& pipeline, std::size_t planned, std::string& out) {
     key_reads_ = reads_before;
     call.Undo();
     done = call.Run();
+  }
+  if (place_.writes != nullptr && shard_.indexes != nullptr && done.ok()) [[unlikely]] {
+    done = UpdateIndexes(call);
+    blocked_ = blocked_ && done.ok();
   }
 
   // The check follows the read, because only then is it certain which state the read has seen.

@@ -16,6 +16,7 @@
 #include "replication/membership/admin_calls.h"
 #include "replication/shards/shard_changes.h"
 #include "service/errors.h"
+#include "service/search/index_updates.h"
 #include "sharding/node_removal.h"
 #include "sharding/node_sender.h"
 #include "sharding/open_replica.h"
@@ -97,6 +98,7 @@ Status ShardAdmin::CheckBeforeSharding() const {
   const std::uint64_t bytes = cluster::SizeOfDatabase(*db);
   for (const cluster::MemberStatus& member : status->members)
     RETURN_IF_ERROR(CheckMemberCanShard(member, bytes));
+  RETURN_IF_ERROR(service::CheckIndexesAllow(*db, request_.layout));
   KeyLookup record{types::kFollowKey};
   db->LookupMany({&record, 1});
   RETURN_IF_ERROR(record.status);

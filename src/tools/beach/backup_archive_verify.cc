@@ -12,20 +12,13 @@
 #include "base/try.h"
 #include "format/file_names.h"
 #include "io/environment.h"
+#include "service/search/check_indexes.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/backup_archive.h"
-#include "types/checker.h"
-#include "types/snapshot_records.h"
 
 namespace beachdb::tools {
 namespace {
-
-Result<std::vector<std::string>> FindBadCollections(const Db& db) {
-  types::SnapshotRecords records(db);
-  ASSIGN_OR_RETURN(types::CollectionsReport report, types::CheckAllCollections(records));
-  return std::move(report.problems);
-}
 
 Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& arguments,
                                                     const Console& console) {
@@ -33,7 +26,7 @@ Result<archive::ArchiveCheckReport> RunArchiveCheck(const BackupArguments& argum
   ASSIGN_OR_RETURN(const SurveyedArchive opened, OpenArchive(arguments, request.timeline));
   StageProgress progress(console, "verifying");
   archive::ArchiveCheck check{.restore = RestoreOptionsWith(progress),
-                              .check_database = FindBadCollections,
+                              .check_database = service::CheckCollectionsAndIndexes,
                               .age_max_ms = arguments.age_max_ms};
   if (arguments.latest || request.has_moment() || request.base) check.only = request;
   if (arguments.no_restore) return archive::VerifyArchive(*opened.store, opened.logs, check);

@@ -10,12 +10,11 @@
 #include "format/file_header.h"
 #include "format/file_names.h"
 #include "io/file_system.h"
+#include "service/search/check_indexes.h"
 #include "text/encodings.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/cli/progress.h"
-#include "types/checker.h"
-#include "types/snapshot_records.h"
 
 namespace beachdb::tools {
 namespace {
@@ -51,16 +50,14 @@ Result<bool> AnnouncesMarkedPuts(const std::string& directory) {
   return (header.incompatible_features & kFeatureMarkedPut) != 0;
 }
 
-// Checks the collections of a local database. A server does that itself.
+// Checks the collections and indexes of a local database. A server does that itself.
 Status VerifyCollections(const Common& common, DatabaseUse& db, VerifyReport& report) {
   // In damaged files, this check would only repeat the errors.
   if (common.remote != nullptr || !report.problems.empty()) return OkStatus();
   // A running writer can replace the MANIFEST, so a failure only means that the check is needed.
   const Result<bool> may_have_collections = AnnouncesMarkedPuts(common.directory);
   if (may_have_collections.ok() && !*may_have_collections) return OkStatus();
-  types::SnapshotRecords records(db.local());
-  ASSIGN_OR_RETURN(types::CollectionsReport collections, types::CheckAllCollections(records));
-  report.problems = std::move(collections.problems);
+  ASSIGN_OR_RETURN(report.problems, service::CheckCollectionsAndIndexes(db.local()));
   return OkStatus();
 }
 

@@ -14,6 +14,7 @@
 #include "service/errors.h"
 #include "service/eviction/access_table.h"
 #include "service/notify/overwrite_events.h"
+#include "service/search/index_updates.h"
 #include "types/body_size.h"
 #include "types/receipt.h"
 #include "types/transfer/contents.h"
@@ -145,6 +146,7 @@ Status FlushKeys(Call& call) {
   for (int database = 0; database < kDatabases; ++database) {
     if (database != call.command.database && call.command.spec->name == "flushdb") continue;
     RETURN_IF_ERROR(call.DeleteRange(database, {}));
+    RETURN_IF_ERROR(DropIndexesOf(call, database));
     if (!last_receipt) continue;
     RETURN_IF_ERROR(call.records().DeleteRange(types::ReceiptKey(database, 0),
                                                types::ReceiptKey(database + 1, 0)));

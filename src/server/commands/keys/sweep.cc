@@ -10,12 +10,14 @@
 #include "base/try.h"
 #include "beachdb/result.h"
 #include "commands/hashes/hash_steps.h"
+#include "commands/search/index_commands.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "commands/table.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/notify/key_events.h"
+#include "service/search/index_updates.h"
 #include "service/sharded/ownership.h"
 #include "types/body_keys.h"
 #include "types/receipt.h"
@@ -148,6 +150,7 @@ Status RunCleanup(Call& call, std::uint64_t due_ms, std::uint64_t id) {
 
 Status PurgeWholeDatabases(Call& call) {
   for (int database = 0; database < kDatabases; ++database) {
+    if (!HoldsIndexesOf(call.shard(), database)) RETURN_IF_ERROR(DropIndexesOf(call, database));
     if (OwnsKeysOf(call.shard(), database)) continue;
     for (const KeyRange& range : StoredRanges(database, {}))
       RETURN_IF_ERROR(call.records().DeleteRange(range.from, range.to));
@@ -217,6 +220,7 @@ Result<bool> EvictBody(Call& call, std::string_view key) {
 Status EvictVictims(Call& call) {
   call.CountAsRemoval();
   std::uint64_t evicted = 0;
+  const std::uint64_t work_end = call.work() + 4 * kSliceWork;
   for (const CachedKey& victim : call.shard().cache->VictimsOf(call.args[2], call.writes())) {
     ASSIGN_OR_RETURN(const bool is_evictable,
                      victim.body_elements ? EvictBody(call, victim.name)
@@ -226,6 +230,9 @@ Status EvictVictims(Call& call) {
         call.Write({.what = Change::What::kDelete, .key = victim.name, .is_eviction = true}));
     RETURN_IF_ERROR(call.Notify(kEvictedEvent, "evicted", victim.name));
     ++evicted;
+    // A key in a search index may have many records. The evictor finds the other victims again.
+    RETURN_IF_ERROR(UpdateIndexesOf(call, victim.name));
+    if (call.shard().indexes != nullptr && call.work() > work_end) break;
   }
   call.AfterCommit(
       [&metrics = call.service.metrics, evicted] { metrics.keys_evicted.Add(evicted); });
@@ -244,6 +251,8 @@ Status Sweep(Call& call) {
   if (call.IsSubcommand("indexed", 0, 0)) return FinishExpiryIndex(call);
   if (call.IsSubcommand("unindex", 0, 0)) return DropExpiryIndex(call);
   if (call.IsSubcommand("evict", 1, 1)) return EvictVictims(call);
+  if (call.IsSubcommand("backfill", 1, 1) || call.IsSubcommand("due", 1, 1))
+    return indexes::RunUpkeepStep(call);
   if (call.IsSubcommand("purge", 2, SIZE_MAX)) return PurgeStep(call);
   if (call.IsSubcommand("index", 1, kKeysPerSweep)) {
     for (const std::string_view key : call.args.subspan(2)) {
@@ -274,7 +283,7 @@ Status Sweep(Call& call) {
 std::span<const CommandRow> SweepCommands() {
   // clang-format off
   static constexpr CommandRow kCommands[] = {
-      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BODIES first-id [end-id]|CLEANUP unix-ms id|EVICT ticket|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|WAITERS|PURGE from to [key ...]", kNoTouch | kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, evicted keys, and the keys of other shards. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
+      {{"beach.sweep", -2, Route::kWrite, kNoKey, Sweep, "BACKFILL id|BODIES first-id [end-id]|CLEANUP unix-ms id|DUE id|EVICT ticket|EXPIRED unix-ms|INDEX key [key ...]|INDEXED|UNINDEX|ROUND|WAITERS|PURGE from to [key ...]", kNoTouch | kAdmin | kNotInScripts}, {"beach", kDocWrites, "Deletes unreachable collection bodies, the records of removed elements, indexed keys that have expired, evicted keys, and the keys of other shards, and fills search indexes. The server runs it by itself.", "O(1), for at most 256 bodies or 2,048 keys"}},
   };
   // clang-format on
   return kCommands;

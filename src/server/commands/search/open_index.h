@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "search/catalog.h"
+#include "search/index_state.h"
 #include "service/call.h"
 
 namespace beachdb::service {
@@ -24,6 +25,7 @@ Result<search::Index> OpenIndex(Call& call, std::string_view name, Right right);
 Result<std::optional<search::Index>> OpenCompleteIndex(Call& call, std::string_view name);
 
 // Estimates the fraction of its keys that a backfill has passed. The result is less than 1.
-Result<double> EstimateProgress(Call& call, const search::Index& index, std::string_view next_key);
+Result<double> EstimateProgress(Call& call, const search::Index& index,
+                                const search::Backfill& backfill);
 
 }  // namespace beachdb::service

@@ -9,6 +9,7 @@
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
 #include "service/notify/key_events.h"
+#include "service/search/index_updates.h"
 #include "service/write/follow_guard.h"
 #include "types/transfer/follow_state.h"
 
@@ -56,6 +57,8 @@ bool ReplicatedSequencer::Step(service::FairQueue& waiting,
     if (const Status loaded = service::LoadKeyEventState(shard_); !loaded.ok())
       context_.Fail(loaded.error());
     if (const Status loaded = shard_.stored_options.Load(); !loaded.ok())
+      context_.Fail(loaded.error());
+    if (const Status loaded = service::LoadIndexes(shard_); !loaded.ok())
       context_.Fail(loaded.error());
     if (const Status loaded = service::LoadFollowState(shard_); !loaded.ok())
       context_.Fail(loaded.error());

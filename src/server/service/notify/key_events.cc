@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "protocol/words.h"
 #include "service/call.h"
+#include "service/search/index_updates.h"
 #include "service/sharded/ownership.h"
 #include "service/write/proposal.h"
 
@@ -160,6 +161,8 @@ Status AddToExpiryIndex(Call& call, std::string_view key) {
 }
 
 Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count) {
+  // A key in a search index may have many records. The next round continues.
+  const std::uint64_t work_end = call.work() + 4 * kSliceWork;
   return call.records().Scan(
       ExpiryIndexKey(from_ms), ExpiryIndexKey(static_cast<std::uint64_t>(call.now_ms()) + 1),
       ScanOrder::kForward, [&](const types::Record& due) -> Result<bool> {
@@ -174,8 +177,9 @@ Status ExpireIndexedKeys(Call& call, std::uint64_t from_ms, std::uint64_t count)
           // NoteKeyChange removes the key from the index, and publishes the event.
           RETURN_IF_ERROR(
               call.Write({.what = Change::What::kDelete, .key = due.value, .is_cleanup = true}));
+          RETURN_IF_ERROR(UpdateIndexesOf(call, due.value));
         }
-        return --count > 0;
+        return --count > 0 && call.work() < work_end;
       });
 }
 

@@ -6,9 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "beachdb/db.h"
 #include "search/store.h"
-#include "types/snapshot_records.h"
 
 namespace beachdb::service {
 
@@ -32,25 +30,22 @@ class CallStore final : public search::Store {
   std::string stored_key_;
 };
 
-// The keys of a database at a snapshot, for checks. Lifetime: the records must outlive it.
+// The keys of a database at a snapshot, for checks. It hides only the keys that the engine hides as
+// expired. Lifetime: the records must outlive it.
 class SnapshotStore final : public search::Store {
  public:
-  SnapshotStore(types::Records& records, int database, std::uint64_t now_ms)
-      : records_(records), database_(database), now_ms_(now_ms) {}
+  SnapshotStore(types::Records& records, int database) : records_(records), database_(database) {}
 
   types::Records& records() override { return records_; }
   Result<std::optional<types::Record>> Find(std::string_view key) override;
   Status ScanKeys(std::string_view from, std::string_view to,
                   const types::RecordVisitor& visit) override;
-  std::uint64_t now_ms() const override { return now_ms_; }
-  bool HasExpired(std::uint64_t expires_at_ms) override {
-    return expires_at_ms != 0 && expires_at_ms <= now_ms_;
-  }
+  std::uint64_t now_ms() const override { return 0; }
+  bool HasExpired(std::uint64_t /*expires_at_ms*/) override { return false; }
 
  private:
   types::Records& records_;
   const int database_;
-  const std::uint64_t now_ms_;
   std::string stored_key_;
   std::string value_;
 };

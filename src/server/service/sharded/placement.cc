@@ -23,6 +23,7 @@ enum class KeylessRule : std::uint8_t {
   kNode,
   kHomeSlot,
   kDatabase,
+  kIndex,  // The indexes of a database are in its home slot.
   kAllShards,
   kUnsupported,
   kChannel,    // Argument 1 counts as a key.
@@ -62,6 +63,7 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
     add(kUnsupported, {"beach.checkpoint", "beach.download", "beach.follow", "beach.sweep"});
     return rules;
   }();
+  if (spec.name.starts_with("ft.")) return kIndex;
   const auto found = kRules.find(spec.name);
   return found == kRules.end() ? std::nullopt : std::optional(found->second);
 }
@@ -174,6 +176,8 @@ Placement PlacementOf(const cluster::Layout& layout, const CommandSpec& spec, Ar
       return AtHomeSlot(database);
     case KeylessRule::kDatabase:
       return OverDatabase(layout, database);
+    case KeylessRule::kIndex:
+      return AtKeySlot(cluster::HomeSlot(database));
     case KeylessRule::kAllShards:
       return {Placement::Kind::kShards};
     case KeylessRule::kChannel:

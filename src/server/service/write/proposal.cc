@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/strings.h"
+#include "search/index_state.h"
 #include "server_base/cleanup_note.h"
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
@@ -173,8 +174,8 @@ std::optional<Proposal::Effect> Proposal::RunNext(Evaluator& evaluator, Pipeline
   const WriteSet::Mark mark = writes.mark();
   if (!evaluator.Run(pipeline, planned, pipeline.replies)) {
     // Only a blocked command can have left writes.
-    if (may_write != MayWrite::kAll) writes.Rewind(mark);
-    if (writes.changes().size() > mark.changes) sync = puts = true;
+    if (writes.changes().size() > mark.changes && !Admit(mark).ok()) writes.Rewind(mark);
+    if (writes.changes().size() > mark.changes) sync = true;
     return std::nullopt;
   }
 
@@ -217,10 +218,16 @@ Status Proposal::Admit(WriteSet::Mark mark) {
   if (may_write == MayWrite::kNothing) return failure;
   bool adds = false;
   bool has_put = false;
+  bool has_counters = false;
   std::uint64_t removal_bytes = 0;
   for (const Change& change : std::span(writes.changes()).subspan(mark.changes)) {
     // The purge frees space, so it may store its position on a full disk.
     if (change.what != Change::What::kPut || change.key == kPurgeKey) continue;
+    // Deleting an indexed key must be possible wherever deleting another key is.
+    if (search::IsCountersKey(change.key)) {
+      has_counters = true;
+      continue;
+    }
     if (writes.refuses_jobs && change.purpose == kPush && change.is_metadata &&
         shard_.job_options.Get()->queues.Matches(ClientKey(change.key)))
       return NoSpaceForJobs();
@@ -239,7 +246,7 @@ Status Proposal::Admit(WriteSet::Mark mark) {
     large_removal_bytes_left -= removal_bytes;
   }
   puts = puts || adds;
-  rewrites = rewrites || (has_put && !adds);
+  rewrites = rewrites || ((has_put || has_counters) && !adds);
   return OkStatus();
 }
 

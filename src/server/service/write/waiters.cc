@@ -11,6 +11,8 @@ template <typename Visit>
 void ForEachAwaitedKey(const Pipeline& pipeline, const Visit& visit) {
   const Command& command = pipeline.commands()[pipeline.wait.command];
   const Arguments args = pipeline.ArgsOf(command);
+  // A command without keys waits only for its time. It needs a place that no write concerns.
+  if (command.spec->timeout == Timeout::kUnlimited) return visit("\xff\xffkw");
   const KeyIndexes keys = command.spec->KeysOf(args);
   for (std::size_t i = keys.Front(); i != 0; i = keys.After(i)) {
     visit(args[i]);

@@ -1,0 +1,85 @@
+#include "commands/search/open_index.h"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "search/index_state.h"
+#include "service/errors.h"
+#include "service/search/index_updates.h"
+
+namespace beachdb::service {
+namespace {
+
+Result<std::uint64_t> EstimateKeys(const Call& call, const KeyRange& range) {
+  std::uint64_t keys = 0;
+  if (!range.to.empty() && range.from >= range.to) return keys;
+  for (const KeyRange& stored : StoredRanges(call.command.database, range)) {
+    ASSIGN_OR_RETURN(const RangeEstimate estimate,
+                     call.db()->EstimateRange(stored.from, stored.to));
+    keys += estimate.keys;
+  }
+  return keys;
+}
+
+}  // namespace
+
+Status CheckIndexRight(const Call& call, const search::Schema& schema, Right right) {
+  for (const std::string& prefix : schema.prefixes)
+    RETURN_IF_ERROR(call.user().Check(right, KeyRange::OfPrefix(prefix)));
+  return OkStatus();
+}
+
+Result<search::Index> OpenIndex(Call& call, std::string_view name, Right right) {
+  RETURN_IF_ERROR(UpdateIndexes(call));
+  std::optional<search::Index> index;
+  if (HoldsIndexesOf(call.shard(), call.command.database)) {
+    ASSIGN_OR_RETURN(index, search::FindIndex(call.records(), call.command.database, name));
+  }
+  // Clients look for either of these two phrases of Redis.
+  if (!index)
+    return InvalidArgument(fmt::format("Unknown index name {}: no such index", EscapeBytes(name)));
+  RETURN_IF_ERROR(CheckIndexRight(call, index->schema, right));
+  return std::move(*index);
+}
+
+Result<std::optional<search::Index>> OpenCompleteIndex(Call& call, std::string_view name) {
+  constexpr std::uint64_t kPause = 20 * kMillisecond;
+  ASSIGN_OR_RETURN(search::Index index, OpenIndex(call, name, Right::kRead));
+  ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
+                   search::Backfill::Read(call.records(), index.keys));
+  if (!backfill) return std::optional(std::move(index));
+
+  // The last tenth of the time is left, so that this error arrives before that of the deadline.
+  const Pipeline& pipeline = call.pipeline;
+  const std::uint64_t waited = call.service.clock.MonotonicNanos() - pipeline.timing.sent;
+  if (!call.in_turn() && waited + kPause < pipeline.client.timeout / 10 * 9) {
+    RETURN_IF_ERROR(call.Postpone(kPause));
+    return std::optional<search::Index>();
+  }
+  ASSIGN_OR_RETURN(const double progress, EstimateProgress(call, index, *backfill));
+  return TryAgain(fmt::format(
+      "the index {} is still being built, and has read {} keys, about {:.0f}%; FT.INFO shows the "
+      "progress",
+      EscapeBytes(name), backfill->keys_seen, 100 * progress));
+}
+
+Result<double> EstimateProgress(Call& call, const search::Index& index,
+                                const search::Backfill& backfill) {
+  constexpr double kProgressMax = 0.99;
+  std::uint64_t keys = backfill.keys_seen + 1;
+  for (const std::string& prefix : index.schema.DisjointPrefixes()) {
+    KeyRange rest = KeyRange::OfPrefix(prefix);
+    rest.from = std::max(rest.from, backfill.next_key);
+    RETURN_IF_ERROR(call.Spend(kSeekWork));
+    ASSIGN_OR_RETURN(const std::uint64_t left, EstimateKeys(call, rest));
+    keys += left;
+  }
+  return std::min(static_cast<double>(backfill.keys_seen) / static_cast<double>(keys),
+                  kProgressMax);
+}
+
+}  // namespace beachdb::service

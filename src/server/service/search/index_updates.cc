@@ -1,0 +1,143 @@
+#include "service/search/index_updates.h"
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <span>
+#include <unordered_set>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/strings.h"
+#include "base/try.h"
+#include "search/write/indexer.h"
+#include "service/call.h"
+#include "service/errors.h"
+#include "service/search/stores.h"
+#include "service/sharded/ownership.h"
+#include "types/snapshot_records.h"
+
+namespace beachdb::service {
+namespace {
+
+Result<std::shared_ptr<const IndexCache>> ReadIndexCache(const Shard& shard,
+                                                         types::Records& records) {
+  ASSIGN_OR_RETURN(std::vector<search::Index> indexes, search::ListIndexes(records, std::nullopt));
+  std::erase_if(indexes, [&shard](const search::Index& index) {
+    return !HoldsIndexesOf(shard, index.database);
+  });
+  if (indexes.empty()) return std::shared_ptr<const IndexCache>();
+  return std::make_shared<const IndexCache>(IndexCache{std::move(indexes)});
+}
+
+// Returns the keys of clients that a range delete covers. It never spans two databases.
+KeyRange ClientRangeOf(const Change& deletion) {
+  const int database = DatabaseOf(deletion.key);
+  if (database == 0 && deletion.key.starts_with(kReservedPrefix)) return {"", std::string(1, '\0')};
+  const bool is_bounded = IsClientKey(deletion.value) && DatabaseOf(deletion.value) == database;
+  return {std::string(ClientKey(deletion.key)),
+          std::string(is_bounded ? ClientKey(deletion.value) : "")};
+}
+
+// Applies the changes, which concern the keys of clients, to one index.
+Status UpdateIndex(Call& call, const search::Index& index, std::span<const Change> changes) {
+  constexpr std::uint64_t kPrefixWork = 8;
+  RETURN_IF_ERROR(call.Spend(changes.size() * index.schema.prefixes.size() * kPrefixWork));
+  CallStore store(call, index.database);
+  std::optional<search::Indexer> indexer;
+  for (const Change& change : changes) {
+    const bool is_range = change.what == Change::What::kDeleteRange;
+    if (DatabaseOf(change.key) != index.database ||
+        !(is_range || index.schema.Covers(ClientKey(change.key))))
+      continue;
+    if (!indexer) indexer.emplace(store, index);
+    if (is_range) {
+      const KeyRange range = ClientRangeOf(change);
+      RETURN_IF_ERROR(indexer->ReindexRange(range.from, range.to));
+    } else {
+      RETURN_IF_ERROR(indexer->Reindex(ClientKey(change.key)));
+    }
+  }
+  return OkStatus();
+}
+
+bool AddsData(const Change& change) {
+  using enum Change::Purpose;
+  return change.what == Change::What::kPut &&
+         (change.purpose == kNewData || change.purpose == kPush);
+}
+
+// The changes of the documents decide whether a full disk admits the command, so the records of
+// their indexes get the same purpose.
+Status UpdateAllIndexes(Call& call, std::span<const Change> changes) {
+  if (std::ranges::none_of(changes, AddsData)) call.CountAsRemoval();
+  for (const search::Index& index : call.shard().indexes->indexes)
+    RETURN_IF_ERROR(UpdateIndex(call, index, changes));
+  return OkStatus();
+}
+
+}  // namespace
+
+bool HoldsIndexesOf(const Shard& shard, int database) {
+  return OwnsKeysOf(shard, database) && !(shard.layout && shard.layout->IsHashed(database));
+}
+
+Status CheckIndexesAllow(const Db& db, const cluster::Layout& layout) {
+  types::SnapshotRecords records(db);
+  ASSIGN_OR_RETURN(const auto indexes, search::ListIndexes(records, std::nullopt));
+  for (const search::Index& index : indexes) {
+    if (!layout.IsHashed(index.database)) continue;
+    return InvalidArgument(
+        fmt::format("database {} has the search index '{}', which needs a whole database: hash "
+                    "only other databases, or drop the index",
+                    index.database, EscapeBytes(index.name)));
+  }
+  return OkStatus();
+}
+
+Status LoadIndexes(Shard& shard) {
+  const std::shared_ptr<Db> db = shard.db.Current();
+  types::SnapshotRecords records(*db);
+  ASSIGN_OR_RETURN(shard.indexes, ReadIndexCache(shard, records));
+  return OkStatus();
+}
+
+Status ReloadIndexes(Call& call) {
+  Shard& shard = call.shard();
+  ASSIGN_OR_RETURN(std::shared_ptr<const IndexCache> cache, ReadIndexCache(shard, call.records()));
+  call.OnRollback([&shard, before = shard.indexes] { shard.indexes = before; });
+  shard.indexes = std::move(cache);
+  return OkStatus();
+}
+
+Status UpdateIndexes(Call& call) {
+  if (!call.in_turn() || call.shard().indexes == nullptr) return OkStatus();
+  // The changes are copied, because reindexing adds more. Each key is taken once, in the order of
+  // its first change, which is then also the order of the new documents.
+  std::vector<Change> changes;
+  std::unordered_set<std::string_view> keys;
+  for (const Change& change : std::span(call.writes().changes()).subspan(call.first_change())) {
+    if (change.what > Change::What::kDeleteRange || !IsClientKey(change.key)) continue;
+    if (change.what != Change::What::kDeleteRange && !keys.insert(change.key).second) continue;
+    RETURN_IF_ERROR(call.records().Hold(3 * sizeof change));
+    changes.push_back(change);
+  }
+  return changes.empty() ? OkStatus() : UpdateAllIndexes(call, changes);
+}
+
+Status UpdateIndexesOf(Call& call, std::string_view key) {
+  if (call.shard().indexes == nullptr) return OkStatus();
+  const Change change{Change::What::kDelete, key};
+  return UpdateAllIndexes(call, {&change, 1});
+}
+
+Status DropIndexesOf(Call& call, int database) {
+  ASSIGN_OR_RETURN(const std::vector<search::Index> indexes,
+                   search::ListIndexes(call.records(), database));
+  if (indexes.empty()) return OkStatus();
+  RETURN_IF_ERROR(search::DropIndexes(call.records(), database));
+  return ReloadIndexes(call);
+}
+
+}  // namespace beachdb::service
