@@ -250,6 +250,17 @@ bench-eviction: ## a bounded cache's hit rates beside Redis, its size and its sp
 	@scripts/build release beachd bench_load
 	@scripts/bench/bench-eviction $(ARGS)
 
+.PHONY: bench-search
+bench-search: ## JSON and search beside Kvrocks and NumPy: 10 minutes; ARGS=sections and options
+	@scripts/setup/install-packages run
+	@scripts/setup/install-rust
+	@$(if $(KVROCKS),,scripts/setup/install-conda-packages kvrocks kvrocks)
+	@scripts/setup/install-python-tools bench/search/requirements.txt build/python-search
+	@[ -f build/search-corpus/embeddings.f32 ] || { scripts/setup/install-packages --only wordnet-base && \
+	  build/python-search/bin/python -B bench/search/embed_corpus.py /usr/share/wordnet build/search-corpus; }
+	@scripts/build release beachd bench_load
+	@scripts/bench/bench-search $(ARGS)
+
 .PHONY: bench-sharding
 bench-sharding: ## sharded clusters of three to six nodes, beside Valkey's cluster: 10 minutes; ARGS=sections and options
 	@scripts/setup/install-packages run

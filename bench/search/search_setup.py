@@ -1,0 +1,111 @@
+"""Defines the command line of scripts/bench/bench-search, and the servers and texts that its sections share."""
+
+import os
+from collections.abc import Sequence
+from contextlib import ExitStack
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from random import Random
+
+from command_line import CommandLine, built_program, data_folder
+from processes import FREE_PORTS, HOST, Node, await_result
+from systems import call
+
+SECTIONS = {
+    "documents": "JSON.SET and JSON.GET of 1 KB, beside SET and GET and beside Kvrocks",
+    "queries": "tag and range queries, beside Kvrocks",
+    "checkpoints": "LangGraph's latest checkpoint among many and among few, and the restart with and without its index",
+    "vectors": "the ten nearest vectors beside NumPy, and the latency of GET and SET during these queries",
+    "memory": "the peak memory with indexed data of ten times the option memory",
+    "churn": "a query for a tag whose documents are constantly replaced",
+    "expiry": "a query after many indexed keys have expired together",
+}
+ENVIRONMENT = """environment (the defaults are what `make bench-search` installs into build):
+  BEACHDB_BIN_DIR  the folder of beachd and bench_load (bin)
+  KVROCKS          the program kvrocks
+  CORPUS           the folder of the texts and embeddings (build/search-corpus)
+  DIR              the folder for the data (build)"""
+
+
+@dataclass(frozen=True)
+class SearchSetup:
+    sections: list[str]
+    rounds: int
+    ms: int
+    keys: int
+    checkpoints: int
+    vectors: int
+    memory: int
+    expiring: int
+    beachd_options: list[str]
+    beachd: str
+    bench_load: str
+    kvrocks: str
+    corpus: Path
+    directory: str
+
+    @cached_property
+    def _prose(self) -> str:
+        """Returns ASCII text that needs no escaping in JSON."""
+        texts = (self.corpus / "texts.txt").read_text().splitlines()
+        Random(1).shuffle(texts)
+        return ". ".join(texts)
+
+    def text(self, number: int, size: int) -> str:
+        """Returns `size` bytes of English that depend only on `number`."""
+        start = number * 1_000_003 % (len(self._prose) - size)
+        return self._prose[start : start + size]
+
+
+class Servers(ExitStack):
+    """Starts servers that sync each write, and kills them at the end of a `with` block."""
+
+    def __init__(self, setup: SearchSetup, directory: Path) -> None:
+        super().__init__()
+        self._setup = setup
+        self._directory = directory
+
+    def beachdb(self, *options: str) -> Node:
+        return self._start(self._setup.beachd, ["--http-port", "off", *options, *self._setup.beachd_options])
+
+    def kvrocks(self) -> Node:
+        return self._start(self._setup.kvrocks, ["--rocksdb.write_options.sync", "yes", "--log-dir", "stdout"])
+
+    def _start(self, program: str, options: Sequence[str]) -> Node:
+        port = next(FREE_PORTS)
+        directory = self._directory / f"{Path(program).name}-{port}"
+        node = Node(directory, port, [program, "--dir", str(directory), "--bind", HOST, "--port", str(port), *options])
+        node.start()
+        self.callback(node.kill)
+        await_result(lambda: call(node, "PING"), [node])
+        return node
+
+
+def parse_search_setup() -> SearchSetup:
+    parser = CommandLine(
+        "scripts/bench/bench-search",
+        "Measures JSON documents and search on one beachd. Prints Markdown to stdout, and progress to stderr.",
+        ENVIRONMENT,
+        SECTIONS,
+    )
+    parser.add_numbers(
+        ("rounds", 3, "number of rounds"),
+        ("ms", 1000, "length of one load in a round"),
+        ("keys", 20_000, "documents, queries: number of keys"),
+        ("checkpoints", 1_000_000, "checkpoints: size of the large database, of which the small one has a hundredth"),
+        ("vectors", 100_000, "vectors: number of stored vectors"),
+        ("memory", 32, "memory: the option memory in MiB"),
+        ("expiring", 1_000_000, "expiry: number of keys that expire together"),
+    )
+    arguments = parser.parse()
+    if min(arguments.keys, arguments.checkpoints, arguments.vectors) < 100:
+        parser.error("--keys, --checkpoints and --vectors must be at least 100")
+    return SearchSetup(
+        **vars(arguments),
+        beachd=built_program("beachd"),
+        bench_load=built_program("bench_load"),
+        kvrocks=os.environ.get("KVROCKS") or "build/conda/kvrocks/bin/kvrocks",
+        corpus=Path(os.environ.get("CORPUS") or "build/search-corpus"),
+        directory=data_folder(),
+    )
