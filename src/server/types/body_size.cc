@@ -98,7 +98,7 @@ Result<std::uint64_t> EstimateBodySize(const Collection& collection, std::uint64
   const Type type = collection.metadata.type;
   const std::uint64_t count = collection.metadata.count;
   if (!collection.has_body() || count == 0) return std::uint64_t{0};
-  if (type == Type::kString || type == Type::kBloom) return count;
+  if (type == Type::kString || type == Type::kJson || type == Type::kBloom) return count;
   SizeSample sample{.seed = collection.metadata.id, .wanted = std::min(samples, count)};
   RETURN_IF_ERROR(type == Type::kList     ? SampleListSizes(collection, sample)
                   : type == Type::kStream ? SampleStreamSizes(collection, sample)

@@ -9,6 +9,7 @@
 #include "base/try.h"
 #include "types/bloom/bloom_filter.h"
 #include "types/hash/hash.h"
+#include "types/json/document.h"
 #include "types/list/list.h"
 #include "types/receipt.h"
 #include "types/set/set.h"
@@ -131,6 +132,7 @@ Status CheckCollection(const Collection& collection) {
   if (collection.metadata.type == Type::kStream) return CheckStream(collection);
   if (collection.metadata.type == Type::kString) return CheckString(collection);
   if (collection.metadata.type == Type::kBloom) return CheckBloomFilter(collection);
+  if (collection.metadata.type == Type::kJson) return CheckDocument(collection);
   if (collection.metadata.count == 0) return collection.Damaged("it is stored without elements");
   if (collection.metadata.type == Type::kHash) return CheckHash(collection);
   if (collection.metadata.type == Type::kList) return CheckList(collection);

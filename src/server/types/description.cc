@@ -26,8 +26,10 @@ std::string CollectionLine(const Metadata& metadata) {
           ? "packed into this value"
           : fmt::format("stored in body {}, the keys from {} to {}", metadata.id,
                         EscapeBytes(BodyKey(metadata.id)), EscapeBytes(BodyKey(metadata.id + 1)));
-  const std::string_view unit =
-      metadata.type == Type::kString || metadata.type == Type::kBloom ? "byte" : "element";
+  const std::string_view unit = metadata.type == Type::kString || metadata.type == Type::kJson ||
+                                        metadata.type == Type::kBloom
+                                    ? "byte"
+                                    : "element";
   return fmt::format("The value is the metadata of a {} with {} {}{}, {}.\n", NameOf(metadata.type),
                      metadata.count, unit, metadata.count == 1 ? "" : "s", layout);
 }
