@@ -9,7 +9,6 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "commands/info_of_redis.h"
-#include "commands/modules.h"
 #include "commands/table.h"
 #include "reports/archive_report.h"
 #include "reports/cluster_report.h"
@@ -161,6 +160,16 @@ std::string RateLines(const Service& service) {
 }
 
 // Returns the lines of an INFO section that do not come from the list of exported metrics.
+// Names the modules of Redis whose commands are built in, with their versions in Redis 8.0.
+std::string ModuleLines() {
+  std::string lines;
+  for (const std::string_view name : {"ReJSON", "bf", "search"}) {
+    lines += fmt::format(
+        "module:name={},ver=80000,api=1,filters=0,usedby=[],using=[],options=[]\r\n", name);
+  }
+  return lines;
+}
+
 std::string LinesOf(std::string_view section, const Call& call, const Stats& stats) {
   Service& service = call.service;
   if (section == "Server") {

@@ -4,7 +4,6 @@
 #include <string>
 
 #include "base/try.h"
-#include "commands/modules.h"
 #include "commands/option_parser.h"
 #include "commands/subcommands.h"
 #include "commands/table.h"
@@ -82,9 +81,7 @@ Status Role(Call& call) {
 
 Status Module(Call& call) {
   ASSIGN_OR_RETURN(const std::string_view subcommand, CheckSubcommand(call));
-  if (subcommand == "help") return ReplyHelp(call);
-  WriteModules(call.reply);
-  return OkStatus();
+  return subcommand == "help" ? ReplyHelp(call) : Call::Replied(call.reply.Array(0));
 }
 
 // Replies to READONLY and READWRITE. The session switches its mode when it admits the command.
@@ -118,7 +115,7 @@ std::span<const CommandRow> ServerCommands() {
       {{"lastsave", 1, kRead, kNoKey, LastSave, ""}, {"server", kDocFast, "Returns the Unix time of the latest SAVE, or of the start.", "O(1)"}},
       {{"wait", 3, kRead, kNoKey, WaitForReplicas, "replicas timeout"}, {"connection", 0, "Returns at once how many other nodes have the acknowledged writes on disk.", "O(1)"}},
       {{"waitaof", 4, kWrite, kNoKey, WaitForLog, "local replicas timeout", kOnlyReads}, {"connection", 0, "Makes all buffered writes durable.", kSyncCost}},
-      {{"module", -2, kRead, kNoKey, Module, "subcommand", kNotInScripts}, {"server", 0, "Reports the modules of Redis whose commands are built in.", "O(1)"}},
+      {{"module", -2, kRead, kNoKey, Module, "subcommand", kNotInScripts}, {"server", 0, "Reports that the server has loaded no modules. JSON, search and Bloom filters are built in.", "O(1)"}},
       {{"role", 1, kRead, kNoKey, Role, ""}, {"server", kDocFast, "Reports that the server is a master without replicas.", "O(1)"}},
       {{"readonly", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadOnly}, {"connection", kDocFast, "Lets a node of a cluster answer reads from its own copy, which may be stale. It has no effect on a standalone server.", "O(1)"}},
       {{"readwrite", 1, kRead, kNoKey, AllowStaleReads, "", kNoFlags, Special::kReadWrite}, {"connection", kDocFast, "Ends the effect of READONLY.", "O(1)"}},

@@ -97,7 +97,7 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"memory", "stats", 2, 0, "", "Returns the memory usage of the engine and of clients."},
     {"memory", "doctor", 2, 0, "", "Compares the memory usage of clients with client-memory."},
     {"memory", "help", 2, 0, "", kHelpSummary},
-    {"module", "list", 2, 0, "", "Lists the modules of Redis whose commands are built in."},
+    {"module", "list", 2, 0, "", "Returns an empty list."},
     {"module", "help", 2, 0, "", kHelpSummary},
     {"object", "encoding", 3, kDocReads, "key", "Classifies a value as int, embstr or raw.", kInspectsKey},
     {"object", "refcount", 3, kDocReads, "key", "Returns 1, because keys do not share values.", kInspectsKey},
