@@ -9,6 +9,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "json/path.h"
 #include "protocol/words.h"
 #include "search/analyzer.h"
 
@@ -137,13 +138,18 @@ class SchemaParser {
     field.name = name;
     if (!names_.insert(name).second)
       return InvalidSchema(fmt::format("Duplicate field in schema - {}", EscapeBytes(name)));
-    const Status parsed = ParseFieldType(field);
+    const Status parsed = ParseFieldDetails(field);
     if (parsed.ok()) return OkStatus();
     return InvalidSchema(
         fmt::format("field `{}`: {}", EscapeBytes(name), parsed.error().message()));
   }
 
-  Status ParseFieldType(Field& field) {
+  Status ParseFieldDetails(Field& field) {
+    if (schema_.is_on_json) {
+      json::Unmetered meter;  // The size of a schema is limited.
+      ASSIGN_OR_RETURN(json::Path path, json::Path::Parse(field.identifier, meter));
+      field.path = std::make_shared<const json::Path>(std::move(path));
+    }
     ASSIGN_OR_RETURN(const std::size_t type, ChoiceFor("the type", kFieldTypeNames));
     field.type = static_cast<FieldType>(type);
     if (field.type == FieldType::kTag && !schema_.is_on_json) field.separator = ',';

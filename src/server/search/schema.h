@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,10 @@
 
 #include "beachdb/result.h"
 #include "search/vector/vector.h"
+
+namespace beachdb::json {
+struct Path;
+}
 
 namespace beachdb::search {
 
@@ -26,8 +31,9 @@ std::string_view NameOf(ElementType type);
 std::string_view NameOf(Metric metric);
 
 struct Field {
-  std::string identifier;  // the field of a hash, or a JSON path
-  std::string name;        // the name in queries
+  std::string identifier;                  // the field of a hash, or a JSON path
+  std::string name;                        // the name in queries
+  std::shared_ptr<const json::Path> path;  // the parsed identifier, in an index on JSON
   FieldType type = FieldType::kTag;
   bool is_sortable = false;
   bool is_unnormalized = false;  // If false, a sortable tag or text sorts without its case.

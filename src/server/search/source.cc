@@ -8,7 +8,10 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "json/select.h"
+#include "json/value.h"
 #include "types/hash/hash_expiry.h"
+#include "types/json/document.h"
 
 namespace beachdb::search {
 namespace {
@@ -39,6 +42,24 @@ Status AddPosition(std::string_view text, std::vector<double>& numbers) {
   return OkStatus();
 }
 
+// Counts the work of a path for the command, and its memory only for the present document.
+class PathMeter final : public json::Meter {
+ public:
+  PathMeter(types::Records& records, DocumentMemory& memory) : records_(records), memory_(memory) {}
+
+  Status Spend(std::uint64_t units) override { return records_.Spend(units); }
+  Status Hold(std::size_t bytes) override { return memory_.Hold(bytes); }
+
+ private:
+  types::Records& records_;
+  DocumentMemory& memory_;
+};
+
+Error WrongJsonType(const Field& field, std::string_view value) {
+  return Unsuitable(fmt::format("Invalid JSON type: a {} field cannot hold the {} {}",
+                                NameOf(field.type), json::TypeName(value), EscapeBytes(value)));
+}
+
 }  // namespace
 
 Result<bool> Source::Open(std::string_view key) {
@@ -54,7 +75,10 @@ Result<bool> Source::Open(std::string_view key) {
     expires_at_ms_ = fields_end_ms;
   ASSIGN_OR_RETURN(types::Collection collection,
                    types::Collection::Open(store_.records(), *stored));
-  if (schema_.is_on_json) return Error(Code::kNotSupported, "ERR indexes cannot read JSON");
+  if (schema_.is_on_json) {
+    ASSIGN_OR_RETURN(json_, types::ReadDocument(document_.emplace(std::move(collection)), buffer_));
+    return true;
+  }
   types::FieldClock clock;
   if (expired_ == ExpiredFields::kHide)
     clock = {store_.now_ms(), [this](std::uint64_t ms) { store_.HasExpired(ms); }};
@@ -63,7 +87,7 @@ Result<bool> Source::Open(std::string_view key) {
 }
 
 Result<FieldValues> Source::ValuesOf(const Field& field) {
-  Result<FieldValues> values = ValuesInHash(field);
+  Result<FieldValues> values = schema_.is_on_json ? ValuesInJson(field) : ValuesInHash(field);
   if (values.ok() || values.error().code() != Code::kInvalidArgument) return values;
   return Unsuitable(
       fmt::format("field `{}`: {}", EscapeBytes(field.name), values.error().message()));
@@ -92,6 +116,65 @@ Result<FieldValues> Source::ValuesInHash(const Field& field) {
     values.strings = {buffer_};
   }
   return values;
+}
+
+// A match may be a value or an array of values. A vector is itself an array.
+Result<FieldValues> Source::ValuesInJson(const Field& field) {
+  PathMeter meter(store_.records(), memory_);
+  ASSIGN_OR_RETURN(const std::vector<json::Match> matches, json::Select(*field.path, json_, meter));
+  FieldValues values;
+  values.is_present = !matches.empty();
+  for (const json::Match& match : matches) {
+    RETURN_IF_ERROR(meter.Spend(match.value.size()));
+    const bool is_list = field.type == FieldType::kVector ? match.value.starts_with("[[")
+                                                          : match.value.starts_with('[');
+    if (!is_list) {
+      RETURN_IF_ERROR(AddJsonValue(field, match.value, values));
+      continue;
+    }
+    for (const json::Item& item : json::Items(match.value))
+      RETURN_IF_ERROR(AddJsonValue(field, item.value, values));
+  }
+  return values;
+}
+
+Status Source::AddJsonValue(const Field& field, std::string_view value, FieldValues& values) {
+  using enum json::Kind;
+  const json::Kind kind = json::KindOf(value);
+  RETURN_IF_ERROR(store_.records().Spend(4 * json::kValueWork + value.size()));
+  if (kind == kNull) return OkStatus();
+  if (field.type == FieldType::kVector) {
+    return kind == kArray ? AddJsonVector(field, value, values) : WrongJsonType(field, value);
+  }
+  RETURN_IF_ERROR(memory_.Hold(2 * sizeof(std::string) + value.size()));
+  if (field.type == FieldType::kNumeric && kind == kNumber) {
+    values.numbers.push_back(json::ToDouble(value));
+  } else if (field.type == FieldType::kTag && kind == kBoolean) {
+    values.strings.emplace_back(value);
+  } else if (field.type == FieldType::kNumeric || kind != kString) {
+    return WrongJsonType(field, value);
+  } else if (field.type == FieldType::kGeo) {
+    return AddPosition(json::Unquote(value), values.numbers);
+  } else {
+    values.strings.push_back(json::Unquote(value));
+  }
+  return OkStatus();
+}
+
+Status Source::AddJsonVector(const Field& field, std::string_view array, FieldValues& values) {
+  const std::size_t dimensions = field.vector.dimensions;
+  RETURN_IF_ERROR(store_.records().Spend(4 * json::kValueWork * dimensions));
+  RETURN_IF_ERROR(memory_.Hold(2 * sizeof(Vector) + dimensions * sizeof(double)));
+  std::vector<double> numbers;
+  numbers.reserve(dimensions);
+  for (const json::Item& item : json::Items(array)) {
+    if (json::KindOf(item.value) != json::Kind::kNumber) return WrongJsonType(field, item.value);
+    if (numbers.size() == dimensions)
+      return Unsuitable(fmt::format("the vector has more than {} elements", dimensions));
+    numbers.push_back(json::ToDouble(item.value));
+  }
+  ASSIGN_OR_RETURN(values.vectors.emplace_back(), RoundVector(field.vector, std::move(numbers)));
+  return OkStatus();
 }
 
 }  // namespace beachdb::search

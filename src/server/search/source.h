@@ -66,7 +66,7 @@ class Source {
   // REQUIRES: the index is on hashes.
   types::Hash& hash() { return *hash_; }
   // Returns the compact text of the document. REQUIRES: the index is on JSON.
-  std::string_view json() const { return buffer_; }
+  std::string_view json() const { return json_; }
 
   // Returns the values of a field. Returns kInvalidArgument if one does not suit its type.
   Result<FieldValues> ValuesOf(const Field& field);
@@ -74,6 +74,8 @@ class Source {
  private:
   Result<FieldValues> ValuesInHash(const Field& field);
   Result<FieldValues> ValuesInJson(const Field& field);
+  Status AddJsonValue(const Field& field, std::string_view value, FieldValues& values);
+  Status AddJsonVector(const Field& field, std::string_view array, FieldValues& values);
 
   Store& store_;
   const Schema& schema_;
@@ -81,7 +83,9 @@ class Source {
   std::string stored_key_;
   std::uint64_t expires_at_ms_ = 0;
   std::optional<types::Hash> hash_;
-  std::string buffer_;  // the text of a JSON document, or the latest field of a hash
+  std::optional<types::Collection> document_;
+  std::string_view json_;
+  std::string buffer_;  // the text of a large JSON document, or the latest field of a hash
   DocumentMemory memory_;
 };
 
