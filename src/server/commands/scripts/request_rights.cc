@@ -9,6 +9,7 @@
 #include "commands/lists/sort_options.h"
 #include "protocol/batch_steps.h"
 #include "protocol/words.h"
+#include "search/schema.h"
 #include "service/auth/login.h"
 #include "service/command_docs.h"
 #include "service/notify/client_tracking.h"
@@ -62,6 +63,13 @@ bool MayWriteBatch(const User& user, std::string_view batch) {
   return protocol::VisitBatch(batch, check).ok();
 }
 
+bool MayCreateIndex(const User& user, Arguments args) {
+  const Result<search::Schema> schema = search::Schema::Parse(args.subspan(2));
+  return !schema.ok() || std::ranges::all_of(schema->prefixes, [&](std::string_view prefix) {
+    return user.Check(Right::kWrite, KeyRange::OfPrefix(prefix)).ok();
+  });
+}
+
 // Checks the channels, ranges, patterns and batches that the command table does not describe.
 bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments args) {
   const std::string_view name = spec.name;
@@ -77,7 +85,7 @@ bool MayUseOtherArguments(const User& user, const CommandSpec& spec, Arguments a
     return MayUseRange(user, Right::kRead, args);
   if (name == "beach.delrange") return MayUseRange(user, Right::kWrite, args);
   if (name == "beach.write") return MayWriteBatch(user, args[1]);
-  return true;
+  return name != "ft.create" || MayCreateIndex(user, args);
 }
 
 }  // namespace
