@@ -102,6 +102,7 @@ Family GeoFamily();
 Family StreamFamily();
 Family BitFamily();
 Family BloomFamily();
+Family SearchIndexFamily();
 Family SortFamily();
 Family ScriptFamily();
 // Returns the forms that ModelRun::UseReliableQueue sends for the stream KEY.

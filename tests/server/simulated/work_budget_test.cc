@@ -53,6 +53,9 @@ const std::map<Cost, std::string> kRows = {
      "MODULE LIST|ACL CAT read|BEACH.RELEASE|BEACH.PAGE HOLD|"
      "BEACH.ARCHIVE BASE|BEACH.FUNCTION FLUSH|BEACH.SHARED EXPORT 1|"
      "BEACH.CONFIRM k RECEIVED 1|BEACH.RETURN k 1|BEACH.RECEIPTS LIST|"
+     // search_indexes_test.cc tests the steps of a backfill and of the option DD.
+     "FT.CREATE i PREFIX 1 none SCHEMA f TAG|FT.ALTER i SCHEMA ADD g TAG|FT.DROPINDEX i|FT.INFO i|"
+     "FT._LIST|FT.ALIASADD a i|FT.ALIASUPDATE a i|FT.ALIASDEL a|FT.ALIASLIST i|"
      // SYNC reads its snapshot on a thread of its own.
      "REPLCONF capa eof rdb-only 1;SYNC|REPLCONF capa eof|PSYNC ? -1|"
      // These run in the pool for maintenance, which only administrators can use.
