@@ -26,6 +26,7 @@ const std::vector<CommandRow>& AllCommandRows() {
       for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
     }
     for (const CommandRow& row : IndexCommands()) all.emplace_back(row).spec.flags |= kReadsBodies;
+    for (const CommandRow& row : QueryCommands()) all.push_back(row);
     return all;
   }();
   return kRows;

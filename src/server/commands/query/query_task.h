@@ -32,6 +32,7 @@ struct OpenedQuery {
   search::Query query;
   std::uint64_t timeout_ms = 0;
   bool is_profiled = false;
+  bool is_explained = is_profiled;  // If true, the accounts describe their methods.
 };
 
 // Opens the index and parses the query. If it returns nullopt, the command has been postponed until
@@ -66,6 +67,7 @@ class QueryTask : public Task {
   const search::Query query_;
   const std::uint64_t timeout_ms_;
   const std::uint64_t started_at_;
+  const bool reports_profile_;
   std::uint64_t slices_ = 0;
 };
 

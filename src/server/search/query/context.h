@@ -9,12 +9,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "beachdb/result.h"
 #include "search/catalog.h"
+#include "search/index_state.h"
 #include "search/query/document.h"
+#include "search/query/id_set.h"
 #include "search/store.h"
 
 namespace beachdb::search {
@@ -77,8 +81,18 @@ class QueryContext {
   // reader. It keeps the row and the document while the ID stays the same and the slice lasts.
   Document& Read(DocumentId id, Account& account);
 
-  // Returns whether a field of a hash has expired, although the index still describes it.
-  bool HasExpired(DocumentId id, FieldNumber field) const;
+  // Adds an ID to a set, and counts the work and the memory.
+  Status Insert(IdSet& set, DocumentId id);
+
+  // Reads the counters, and finds what has expired although the index still describes it. It is
+  // resumable. Matches calls it before anything uses the next three functions.
+  Result<bool> ReadState();
+  const Counters& counters() const { return *counters_; }
+  // Returns the documents in which this field, or Due::kWholeDocument, has expired.
+  const IdSet& expired(FieldNumber field) const;
+  bool HasExpired(DocumentId id, FieldNumber field) const {
+    return !expired_.empty() && expired(field).Contains(id);
+  }
 
  private:
   const Index index_;
@@ -90,6 +104,10 @@ class QueryContext {
   std::size_t held_bytes_ = 0;
   std::size_t retained_bytes_ = 0;
   Document document_{*this};
+  std::optional<Counters> counters_;
+  Account* masking_ = nullptr;
+  Due next_due_;
+  std::map<FieldNumber, IdSet> expired_;
 };
 
 }  // namespace beachdb::search

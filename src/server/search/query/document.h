@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "beachdb/result.h"
+#include "json/path.h"
 #include "search/index_keys.h"
 #include "search/row.h"
 #include "search/source.h"
@@ -30,6 +31,7 @@ struct Selector {
 
   std::optional<FieldNumber> field;  // It is set if the name is that of a field of the schema.
   std::string identifier;            // the field of a hash, or a JSON path
+  std::optional<json::Path> path;    // It is set if the identifier can select a value of JSON.
 };
 
 // A value as a reply shows it. A JSON string has no quotes, a boolean is the number 1 or 0, and an
@@ -70,6 +72,7 @@ class Document {
   // Drops everything that belongs to the present slice.
   void Forget();
   Result<Source*> Open();
+  Result<std::optional<Loaded>> LoadFromJson(Source& source, const json::Path& path);
 
   QueryContext& context_;
   Account* account_ = nullptr;

@@ -31,6 +31,8 @@ class Matches {
   Matches(QueryContext& context, const Query& query, Scores scores);
   ~Matches();
 
+  // Decides how each clause will be read, and opens the accounts. It is resumable. Next calls it.
+  Result<bool> Plan();
   // Moves to the next match. Returns kYield if the slice is over, and must then be called again.
   Result<Step> Next();
   // REQUIRES: Next has returned kMatch.
@@ -41,6 +43,9 @@ class Matches {
 
  private:
   struct State;
+
+  Result<Step> NextOfFilter();
+  Result<Step> NextNeighbour();
 
   QueryContext& context_;
   const Query& query_;

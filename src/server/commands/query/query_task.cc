@@ -1,0 +1,129 @@
+#include "commands/query/query_task.h"
+
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/try.h"
+#include "commands/search/open_index.h"
+#include "service/errors.h"
+#include "service/search/stores.h"
+
+namespace beachdb::service {
+namespace {
+
+void ReplyAccounts(protocol::Reply& reply, const std::deque<search::Account>& accounts) {
+  reply.Array(accounts.size());
+  for (const search::Account& account : accounts) {
+    reply.Map(account.method.empty() ? 6 : 7).Word("Type").Bytes(account.type);
+    if (!account.method.empty()) reply.Word("Method").Bytes(account.method);
+    for (const auto& [name, count] : {std::pair("Seeks", account.seeks),
+                                      {"Records", account.records},
+                                      {"Rows", account.rows},
+                                      {"Codes", account.codes},
+                                      {"Documents", account.documents}})
+      reply.Word(name).Integer(static_cast<std::int64_t>(count));
+  }
+}
+
+}  // namespace
+
+Result<std::optional<OpenedQuery>> OpenQuery(Call& call, const QueryRequest& request,
+                                             const search::QueryOptions& options) {
+  constexpr std::uint64_t kParseWorkPerByte = 16;
+  ASSIGN_OR_RETURN(std::optional<search::Index> index, OpenCompleteIndex(call, request.index));
+  if (!index) return std::optional<OpenedQuery>();
+  RETURN_IF_ERROR(
+      call.Spend(kParseWorkPerByte * std::min(request.text.size(), search::kQueryBytesMax)));
+  ASSIGN_OR_RETURN(search::Query query, search::Query::Parse(request.text, index->schema, options));
+  return std::optional(
+      OpenedQuery{std::move(*index), std::move(query), options.timeout_ms, request.is_profiled});
+}
+
+// Unlike Call::ShouldYield, a slice also ends if no other client waits. The task then checks its
+// timeout, and the memory that Records::Hold has counted for the loaded documents is released.
+class QueryTask::Slice final : public search::TimeSlice {
+ public:
+  Slice(QueryTask& task, Call& call)
+      : task_(task),
+        call_(call),
+        store_(call, task.context_.index().database),
+        end_(call.work_max() == UINT64_MAX ? progress() + kSliceWork : UINT64_MAX) {
+    task_.context_.Enter(*this);
+  }
+  Slice(const Slice&) = delete;
+  Slice& operator=(const Slice&) = delete;
+  ~Slice() override { task_.context_.Leave(); }
+
+  search::Store& store() override { return store_; }
+  bool IsOver() override { return progress() >= end_ || call_.reply.overflowed(); }
+  Status Retain(std::size_t bytes) override {
+    return task_.charge_.Grow(bytes - task_.charge_.bytes());
+  }
+
+ private:
+  std::uint64_t progress() const { return call_.work() + call_.reply.mark(); }
+
+  QueryTask& task_;
+  Call& call_;
+  CallStore store_;
+  const std::uint64_t end_;
+};
+
+QueryTask::QueryTask(Call& call, OpenedQuery opened)
+    : charge_(call.service.memory, call.pipeline.charge().owner()),
+      context_(std::move(opened.index), opened.is_explained
+                                            ? search::QueryContext::Purpose::kExplain
+                                            : search::QueryContext::Purpose::kRun),
+      query_(std::move(opened.query)),
+      timeout_ms_(opened.timeout_ms),
+      started_at_(timeout_ms_ != 0 || opened.is_profiled ? call.service.clock.MonotonicNanos() : 0),
+      reports_profile_(opened.is_profiled) {}
+
+Result<bool> QueryTask::Run(Call& call) {
+  const bool has_maps = call.reply.dialect() != protocol::Dialect::kResp2;
+  if (slices_++ != 0) {
+    RETURN_IF_ERROR(CheckIndexRight(call, context_.schema(), Right::kRead));
+    RETURN_IF_ERROR(CheckTimeout(call));
+  } else if (reports_profile_) {
+    has_maps ? call.reply.Map(2).Word("Results") : call.reply.Array(2);
+  }
+  const Slice slice(*this, call);
+  ASSIGN_OR_RETURN(const bool is_done, Continue(call));
+  // The evaluator replaces a reply that has overflowed with an error.
+  if (!is_done) return call.reply.overflowed();
+  if (reports_profile_) {
+    if (has_maps) call.reply.Word("Profile");
+    ReplyProfile(call);
+  }
+  return true;
+}
+
+Status QueryTask::CheckTimeout(const Call& call) const {
+  if (timeout_ms_ == 0 ||
+      (call.service.clock.MonotonicNanos() - started_at_) / kMillisecond < timeout_ms_)
+    return OkStatus();
+  return InvalidArgument(fmt::format(
+      "Timeout limit was reached: the query needs more than {} ms; narrow it, or raise TIMEOUT",
+      timeout_ms_));
+}
+
+void QueryTask::ReplyProfile(Call& call) const {
+  const auto nanos = static_cast<double>(call.service.clock.MonotonicNanos() - started_at_);
+  protocol::Reply& reply = call.reply;
+  reply.Map(2).Word("Shards").Array(1).Map(4);
+  reply.Word("Total profile time").Double(fmt::format("{:.3f}", nanos / kMillisecond));
+  reply.Word("Time slices").Integer(static_cast<std::int64_t>(slices_));
+  ReplyAccounts(reply.Word("Iterators profile"), context_.clauses());
+  ReplyAccounts(reply.Word("Result processors profile"), context_.phases());
+  reply.Word("Coordinator").Map(0);
+}
+
+void EncloseMapSince(protocol::Reply& reply, std::size_t mark, std::size_t count) {
+  const std::size_t late = reply.mark();
+  reply.Map(count).MoveBefore(mark, late);
+}
+
+}  // namespace beachdb::service

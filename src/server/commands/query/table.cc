@@ -1,0 +1,44 @@
+// The commands that query a search index.
+#include "commands/table.h"
+
+#include "commands/query/search.h"
+#include "service/call.h"
+#include "service/errors.h"
+
+namespace beachdb::service {
+namespace {
+
+Status FtSearch(Call& call) { return RunSearch(call, QueryRequest::Of(call)); }
+Status FtExplain(Call& call) { return RunExplain(call, ExplainAs::kText); }
+Status FtExplainCli(Call& call) { return RunExplain(call, ExplainAs::kLines); }
+
+// LIMITED changes nothing, because a profile never lists the terms of a pattern.
+Status FtProfile(Call& call) {
+  search::Words rest = call.args.subspan(3);
+  search::TakeKeyword(rest, "limited");
+  if (!search::TakeKeyword(rest, "query") || rest.empty())
+    return InvalidArgument("FT.PROFILE needs the keyword QUERY and a query");
+  const QueryRequest request{call.args[1], rest[0], rest.subspan(1), true};
+  if (call.Is(2, "search")) return RunSearch(call, request);
+  return InvalidArgument("FT.PROFILE supports only SEARCH");
+}
+
+}  // namespace
+
+std::span<const CommandRow> QueryCommands() {
+  using enum Route;
+  constexpr unsigned kFlags = kReadsBodies | kInMulti;
+  constexpr const char* kQueryCost = "O(p + b) for p postings read and b bytes of loaded documents";
+  constexpr const char* kPlanCost = "O(c) for c clauses";
+  // clang-format off
+  static constexpr CommandRow kCommands[] = {
+      {{"ft.search", -3, kScan, kNoKey, FtSearch, "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHSORTKEYS] [FILTER field min max] [GEOFILTER field longitude latitude radius unit] [INKEYS count key ...] [INFIELDS count field ...] [RETURN count name ...] [SLOP slop] [INORDER] [LANGUAGE language] [SCORER scorer] [SORTBY name [ASC|DESC]] [LIMIT offset count] [TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]", kFlags}, {"search", kDocReads, "Finds the documents of a search index that match a query.", kQueryCost}},
+      {{"ft.explain", -3, kScan, kNoKey, FtExplain, "index query [option ...]", kFlags}, {"search", kDocReads, "Shows how a query is parsed, and what it will read.", kPlanCost}},
+      {{"ft.explaincli", -3, kScan, kNoKey, FtExplainCli, "index query [option ...]", kFlags}, {"search", kDocReads, "Works like FT.EXPLAIN, but replies with an array of lines.", kPlanCost}},
+      {{"ft.profile", -5, kScan, kNoKey, FtProfile, "index SEARCH|AGGREGATE [LIMITED] QUERY query [option ...]", kFlags}, {"search", kDocReads, "Runs a query, and reports what each clause and phase has read.", kQueryCost}},
+  };
+  // clang-format on
+  return kCommands;
+}
+
+}  // namespace beachdb::service
