@@ -42,7 +42,8 @@ constexpr DirectiveSpec WithAlias(std::string_view alias, DirectiveSpec spec) {
 
 constexpr std::string_view kAboutCredentials =
     "The server never logs in to another Redis with them.";
-constexpr std::string_view kAboutModules = "The server has no modules.";
+constexpr std::string_view kAboutModules =
+    "The server has no modules, and its own JSON, search and Bloom filters have no options.";
 constexpr std::string_view kAboutFiles = "They tune Redis's snapshots and append-only files.";
 constexpr std::string_view kAboutReplicas =
     "They tune Redis's replication. The option `cluster` has its own.";
@@ -144,7 +145,8 @@ constexpr DirectiveSpec kRows[] = {
         "A cluster fails over without Sentinel processes. Use the options `cluster` and "
         "`sentinel-port` to serve Sentinel's clients."),
     Refused("loadmodule", nullptr,
-        "The server cannot load modules. Remove the directive if no client uses the module."),
+        "The server cannot load modules. JSON, search and Bloom filters are built in, so remove "
+        "their directives. Remove any other if no client uses its module."),
     Refused("tls-ca-cert-dir", "",
         "The server reads no directory of certificates. Concatenate them into one file, and "
         "name it in `tls-ca-cert-file`."),
