@@ -26,6 +26,8 @@ foreach(layer IN LISTS BEACHDB_LAYERS)
   endforeach()
 endforeach()
 
+target_sources(search_test PRIVATE server/types/memory_records_test_util.cc)
+
 # c_test replaces operator new, so it cannot also link the one of Clang's thread sanitizer.
 if(BEACHDB_SANITIZE STREQUAL "thread")
   target_link_options(c_test PRIVATE $<$<CXX_COMPILER_ID:Clang>:-fno-sanitize-link-c++-runtime>)

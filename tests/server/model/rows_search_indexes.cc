@@ -9,7 +9,8 @@ namespace beachdb::server_model {
 Family SearchIndexFamily() {
   Family family;
   for (const char* name : {"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.INFO", "FT._LIST",
-                           "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.ALIASLIST"})
+                           "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.ALIASLIST",
+                           "FT.SEARCH", "FT.EXPLAIN", "FT.EXPLAINCLI", "FT.PROFILE"})
     family.rows.push_back(Since(std::numeric_limits<int>::max(), {name}));
   // search_indexes_test.cc tests the rights for an index that exists.
   family.rights = {
@@ -22,6 +23,10 @@ Family SearchIndexFamily() {
       {"FT.ALIASUPDATE alias none"},
       {"FT.ALIASDEL alias"},
       {"FT.ALIASLIST none"},
+      {"FT.SEARCH none *"},
+      {"FT.EXPLAIN none *"},
+      {"FT.EXPLAINCLI none *"},
+      {"FT.PROFILE none SEARCH QUERY *"},
   };
   return family;
 }

@@ -1,0 +1,112 @@
+// An index of hashes in memory, on which tests and the fuzzer run queries in slices of any length.
+#pragma once
+
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "base/try.h"
+#include "search/query/ranking.h"
+#include "search/write/indexer.h"
+#include "types/memory_records_test_util.h"
+
+namespace beachdb::search {
+
+class MemoryIndex final : public Store, public TimeSlice {
+ public:
+  struct Answer {
+    friend bool operator==(const Answer&, const Answer&) = default;
+
+    std::uint64_t total = 0;
+    std::vector<std::pair<DocumentId, double>> hits;  // with their scores
+  };
+
+  // The parameter $q of each query is a vector of the field v.
+  MemoryIndex() {
+    const std::vector<std::string_view> definition = {"SCHEMA",
+                                                      "f",
+                                                      "TEXT",
+                                                      "t",
+                                                      "TAG",
+                                                      "INDEXMISSING",
+                                                      "n",
+                                                      "NUMERIC",
+                                                      "g",
+                                                      "GEO",
+                                                      "v",
+                                                      "VECTOR",
+                                                      "FLAT",
+                                                      "6",
+                                                      "TYPE",
+                                                      "UINT8",
+                                                      "DIM",
+                                                      "2",
+                                                      "DISTANCE_METRIC",
+                                                      "L2"};
+    index_ = CreateIndex(memory, 0, "i", Schema::Parse(definition).value()).value();
+  }
+
+  void Add(const std::string& key,
+           std::initializer_list<std::pair<std::string_view, std::string>> fields) {
+    types::Hash hash = types::Hash::Open(memory.Open(key, types::Type::kHash).value()).value();
+    for (const auto& [name, value] : fields) CHECK(hash.Put(name, value).ok());
+    CHECK(hash.Save().ok());
+    CHECK(Indexer(*this, index_).Reindex(key).ok());
+  }
+
+  // Returns the first ten hits. `memory` then holds the counts of this query alone.
+  Result<Answer> Search(std::string_view text, std::string_view sort_by = {}, int dialect = 2) {
+    memory.accesses = memory.scans = slices = 0;
+    const QueryOptions options{.dialect = dialect, .parameters = {{"q", "aa"}}};
+    ASSIGN_OR_RETURN(const Query query, Query::Parse(text, index_.schema, options));
+    CHECK(!query.Describe(index_.schema).empty());
+    Ranking::Order order{.count = 10};
+    if (!sort_by.empty()) {
+      ASSIGN_OR_RETURN(order.key, SortKey::Of(index_.schema, query, sort_by, true));
+    }
+    QueryContext context(index_, QueryContext::Purpose::kExplain);
+    Ranking ranking(context, query, order);
+    for (bool is_done = false; !is_done; ++slices) {
+      steps_ = 0;
+      context.Enter(*this);
+      ASSIGN_OR_RETURN(is_done, ranking.Run());
+      context.Leave();
+    }
+    Answer answer{ranking.total(), {}};
+    for (const Hit& hit : ranking.hits()) answer.hits.emplace_back(hit.match.id, hit.match.score);
+    return answer;
+  }
+
+  types::Records& records() override { return memory; }
+  Result<std::optional<types::Record>> Find(std::string_view key) override {
+    const auto found = memory.all.find(key);
+    if (found == memory.all.end()) return std::optional<types::Record>();
+    ++memory.accesses;
+    return std::optional(types::Record{found->first, found->second.value, 0, true});
+  }
+  Status ScanKeys(std::string_view /*from*/, std::string_view /*to*/,
+                  const types::RecordVisitor& /*visit*/) override {
+    return Error(Code::kNotSupported, "a query must not scan the keys of clients");
+  }
+  std::uint64_t now_ms() const override { return 1; }
+  bool HasExpired(std::uint64_t /*expires_at_ms*/) override { return false; }
+
+  Store& store() override { return *this; }
+  bool IsOver() override { return ++steps_ > steps_per_slice; }
+  Status Retain(std::size_t /*bytes*/) override { return OkStatus(); }
+
+  types::MemoryRecords memory{1};
+  std::uint64_t steps_per_slice = UINT64_MAX;
+  std::uint64_t slices = 0;
+
+ private:
+  Index index_;
+  std::uint64_t steps_ = 0;
+};
+
+}  // namespace beachdb::search
