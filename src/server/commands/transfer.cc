@@ -121,6 +121,7 @@ Status ImportChunk(Call& call) {
   const std::size_t bytes = call.args[3].size();
   RETURN_IF_ERROR(call.Spend(std::min<std::uint64_t>(bytes, 1u << 20) * kWorkPerByte + bytes));
   ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(call.args[3]));
+  RETURN_IF_ERROR(call.CheckValueSize(chunk.DocumentText().size()));
   if (chunk.part == 0) RETURN_IF_ERROR(call.Remove(1));
   ASSIGN_OR_RETURN(const Found found, chunk.part == 0 ? Found() : call.InspectKey(call.args[1]));
   if (chunk.part != 0 && !found)

@@ -93,14 +93,15 @@ Status RestoreCollection(Call& call, std::uint64_t expiry_ms) {
   const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
   ASSIGN_OR_RETURN(const rdb_keys::DecodedCollection decoded,
                    rdb_keys::DecodeCollection(call.args[3], call.records()));
+  const types::Chunk chunk{.type = decoded.type, .rows = decoded.rows};
+  RETURN_IF_ERROR(call.CheckValueSize(chunk.DocumentText().size()));
   ASSIGN_OR_RETURN(const auto old_type, TypeForOverwriteEvents(call, call.args[1]));
   ASSIGN_OR_RETURN(const bool existed, call.Remove(1));
   if (expiry_ms != 0 && expiry_ms <= now_ms)
     return existed ? call.Notify(kGenericEvent, "del", call.args[1]) : OkStatus();
   types::Collection collection(call.records(), call.args[1], decoded.type);
   collection.expires_at_ms = expiry_ms;
-  RETURN_IF_ERROR(types::AddChunk(std::move(collection),
-                                  {.type = decoded.type, .rows = decoded.rows}, TtlHoldOf(call)));
+  RETURN_IF_ERROR(types::AddChunk(std::move(collection), chunk, TtlHoldOf(call)));
   RETURN_IF_ERROR(call.Notify(kGenericEvent, "restore", call.args[1]));
   return NotifyAfterOverwrite(call, call.args[1], old_type);
 }

@@ -52,6 +52,11 @@ Result<std::optional<types::Digest>> DigestOfSmallKey(Call& call, Found value) {
     ASSIGN_OR_RETURN(value, call.Find(call.args[1]));
   }
   if (!value) return std::optional(types::Digest());
+  // The only row of a document would be read before it could be counted.
+  if (value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kJson) {
+    ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value->bytes));
+    if (metadata.count > kBytesMax) return std::optional<types::Digest>();
+  }
   ASSIGN_OR_RETURN(const types::Contents all,
                    types::ContentsOf(call.records(), RecordOf(call.args[1], *value)));
   std::uint64_t rows = 0;
@@ -111,7 +116,9 @@ class ValuePart {
     ASSIGN_OR_RETURN(part.chunk_.part, UnsignedArgument(call, i + 1));
     const std::optional<types::Type> type =
         call.args[i + 2] == "string" ? types::Type::kString : types::TypeNamed(call.args[i + 2]);
-    if (!type) return InvalidArgument("expected the type string, hash, list, set, zset or stream");
+    if (!type)
+      return InvalidArgument(
+          "expected the type string, hash, list, set, zset, stream, ReJSON-RL or MBbloom--");
     part.chunk_.type = *type;
     part.chunk_.rows = call.args[i + 3];
     if (*type == types::Type::kString) return part;
@@ -119,6 +126,7 @@ class ValuePart {
     const std::size_t bytes = part.chunk_.rows.size();
     RETURN_IF_ERROR(call.Spend(std::min<std::uint64_t>(bytes, 1u << 20) * kWorkPerByte + bytes));
     RETURN_IF_ERROR(part.chunk_.CheckRows());
+    RETURN_IF_ERROR(call.CheckValueSize(part.chunk_.DocumentText().size()));
     return part;
   }
 

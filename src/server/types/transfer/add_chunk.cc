@@ -7,7 +7,10 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "json/parser.h"
+#include "types/bloom/bloom_filter.h"
 #include "types/hash/hash.h"
+#include "types/json/document.h"
 #include "types/list/list.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
@@ -110,9 +113,42 @@ class StreamBuilder {
   std::optional<StreamGroup> group_;
 };
 
+Status AddDocument(Collection collection, const Chunk& chunk) {
+  json::MeterOf<Records> meter(collection.records());
+  ASSIGN_OR_RETURN(std::string text, json::Parse(chunk.DocumentText(), meter));
+  return WriteDocument(collection, std::move(text));
+}
+
+Status AddBloomRows(Collection collection, const Chunk& chunk) {
+  std::optional<BloomFilter> filter;
+  if (chunk.part != 0) {
+    ASSIGN_OR_RETURN(BloomFilter begun, BloomFilter::Open(collection));
+    filter.emplace(std::move(begun));
+  }
+  RETURN_IF_ERROR(chunk.VisitRows([&](Row row) -> Result<bool> {
+    if (filter) {
+      RETURN_IF_ERROR(filter->MergeChunk(ParseRowCount(row[1]).value_or(0), row[2]));
+    } else {
+      ASSIGN_OR_RETURN(BloomLayout layout, BloomLayout::Decode(row[1]));
+      ASSIGN_OR_RETURN(BloomFilter created, BloomFilter::Create(collection, std::move(layout)));
+      filter.emplace(std::move(created));
+    }
+    return true;
+  }));
+  return filter->Save();
+}
+
 }  // namespace
 
+Status CheckDocumentText(std::string_view text) {
+  json::Unmetered meter;
+  RETURN_IF_ERROR(json::Parse(text, meter));
+  return OkStatus();
+}
+
 Status AddChunk(Collection collection, const Chunk& chunk, TtlHold hold) {
+  if (chunk.type == Type::kJson) return AddDocument(std::move(collection), chunk);
+  if (chunk.type == Type::kBloom) return AddBloomRows(std::move(collection), chunk);
   if (chunk.type == Type::kHash) {
     ASSIGN_OR_RETURN(
         Hash hash, Hash::Open(std::move(collection), {.hold = chunk.more ? TtlHold::kHold : hold}));

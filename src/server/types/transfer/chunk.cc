@@ -1,5 +1,6 @@
 #include "types/transfer/chunk.h"
 
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -41,9 +42,13 @@ const char* FaultOfRow(Type type, Row row) {
       return row.size() == 1 ? nullptr : "one string";
     case Type::kSortedSet:
       return row.size() == 2 && ParseRowScore(row[1]) ? nullptr : "a member and a numeric score";
-    case Type::kString:  // Decode refuses it, because a string is exported as its bytes.
     case Type::kJson:
+      return row.size() == 1 ? nullptr : "one string with the text of the document";
     case Type::kBloom:
+      if (row[0] == "layout" && row.size() == 2) return nullptr;
+      if (row[0] == "bits" && row.size() == 3 && ParseRowCount(row[1])) return nullptr;
+      return "a valid layout or bits row";
+    case Type::kString:  // Decode refuses it, because a string is exported as its bytes.
     case Type::kStream:
       break;
   }
@@ -60,7 +65,8 @@ void AppendRow(std::string& rows, Row row) {
 }
 
 std::optional<Type> TypeNamed(std::string_view name) {
-  for (const Type type : {Type::kHash, Type::kList, Type::kSet, Type::kSortedSet, Type::kStream}) {
+  for (const Type type : {Type::kHash, Type::kList, Type::kSet, Type::kSortedSet, Type::kStream,
+                          Type::kJson, Type::kBloom}) {
     if (NameOf(type) == name) return type;
   }
   return std::nullopt;
@@ -74,10 +80,10 @@ std::string Chunk::Encode() const {
 }
 
 Result<Chunk> Chunk::Decode(std::string_view bytes) {
-  const std::optional<Type> chunk_type = TypeOfMetadata(bytes);
-  if (!chunk_type || HasExtensions(bytes))
+  const Type chunk_type{static_cast<std::uint8_t>(bytes.empty() ? 0 : bytes.front())};
+  if (chunk_type < Type::kHash || chunk_type > Type::kBloom || chunk_type == Type::kString)
     return Error(Code::kInvalidArgument, "a collection has an unknown type; upgrade BeachDB");
-  Chunk chunk{*chunk_type};
+  Chunk chunk{chunk_type};
   bytes.remove_prefix(1);
   if (!GetVarint64(bytes, chunk.part) || bytes.empty() || (bytes[0] != 0 && bytes[0] != 1))
     return MalformedChunk();
@@ -92,13 +98,28 @@ Status Chunk::CheckRows() const {
     return Error(Code::kInvalidArgument,
                  fmt::format("a {} needs at least one element", NameOf(type)));
   }
+  bool starts_value = part == 0;
   return VisitRows([&](Row row) -> Result<bool> {
+    const bool is_first = std::exchange(starts_value, false);
+    if (type == Type::kJson && (!is_first || more))
+      return Error(Code::kInvalidArgument, "a JSON document has only one element, in one part");
+    if (type == Type::kBloom && is_first != (row[0] == "layout"))
+      return Error(Code::kInvalidArgument, "a Bloom filter has one layout, as its first row");
     const char* const expected = FaultOfRow(type, row);
     if (expected == nullptr) return true;
     return Error(Code::kInvalidArgument,
                  fmt::format("expected {} in the element of a {} that starts with '{}'", expected,
                              NameOf(type), EscapeBytes(row[0])));
   });
+}
+
+std::string_view Chunk::DocumentText() const {
+  std::string_view in = rows;
+  std::uint64_t strings = 0;
+  std::string_view text;
+  const bool has_text =
+      type == Type::kJson && GetVarint64(in, strings) && GetLengthPrefixed(in, text);
+  return has_text ? text : std::string_view();
 }
 
 Status Chunk::VisitRows(const RowVisitor& visit) const {

@@ -14,6 +14,9 @@
 //                "released" group id deliveries
 //                "producers" duration-seconds messages-max messages-added duplicates
 //                "message" producer name id
+//   JSON         text                         (exactly one row)
+//   Bloom filter "layout" bytes               (the first row)
+//                "bits" chunk-index bytes
 //
 // Numbers are decimal. entries-read and active-at-ms are empty if they are unknown. A chunk holds
 // consecutive rows, so that a collection of any size can be moved with bounded memory:
@@ -53,12 +56,18 @@ struct Chunk {
   // Returns kInvalidArgument unless each row is well formed. REQUIRES: the type is not kString.
   Status CheckRows() const;
   Status VisitRows(const RowVisitor& visit) const;
+  // Returns the text of a JSON document, and an empty string for the other types.
+  std::string_view DocumentText() const;
 };
 
 // Appends the encoding of a row to `rows`.
 void AppendRow(std::string& rows, Row row);
 // Returns the type that NameOf calls `name`, or nullopt if there is none.
 std::optional<Type> TypeNamed(std::string_view name);
+
+// Returns kInvalidArgument with the cause if AddChunk would refuse this text of a JSON document.
+// Chunk::Decode does not parse the text, because a chunk is decoded several times on its way.
+Status CheckDocumentText(std::string_view text);
 
 // Visits the rows of a collection. The order of the rows of a hash or set depends on its layout.
 // The rows include the expired fields of a hash that are still stored.

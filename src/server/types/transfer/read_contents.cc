@@ -6,7 +6,9 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
+#include "types/bloom/bloom_filter.h"
 #include "types/hash/hash.h"
+#include "types/json/document.h"
 #include "types/list/list.h"
 #include "types/set/set.h"
 #include "types/sorted_set/sorted_set.h"
@@ -91,6 +93,21 @@ Status SendStream(const Collection& collection, RowSender& out) {
   return SendProducers(stream, out);
 }
 
+Status SendDocument(const Collection& collection, RowSender& out) {
+  std::string buffer;
+  ASSIGN_OR_RETURN(const std::string_view text, ReadDocument(collection, buffer));
+  RETURN_IF_ERROR(out.Send({text}));
+  return OkStatus();
+}
+
+Status SendBloomFilter(const Collection& collection, RowSender& out) {
+  ASSIGN_OR_RETURN(const BloomFilter filter, BloomFilter::Open(collection));
+  RETURN_IF_ERROR(out.Send({"layout", filter.layout().Encode()}));
+  return filter.VisitChunks(0, [&](std::uint64_t index, std::string_view bytes) {
+    return out.Send({"bits", RowText(index), bytes});
+  });
+}
+
 }  // namespace
 
 Status VisitContents(const Collection& collection, const RowVisitor& visit) {
@@ -114,10 +131,12 @@ Status VisitContents(const Collection& collection, const RowVisitor& visit) {
         return out.Send({member, fmt::format("{}", score)});
       });
     }
-    case Type::kString:
     case Type::kJson:
+      return SendDocument(collection, out);
     case Type::kBloom:
-      return Error(Code::kInvalidArgument, "this type has no rows");
+      return SendBloomFilter(collection, out);
+    case Type::kString:
+      return Error(Code::kInvalidArgument, "a string has no rows");
     case Type::kStream:
       break;
   }
