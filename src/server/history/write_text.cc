@@ -38,6 +38,8 @@ const char* ElementName(types::Type type) {
     case types::Type::kStream:
       return "entry";
     case types::Type::kString:
+    case types::Type::kJson:
+    case types::Type::kBloom:
       return "byte";
     default:
       return "member";
@@ -98,6 +100,41 @@ std::string MembersInBatch(const types::Collection& collection, std::string_view
   return list.Text();
 }
 
+// Returns the part of a packed document that differs, widened to the nearest commas or brackets.
+std::string DocumentEditText(const OwnedRows& old_rows, const OwnedRows& new_rows) {
+  constexpr std::string_view kBounds = ",{}[]";
+  std::string_view old_text = old_rows.empty() ? std::string_view() : old_rows.begin()->front();
+  std::string_view new_text = new_rows.begin()->front();
+  if (old_text == new_text) return "";
+  const auto equal_front =
+      static_cast<std::size_t>(std::ranges::mismatch(old_text, new_text).in1 - old_text.begin());
+  const std::size_t start = old_text.substr(0, equal_front).find_last_of(kBounds) + 1;
+  old_text.remove_prefix(start);
+  new_text.remove_prefix(start);
+  const auto equal_back = static_cast<std::size_t>(
+      std::mismatch(old_text.rbegin(), old_text.rend(), new_text.rbegin(), new_text.rend()).first -
+      old_text.rbegin());
+  const std::size_t end = old_text.find_first_of(kBounds, old_text.size() - equal_back);
+  const std::size_t unchanged = end == std::string_view::npos ? 0 : old_text.size() - end;
+  old_text.remove_suffix(unchanged);
+  new_text.remove_suffix(unchanged);
+  std::vector<std::string> sides;
+  if (!new_text.empty()) sides.push_back("+ " + EscapeBytes(new_text, 2 * kShownBytesMax));
+  if (!old_text.empty()) sides.push_back("- " + EscapeBytes(old_text, 2 * kShownBytesMax));
+  return fmt::format("at byte {}, {}", start, fmt::join(sides, ", "));
+}
+
+// The batch lacks the old text of a large document, so it tells only the extent of the edit.
+std::string PiecesInBatch(const types::Collection& document, std::string_view batch) {
+  const std::string pieces = document.KeyOf(types::Part::kPieces);
+  std::uint64_t bytes = 0;
+  BatchReader reader(batch);
+  for (BatchOp op{}; reader.Next(op);) {
+    if (op.kind == Kind::kPut && op.key.starts_with(pieces)) bytes += op.value.size();
+  }
+  return bytes == 0 ? "" : "wrote " + Counted(bytes, "byte") + " of its text";
+}
+
 }  // namespace
 
 std::string_view TypeText(const types::Record& record) {
@@ -131,12 +168,14 @@ Result<std::string> ElementsText(types::Records& records, const types::Record* b
   }
   // A collection that changes its layout writes all of its elements again.
   if ((old.is_stored() && old.metadata.id != now.metadata.id) ||
-      now.metadata.type == types::Type::kStream) {
+      now.metadata.type == types::Type::kStream || now.metadata.type == types::Type::kBloom) {
     return std::string();
   }
-  if (now.has_body()) return MembersInBatch(now, batch);
+  const bool is_document = now.metadata.type == types::Type::kJson;
+  if (now.has_body()) return is_document ? PiecesInBatch(now, batch) : MembersInBatch(now, batch);
   ASSIGN_OR_RETURN(const OwnedRows old_rows, RowsOfPacked(old));
   ASSIGN_OR_RETURN(const OwnedRows new_rows, RowsOfPacked(now));
+  if (is_document) return DocumentEditText(old_rows, new_rows);
   ElementList list;
   list.AddMissing('+', new_rows, old_rows);
   list.AddMissing('-', old_rows, new_rows);
