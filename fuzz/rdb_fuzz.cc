@@ -27,10 +27,11 @@ Status AddRows(ValueType type, const std::function<Result<Row>()>& next, Digest&
   while (true) {
     ASSIGN_OR_RETURN(const Row row, next());
     if (row.empty()) return OkStatus();
-    const bool has_pairs = type == ValueType::kHash || type == ValueType::kSortedSet;
-    const bool has_ttl = type == ValueType::kHash && row.size() == 3;
+    const bool may_have_three = type == ValueType::kHash || type == ValueType::kBloom;
+    const bool has_pairs = may_have_three || type == ValueType::kSortedSet;
+    const bool has_three = may_have_three && row.size() == 3;
     CHECK(type == ValueType::kStream ? row.size() >= 4
-                                     : has_ttl || row.size() == (has_pairs ? 2 : 1));
+                                     : has_three || row.size() == (has_pairs ? 2 : 1));
     for (const std::string_view text : row) digest.Add(text);
   }
 }

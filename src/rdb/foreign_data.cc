@@ -12,32 +12,39 @@
 namespace beachdb::rdb {
 namespace {
 
-// The ID of a module's type has nine characters of six bits each, and then a version of ten bits.
-Result<std::string> ReadModuleName(Input& input) {
-  constexpr std::string_view kAlphabet =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-  ASSIGN_OR_RETURN(const std::uint64_t id, input.Length());
+std::string NameOfModuleType(std::uint64_t id) {
   std::string name;
-  for (int shift = 58; shift >= 10; shift -= 6) name += kAlphabet[id >> shift & 63];
+  for (int shift = 58; shift >= kModuleVersionBits; shift -= 6)
+    name += kModuleNameAlphabet[id >> shift & 63];
   return name;
+}
+
+std::string DescribeModuleValue(std::uint64_t id) {
+  const std::string name = NameOfModuleType(id);
+  if (name == "MBbloom--") return "a Bloom filter in the bit layout of Redis (MBbloom--)";
+  std::string what = "a value of the module type " + name;
+  if (name != NameOfModuleType(kJsonModuleId) && name != NameOfModuleType(kBloomModuleId))
+    return what;
+  return fmt::format("{} in encoding {}", what, id % (1u << kModuleVersionBits));
 }
 
 // A module saves a sequence of fields. Each starts with a tag that gives its type. Returns the
 // number of fields other than the integer 0.
 Result<std::uint64_t> SkipModuleFields(Input& input) {
-  enum Tag : std::uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
+  using enum ModuleTag;
   for (std::uint64_t count = 0;;) {
-    ASSIGN_OR_RETURN(const std::uint64_t tag, input.Length());
+    ASSIGN_OR_RETURN(const std::uint64_t code, input.Length());
+    if (code > static_cast<std::uint64_t>(kString))
+      return input.Damaged(fmt::format("a field of a module has the unknown tag {}", code));
+    const auto tag = static_cast<ModuleTag>(code);
     if (tag == kEnd) return count;
     if (tag == kSigned || tag == kUnsigned) {
       ASSIGN_OR_RETURN(const std::uint64_t number, input.Length());
       if (number == 0) continue;
     } else if (tag == kFloat || tag == kDouble) {
       RETURN_IF_ERROR(input.Fixed(tag == kFloat ? 4 : 8));
-    } else if (tag == kString) {
-      RETURN_IF_ERROR(input.SkipString());
     } else {
-      return input.Damaged(fmt::format("a field of a module has the unknown tag {}", tag));
+      RETURN_IF_ERROR(input.SkipString());
     }
     ++count;
   }
@@ -66,13 +73,9 @@ Status SkipArray(Input& input) {
 }  // namespace
 
 Status SkipForeignValue(Input& input, Encoding encoding) {
-  if (encoding == Encoding::kModule || encoding == Encoding::kPrereleaseModule) {
-    ASSIGN_OR_RETURN(const std::string name, ReadModuleName(input));
-    const std::string what = "a value of the module type " + name;
-    if (encoding == Encoding::kPrereleaseModule) return input.Unreadable(what);
-    RETURN_IF_ERROR(input.Report(Unsupported::Kind::kValue, what));
-    RETURN_IF_ERROR(SkipModuleFields(input));
-    return OkStatus();
+  if (encoding == Encoding::kPrereleaseModule) {
+    ASSIGN_OR_RETURN(const std::uint64_t id, input.Length());
+    return input.Unreadable("a value of the module type " + NameOfModuleType(id));
   }
   if (encoding != Encoding::kArray || input.is_valkey())
     return input.Unreadable(fmt::format("a value of type {}", static_cast<int>(encoding)));
@@ -80,13 +83,24 @@ Status SkipForeignValue(Input& input, Encoding encoding) {
   return SkipArray(input);
 }
 
+Status SkipModuleValue(Input& input, std::uint64_t id) {
+  RETURN_IF_ERROR(input.Report(Unsupported::Kind::kValue, DescribeModuleValue(id)));
+  RETURN_IF_ERROR(SkipModuleFields(input));
+  return OkStatus();
+}
+
 Status SkipModuleData(Input& input) {
-  ASSIGN_OR_RETURN(const std::string name, ReadModuleName(input));
+  ASSIGN_OR_RETURN(const std::uint64_t id, input.Length());
   ASSIGN_OR_RETURN(const std::uint64_t fields, SkipModuleFields(input));
   // The first field says when Redis has asked for the data. An unused module may save only counts
   // of 0 after it, which its user cannot remove.
   if (fields <= 1) return OkStatus();
-  return input.Report(Unsupported::Kind::kServerData, "global data of the module type " + name);
+  const std::string name = NameOfModuleType(id);
+  // These types hold the indexes and the dictionaries of Redis, and the indexes of Valkey.
+  const bool is_of_search = name == "ft_index0" || name == "scdtype00" || name == "Vk-Search";
+  return input.Report(
+      is_of_search ? Unsupported::Kind::kSearchData : Unsupported::Kind::kServerData,
+      "global data of the module type " + name);
 }
 
 // slot import = string (the name of the job), count, (first slot, last slot)*

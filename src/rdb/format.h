@@ -42,7 +42,9 @@ enum class ValueType : std::uint8_t {
   kSet,
   kSortedSet,
   kStream,
-  kHashWithTtls
+  kHashWithTtls,
+  kJson,
+  kBloom,
 };
 
 // The byte that precedes a key, and says how its value is stored.
@@ -82,6 +84,21 @@ enum class Encoding : std::uint8_t {
   kHashWithOwnTemplate = 31,
   kHashWithTemplateId = 32,
 };
+
+// The value of a module starts with the ID of its type, which has nine characters of six bits each,
+// and then a version of ten bits. Its fields follow, and each starts with a tag.
+inline constexpr std::string_view kModuleNameAlphabet =
+    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+inline constexpr int kModuleVersionBits = 10;
+constexpr std::uint64_t ModuleId(std::string_view name, std::uint64_t version) {
+  std::uint64_t id = 0;
+  for (const char letter : name) id = id << 6 | kModuleNameAlphabet.find(letter);
+  return id << kModuleVersionBits | version;
+}
+inline constexpr std::uint64_t kJsonModuleId = ModuleId("ReJSON-RL", 3);
+// Redis sets other bits for the same items, so it must not take this type for its own filter.
+inline constexpr std::uint64_t kBloomModuleId = ModuleId("BeachDBbf", 1);
+enum class ModuleTag : std::uint8_t { kEnd, kSigned, kUnsigned, kFloat, kDouble, kString };
 
 enum class Opcode : std::uint8_t {
   kHashTemplate = 242,  // only in Redis

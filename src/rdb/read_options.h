@@ -23,9 +23,10 @@ struct Unsupported {
     kValue,       // A key has a type such as that of a module. Continuing omits the key.
     kDetail,      // A key has a detail such as metadata of a module. Continuing omits the detail.
     kServerData,  // The input has other data that belongs to no key. Continuing omits it.
+    kSearchData,  // Like kServerData, for the private definitions of a search module.
   };
   Kind kind = Kind::kValue;
-  std::string what;  // for example "a value of the module type ReJSON-RL"
+  std::string what;  // for example "a value of the module type TSDB-TYPE"
   std::optional<std::string> key = std::nullopt;
   std::uint64_t database = 0;  // the database of `key`
   std::uint64_t offset = 0;

@@ -122,6 +122,13 @@ TEST(RdbReaderTest, TheEmptyGlobalDataOfAnUnusedModuleIsNoLoss) {
   EXPECT_EQ(Read(File("f7 81 45e25238df912c00 02 01 02 00 00 00 01'k' 01'v'"), {}, false), "k:[v]");
 }
 
+TEST(RdbReaderTest, AJsonDocumentIsExactlyOneString) {
+  const std::string key = "07 01'k' 81 45e25238df912c03 ";
+  EXPECT_EQ(Read(File(key + "05 02'{}' 00 00 01'n' 00")), "k:[{}]n:[]");
+  for (const char* const fields : {"00", "02 01 00", "05 01'1' 05 01'2' 00"})
+    EXPECT_THAT(Read(File(key + fields)), HasSubstr("other fields than its type")) << fields;
+}
+
 TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
   const struct {
     const char* header;
@@ -130,7 +137,7 @@ TEST(RdbReaderTest, UnsupportedDataIsReportedAndFailsWithoutACallback) {
   } kCases[] = {
       {"REDIS0009",
        "07 01'k' 81 45e25238df912c00 02 05 03 00000000 04 0000000000000000 05 01'x' 00",
-       "(k: a value of the module type ReJSON-RL)"},
+       "(k: a value of the module type ReJSON-RL in encoding 0)"},
       {"REDIS0009", "f7 81 45e25238df912c00 02 02 02 00 02 01 00",
        "(: global data of the module type ReJSON-RL)"},
       {"REDIS0013", "f3 01 'kmet' 02 05 00 00 01'k' 01'v'", "(k: metadata of a module)k:[v]"},

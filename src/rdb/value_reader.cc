@@ -11,6 +11,7 @@
 
 #include "base/try.h"
 #include "rdb/foreign_data.h"
+#include "rdb/module_value.h"
 #include "rdb/packed.h"
 #include "rdb/stream_reader.h"
 #include "rdb/template_hash.h"
@@ -229,6 +230,7 @@ Result<std::unique_ptr<ValueReader>> ValueReader::Open(Input& input, Encoding en
     RETURN_IF_ERROR(reader->ReadHeader());
     return std::unique_ptr<ValueReader>(std::move(reader));
   }
+  if (encoding == Encoding::kModule) return OpenModuleValue(input);
   if (IsStream(encoding, input)) return OpenStream(input, encoding);
   if (IsTemplateHash(encoding, input)) return OpenTemplateHash(input, encoding);
   RETURN_IF_ERROR(SkipForeignValue(input, encoding));

@@ -13,6 +13,9 @@
 //                "released" group id deliveries
 //                "producers" duration-seconds messages-max messages-added duplicates
 //                "message" producer name id
+//   JSON         text                         (exactly one row)
+//   Bloom filter "layout" bytes               (the first row)
+//                "bits" chunk-index bytes
 //
 // The reader does not detect repeated fields or members, because that needs unbounded memory.
 #pragma once

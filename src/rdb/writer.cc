@@ -21,7 +21,9 @@ void Writer::AppendEncoding(ValueType type) {
       Encoding::kSet,
       Encoding::kSortedSet,
       has_producers() ? Encoding::kStream5 : older_stream,
-      is_valkey() ? Encoding::kValkeyHashWithTtls : Encoding::kHashWithTtls};
+      is_valkey() ? Encoding::kValkeyHashWithTtls : Encoding::kHashWithTtls,
+      Encoding::kModule,
+      Encoding::kModule};
   buffer_ += static_cast<char>(encodings.at(static_cast<std::size_t>(type)));
 }
 

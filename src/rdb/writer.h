@@ -11,6 +11,7 @@
 //   sorted set   Length, (String, Score)*
 //   stream       the fields of version 2 in stream_reader.h, of version 3 if has_active_times(), or
 //                of version 5 if has_producers()
+//   JSON, Bloom  the fields in module_value.h
 //
 // These functions only append to a buffer. Call FlushIfFull after each element to bound its size.
 //
@@ -61,6 +62,7 @@ class Writer {
 
   void Length(std::uint64_t length);
   void String(std::string_view text);
+  void Tag(ModuleTag tag) { Length(static_cast<std::uint64_t>(tag)); }
   void Score(double score);
   void Time(std::optional<std::uint64_t> unix_ms);  // The time may be unknown.
   void Id(StreamId id);

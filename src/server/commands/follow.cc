@@ -14,6 +14,7 @@
 #include "base/try.h"
 #include "commands/hashes/hash_steps.h"
 #include "commands/table.h"
+#include "search/catalog.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/write/follow_guard.h"
@@ -50,6 +51,29 @@ Status CheckFollowToken(const Call& call, const std::optional<FollowRecord>& sto
   return Error(Code::kConflict, "another follower has taken over or finished the migration");
 }
 
+// Returns whether a command about an index has nothing to do. Redis replicates such commands with a
+// condition, and the snapshot before them had no indexes that BeachDB can read.
+// REQUIRES: `args` fits the arity of the command.
+Result<bool> IsRedundantIndexCommand(Call& call, int database, std::string_view command,
+                                     Arguments args) {
+  if (!command.starts_with("ft.") || args.size() < 2) return false;
+  ASSIGN_OR_RETURN(const std::optional<search::Index> named,
+                   search::FindIndex(call.records(), database, args[1]));
+  if (command == "ft.create") return named.has_value();
+  // Without the index, DD cannot find its documents, so it must fail.
+  if (command == "ft.dropindex" || command == "ft.aliasdel") return !named && args.size() == 2;
+  if (command == "ft.alter") {
+    // FT.ALTER index SCHEMA ADD identifier [AS name] type ...
+    const std::size_t field = args.size() > 6 && protocol::Is(args[5], "as") ? 6 : 4;
+    return !named || (field < args.size() && named->schema.FindField(args[field]).has_value());
+  }
+  if (command != "ft.aliasadd" && command != "ft.aliasupdate") return false;
+  ASSIGN_OR_RETURN(const std::optional<search::Index> target,
+                   search::FindIndex(call.records(), database, args.back()));
+  // An alias must not stay with its old index, so that update fails.
+  return named ? command == "ft.aliasadd" : !target;
+}
+
 // Runs one command. The row holds the number of the database, and then the command's words.
 Status RunFollowedCommand(Call& call, types::Row row) {
   const std::int64_t database = protocol::ParseInteger(row[0]).value_or(-1);
@@ -63,6 +87,9 @@ Status RunFollowedCommand(Call& call, types::Row row) {
   if (!may_run)
     return InvalidArgument(fmt::format("the command {} is not supported", EscapeBytes(args[0])));
   RETURN_IF_ERROR(spec->CheckArity(args));
+  ASSIGN_OR_RETURN(const bool is_redundant,
+                   IsRedundantIndexCommand(call, static_cast<int>(database), spec->name, args));
+  if (is_redundant) return OkStatus();
   std::string unused;
   protocol::Reply reply(unused, protocol::Dialect::kUnframed,
                         call.service.settings.max_request_size);

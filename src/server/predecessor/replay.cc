@@ -181,6 +181,13 @@ class Replay {
       const std::string_view words[] = {"FUNCTION", "LOAD", library.second};
       RETURN_IF_ERROR(Write(0, words, reader.offset()));
     }
+    for (const rdb_keys::IndexDefinition& index : reader.indexes()) {
+      for (const Client::Words& words : index.Commands())
+        RETURN_IF_ERROR(Write(static_cast<std::size_t>(index.database), words, reader.offset()));
+    }
+    if (!is_checking_) {
+      for (const std::string& warning : reader.Warnings()) node_.logger.Warning(warning);
+    }
     return reader.offset();
   }
 

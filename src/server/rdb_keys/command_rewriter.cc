@@ -27,6 +27,21 @@ bool IsTimeOption(std::string_view lower) {
   return lower == "ex" || lower == "px" || lower == "exat" || lower == "pxat";
 }
 
+// Returns the command that clients send for a form that Redis's search replicates, or an empty
+// string. Some releases put an underscore before the name.
+std::string_view PublicIndexCommandOf(std::string_view command) {
+  constexpr std::pair<std::string_view, std::string_view> kForms[] = {
+      {"ft._createifnx", "FT.CREATE"},      {"ft._alterifnx", "FT.ALTER"},
+      {"ft._dropindexifx", "FT.DROPINDEX"}, {"ft._dropifx", "FT.DROPINDEX"},
+      {"ft._aliasaddifnx", "FT.ALIASADD"},  {"ft._aliasdelifx", "FT.ALIASDEL"},
+      {"ft.aliasupdate", "FT.ALIASUPDATE"}};
+  if (command.starts_with('_')) command.remove_prefix(1);
+  for (const auto& [form, name] : kForms) {
+    if (form == command) return name;
+  }
+  return {};
+}
+
 }  // namespace
 
 Status CommandRewriter::AddExpiry(std::string_view option, std::string_view number) {
@@ -99,6 +114,15 @@ void CommandRewriter::RewriteStreamTrim(protocol::Arguments command) {
   words_.insert(words_.end(), command.begin() + static_cast<std::ptrdiff_t>(i), command.end());
 }
 
+// Redis 8 replicates the deletions of the documents by themselves, and adds _FORCEKEEPDOCS. The old
+// FT.DROP deletes the documents unless it has KEEPDOCS.
+void CommandRewriter::RewriteDropIndex(protocol::Arguments command) {
+  const std::string option = command.size() > 2 ? protocol::Lower(command[2]) : "";
+  const bool is_old_drop = protocol::Lower(command[0]).ends_with("_dropifx");
+  words_ = {"FT.DROPINDEX", command[1]};
+  if (option == "dd" || (is_old_drop && !option.ends_with("keepdocs"))) words_.emplace_back("DD");
+}
+
 Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command,
                                                      std::uint64_t now_ms) {
   now_ms_ = now_ms;
@@ -112,7 +136,15 @@ Result<protocol::Arguments> CommandRewriter::Rewrite(protocol::Arguments command
                  "Redis replicates this script instead of its effects, because its option "
                  "lua-replicate-commands is off");
   }
-  if (name == "set" && size > 3) {
+  if (name == "bf.loadchunk")
+    return Error(Code::kNotSupported, "the Bloom filter has the bit layout of Redis");
+  const std::string_view index_command = PublicIndexCommandOf(name);
+  if (index_command == "FT.DROPINDEX" && size > 1) {
+    RewriteDropIndex(command);
+  } else if (!index_command.empty()) {
+    words_.assign(command.begin(), command.end());
+    words_[0] = index_command;
+  } else if (name == "set" && size > 3) {
     words_.assign(command.begin(), command.begin() + 3);
     RETURN_IF_ERROR(AddTtlOption(command.subspan(3)));
   } else if (name == "msetex" && size > 2) {

@@ -29,6 +29,7 @@ class CommandRewriter {
   // Appends the TTL option among the options of SET or MSETEX, and drops the others.
   Status AddTtlOption(protocol::Arguments options);
   Status RewriteRestore(protocol::Arguments command);
+  void RewriteDropIndex(protocol::Arguments command);
   void RewriteStreamTrim(protocol::Arguments command);
 
   std::uint64_t now_ms_ = 0;

@@ -28,20 +28,52 @@ std::string FaultOfRdbKey(const rdb::Key& key) {
 
 PieceReader::PieceReader(rdb::ByteSource source, rdb::ReadOptions options)
     : on_unsupported_(options.on_unsupported),
-      reader_(std::move(source), WithLibraries(std::move(options))) {}
+      reader_(std::move(source), WithServerData(std::move(options))) {}
 
-rdb::ReadOptions PieceReader::WithLibraries(rdb::ReadOptions options) {
-  options.on_library = [this](std::string_view text) -> Status {
-    const Result<LibraryText> parts = ParseLibraryText(text);
-    if (!parts.ok()) {
-      return on_unsupported_({.kind = rdb::Unsupported::Kind::kServerData,
-                              .what = "a library that is not in Lua",
-                              .offset = reader_.offset()});
-    }
-    libraries_[std::string(parts->name)] = text;
+rdb::ReadOptions PieceReader::WithServerData(rdb::ReadOptions options) {
+  options.on_library = [this](std::string_view text) { return AddLibrary(text); };
+  options.on_aux_field = [this, pass_on = options.on_aux_field](std::string_view name,
+                                                                std::string_view value) {
+    if (name == kIndexField) AddIndex(value);
+    if (pass_on) pass_on(name, value);
+  };
+  options.on_unsupported = [this](const rdb::Unsupported& data) {
+    if (data.kind != rdb::Unsupported::Kind::kSearchData) return on_unsupported_(data);
+    has_search_data_ = true;
     return OkStatus();
   };
   return options;
+}
+
+Status PieceReader::AddLibrary(std::string_view text) {
+  const Result<LibraryText> parts = ParseLibraryText(text);
+  if (!parts.ok()) {
+    return on_unsupported_({.kind = rdb::Unsupported::Kind::kServerData,
+                            .what = "a library that is not in Lua",
+                            .offset = reader_.offset()});
+  }
+  libraries_[std::string(parts->name)] = text;
+  return OkStatus();
+}
+
+void PieceReader::AddIndex(std::string_view bytes) {
+  Result<IndexDefinition> index = IndexDefinition::Decode(bytes);
+  if (index.ok()) {
+    indexes_.push_back(*std::move(index));
+  } else if (index_status_.ok()) {
+    index_status_ =
+        on_unsupported_({.kind = rdb::Unsupported::Kind::kServerData,
+                         .what = "a definition of an index (" + index.error().message() + ")",
+                         .offset = reader_.offset()});
+  }
+}
+
+std::vector<std::string> PieceReader::Warnings() const {
+  if (!has_search_data_) return {};
+  return {
+      "the search indexes of Redis were omitted with their aliases, synonyms and dictionaries, "
+      "because their format is private: create each index again with FT.CREATE, which then "
+      "indexes the existing keys"};
 }
 
 Result<bool> PieceReader::Next() {
@@ -51,18 +83,21 @@ Result<bool> PieceReader::Next() {
   }
   for (;;) {
     ASSIGN_OR_RETURN(const rdb::Key* const key, reader_.NextKey());
+    RETURN_IF_ERROR(index_status_);
     if (key == nullptr) return false;
     ASSIGN_OR_RETURN(const bool is_stored, StartKey(*key));
     if (is_stored) return true;
   }
 }
 
+Result<bool> PieceReader::SkipKey(const rdb::Key& key, std::string what) const {
+  RETURN_IF_ERROR(on_unsupported_({rdb::Unsupported::Kind::kValue, std::move(what),
+                                   std::string(key.name), key.database, key.offset}));
+  return false;
+}
+
 Result<bool> PieceReader::StartKey(const rdb::Key& key) {
-  if (std::string fault = FaultOfRdbKey(key); !fault.empty()) {
-    RETURN_IF_ERROR(on_unsupported_({rdb::Unsupported::Kind::kValue, std::move(fault),
-                                     std::string(key.name), key.database, key.offset}));
-    return false;
-  }
+  if (std::string fault = FaultOfRdbKey(key); !fault.empty()) return SkipKey(key, std::move(fault));
   piece_.database = static_cast<int>(key.database);
   piece_.key = key.name;
   piece_.offset = key.offset;
@@ -72,6 +107,10 @@ Result<bool> PieceReader::StartKey(const rdb::Key& key) {
   part_ = 0;
   ASSIGN_OR_RETURN(row_, reader_.NextRow());
   if (row_.empty()) return false;
+  if (type_ == rdb::ValueType::kJson) {
+    if (const Status valid = types::CheckDocumentText(row_[0]); !valid.ok())
+      return SkipKey(key, "an invalid JSON document (" + valid.error().message() + ")");
+  }
   if (piece_.is_chunk) {
     RETURN_IF_ERROR(FillChunk());
   } else {

@@ -9,9 +9,11 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "beachdb/result.h"
 #include "rdb/reader.h"
+#include "rdb_keys/index_definition.h"
 
 namespace beachdb::rdb_keys {
 
@@ -28,6 +30,7 @@ struct RdbPiece {
 class PieceReader {
  public:
   // REQUIRES: `options` has on_unsupported, which also receives the keys that a server cannot have.
+  // It does not receive the private data of search modules, which Warnings reports instead.
   PieceReader(rdb::ByteSource source, rdb::ReadOptions options);
 
   // Moves to the next piece. Returns false at the end, after it has verified the checksum.
@@ -35,11 +38,19 @@ class PieceReader {
   const RdbPiece& piece() const { return piece_; }
   // Returns the texts of the libraries of functions by their names. It is complete at the end.
   const std::map<std::string, std::string>& libraries() const { return libraries_; }
+  // These two functions are complete at the end too.
+  const IndexDefinitions& indexes() const { return indexes_; }
+  std::vector<std::string> Warnings() const;
   std::uint64_t offset() const { return reader_.offset(); }
   std::string_view unread() const { return reader_.unread(); }
 
  private:
-  rdb::ReadOptions WithLibraries(rdb::ReadOptions options);
+  // Adds the callbacks for the data that belongs to no key.
+  rdb::ReadOptions WithServerData(rdb::ReadOptions options);
+  Status AddLibrary(std::string_view text);
+  void AddIndex(std::string_view bytes);
+  // Reports the key, and returns false.
+  Result<bool> SkipKey(const rdb::Key& key, std::string what) const;
   // Returns false if the key is skipped or empty.
   Result<bool> StartKey(const rdb::Key& key);
   Status FillChunk();
@@ -48,6 +59,9 @@ class PieceReader {
   rdb::Reader reader_;
   RdbPiece piece_;
   std::map<std::string, std::string> libraries_;
+  IndexDefinitions indexes_;
+  Status index_status_;  // the first definition that could not be decoded
+  bool has_search_data_ = false;
   rdb::ValueType type_ = rdb::ValueType::kString;
   rdb::Row row_;  // the first row of the next chunk
   std::uint64_t part_ = 0;

@@ -70,6 +70,11 @@ Result<DecodedCollection> ReadRows(rdb::PayloadReader& reader, DecodingCosts& co
   }
   if (collection.rows.empty()) return Error(Code::kInvalidArgument, "the collection is empty");
   if (collection.type == types::Type::kSortedSet) RETURN_IF_ERROR(SortByScore(collection, costs));
+  // The reader does not know what the rows of a filter mean.
+  if (collection.type == types::Type::kBloom) {
+    const types::Chunk chunk{.type = collection.type, .rows = collection.rows};
+    RETURN_IF_ERROR(chunk.CheckRows());
+  }
   return collection;
 }
 
@@ -77,7 +82,7 @@ Result<DecodedCollection> ReadRows(rdb::PayloadReader& reader, DecodingCosts& co
 
 types::Type CollectionTypeOf(rdb::ValueType value_type) {
   using enum types::Type;
-  for (const types::Type type : {kHash, kList, kSet, kSortedSet}) {
+  for (const types::Type type : {kHash, kList, kSet, kSortedSet, kJson, kBloom}) {
     if (ValueTypeOf(type) == value_type) return type;
   }
   CHECK(value_type == rdb::ValueType::kStream);

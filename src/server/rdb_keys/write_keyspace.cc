@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "rdb_keys/index_definition.h"
 #include "rdb_keys/stored_libraries.h"
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
@@ -64,6 +65,8 @@ Result<std::uint64_t> WriteKeyspace(types::Records& records, rdb::Product produc
   ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfFile(records, product, writer));
   writer.StartFile(version);
   RETURN_IF_ERROR(WriteLibraries(records, writer));
+  ASSIGN_OR_RETURN(const IndexDefinitions indexes, ReadIndexDefinitions(records));
+  WriteIndexDefinitions(indexes, writer);
   std::uint64_t keys = 0;
   for (int database = 0; database < service::kDatabases; ++database) {
     const std::uint64_t keys_before = keys;

@@ -7,6 +7,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "rdb_keys/index_definition.h"
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
 
@@ -48,6 +49,18 @@ Status WriteLibrariesOfServer(const ConnectToDatabase& connect, rdb::Writer& wri
   return libraries.status;
 }
 
+Status WriteIndexesOfServer(const ConnectToDatabase& connect, rdb::Writer& writer) {
+  for (int database = 0; database < service::kDatabases; ++database) {
+    ASSIGN_OR_RETURN(const std::unique_ptr<ScanConnection> connection, connect(database));
+    if (connection == nullptr) continue;
+    const auto call = [&](const Client::Words& words) { return connection->Call(words); };
+    ASSIGN_OR_RETURN(const auto indexes, AskForIndexDefinitions(call, database));
+    if (!indexes) break;
+    WriteIndexDefinitions(*indexes, writer);
+  }
+  return OkStatus();
+}
+
 // Returns false if the key has expired since the scan reached it, and is therefore left out.
 Result<bool> WriteScannedKey(RemoteScan& at, rdb::Product product, std::uint16_t version,
                              rdb::Writer& writer) {
@@ -82,6 +95,7 @@ Result<std::uint64_t> WriteScannedKeyspace(const ConnectToDatabase& connect, rdb
   ASSIGN_OR_RETURN(const std::uint16_t version, VersionOfScannedKeys(connect, product, writer));
   writer.StartFile(version);
   RETURN_IF_ERROR(WriteLibrariesOfServer(connect, writer));
+  RETURN_IF_ERROR(WriteIndexesOfServer(connect, writer));
   std::uint64_t keys = 0;
   std::optional<int> selected;
   RETURN_IF_ERROR(VisitScannedKeys(connect, [&](int database, RemoteScan& at) -> Status {

@@ -212,6 +212,25 @@ Status WriteHashWithTtls(const types::Collection& collection, const types::Field
   return fields.Finish();
 }
 
+Status WriteModuleValue(const types::Collection& collection, rdb::Writer& writer) {
+  const bool is_json = collection.metadata.type == types::Type::kJson;
+  writer.Length(is_json ? rdb::kJsonModuleId : rdb::kBloomModuleId);
+  RETURN_IF_ERROR(types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
+    if (!is_json) {
+      writer.Tag(rdb::ModuleTag::kUnsigned);
+      writer.Length(row.size());
+    }
+    for (const std::string_view text : row) {
+      writer.Tag(rdb::ModuleTag::kString);
+      writer.String(text);
+    }
+    RETURN_IF_ERROR(writer.FlushIfFull());
+    return true;
+  }));
+  writer.Tag(rdb::ModuleTag::kEnd);
+  return OkStatus();
+}
+
 }  // namespace
 
 rdb::ValueType ValueTypeOf(types::Type type) {
@@ -224,9 +243,11 @@ rdb::ValueType ValueTypeOf(types::Type type) {
       return rdb::ValueType::kSet;
     case types::Type::kSortedSet:
       return rdb::ValueType::kSortedSet;
-    case types::Type::kString:
     case types::Type::kJson:
+      return rdb::ValueType::kJson;
     case types::Type::kBloom:
+      return rdb::ValueType::kBloom;
+    case types::Type::kString:
       return rdb::ValueType::kString;
     case types::Type::kStream:
       break;
@@ -261,6 +282,9 @@ Status WriteCollection(const types::Collection& collection, rdb::Writer& writer,
   if (collection.metadata.has(types::kFieldTtls))
     return WriteHashWithTtls(collection, clock, writer);
   if (collection.metadata.type == types::Type::kStream) return WriteStream(collection, writer);
+  if (collection.metadata.type == types::Type::kJson ||
+      collection.metadata.type == types::Type::kBloom)
+    return WriteModuleValue(collection, writer);
   CountedItems elements(collection, collection.metadata.count, writer);
   if (collection.metadata.type == types::Type::kSortedSet) {
     types::Collection copy = collection;

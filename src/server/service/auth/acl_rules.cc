@@ -119,7 +119,7 @@ bool AclRules::MayStandIn(const CommandSpec& spec, Arguments args) const {
   if (name == "eval_ro") return AllowsCommand("evalsha_ro") && !AllowsCommand(name);
   if (name == "script") return protocol::Is(args[1], "exists") || protocol::Is(args[1], "show");
   const bool scans = name == "beach.open" || name == "beach.next" || name == "beach.stored" ||
-                     name == "beach.close";
+                     name == "beach.close" || name == "ft._list" || name == "ft.info";
   return scans && AllowsCommand("sync");
 }
 
