@@ -35,11 +35,10 @@ Result<KeyCount> CountWithin(const Shard& shard, const Db& db, int database, std
   return count;
 }
 
-// Counts the records in the bodies of collections, as far as a quick count may read.
-Result<KeyCount> CountBodyRecords(const Db& db) {
-  const KeyRange bodies = KeyRange::OfPrefix(types::kBodyPrefix);
-  Iterator records =
-      db.NewIterator({.fill_cache = false, .lower = bodies.from, .upper = bodies.to});
+// Counts the records with a reserved prefix, as far as a quick count may read.
+Result<KeyCount> CountServerRecords(const Db& db, std::string_view prefix) {
+  const KeyRange range = KeyRange::OfPrefix(prefix);
+  Iterator records = db.NewIterator({.fill_cache = false, .lower = range.from, .upper = range.to});
   records.SkipValues();
   KeyCount count;
   std::uint64_t work = 0;
@@ -166,7 +165,7 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   const Stats stats = db.GetStats();
   // `own` counts the entries of tables that lie entirely within this database's key range. `shared`
   // counts the entries of memtables and of other overlapping tables, which may also belong to other
-  // databases or to the bodies of collections.
+  // databases, to the bodies of collections, or to indexes.
   double own = 0;
   double shared = 0;
   ASSIGN_OR_RETURN(const GetExplanation explanation, db.Explain(kReservedPrefix));
@@ -188,8 +187,10 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
       ++sharers;
     }
   };
-  ASSIGN_OR_RETURN(const KeyCount bodies, CountBodyRecords(db));
-  leave_out(bodies);
+  for (const std::string_view prefix : {types::kBodyPrefix, types::kLastIndexKey}) {
+    ASSIGN_OR_RETURN(const KeyCount records, CountServerRecords(db, prefix));
+    leave_out(records);
+  }
   {
     MutexLock lock(mu_);
     for (int other = 0; other < kDatabases; ++other) {
@@ -199,9 +200,10 @@ Result<std::uint64_t> KeyCounts::Estimate(const Db& db, int database, std::uint6
   ASSIGN_OR_RETURN(const double live, LiveFraction(db, stored, tables));
   ASSIGN_OR_RETURN(const double owned, OwnedFraction(shard_, db, stored, tables));
   double values = own + shared / sharers;
-  // Confirmed receipts also leave tombstones that delete no key.
+  // Confirmed receipts and indexes also leave tombstones that delete no key.
   ASSIGN_OR_RETURN(const std::optional<std::string> last_receipt, db.Get(types::kLastReceiptKey));
-  if (has_time_stamps_ || last_receipt) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> last_index, db.Get(types::kLastIndexKey));
+  if (has_time_stamps_ || last_receipt || last_index) {
     ASSIGN_OR_RETURN(values, ValuesAmongStamps(db, stored, tables));
   }
   return std::max(static_cast<std::uint64_t>(std::max(values * live * owned, 0.0)), counted + 1);

@@ -11,7 +11,7 @@ Result<std::optional<Collection>> SnapshotRecords::Open(std::string_view name) {
   KeyLookup lookup{name};
   db_.LookupKeys({&lookup, 1}, {.snapshot = &snapshot()});
   RETURN_IF_ERROR(lookup.status);
-  if (!lookup.value || !lookup.marked() || name == kLastReceiptKey)
+  if (!lookup.value || !lookup.marked() || name == kLastReceiptKey || name == kLastIndexKey)
     return std::optional<Collection>();
   ASSIGN_OR_RETURN(Collection collection,
                    Collection::Open(*this, {name, lookup.value->view(), lookup.expires_at_ms}));

@@ -22,6 +22,7 @@
 #include "tools/beach/backup_archive.h"
 #include "tools/beach/backup_keys.h"
 #include "tools/beach/database.h"
+#include "tools/beach/indexes.h"
 #include "tools/beach/upload_backup.h"
 #include "tools/cli/progress.h"
 
@@ -167,9 +168,11 @@ Outcome RestoreBackup(const Common& common, const BackupArguments& arguments, Co
     Options options;
     options.environment = &SystemEnvironment();
     return archive::RestoreWithSystemClock(
-        arguments.directory, options, [&](const std::string& folder) {
+        arguments.directory, options,
+        [&](const std::string& folder) {
           return beachdb::RestoreBackup(arguments.repository, id, folder, OptionsWith(progress));
-        });
+        },
+        RestartIndexes);
   }();
   RETURN_IF_ERROR(restored);
   SayWarnings(*restored);

@@ -17,6 +17,7 @@
 #include "net/network.h"
 #include "objects/open_store.h"
 #include "tools/beach/backup_keys.h"
+#include "tools/beach/indexes.h"
 
 namespace beachdb::tools {
 namespace {
@@ -119,6 +120,7 @@ archive::RestoreOptions RestoreOptionsWith(StageProgress& progress) {
       std::clamp(static_cast<int>(std::thread::hardware_concurrency()) - 1, 1, 4);
   options.database.environment = &SystemEnvironment();
   options.network = &net::PosixNetwork();
+  options.restart_indexes = RestartIndexes;
   options.progress = [&progress](const archive::RestoreProgress& done) { progress.Show(done); };
   return options;
 }

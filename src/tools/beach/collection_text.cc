@@ -18,8 +18,11 @@ namespace beachdb::tools {
 namespace {
 
 std::string SummaryOf(const types::Collection& collection) {
-  std::string text = fmt::format("{} of {}", types::NameOf(collection.metadata.type),
-                                 Counted(collection.metadata.count, "element"));
+  const types::Type type = collection.metadata.type;
+  const bool counts_bytes = type == types::Type::kJson || type == types::Type::kBloom;
+  std::string text =
+      fmt::format("{} of {}", types::NameOf(collection.metadata.type),
+                  Counted(collection.metadata.count, counts_bytes ? "byte" : "element"));
   if (collection.expires_at_ms != 0) {
     text += fmt::format(", expires at {}.{:03}", collection.expires_at_ms / 1000,
                         collection.expires_at_ms % 1000);

@@ -15,6 +15,7 @@
 #include "engine/find_database.h"
 #include "raft_store/offline_shards.h"
 #include "text/encodings.h"
+#include "tools/beach/indexes.h"
 #include "tools/inspect/closed_database.h"
 
 namespace beachdb::tools {
@@ -129,6 +130,12 @@ Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing) {
   if (kept == nullptr) return DatabaseUse(std::move(db));
   kept->db.emplace(std::move(db));
   return DatabaseUse(&*kept->db);
+}
+
+Result<DatabaseUse> OpenToChangeKeys(const Common& common, IfMissing if_missing) {
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, if_missing));
+  if (common.remote == nullptr) RETURN_IF_ERROR(RestartIndexes(db.local()));
+  return db;
 }
 
 Result<DatabaseUse> OpenToRead(const Common& common) {

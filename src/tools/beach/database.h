@@ -34,6 +34,9 @@ Status ChooseEngine(Common& common);
 // Opens the database for writing. Fails with kInvalidArgument if --read-only was given, and with
 // kBusy if another process still has the database open after Common::wait seconds.
 Result<DatabaseUse> OpenDatabase(const Common& common, IfMissing if_missing);
+// Works like OpenDatabase, for a command that changes keys. A directory does not update its search
+// indexes, so they begin a new backfill.
+Result<DatabaseUse> OpenToChangeKeys(const Common& common, IfMissing if_missing);
 // Returns whether the error says that the database is locked by a beachd server.
 bool IsHeldByServer(const Error& error);
 // Opens the database for reading. This takes no lock and changes no file, so it works while another

@@ -116,7 +116,7 @@ Outcome Delete(const Common& common, const DeleteArguments& arguments, Console& 
     file.emplace(std::move(opened));
     RETURN_IF_ERROR(file->Check());
   }
-  ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kRefuse));
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kRefuse));
   Deleter deleter(db);
   for (const std::string& key : keys) RETURN_IF_ERROR(deleter.Add(key));
   if (file) RETURN_IF_ERROR(DeleteKeysOf(*file, deleter));

@@ -29,7 +29,7 @@ Outcome DeleteRange(const Common& common, const DeleteRangeArguments& arguments,
   // Build the batch first, so that an invalid range fails before the database is opened.
   WriteBatch batch;
   RETURN_IF_ERROR(prefix.empty() ? batch.DeleteRange(from, to) : DeletePrefix(prefix, batch));
-  ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kRefuse));
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kRefuse));
   RETURN_IF_ERROR(db.Write(batch));
   RETURN_IF_ERROR(db.Close());
   if (common.json) console.WriteLine(JsonObject().Add("ranges_deleted", 1).Text());

@@ -16,6 +16,7 @@
 #include "tools/beach/database.h"
 #include "tools/beach/export_output.h"
 #include "tools/beach/export_rdb.h"
+#include "tools/beach/indexes.h"
 #include "tools/cli/progress.h"
 #include "tools/import/chunk_json.h"
 #include "tools/import/load_input.h"
@@ -76,9 +77,10 @@ Result<bool> WriteCollection(const Records& at, ExportFormat format, ExportWrite
   return AboutCollection(at.key(), written.error());
 }
 
-// Writes all records of the iterator in the given format, and returns their counts.
-Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId& database,
-                              ExportOutput& out, Progress& progress) {
+// Writes all records of the iterator in the given format, and returns their counts. The indexes
+// come last, so that a load builds each in one backfill.
+Result<Exported> WriteRecords(Records& it, const IndexDefinitions& indexes, ExportFormat format,
+                              const DatabaseId& database, ExportOutput& out, Progress& progress) {
   ExportWriter stream(database, [&](std::string_view bytes) { return out.Write(bytes); });
   Exported exported;
   if (format == ExportFormat::kCsv) RETURN_IF_ERROR(out.Write(std::string(kCsvHeader) + "\n"));
@@ -128,6 +130,13 @@ Result<Exported> WriteRecords(Records& it, ExportFormat format, const DatabaseId
     if (++exported.records % kOften == 0) progress.Show(exported.records, 0, 0);
   }
   RETURN_IF_ERROR(it.status());
+  for (const IndexDefinition& index : indexes) {
+    const std::string key = index.RecordKey(), value = index.Encode();
+    RETURN_IF_ERROR(format == ExportFormat::kBatches
+                        ? stream.Put(key, value, 0, 0)
+                        : out.Write(ToJsonLine(key, value, 0, 0) + "\n"));
+    ++exported.records;
+  }
   if (format == ExportFormat::kBatches) RETURN_IF_ERROR(stream.Finish());
   return exported;
 }
@@ -189,6 +198,39 @@ void NoteReceipts(const Common& common, DatabaseUse& db) {
                              "until BEACH.RECEIPTS LIST is empty, or use a backup",
                              Counted(*count, "open receipt")));
   }
+}
+
+Result<IndexDefinitions> IndexesOfSource(const Common& common, DatabaseUse& db) {
+  if (common.remote == nullptr) {
+    types::SnapshotRecords records(db.local());
+    return rdb_keys::ReadIndexDefinitions(records);
+  }
+  // The keys of the selected database are exported without its number, and so are its indexes.
+  const auto call = [&](const Client::Words& words) { return common.remote->Call(words); };
+  ASSIGN_OR_RETURN(auto indexes, rdb_keys::AskForIndexDefinitions(call, 0));
+  return std::move(indexes).value_or(IndexDefinitions());
+}
+
+// Returns the indexes that the export can hold, and warns of all others. As with the receipts, a
+// failure does not stop the export of the keys.
+IndexDefinitions IndexesToExport(const Common& common, const ExportArguments& arguments,
+                                 DatabaseUse& db) {
+  Result<IndexDefinitions> indexes = IndexesOfSource(common, db);
+  if (!indexes.ok()) {
+    Say("beach", "warning: no search indexes are exported, because they cannot be listed: " +
+                     indexes.error().message());
+    return {};
+  }
+  const bool is_table =
+      arguments.format == ExportFormat::kTsv || arguments.format == ExportFormat::kCsv;
+  if (!is_table && (arguments.from + arguments.to + arguments.prefix).empty())
+    return *std::move(indexes);
+  for (const IndexDefinition& index : *indexes) {
+    Say("beach", fmt::format("warning: the index '{}' is not exported; only an export of all keys "
+                             "with --format jsonl, batches or rdb holds indexes",
+                             EscapeBytes(index.name)));
+  }
+  return {};
 }
 
 void PrintExported(const Common& common, const std::string& file, std::uint64_t records,
@@ -269,11 +311,12 @@ Outcome Export(const Common& common, const ExportArguments& arguments, Console& 
                                          prefix.starts_with(kServerPrefix)
                                      ? ServerRecords::kScripts
                                      : ServerRecords::kNone;
+  const IndexDefinitions indexes = IndexesToExport(common, arguments, db);
   Exported exported;
   {
     Progress progress(console, "exporting", "records");
     Records it = db.Walk(options, ScanOrder::kForward, included);
-    const auto written = WriteRecords(it, arguments.format, database, out, progress);
+    const auto written = WriteRecords(it, indexes, arguments.format, database, out, progress);
     if (!written.ok()) {
       const Code code = written.error().code();
       if (code == Code::kInvalidArgument || code == Code::kConflict) RETURN_IF_ERROR(out.Discard());

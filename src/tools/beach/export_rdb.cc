@@ -18,6 +18,7 @@
 #include "rdb_keys/write_scanned_keyspace.h"
 #include "rdb_keys/write_value.h"
 #include "service/keyspace.h"
+#include "tools/beach/indexes.h"
 #include "tools/beach/remote.h"
 #include "tools/migrate/replica_link.h"
 #include "types/snapshot_records.h"
@@ -49,6 +50,32 @@ void WarnOfSimplifiedStream(std::uint64_t database, std::string_view key) {
                   "go to a consumer with an empty name",
                   EscapeBytes(key), database));
 }
+
+// Says once for each kind of data what other servers make of it.
+class ModuleNotes {
+ public:
+  void AddKey(rdb::ValueType type, std::uint64_t database, std::string_view key) {
+    if (type == rdb::ValueType::kJson && !std::exchange(has_json_, true))
+      Say("beach",
+          "note: the file has JSON documents, so a server needs the JSON module to load it");
+    if (type != rdb::ValueType::kBloom || std::exchange(has_bloom_, true)) return;
+    Say("beach", fmt::format("warning: only BeachDB loads this file, because Bloom filters such as "
+                             "'{}' in database {} have its own bit layout; for Redis or Valkey, "
+                             "delete all filters and export again",
+                             EscapeBytes(key), database));
+  }
+  void AddIndex() {
+    if (std::exchange(has_index_, true)) return;
+    Say("beach",
+        "warning: only BeachDB reads the definitions of the search indexes in this file; "
+        "in Redis or Valkey, create them again with FT.CREATE");
+  }
+
+ private:
+  bool has_json_ = false;
+  bool has_bloom_ = false;
+  bool has_index_ = false;
+};
 
 // Returns a connection on which the node at `address` has begun to send a snapshot.
 Result<ReplicaLink> RequestNodeSnapshot(const Common& common, rdb::Product product,
@@ -103,13 +130,16 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, rdb::Product produ
   };
   std::optional<std::string> simplified;
   rdb::ReadOptions options{.bytes_max = SIZE_MAX};
-  options.on_aux_field = [&simplified](std::string_view name, std::string_view value) {
+  ModuleNotes notes;
+  options.on_aux_field = [&](std::string_view name, std::string_view value) {
+    if (name == rdb_keys::kIndexField) notes.AddIndex();
     if (name == rdb_keys::kSimplifiedStreamField) simplified = value;
   };
   rdb::Reader reader(source, options);
   for (std::uint64_t keys = 0;; progress.Show(++keys, 0, 0)) {
     ASSIGN_OR_RETURN(const rdb::Key* const key, reader.NextKey());
     if (key == nullptr) return keys;
+    notes.AddKey(key->type, key->database, key->name);
     if (std::exchange(simplified, std::nullopt) == key->name)
       WarnOfSimplifiedStream(key->database, key->name);
     while (key->type == rdb::ValueType::kStream) {
@@ -119,8 +149,9 @@ Result<std::uint64_t> ExportServerAsRdb(const Common& common, rdb::Product produ
   }
 }
 
-Status CheckStream(rdb::Product product, std::uint64_t database, std::string_view key,
-                   const types::Collection& collection) {
+Status WarnOfCollection(rdb::Product product, std::uint64_t database, std::string_view key,
+                        const types::Collection& collection, ModuleNotes& notes) {
+  notes.AddKey(rdb_keys::ValueTypeOf(collection.metadata.type), database, key);
   if (collection.metadata.type != types::Type::kStream) return OkStatus();
   if (rdb_keys::IsSimplifiedFor(collection, product)) WarnOfSimplifiedStream(database, key);
   return types::VisitContents(collection, [&](types::Row row) -> Result<bool> {
@@ -128,13 +159,13 @@ Status CheckStream(rdb::Product product, std::uint64_t database, std::string_vie
   });
 }
 
-// Prints the warnings about the key if it is a stream.
-Status CheckStoredStream(rdb::Product product, types::Records& records,
-                         const types::Record& stored) {
+// Prints the warnings about the key if it is a collection.
+Status WarnOfStoredKey(rdb::Product product, types::Records& records, const types::Record& stored,
+                       ModuleNotes& notes) {
   if (!stored.is_metadata) return OkStatus();
   ASSIGN_OR_RETURN(const types::Collection collection, types::Collection::Open(records, stored));
   const auto database = static_cast<std::uint64_t>(service::DatabaseOf(stored.key));
-  return CheckStream(product, database, service::ClientKey(stored.key), collection);
+  return WarnOfCollection(product, database, service::ClientKey(stored.key), collection, notes);
 }
 
 // Prints a note if a program that embeds the library has stored a key with the reserved prefix.
@@ -185,7 +216,13 @@ rdb::ByteSink NotingVersion(const rdb::ByteSink& file) {
 Result<std::uint64_t> ExportShardsAsRdb(const Common& common, rdb::Product product,
                                         const rdb::ByteSink& file, Progress& progress) {
   using Connection = std::unique_ptr<rdb_keys::ScanConnection>;
-  ASSIGN_OR_RETURN(const std::vector<int> databases, DatabasesWithKeys(*common.remote));
+  ASSIGN_OR_RETURN(std::vector<int> databases, DatabasesWithKeys(*common.remote));
+  ASSIGN_OR_RETURN(const IndexDefinitions indexes, IndexesOfServer(*common.remote));
+  ModuleNotes notes;
+  for (const IndexDefinition& index : indexes) {
+    databases.push_back(index.database);
+    notes.AddIndex();
+  }
   const auto connect = [&](int database) -> Result<Connection> {
     if (database != 0 && std::ranges::count(databases, database) == 0) return Connection();
     Common selected = common;
@@ -199,8 +236,8 @@ Result<std::uint64_t> ExportShardsAsRdb(const Common& common, rdb::Product produ
         progress.Show(++keys, 0, 0);
         if (!at.item().is_metadata) return OkStatus();
         ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
-        const Status checked =
-            CheckStream(product, static_cast<std::uint64_t>(database), at.item().key, collection);
+        const Status checked = WarnOfCollection(product, static_cast<std::uint64_t>(database),
+                                                at.item().key, collection, notes);
         // No server loads a stream that has expired by now, so it needs no warning.
         return !checked.ok() && checked.error().code() == Code::kConflict ? OkStatus() : checked;
       });
@@ -212,10 +249,13 @@ Result<std::uint64_t> ExportRdb(const Common& common, DatabaseUse& db, rdb::Prod
   if (common.remote != nullptr) return ExportServerAsRdb(common, product, sink, progress);
   RETURN_IF_ERROR(NoteReservedKeys(db));
   types::SnapshotRecords records(db.local());
+  ASSIGN_OR_RETURN(const IndexDefinitions indexes, rdb_keys::ReadIndexDefinitions(records));
+  ModuleNotes notes;
+  if (!indexes.empty()) notes.AddIndex();
   std::uint64_t keys = 0;
   return rdb_keys::WriteKeyspace(records, product, sink, [&](const types::Record& stored) {
     progress.Show(++keys, 0, 0);
-    return CheckStoredStream(product, records, stored);
+    return WarnOfStoredKey(product, records, stored, notes);
   });
 }
 

@@ -8,6 +8,7 @@
 #include "tools/beach/collection_text.h"
 #include "tools/beach/database.h"
 #include "types/metadata.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
 namespace {
@@ -19,6 +20,13 @@ Result<bool> PrintIfCollection(const Common& common, const GetArguments& argumen
   RETURN_IF_ERROR(at.status());
   if (!at.Valid() || !at.is_collection()) return false;
   ASSIGN_OR_RETURN(const types::Collection collection, at.OpenCollection());
+  if (arguments.raw && !common.json && collection.metadata.type == types::Type::kJson) {
+    RETURN_IF_ERROR(types::VisitContents(collection, [&](types::Row text) {
+      console.Write(text[0]);
+      return true;
+    }));
+    return true;
+  }
   if (arguments.raw && !common.json) {
     return AboutCollection(
         key, {Code::kInvalidArgument, "--raw prints only strings: leave it out, or use --json"});

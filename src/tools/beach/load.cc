@@ -297,7 +297,7 @@ Outcome Load(const Common& common, const LoadArguments& arguments, Console& cons
   if (arguments.sorted) return LoadSorted(common, arguments, console);
   ASSIGN_OR_RETURN(LoadInput input, LoadInput::Open(arguments.source));
   RETURN_IF_ERROR(CheckBefore(input, arguments, console));
-  ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kCreate));
   if (common.remote != nullptr) RETURN_IF_ERROR(common.remote->AllowSlotOrder());
   LoadPositionFile position = PositionFileOf(common);
   LoadPosition resumed_at;

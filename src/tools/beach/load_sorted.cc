@@ -7,6 +7,7 @@
 #include "base/strings.h"
 #include "base/try.h"
 #include "kv/batch_format.h"
+#include "rdb_keys/index_definition.h"
 #include "text/numbers.h"
 #include "tools/beach/database.h"
 #include "tools/beach/load_target.h"
@@ -25,7 +26,7 @@ Status VisitUnit(LoadInput& input, WriteBatch& batch, Add add) {
   RETURN_IF_ERROR(input.AddTo(batch));
   BatchReader reader(batch.bytes());
   for (BatchOp op; reader.Next(op);) {
-    if (op.kind == Kind::kPutMarked)
+    if (op.kind == Kind::kPutMarked || op.key.starts_with(rdb_keys::kIndexRecordPrefix))
       return Error(Code::kInvalidArgument,
                    "a sorted load supports only strings: leave out --sorted");
     if (op.kind != Kind::kPut) {
@@ -120,7 +121,7 @@ Outcome LoadSorted(const Common& common, const LoadArguments& arguments, Console
   }
   ASSIGN_OR_RETURN(LoadInput input, LoadInput::Open(arguments.source));
   RETURN_IF_ERROR(CheckFirst(input));
-  ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kCreate));
   std::uint64_t loaded = 0;
   if (common.remote != nullptr) {
     ASSIGN_OR_RETURN(loaded, AddAndCommit(input, LoadInOneBatch(db), console));

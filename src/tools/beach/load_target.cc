@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <optional>
 #include <random>
@@ -19,6 +20,7 @@
 #include "rdb_keys/stored_libraries.h"
 #include "service/keyspace.h"
 #include "tools/beach/batch_records.h"
+#include "tools/beach/indexes.h"
 #include "tools/beach/large_strings.h"
 #include "tools/beach/records.h"
 #include "tools/beach/server_records.h"
@@ -39,6 +41,10 @@ bool HasOperation(const WriteBatch& batch, Predicate matches) {
 
 bool PutsLibrary(const BatchOp& op) {
   return op.kind == Kind::kPut && rdb_keys::IsLibraryTextKey(op.key);
+}
+
+bool PutsIndex(const BatchOp& op) {
+  return op.kind == Kind::kPut && op.key.starts_with(rdb_keys::kIndexRecordPrefix);
 }
 
 Status StoreChunk(BatchRecords& records, const BatchOp& op) {
@@ -207,6 +213,24 @@ Status WriteToDatabase(Client& client, int database, const std::vector<BatchOp>&
   return OkStatus();
 }
 
+Status VisitIndexes(const WriteBatch& batch, const std::function<Status(IndexDefinition&)>& visit) {
+  BatchReader reader(batch.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (!PutsIndex(op)) continue;
+    ASSIGN_OR_RETURN(IndexDefinition index, IndexDefinition::Decode(op.value));
+    RETURN_IF_ERROR(visit(index));
+  }
+  return OkStatus();
+}
+
+// Like a key without a prefix, an index of database 0 goes to the selected database.
+Status CreateIndexesOnServer(Remote& server, int selected, const WriteBatch& batch) {
+  return VisitIndexes(batch, [&](IndexDefinition& index) {
+    if (index.database == 0) index.database = selected;
+    return CreateIndexOnServer(server, selected, index);
+  });
+}
+
 // Returns whether the operation stores a key of one of the databases 1 to 15, as a directory does.
 bool PutsIntoOtherDatabase(const BatchOp& op) {
   return (op.kind == Kind::kPut || IsExpiring(op.kind)) && service::IsClientKey(op.key) &&
@@ -233,13 +257,13 @@ Status WriteToAllDatabases(Remote& server, const WriteBatch& batch) {
     if (PutsLibrary(op)) {
       const Status loaded = server.client().Call({"FUNCTION", "LOAD", "REPLACE", op.value}).status;
       if (!loaded.ok()) return loaded.error().WithContext("a library of functions: ");
-    } else {
+    } else if (!PutsIndex(op)) {
       puts[service::DatabaseOf(op.key)].push_back(op);
     }
   }
   for (const auto& [database, database_puts] : puts)
     RETURN_IF_ERROR(WriteToDatabase(server.client(), database, database_puts));
-  return OkStatus();
+  return CreateIndexesOnServer(server, 0, batch);
 }
 
 Status DeleteFunctionIndex(Db& db) {
@@ -250,18 +274,22 @@ Status DeleteFunctionIndex(Db& db) {
 
 Status WriteToDirectory(Db& db, const WriteBatch& batch) {
   if (HasOperation(batch, PutsLibrary)) RETURN_IF_ERROR(DeleteFunctionIndex(db));
-  if (!HasOperation(batch, [](const BatchOp& op) { return op.kind == Kind::kPutMarked; }))
+  if (!HasOperation(batch,
+                    [](const BatchOp& op) { return op.kind == Kind::kPutMarked || PutsIndex(op); }))
     return db.Write(batch);
   BatchRecords records(db, std::random_device()());
   BatchReader reader(batch.bytes());
   for (BatchOp op; reader.Next(op);) {
+    if (PutsIndex(op)) continue;
     if (op.kind != Kind::kPutMarked) {
       RETURN_IF_ERROR(CopyOperation(op, records.batch()));
     } else if (const Status stored = StoreChunk(records, op); !stored.ok()) {
       return AboutCollection(op.key, stored.error());
     }
   }
-  return db.Write(records.batch());
+  RETURN_IF_ERROR(db.Write(records.batch()));
+  return VisitIndexes(
+      batch, [&](const IndexDefinition& index) { return CreateIndexInDirectory(db, index); });
 }
 
 Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
@@ -271,7 +299,7 @@ Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
   };
   const auto needs_command = [&](const BatchOp& op) {
     return op.kind == Kind::kPutMarked || op.key == kStoredEmptyKey || IsScriptRecord(op.key) ||
-           is_elsewhere(op);
+           is_elsewhere(op) || PutsIndex(op);
   };
   const auto is_guard = [](const BatchOp& op) { return op.kind == Kind::kGuard; };
   if (!HasOperation(batch, needs_command) || HasOperation(batch, is_guard))
@@ -282,14 +310,14 @@ Status WriteToServer(Remote& server, int selected, const WriteBatch& batch) {
   for (BatchOp op; reader.Next(op);) {
     if (is_elsewhere(op)) {
       elsewhere[service::DatabaseOf(op.key)].push_back(op);
-    } else {
+    } else if (!PutsIndex(op)) {
       RETURN_IF_ERROR(writer.Add(op));
     }
   }
   RETURN_IF_ERROR(writer.Flush());
   for (const auto& [database, puts] : elsewhere)
     RETURN_IF_ERROR(WriteToDatabase(server.client(), database, puts));
-  return OkStatus();
+  return CreateIndexesOnServer(server, selected, batch);
 }
 
 }  // namespace beachdb::tools

@@ -1,5 +1,6 @@
 // Stores the batches that `beach load` has read. In such a batch, a marked put holds a chunk of a
-// collection (see types/transfer/chunk.h), not a metadata record.
+// collection (see types/transfer/chunk.h), not a metadata record. A put may also hold the
+// definition of an index (see rdb_keys/index_definition.h).
 //
 // The first chunk of a collection replaces its key, so a repeated load duplicates nothing. The TTL
 // is set with the last chunk, so that the collection cannot expire between its chunks.
@@ -16,7 +17,7 @@ namespace beachdb::tools {
 Status CopyOperation(const BatchOp& op, WriteBatch& batch);
 // Makes the next server index the functions again, as it must if a library's text is stored.
 Status DeleteFunctionIndex(Db& db);
-// Writes the batch atomically.
+// Writes the keys of the batch atomically, and then creates its indexes.
 Status WriteToDirectory(Db& db, const WriteBatch& batch);
 // Writes the batch in order, on a connection that uses the database `selected`. If that is 0, a key
 // with the prefix of another database goes to that database. It takes several requests if the batch

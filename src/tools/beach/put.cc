@@ -102,7 +102,7 @@ Outcome Put(const Common& common, const PutArguments& arguments, Console& consol
     ASSIGN_OR_RETURN(expected, ArgumentBytes(common, *arguments.if_equals));
   }
   ASSIGN_OR_RETURN(WriteBatch batch, BatchOfPut(arguments, key, value, expected));
-  ASSIGN_OR_RETURN(DatabaseUse db, OpenDatabase(common, IfMissing::kCreate));
+  ASSIGN_OR_RETURN(DatabaseUse db, OpenToChangeKeys(common, IfMissing::kCreate));
   // A server compares the bytes of a string in chunks. The engine can compare only its metadata.
   if (expected && common.remote == nullptr) {
     ASSIGN_OR_RETURN(const std::optional<std::string> metadata,

@@ -43,7 +43,8 @@ class Records {
   }
   bool is_collection() const {
     if (!local_) return remote_->item().is_metadata;
-    return local_->marked() && !joined_ && key() != types::kLastReceiptKey;
+    return local_->marked() && !joined_ && key() != types::kLastReceiptKey &&
+           key() != types::kLastIndexKey;
   }
   // Returns the current collection, which is valid until Next. REQUIRES: is_collection().
   Result<types::Collection> OpenCollection() const;

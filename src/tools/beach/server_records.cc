@@ -5,6 +5,7 @@
 
 #include "base/try.h"
 #include "rdb_keys/stored_libraries.h"
+#include "search/catalog.h"
 #include "types/body_keys.h"
 #include "types/receipt.h"
 #include "types/transfer/contents.h"
@@ -46,6 +47,8 @@ Result<std::vector<ServerRange>> FindServerRanges(types::Records& records) {
   if (has_functions && value.empty()) add_prefix(rdb_keys::kLibraryIndexBegin);
   ASSIGN_OR_RETURN(const bool has_receipts, types::HasReceiptCounter(records));
   if (has_receipts) add_prefix(types::kLastReceiptKey);
+  ASSIGN_OR_RETURN(const bool has_indexes, search::HasIndexCounter(records));
+  if (has_indexes) add_prefix(types::kLastIndexKey);
   return ranges;
 }
 

@@ -22,7 +22,7 @@ struct ServerRange {
 };
 
 // Returns the ranges that hold the bodies of collections, their ID counter, the expiry index,
-// the stored options, the staged values and the receipts.
+// the stored options, the staged values, the receipts and the search indexes.
 Result<std::vector<ServerRange>> FindServerRanges(types::Records& records);
 // Returns whether the key has the form of a record of the script store, or of a library's text.
 bool IsScriptRecord(std::string_view key);

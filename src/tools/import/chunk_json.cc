@@ -128,7 +128,8 @@ Result<TextRecord> ParseChunkLine(std::string_view line) {
     } else if (name == "type") {
       const std::optional<types::Type> type =
           types::TypeNamed(field->is_string() ? field->get<std::string>() : "");
-      if (!type) return BadChunkLine("hash, list, set, zset or stream for \"type\"");
+      if (!type)
+        return BadChunkLine("hash, list, set, zset, stream, ReJSON-RL or MBbloom-- for \"type\"");
       chunk.type = *type;
     } else if (name == "part" && is_count) {
       chunk.part = field->get<std::uint64_t>();
@@ -143,6 +144,10 @@ Result<TextRecord> ParseChunkLine(std::string_view line) {
     }
   }
   chunk.rows = rows;
+  if (chunk.type == types::Type::kJson) {
+    RETURN_IF_ERROR(chunk.CheckRows());
+    RETURN_IF_ERROR(types::CheckDocumentText(chunk.DocumentText()));
+  }
   record.value = chunk.Encode();
   return record;
 }

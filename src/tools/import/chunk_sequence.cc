@@ -6,6 +6,7 @@
 #include "base/try.h"
 #include "kv/batch_format.h"
 #include "kv/expiry.h"
+#include "rdb_keys/index_definition.h"
 #include "types/transfer/chunk.h"
 
 namespace beachdb::tools {
@@ -15,6 +16,8 @@ Status ChunkSequence::Check(const WriteBatch& batch) {
   for (BatchOp op; reader.Next(op);) {
     if (op.kind != Kind::kPutMarked) {
       RETURN_IF_ERROR(CheckEnd());
+      if (op.kind == Kind::kPut && op.key.starts_with(rdb_keys::kIndexRecordPrefix))
+        RETURN_IF_ERROR(rdb_keys::IndexDefinition::Decode(op.value));
       continue;
     }
     ASSIGN_OR_RETURN(const types::Chunk chunk, types::Chunk::Decode(ValueBehindExpiry(op.value)));

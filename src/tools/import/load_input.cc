@@ -194,17 +194,17 @@ Result<bool> LoadInput::Next() {
 Result<bool> LoadInput::NextRdbPiece() {
   if (has_read_rdb_) return false;
   ASSIGN_OR_RETURN(const bool more, rdb_->Next());
-  if (!more) return TakeRdbLibraries();
+  if (!more) return TakeRdbServerData();
   rdb_piece_.Clear();
   RETURN_IF_ERROR(rdb_->PutPiece(rdb_piece_));
   size_ = rdb_piece_.bytes().size();
   return true;
 }
 
-Result<bool> LoadInput::TakeRdbLibraries() {
+Result<bool> LoadInput::TakeRdbServerData() {
   has_read_rdb_ = true;
   rdb_piece_.Clear();
-  RETURN_IF_ERROR(rdb_->PutLibraries(rdb_piece_));
+  RETURN_IF_ERROR(rdb_->PutServerData(rdb_piece_));
   size_ = rdb_piece_.bytes().size();
   return !rdb_piece_.empty();
 }

@@ -100,8 +100,9 @@ class LoadInput {
   Result<bool> NextLine();
   Result<bool> NextRow();
   Result<bool> NextRdbPiece();
-  // Makes the libraries of functions the last piece. Returns false if there are none.
-  Result<bool> TakeRdbLibraries();
+  // Makes the libraries of functions and the indexes the last piece. Returns false if there are
+  // none.
+  Result<bool> TakeRdbServerData();
   Status FindColumns();
   // Treats the first line of a TSV file as a header if the line contains the column names "key" and
   // "value".

@@ -40,9 +40,11 @@ Status RdbInput::PutPiece(WriteBatch& batch) const {
                                     : batch.Put(key, piece().bytes);
 }
 
-Status RdbInput::PutLibraries(WriteBatch& batch) const {
+Status RdbInput::PutServerData(WriteBatch& batch) const {
   for (const auto& [library, text] : libraries())
     RETURN_IF_ERROR(batch.Put(std::string(rdb_keys::kLibraryTextPrefix) + library, text));
+  for (const rdb_keys::IndexDefinition& index : indexes())
+    RETURN_IF_ERROR(batch.Put(index.RecordKey(), index.Encode()));
   return OkStatus();
 }
 
@@ -121,6 +123,7 @@ Status RdbInput::CheckEnd() {
 
 std::vector<std::string> RdbInput::Notes() const {
   std::vector<std::string> notes;
+  for (const std::string& warning : reader_->Warnings()) notes.push_back("warning: " + warning);
   if (skipped_ > 0)
     notes.push_back("note: skipped " + Counted(skipped_, "unsupported item") + ", listed above");
   if (is_aof_base_) notes.push_back(fmt::format("note: {}", kAofBaseLacksWrites));

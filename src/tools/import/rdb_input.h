@@ -39,10 +39,10 @@ class RdbInput {
   // Moves to the next piece. Returns false at the end, after it has verified the checksum.
   Result<bool> Next();
   const RdbPiece& piece() const { return reader_->piece(); }
-  // These functions append the current piece or the libraries under their stored keys, in the form
-  // that beach/load_target.h describes.
+  // These functions append the current piece, or the libraries and indexes, under their stored
+  // keys, in the form that beach/load_target.h describes.
   Status PutPiece(WriteBatch& batch) const;
-  Status PutLibraries(WriteBatch& batch) const;
+  Status PutServerData(WriteBatch& batch) const;
   // Starts again, after the caller has rewound the source. Skipped items are not printed twice.
   void Restart();
 
@@ -51,6 +51,7 @@ class RdbInput {
   std::uint64_t skipped() const { return skipped_; }
   // Returns the texts of the libraries of functions by their names. It is complete at the end.
   const std::map<std::string, std::string>& libraries() const { return reader_->libraries(); }
+  const rdb_keys::IndexDefinitions& indexes() const { return reader_->indexes(); }
   // Returns the database that a replication stream continues with after this snapshot.
   std::uint64_t stream_database() const { return stream_database_; }
 

@@ -21,6 +21,7 @@
 #include "protocol/words.h"
 #include "service/keyspace.h"
 #include "text/numbers.h"
+#include "tools/beach/indexes.h"
 #include "tools/beach/remote.h"
 #include "tools/cli/progress.h"
 #include "tools/migrate/key_probe.h"
@@ -92,6 +93,36 @@ class Comparison {
                              : fmt::format("function library '{}': {}", EscapeBytes(name), fault));
     }
     return true;
+  }
+
+  // Reports the indexes of the source that `beachd` lacks. Those of Redis cannot be copied, so a
+  // missing one gets only a warning.
+  Status CompareIndexes() {
+    ASSIGN_OR_RETURN(const auto expected, ListSearchIndexes(nodes_.all.front().connection));
+    if (expected.empty()) return OkStatus();
+    ASSIGN_OR_RETURN(const std::unique_ptr<Remote> beachd, Remote::Connect(common_));
+    ASSIGN_OR_RETURN(const IndexDefinitions found, IndexesOfServer(*beachd));
+    for (const IndexDefinition& index : expected) {
+      const auto same_name =
+          std::ranges::find(found, index.RecordKey(), &IndexDefinition::RecordKey);
+      const bool is_missing = same_name == found.end();
+      if (index.arguments.empty()) {
+        Say("beach", fmt::format("warning: {} {}", index.Describe(),
+                                 is_missing ? "is missing in BeachDB; create it with FT.CREATE"
+                                            : "exists, but its schema was not compared"));
+      } else if (is_missing || *same_name != index) {
+        const std::string fault =
+            is_missing ? "it is missing in BeachDB" : "the schema or the aliases differ";
+        ++differences_;
+        console_.WriteLine(common_.json ? JsonObject()
+                                              .Raw("database", std::to_string(index.database))
+                                              .Bytes("index", index.name)
+                                              .Add("difference", fault)
+                                              .Text()
+                                        : index.Describe() + ": " + fault);
+      }
+    }
+    return OkStatus();
   }
 
   std::uint64_t keys() const { return keys_; }
@@ -309,6 +340,7 @@ Outcome Compare(const Common& common, const CompareArguments& arguments, Console
     for (const std::int64_t database : databases)
       RETURN_IF_ERROR(comparison.CompareDatabase(database, listed));
     ASSIGN_OR_RETURN(has_compared_libraries, comparison.CompareLibraries());
+    RETURN_IF_ERROR(comparison.CompareIndexes());
     keys = comparison.keys();
     differences = comparison.differences();
     in_detail = comparison.differences_in_detail();

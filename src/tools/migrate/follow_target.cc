@@ -14,6 +14,7 @@
 #include "io/clock.h"
 #include "protocol/words.h"
 #include "service/time_units.h"
+#include "tools/beach/indexes.h"
 
 namespace beachdb::tools {
 namespace {
@@ -164,7 +165,9 @@ Result<bool> FollowTarget::HasData() {
   ASSIGN_OR_RETURN(const bool has_functions, HasCommand("function"));
   if (has_keys || !has_functions) return has_keys;
   ASSIGN_OR_RETURN(const Answer libraries, Ask({"FUNCTION", "LIST"}));
-  return !libraries.items.empty();
+  if (!libraries.items.empty()) return true;
+  ASSIGN_OR_RETURN(const IndexDefinitions indexes, IndexesOfServer(*remote_));
+  return !indexes.empty();
 }
 
 Result<bool> FollowTarget::IsWriteCommand(std::string_view name) {
@@ -189,7 +192,7 @@ Error RefusedWrite(const Error& refusal, std::string_view write, std::string_vie
 }
 
 Error RefusedDeletion(const FollowPosition& position, const RedisSource& source) {
-  const std::string held = position.source.empty() ? "keys or function libraries"
+  const std::string held = position.source.empty() ? "keys, indexes or function libraries"
                                                    : "what it has copied from " + position.source;
   return {Code::kInvalidArgument,
           fmt::format("beachd holds {}, which a copy of {} would delete: use an empty beachd, or "

@@ -64,7 +64,7 @@ class FollowTarget {
   Status End();
 
   Result<bool> HasKeys();
-  // Returns whether the server has keys or function libraries. A snapshot replaces both.
+  // Returns whether the server has keys, indexes or function libraries. A snapshot replaces all.
   Result<bool> HasData();
   Result<bool> HasCommand(std::string_view name);
   // REQUIRES: HasCommand(name).

@@ -7,10 +7,12 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "base/strings.h"
 #include "protocol/words.h"
 #include "tools/migrate/field_expiries.h"
+#include "types/metadata.h"
 #include "types/transfer/follow_state.h"
 #include "types/transfer/row_numbers.h"
 
@@ -136,12 +138,24 @@ void JudgeType(const KeyProbe& probe, const std::string& found, const KeyProber:
   } else if (probe.type != found) {
     result.difference =
         found == "none" ? "it is missing in BeachDB" : Differs("the type", probe.type, found);
+  } else if (const bool is_json = found == types::NameOf(types::Type::kJson);
+             is_json || found == types::NameOf(types::Type::kBloom)) {
+    for (const auto subject : {kExpiry, is_json ? kDocument : kFilter})
+      AddProbe(result, probe, subject, "0");
   } else {
     for (const auto subject : {fields_may_expire ? kFieldsOfBeachd : kLength, kExpiry, kContents})
       AddProbe(result, probe, subject, "0");
     if (found != "stream") return;
     for (const auto subject : {kStreamCounters, kGroups}) AddProbe(result, probe, subject, "0");
   }
+}
+
+// Redis prints numbers and escapes anew, and a deletion can change the order of its members.
+bool AreEqualDocuments(const std::string& redis, const std::string& beachd) {
+  if (redis == beachd) return true;
+  const auto expected = nlohmann::json::parse(redis, nullptr, /*allow_exceptions=*/false);
+  const auto found = nlohmann::json::parse(beachd, nullptr, /*allow_exceptions=*/false);
+  return !expected.is_discarded() && expected == found;
 }
 
 void JudgeString(const KeyProbe& probe, const std::string& redis, const std::string& beachd,
@@ -286,6 +300,10 @@ KeyProber::Request KeyProber::ForRedis(const KeyProbe& probe) const {
     case kContents:
     case kEmptiness:
       return ContentsRequest(probe);
+    case kDocument:
+      return {"JSON.GET", probe.key};
+    case kFilter:
+      return {"DUMP", probe.key};
     case kFieldExpiries:
       return FieldExpiriesRequest(probe);
     case kCardinality:
@@ -374,6 +392,14 @@ ProbeResult KeyProber::Judge(const KeyProbe& probe, const Answer& redis, const A
       break;
     case kContents:
       JudgeContents(probe, redis, beachd, result);
+      break;
+    case kDocument:
+      if (!AreEqualDocuments(TextOf(redis), TextOf(beachd)))
+        result.difference = "the documents differ";
+      break;
+    case kFilter:
+      if (redis.bytes != beachd.bytes)
+        result.difference = "the bits of the Bloom filters differ, as those of Redis always do";
       break;
     case kEmptiness:
       if (!ItemOf(redis, 1).items.empty()) result.difference = "it is missing in BeachDB";

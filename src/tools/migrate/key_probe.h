@@ -20,6 +20,8 @@ struct KeyProbe {
     kExpiry,
     kLength,
     kContents,
+    kDocument,  // A JSON document and a Bloom filter are compared whole.
+    kFilter,
     kEmptiness,  // beachd lacks the hash, so all of its fields must have expired in Redis.
     kFieldsOfBeachd,
     kFieldExpiries,

@@ -11,6 +11,7 @@
 #include "protocol/hash_slot.h"
 #include "protocol/words.h"
 #include "service/keyspace.h"
+#include "tools/cli/exit_code.h"
 
 namespace beachdb::tools {
 namespace {
@@ -117,6 +118,30 @@ Result<std::set<std::int64_t>> ListDatabases(RedisConnection& redis) {
 }
 
 // A lost connection also fails the caller's next request.
+Result<rdb_keys::IndexDefinitions> ListSearchIndexes(RedisConnection& redis) {
+  const auto call = [&redis](const Client::Words& words) {
+    Result<Answer> answer = redis.Ask(words);
+    return answer.ok() ? *std::move(answer) : Answer{answer.error()};
+  };
+  rdb_keys::IndexDefinitions all;
+  for (int database = 0; database < service::kDatabases; ++database) {
+    if (const Status selected = redis.Select(database); !selected.ok()) {
+      if (selected.error().code() == Code::kInvalidArgument) break;
+      return selected.error();
+    }
+    const auto listed = rdb_keys::AskForIndexDefinitions(call, database);
+    if (!listed.ok()) {
+      if (listed.error().code() != Code::kInvalidArgument) return listed.error();
+      Say("beach", "warning: cannot list the search indexes: " + listed.error().message());
+    }
+    if (!listed.ok() || !*listed) break;
+    all.insert(all.end(), (*listed)->begin(), (*listed)->end());
+    // Redis has only one set of indexes, which it lists in every database.
+    if (!all.empty() && all.back().arguments.empty()) break;
+  }
+  return all;
+}
+
 bool Accepts(RedisConnection& redis, const Client::Words& request) {
   const Result<Answer> answer = redis.Ask(request);
   if (answer.ok()) return true;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "rdb_keys/index_definition.h"
 #include "tools/migrate/redis_connection.h"
 #include "tools/migrate/redis_source.h"
 
@@ -38,6 +39,10 @@ Result<std::set<std::int64_t>> ListDatabases(RedisConnection& redis);
 
 // Returns whether the server has the command of a reading request, and allows it.
 bool Accepts(RedisConnection& redis, const Client::Words& request);
+
+// Returns the search indexes of all databases. If the server refuses to list them, the function
+// prints a warning. Only the definitions of BeachDB have arguments.
+Result<rdb_keys::IndexDefinitions> ListSearchIndexes(RedisConnection& redis);
 
 struct ScanPage {
   // Returns the page in a reply of SCAN, or its error.

@@ -14,6 +14,7 @@
 #include "protocol/words.h"
 #include "rdb/format.h"
 #include "rdb/payload.h"
+#include "tools/cli/exit_code.h"
 
 namespace beachdb::tools {
 namespace {
@@ -44,6 +45,16 @@ Status ScanSnapshot::Start() {
     for (const std::int64_t database : databases)
       parts_.push_back({&node.connection, database, has_absolute_ttls});
     RETURN_IF_ERROR(ReadLibraries(node.connection));
+  }
+  ASSIGN_OR_RETURN(const auto indexes, ListSearchIndexes(nodes_.all.front().connection));
+  for (const rdb_keys::IndexDefinition& index : indexes) {
+    if (index.arguments.empty()) {
+      Say("beach", fmt::format("warning: {} is not copied, because Redis does not tell its "
+                               "definition; create it again with FT.CREATE",
+                               index.Describe()));
+    } else {
+      indexes_.push_back(index);
+    }
   }
   return OkStatus();
 }
@@ -169,6 +180,11 @@ void ScanSnapshot::AppendHeader(std::uint32_t version) {
   for (const auto& [name, code] : libraries_) {
     AppendRdbOpcode(bytes_, rdb::Opcode::kFunction);
     AppendRdbString(bytes_, code);
+  }
+  for (const rdb_keys::IndexDefinition& index : indexes_) {
+    AppendRdbOpcode(bytes_, rdb::Opcode::kAuxField);
+    AppendRdbString(bytes_, rdb_keys::kIndexField);
+    AppendRdbString(bytes_, index.Encode());
   }
 }
 

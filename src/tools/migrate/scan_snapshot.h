@@ -23,7 +23,7 @@ class ScanSnapshot {
   // `nodes` must outlive this object.
   explicit ScanSnapshot(RedisNodes& nodes) : nodes_(nodes) {}
 
-  // Lists the databases, and reads the function libraries. Call it once, before Read.
+  // Lists the databases, and reads the libraries and indexes. Call it once, before Read.
   Status Start();
   // Reads the next bytes of the file. Returns their number, or 0 at its end.
   Result<std::size_t> Read(std::span<char> out);
@@ -52,6 +52,7 @@ class ScanSnapshot {
   std::deque<std::string> keys_;  // the keys of the first part that are listed, but not yet dumped
   std::size_t keys_per_request_ = 1;
   std::map<std::string, std::string> libraries_;
+  rdb_keys::IndexDefinitions indexes_;
   std::string gap_;
   std::uint32_t version_ = 0;  // the RDB version of the first payload; 0 before the header
   bool has_ended_ = false;

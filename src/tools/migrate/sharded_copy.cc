@@ -21,7 +21,7 @@ Result<std::uint64_t> StoreInShards(Remote& cluster, RdbInput& input, const Cons
   for (std::uint64_t keys = 0;;) {
     ASSIGN_OR_RETURN(const bool more, input.Next());
     if (!more) {
-      RETURN_IF_ERROR(input.PutLibraries(batch));
+      RETURN_IF_ERROR(input.PutServerData(batch));
       RETURN_IF_ERROR(WriteToAllDatabases(cluster, batch));
       return keys;
     }

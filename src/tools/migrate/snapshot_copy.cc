@@ -55,6 +55,14 @@ void AppendLibraries(std::string& commands, std::vector<std::size_t>& bounds,
   }
 }
 
+void AppendIndexes(std::string& commands, std::vector<std::size_t>& bounds, const RdbInput& input) {
+  for (const rdb_keys::IndexDefinition& index : input.indexes()) {
+    for (const Client::Words& words : index.Commands())
+      AppendFollowedCommand(commands, static_cast<std::uint64_t>(index.database), words);
+    bounds.push_back(commands.size());
+  }
+}
+
 FollowPosition WithPhase(FollowPosition position, FollowPosition::Phase phase) {
   position.phase = phase;
   return position;
@@ -180,6 +188,7 @@ Status SnapshotCopy::Load(RdbInput& input, std::uint64_t size, FollowPosition co
     }
   }
   AppendLibraries(commands, bounds, input);
+  AppendIndexes(commands, bounds, input);
   complete.database = input.stream_database();
   complete.skipped = input.skipped();
   RETURN_IF_ERROR(StoreBatch(commands, bounds, complete));

@@ -16,6 +16,7 @@
 #include "format/file_names.h"
 #include "io/file_system.h"
 #include "kv/range_cover.h"
+#include "search/catalog.h"
 #include "tools/inspect/closed_database.h"
 #include "tools/salvage/log_entries.h"
 #include "tools/salvage/lost_values.h"
@@ -23,6 +24,7 @@
 #include "tools/salvage/source.h"
 #include "tools/salvage/table_blocks.h"
 #include "tools/salvage/table_cursor.h"
+#include "types/direct_records.h"
 
 namespace beachdb::tools {
 namespace {
@@ -62,6 +64,12 @@ Status WriteDatabase(const SalvageOptions& options, const std::string& directory
         "large values were copied for {} of the keys in lost parts: such a key may have been "
         "deleted or overwritten since, and it has lost its TTL",
         counts.unreferenced_values));
+  }
+  // A key may be lost while its index records are not, or the other way round.
+  types::DirectRecords records(db);
+  if (const Status restarted = search::RestartBackfills(records); !restarted.ok()) {
+    report.notes.push_back("the search indexes may be wrong, so drop and create them again: " +
+                           restarted.error().message());
   }
   RETURN_IF_ERROR(db.SyncWal());
   RETURN_IF_ERROR(db.Flush());

@@ -1,6 +1,7 @@
 #include "archive/restore/expiry_clock.h"
 
 #include <algorithm>
+#include <optional>
 
 #include <fmt/format.h>
 
@@ -11,13 +12,26 @@
 #include "io/environment.h"
 #include "raft_store/applied_state.h"
 #include "server_base/clock_records.h"
+#include "types/body_keys.h"
 #include "types/expiry_shift.h"
 
 namespace beachdb::archive {
 namespace {
 
-Result<std::vector<std::string>> RemoveClockLead(Db& db, std::int64_t lead_ms) {
-  if (lead_ms != 0) RETURN_IF_ERROR(types::ShiftExpiryTimes(db, -lead_ms));
+Status ShiftRestoredTimes(Db& db, std::int64_t shift_ms, const RestartIndexes& restart_indexes) {
+  if (restart_indexes) {
+    RETURN_IF_ERROR(restart_indexes(db));
+  } else {
+    ASSIGN_OR_RETURN(const std::optional<std::string> last_index, db.Get(types::kLastIndexKey));
+    if (last_index)
+      return Error(Code::kNotSupported, "the database has search indexes: restore it with beach");
+  }
+  return types::ShiftExpiryTimes(db, shift_ms);
+}
+
+Result<std::vector<std::string>> RemoveClockLead(Db& db, std::int64_t lead_ms,
+                                                 const RestartIndexes& restart_indexes) {
+  if (lead_ms != 0) RETURN_IF_ERROR(ShiftRestoredTimes(db, -lead_ms, restart_indexes));
   RETURN_IF_ERROR(db.Delete(kClockLeadKey));
   if (lead_ms < 1000) return std::vector<std::string>();
   return std::vector{fmt::format(
@@ -38,7 +52,8 @@ Result<std::int64_t> LeadOfCopy(const std::string& directory, const Options& opt
 }  // namespace
 
 Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogSurvey& log,
-                                                  std::uint64_t position) {
+                                                  std::uint64_t position,
+                                                  const RestartIndexes& restart_indexes) {
   ASSIGN_OR_RETURN(const std::int64_t stored_ms, ReadClockLead(db));
   auto stepped_ms = static_cast<std::uint64_t>(stored_ms);
   for (const ClockStep& step : log.steps) {
@@ -51,12 +66,13 @@ Result<std::vector<std::string>> AdoptSystemClock(Db& db, const LogSurvey& log,
   if (log.description.source != SourceKind::kCluster)
     lead_ms = std::max(lead_ms, std::min<std::int64_t>(stored_ms, 0));
   if (stored_ms == 0 && lead_ms > -1000) return std::vector<std::string>();
-  return RemoveClockLead(db, lead_ms);
+  return RemoveClockLead(db, lead_ms, restart_indexes);
 }
 
 Result<std::vector<std::string>> RestoreWithSystemClock(
     const std::string& directory, Options options,
-    const std::function<Status(const std::string& folder)>& copy) {
+    const std::function<Status(const std::string& folder)>& copy,
+    const RestartIndexes& restart_indexes) {
   RETURN_IF_ERROR(copy(directory));
   ASSIGN_OR_RETURN(const std::int64_t lead_ms, LeadOfCopy(directory, options));
   if (lead_ms == 0) return std::vector<std::string>();
@@ -72,7 +88,8 @@ Result<std::vector<std::string>> RestoreWithSystemClock(
   options.log_owner = LogOwner::kCaller;
   ASSIGN_OR_RETURN(Db db, Db::Open(target.work(), options));
   RETURN_IF_ERROR(db.SetClockMs([] { return std::uint64_t{0}; }));
-  ASSIGN_OR_RETURN(std::vector<std::string> warnings, RemoveClockLead(db, lead_ms));
+  ASSIGN_OR_RETURN(std::vector<std::string> warnings,
+                   RemoveClockLead(db, lead_ms, restart_indexes));
   // A new cluster would otherwise continue at the time of the old expiry clock.
   RETURN_IF_ERROR(db.DeleteRange(cluster::kStatePrefix, cluster::kStateEnd));
   RETURN_IF_ERROR(db.Flush());

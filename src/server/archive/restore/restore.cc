@@ -149,7 +149,8 @@ class Restorer {
               state.shard_number()));
     }
     if (plan_.replays) RETURN_IF_ERROR(Replay(db));
-    ASSIGN_OR_RETURN(const auto warnings, AdoptSystemClock(db, plan_.survey, report_.position));
+    ASSIGN_OR_RETURN(const auto warnings, AdoptSystemClock(db, plan_.survey, report_.position,
+                                                           options_.restart_indexes));
     report_.warnings.insert(report_.warnings.end(), warnings.begin(), warnings.end());
     RETURN_IF_ERROR(RemoveClusterState(db));
     return db.Flush();

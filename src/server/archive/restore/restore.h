@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "archive/restore/expiry_clock.h"
 #include "archive/restore/restore_plan.h"
 #include "beachdb/options.h"
 #include "beachdb/result.h"
@@ -40,6 +41,7 @@ struct RestoreOptions {
   net::Network* network = nullptr;
   // An optional callback, which runs on the calling thread.
   std::function<void(const RestoreProgress&)> progress = {};
+  RestartIndexes restart_indexes = {};
 };
 
 struct RestoreReport {

@@ -1,0 +1,27 @@
+// Lists and creates the search indexes of a server or a directory, and keeps those of a directory
+// correct when a tool changes its keys.
+#pragma once
+
+#include "beachdb/db.h"
+#include "beachdb/result.h"
+#include "rdb_keys/index_definition.h"
+#include "tools/beach/remote.h"
+
+namespace beachdb::tools {
+
+using rdb_keys::IndexDefinition;
+using rdb_keys::IndexDefinitions;
+
+// Makes the next server index all keys again. Call it before any write that bypasses the server.
+Status RestartIndexes(Db& db);
+
+// Returns the indexes of all databases. REQUIRES: the connection uses database 0.
+Result<IndexDefinitions> IndexesOfServer(Remote& server);
+
+// These functions create an index and its aliases. They never replace an existing one. If that
+// differs, or if the server refuses the index, they print a warning and succeed.
+Status CreateIndexInDirectory(Db& db, const IndexDefinition& index);
+// `selected` is the database of the connection.
+Status CreateIndexOnServer(Remote& server, int selected, const IndexDefinition& index);
+
+}  // namespace beachdb::tools
