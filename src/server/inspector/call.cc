@@ -11,6 +11,10 @@
 
 namespace beachdb::inspector {
 
+std::string NameCursorJson(const std::optional<NameInDatabase>& name) {
+  return name ? JsonText(fmt::format("{}:{}", name->first, name->second)) : "null";
+}
+
 Status Call::RequireAdmin() const {
   if (user_.admin) return OkStatus();
   return service::InvalidArgument(fmt::format("NOPERM User {} is not an admin", user_.name));
@@ -58,6 +62,16 @@ Result<ScanBudget> Call::Budget() const {
   ASSIGN_OR_RETURN(const std::uint64_t items,
                    Count("examine", ScanBudget::kItemsMax, ScanBudget::kItemsMax));
   return ScanBudget(subject_.clock, items);
+}
+
+Result<NameInDatabase> Call::NameCursor() const {
+  ASSIGN_OR_RETURN(const std::string cursor, Bytes("cursor"));
+  if (cursor.empty()) return NameInDatabase();
+  const std::size_t colon = cursor.find(':');
+  const std::optional<std::uint64_t> database = types::ParseRowCount(cursor.substr(0, colon));
+  if (colon == std::string::npos || !database || *database >= service::kDatabases)
+    return service::InvalidArgument("cursor: expected the field next of an earlier reply");
+  return NameInDatabase(static_cast<int>(*database), cursor.substr(colon + 1));
 }
 
 Result<ScanOrder> Call::Order() const {

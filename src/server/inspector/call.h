@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/json_object.h"
 #include "beachdb/db.h"
@@ -31,9 +32,17 @@ template <typename Number>
 std::string NumberOrNull(std::optional<Number> number) {
   return number ? std::to_string(*number) : "null";
 }
+inline std::string TextArray(std::vector<std::string> texts) {
+  for (std::string& text : texts) text = JsonText(text);
+  return JsonArray(texts);
+}
 
 // The number of a logical database, or nullopt for the keys as the engine stores them.
 using LogicalDb = std::optional<int>;
+
+// The number of a logical database, and a name in it. Its cursor has the form DATABASE:NAME.
+using NameInDatabase = std::pair<int, std::string>;
+std::string NameCursorJson(const std::optional<NameInDatabase>& name);
 
 struct RequestedKey {
   std::string name;    // the key as the user knows it
@@ -67,6 +76,8 @@ class Call {
   Result<std::uint64_t> Limit(std::uint64_t otherwise, std::uint64_t most) const;
   // Returns a budget for as many items as the parameter "examine" allows.
   Result<ScanBudget> Budget() const;
+  // Returns the parameter "cursor" of a route that lists names of all databases.
+  Result<NameInDatabase> NameCursor() const;
   // Returns the order that the parameter "reverse" selects.
   Result<ScanOrder> Order() const;
   // Returns the parameter "db", if the user may use that database.

@@ -33,9 +33,8 @@ Result<std::string> KeyItemJson(const Db& db, KeyScanner& keys) {
   JsonObject json;
   json.Add("key", keys.key());
   if (metadata && metadata->type != types::Type::kString) {
-    json.Add("type", types::NameOf(metadata->type))
-        .Add("size", metadata->count)
-        .Raw("preview", "null");
+    ASSIGN_OR_RETURN(const std::uint64_t size, ShownSize(*metadata));
+    json.Add("type", types::NameOf(metadata->type)).Add("size", size).Raw("preview", "null");
   } else {
     KeyLookup lookup{at.key()};
     if (at.value().empty())
@@ -77,11 +76,12 @@ Result<SearchFilter> ParseSearchFilter(const Call& call) {
     return service::InvalidArgument(fmt::format(
         "pattern: the limit is {} bytes; use a shorter pattern with a *", kPatternBytesMax));
   }
-  for (const types::Type type : {kString, kHash, kList, kSet, kSortedSet, kStream}) {
+  for (const types::Type type : {kString, kHash, kList, kSet, kSortedSet, kStream, kJson, kBloom}) {
     if (types::NameOf(type) == call.Text("type")) filter.type = type;
   }
   if (!filter.type && !call.Text("type").empty())
-    return service::InvalidArgument("type: expected string, hash, list, set, zset or stream");
+    return service::InvalidArgument(
+        "type: expected string, hash, list, set, zset, stream, ReJSON-RL or MBbloom--");
   return filter;
 }
 

@@ -120,7 +120,8 @@ class UsageCounter {
                        types::Collection::Open(keys_.records(), {at.key(), at.value()}));
       ASSIGN_OR_RETURN(const std::uint64_t body_bytes, types::EstimateBodySize(collection));
       tally.bytes += body_bytes;
-      if (collection.has_body() && collection.metadata.type != types::Type::kString)
+      const types::Type type = collection.metadata.type;
+      if (collection.has_body() && type != types::Type::kString && type != types::Type::kJson)
         tally.bytes_exact = false;
     }
     budget_.CountItem();

@@ -24,7 +24,7 @@
 
 namespace beachdb::inspector {
 
-using QueueName = std::pair<int, std::string>;  // the database, and the key as the user knows it
+using QueueName = NameInDatabase;  // The name is the key as the user knows it.
 
 inline bool IsQueueType(types::Type type) {
   return type == types::Type::kList || type == types::Type::kSet || type == types::Type::kSortedSet;

@@ -7,8 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include <fmt/format.h>
-
 #include "base/json_object.h"
 #include "base/try.h"
 #include "file_views/json_page.h"
@@ -17,29 +15,12 @@
 #include "inspector/receipt_scan.h"
 #include "inspector/views.h"
 #include "reports/cluster_diagnosis.h"
-#include "service/errors.h"
 #include "service/service.h"
 #include "service/time_units.h"
 #include "types/snapshot_records.h"
-#include "types/transfer/row_numbers.h"
 
 namespace beachdb::inspector {
 namespace {
-
-// A cursor has the form DATABASE:KEY.
-Result<QueueName> ParseQueueCursor(const Call& call) {
-  ASSIGN_OR_RETURN(const std::string cursor, call.Bytes("cursor"));
-  if (cursor.empty()) return QueueName();
-  const std::size_t colon = cursor.find(':');
-  const std::optional<std::uint64_t> database = types::ParseRowCount(cursor.substr(0, colon));
-  if (colon == std::string::npos || !database || *database >= service::kDatabases)
-    return service::InvalidArgument("cursor: expected the field next of an earlier reply");
-  return QueueName(static_cast<int>(*database), cursor.substr(colon + 1));
-}
-
-std::string QueueCursorJson(const std::optional<QueueName>& name) {
-  return name ? JsonText(fmt::format("{}:{}", name->first, name->second)) : "null";
-}
 
 // The state of a queue's own key.
 struct QueueContents {
@@ -75,7 +56,7 @@ class QueueReport {
 };
 
 Reply QueueReport::Build() {
-  ASSIGN_OR_RETURN(const QueueName first, ParseQueueCursor(call_));
+  ASSIGN_OR_RETURN(const QueueName first, call_.NameCursor());
   ASSIGN_OR_RETURN(const std::uint64_t limit, call_.Limit(100, 100));
   QueuePage page(call_, first, limit);
   // The receipts have no cursor, so they get a budget of their own.
@@ -106,7 +87,7 @@ Reply QueueReport::Build() {
                        .Add("receipts_complete", receipts.is_complete)
                        .Add("receipts_damaged", receipts.damaged)
                        .Add("returns_complete", !returns.has_forgotten)
-                       .Raw("next", QueueCursorJson(next))
+                       .Raw("next", NameCursorJson(next))
                        .Raw("queues", queues.Array()));
 }
 

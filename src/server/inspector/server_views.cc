@@ -19,11 +19,6 @@
 namespace beachdb::inspector {
 namespace {
 
-std::string TextArray(std::vector<std::string> texts) {
-  for (std::string& text : texts) text = JsonText(text);
-  return JsonArray(texts);
-}
-
 // Returns true if the directory has keys in the range that a server reserves for itself, or may
 // have such keys. It looks only at the key ranges of the memtables and tables.
 bool HasServerKeys(const Db& db) {

@@ -4,6 +4,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -11,13 +12,13 @@
 #include "base/json_object.h"
 #include "base/try.h"
 #include "file_views/json_page.h"
+#include "inspector/record_text.h"
 #include "inspector/views.h"
 #include "service/errors.h"
-#include "service/keyspace.h"
+#include "types/bloom/bloom_filter.h"
 #include "types/hash/member_table.h"
 #include "types/list/list.h"
 #include "types/member_records.h"
-#include "types/receipt.h"
 #include "types/snapshot_records.h"
 #include "types/sorted_set/sorted_set.h"
 #include "types/stream/stream.h"
@@ -161,13 +162,11 @@ Status AddRows(const Call& call, types::Collection& collection, std::uint64_t li
   return OkStatus();
 }
 
-Status AddCollection(const Call& call, types::Collection& collection, JsonObject& json) {
+Status AddRowPage(const Call& call, types::Collection& collection, JsonObject& json) {
   ASSIGN_OR_RETURN(const std::uint64_t limit, call.Limit(100, 1000));
   RowPage page{JsonPage(limit)};
   RETURN_IF_ERROR(AddRows(call, collection, limit, page));
-  json.Add("type", types::NameOf(collection.metadata.type))
-      .Add("size", collection.metadata.count)
-      .Raw("rows", page.rows.Array())
+  json.Raw("rows", page.rows.Array())
       .Raw("cut", JsonArray(page.cut))
       .Raw("next", JsonTextOrNull(page.next));
   return OkStatus();
@@ -190,24 +189,50 @@ Status AddString(const Call& call, const types::String& string, JsonObject& json
   return OkStatus();
 }
 
-// Explains a raw record that is a receipt or the counter of receipts. Returns nullopt otherwise.
-std::optional<std::string> DescribeReceiptRecord(std::string_view key, std::string_view value) {
-  if (!key.starts_with(types::kLastReceiptKey)) return std::nullopt;
-  if (key == types::kLastReceiptKey) {
-    const Result<std::uint64_t> last = types::DecodeLastReceipt(value);
-    if (!last.ok()) return last.error().message();
-    return fmt::format("the counter of receipts, whose latest number is {}", *last);
+Status AddBloomFilter(types::Collection collection, JsonObject& json) {
+  ASSIGN_OR_RETURN(const types::BloomFilter filter,
+                   types::BloomFilter::Open(std::move(collection)));
+  const types::BloomLayout& layout = filter.layout();
+  std::vector<std::string> sub_filters;
+  std::uint64_t items_left = layout.items();
+  for (const types::SubFilter& sub_filter : layout.sub_filters()) {
+    const std::uint64_t items = std::min(items_left, sub_filter.capacity);
+    items_left -= items;
+    sub_filters.push_back(JsonObject()
+                              .Add("capacity", sub_filter.capacity)
+                              .Add("items", items)
+                              .Add("bytes", sub_filter.bytes)
+                              .Add("hashes", sub_filter.hashes)
+                              .Text());
   }
-  const Result<std::uint64_t> number = types::NumberOfReceipt(key);
-  const Result<types::Receipt> receipt = number.ok() ? types::DecodeReceipt(value) : number.error();
-  if (!receipt.ok()) return receipt.error().message();
-  const std::size_t jobs = receipt->elements.size();
-  return fmt::format("receipt {}, which holds {} job{} of the {} '{}' in database {}", *number,
-                     jobs, jobs == 1 ? "" : "s", types::NameOf(receipt->type),
-                     service::ClientKey(receipt->queue), service::DatabaseOf(receipt->queue));
+  const std::uint64_t expansion = layout.options().expansion;
+  json.Raw("bloom", JsonObject()
+                        .Add("error_rate", layout.options().error_rate)
+                        .Raw("expansion", expansion == 0 ? "null" : std::to_string(expansion))
+                        .Raw("sub_filters", JsonArray(sub_filters))
+                        .Text());
+  return OkStatus();
+}
+
+Status AddCollection(const Call& call, types::Collection& collection, JsonObject& json) {
+  const types::Type type = collection.metadata.type;
+  ASSIGN_OR_RETURN(const std::uint64_t size, ShownSize(collection.metadata));
+  json.Add("type", types::NameOf(type)).Add("size", size);
+  if (type == types::Type::kBloom) RETURN_IF_ERROR(AddBloomFilter(collection, json));
+  if (type != types::Type::kBloom && type != types::Type::kJson)
+    return AddRowPage(call, collection, json);
+  json.Raw("next", "null");
+  return OkStatus();
 }
 
 }  // namespace
+
+Result<std::uint64_t> ShownSize(const types::Metadata& metadata) {
+  if (metadata.type != types::Type::kBloom) return metadata.count;
+  const Result<types::BloomLayout> layout = types::BloomLayout::Decode(metadata.payload);
+  if (!layout.ok()) return Error(Code::kCorruption, layout.error().message());
+  return layout->items();
+}
 
 Result<types::StreamRange> StreamRangeOf(const Call& call, ScanOrder order) {
   types::StreamRange range;
@@ -228,10 +253,11 @@ Reply ValueView(const Call& call) {
   const std::string_view value = lookup.value->view();
   JsonObject json;
   json.Add("key", key.name).Raw("expires_at_ms", TimeOrNull(lookup.expires_at_ms));
-  if (const std::optional<std::string> description = DescribeReceiptRecord(key.stored, value))
-    json.Add("description", *description);
   const types::Record stored{key.stored, value, lookup.expires_at_ms,
                              lookup.marked() && types::DecodeMetadata(value).ok()};
+  ASSIGN_OR_RETURN(const std::optional<std::string> description,
+                   DescribeRawRecord(records, stored));
+  if (description) json.Add("description", *description);
   if (!types::IsString(stored)) {
     ASSIGN_OR_RETURN(types::Collection collection, types::Collection::Open(records, stored));
     RETURN_IF_ERROR(AddCollection(call, collection, json));

@@ -7,6 +7,7 @@
 
 #include "inspector/call.h"
 #include "io/clock.h"
+#include "types/metadata.h"
 #include "types/stream/id_scan.h"
 
 namespace beachdb::inspector {
@@ -50,8 +51,16 @@ Reply UsageView(const Call& call);
 
 // value_view.cc
 Reply ValueView(const Call& call);
+// Returns the bytes of a document, the items of a Bloom filter, or the elements of another type.
+Result<std::uint64_t> ShownSize(const types::Metadata& metadata);
 // Returns the stream IDs that a scan in `order` has yet to visit, given the parameter "cursor".
 Result<types::StreamRange> StreamRangeOf(const Call& call, ScanOrder order);
+
+// document_view.cc
+Reply DocumentView(const Call& call);
+
+// indexes_view.cc
+Reply IndexesView(const Call& call);
 
 // stream_views.cc
 Reply GroupsView(const Call& call);

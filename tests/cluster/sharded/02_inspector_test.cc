@@ -1,4 +1,4 @@
-// Checks that the inspector reports only what a replica knows about the job queues.
+// Checks that the inspector reports only what a replica knows about the job queues and the indexes.
 #include <string>
 
 #include <fmt/format.h>
@@ -9,10 +9,14 @@
 namespace beachdb::cluster_test {
 namespace {
 
-std::string InspectQueues(SimCluster& sim, int i, ShardNumber shard) {
-  server::HttpRequest request{.method = "GET", .path = "/inspector/api/queues"};
+std::string InspectShard(SimCluster& sim, int i, ShardNumber shard, const std::string& route) {
+  server::HttpRequest request{.method = "GET", .path = "/inspector/api/" + route};
   request.query.emplace("shard", std::to_string(shard));
   return server::Respond(sim.ServiceOf(i), request).body;
+}
+
+std::string InspectQueues(SimCluster& sim, int i, ShardNumber shard) {
+  return InspectShard(sim, i, shard, "queues");
 }
 
 SHARDED_TEST(ShardInspectorTest, ReceiptsWaitUntilTheClusterIsUpgraded) {
@@ -53,6 +57,26 @@ SHARDED_TEST(ShardInspectorTest, OnlyTheLeaderKnowsTheWaitersAndOnlyTheOwnerList
   });
   EXPECT_THAT(InspectQueues(*this, 0, 8), HasSubstr(R"("returns":7,)"));
   EXPECT_THAT(InspectQueues(*this, 0, 9), HasSubstr(R"("queues":[])"));
+}
+
+SHARDED_TEST(ShardInspectorTest, EveryReplicaOfTheOwnerListsAnIndexAndNoOtherShardDoes) {
+  FormFixed();
+  EXPECT_EQ(Ask(kOutsider, "SELECT 1\nFT.CREATE shells SCHEMA a TAG\nHSET conch a b"), "OK, OK, 1");
+  const auto indexes = [&](int i, ShardNumber shard) {
+    return InspectShard(*this, i, shard, "indexes");
+  };
+  for (int i = 0; i < 3; ++i) {
+    WaitUntil("the replica has the document",
+              [&] { return indexes(i, 6).find(R"("documents":1,)") != std::string::npos; });
+  }
+  EXPECT_THAT(indexes(0, 4), HasSubstr(R"("indexes":[])"));
+  EXPECT_THAT(indexes(0, kRootShard), HasSubstr("add shard=N"));
+  Split(6);
+  WaitUntil("both children answer", [&] {
+    return indexes(0, 12).starts_with(R"({"next")") && indexes(0, 13).starts_with(R"({"next")");
+  });
+  EXPECT_THAT(indexes(0, 12), HasSubstr(R"({"db":1,"name":"shells",)"));
+  EXPECT_THAT(indexes(0, 13), HasSubstr(R"("indexes":[])"));
 }
 
 }  // namespace

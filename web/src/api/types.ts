@@ -251,7 +251,64 @@ export interface Value {
   description?: string;
   rows?: string[][];
   cut?: [row: number, column: number, size: number][];
+  bloom?: BloomFilter;
   next: string | null;
+}
+
+export interface SubFilter {
+  capacity: number;
+  items: number;
+  bytes: number;
+  hashes: number;
+}
+
+export interface BloomFilter {
+  error_rate: number;
+  /** It is null if the filter does not grow. */
+  expansion: number | null;
+  sub_filters: SubFilter[];
+}
+
+export interface DocumentChild {
+  /** The name of a member as JSON text, or the index of an element. */
+  name: string;
+  /** The text that extends the parent's path. It is null if the name is too long. */
+  step: string | null;
+  kind: string;
+  bytes: number;
+  count: number | null;
+  text: string | null;
+  cut: boolean;
+}
+
+export interface DocumentPage {
+  kind: string;
+  children?: DocumentChild[];
+  text?: string;
+  next: string | null;
+}
+
+export interface IndexField {
+  name: string;
+  identifier: string;
+  type: string;
+  options: string[];
+}
+
+export interface SearchIndex {
+  db: number;
+  name: string;
+  id: number;
+  aliases: string[];
+  on: string;
+  prefixes: string[];
+  fields: IndexField[];
+  documents: number;
+  postings: number;
+  bytes: number;
+  failures: number;
+  last_failure: { key: string; reason: string } | null;
+  backfill: { keys_seen: number; fraction: number } | null;
 }
 
 export interface Tally {
@@ -485,6 +542,8 @@ export interface Replies {
   databases: { databases: { db: string; keys: number; exact: boolean }[] };
   usage: Progress & { items: PrefixTally[]; ungrouped: Tally; rest: Tally | null };
   value: Value;
+  document: DocumentPage;
+  indexes: { next: string | null; indexes: SearchIndex[] };
   groups: { total: number; next: string | null; groups: Group[] };
   consumers: { total: number; next: string | null; consumers: Consumer[] };
   pending: { total: number; next: string | null; entries: PendingEntry[] };

@@ -7,6 +7,8 @@ import { type Query, useQuery } from "./use-query";
 type PagedRoute =
   | "keys"
   | "value"
+  | "document"
+  | "indexes"
   | "entries"
   | "bytes"
   | "groups"

@@ -11,6 +11,7 @@ import { ClientsView } from "../views/clients/clients-view";
 import { ClusterView } from "../views/cluster/cluster-view";
 import { CommandsView } from "../views/commands/commands-view";
 import { EventsView } from "../views/events/events-view";
+import { IndexesView } from "../views/indexes/indexes-view";
 import { KeysView } from "../views/keys/keys-view";
 import { OverviewView } from "../views/overview/overview-view";
 import { catchUp, extend, follows, type Timeline } from "../views/overview/timeline";
@@ -151,6 +152,12 @@ function View({ route, timeline }: { route: Route; timeline: Query<Timeline> }) 
       return (
         <ShardScope>
           <QueuesView />
+        </ShardScope>
+      );
+    case "indexes":
+      return (
+        <ShardScope>
+          <IndexesView />
         </ShardScope>
       );
     default:

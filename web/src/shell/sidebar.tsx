@@ -14,8 +14,12 @@ export const SECTIONS: { view: string; title: string; icon: IconName }[] = [
   { view: "clients", title: "Clients", icon: "plug" },
   { view: "commands", title: "Commands", icon: "bars" },
   { view: "queues", title: "Queues", icon: "inbox" },
+  { view: "indexes", title: "Indexes", icon: "search" },
   { view: "shards", title: "Shards", icon: "slots" },
 ];
+
+// The keys 1 to 9 open the first views.
+const DIGIT_KEYS = 9;
 
 const MODES: Record<string, string> = {
   server: "Server",
@@ -58,11 +62,11 @@ export function Sidebar({ section, verdict, lost, logOut }: Props) {
             key={view}
             href={href(view)}
             aria-current={view === section ? "page" : undefined}
-            aria-keyshortcuts={String(index + 1)}
+            aria-keyshortcuts={index < DIGIT_KEYS ? String(index + 1) : undefined}
           >
             <Icon name={icon} />
             {title}
-            <kbd aria-hidden="true">{index + 1}</kbd>
+            {index < DIGIT_KEYS && <kbd aria-hidden="true">{index + 1}</kbd>}
           </a>
         ))}
       </nav>

@@ -7,6 +7,7 @@ import { archiveTests } from "./archive";
 import { clusterTests } from "./cluster";
 import { connectionTests } from "./connection";
 import { directoryTests } from "./directory";
+import { documentTests } from "./documents";
 import { keyTests } from "./keys";
 import { loginTests } from "./login";
 import { onCallTests } from "./on-call";
@@ -16,6 +17,7 @@ import { treeTests } from "./tree";
 const GROUPS = {
   tree: treeTests,
   keys: keyTests,
+  documents: documentTests,
   oncall: onCallTests,
   queues: queueTests,
   archive: archiveTests,

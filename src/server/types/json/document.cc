@@ -182,6 +182,19 @@ Result<std::string_view> ReadDocument(const Collection& document, std::string& b
   return std::string_view(buffer);
 }
 
+Result<std::string_view> ReadNextPiece(const Collection& document, std::string_view& unread,
+                                       std::string& buffer) {
+  if (!document.has_body() || unread.empty()) return std::exchange(unread, {});
+  Piece piece;
+  if (!GetVarint64(unread, piece.number) || !GetVarint64(unread, piece.size))
+    return document.Damaged("its list of pieces is malformed");
+  ASSIGN_OR_RETURN(const bool exists,
+                   document.records().Get(PieceKey(document, piece.number), buffer));
+  if (!exists || buffer.size() != piece.size)
+    return document.Damaged("its pieces differ from their list");
+  return std::string_view(buffer);
+}
+
 Status WriteDocument(Collection& document, std::string text) {
   ASSIGN_OR_RETURN(const std::vector<Piece> old, ListPieces(document));
   PieceWriter writer(document, old);

@@ -25,6 +25,11 @@ inline constexpr std::size_t kPieceBytesMax = 32u << 10;
 // the memory by which the buffer grows. REQUIRES: the document is stored.
 Result<std::string_view> ReadDocument(const Collection& document, std::string& buffer);
 
+// Returns the next piece of the text, or an empty one at its end. `unread` starts as the document's
+// payload, and each call shortens it. The result points into the payload or into `buffer`.
+Result<std::string_view> ReadNextPiece(const Collection& document, std::string_view& unread,
+                                       std::string& buffer);
+
 // Replaces the text of a new or stored document, and saves it with its TTL. The caller checks
 // max-value-size. REQUIRES: `text` is compact.
 Status WriteDocument(Collection& document, std::string text);

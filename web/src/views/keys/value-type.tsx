@@ -4,7 +4,7 @@ import { bytes, count } from "../../lib/format";
 interface ValueType {
   title: string;
   tone: string;
-  /** The singular and the plural of one element. A string has no elements. */
+  /** The singular and the plural of one element. The size of a type without elements is in bytes. */
   element?: [string, string];
   columns: string[];
   /** The titles of the forward and the reverse order. */
@@ -36,6 +36,8 @@ const TYPES: Record<string, ValueType> = {
     columns: ["ID", "Fields"],
     ends: ["Oldest first", "Newest first"],
   },
+  "ReJSON-RL": { title: "JSON", tone: "info", columns: [] },
+  "MBbloom--": { title: "Bloom filter", tone: "violet", element: ["item", "items"], columns: [] },
 };
 
 export const TYPE_NAMES = Object.keys(TYPES);

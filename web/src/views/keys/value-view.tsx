@@ -11,6 +11,8 @@ import { hexDump, toBytes, toText } from "../../lib/escaped";
 import { bytes, moment, sentence } from "../../lib/format";
 import { indentJson } from "../../lib/json";
 import { narrow, replaceRoute } from "../../shell/browser";
+import { BloomView } from "./bloom-view";
+import { DocumentTree } from "./document-tree";
 import { linkTo, type Place } from "./place";
 import { StreamGroups } from "./stream-groups";
 import { endsOf, TypeBadge, valueSize, valueType } from "./value-type";
@@ -128,6 +130,13 @@ function Summary({ value, place }: { value: Value; place: Place }) {
   );
 }
 
+function Contents({ value, db }: { value: Value; db: string }) {
+  if (value.type === "ReJSON-RL") return <DocumentTree db={db} name={value.key} />;
+  if (value.bloom) return <BloomView filter={value.bloom} />;
+  if (value.value === undefined) return <Collection value={value} />;
+  return <StringValue escaped={value.value} />;
+}
+
 export function ValueView({ place, name }: { place: Place; name: string }) {
   const query = usePages("value", { db: place.db, key: name, reverse: place.reverse ? 1 : 0 });
   // The summary stays while another page loads, so that its controls keep the keyboard focus.
@@ -143,15 +152,7 @@ export function ValueView({ place, name }: { place: Place; name: string }) {
   return (
     <>
       {latest.current && <Summary value={latest.current} place={place} />}
-      <Loaded query={query}>
-        {(value) =>
-          value.value === undefined ? (
-            <Collection value={value} />
-          ) : (
-            <StringValue escaped={value.value} />
-          )
-        }
-      </Loaded>
+      <Loaded query={query}>{(value) => <Contents value={value} db={place.db} />}</Loaded>
       <Pager paging={query.paging} />
     </>
   );
