@@ -337,6 +337,15 @@ job-queues: job-queue-libraries ## eight job queues through 12 failovers, beside
 	@scripts/build release beach beachd
 	@scripts/check/job-queue-failover $(ARGS)
 
+.PHONY: agent-failover
+agent-failover: ## the LangGraph agent of docs/guides/agents.md through two failovers and its own crash
+	@scripts/setup/install-packages run
+	@scripts/setup/install-packages --only python3-venv
+	@$(if $(AGENT_PYTHON),,scripts/setup/install-python-tools examples/agent/requirements.txt build/agent)
+	@scripts/setup/install-rust
+	@scripts/build release beach beachd
+	@scripts/check/agent-failover
+
 .PHONY: object-store-tools
 object-store-tools: ## install SeaweedFS, which object-store tests
 	@$(if $(WEED),,scripts/setup/install-conda-packages seaweedfs seaweedfs)
