@@ -8,9 +8,10 @@ namespace beachdb::server_model {
 
 Family SearchIndexFamily() {
   Family family;
-  for (const char* name : {"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.INFO", "FT._LIST",
-                           "FT.ALIASADD", "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.ALIASLIST",
-                           "FT.SEARCH", "FT.EXPLAIN", "FT.EXPLAINCLI", "FT.PROFILE"})
+  for (const char* name :
+       {"FT.CREATE", "FT.ALTER", "FT.DROPINDEX", "FT.INFO", "FT._LIST", "FT.ALIASADD",
+        "FT.ALIASUPDATE", "FT.ALIASDEL", "FT.ALIASLIST", "FT.SEARCH", "FT.EXPLAIN", "FT.EXPLAINCLI",
+        "FT.PROFILE", "FT.AGGREGATE"})
     family.rows.push_back(Since(std::numeric_limits<int>::max(), {name}));
   // search_indexes_test.cc tests the rights for an index that exists.
   family.rights = {
@@ -27,6 +28,7 @@ Family SearchIndexFamily() {
       {"FT.EXPLAIN none *"},
       {"FT.EXPLAINCLI none *"},
       {"FT.PROFILE none SEARCH QUERY *"},
+      {"FT.AGGREGATE none *"},
   };
   return family;
 }

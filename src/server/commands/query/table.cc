@@ -1,6 +1,7 @@
 // The commands that query a search index.
 #include "commands/table.h"
 
+#include "commands/query/aggregate.h"
 #include "commands/query/search.h"
 #include "service/call.h"
 #include "service/errors.h"
@@ -9,6 +10,7 @@ namespace beachdb::service {
 namespace {
 
 Status FtSearch(Call& call) { return RunSearch(call, QueryRequest::Of(call)); }
+Status FtAggregate(Call& call) { return RunAggregate(call, QueryRequest::Of(call)); }
 Status FtExplain(Call& call) { return RunExplain(call, ExplainAs::kText); }
 Status FtExplainCli(Call& call) { return RunExplain(call, ExplainAs::kLines); }
 
@@ -20,7 +22,8 @@ Status FtProfile(Call& call) {
     return InvalidArgument("FT.PROFILE needs the keyword QUERY and a query");
   const QueryRequest request{call.args[1], rest[0], rest.subspan(1), true};
   if (call.Is(2, "search")) return RunSearch(call, request);
-  return InvalidArgument("FT.PROFILE supports only SEARCH");
+  if (call.Is(2, "aggregate")) return RunAggregate(call, request);
+  return InvalidArgument("FT.PROFILE supports only SEARCH and AGGREGATE");
 }
 
 }  // namespace
@@ -33,6 +36,7 @@ std::span<const CommandRow> QueryCommands() {
   // clang-format off
   static constexpr CommandRow kCommands[] = {
       {{"ft.search", -3, kScan, kNoKey, FtSearch, "index query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHSORTKEYS] [FILTER field min max] [GEOFILTER field longitude latitude radius unit] [INKEYS count key ...] [INFIELDS count field ...] [RETURN count name ...] [SLOP slop] [INORDER] [LANGUAGE language] [SCORER scorer] [SORTBY name [ASC|DESC]] [LIMIT offset count] [TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]", kFlags}, {"search", kDocReads, "Finds the documents of a search index that match a query.", kQueryCost}},
+      {{"ft.aggregate", -3, kScan, kNoKey, FtAggregate, "index query [VERBATIM] [ADDSCORES] [SCORER scorer] [LOAD count field ...] [GROUPBY count property ... [REDUCE reducer count argument ... [AS name]]] [APPLY expression AS name] [FILTER expression] [SORTBY count property ... [MAX rows]] [LIMIT offset count] [WITHCURSOR] [TIMEOUT milliseconds] [PARAMS count name value ...] [DIALECT dialect]", kFlags}, {"search", kDocReads, "Groups, transforms and sorts the documents that match a query.", "O(p + b + m log m) for p postings read, b bytes of loaded documents and m matches"}},
       {{"ft.explain", -3, kScan, kNoKey, FtExplain, "index query [option ...]", kFlags}, {"search", kDocReads, "Shows how a query is parsed, and what it will read.", kPlanCost}},
       {{"ft.explaincli", -3, kScan, kNoKey, FtExplainCli, "index query [option ...]", kFlags}, {"search", kDocReads, "Works like FT.EXPLAIN, but replies with an array of lines.", kPlanCost}},
       {{"ft.profile", -5, kScan, kNoKey, FtProfile, "index SEARCH|AGGREGATE [LIMITED] QUERY query [option ...]", kFlags}, {"search", kDocReads, "Runs a query, and reports what each clause and phase has read.", kQueryCost}},
