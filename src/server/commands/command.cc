@@ -117,6 +117,7 @@ FlagWords UsualCategoriesOf(const CommandDescription& command) {
       {"geo", "@geo"},
       {"stream", "@stream"},
       {"hyperloglog", "@hyperloglog"},
+      {"json", "@json"},
       {"bf", "@bloom"},
       {"scripting", "@scripting"},
       {"connection", "@connection"},

@@ -39,9 +39,9 @@ Status ClearDestination(Call& call, std::string_view key, const Found& old, type
 
 Status CopyCollection(Call& call, types::Collection& source, std::string_view key) {
   const types::Metadata& metadata = source.metadata;
-  // The count of a string or a Bloom filter is not a number of records.
+  // The count of a string, a document or a Bloom filter is not a number of records.
   if (source.has_body() && metadata.type != types::Type::kString &&
-      metadata.type != types::Type::kBloom)
+      metadata.type != types::Type::kJson && metadata.type != types::Type::kBloom)
     RETURN_IF_ERROR(CheckCostOfStoring(call, metadata.type, metadata.count, 0));
   if (metadata.type != types::Type::kSortedSet || !metadata.has(types::kDeferredRemoval))
     return source.CopyTo(key);

@@ -22,7 +22,7 @@ const std::vector<CommandRow>& AllCommandRows() {
     }
     for (const auto part :
          {HashCommands, FieldExpiryCommands, SetCommands, ListCommands, SortCommands,
-          SortedSetCommands, GeoCommands, StreamCommands, BloomCommands}) {
+          SortedSetCommands, GeoCommands, StreamCommands, JsonCommands, BloomCommands}) {
       for (const CommandRow& row : part()) all.emplace_back(row).spec.flags |= kReadsBodies;
     }
     for (const CommandRow& row : IndexCommands()) all.emplace_back(row).spec.flags |= kReadsBodies;

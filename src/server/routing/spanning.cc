@@ -24,6 +24,7 @@ struct SpanningRule {
 
 constexpr SpanningRule kSpanningRules[] = {
     {"mget", NewSpanningMGet},
+    {"json.mget", NewSpanningMGet},
     {"mset", NewSpanningMSet},
     {"del", NewSumOverKeys},
     {"unlink", NewSumOverKeys},

@@ -30,6 +30,7 @@ class OneRoundCommand : public CombiningCommand {
         request.args.push_back(arg);
     }
     if (request.args.size() == 1) return std::nullopt;
+    for (const std::string_view arg : after_keys_) request.args.push_back(arg);
     return request;
   }
 
@@ -48,6 +49,7 @@ class OneRoundCommand : public CombiningCommand {
       : CombiningCommand(context), args_(ArgumentsOf(context)), coverage_(std::move(coverage)) {
     const KeyIndexes keys = CommandOf(context).spec->KeysOf(args_);
     step_ = keys.step;
+    after_keys_ = args_.subspan(std::min(keys.end, args_.size()));
     for (std::size_t i = keys.Front(); i != 0; i = keys.After(i))
       keys_.push_back({cluster::HashSlot(ClientKey(args_[i])), static_cast<std::uint32_t>(i)});
     std::sort(keys_.begin(), keys_.end());
@@ -60,6 +62,7 @@ class OneRoundCommand : public CombiningCommand {
 
  private:
   Arguments args_;
+  Arguments after_keys_;  // such as the path of JSON.MGET
   Coverage coverage_;
   std::size_t step_ = 1;
   std::vector<Key> keys_;
@@ -117,7 +120,8 @@ class SameOnShards final : public OneRoundCommand {
 class ValuesOfShards final : public OneRoundCommand {
  public:
   explicit ValuesOfShards(const SpanningContext& context)
-      : OneRoundCommand(context), values_(ArgumentsOf(context).size() - 1) {}
+      : OneRoundCommand(context),
+        values_(CommandOf(context).spec->KeysOf(ArgumentsOf(context)).count()) {}
 
  private:
   Status Add(const ShardReply& source, Answer answer) override {

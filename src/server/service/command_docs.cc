@@ -93,6 +93,8 @@ constexpr SubcommandDoc kSubcommandDocs[] = {
     {"latency", "history", 3, kDocAdmin, "event", "Returns the times in the slow log, for the event 'command'."},
     {"latency", "reset", -2, kDocAdmin, "[event ...]", "Empties the slow log."},
     {"latency", "help", 2, kDocAdmin, "", kHelpSummary},
+    {"json.debug", "memory", -3, kDocReads, "key [path]", "Returns the sizes in bytes of the values at a path, as compact text.", kInspectsKey},
+    {"json.debug", "help", 2, 0, "", kHelpSummary},
     {"memory", "usage", -3, kDocReads, "key [SAMPLES count]", "Estimates the size of a key and its value in bytes.", kInspectsKey},
     {"memory", "stats", 2, 0, "", "Returns the memory usage of the engine and of clients."},
     {"memory", "doctor", 2, 0, "", "Compares the memory usage of clients with client-memory."},

@@ -34,7 +34,7 @@ constexpr std::string_view kAbsentCommands =
     "module|unload pfdebug pfselftest replicaof restore-asking script|debug slaveof swapdb "
     "trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem "
     "vsetattr vsim xcfgset xidmprecord";
-constexpr std::string_view kAbsentCategories = "array cms cuckoo json tdigest timeseries topk";
+constexpr std::string_view kAbsentCategories = "array cms cuckoo tdigest timeseries topk";
 
 bool IsAmongWords(std::string_view word, std::string_view words) {
   return word.find(' ') == std::string_view::npos &&

@@ -165,7 +165,8 @@ Result<std::string_view> EncodingOf(const Value& value) {
     return std::string_view(protocol::ParseInteger(value.bytes) ? "int" : "embstr");
   }
   ASSIGN_OR_RETURN(const types::Metadata metadata, types::DecodeMetadata(value.bytes));
-  if (metadata.type == kString || metadata.type == kBloom) return std::string_view("raw");
+  if (metadata.type == kString || metadata.type == kJson || metadata.type == kBloom)
+    return std::string_view("raw");
   return std::string_view(metadata.type == kStream      ? "stream"
                           : metadata.id == 0            ? "listpack"
                           : metadata.type == kList      ? "quicklist"

@@ -71,7 +71,7 @@ std::optional<KeylessRule> KeylessRuleOf(const CommandSpec& spec) {
 bool MaySpanSlots(const CommandSpec& spec) {
   const std::string_view name = spec.name;
   return name == "mget" || name == "mset" || name == "del" || name == "unlink" ||
-         name == "exists" || name == "touch";
+         name == "exists" || name == "touch" || name == "json.mget";
 }
 
 Placement AtKeySlot(cluster::Slot slot) { return {Placement::Kind::kSlot, {slot, slot}, true}; }
