@@ -13,7 +13,7 @@ function Coverage({ index: { db, on, prefixes, aliases } }: { index: SearchIndex
         <>
           {position > 0 && ", "}
           <a href={href("keys", { db, prefix: prefix || undefined })}>
-            {prefix === "" ? "any key" : <EscapedText text={prefix} />}
+            {prefix === "" ? "any prefix" : <EscapedText text={prefix} />}
           </a>
         </>
       ))}
@@ -62,7 +62,7 @@ function Fields({ fields }: { fields: IndexField[] }) {
                 <EscapedText text={identifier} />
               </td>
               <td class="tight">{type}</td>
-              <td>{options.join(", ")}</td>
+              <td>{options.join(" · ")}</td>
             </tr>
           ))}
         </tbody>
