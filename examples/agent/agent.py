@@ -8,7 +8,7 @@ docs/guides/agents.md starts the cluster, and explains the settings.
 import argparse
 import operator
 import time
-from typing import Annotated, TypedDict
+from typing import Annotated, Any, TypedDict
 
 from langchain_core.runnables import RunnableConfig
 from langgraph.checkpoint.redis import RedisSaver
@@ -16,7 +16,7 @@ from langgraph.graph import END, START, StateGraph
 from redis import Redis
 from redis.backoff import ConstantBackoff, NoBackoff
 from redis.retry import Retry
-from redis.sentinel import Sentinel
+from redis.sentinel import Sentinel, SentinelManagedConnection
 
 
 class Survey(TypedDict):
@@ -24,11 +24,20 @@ class Survey(TypedDict):
     surveyed: Annotated[list[int], operator.add]
 
 
+class LeaderConnection(SentinelManagedConnection):
+    """Asks for the leader before it repeats a command. redis-py would retry the dead node's address."""
+
+    def send_packed_command(self, command: Any, check_health: bool = True) -> None:
+        self.connect()
+        super().send_packed_command(command, check_health)
+
+
 def connect(addresses: str) -> Redis:
     """Returns a client that finds the leader through the Sentinel ports, also after a failover."""
     sentinels = [(host, int(port)) for host, port in (address.rsplit(":", 1) for address in addresses.split(","))]
     sentinel = Sentinel(sentinels, sentinel_kwargs={"socket_timeout": 1, "retry": Retry(NoBackoff(), 0)})
-    client: Redis = sentinel.master_for("mymaster", socket_timeout=10, retry=Retry(ConstantBackoff(0.25), 40))
+    retry = Retry(ConstantBackoff(0.25), 20)
+    client: Redis = sentinel.master_for("mymaster", connection_class=LeaderConnection, retry=retry, socket_timeout=10)
     return client
 
 
