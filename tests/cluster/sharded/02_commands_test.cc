@@ -25,6 +25,7 @@ constexpr const char* kModelRequests[] = {
     "SADD {0}s {2} 1", "SINTERSTORE {0}t {0}s {0}s", "SCARD {0}t", "ZADD {0}z {2} m{2}",
     "ZRANGE {0}z 0 -1 WITHSCORES", "XADD {0}x 1-* f {2}", "XRANGE {0}x - +", "PFADD {0}p {2}",
     "PFCOUNT {0}p", "SETBIT {0}bits {2} 1", "BITCOUNT {0}bits", "SPUBLISH {0}channel {2}",
+    "JSON.MSET {0}j $ [{2}] {0}k $ {2}", "JSON.ARRAPPEND {0}j $ {2}",
     "MSETNX {0}a 1 {0}b 2", "MULTI\nINCR {0}a\nGET {0}b\nEXEC",
     "WATCH {0}a\nMULTI\nSET {0}b {2}\nEXEC",
     "WATCH {0}a\nINCR {0}a\nMULTI\nSET {0}b {2}\nEXEC",
@@ -35,6 +36,7 @@ constexpr const char* kModelRequests[] = {
     // Several slots.
     "MGET {0}a {1}a {0}b {1}h", "MSET {0}a {2} {1}b {2} {0}a 5", "DEL {0}a {1}h {0}a",
     "UNLINK {0}l {1}z", "EXISTS {0}a {1}a {0}a", "TOUCH {0}a {1}b",
+    "JSON.MGET {0}j {1}j {0}a {1}k $[-1]",
     // All shards.
     "KEYS *a", "BEACH.COUNT", "BEACH.COUNT {0} {1}",
     "MSET r{2} 1 r{0} 2\nBEACH.RANGE r s LIMIT 4", "BEACH.RANGE r s REV LIMIT 3",

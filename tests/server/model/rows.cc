@@ -19,9 +19,9 @@ std::string Row::command() const { return protocol::Lower(form.substr(0, form.fi
 
 const std::vector<Family>& AllFamilies() {
   static const std::vector<Family> kFamilies = {
-      HashFamily(),   ListFamily(),   SetFamily(),    SortedSetFamily(),  StreamFamily(),
-      StringFamily(), KeyFamily(),    ServerFamily(), BitFamily(),        SortFamily(),
-      GeoFamily(),    ScriptFamily(), BloomFamily(),  SearchIndexFamily()};
+      HashFamily(),   ListFamily(),   SetFamily(),    SortedSetFamily(), StreamFamily(),
+      StringFamily(), KeyFamily(),    ServerFamily(), BitFamily(),       SortFamily(),
+      GeoFamily(),    ScriptFamily(), JsonFamily(),   BloomFamily(),     SearchIndexFamily()};
   return kFamilies;
 }
 

@@ -101,6 +101,7 @@ Family SortedSetFamily();
 Family GeoFamily();
 Family StreamFamily();
 Family BitFamily();
+Family JsonFamily();
 Family BloomFamily();
 Family SearchIndexFamily();
 Family SortFamily();

@@ -12,9 +12,10 @@ namespace {
 constexpr const char* kFill =
     "FLUSHALL\nRPUSH ql a b c d\nZADD qz 0 a 0 b 0 c 1 d\nSADD qs a b c\nHSET h a 1 b 2\n"
     "XADD x 1 f v\nXADD x 2 f v\nXADD x 3 f v\nXGROUP CREATE x g 0\n"
-    "XREADGROUP GROUP g c COUNT 2 STREAMS x >\nEXPIRE ql 9999";
+    "XREADGROUP GROUP g c COUNT 2 STREAMS x >\nEXPIRE ql 9999\nJSON.SET j $ [[1,2,3],4,5,6]";
 constexpr const char* kRead =
-    "LRANGE ql 0 -1\nZRANGE qz 0 -1\nSCARD qs\nHMGET h a b\nXLEN x\nXINFO GROUPS x\nEXISTS to";
+    "LRANGE ql 0 -1\nZRANGE qz 0 -1\nSCARD qs\nHMGET h a b\nXLEN x\nXINFO GROUPS x\nEXISTS to\n"
+    "JSON.GET j";
 constexpr const char* kScheduler = R"(EVAL "redis.call('ZREM', 'qz', 'a') return 'a'" 1 qz)";
 
 // Makes the engine accept only deletions, although the disk reports free space, as with a quota.
@@ -44,6 +45,7 @@ SIM_TEST(FullDiskTest, EachRemovalHasItsUsualEffect) {
       "XNACK x g FAIL IDS 1 1\nXPENDING x g",
       "XREADGROUP GROUP g d CLAIM 999999 STREAMS x >",
       "XDELEX x IDS 1 2\nXTRIM x MAXLEN 1\nXGROUP DESTROY x g",
+      "JSON.ARRPOP j\nJSON.ARRTRIM j [0] 1 1\nJSON.CLEAR j [1]\nJSON.DEL j [2]\nJSON.FORGET j [0]",
       "MULTI\nLPOP ql\nZREM qz b\nDEL h\nEXEC",
       R"lua(EVAL "redis.call('SPOP', 'qs') return redis.call('LPOP', 'ql')" 0)lua"};
   for (const std::uint64_t inline_elements : {128u, 0u}) {

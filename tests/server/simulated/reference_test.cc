@@ -105,6 +105,7 @@ constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
     {"sorted-set", "Sorted sets"},
     {"geo", "Geo"},
     {"stream", "Streams"},
+    {"json", "JSON documents"},
     {"search", "Search"},
     {"generic", "Keys and TTLs"},
     {"transactions", "Transactions"},

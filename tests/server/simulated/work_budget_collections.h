@@ -3,7 +3,7 @@
 // The keys h, l, s, z and x hold a hash, list, set, sorted set and stream with kLargeElements
 // elements of 1 KiB each, so that a command that reads all of them is long work. All scores but the
 // last are 0. The group g has read the whole stream, and the group new has read nothing. <first>
-// and <last> stand for elements.
+// and <last> stand for elements. The key j holds a JSON array of the same elements.
 #pragma once
 
 namespace beachdb::server_test::work_budget_test {
@@ -39,6 +39,13 @@ inline constexpr const char* kLongCollectionRows =
     "XRANGE x - +|XREVRANGE x + -|XREAD STREAMS x 0|XREADGROUP GROUP new c STREAMS x >|"
     "XREADGROUP GROUP g c STREAMS x 0|XADD x * f <big>|XAUTOCLAIM x g other 0 0 COUNT 99999|"
     "XINFO STREAM x FULL COUNT 0|XREADGROUP GROUP g c CLAIM 0 STREAMS x >|"
+    // JSON documents.
+    "JSON.SET j $[0] 1|JSON.MSET j $[0] 1|JSON.MERGE j $[0] 1|JSON.GET j|JSON.MGET j $[0]|"
+    "JSON.DEL j $[0]|JSON.FORGET j $[0]|JSON.CLEAR j|JSON.TYPE j $.*|JSON.TOGGLE j $.*|"
+    "JSON.NUMINCRBY j $.* 1|JSON.NUMMULTBY j $.* 1|JSON.NUMPOWBY j $.* 1|JSON.STRLEN j $.*|"
+    "JSON.STRAPPEND j $.* \"s\"|JSON.ARRLEN j|JSON.ARRINDEX j $ 1|JSON.ARRAPPEND j $ 1|"
+    "JSON.ARRINSERT j $ 0 1|JSON.ARRPOP j|JSON.ARRTRIM j $ 0 1|JSON.OBJKEYS j $.*|"
+    "JSON.OBJLEN j $.*|JSON.RESP j|JSON.DEBUG MEMORY j $.*|"
     // Bloom filters.
     "BF.ADD a <big>|BF.MADD a <big>|BF.INSERT a ITEMS <big>|BF.EXISTS a <big>|BF.MEXISTS a <big>|"
     "BF.LOADCHUNK a 1 <big>|"
@@ -74,6 +81,8 @@ inline constexpr const char* kConstantCollectionRows =
     "XACK x g 600-0|XCLAIM x g other 0 600-0|XGROUP CREATE x other 0|XINFO STREAM x|XPENDING x g|"
     "XDELEX x DELREF IDS 1 600-0|XACKDEL x g ACKED IDS 1 600-0|XNACK x g FAIL IDS 1 600-0|"
     "XADD x IDMP p i * f v|XCFGSET x IDMP-MAXSIZE 5|XIDMPRECORD x p i 600-0|"
+    // JSON documents.
+    "JSON.SET j $ 1|JSON.DEL j|"
     // Bloom filters.
     "BF.RESERVE a 1e-20 1073741824|BF.CARD a|BF.INFO a|BF.DEBUG a|BF.SCANDUMP a 1|"
     // Any type.

@@ -82,13 +82,18 @@ std::string Element(int number) { return fmt::format("{:04}{}", number, std::str
 
 // Creates the keys that work_budget_collections.h describes.
 void FillCollections(SimServer& sim) {
-  std::vector<std::vector<std::string>> commands = {
-      {"HSET", "h"}, {"RPUSH", "l"}, {"SADD", "s"}, {"ZADD", "z"}};
+  std::vector<std::vector<std::string>> commands = {{"HSET", "h"},
+                                                    {"RPUSH", "l"},
+                                                    {"SADD", "s"},
+                                                    {"ZADD", "z"},
+                                                    {"JSON.SET", "j", "$", "[]"},
+                                                    {"JSON.ARRAPPEND", "j", "$"}};
   for (int i = 1; i <= kLargeElements; ++i) {
     commands[0].insert(commands[0].end(), {Element(i), "1"});
     commands[1].push_back(Element(i));
     commands[2].push_back(Element(i));
     commands[3].insert(commands[3].end(), {i < kLargeElements ? "0" : "1", Element(i)});
+    commands[5].push_back(fmt::format(R"("{}")", Element(i)));
     commands.push_back({"XADD", "x", std::to_string(i), "f", Element(i)});
   }
   commands.push_back({"XGROUP", "CREATE", "x", "g", "0"});

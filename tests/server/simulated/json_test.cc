@@ -1,0 +1,118 @@
+// Tests what the JSON commands write, their limits and their notifications. commands/json.txt has
+// their replies.
+#include <string>
+
+#include <fmt/format.h>
+
+#include "json/value.h"
+#include "tests/server/simulated/sim_server.h"
+#include "types/json/document.h"
+
+namespace beachdb::server_test::json_test {
+namespace {
+
+// Returns an object whose member "items" has this many strings of about 1 KiB.
+std::string LargeDocument(int items) {
+  std::string text = R"({"count":0,"items":[)";
+  for (int i = 0; i < items; ++i)
+    text += fmt::format(R"({}"{:04}{}")", i == 0 ? "" : ",", i, std::string(1020, 'e'));
+  return text + R"(],"done":false})";
+}
+
+SIM_TEST(JsonTest, AnEditWritesOnlyThePiecesThatChange) {
+  RespClient client = Connect();
+  ASSERT_EQ(client.AskWords({"JSON.SET", "d", "$", LargeDocument(4096)}), "OK");
+  const auto bytes_written_by = [&](const std::string& line) {
+    const std::uint64_t before = db().GetStats().user_bytes_written;
+    EXPECT_THAT(client.Ask(line), testing::Not(StartsWith("-"))) << line;
+    return db().GetStats().user_bytes_written - before;
+  };
+  for (const char* edit : {R"(JSON.MERGE d $ '{"done":true}')", "JSON.NUMINCRBY d count 10",
+                           "JSON.SET d $.items[2000] null", "JSON.ARRPOP d items 1000"}) {
+    const std::uint64_t bytes = bytes_written_by(edit);
+    EXPECT_GT(bytes, 0u) << edit;
+    EXPECT_LT(bytes, types::kPieceBytesMax) << edit;
+  }
+  for (const char* edit : {R"(JSON.MERGE d $ '{"done":true}')", "JSON.NUMINCRBY d count 0",
+                           "JSON.SET d $.items[1999] null", "JSON.ARRTRIM d items 0 -1"})
+    EXPECT_EQ(bytes_written_by(edit), 0u) << edit;
+  CutPower();
+  EXPECT_EQ(Ask("JSON.GET d count done items[1999]\nJSON.ARRLEN d items"),
+            R"("{"count":10,"done":true,"items[1999]":null}", 4095)");
+}
+
+SIM_TEST(JsonTest, ADocumentInPiecesIsCopiedRenamedAndMeasured) {
+  const std::string text = LargeDocument(1000);
+  RespClient client = Connect();
+  client.AskWords({"JSON.SET", "d", "$", text});
+  EXPECT_EQ(client.Ask("COPY d copy\nJSON.CLEAR d items\nRENAME copy moved"), "1, 1, OK");
+  EXPECT_TRUE(client.Ask("JSON.MGET moved d .") ==
+              fmt::format(R"(["{}" "{}"])", text, LargeDocument(0)));
+  EXPECT_NEAR(std::stod(client.Ask("MEMORY USAGE moved")), static_cast<double>(text.size()), 1000);
+}
+
+SIM_TEST(JsonTest, DocumentsNeedClusterVersion3) {
+  log.has_version_3 = false;
+  for (const char* line : {"JSON.SET d $ 1", "JSON.MERGE d $ 1", "JSON.MSET d $ 1"})
+    EXPECT_THAT(Ask(line), HasSubstr("need cluster version 3")) << line;
+  EXPECT_THAT(Connect().AskWords({"JSON.SET", "d", "$", LargeDocument(100)}),
+              HasSubstr("need cluster version 3"));
+  EXPECT_EQ(db().GetStats().user_bytes_written, 0u);
+}
+
+SIM_TEST(JsonTest, NoEditExceedsTheDepth) {
+  const auto nested = [](std::size_t depth) {
+    return std::string(depth, '[') + std::string(depth, ']');
+  };
+  // Each command puts its value within two levels.
+  for (const std::string command :
+       {"JSON.SET d a[0] ", "JSON.SET d o.new ", "JSON.MSET d a[0] ", "JSON.MERGE d a[0] ",
+        "JSON.MERGE d o.new ", "JSON.ARRAPPEND d a 1 ", "JSON.ARRINSERT d a 0 "}) {
+    Ask(R"(JSON.SET d $ '{"a":[0],"o":{}}')");
+    EXPECT_THAT(Ask(command + nested(json::kDepthMax - 1)), StartsWith("-ERR recursion limit"))
+        << command;
+    EXPECT_THAT(Ask(command + nested(json::kDepthMax - 2)), testing::Not(StartsWith("-")))
+        << command;
+    EXPECT_THAT(Ask("JSON.RESP d"), StartsWith("[{")) << command;
+  }
+}
+
+SIM_TEST(JsonTest, ADocumentCannotGrowBeyondTheValueSizeButCanShrink) {
+  const std::string string = fmt::format(R"('"{}"')", std::string(600, 's'));
+  Ask(fmt::format("JSON.SET d $ [1]\nJSON.ARRAPPEND d $ {0} {0}", string));
+  settings.max_value_size = 1024;
+  for (const char* growth : {"JSON.SET d [0] 10", "JSON.ARRAPPEND d $ 1", "JSON.NUMINCRBY d [0] 9",
+                             R"(JSON.STRAPPEND d [1] '"x"')"})
+    EXPECT_THAT(Ask(growth), HasSubstr("max-value-size")) << growth;
+  EXPECT_THAT(Connect().AskWords({"JSON.SET", "new", "$", LargeDocument(1)}),
+              HasSubstr("max-value-size"));
+  EXPECT_THAT(Ask("MULTI\nSET k 1\nJSON.ARRAPPEND d $ 1\nEXEC\nEXISTS k"),
+              testing::EndsWith("was undone, 0"));
+  EXPECT_EQ(Ask("JSON.ARRPOP d . 0\nJSON.ARRLEN d"), R"("1", 2)");
+}
+
+SIM_TEST(JsonTest, AWritePublishesItsEventOnlyIfItFindsAValue) {
+  RespClient subscriber = Connect();
+  subscriber.Ask("CONFIG SET notify-keyspace-events Kd\nSUBSCRIBE __keyspace@0__:d");
+  Ask(R"(JSON.SET d $ '{"a":[1],"b":true,"n":1,"s":""}')"
+      "\nJSON.SET d $ 1 NX\nJSON.DEL d none\nJSON.CLEAR d s\nJSON.TOGGLE d $.n\n"
+      "JSON.NUMINCRBY d $.b 1\nJSON.MSET d n 2\nJSON.MERGE d n 3\nJSON.NUMINCRBY d n 1\n"
+      "JSON.TOGGLE d b\nJSON.ARRPOP d a\nJSON.CLEAR d n\nJSON.FORGET d s\nJSON.DEL d");
+  for (const char* event :
+       {"set", "mset", "merge", "numincrby", "toggle", "arrpop", "clear", "del", "del"}) {
+    EXPECT_EQ(subscriber.Read(), fmt::format(R"(["message" "__keyspace@0__:d" "json.{}"])", event));
+  }
+}
+
+SIM_TEST(JsonTest, AnEditOfOnePieceBreaksWatchesAndInvalidatesCaches) {
+  RespClient writer = Connect(), watcher = Connect(), reader = Connect();
+  writer.AskWords({"JSON.SET", "d", "$", LargeDocument(100)});
+  watcher.Ask("WATCH d");
+  reader.Ask("HELLO 3\nCLIENT TRACKING ON\nJSON.MGET none d count");
+  EXPECT_EQ(writer.Ask("JSON.SET d count 1"), "OK");
+  EXPECT_EQ(reader.Read(), R"(>["invalidate" ["d"]])");
+  EXPECT_EQ(watcher.Ask("MULTI\nJSON.DEL d\nEXEC\nEXISTS d"), "OK, QUEUED, nil, 1");
+}
+
+}  // namespace
+}  // namespace beachdb::server_test::json_test
