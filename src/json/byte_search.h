@@ -1,5 +1,4 @@
-// The inner loops of parsing and skipping. Each returns the first byte in [at, end) of a class, or
-// `end`, and tests 16 bytes at a time.
+// The inner loops of parsing and skipping, which test 16 bytes at a time.
 #pragma once
 
 #include <bit>
@@ -11,27 +10,44 @@ namespace beachdb::json {
 // GCC and Clang compile the operators of this type to the vector instructions of any processor.
 using ByteVector = signed char __attribute__((vector_size(16)));
 
-// Returns the index of the first lane that is not zero, or 16. Each lane is 0 or -1.
-inline int FirstHit(ByteVector hits) {
+inline constexpr int kLanes = sizeof(ByteVector);
+// The number of bytes that HitsInBlock tests.
+inline constexpr int kBlockBytes = 64;
+
+// Returns one bit for each of the kLanes bytes at `at`. The lowest bit belongs to the first byte.
+template <typename Test>
+unsigned HitsInVector(const char* at, Test is_hit) {
+  ByteVector bytes;
+  std::memcpy(&bytes, at, sizeof bytes);
+  const ByteVector hits = is_hit(bytes);
 #if defined(__SSE2__)
   using Chars = char __attribute__((vector_size(16)));
-  return std::countr_zero(
-      static_cast<unsigned>(__builtin_ia32_pmovmskb128(reinterpret_cast<Chars>(hits))) | 0x10000u);
+  return static_cast<unsigned>(__builtin_ia32_pmovmskb128(reinterpret_cast<Chars>(hits)));
 #else
   std::uint64_t halves[2];
   std::memcpy(halves, &hits, sizeof halves);
-  return halves[0] != 0 ? std::countr_zero(halves[0]) / 8 : 8 + std::countr_zero(halves[1]) / 8;
+  // Each lane keeps a different bit, and the product adds up the lanes in its highest byte.
+  const auto gather = [](std::uint64_t half) {
+    return static_cast<unsigned>((half & 0x8040201008040201) * 0x0101010101010101 >> 56);
+  };
+  return gather(halves[0]) | gather(halves[1]) << 8;
 #endif
 }
 
-// `is_hit` must accept both a signed char and a ByteVector.
 template <typename Test>
-const char* FindByte(const char* at, const char* end, Test is_hit) {
-  constexpr int kLanes = sizeof(ByteVector);
+std::uint64_t HitsInBlock(const char* at, Test is_hit) {
+  std::uint64_t hits = 0;
+  for (int i = 0; i < kBlockBytes; i += kLanes)
+    hits |= std::uint64_t{HitsInVector(at + i, is_hit)} << i;
+  return hits;
+}
+
+// Returns the first hit in [at, end), or `end`. `is_hit` must accept both a signed char and a
+// ByteVector.
+template <typename Test>
+inline const char* FindByte(const char* at, const char* end, Test is_hit) {
   for (; end - at >= kLanes; at += kLanes) {
-    ByteVector bytes;
-    std::memcpy(&bytes, at, sizeof bytes);
-    if (const int lane = FirstHit(is_hit(bytes)); lane < kLanes) return at + lane;
+    if (const unsigned hits = HitsInVector(at, is_hit)) return at + std::countr_zero(hits);
   }
   while (at < end && !is_hit(static_cast<signed char>(*at))) ++at;
   return at;
@@ -46,12 +62,11 @@ inline const char* FindUnusualInString(const char* at, const char* end) {
   return FindByte(at, end, [](auto c) { return (c == '"') | (c == '\\') | (c < ' '); });
 }
 
-// A square bracket differs from its curly counterpart only in the bit 0x20.
-inline const char* FindQuoteOrBracket(const char* at, const char* end) {
-  return FindByte(at, end,
-                  [](auto c) { return (c == '"') | ((c | 0x20) == '{') | ((c | 0x20) == '}'); });
+inline const char* FindEndOfDigits(const char* at, const char* end) {
+  return FindByte(at, end, [](auto c) { return (c < '0') | (c > '9'); });
 }
 
+// A square bracket differs from its curly counterpart only in the bit 0x20.
 inline const char* FindEndOfScalar(const char* at, const char* end) {
   return FindByte(at, end, [](auto c) { return (c == ',') | ((c | 0x20) == '}'); });
 }

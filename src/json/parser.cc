@@ -61,7 +61,7 @@ class TextParser {
     std::size_t end = 0;
   };
 
-  bool Fail(std::string_view what) {
+  [[gnu::cold]] bool Fail(std::string_view what) {
     const std::string_view before(begin_, at_);
     const std::size_t column = before.size() - (before.rfind('\n') + 1) + (at_ == end_ ? 0 : 1);
     error_ = Error(Code::kInvalidArgument, fmt::format("{} at line {} column {}", what,
@@ -87,7 +87,14 @@ class TextParser {
   }
   // Copies the current run up to `stop`, and starts the next one at `at_`.
   void CopyRun(const char* stop) {
-    Write({run_, stop});
+    // A copy of a fixed size needs no call. The output has room, because it never leads the input.
+    constexpr std::ptrdiff_t kShortRun = 32;
+    if (stop - run_ <= kShortRun && end_ - run_ >= kShortRun) {
+      std::memcpy(out_.data() + written_, run_, kShortRun);
+      written_ += static_cast<std::size_t>(stop - run_);
+    } else {
+      Write({run_, stop});
+    }
     run_ = at_;
   }
 
@@ -127,7 +134,7 @@ class TextParser {
 
   bool TakeDigits() {
     const char* const first = at_;
-    while (at_ < end_ && *at_ >= '0' && *at_ <= '9') ++at_;
+    at_ = FindEndOfDigits(at_, end_);
     return at_ != first;
   }
 
@@ -151,8 +158,14 @@ class TextParser {
            (std::isfinite(ToDouble({first, at_})) || Fail("number out of range"));
   }
 
+  // Most strings are plain ASCII, and this function is small enough to be inlined for them.
   bool ReadString() {
-    for (++at_;;) {
+    at_ = FindUnusualInString(at_ + 1, end_);
+    return Take('"') || ReadRestOfString();
+  }
+
+  [[gnu::noinline]] bool ReadRestOfString() {
+    for (;;) {
       at_ = FindUnusualInString(at_, end_);
       if (at_ == end_) return Fail("EOF while parsing a string");
       if (Take('"')) return true;

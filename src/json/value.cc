@@ -1,8 +1,10 @@
 #include "json/value.h"
 
 #include <algorithm>
+#include <bit>
 #include <charconv>
 #include <cstdlib>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -24,18 +26,50 @@ const char* EndOfString(const char* at, const char* end) {
   }
 }
 
+// Finds the brackets outside strings in consecutive blocks of text, without a branch for each
+// string (Langdale and Lemire 2019).
+class BracketFinder {
+ public:
+  // Returns one bit for each of the kBlockBytes bytes at `block`.
+  std::uint64_t Next(const char* block) {
+    std::uint64_t escaped = std::exchange(starts_escaped_, 0);
+    std::uint64_t escapes = HitsInBlock(block, [](auto c) { return c == '\\'; }) & ~escaped;
+    while (escapes != 0) {
+      const std::uint64_t escape = escapes & -escapes;
+      escaped |= escape << 1;
+      starts_escaped_ = escape >> (kBlockBytes - 1);
+      escapes &= ~(escape | escaped);
+    }
+    // A byte is inside a string if an odd number of quotes precede it.
+    std::uint64_t inside = HitsInBlock(block, [](auto c) { return c == '"'; }) & ~escaped;
+    for (int shift = 1; shift < kBlockBytes; shift *= 2) inside ^= inside << shift;
+    inside ^= -starts_inside_;
+    starts_inside_ = inside >> (kBlockBytes - 1);
+    return ~inside &
+           HitsInBlock(block, [](auto c) { return ((c | 0x20) == '{') | ((c | 0x20) == '}'); });
+  }
+
+ private:
+  // These are 0 or 1, and describe the first byte of the next block.
+  std::uint64_t starts_escaped_ = 0;
+  std::uint64_t starts_inside_ = 0;
+};
+
 // Returns the end of the array or object at `at`, and raises `deepest` to its depth.
 const char* EndOfContainer(const char* at, const char* end, std::size_t& deepest) {
-  for (std::size_t depth = 0; at < end; at = FindQuoteOrBracket(at, end)) {
-    if (*at == '"') {
-      at = EndOfString(at, end);
-    } else if ((*at++ | 0x20) == '{') {
-      deepest = std::max(deepest, ++depth);
-    } else if (--depth == 0) {
-      break;
+  BracketFinder finder;
+  char padded[kBlockBytes];
+  for (std::size_t depth = 0;; at += kBlockBytes) {
+    const bool is_last = end - at < kBlockBytes;
+    if (is_last) std::fill(std::copy(at, end, padded), std::end(padded), ' ');
+    for (std::uint64_t hits = finder.Next(is_last ? padded : at); hits != 0; hits &= hits - 1) {
+      const char* const bracket = at + std::countr_zero(hits);
+      depth = (*bracket | 0x20) == '{' ? depth + 1 : depth - 1;
+      deepest = std::max(deepest, depth);
+      if (depth == 0) return bracket + 1;
     }
+    if (is_last) return end;
   }
-  return at;
 }
 
 }  // namespace
