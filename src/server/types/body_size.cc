@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/try.h"
+#include "types/bloom/bloom_filter.h"
 #include "types/list/list_body.h"
 #include "types/member_records.h"
 #include "types/sorted_set/sorted_set.h"
@@ -98,7 +99,11 @@ Result<std::uint64_t> EstimateBodySize(const Collection& collection, std::uint64
   const Type type = collection.metadata.type;
   const std::uint64_t count = collection.metadata.count;
   if (!collection.has_body() || count == 0) return std::uint64_t{0};
-  if (type == Type::kString || type == Type::kJson || type == Type::kBloom) return count;
+  if (type == Type::kString || type == Type::kJson) return count;
+  if (type == Type::kBloom) {
+    ASSIGN_OR_RETURN(const BloomFilter filter, BloomFilter::Open(collection));
+    return filter.layout().EstimateStoredBytes();
+  }
   SizeSample sample{.seed = collection.metadata.id, .wanted = std::min(samples, count)};
   RETURN_IF_ERROR(type == Type::kList     ? SampleListSizes(collection, sample)
                   : type == Type::kStream ? SampleStreamSizes(collection, sample)

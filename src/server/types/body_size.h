@@ -13,7 +13,8 @@ inline constexpr std::uint64_t kDefaultSizeSamples = 16;
 // Estimates the bytes of a collection's body from at most `samples` elements, which are spread over
 // all of it. Each element counts once, with 20 bytes for its key. An unchanged collection always
 // gives the same result. That is exact for a string in chunks and for a collection of at most
-// `samples` elements, and 0 for a collection without a body.
+// `samples` elements, and 0 for a collection without a body. A Bloom filter counts only the blocks
+// that its items are expected to use.
 //
 // A longer list costs one seek for each sample, a stream at most 16, and any other collection one.
 // REQUIRES: samples > 0.

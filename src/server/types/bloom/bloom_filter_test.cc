@@ -11,6 +11,7 @@
 
 #include "base/crc32c.h"
 #include "types/bloom/dump.h"
+#include "types/body_size.h"
 #include "types/checker.h"
 #include "types/memory_records_test_util.h"
 #include "types/string/string.h"
@@ -154,6 +155,30 @@ TEST_F(BloomFilterTest, GrowthEndsAtTheLimitWithinTheErrorRate) {
   EXPECT_LT(rate, 1.001 * BloomOptions::kErrorRateMin);
   EXPECT_TRUE(BloomLayout::Decode(layout.Encode()).ok());
   EXPECT_EQ(*BloomFilter::Create(Key("full"), layout)->Add("item"), Added::kFull);
+}
+
+// Eviction would empty a cache to make room for the reserved size of a large filter.
+TEST_F(BloomFilterTest, TheEstimatedSizeIsThatOfTheStoredBlocks) {
+  const struct {
+    BloomOptions options;
+    std::uint64_t items;
+  } cases[] = {{{0.01, 1u << 30, 2}, 0},
+               {{0.01, 1u << 30, 2}, 100},
+               {{0.01, 400'000, 2}, 500},
+               {{0.01, 10, 32768}, 20},
+               {{}, 1000}};
+  for (const auto& [options, items] : cases) {
+    records.all.clear();
+    Fill("key", options, items);
+    const BloomFilter filter = Open("key");
+    double stored = 0;
+    const auto add = [&](std::uint64_t chunk, std::string_view /*bytes*/) -> Result<bool> {
+      stored += static_cast<double>(filter.layout().BlockBytesAt(chunk));
+      return true;
+    };
+    ASSERT_TRUE(filter.VisitChunks(0, add).ok());
+    EXPECT_NEAR(static_cast<double>(*EstimateBodySize(Key("key"))), stored, stored / 8) << items;
+  }
 }
 
 // This is the example in docs/internals/formats/collections-bloom.md.

@@ -124,6 +124,20 @@ std::uint64_t BloomLayout::EndOffset() const {
   return sub_filters_.back().first_chunk * kStringChunkBytes + sub_filters_.back().bytes;
 }
 
+std::uint64_t BloomLayout::EstimateStoredBytes() const {
+  std::uint64_t bytes = 0;
+  std::uint64_t items_left = items_;
+  for (const SubFilter& filter : sub_filters_) {
+    const std::uint64_t items = std::min(items_left, filter.capacity);
+    items_left -= items;
+    // Each item falls into a random block.
+    const auto blocks = static_cast<double>(filter.blocks());
+    const double used = blocks * (1 - std::pow(1 - 1 / blocks, static_cast<double>(items)));
+    bytes += static_cast<std::uint64_t>(std::llround(used)) * filter.block_bytes();
+  }
+  return bytes;
+}
+
 std::uint64_t BloomLayout::BlockBytesAt(std::uint64_t chunk) const {
   const auto filter = std::partition_point(sub_filters_.begin(), sub_filters_.end(),
                                            [chunk](const SubFilter& earlier) {

@@ -65,6 +65,8 @@ class BloomLayout {
 
   // Returns the offset at which the last sub-filter ends.
   std::uint64_t EndOffset() const;
+  // Estimates the bytes of the blocks that have an item. The other blocks are not stored.
+  std::uint64_t EstimateStoredBytes() const;
   // Returns the size of the block in this chunk, or 0 if the chunk lies beyond the filter.
   std::uint64_t BlockBytesAt(std::uint64_t chunk) const;
 
