@@ -91,6 +91,14 @@ SIM_TEST(JsonTest, ADocumentCannotGrowBeyondTheValueSizeButCanShrink) {
   EXPECT_EQ(Ask("JSON.ARRPOP d . 0\nJSON.ARRLEN d"), R"("1", 2)");
 }
 
+SIM_TEST(JsonTest, AnExpensivePathEndsAtTheWorkLimit) {
+  settings.max_request_size = 4u << 20;
+  Connect().AskWords({"JSON.SET", "d", "$", LargeDocument(1000)});
+  // The filter scans the whole document once for each item.
+  for (const std::string command : {"JSON.GET", "JSON.MGET", "JSON.DEL"})
+    EXPECT_THAT(Ask(command + " d $.items[?($.done)]"), HasSubstr("may process 64.0 MiB"));
+}
+
 SIM_TEST(JsonTest, AWritePublishesItsEventOnlyIfItFindsAValue) {
   RespClient subscriber = Connect();
   subscriber.Ask("CONFIG SET notify-keyspace-events Kd\nSUBSCRIBE __keyspace@0__:d");

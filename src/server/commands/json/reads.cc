@@ -1,7 +1,5 @@
 // Implements the JSON commands that read whole values or objects.
 #include <algorithm>
-#include <memory>
-#include <optional>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -61,42 +59,6 @@ Result<std::string> SelectJsonPaths(const std::vector<std::string_view>& paths,
   if (paths.size() > 1) out += '}';
   return out;
 }
-
-// Runs JSON.MGET, and may pause between its keys.
-class GetFromDocuments final : public Task {
- public:
-  Result<bool> Run(Call& call) override {
-    JsonMeter meter(call.records());
-    ASSIGN_OR_RETURN(const json::Path path, json::Path::Parse(call.args.back(), meter));
-    std::string buffer;
-    std::string out;
-    while (next_ + 1 < call.args.size() && !call.reply_unwanted()) {
-      out.clear();
-      ASSIGN_OR_RETURN(const std::optional<types::Collection> document, Open(call, next_++));
-      bool found = false;
-      if (document) {
-        ASSIGN_OR_RETURN(const std::string_view text, types::ReadDocument(*document, buffer));
-        ASSIGN_OR_RETURN(found, AppendJsonMatches(out, path, !path.is_legacy, text, meter));
-      }
-      found ? call.reply.Bytes(out) : call.reply.Null();
-      if (next_ + 1 < call.args.size() && call.ShouldYield()) return false;
-    }
-    return true;
-  }
-
- private:
-  // Returns nullopt for a key that is missing or has another type.
-  static Result<std::optional<types::Collection>> Open(Call& call, std::size_t i) {
-    std::optional<types::Collection> document;
-    ASSIGN_OR_RETURN(const Found value, call.Inspect(i));
-    if (value && value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kJson) {
-      ASSIGN_OR_RETURN(document, call.Open(call.args[i], value, types::Type::kJson));
-    }
-    return document;
-  }
-
-  std::size_t next_ = 1;
-};
 
 Status WriteJsonString(Call& call, std::string_view string) {
   ASSIGN_OR_RETURN(const std::string bytes, UnquoteJson(call, string));
@@ -163,9 +125,27 @@ Status JsonGet(Call& call) {
   return Call::Replied(call.reply.Bytes(formatted));
 }
 
+// Unlike MGET, this does not run in slices. They lift the work limit, and the cost of a path in one
+// document has no other bound.
 Status JsonMGet(Call& call) {
+  JsonMeter meter(call.records());
+  ASSIGN_OR_RETURN(const json::Path path, json::Path::Parse(call.args.back(), meter));
+  std::string buffer;
+  std::string out;
   call.reply.Array(call.args.size() - 2);
-  return call.RunInSlices(std::make_unique<GetFromDocuments>());
+  for (std::size_t i = 1; i + 1 < call.args.size() && !call.reply_unwanted(); ++i) {
+    ASSIGN_OR_RETURN(const Found value, call.Inspect(i));
+    bool found = false;
+    if (value && value->is_metadata && types::TypeOfMetadata(value->bytes) == types::Type::kJson) {
+      ASSIGN_OR_RETURN(const types::Collection document,
+                       call.Open(call.args[i], value, types::Type::kJson));
+      ASSIGN_OR_RETURN(const std::string_view text, types::ReadDocument(document, buffer));
+      out.clear();
+      ASSIGN_OR_RETURN(found, AppendJsonMatches(out, path, !path.is_legacy, text, meter));
+    }
+    found ? call.reply.Bytes(out) : call.reply.Null();
+  }
+  return OkStatus();
 }
 
 Status JsonType(Call& call) {
