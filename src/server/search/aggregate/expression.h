@@ -24,10 +24,15 @@ namespace beachdb::search::aggregate {
 // Resolves the names in an expression, without their "@" or "$".
 class Scope {
  public:
-  virtual ~Scope() = default;
   virtual Result<Slot> FindProperty(std::string_view name) = 0;
   // Returns the position of a parameter among those that Evaluate gets.
   virtual Slot FindParameter(std::string_view name) = 0;
+
+ protected:
+  Scope() = default;
+  Scope(const Scope&) = default;
+  Scope& operator=(const Scope&) = default;
+  ~Scope() = default;
 };
 
 class Expression {
