@@ -42,19 +42,6 @@ Status AddPosition(std::string_view text, std::vector<double>& numbers) {
   return OkStatus();
 }
 
-// Counts the work of a path for the command, and its memory only for the present document.
-class PathMeter final : public json::Meter {
- public:
-  PathMeter(types::Records& records, DocumentMemory& memory) : records_(records), memory_(memory) {}
-
-  Status Spend(std::uint64_t units) override { return records_.Spend(units); }
-  Status Hold(std::size_t bytes) override { return memory_.Hold(bytes); }
-
- private:
-  types::Records& records_;
-  DocumentMemory& memory_;
-};
-
 Error WrongJsonType(const Field& field, std::string_view value) {
   return Unsuitable(fmt::format("Invalid JSON type: a {} field cannot hold the {} {}",
                                 NameOf(field.type), json::TypeName(value), EscapeBytes(value)));
@@ -120,12 +107,12 @@ Result<FieldValues> Source::ValuesInHash(const Field& field) {
 
 // A match may be a value or an array of values. A vector is itself an array.
 Result<FieldValues> Source::ValuesInJson(const Field& field) {
-  PathMeter meter(store_.records(), memory_);
-  ASSIGN_OR_RETURN(const std::vector<json::Match> matches, json::Select(*field.path, json_, meter));
+  ASSIGN_OR_RETURN(const std::vector<json::Match> matches,
+                   json::Select(*field.path, json_, memory_));
   FieldValues values;
   values.is_present = !matches.empty();
   for (const json::Match& match : matches) {
-    RETURN_IF_ERROR(meter.Spend(match.value.size()));
+    RETURN_IF_ERROR(memory_.Spend(match.value.size()));
     const bool is_list = field.type == FieldType::kVector ? match.value.starts_with("[[")
                                                           : match.value.starts_with('[');
     if (!is_list) {
@@ -141,7 +128,7 @@ Result<FieldValues> Source::ValuesInJson(const Field& field) {
 Status Source::AddJsonValue(const Field& field, std::string_view value, FieldValues& values) {
   using enum json::Kind;
   const json::Kind kind = json::KindOf(value);
-  RETURN_IF_ERROR(store_.records().Spend(4 * json::kValueWork + value.size()));
+  RETURN_IF_ERROR(memory_.Spend(4 * json::kValueWork + value.size()));
   if (kind == kNull) return OkStatus();
   if (field.type == FieldType::kVector) {
     return kind == kArray ? AddJsonVector(field, value, values) : WrongJsonType(field, value);
@@ -163,7 +150,7 @@ Status Source::AddJsonValue(const Field& field, std::string_view value, FieldVal
 
 Status Source::AddJsonVector(const Field& field, std::string_view array, FieldValues& values) {
   const std::size_t dimensions = field.vector.dimensions;
-  RETURN_IF_ERROR(store_.records().Spend(4 * json::kValueWork * dimensions));
+  RETURN_IF_ERROR(memory_.Spend(4 * json::kValueWork * dimensions));
   RETURN_IF_ERROR(memory_.Hold(2 * sizeof(Vector) + dimensions * sizeof(double)));
   std::vector<double> numbers;
   numbers.reserve(dimensions);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "beachdb/result.h"
+#include "json/meter.h"
 #include "search/schema.h"
 #include "search/store.h"
 #include "types/hash/hash.h"
@@ -25,13 +26,15 @@ struct FieldValues {
   std::vector<Vector> vectors;
 };
 
-// Counts the memory of one document after another. A command is charged only for the largest.
-class DocumentMemory {
+// Counts the work and the memory of one document after another. A command is charged only for the
+// memory of the largest.
+class DocumentMemory final : public json::Meter {
  public:
   explicit DocumentMemory(types::Records& records) : records_(records) {}
 
   void BeginDocument() { used_ = 0; }
-  Status Hold(std::size_t bytes) {
+  Status Spend(std::uint64_t units) override { return records_.Spend(units); }
+  Status Hold(std::size_t bytes) override {
     used_ += bytes;
     return used_ <= held_ ? OkStatus() : records_.Hold(used_ - std::exchange(held_, used_));
   }

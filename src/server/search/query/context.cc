@@ -41,7 +41,7 @@ Result<bool> QueryContext::ReadState() {
   if (!counters_) {
     ASSIGN_OR_RETURN(counters_, Counters::Read(records(), keys));
     masking_ = &AddPhase("Expiry");
-    next_due_ = {counters_->due_from_ms, 0, 0};
+    next_due_ = counters_->due_from();
   }
   const std::uint64_t now_ms = store().now_ms();
   if (next_due_.at_ms > now_ms) return true;

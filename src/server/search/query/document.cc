@@ -23,19 +23,6 @@ Error VanishedDocument() {
           "check the index with BEACH.VERIFY"};
 }
 
-// Counts the memory of a selection as that of the open document.
-class SelectionMeter final : public json::Meter {
- public:
-  SelectionMeter(QueryContext& context, Source& source) : context_(context), source_(source) {}
-
-  Status Spend(std::uint64_t units) override { return context_.Spend(units); }
-  Status Hold(std::size_t bytes) override { return source_.memory().Hold(bytes); }
-
- private:
-  QueryContext& context_;
-  Source& source_;
-};
-
 }  // namespace
 
 Result<Selector> Selector::Of(const Schema& schema, std::string_view name) {
@@ -122,7 +109,7 @@ Result<std::optional<Loaded>> Document::Load(const Selector& selector) {
 }
 
 Result<std::optional<Loaded>> Document::LoadFromJson(Source& source, const json::Path& path) {
-  SelectionMeter meter(context_, source);
+  json::Meter& meter = source.memory();
   ASSIGN_OR_RETURN(const auto selected, json::Select(path, source.json(), meter));
   if (selected.empty()) return std::optional<Loaded>();
   Loaded loaded{Loaded::Kind::kText, selected.front().value};
