@@ -184,6 +184,14 @@ SIM_TEST(SpanningTest, OnlyAWriteThatSomeShardHasAppliedIsUnknown) {
   EXPECT_THAT(sharded.Ask("BEACH.PAGE HOLD"), StartsWith("-ERR only the nodes"));
 }
 
+SIM_TEST(SpanningTest, EachShardGetsThePathOfJsonMGet) {
+  Ask("JSON.MSET {a} $ [1] {b} $ [2] {c} $ [3] {f} $ []\nSET {d} 4");
+  SpanningClient sharded(*this);
+  EXPECT_EQ(sharded.Ask("JSON.MGET {a} {b} none {c} {d} {f} {a} [0]"),
+            R"(["1" "2" nil "3" nil nil "1"])");
+  EXPECT_THAT(sharded.Ask("JSON.MGET {a} {b} $["), StartsWith("-ERR invalid JSON path"));
+}
+
 SIM_TEST(SpanningTest, TheClusterPortCoversTheShardsThatTheNodeLeads) {
   constexpr cluster::NodeId kSelf = 1, kOther = 2;
   FillForSpanning(*this);
