@@ -127,7 +127,7 @@ class QueryParser {
 
   Result<Parsed> ParseBareUnit() {
     const char next = text_.Peek();
-    if (text_.Take("-")) return ParseOperand<clause::Not>(")=-~\"");
+    if (!text_.AtNumber() && text_.Take("-")) return ParseOperand<clause::Not>(")=-~\"");
     if (text_.Take("~")) return ParseOperand<clause::Optional>(")=~");
     if (text_.Take("@")) return ParseFieldClause();
     if (text_.Take("(")) {
@@ -139,7 +139,7 @@ class QueryParser {
     if (next == '"' || next == '\'') return ParsePhrase();
     if (next == '%') return InvalidQuery("fuzzy terms such as %word% are not supported");
     if (text_.Take("ismissing(")) return Lift(ParseMissing(text_));
-    if (next == '*' || next == '$' || text_.AtWord())
+    if (next == '*' || next == '$' || text_.AtWord() || text_.AtNumber())
       return is_dialect_1() && AtPlainWord() ? ParseWordList() : ParseTerm();
     return text_.SyntaxError("expected a word, a field or `(`");
   }
@@ -201,7 +201,7 @@ class QueryParser {
   bool AtPlainWord() {
     text_.Peek();
     const std::string_view before = text_.rest();
-    const bool is_plain = !text_.TakeWord().empty() && !text_.rest().starts_with('*');
+    const bool is_plain = !text_.TakeWordOrNumber().empty() && !text_.rest().starts_with('*');
     text_.rest() = before;
     return is_plain;
   }
@@ -225,8 +225,8 @@ class QueryParser {
     std::string word;
     if (text_.rest().starts_with('$')) {
       ASSIGN_OR_RETURN(word, text_.TakeParameter());
-    } else if (text_.AtWord()) {
-      word = text_.TakeWord();
+    } else if (text_.AtWord() || text_.AtNumber()) {
+      word = text_.TakeWordOrNumber();
     } else {
       if (is_in_field_) return text_.SyntaxError("`*` needs a word before or after it");
       if (depth_ > 1) RETURN_IF_ERROR(text_.RequireDialect2("`*` within a clause"));

@@ -72,6 +72,16 @@ TEST(QueryParserTest, EscapesQuotesAndParametersGiveLiteralValues) {
   for (const auto& [text, tree] : kCases) EXPECT_EQ(Tree(text), tree) << text;
 }
 
+TEST(QueryParserTest, ANumberInTextIsOneWord) {
+  const std::pair<const char*, const char*> kCases[] = {
+      {"-20", "-20"},         {R"(-\20)", "NOT { 20 }"},   {"-3d", "NOT { 3d }"},
+      {"@f:3.14", "@f:3.14"}, {"-1.5*", "PATTERN{-1.5*}"}, {"x-19 7. y", "INTERSECT { x -19 7 y }"},
+  };
+  for (const int dialect : {1, 2}) {
+    for (const auto& [text, tree] : kCases) EXPECT_EQ(Tree(text, dialect), tree) << text;
+  }
+}
+
 TEST(QueryParserTest, AnErrorNamesItsCause) {
   const std::pair<const char*, const char*> kCases[] = {
       {"(x", "offset 2 near the end: expected `)`"},

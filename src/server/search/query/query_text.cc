@@ -68,6 +68,24 @@ std::string QueryText::TakeWord() {
   return word;
 }
 
+std::size_t QueryText::NumberSize() const {
+  const auto end_of_digits = [this](std::size_t from) {
+    return std::min(rest_.find_first_not_of("0123456789", from), rest_.size());
+  };
+  const std::size_t begin = rest_.starts_with('-') ? 1 : 0;
+  std::size_t end = end_of_digits(begin);
+  if (end == begin) return 0;
+  if (rest_.substr(end).starts_with('.') && end_of_digits(end + 1) > end + 1)
+    end = end_of_digits(end + 1);
+  return end == rest_.size() || SeparatesWords(rest_[end]) ? end : 0;
+}
+
+std::string QueryText::TakeWordOrNumber() {
+  const std::size_t size = NumberSize();
+  if (size == 0) return TakeWord();
+  return std::string(std::exchange(rest_, rest_.substr(size)).substr(0, size));
+}
+
 Result<std::string_view> QueryText::TakeQuoted() {
   for (std::size_t i = 1; i < rest_.size(); i += rest_[i] == '\\' ? 2 : 1) {
     if (rest_[i] == rest_.front())

@@ -32,6 +32,10 @@ class QueryText {
   bool AtWord() const;
   // Takes the word that starts at the next byte, if any, and returns it without its escapes.
   std::string TakeWord();
+  // Returns whether a number such as -5 or 3.14 starts at the next byte. In text, it is one word.
+  bool AtNumber() const { return NumberSize() != 0; }
+  // Takes such a number, or else works like TakeWord.
+  std::string TakeWordOrNumber();
   // Takes a string in the quotes that start at the next byte, and returns it with its escapes.
   Result<std::string_view> TakeQuoted();
   // Takes `$name`, and returns the value of the parameter.
@@ -53,6 +57,7 @@ class QueryText {
  private:
   void SkipSpaces();
   bool AtSingleQuote() const;
+  std::size_t NumberSize() const;
 
   const std::string_view text_;
   std::string_view rest_;
