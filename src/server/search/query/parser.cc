@@ -193,6 +193,8 @@ class QueryParser {
     std::swap(fields_, named);
     const bool was_in_field = std::exchange(is_in_field_, true);
     ASSIGN_OR_RETURN(Parsed operand, is_dialect_1() ? ParseAny() : ParseUnit());
+    // Looking up the fields takes time, even if only stop words follow.
+    if (!operand) RETURN_IF_ERROR(text_.CountClause(0));
     is_in_field_ = was_in_field;
     fields_ = std::move(named);
     return operand;

@@ -107,6 +107,7 @@ TEST(QueryParserTest, AQueryMayReachEachLimitButNotExceedIt) {
   for (std::size_t i = 0; i < kClausesMax; ++i) words += "x ";
   EXPECT_THAT(Tree(words), HasSubstr("INTERSECT"));
   EXPECT_THAT(Tree(words + "x"), HasSubstr("more than 1024 clauses"));
+  EXPECT_THAT(Tree(words + "@f:the"), HasSubstr("more than 1024 clauses"));
   EXPECT_THAT(Tree("@t:{$large}"), HasSubstr("TAG"));
   EXPECT_THAT(Tree("@t:{$large|$large}"), HasSubstr("too long with its parameters"));
 }
