@@ -83,7 +83,9 @@ Result<bool> ListCursor::Buffer(const types::Record& record) {
     ids_.push_back(id);
     if (values_ != Values::kNone) value_ends_.push_back(value_bytes_.append(value).size());
   }
-  if (--unread_ != 0 && value_bytes_.size() < kBatchValueBytes) return true;
+  // The query cannot pause before all its cursors have advanced, so the slice also ends a batch.
+  if (--unread_ != 0 && value_bytes_.size() < kBatchValueBytes && !context_->ShouldYield())
+    return true;
   batch_ -= unread_;
   until_ = id + 1;
   return false;

@@ -1,6 +1,7 @@
 // An index of hashes in memory, on which tests and the fuzzer run queries in slices of any length.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <initializer_list>
 #include <optional>
@@ -61,7 +62,7 @@ class MemoryIndex final : public Store, public TimeSlice {
 
   // Returns the first ten hits. `memory` then holds the counts of this query alone.
   Result<Answer> Search(std::string_view text, std::string_view sort_by = {}, int dialect = 2) {
-    memory.accesses = memory.scans = slices = 0;
+    memory.accesses = memory.scans = slices = most_accesses_in_slice = 0;
     const QueryOptions options{.dialect = dialect, .parameters = {{"q", "aa"}}};
     ASSIGN_OR_RETURN(const Query query, Query::Parse(text, index_.schema, options));
     CHECK(!query.Describe(index_.schema).empty());
@@ -73,9 +74,12 @@ class MemoryIndex final : public Store, public TimeSlice {
     Ranking ranking(context, query, order);
     for (bool is_done = false; !is_done; ++slices) {
       steps_ = 0;
+      const std::uint64_t accesses_before = memory.accesses;
       context.Enter(*this);
       ASSIGN_OR_RETURN(is_done, ranking.Run());
       context.Leave();
+      most_accesses_in_slice =
+          std::max<std::uint64_t>(most_accesses_in_slice, memory.accesses - accesses_before);
     }
     Answer answer{ranking.total(), {}};
     for (const Hit& hit : ranking.hits()) answer.hits.emplace_back(hit.match.id, hit.match.score);
@@ -103,6 +107,7 @@ class MemoryIndex final : public Store, public TimeSlice {
   types::MemoryRecords memory{1};
   std::uint64_t steps_per_slice = UINT64_MAX;
   std::uint64_t slices = 0;
+  std::uint64_t most_accesses_in_slice = 0;
 
  private:
   Index index_;

@@ -77,6 +77,17 @@ TEST(QuerySlicesTest, AQueryThatPausesAtEveryStepHasTheSameResult) {
   }
 }
 
+TEST(QuerySlicesTest, ManyListsDoNotFillTheirBuffersAfterTheSliceIsOver) {
+  constexpr std::uint64_t kLists = 20;
+  MemoryIndex index;
+  Fill(index, 200);
+  std::string text;
+  for (std::uint64_t i = 0; i < kLists; ++i) text += "@t:{all} ";
+  index.steps_per_slice = 1;
+  EXPECT_EQ(index.Search(text)->total, 200u);
+  EXPECT_LT(index.most_accesses_in_slice, 5 * kLists);
+}
+
 TEST(QuerySlicesTest, AMatchThatCannotBeLoadedFailsTheQuery) {
   MemoryIndex index;
   Fill(index, 5);
