@@ -87,6 +87,22 @@ SIM_TEST(SearchQueriesTest, AQueryThatNeedsTooMuchMemoryIsRefused) {
   EXPECT_EQ(Ask("FT.SEARCH i * NOCONTENT SORTBY text LIMIT 0 1"), R"([1000 "d:1"])");
 }
 
+SIM_TEST(SearchQueriesTest, TheWorkOnOneDocumentHasALimit) {
+  ASSERT_EQ(Ask("FT.CREATE i ON JSON SCHEMA $.g AS g GEO"), "OK");
+  std::string points = R"({"g":["1,1")";
+  std::string text;
+  for (int i = 0; i < 1000; ++i) {
+    points += R"(,"1,1")";
+    text += "@g:[1 1 1 km] ";
+  }
+  RespClient client = Connect();
+  ASSERT_EQ(client.AskWords({"JSON.SET", "a", "$", points + "]}"}), "OK");
+  EXPECT_EQ(client.AskWords({"FT.SEARCH", "i", text, "NOCONTENT"}), R"([1 "a"])");
+  settings.max_request_size = 1u << 20;
+  EXPECT_THAT(client.AskWords({"FT.SEARCH", "i", text, "NOCONTENT"}),
+              HasSubstr("for one document"));
+}
+
 SIM_TEST(SearchQueriesTest, RepliesInResp3AreMaps) {
   Ask("FT.CREATE i SCHEMA n NUMERIC\nHSET a n 1");
   RespClient client = Connect();

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "commands/search/open_index.h"
 #include "service/errors.h"
@@ -50,6 +51,7 @@ class QueryTask::Slice final : public search::TimeSlice {
       : task_(task),
         call_(call),
         store_(call, task.context_.index().database),
+        work_before_(call.work()),
         end_(call.work_max() == UINT64_MAX ? progress() + kSliceWork : UINT64_MAX) {
     task_.context_.Enter(*this);
   }
@@ -59,6 +61,16 @@ class QueryTask::Slice final : public search::TimeSlice {
 
   search::Store& store() override { return store_; }
   bool IsOver() override { return progress() >= end_ || call_.reply.overflowed(); }
+  // All clauses test a document without a pause, and each of them may read all its values.
+  Status Spend(std::uint64_t units) override {
+    RETURN_IF_ERROR(call_.Spend(units));
+    const std::uint64_t work_max = LongCommandWork(call_.service.settings);
+    if (call_.work() - work_before_ <= work_max) return OkStatus();
+    return InvalidArgument(fmt::format(
+        "a query may process {} for one document (16 times max-request-size): use fewer clauses, "
+        "or raise that option",
+        FormatBytes(work_max)));
+  }
   Status Retain(std::size_t bytes) override {
     return task_.charge_.Grow(bytes - task_.charge_.bytes());
   }
@@ -69,6 +81,7 @@ class QueryTask::Slice final : public search::TimeSlice {
   QueryTask& task_;
   Call& call_;
   CallStore store_;
+  const std::uint64_t work_before_;
   const std::uint64_t end_;
 };
 

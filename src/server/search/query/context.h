@@ -30,6 +30,8 @@ class TimeSlice {
 
   virtual Store& store() = 0;
   virtual bool IsOver() = 0;
+  // Counts work. Returns an error if the slice has had far too much of it without a chance to end.
+  virtual Status Spend(std::uint64_t units) = 0;
   // Sets the memory that the query keeps across slices, or returns an error if that is too much.
   virtual Status Retain(std::size_t bytes) = 0;
 };
@@ -72,7 +74,7 @@ class QueryContext {
   types::Records& records() const { return *records_; }
   bool ShouldYield() const { return slice_->IsOver(); }
   // Counts CPU work. Only counted work brings a slice to its end.
-  Status Spend(std::uint64_t units) const { return records_->Spend(units); }
+  Status Spend(std::uint64_t units) const { return slice_->Spend(units); }
   // Counts memory that the caller is about to allocate, until Release or the end of the query.
   Status Hold(std::size_t bytes);
   void Release(std::size_t bytes) { held_bytes_ -= bytes; }

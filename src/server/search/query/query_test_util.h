@@ -102,6 +102,7 @@ class MemoryIndex final : public Store, public TimeSlice {
 
   Store& store() override { return *this; }
   bool IsOver() override { return ++steps_ > steps_per_slice; }
+  Status Spend(std::uint64_t units) override { return records().Spend(units); }
   Status Retain(std::size_t /*bytes*/) override { return OkStatus(); }
 
   types::MemoryRecords memory{1};
