@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <utility>
 
 #include "base/strings.h"
@@ -225,9 +226,14 @@ Result<Plan> PlanParser::Finish(const Query& query) && {
     // The distances and the score come first in each row of the result.
     std::vector<std::string> leading(query.distances.begin(), query.distances.end());
     if (query.adds_scores) leading.emplace_back(kScoreProperty);
-    for (const std::string& name : leading) RETURN_IF_ERROR(FindProperty(name));
+    std::map<std::string_view, std::size_t> ranks;
+    for (const std::string& name : leading) {
+      RETURN_IF_ERROR(FindProperty(name));
+      ranks.emplace(name, ranks.size());
+    }
     std::ranges::stable_sort(plan_.columns, {}, [&](const Column& column) {
-      return std::ranges::find(leading, column.name) - leading.begin();
+      const auto found = ranks.find(column.name);
+      return found != ranks.end() ? found->second : ranks.size();
     });
   }
   for (Input& input : plan_.inputs) RETURN_IF_ERROR(Resolve(input, query));
