@@ -11,7 +11,7 @@ namespace beachdb::search {
 namespace {
 
 constexpr char kLastIndexTag = '\xc1';
-constexpr char kAliasKind = 'a', kDefinitionKind = 'd';
+constexpr char kAliasKind = 'a', kDefinitionKind = kDefinitionPrefix.back();
 constexpr std::size_t kCatalogPrefixSize = types::kLastIndexKey.size() + 2;
 
 std::string CatalogKey(char kind, int database, std::string_view name = {}) {

@@ -25,6 +25,9 @@ inline constexpr std::size_t kIndexesMax = 1024;         // in one server or sha
 inline constexpr std::size_t kAliasesMax = 1024;         // in one database
 inline constexpr std::size_t kIndexNameBytesMax = 1024;  // also for aliases
 
+// The key of each definition starts with these bytes.
+inline constexpr std::string_view kDefinitionPrefix = "\xff\xffkd";
+
 struct Index {
   int database = 0;
   std::string name;

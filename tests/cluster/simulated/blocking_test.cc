@@ -112,5 +112,13 @@ CLUSTER_TEST(ClusterKeyEventsTest, AnOptionThatIsSetOnAFollowerHoldsAfterAFailov
   EXPECT_EQ(Ask(2, "CONFIG GET notify-keyspace-events"), R"(["notify-keyspace-events" "xE"])");
 }
 
+CLUSTER_TEST(ClusterIndexesTest, ANewLeaderMaintainsTheIndexesThatItHasOnlyReplicated) {
+  Form(3);
+  EXPECT_EQ(Ask(1, "FT.CREATE i SCHEMA t TAG\nHSET a t x"), "OK, 1");
+  Crash(0);
+  EXPECT_EQ(Ask(LeaderOtherThan(0), "HSET b t x\nDEL a\nFT.SEARCH i * NOCONTENT"),
+            R"(1, 1, [1 "b"])");
+}
+
 }  // namespace
 }  // namespace beachdb::cluster_test

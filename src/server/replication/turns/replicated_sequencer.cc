@@ -183,7 +183,8 @@ void ReplicatedSequencer::OnApplied(const LogEntry& entry, const Entry& content)
   if (turns_.OnApplied(entry, content)) return;
   if (!content.batch.empty()) shard_.cache->Invalidate();
   if (content.batch.find(service::kEventStatePrefix) != std::string_view::npos ||
-      content.batch.find(types::kFollowKey) != std::string_view::npos)
+      content.batch.find(types::kFollowKey) != std::string_view::npos ||
+      service::MayChangeDefinitions(content.batch))
     reloads_state_ = true;
   if (!has_observers_) client_.Announce(content);
 }

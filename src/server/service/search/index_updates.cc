@@ -103,6 +103,10 @@ Status LoadIndexes(Shard& shard) {
   return OkStatus();
 }
 
+bool MayChangeDefinitions(std::string_view batch) {
+  return batch.find(search::kDefinitionPrefix) != std::string_view::npos;
+}
+
 Status ReloadIndexes(Call& call) {
   Shard& shard = call.shard();
   ASSIGN_OR_RETURN(std::shared_ptr<const IndexCache> cache, ReadIndexCache(shard, call.records()));

@@ -30,6 +30,9 @@ Status CheckIndexesAllow(const Db& db, const cluster::Layout& layout);
 
 // Sets Shard::indexes from the database, before the sequencer runs writes.
 Status LoadIndexes(Shard& shard);
+// Returns whether an encoded batch of another leader may change a definition, so that LoadIndexes
+// must follow it.
+bool MayChangeDefinitions(std::string_view batch);
 // Sets Shard::indexes after the command has changed a definition.
 Status ReloadIndexes(Call& call);
 
