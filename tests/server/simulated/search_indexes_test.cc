@@ -108,6 +108,17 @@ SIM_TEST(SearchIndexesTest, DroppingWithDocumentsLetsOtherWritesPassAndWorksOnAF
   EXPECT_EQ(CountRecords(db(), types::kLastIndexKey), 1) << "only the latest ID stays";
 }
 
+SIM_TEST(SearchIndexesTest, DroppingWithDocumentsSparesTheIndexToWhichItsAliasMoves) {
+  Ask(std::string(kCreate) + "\nFT.CREATE next PREFIX 1 n: SCHEMA t TAG\nFT.ALIASADD current i");
+  AddDocuments(*this, kManyDocuments);
+  RespClient dropper = Connect();
+  dropper.Send("FT.DROPINDEX current DD");
+  Pass();
+  EXPECT_EQ(Ask("HSET n:1 t a\nFT.ALIASUPDATE current next"), "1, OK");
+  EXPECT_THAT(dropper.Read(), HasSubstr("the index current was altered or replaced"));
+  EXPECT_EQ(Ask("EXISTS n:1\nFT._LIST"), R"(1, ["i" "next"])");
+}
+
 SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   settings.max_value_size = 1024;
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),

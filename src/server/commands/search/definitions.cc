@@ -54,21 +54,25 @@ Result<bool> DeleteSomeDocuments(Call& call, const search::Index& index, search:
 
 // Runs one step of the option DD. Returns true if the documents are gone, and otherwise makes the
 // command run again. The index stays valid in between, so an interrupted command can be repeated.
-// The memo names the index and its last document, so that later documents cannot keep it running.
+// The memo names the index, because its name or alias may pass to another one. Once the index is
+// complete, it also names the last document, so that later ones cannot keep the command running.
 Result<bool> DeleteDocuments(Call& call, const search::Index& index) {
   ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
                    search::Backfill::Read(call.records(), index.keys));
   if (backfill && !call.may_block())
     return TryAgain("the index is still being built; drop it outside a transaction or script");
-  std::string memo;
+  const std::string id = types::BigEndian(index.id);
+  std::string memo(call.wait_memo().empty() ? id : call.wait_memo());
+  if (!memo.starts_with(id)) {
+    return InvalidArgument(
+        fmt::format("the index {} was altered or replaced while this command ran: check it before "
+                    "you drop it again",
+                    EscapeBytes(call.args[1])));
+  }
   if (!backfill) {
     ASSIGN_OR_RETURN(const search::Counters counters,
                      search::Counters::Read(call.records(), index.keys));
-    const std::string id = types::BigEndian(index.id);
-    const bool continues =
-        call.wait_memo().size() == 2 * id.size() && call.wait_memo().starts_with(id);
-    memo =
-        continues ? std::string(call.wait_memo()) : id + types::BigEndian(counters.last_document);
+    if (memo.size() != 2 * id.size()) memo = id + types::BigEndian(counters.last_document);
     const search::DocumentId last =
         std::min(types::ReadBigEndian(memo.substr(id.size())), counters.last_document);
     ASSIGN_OR_RETURN(const bool is_done, DeleteSomeDocuments(call, index, last));
