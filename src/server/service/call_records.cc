@@ -27,10 +27,11 @@ class SkippedWork {
 };
 
 // Returns whether the option max-value-size concerns this record of a body. It does not concern the
-// nodes of a count tree, or an element that a metadata record could have held.
+// nodes of a count tree, the records of an index, or an element that a metadata record could have
+// held.
 bool IsLimitedElement(const types::Record& record) {
   constexpr std::size_t kInlineSizeMax = 32u << 10;
-  return record.value.size() > kInlineSizeMax &&
+  return record.value.size() > kInlineSizeMax && !record.key.starts_with(types::kLastIndexKey) &&
          !(record.key.starts_with(types::kBodyPrefix) &&
            record.key[types::kPartPrefixSize - 1] == static_cast<char>(types::Part::kTreeNodes));
 }

@@ -119,6 +119,15 @@ SIM_TEST(SearchIndexesTest, DroppingWithDocumentsSparesTheIndexToWhichItsAliasMo
   EXPECT_EQ(Ask("EXISTS n:1\nFT._LIST"), R"(1, ["i" "next"])");
 }
 
+SIM_TEST(SearchIndexesTest, TheLimitOnValuesDoesNotConcernTheRecordsOfAnIndex) {
+  settings.max_value_size = 32u << 10;
+  std::string tags;
+  for (int i = 0; i < 100; ++i) tags += fmt::format("{:0200},", i);
+  Ask(kCreate);
+  EXPECT_EQ(Connect().AskWords({"HSET", "d:1", "tag", tags, "text", tags}), "2");
+  EXPECT_EQ(Ask(kCount), "[1]");
+}
+
 SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   settings.max_value_size = 1024;
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),
