@@ -21,9 +21,11 @@
 
 namespace beachdb::search {
 
-inline constexpr std::size_t kIndexesMax = 1024;         // in one server or shard
-inline constexpr std::size_t kAliasesMax = 1024;         // in one database
-inline constexpr std::size_t kIndexNameBytesMax = 1024;  // also for aliases
+inline constexpr std::size_t kIndexesMax = 1024;              // in one server or shard
+inline constexpr std::size_t kPrefixesMax = 4096;             // of all those indexes
+inline constexpr std::size_t kDefinitionBytesMax = 2u << 20;  // of all those indexes
+inline constexpr std::size_t kAliasesMax = 1024;              // in one database
+inline constexpr std::size_t kIndexNameBytesMax = 1024;       // also for aliases
 
 // The key of each definition starts with these bytes.
 inline constexpr std::string_view kDefinitionPrefix = "\xff\xffkd";

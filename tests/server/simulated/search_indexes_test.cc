@@ -128,6 +128,16 @@ SIM_TEST(SearchIndexesTest, TheLimitOnValuesDoesNotConcernTheRecordsOfAnIndex) {
   EXPECT_EQ(Ask(kCount), "[1]");
 }
 
+SIM_TEST(SearchIndexesTest, AllIndexesShareOneLimitOnPrefixes) {
+  std::string prefixes;
+  for (std::size_t i = 0; i < search::kPrefixesMax; ++i) prefixes += " p";
+  EXPECT_EQ(
+      Ask(fmt::format("FT.CREATE many PREFIX {}{} SCHEMA t TAG", search::kPrefixesMax, prefixes)),
+      "OK");
+  EXPECT_THAT(Ask(kCreate), HasSubstr("with 4096 prefixes"));
+  EXPECT_EQ(Ask("FT._LIST"), R"(["many"])");
+}
+
 SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   settings.max_value_size = 1024;
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),

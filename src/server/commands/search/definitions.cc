@@ -27,9 +27,26 @@ Status CheckNameSize(std::string_view name) {
       fmt::format("the name of an index may have {} bytes", search::kIndexNameBytesMax));
 }
 
+// Each write compares its keys with all prefixes, and the sweeper parses all definitions.
+Status CheckTotals(const std::vector<search::Index>& indexes) {
+  std::size_t prefixes = 0, bytes = 0;
+  for (const search::Index& index : indexes) {
+    prefixes += index.schema.prefixes.size();
+    for (const std::string& argument : index.schema.arguments) bytes += argument.size() + 1;
+  }
+  if (indexes.size() <= search::kIndexesMax && prefixes <= search::kPrefixesMax &&
+      bytes <= search::kDefinitionBytesMax)
+    return OkStatus();
+  return LimitExceeded(fmt::format(
+      "a server or shard may have {} indexes, with {} prefixes and {} of definitions in all: drop "
+      "an index, or use fewer prefixes",
+      search::kIndexesMax, search::kPrefixesMax, FormatBytes(search::kDefinitionBytesMax)));
+}
+
 // Runs the first step of the backfill, which completes the index of a small database at once.
 Status BeginBackfill(Call& call, const search::Index& index) {
   RETURN_IF_ERROR(ReloadIndexes(call));
+  RETURN_IF_ERROR(CheckTotals(call.shard().indexes->indexes));
   CallStore store(call, index.database);
   RETURN_IF_ERROR(search::Indexer(store, index).ContinueBackfill(StepOf(call, kSliceWork)));
   return call.ReplyOk();
@@ -123,11 +140,6 @@ Status Create(Call& call) {
   }
   ASSIGN_OR_RETURN(const std::optional<search::Index> existing, FindByName(call, call.args[1]));
   if (existing) return InvalidArgument("Index already exists");
-  const std::shared_ptr<const IndexCache>& cache = call.shard().indexes;
-  if (cache != nullptr && cache->indexes.size() >= search::kIndexesMax) {
-    return LimitExceeded(
-        fmt::format("a server or shard may have {} indexes: drop one", search::kIndexesMax));
-  }
   ASSIGN_OR_RETURN(const search::Index index,
                    search::CreateIndex(call.records(), database, call.args[1], std::move(schema)));
   return BeginBackfill(call, index);
