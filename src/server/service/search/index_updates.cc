@@ -117,6 +117,8 @@ Status ReloadIndexes(Call& call) {
 
 Status UpdateIndexes(Call& call) {
   if (!call.in_turn() || call.shard().indexes == nullptr) return OkStatus();
+  // Each search command of a script or transaction passes all the earlier changes again.
+  RETURN_IF_ERROR(call.Spend((call.writes().changes().size() - call.first_change()) * kSkipWork));
   // The changes are copied, because reindexing adds more. Each key is taken once, in the order of
   // its first change, which is then also the order of the new documents.
   std::vector<Change> changes;
