@@ -17,7 +17,12 @@ Status IndexUpkeep::RunRound() {
   constexpr std::size_t kStepsPerRound = 2;
   if (!sender_.idle()) return OkStatus();
   has_backlog_ = false;
+  const std::uint64_t now = shard_.service.clock.MonotonicNanos();
+  std::erase_if(paused_until_, [now](const auto& pause) { return pause.second <= now; });
   if (const std::optional<std::string> failure = sender_.TakeFailure()) {
+    // A step that has met a limit may have taken long, and fails again until an operator acts.
+    const bool is_lasting = failure->find("': ERR") != std::string::npos;
+    paused_until_[latest_step_] = now + (is_lasting ? 10 * service::kSecond : service::kSecond / 2);
     const bool is_passing = failure->find("TRYAGAIN") != std::string::npos ||
                             failure->find("UNKNOWN") != std::string::npos;
     if (!is_passing) return Error(Code::kIoError, *failure);
@@ -26,7 +31,7 @@ Status IndexUpkeep::RunRound() {
   types::SnapshotRecords records(*db);
   ASSIGN_OR_RETURN(const std::vector<search::Index> indexes,
                    search::ListIndexes(records, std::nullopt));
-  std::vector<std::vector<std::string>> steps;
+  std::vector<Step> steps;
   for (const search::Index& index : indexes) {
     if (!service::HoldsIndexesOf(shard_, index.database)) continue;
     ASSIGN_OR_RETURN(const auto backfill, search::Backfill::Read(records, index.keys));
@@ -34,10 +39,11 @@ Status IndexUpkeep::RunRound() {
     ASSIGN_OR_RETURN(const bool needs_sweep, NeedsSweep(*db, records, index));
     if (needs_sweep) steps.push_back({"due", std::to_string(index.id)});
   }
+  std::erase_if(steps, [this](const Step& step) { return paused_until_.contains(step); });
   if (steps.empty()) return OkStatus();
-  // The indexes take turns, so that one whose steps fail does not hold up the others.
-  for (std::size_t i = 0; i < kStepsPerRound; ++i)
-    sender_.Sweep(steps[steps_sent_++ % steps.size()]);
+  // The indexes take turns. A round has only one kind of step, so that a failure names its cause.
+  latest_step_ = steps[rounds_++ % steps.size()];
+  for (std::size_t i = 0; i < kStepsPerRound; ++i) sender_.Sweep(latest_step_);
   has_backlog_ = true;
   return OkStatus();
 }

@@ -7,6 +7,10 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
 
 #include "daemon/server_command.h"
 #include "search/catalog.h"
@@ -25,13 +29,18 @@ class IndexUpkeep {
   bool has_backlog() const { return has_backlog_; }
 
  private:
+  using Step = std::vector<std::string>;  // the arguments of BEACH.SWEEP
+
   // Returns whether the index has expired documents, or many deleted due records to pass.
   Result<bool> NeedsSweep(const Db& db, types::Records& records, const search::Index& index) const;
 
   service::Shard& shard_;
   CommandSender sender_;
   std::atomic<bool> has_backlog_{false};
-  std::size_t steps_sent_ = 0;
+  std::size_t rounds_ = 0;
+  Step latest_step_;
+  // A step that fails, such as on a full disk, must not keep the sequencer busy.
+  std::map<Step, std::uint64_t> paused_until_;
 };
 
 }  // namespace beachdb::server

@@ -138,6 +138,14 @@ SIM_TEST(SearchIndexesTest, AllIndexesShareOneLimitOnPrefixes) {
   EXPECT_EQ(Ask("FT._LIST"), R"(["many"])");
 }
 
+SIM_TEST(SearchIndexesTest, ABackfillNamesTheDocumentThatExceedsALimit) {
+  std::string tags;
+  for (int i = 0; i < 5000; ++i) tags += fmt::format("{},", i);
+  ASSERT_EQ(Connect().AskWords({"HSET", "d:large", "tag", tags}), "1");
+  settings.max_request_size = 64u << 10;
+  EXPECT_THAT(Ask(kCreate), HasSubstr("the index i has stopped at the key 'd:large'"));
+}
+
 SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   settings.max_value_size = 1024;
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),

@@ -5,6 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
+#include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/db.h"
 #include "search/row.h"
@@ -148,8 +151,14 @@ Status Indexer::ContinueBackfill(const HasTime& has_time) {
   const auto visit = [&](const types::Record& record) -> Result<bool> {
     ++backfill->keys_seen;
     backfill->next_key.assign(record.key) += '\0';
-    if (record.is_metadata && types::TypeOfMetadata(record.value) == type)
-      RETURN_IF_ERROR(Reindex(record.key));
+    if (record.is_metadata && types::TypeOfMetadata(record.value) == type) {
+      if (const Status indexed = Reindex(record.key); !indexed.ok()) {
+        return Error(
+            indexed.error().code(),
+            fmt::format("{} (the index {} has stopped at the key '{}')", indexed.error().message(),
+                        EscapeBytes(index_.name), EscapeBytes(record.key)));
+      }
+    }
     is_paused = !has_time();
     return !is_paused;
   };
