@@ -38,7 +38,7 @@ enum EventClass : std::uint16_t {
   kExpiredEvent = 256,        // x
   kEvictedEvent = 512,        // e
   kStreamEvent = 1024,        // t
-  kModuleEvent = 2048,        // d; BeachDB has no modules.
+  kModuleEvent = 2048,        // d; JSON documents have this class.
   kMissEvent = 4096,          // m
   kNewKeyEvent = 8192,        // n
   kOverwrittenEvent = 16384,  // o
