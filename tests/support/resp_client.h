@@ -22,7 +22,7 @@ inline std::optional<std::string> TakeRespReply(std::string_view& in) {
   const std::string line(in.substr(1, end - 1));
   in.remove_prefix(end + 2);
   if (sign == '+' || sign == ':') return line;
-  if (sign == '-') return "-" + line;
+  if (sign == '-' || sign == '#' || sign == ',') return sign + line;
   if (sign == '_' || line == "-1") return "nil";
   const std::size_t count = std::stoul(line);
   if (sign == '$' || sign == '=') {

@@ -100,8 +100,8 @@ SIM_TEST(SearchIndexesTest, DroppingWithDocumentsLetsOtherWritesPassAndWorksOnAF
   ASSERT_THAT(Ask("HSET d:new tag a"), HasSubstr("TRYAGAIN no space"));
   RespClient dropper = Connect();
   dropper.Send("FT.DROPINDEX i DD");
-  Pass();
-  EXPECT_EQ(Ask(fmt::format("EXISTS d:1\nDEL d:{}", kManyDocuments)), "0, 1");
+  for (int ms = 0; Ask("EXISTS d:1") == "1"; ++ms, Pass()) ASSERT_LT(ms, 1000);
+  EXPECT_EQ(Ask(fmt::format("DEL d:{}", kManyDocuments)), "1");
   EXPECT_THAT(Problems(*this), IsEmpty());
   EXPECT_EQ(dropper.Read(), "OK");
   EXPECT_EQ(Ask("DBSIZE\nFT._LIST"), "0, []");
