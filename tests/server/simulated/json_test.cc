@@ -1,12 +1,15 @@
 // Tests what the JSON commands write, their limits and their notifications. commands/json.txt has
 // their replies.
+#include <array>
 #include <string>
+#include <string_view>
 
 #include <fmt/format.h>
 
 #include "json/value.h"
 #include "tests/server/simulated/sim_server.h"
 #include "types/json/document.h"
+#include "types/transfer/chunk.h"
 
 namespace beachdb::server_test::json_test {
 namespace {
@@ -97,6 +100,22 @@ SIM_TEST(JsonTest, AnExpensivePathEndsAtTheWorkLimit) {
   // The filter scans the whole document once for each item.
   for (const std::string command : {"JSON.GET", "JSON.MGET", "JSON.DEL"})
     EXPECT_THAT(Ask(command + " d $.items[?($.done)]"), HasSubstr("may process 64.0 MiB"));
+}
+
+SIM_TEST(JsonTest, ADocumentThatOnlyEditsCanBuildIsImported) {
+  settings.max_request_size = 4u << 20;
+  // The parser spends the most work on numbers with a long exponent.
+  std::string half = "[";
+  for (int i = 0; i < 150'000; ++i) half += "1e100,";
+  half += "0]";
+  RespClient client = Connect();
+  const std::string whole = fmt::format("[{0},{0}]", half);
+  ASSERT_THAT(client.AskWords({"JSON.SET", "d", "$", whole}), HasSubstr("may process 64.0 MiB"));
+  std::string rows;
+  types::AppendRow(rows, std::array{std::string_view(whole)});
+  const std::string chunk = types::Chunk{.type = types::Type::kJson, .rows = rows}.Encode();
+  EXPECT_EQ(client.AskWords({"BEACH.IMPORT", "d", "0", chunk}), "OK");
+  EXPECT_EQ(client.Ask("JSON.ARRLEN d"), "2");
 }
 
 SIM_TEST(JsonTest, AWritePublishesItsEventOnlyIfItFindsAValue) {

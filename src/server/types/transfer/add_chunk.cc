@@ -113,8 +113,23 @@ class StreamBuilder {
   std::optional<StreamGroup> group_;
 };
 
+// Counts the memory of a parser, but not its work.
+class HoldingMeter final : public json::Meter {
+ public:
+  explicit HoldingMeter(Records& records) : records_(records) {}
+  Status Spend(std::uint64_t /*units*/) override { return OkStatus(); }
+  Status Hold(std::size_t bytes) override { return records_.Hold(bytes); }
+
+ private:
+  Records& records_;
+};
+
+// Edits can build a document that no single command could parse within the work limit. Its work
+// therefore counts by its size alone, although the worst texts cost several times as much.
 Status AddDocument(Collection collection, const Chunk& chunk) {
-  json::MeterOf<Records> meter(collection.records());
+  constexpr std::uint64_t kWorkPerByte = 10;
+  RETURN_IF_ERROR(collection.records().Spend(kWorkPerByte * chunk.DocumentText().size()));
+  HoldingMeter meter(collection.records());
   ASSIGN_OR_RETURN(std::string text, json::Parse(chunk.DocumentText(), meter));
   return WriteDocument(collection, std::move(text));
 }
