@@ -145,6 +145,7 @@ class DocumentsTest(MigrationTest):
             ("ReJSON-RL", ["[1"], "line 1"),
             ("ReJSON-RL", ["1", "2"], "only one element"),
             ("MBbloom--", [["bits", "0", "x"]], "one layout"),
+            ("MBbloom--", [["layout", "x"]], "parameters are truncated"),
         ):
             (self.work / "bad.jsonl").write_text(json.dumps({"key": "k", "type": kind, "elements": elements}) + "\n")
             self.assertRegex(self.beach("--db", "data", "load", "bad.jsonl", code=2), cause + ".*nothing was stored")

@@ -8,6 +8,7 @@
 #include "base/coding.h"
 #include "base/strings.h"
 #include "base/try.h"
+#include "types/bloom/bloom_layout.h"
 #include "types/transfer/row_numbers.h"
 
 namespace beachdb::types {
@@ -105,6 +106,10 @@ Status Chunk::CheckRows() const {
       return Error(Code::kInvalidArgument, "a JSON document has only one element, in one part");
     if (type == Type::kBloom && is_first != (row[0] == "layout"))
       return Error(Code::kInvalidArgument, "a Bloom filter has one layout, as its first row");
+    if (type == Type::kBloom && is_first && row.size() == 2) {
+      const Result<BloomLayout> layout = BloomLayout::Decode(row[1]);
+      if (!layout.ok()) return layout.error().WithContext("a Bloom filter is malformed: ");
+    }
     const char* const expected = FaultOfRow(type, row);
     if (expected == nullptr) return true;
     return Error(Code::kInvalidArgument,
