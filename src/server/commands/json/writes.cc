@@ -1,4 +1,5 @@
 // Implements the JSON commands that store, merge and remove values of any kind.
+#include <algorithm>
 #include <span>
 #include <string>
 #include <utility>
@@ -40,6 +41,22 @@ Result<bool> AddJsonMember(JsonTarget& target, std::string_view value) {
   return true;
 }
 
+// All merges are computed from the old text, so two of them must not meet in one object.
+Status RefuseNestedMerges(std::span<const json::Match> matches, json::Meter& meter) {
+  std::vector<std::string_view> objects;
+  RETURN_IF_ERROR(json::MakeRoom(objects, matches.size(), meter));
+  for (const json::Match& match : matches) {
+    if (json::KindOf(match.value) == json::Kind::kObject) objects.push_back(match.value);
+  }
+  std::ranges::sort(objects, {}, &std::string_view::data);
+  const auto encloses = [](std::string_view outer, std::string_view inner) {
+    return outer.begin() < inner.begin() && inner.begin() < outer.end();
+  };
+  if (std::ranges::adjacent_find(objects, encloses) == objects.end()) return OkStatus();
+  return InvalidArgument(
+      "the path matches an object and another one within it: merge them with separate commands");
+}
+
 // Collects the changes that store a value in an existing document. Returns false if the path and
 // the conditions give it no place.
 Result<bool> EditForJsonStore(JsonTarget& target, std::string_view value, JsonStore store) {
@@ -49,6 +66,8 @@ Result<bool> EditForJsonStore(JsonTarget& target, std::string_view value, JsonSt
     return InvalidArgument("wrong static path: only names and indexes can lead to a new member");
   if (matches.empty()) return store.may_add ? AddJsonMember(target, value) : false;
   if (store.on_match == OnMatch::kSkip) return false;
+  if (store.on_match == OnMatch::kMerge && json::KindOf(value) == json::Kind::kObject)
+    RETURN_IF_ERROR(RefuseNestedMerges(matches, target.meter()));
   const std::size_t depth = json::DepthOf(value);
   for (const json::Match& match : matches) {
     RETURN_IF_ERROR(CheckJsonDepth(match.depth, depth));
