@@ -1,0 +1,85 @@
+// Checks that searches agree with brute force after random histories, and that those histories
+// reach every kind of clause, write and fault.
+#include <algorithm>
+#include <cstdint>
+#include <cstdio>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "tests/server/search/history.h"
+#include "tests/support/campaign_seeds.h"
+#include "tests/support/sample_size.h"
+
+namespace beachdb::search_model::model_test {
+namespace {
+
+using cluster_test::SimCluster;
+
+// Runs at least `count` histories, unless BEACHDB_SEED selects one. They must reach `situations`.
+void RunHistories(Topology topology, std::uint64_t count, const Words& situations) {
+  Counts counts;
+  CampaignSeeds seeds(count);
+  while (const auto seed = seeds.Next()) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    History(*seed, topology, counts).Play();
+    if (testing::Test::HasFailure()) return;
+  }
+  std::string totals;
+  for (const auto& [name, total] : counts) {
+    if (!name.starts_with("form ")) totals += fmt::format(" {}={}", name, total);
+  }
+  std::printf("PROOF search_model histories=%s%s\n", std::to_string(seeds.given()).c_str(),
+              totals.c_str());
+  if (seeds.given() < count) return;
+  for (const std::string& situation : situations)
+    EXPECT_GT(counts[situation], 0u) << "no history has reached: " << situation;
+}
+
+TEST(SearchModelTest, AServerAgreesWithBruteForce) {
+  Words situations = PartsOf(
+      "and or not optional tag empty_tag long_tag prefix suffix infix range radius word phrase "
+      "empty_text ismissing vector_range keys contents order neighbours groups rows dialect_1 "
+      "dialect_2 hashes json unsuitable_documents masked_expiries faults_in_backfills cold_reads "
+      "evictions alterations drops dropped_documents flushes removals_on_full_disks "
+      "drops_on_full_disks queries_in_scripts");
+  for (const std::string& form : WriteForms()) situations.push_back("form " + form);
+  RunHistories(Topology::kServer, SampleSize(40, 8), situations);
+}
+
+TEST(SearchModelTest, AClusterAgreesWithBruteForceAcrossFailovers) {
+  RunHistories(Topology::kCluster, SampleSize(10, 2),
+               PartsOf("reads_on_followers masked_expiries faults_in_backfills failovers"));
+}
+
+TEST(SearchModelTest, ShardsAgreeWithBruteForceAcrossSplits) {
+  RunHistories(Topology::kShards, SampleSize(6, 1),
+               PartsOf("masked_expiries faults_in_backfills splits purged_replicas"));
+}
+
+CLUSTER_TEST(SearchModelTest, TheHistoriesUseEveryWriteToHashesAndJson) {
+  Form(1);
+  const std::string writes = Ask(0, "COMMAND LIST FILTERBY ACLCAT write");
+  std::string forms;
+  for (const std::string& form : WriteForms()) forms += ";" + Folded(form);
+  for (const char* filter : {"ACLCAT hash", "PATTERN json.*"}) {
+    const Words names = PartsOf(Ask(0, fmt::format("COMMAND LIST FILTERBY {}", filter)), '"');
+    EXPECT_GT(names.size(), 20u);
+    for (const std::string& name : names) {
+      if (name == " " || writes.find('"' + name + '"') == std::string::npos) continue;
+      EXPECT_NE(forms.find(";" + name + " "), std::string::npos) << "add a form for " << name;
+    }
+  }
+}
+
+CLUSTER_TEST(SearchModelTest, AHashEntersTheIndexAfterItsUnsuitableFieldHasExpired) {
+  Form(1);
+  EXPECT_EQ(Ask(0, "FT.CREATE i SCHEMA n NUMERIC\nHSET h t 1\nHSETEX h PX 100 FIELDS 1 n junk"),
+            "OK, 1, 1");
+  EXPECT_EQ(Ask(0, "FT.SEARCH i * NOCONTENT"), "[0]");
+  WaitUntil("the hash is indexed",
+            [this] { return Ask(0, "FT.SEARCH i * NOCONTENT") == R"([1 "h"])"; });
+}
+
+}  // namespace
+}  // namespace beachdb::search_model::model_test

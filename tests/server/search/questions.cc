@@ -1,0 +1,312 @@
+#include "tests/server/search/questions.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace beachdb::search_model {
+namespace {
+
+using Replies = std::span<const Response>;
+using Content = std::map<std::string, std::string>;
+// A number, or a text beside the number 0. A document without a value has no sort key.
+using SortKey = std::optional<std::pair<double, std::string>>;
+
+struct Page {
+  Words Options() const { return {"LIMIT", std::to_string(offset), std::to_string(limit)}; }
+  std::size_t SizeWith(std::size_t total) const {
+    return std::min(limit, total - std::min(offset, total));
+  }
+
+  std::size_t offset = 0;
+  std::size_t limit = 10'000;
+};
+
+Page DrawPage(Random& random) {
+  if (random.OneIn(3)) return {};
+  return {.offset = random.OneIn(2) ? 0 : random.Uniform(6), .limit = 1 + random.Uniform(8)};
+}
+
+Words Joined(std::initializer_list<Words> parts) {
+  Words all;
+  for (const Words& part : parts) Append(all, part);
+  return all;
+}
+
+Content ContentOf(const Response& pairs) {
+  Content content;
+  for (std::size_t i = 0; i + 1 < pairs.items.size(); i += 2)
+    content[pairs.items[i].bytes] = pairs.items[i + 1].bytes;
+  return content;
+}
+
+// Returns whether the member is the number, apart from the rounding of its digits.
+bool HasNumber(const Content& content, const std::string& name, double number) {
+  return content.contains(name) &&
+         std::abs(std::stod(content.at(name)) - number) <= 1e-6 * std::max(1.0, std::abs(number));
+}
+
+// Returns a random field for which `suits` is true, or null.
+const Field* DrawFieldIf(Random& random, const Index& index,
+                         const std::function<bool(const Field&)>& suits) {
+  std::vector<const Field*> fields;
+  for (const Field& field : index.fields) {
+    if (suits(field)) fields.push_back(&field);
+  }
+  return fields.empty() ? nullptr : OneOf(random, fields);
+}
+
+// Judges the total and the size of a page whose documents each have `stride` items.
+std::string JudgeSize(const Response& reply, std::size_t total, Page page, std::size_t stride) {
+  if (reply.items.empty() || reply.items[0].bytes != std::to_string(total))
+    return fmt::format("the total must be {}", total);
+  const std::size_t size = page.SizeWith(total);
+  return reply.items.size() == 1 + size * stride ? "" : fmt::format("it must have {} keys", size);
+}
+
+// Removes the document from the candidates, and returns it. Returns null if it is not among them.
+const Document* TakeDocument(Matches& candidates, const std::string& key) {
+  const auto found = std::ranges::find(candidates, key, &Document::key);
+  if (found == candidates.end()) return nullptr;
+  const Document* const document = *found;
+  candidates.erase(found);
+  return document;
+}
+
+// Asks for all keys, in two pages that must complement each other.
+void AskForKeys(const Words& search, std::size_t first_size, Question& question) {
+  const std::vector<Page> pages = {{.limit = first_size}, {.offset = first_size, .limit = 1000}};
+  for (const Page& page : pages)
+    question.commands.push_back(Joined({search, {"NOCONTENT"}, page.Options()}));
+  question.kinds.emplace_back("keys");
+  question.judge = [pages](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+    Matches left = matches;
+    for (std::size_t i = 0; i < pages.size(); ++i) {
+      std::string fault = JudgeSize(replies[i], matches.size(), pages[i], 1);
+      if (!fault.empty()) return fault;
+      for (const Response& key : std::span(replies[i].items).subspan(1)) {
+        if (TakeDocument(left, key.bytes) == nullptr) return key.text + " is wrong or repeated";
+      }
+    }
+    return std::string();
+  };
+}
+
+// Returns the whole document if `name` is empty, and otherwise only that field of a hash.
+Content ExpectedContent(const Keys& keys, const std::string& key, const std::string& name) {
+  if (keys.json.contains(key)) return {{"$", keys.json.at(key)}};
+  Content content = keys.hashes.at(key);
+  std::erase_if(content, [&](const auto& field) { return !name.empty() && field.first != name; });
+  return content;
+}
+
+void AskForContents(Random& random, const Index& index, const Words& search, Question& question) {
+  const Page page = DrawPage(random);
+  const std::string name = index.is_on_json || random.OneIn(2) ? "" : OneOf(random, kFieldNames);
+  question.commands = {
+      Joined({search, page.Options(), name.empty() ? Words() : Words{"RETURN", "1", name}})};
+  question.kinds.emplace_back("contents");
+  question.judge = [=](Replies replies, const Matches& matches, const Keys& keys) {
+    std::string fault = JudgeSize(replies[0], matches.size(), page, 2);
+    Matches left = matches;
+    for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); i += 2) {
+      const std::string& key = replies[0].items[i].bytes;
+      if (TakeDocument(left, key) == nullptr) return key + " is wrong or repeated";
+      if (ContentOf(replies[0].items[i + 1]) != ExpectedContent(keys, key, name))
+        return key + " has a wrong content";
+    }
+    return fault;
+  };
+}
+
+SortKey SortKeyOf(const Index& index, const Field& field, const Document& document) {
+  const Value& value = document[field.name];
+  if (!value.points.empty()) return std::pair(value.points[0][0], std::string());
+  if (value.strings.empty()) return std::nullopt;
+  const bool ignores_case = field.is_sortable && !index.is_on_json && !field.is_case_sensitive;
+  return std::pair(0.0, ignores_case ? Folded(value.strings[0]) : value.strings[0]);
+}
+
+void AskForOrder(Random& random, const Index& index, const Field& field, const Words& search,
+                 Question& question) {
+  const Page page = DrawPage(random);
+  const bool descends = random.OneIn(2);
+  question.commands = {Joined(
+      {search, {"NOCONTENT", "SORTBY", field.name, descends ? "DESC" : "ASC"}, page.Options()})};
+  question.kinds.emplace_back("order");
+  question.judge = [=, &index, &field](Replies replies, const Matches& matches,
+                                       const Keys& /*keys*/) {
+    std::vector<SortKey> order;
+    for (const Document* match : matches) order.push_back(SortKeyOf(index, field, *match));
+    // Documents without a value come last in both directions.
+    std::ranges::sort(order, [descends](const SortKey& a, const SortKey& b) {
+      return a && (!b || (descends ? *a > *b : *a < *b));
+    });
+    std::string fault = JudgeSize(replies[0], matches.size(), page, 1);
+    Matches left = matches;
+    for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); ++i) {
+      const std::string& key = replies[0].items[i].bytes;
+      const Document* const document = TakeDocument(left, key);
+      if (document == nullptr || SortKeyOf(index, field, *document) != order[page.offset + i - 1])
+        return key + " is in a wrong place";
+    }
+    return fault;
+  };
+}
+
+void AskForNeighbours(Random& random, const Index& index, const Field& field,
+                      ClauseGenerator& clauses, Question& question) {
+  const Numbers center = DrawVector(random, DimensionsOf(field.name));
+  const std::size_t count = 1 + random.Uniform(random.OneIn(4) ? 50 : 4);
+  const Page page = DrawPage(random);
+  const std::string& filter = question.filter.text;
+  const std::string query =
+      fmt::format("{}=>[KNN {} @{} {} AS d]", filter == "*" ? filter : "(" + filter + ")", count,
+                  field.name, clauses.AddParameter(BlobOf(center)));
+  question.commands = {Joined({{"FT.SEARCH", index.name, query, "RETURN", "1", "d", "SORTBY", "d"},
+                               page.Options(),
+                               clauses.Options()})};
+  question.kinds.emplace_back("neighbours");
+  question.judge = [=, &field](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+    const auto distance_of = [&](const Document* document) {
+      return DistanceOf(field, center, (*document)[field.name].points[0]);
+    };
+    Matches left = matches;
+    std::erase_if(left, [&](const Document* one) { return (*one)[field.name].points.empty(); });
+    Numbers order;
+    for (const Document* candidate : left) order.push_back(distance_of(candidate));
+    std::ranges::sort(order);
+    std::string fault = JudgeSize(replies[0], std::min(count, order.size()), page, 2);
+    for (std::size_t i = 1; fault.empty() && i < replies[0].items.size(); i += 2) {
+      const std::string& key = replies[0].items[i].bytes;
+      const Document* const document = TakeDocument(left, key);
+      const double expected = order[page.offset + i / 2];
+      if (document == nullptr || std::abs(distance_of(document) - expected) > 1e-12 ||
+          !HasNumber(ContentOf(replies[0].items[i + 1]), "d", expected))
+        return fmt::format("the place of {} belongs to the distance {}", key, expected);
+    }
+    return fault;
+  };
+}
+
+// Returns the numbers of the documents in ascending order. REQUIRES: each has the field.
+Numbers SortedNumbers(const Matches& matches, const Field& field) {
+  Numbers numbers;
+  for (const Document* match : matches) numbers.push_back((*match)[field.name].points[0][0]);
+  std::ranges::sort(numbers);
+  return numbers;
+}
+
+// Groups the documents by the sign of a number.
+void AskForGroups(const Field& field, const Words& aggregate, Question& question) {
+  const std::string steps = fmt::format(
+      "APPLY @{0}>0 AS sign GROUPBY 1 @sign REDUCE COUNT 0 AS count REDUCE SUM 1 @{0} AS sum "
+      "REDUCE MIN 1 @{0} AS min REDUCE MAX 1 @{0} AS max SORTBY 2 @sign ASC",
+      field.name);
+  question.commands = {Joined({aggregate, PartsOf(steps)})};
+  question.kinds.emplace_back("groups");
+  question.judge = [&field](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+    std::map<bool, Numbers> groups;
+    for (const double number : SortedNumbers(matches, field)) groups[number > 0].push_back(number);
+    if (replies[0].items.size() != 1 + groups.size())
+      return fmt::format("it must have {} groups", groups.size());
+    const Response* row = replies[0].items.data();
+    for (const auto& [sign, numbers] : groups) {
+      const Content content = ContentOf(*++row);
+      double sum = 0;
+      for (const double number : numbers) sum += number;
+      if (!HasNumber(content, "count", static_cast<double>(numbers.size())) ||
+          !HasNumber(content, "sum", sum) || !HasNumber(content, "min", numbers.front()) ||
+          !HasNumber(content, "max", numbers.back()))
+        return fmt::format("a group must have the numbers {}", numbers);
+    }
+    return std::string();
+  };
+}
+
+// Computes, filters and sorts the rows of the documents.
+void AskForRows(Random& random, const Field& field, const Words& aggregate, Question& question) {
+  const Page page = DrawPage(random);
+  const std::string steps =
+      fmt::format("APPLY @{}*2 AS twice FILTER @twice<9 SORTBY 2 @twice ASC", field.name);
+  question.commands = {Joined({aggregate, PartsOf(steps), page.Options()})};
+  question.kinds.emplace_back("rows");
+  question.judge = [page, &field](Replies replies, const Matches& matches, const Keys& /*keys*/) {
+    Numbers order = SortedNumbers(matches, field);
+    std::erase_if(order, [](double number) { return number * 2 >= 9; });
+    if (replies[0].items.size() != 1 + page.SizeWith(order.size()))
+      return fmt::format("it must have {} rows", page.SizeWith(order.size()));
+    Matches left = matches;
+    for (std::size_t i = 1; i < replies[0].items.size(); ++i) {
+      Content content = ContentOf(replies[0].items[i]);
+      const Document* const document = TakeDocument(left, content["__key"]);
+      const double expected = order[page.offset + i - 1];
+      if (document == nullptr || (*document)[field.name].points[0][0] != expected ||
+          !HasNumber(content, "twice", expected * 2))
+        return fmt::format("row {} must have the number {}", i, expected);
+    }
+    return std::string();
+  };
+}
+
+void AskForAggregation(Random& random, const Index& index, const Field& field,
+                       const ClauseGenerator& clauses, Question& question) {
+  // An expression fails for a document that lacks its number.
+  const Clause filter = question.filter;
+  question.filter = {fmt::format("{}@{}:[-inf +inf]",
+                                 filter.text == "*" ? "" : "(" + filter.text + ") ", field.name),
+                     [filter, &field](const Document& document) {
+                       return filter.matches(document) && !document[field.name].points.empty();
+                     }};
+  const Words aggregate = Joined({{"FT.AGGREGATE", index.name, question.filter.text},
+                                  clauses.Options(),
+                                  {"LOAD", "2", "@__key", "@" + field.name}});
+  if (random.OneIn(2)) return AskForGroups(field, aggregate, question);
+  AskForRows(random, field, aggregate, question);
+}
+
+}  // namespace
+
+Question Question::Draw(Random& random, const Index& index) {
+  const int dialect = random.OneIn(4) ? 1 : 2;
+  ClauseGenerator clauses(random, index, dialect);
+  Question question = {.filter = clauses.Draw()};
+  question.kinds = Joined({clauses.kinds(), {fmt::format("dialect_{}", dialect)}});
+  question.kinds.emplace_back(index.is_on_json ? "json" : "hashes");
+  const Words search = Joined({{"FT.SEARCH", index.name, question.filter.text}, clauses.Options()});
+
+  const Field* const sorted =
+      DrawFieldIf(random, index, [](const Field& one) { return one.type <= Type::kText; });
+  const Field* const vector =
+      DrawFieldIf(random, index, [](const Field& one) { return one.type == Type::kVector; });
+  const Field* const single_number = DrawFieldIf(random, index, [&index](const Field& one) {
+    return one.name == "m" || (one.name == "n" && !index.is_on_json);
+  });
+  const std::uint64_t choice = random.Uniform(7);
+  if (choice == 0) {
+    AskForContents(random, index, search, question);
+  } else if (choice == 1 && sorted != nullptr) {
+    AskForOrder(random, index, *sorted, search, question);
+  } else if (choice == 2 && vector != nullptr && dialect == 2) {
+    AskForNeighbours(random, index, *vector, clauses, question);
+  } else if (choice == 3 && single_number != nullptr) {
+    AskForAggregation(random, index, *single_number, clauses, question);
+  } else {
+    AskForKeys(search, random.Uniform(6), question);
+  }
+  return question;
+}
+
+Question Question::ForAllKeys(const Index& index) {
+  Question question = {.filter = {"*", [](const Document& /*document*/) { return true; }}};
+  AskForKeys({"FT.SEARCH", index.name, "*"}, 0, question);
+  return question;
+}
+
+}  // namespace beachdb::search_model
