@@ -28,13 +28,13 @@ Status CheckNameSize(std::string_view name) {
 }
 
 // Each write compares its keys with all prefixes, and the sweeper parses all definitions.
-Status CheckTotals(const std::vector<search::Index>& indexes) {
+Status CheckTotals(const IndexCache& cache) {
   std::size_t prefixes = 0, bytes = 0;
-  for (const search::Index& index : indexes) {
-    prefixes += index.schema.prefixes.size();
-    for (const std::string& argument : index.schema.arguments) bytes += argument.size() + 1;
+  for (const auto& index : cache.indexes) {
+    prefixes += index->schema.prefixes.size();
+    for (const std::string& argument : index->schema.arguments) bytes += argument.size() + 1;
   }
-  if (indexes.size() <= search::kIndexesMax && prefixes <= search::kPrefixesMax &&
+  if (cache.indexes.size() <= search::kIndexesMax && prefixes <= search::kPrefixesMax &&
       bytes <= search::kDefinitionBytesMax)
     return OkStatus();
   return LimitExceeded(fmt::format(
@@ -45,8 +45,8 @@ Status CheckTotals(const std::vector<search::Index>& indexes) {
 
 // Runs the first step of the backfill, which completes the index of a small database at once.
 Status BeginBackfill(Call& call, const search::Index& index) {
-  RETURN_IF_ERROR(ReloadIndexes(call));
-  RETURN_IF_ERROR(CheckTotals(call.shard().indexes->indexes));
+  RETURN_IF_ERROR(CacheIndex(call, index));
+  RETURN_IF_ERROR(CheckTotals(*call.shard().indexes));
   CallStore store(call, index.database);
   RETURN_IF_ERROR(search::Indexer(store, index).ContinueBackfill(StepOf(call, kSliceWork)));
   return call.ReplyOk();
@@ -175,7 +175,7 @@ Status Drop(Call& call) {
     if (!is_done) return OkStatus();
   }
   RETURN_IF_ERROR(search::DropIndex(call.records(), index));
-  RETURN_IF_ERROR(ReloadIndexes(call));
+  RETURN_IF_ERROR(UncacheIndex(call, index));
   return call.ReplyOk();
 }
 

@@ -21,14 +21,25 @@
 namespace beachdb::service {
 namespace {
 
-Result<std::shared_ptr<const IndexCache>> ReadIndexCache(const Shard& shard,
-                                                         types::Records& records) {
-  ASSIGN_OR_RETURN(std::vector<search::Index> indexes, search::ListIndexes(records, std::nullopt));
-  std::erase_if(indexes, [&shard](const search::Index& index) {
-    return !HoldsIndexesOf(shard, index.database);
-  });
-  if (indexes.empty()) return std::shared_ptr<const IndexCache>();
-  return std::make_shared<const IndexCache>(IndexCache{std::move(indexes)});
+// A shard without indexes has no cache.
+void SetIndexCache(Shard& shard, IndexCache cache) {
+  shard.indexes =
+      cache.indexes.empty() ? nullptr : std::make_shared<const IndexCache>(std::move(cache));
+}
+
+// Removes the indexes that match `is_gone` from the cache, and adds `added` unless it is null.
+template <typename IsGone>
+Status EditIndexCache(Call& call, const IsGone& is_gone,
+                      std::shared_ptr<const search::Index> added = nullptr) {
+  constexpr std::uint64_t kCopyingWork = 32;
+  Shard& shard = call.shard();
+  IndexCache cache = shard.indexes != nullptr ? *shard.indexes : IndexCache();
+  RETURN_IF_ERROR(call.Spend(kCopyingWork * cache.indexes.size()));
+  std::erase_if(cache.indexes, [&is_gone](const auto& index) { return is_gone(*index); });
+  if (added != nullptr) cache.indexes.push_back(std::move(added));
+  call.OnRollback([&shard, before = shard.indexes] { shard.indexes = before; });
+  SetIndexCache(shard, std::move(cache));
+  return OkStatus();
 }
 
 // Returns the keys of clients that a range delete covers. It never spans two databases.
@@ -72,8 +83,8 @@ bool AddsData(const Change& change) {
 // their indexes get the same purpose.
 Status UpdateAllIndexes(Call& call, std::span<const Change> changes) {
   if (std::ranges::none_of(changes, AddsData)) call.CountAsRemoval();
-  for (const search::Index& index : call.shard().indexes->indexes)
-    RETURN_IF_ERROR(UpdateIndex(call, index, changes));
+  for (const auto& index : call.shard().indexes->indexes)
+    RETURN_IF_ERROR(UpdateIndex(call, *index, changes));
   return OkStatus();
 }
 
@@ -99,7 +110,13 @@ Status CheckIndexesAllow(const Db& db, const cluster::Layout& layout) {
 Status LoadIndexes(Shard& shard) {
   const std::shared_ptr<Db> db = shard.db.Current();
   types::SnapshotRecords records(*db);
-  ASSIGN_OR_RETURN(shard.indexes, ReadIndexCache(shard, records));
+  ASSIGN_OR_RETURN(std::vector<search::Index> stored, search::ListIndexes(records, std::nullopt));
+  IndexCache cache;
+  for (search::Index& index : stored) {
+    if (HoldsIndexesOf(shard, index.database))
+      cache.indexes.push_back(std::make_shared<const search::Index>(std::move(index)));
+  }
+  SetIndexCache(shard, std::move(cache));
   return OkStatus();
 }
 
@@ -107,12 +124,16 @@ bool MayChangeDefinitions(std::string_view batch) {
   return batch.find(search::kDefinitionPrefix) != std::string_view::npos;
 }
 
-Status ReloadIndexes(Call& call) {
-  Shard& shard = call.shard();
-  ASSIGN_OR_RETURN(std::shared_ptr<const IndexCache> cache, ReadIndexCache(shard, call.records()));
-  call.OnRollback([&shard, before = shard.indexes] { shard.indexes = before; });
-  shard.indexes = std::move(cache);
-  return OkStatus();
+Status CacheIndex(Call& call, const search::Index& index) {
+  const auto is_replaced = [&index](const search::Index& cached) {
+    return cached.database == index.database && cached.name == index.name;
+  };
+  return EditIndexCache(call, is_replaced, std::make_shared<const search::Index>(index));
+}
+
+Status UncacheIndex(Call& call, const search::Index& index) {
+  return EditIndexCache(call,
+                        [&index](const search::Index& cached) { return cached.id == index.id; });
 }
 
 Status UpdateIndexes(Call& call) {
@@ -143,7 +164,8 @@ Status DropIndexesOf(Call& call, int database) {
                    search::ListIndexes(call.records(), database));
   if (indexes.empty()) return OkStatus();
   RETURN_IF_ERROR(search::DropIndexes(call.records(), database));
-  return ReloadIndexes(call);
+  return EditIndexCache(
+      call, [database](const search::Index& cached) { return cached.database == database; });
 }
 
 }  // namespace beachdb::service

@@ -3,6 +3,7 @@
 // needs code for indexes, and a command that is undone takes its index records with it.
 #pragma once
 
+#include <memory>
 #include <string_view>
 #include <vector>
 
@@ -18,7 +19,8 @@ struct Shard;
 // The definitions of the indexes that a shard maintains, as its sequencer sees them.
 class IndexCache {
  public:
-  std::vector<search::Index> indexes;
+  // The versions of the cache share the definitions, so that a change does not parse them again.
+  std::vector<std::shared_ptr<const search::Index>> indexes;
 };
 
 // Returns whether the shard maintains the indexes of this database. Only a whole database can have
@@ -33,8 +35,10 @@ Status LoadIndexes(Shard& shard);
 // Returns whether an encoded batch of another leader may change a definition, so that LoadIndexes
 // must follow it.
 bool MayChangeDefinitions(std::string_view batch);
-// Sets Shard::indexes after the command has changed a definition.
-Status ReloadIndexes(Call& call);
+// Adds an index that the command has created to Shard::indexes, in place of one with its name.
+Status CacheIndex(Call& call, const search::Index& index);
+// Removes an index that the command has dropped from Shard::indexes.
+Status UncacheIndex(Call& call, const search::Index& index);
 
 // Reindexes the keys that the command, or its transaction or script, has changed so far. It must
 // not run while a collection is half written.
