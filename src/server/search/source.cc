@@ -10,6 +10,7 @@
 #include "base/try.h"
 #include "json/select.h"
 #include "json/value.h"
+#include "search/geo_point.h"
 #include "types/hash/hash_expiry.h"
 #include "types/json/document.h"
 
@@ -18,27 +19,13 @@ namespace {
 
 Error Unsuitable(std::string why) { return {Code::kInvalidArgument, std::move(why)}; }
 
-std::optional<double> ParseFieldNumber(std::string_view text) {
-  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
-  double number = 0;
-  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
-  if (error != std::errc() || end != text.end() || std::isnan(number)) return std::nullopt;
-  return number;
-}
-
-// Parses "longitude,latitude". Redis also accepts a space between the numbers.
 Status AddPosition(std::string_view text, std::vector<double>& numbers) {
-  constexpr double kLongitudeMax = 180, kLatitudeMax = 85.05112878;
-  const std::size_t gap = std::min(text.find_first_of(", "), text.size());
-  const std::size_t second = std::min(text.find_first_not_of(' ', gap + 1), text.size());
-  const std::optional<double> longitude = ParseFieldNumber(text.substr(0, gap));
-  const std::optional<double> latitude = ParseFieldNumber(text.substr(second));
-  if (!longitude || !latitude || std::abs(*longitude) > kLongitudeMax ||
-      std::abs(*latitude) > kLatitudeMax) {
+  const std::optional<GeoPoint> point = GeoPoint::Parse(text);
+  if (!point) {
     return Unsuitable(fmt::format("Invalid geo string '{}': expected longitude,latitude on the map",
                                   EscapeBytes(text)));
   }
-  numbers.insert(numbers.end(), {*longitude, *latitude});
+  numbers.insert(numbers.end(), {point->longitude, point->latitude});
   return OkStatus();
 }
 
@@ -48,6 +35,14 @@ Error WrongJsonType(const Field& field, std::string_view value) {
 }
 
 }  // namespace
+
+std::optional<double> ParseFieldNumber(std::string_view text) {
+  if (text.starts_with('+') && !text.starts_with("+-")) text.remove_prefix(1);
+  double number = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), number);
+  if (error != std::errc() || end != text.end() || std::isnan(number)) return std::nullopt;
+  return number;
+}
 
 Result<bool> Source::Open(std::string_view key) {
   memory_.BeginDocument();

@@ -17,6 +17,9 @@
 
 namespace beachdb::search {
 
+// Parses the number in a field of a hash. Returns nullopt for any other text.
+std::optional<double> ParseFieldNumber(std::string_view text);
+
 // The values of one field of a document. Only the member for the field's type is filled.
 struct FieldValues {
   bool is_present = false;           // It is true even for a JSON null, which has no value.

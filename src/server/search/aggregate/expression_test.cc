@@ -71,7 +71,7 @@ TEST(AggregateExpressionTest, AnErrorNamesItsCause) {
                          {"a", "Unknown symbol 'a'"},
                          {"@", "expected the name of a property"},
                          {"@c", "Property `c` not loaded nor in schema"},
-                         {"geodistance(1, 2)", "the function 'geodistance' is not supported"},
+                         {"parsetime(1, 2)", "the function 'parsetime' is not supported"},
                          {"substr(@s)", "it takes 3, but has 1"},
                          {"exists(1)", "expected '@'"},
                          {"@b", "consider using EXISTS if applicable for b"},

@@ -16,6 +16,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "search/geo_point.h"
 
 namespace beachdb::search::aggregate {
 namespace {
@@ -251,6 +252,33 @@ Result<Value> FormatTime(Operands operands, Meter& meter) {
   return Value::Text(meter, {text.data() + 1, size - 1});
 }
 
+// Consumes a point, which is one text or two numbers. Returns nullopt if it is not on the map.
+std::optional<GeoPoint> TakeGeoPoint(Operands& rest) {
+  if (rest.empty()) return std::nullopt;
+  const Value& first = rest.front();
+  rest = rest.subspan(1);
+  const std::optional<double> longitude = first.ToNumber();
+  if (!longitude)
+    return first.kind() == Value::Kind::kText ? GeoPoint::Parse(first.text()) : std::nullopt;
+  if (rest.empty()) return std::nullopt;
+  const std::optional<double> latitude = rest.front().ToNumber();
+  rest = rest.subspan(1);
+  if (!latitude) return std::nullopt;
+  const GeoPoint point{*longitude, *latitude};
+  return point.IsOnMap() ? std::optional(point) : std::nullopt;
+}
+
+Result<Value> GeoDistance(Operands operands, Meter& meter) {
+  constexpr double kCentimetersPerMeter = 100;
+  RETURN_IF_ERROR(meter.Spend(kFormatWork));
+  const std::optional<GeoPoint> from = TakeGeoPoint(operands);
+  const std::optional<GeoPoint> to = TakeGeoPoint(operands);
+  if (!from || !to || !operands.empty())
+    return Value::Number(std::numeric_limits<double>::quiet_NaN());
+  return Value::Number(std::round(from->MetersTo(*to) * kCentimetersPerMeter) /
+                       kCentimetersPerMeter);
+}
+
 bool IsLess(std::partial_ordering order) { return std::is_lt(order); }
 bool IsAtMost(std::partial_ordering order) { return std::is_lteq(order); }
 bool IsGreater(std::partial_ordering order) { return std::is_gt(order); }
@@ -287,6 +315,7 @@ constexpr Function kFunctions[] = {
     {"format", 1, kFormatOperandsMax, Format},
     {"to_number", 1, 1, AsNumber},
     {"to_str", 1, 1, AsText},
+    {"geodistance", 2, 4, GeoDistance},
     {"timefmt", 1, 2, FormatTime},
     {"minute", 1, 1, RoundTime<60>},
     {"hour", 1, 1, RoundTime<3600>},

@@ -1,15 +1,14 @@
 // The matchers of clauses whose postings are not in the order of their documents. They collect the
 // IDs in a set before the search, or test the rows of the documents that other clauses propose.
 #include <algorithm>
-#include <cmath>
 #include <functional>
-#include <numbers>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/try.h"
 #include "protocol/words.h"
+#include "search/geo_point.h"
 #include "search/query/matcher.h"
 #include "search/write/entry_list.h"
 
@@ -175,23 +174,15 @@ class RadiusMatcher final : public Matcher {
 
   Result<DocumentId> Advance(DocumentId target) override {
     ASSIGN_OR_RETURN(const auto value, NumbersInRow(context_, account_, target, radius_.field));
+    const GeoPoint center{radius_.longitude, radius_.latitude};
     for (std::size_t i = 0; value && i + 1 < value->number_count(); i += 2) {
-      if (MetersTo(value->number(i), value->number(i + 1)) <= radius_.meters) return target;
+      if (center.MetersTo({value->number(i), value->number(i + 1)}) <= radius_.meters)
+        return target;
     }
     return target + 1;
   }
 
  private:
-  // Returns the distance by the haversine formula, on the sphere of GEODIST.
-  double MetersTo(double longitude, double latitude) const {
-    constexpr double kEarthRadiusMeters = 6372797.560856, kRadians = std::numbers::pi / 180;
-    const double north = std::sin((latitude - radius_.latitude) * kRadians / 2);
-    const double east = std::sin((longitude - radius_.longitude) * kRadians / 2);
-    const double shrinking = std::cos(latitude * kRadians) * std::cos(radius_.latitude * kRadians);
-    return 2 * kEarthRadiusMeters *
-           std::asin(std::sqrt(std::clamp(north * north + shrinking * east * east, 0.0, 1.0)));
-  }
-
   QueryContext& context_;
   Account& account_;
   const clause::Radius radius_;
