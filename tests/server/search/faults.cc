@@ -32,17 +32,16 @@ void History::PassTime() { Pass(random_.Uniform(1500)); }
 void History::EmptyCaches() {
   for (int i = 0; i < size(); ++i) {
     EXPECT_EQ(Ask(i, "BEACH.FLUSH"), "OK");
-    Stop(i);
-    CutPower(i);  // This empties the page cache too.
-    Start(i);
+    Restart(i);
   }
   if (topology_ != Topology::kServer) AwaitVoters(size());
-  Demand(0, {"EXISTS", OneOf(random_, keys_)});
+  const auto count_misses = [this] {
+    const std::string info = Ask(0, "INFO all"), name = "block_cache_misses:";
+    return std::stoull(info.substr(info.find(name) + name.size()));
+  };
+  const std::uint64_t before = count_misses();
   Write();
-  for (int i = 0; i < size(); ++i) {
-    const std::string info = Ask(i, "INFO stats"), name = "reads_from_device:";
-    counts_["cold_reads"] += std::stoull(info.substr(info.find(name) + name.size()));
-  }
+  counts_["cold_reads"] += count_misses() - before;
 }
 
 void History::CutAllPower() {

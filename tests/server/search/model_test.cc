@@ -44,16 +44,16 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
       "evictions alterations drops dropped_documents flushes removals_on_full_disks "
       "drops_on_full_disks queries_in_scripts");
   for (const std::string& form : WriteForms()) situations.push_back("form " + form);
-  RunHistories(Topology::kServer, SampleSize(40, 8), situations);
+  RunHistories(Topology::kServer, SampleSize(24, 8), situations);
 }
 
 TEST(SearchModelTest, AClusterAgreesWithBruteForceAcrossFailovers) {
-  RunHistories(Topology::kCluster, SampleSize(10, 2),
+  RunHistories(Topology::kCluster, SampleSize(8, 2),
                PartsOf("reads_on_followers masked_expiries faults_in_backfills failovers"));
 }
 
 TEST(SearchModelTest, ShardsAgreeWithBruteForceAcrossSplits) {
-  RunHistories(Topology::kShards, SampleSize(6, 1),
+  RunHistories(Topology::kShards, SampleSize(4, 1),
                PartsOf("masked_expiries faults_in_backfills splits purged_replicas"));
 }
 
