@@ -124,7 +124,8 @@ std::string WriteGenerator::DrawHashValue(const std::string& field) {
   if (field == "other" || (MayBeUnsuitable(field) && random_.OneIn(25))) return "junk";
   const Type type = TypeOf(field);
   if (type == Type::kNumeric) return fmt::format("{}", DrawNumber(random_));
-  if (type == Type::kText) return DrawText(random_);
+  // Long texts make a backfill take several steps, and do not fit into the rows of an index.
+  if (type == Type::kText) return DrawText(random_).append(random_.OneIn(4) ? 8000 : 0, ' ');
   if (type == Type::kGeo) return fmt::format("{}", fmt::join(DrawPlace(random_), ","));
   if (type == Type::kVector) return BlobOf(DrawVector(random_, DimensionsOf(field)));
   std::string tags = DrawTag(random_);
