@@ -69,18 +69,18 @@ def for_ms(batches: Iterable[bytes], ms: int) -> Iterator[bytes]:
 
 
 def compare_rates(
-    loads: Mapping[str, tuple[Node, list[bytes]]], rounds: int, ms: int
+    loads: Mapping[str, tuple[Node, list[bytes]]], rounds: int, ms: int, depth: int = PIPELINE
 ) -> tuple[dict[str, float], Table]:
     """Lets the loads take turns, each repeating its commands. Returns their median rates, and a table."""
     samples: dict[str, list[tuple[float, float, float]]] = {name: [] for name in loads}
     cycles = {
-        name: itertools.cycle(list(pipelines(commands[: len(commands) // PIPELINE * PIPELINE])))
+        name: itertools.cycle(list(pipelines(commands[: len(commands) // depth * depth], depth)))
         for name, (_, commands) in loads.items()
     }
     for _ in range(rounds):
         for name, (node, _commands) in loads.items():
             start, client, server = time.monotonic(), time.process_time(), node.cpu_seconds()
-            requests = PIPELINE * send(node, for_ms(cycles[name], ms), CONNECTIONS)
+            requests = depth * send(node, for_ms(cycles[name], ms), CONNECTIONS)
             seconds, client = time.monotonic() - start, time.process_time() - client
             await_idle([node], 2)
             samples[name].append((requests / seconds, (node.cpu_seconds() - server) / requests, client / seconds))

@@ -46,6 +46,12 @@ def measure_documents(setup: SearchSetup, servers: Servers) -> list[Table]:
         name = f"JSON.{plain}"
         targets.rows.append(target_row(f"{name} / {plain}", rates[name] / rates[plain], Target(0, 0.8)))
         targets.rows.append(target_row(f"{name} / Kvrocks", rates[name] / rates[f"{name}, Kvrocks"], BESIDE_KVROCKS))
+    # Kvrocks syncs once for each command of a pipeline, so the writes are also compared without pipelines.
+    writes = {name: load for name, load in loads.items() if name.startswith("JSON.SET")}
+    rates, single = compare_rates(writes, setup.rounds, setup.ms, depth=1)
+    ratio = rates["JSON.SET"] / rates["JSON.SET, Kvrocks"]
+    targets.rows.append(target_row("JSON.SET / Kvrocks, no pipeline", ratio, BESIDE_KVROCKS))
+    details.rows += [[f"{name}, no pipeline", *cells] for name, *cells in single.rows]
     return [targets, details]
 
 

@@ -47,10 +47,10 @@ class SearchSetup:
 
     @cached_property
     def _prose(self) -> str:
-        """Returns ASCII text that needs no escaping in JSON."""
+        """Returns ASCII text that needs no escaping in JSON, and of which no part looks like an error reply."""
         texts = (self.corpus / "texts.txt").read_text().splitlines()
         Random(1).shuffle(texts)
-        return ". ".join(texts)
+        return ". ".join(texts).replace("-", " ")
 
     def text(self, number: int, size: int) -> str:
         """Returns `size` bytes of English that depend only on `number`."""
