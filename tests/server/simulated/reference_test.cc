@@ -119,6 +119,7 @@ constexpr std::pair<std::string_view, std::string_view> kGroups[] = {
 constexpr std::pair<std::string_view, std::string_view> kSelfCheckedRights[] = {
     {"keys", "filtered"},
     {"scan", "filtered"},
+    {"ft._list", "filtered"},
     {"flushdb", "write all"},
     {"flushall", "write all"},
     {"subscribe", "read"},
@@ -153,6 +154,8 @@ std::string RequiredRight(const CommandSpec& spec, std::string_view full_name, u
   if (spec.has(service::kWritesFirstKey)) return "read the sources, write the destination";
   if (spec.has(service::kKeepsSource)) return "read the source, write the destination";
   if (has_keys) return spec.writes() ? "write" : "read";
+  if (full_name.starts_with("ft.") && full_name != "ft._list")
+    return spec.writes() ? "write all keys of the index" : "read all keys of the index";
   for (const auto& [name, right] : kSelfCheckedRights) {
     if (name == full_name) return std::string(right);
   }
