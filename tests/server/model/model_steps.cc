@@ -112,7 +112,10 @@ const Row* ModelRun::Usable(const Row& row, bool in_transaction) {
 // Returns a command of the family, or of any family if it is nullptr.
 Drawn ModelRun::CommandOf(const Family* family, bool in_transaction) {
   const std::vector<Row>& rows = family != nullptr ? family->rows : AllRows();
-  for (;;) {
+  // The model's Redis has no modules, so it may be unable to run any row of a family.
+  constexpr int kTriesMax = 1000;
+  for (int tries = 0;; ++tries) {
+    if (family != nullptr && tries == kTriesMax) return CommandOf(nullptr, in_transaction);
     const Row* row = &rows[random_.Uniform(rows.size())];
     const bool rare = row->oracle == Row::Oracle::kPattern || row->form.starts_with("FLUSH");
     if ((rare && !random_.OneIn(6)) || (row = Usable(*row, in_transaction)) == nullptr) continue;
