@@ -85,6 +85,8 @@ void History::FillDisks() {
     ++counts_["drops_on_full_disks"];
   }
   for (int i = 0; i < size(); ++i) machine(i).faults().Heal();
+  // Until the nodes have measured and reported their free space again, only small writes succeed.
+  if (topology_ != Topology::kServer) Pass(3000);
   for (int database = 0; database < kDatabases; ++database) {
     const std::string write = fmt::format("SELECT {}\nSET filler 1", database);
     WaitUntil("writes succeed again", [&] { return Ask(0, write) == "OK, OK"; });
