@@ -251,7 +251,7 @@ bench-eviction: ## a bounded cache's hit rates beside Redis, its size and its sp
 	@scripts/bench/bench-eviction $(ARGS)
 
 .PHONY: bench-search
-bench-search: ## JSON and search beside Kvrocks and NumPy: 10 minutes; ARGS=sections and options
+bench-search: ## JSON and search beside Kvrocks and NumPy: 5 minutes; ARGS=sections and options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@$(if $(KVROCKS),,scripts/setup/install-conda-packages kvrocks kvrocks)
