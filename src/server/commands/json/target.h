@@ -1,4 +1,4 @@
-// What the JSON commands share: opening a document at a path, saving an edit, and the form of the
+// The JSON commands use this file to open a document at a path, to save an edit, and to form their
 // replies. For a JSONPath a command replies with one result for each match, which is null if the
 // match has the wrong kind. For a legacy path it replies with a single result or an error.
 #pragma once

@@ -21,7 +21,7 @@ struct ReturnedValue {
   std::optional<std::size_t> distance = {};
 };
 
-// What FT.SEARCH replies for the matches.
+// Says which matches FT.SEARCH returns, and which of their values.
 struct SearchOutput {
   search::Ranking::Order order;
   std::uint64_t offset = 0;

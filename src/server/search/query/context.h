@@ -1,5 +1,5 @@
-// What all parts of a running query share: its index, its present time slice, its memory, and the
-// accounts of what it has read.
+// All parts of a running query share one context. It holds the query's index, its present time
+// slice, its memory, and the counts of its reads.
 //
 // A query runs in time slices on one snapshot, and no iterator of the engine outlives a slice. A
 // function that returns Result<bool> and is called resumable returns false when the slice is over.
@@ -36,7 +36,7 @@ class TimeSlice {
   virtual Status Retain(std::size_t bytes) = 0;
 };
 
-// What one clause or phase of a query has read. FT.PROFILE reports it.
+// Counts the reads of one clause or phase of a query, for FT.PROFILE.
 struct Account {
   std::string type;    // such as "TAG" or "Sorter"
   std::string method;  // how the clause or phase reads, in words; only set for an explained query

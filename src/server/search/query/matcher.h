@@ -35,9 +35,9 @@ class Matcher {
 };
 using MatcherPtr = std::unique_ptr<Matcher>;
 
-// What the clauses around a clause need from it, and what they promise.
+// Describes the results that the enclosing clauses need from a clause, and the targets they give.
 struct Demand {
-  double weight = 1;  // It is 0 if nobody needs the score.
+  double weight = 1;  // It is 0 if the query does not use the score.
   bool needs_places = false;
   // If true, each target is a document of the index, because another clause has proposed it. The
   // matcher may then test rows instead of reading postings.

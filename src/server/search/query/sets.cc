@@ -107,9 +107,9 @@ class PatternMatcher final : public Matcher {
   std::size_t passed_ = 0;  // the postings of `term_` that were read in vain
 };
 
-// If another clause proposes the documents, nobody knows whether that clause or the range has fewer
-// of them. So the matcher tests rows, and collects postings at about the same cost, until it has
-// the whole range. That costs at most about twice as much as the better of the two ways.
+// If another clause proposes the documents, the planner cannot tell whether that clause or the
+// range has fewer. So the matcher tests rows, and collects postings at about the same cost, until
+// it has the whole range. That costs at most about twice as much as the better of the two ways.
 class RangeMatcher final : public Matcher {
  public:
   RangeMatcher(QueryContext& context, Account& account, const clause::Range& range, Demand demand)
