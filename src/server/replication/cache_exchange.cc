@@ -42,13 +42,14 @@ void CacheExchange::SendReports() {
   if (!service.accesses->is_on() && !service.cache_shares->has_sizes()) return;
 
   const Groups groups = LocalGroups();
-  CacheReport common{.requested = service.accesses->requested()};
+  CacheReport common{.requested = service.accesses->requested(),
+                     .evicted = service.metrics.keys_evicted};
   for (const auto& [shard, status] : groups) {
     const auto bytes = service.cache_shares->SizeOf(shard);
     if (bytes && status->role == Role::kLeader) common.sizes.push_back({shard, *bytes});
   }
   const bool is_due = common.requested != common_.requested || common.sizes != common_.sizes ||
-                      context_.Now() >= repeat_at_;
+                      common.evicted != common_.evicted || context_.Now() >= repeat_at_;
   if (is_due) repeat_at_ = context_.Now() + service::kSecond;
   common_ = std::move(common);
 
@@ -63,7 +64,15 @@ void CacheExchange::SendReports() {
   }
 }
 
-void CacheExchange::OnReport(const CacheReport& report) const {
+void CacheExchange::CountEvictions(NodeId node, std::uint64_t evicted) {
+  const std::uint64_t before = std::exchange(evicted_by_[node], evicted);
+  // A count falls only if its node has restarted.
+  evicted_by_others_ += evicted >= before ? evicted - before : evicted;
+  context_.service.metrics.keys_evicted_by_other_nodes = evicted_by_others_;
+}
+
+void CacheExchange::OnReport(NodeId from, const CacheReport& report) {
+  CountEvictions(from, report.evicted);
   const service::Service& service = context_.service;
   service.accesses->Request(report.requested);
   const std::uint64_t now = context_.Now();

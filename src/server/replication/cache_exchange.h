@@ -1,6 +1,6 @@
 // Exchanges CacheReports for all shards of a node. The uses of a key go to the other members of its
 // shard, so that the leader ranks a key that only followers read, and a new leader starts warm. The
-// sizes go to all nodes.
+// sizes and the number of evicted keys go to all nodes.
 //
 // The reports pass between nodes and bypass all Raft groups, so they need no leader and wake no
 // sleeping replica. A node without eviction sends none. Only the root's loop uses this class.
@@ -25,7 +25,7 @@ class CacheExchange {
 
   // The loop calls this ten times per second.
   void SendReports();
-  void OnReport(const CacheReport& report) const;
+  void OnReport(NodeId from, const CacheReport& report);
 
  private:
   using Groups = std::map<ShardNumber, std::shared_ptr<const ClusterStatus>>;
@@ -33,12 +33,15 @@ class CacheExchange {
   // Returns the groups whose keys this node serves.
   Groups LocalGroups() const;
   std::map<NodeId, std::vector<Warmth>> TakeKeys(const Groups& groups) const;
+  void CountEvictions(NodeId node, std::uint64_t evicted);
 
   const NodeContext& context_;
   Transport& transport_;
   const PeerTable& peers_;
   CacheReport common_;  // the part that all nodes have got most recently
   std::uint64_t repeat_at_ = 0;
+  std::map<NodeId, std::uint64_t> evicted_by_;  // the count in each node's latest report
+  std::uint64_t evicted_by_others_ = 0;         // includes the earlier runs of restarted nodes
 };
 
 }  // namespace beachdb::cluster

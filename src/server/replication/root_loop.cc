@@ -167,7 +167,7 @@ void RootLoop::Handle(NodeId from, const PeerMessage& message) {
   } else if (const auto* change = std::get_if<ShardingChange>(&message)) {
     raft.shard_changes().OnChange(*change);
   } else if (const auto* cache = std::get_if<CacheReport>(&message)) {
-    parts_->caches.OnReport(*cache);
+    parts_->caches.OnReport(from, *cache);
   } else if (const auto* shared = std::get_if<SharedCursor>(&message)) {
     service::Service& service = context_.service;
     service.cursors.Adopt(shared->cursor, std::string(shared->key), service.CursorBytesMax());

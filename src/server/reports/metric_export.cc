@@ -229,7 +229,10 @@ std::vector<ExportedMetric> CollectMetrics(Service& service, const Stats& stats,
   add("expired_keys", "keys_expired_by_commands_total", m.keys_expired_by_commands,
       "Number of keys that EXPIRE or GETEX deleted because the expiry time was in the past. Keys "
       "whose TTL runs out are not counted.");
-  add("evicted_keys", "keys_evicted_total", m.keys_evicted,
+  add("evicted_keys", "keys_evicted_by_all_nodes_total", m.keys_evicted + m.keys_evicted_by_other_nodes,
+      "Number of keys that this node has evicted, plus those that the other nodes have reported. Do "
+      "not add it up across nodes.");
+  add("evicted_keys_by_this_node", "keys_evicted_total", m.keys_evicted,
       "Number of keys that this node has evicted to stay within maxmemory.");
   add("eviction_waits", "eviction_waits_total", m.writes_awaiting_eviction,
       "Number of times that a write to the cache had to wait for eviction.");

@@ -35,8 +35,11 @@ struct CacheReport {
   std::uint16_t requested = 0;    // the databases that OBJECT IDLETIME has asked about, as bits
   std::vector<Size> sizes = {};   // the evictable bytes of the shards that the sender leads
   std::vector<Warmth> keys = {};  // the keys that were used since the previous report
+  std::uint64_t evicted = 0;      // the number of keys that the sender has evicted since its start
 
-  static void Fields(auto& self, auto& visit) { visit(self.requested, self.sizes, self.keys); }
+  static void Fields(auto& self, auto& visit) {
+    visit(self.requested, self.sizes, self.keys, self.evicted);
+  }
 };
 
 }  // namespace beachdb::cluster

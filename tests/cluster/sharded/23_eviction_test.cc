@@ -27,6 +27,17 @@ SHARDED_TEST(ShardedEvictionTest, HotKeysSurviveASplitAMoveAndAFailover) {
     EXPECT_THAT(node(i).logged, testing::Not(HasSubstr("keys of every database")));
 }
 
+SHARDED_TEST(ShardedEvictionTest, ANodeWithoutAReplicaCountsTheEvictionsOfAllShards) {
+  FormFixed();
+  CacheUser user(*this, "allkeys-lru");
+  user.Churn(kOutsider, kOutsider);
+  const int evicted = user.ExpectAllNodesToCountTheEvictions();
+  int sum = 0;
+  for (int i = 0; i < size(); ++i) sum += user.Statistic(i, "evicted_keys_by_this_node");
+  EXPECT_EQ(sum, evicted);
+  EXPECT_EQ(user.Statistic(kOutsider, "evicted_keys_by_this_node"), 0);
+}
+
 SHARDED_TEST(ShardedEvictionTest, ANewShardDoesNotEvictByTheOptionsFromBeforeAReload) {
   settings.maxmemory = 1;
   ASSERT_TRUE(service::FindSetting("maxmemory-policy").value()->Set(settings, "allkeys-lru").ok());

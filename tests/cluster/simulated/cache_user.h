@@ -59,6 +59,19 @@ class CacheUser {
     EXPECT_EQ(sim_.Ask(i, "SELECT 1\nDBSIZE"), "OK, " + std::to_string(kDurableKeys));
     ReadHotKeys(i);
   }
+  // Expects that every node reports each key that has left the cache, and returns their number.
+  int ExpectAllNodesToCountTheEvictions() {
+    sim_.Pass(2000);
+    const int evicted = kHotKeys + batches_ * kBatchKeys - CachedKeys(0);
+    EXPECT_GT(evicted, 0);
+    for (int i = 0; i < sim_.size(); ++i) EXPECT_EQ(Statistic(i, "evicted_keys"), evicted) << i;
+    return evicted;
+  }
+  // Returns a field of INFO's section Stats.
+  int Statistic(int i, const std::string& name) {
+    const std::string info = sim_.Ask(i, "INFO stats");
+    return std::stoi(info.substr(info.find(name + ":") + name.size() + 1));
+  }
   int CachedKeys(int i) { return std::stoi(sim_.Ask(i, "DBSIZE")); }
 
  private:

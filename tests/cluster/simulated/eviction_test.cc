@@ -34,6 +34,34 @@ CLUSTER_TEST(ClusterEvictionTest, KeysThatAFollowerReadsSurviveUnderLfu) {
   ExpectHotKeysToSurviveAFailover(*this, "allkeys-lfu");
 }
 
+CLUSTER_TEST(ClusterEvictionTest, EveryNodeCountsTheEvictionsOfAllLeaders) {
+  Form(3);
+  CacheUser user(*this, "allkeys-lru");
+  user.Churn(/*writer=*/1, /*reader=*/2);
+  const int first = user.ExpectAllNodesToCountTheEvictions();
+  TransferTo(*this, 1);
+  user.Churn(/*writer=*/0, /*reader=*/2);
+  const int both = user.ExpectAllNodesToCountTheEvictions();
+  EXPECT_EQ(user.Statistic(0, "evicted_keys_by_this_node"), first);
+  EXPECT_EQ(user.Statistic(1, "evicted_keys_by_this_node"), both - first);
+  EXPECT_EQ(user.Statistic(2, "evicted_keys_by_this_node"), 0);
+
+  // The other nodes keep the count of a node that restarts, and add its later evictions.
+  Restart(0);
+  AwaitVoters(3);
+  TransferTo(*this, 0);
+  user.Churn(/*writer=*/1, /*reader=*/2);
+  Pass(2000);
+  const int later = user.Statistic(0, "evicted_keys_by_this_node");
+  EXPECT_GT(later, 0);
+  EXPECT_EQ(user.Statistic(2, "evicted_keys"), both + later);
+  EXPECT_EQ(user.Statistic(0, "evicted_keys"), both - first + later);
+
+  ASSERT_EQ(Ask(2, "CONFIG RESETSTAT"), "OK");
+  Pass(2000);
+  EXPECT_EQ(user.Statistic(2, "evicted_keys"), 0);
+}
+
 CLUSTER_TEST(ClusterEvictionTest, StoredOptionsOverrideTheWiderOnesOfANewLeader) {
   Form(3);
   CacheUser user(*this, "allkeys-lru");

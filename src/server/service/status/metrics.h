@@ -150,6 +150,7 @@ struct Metrics {
   RelaxedAtomic tls_cert_expiry, tls_client_ca_expiry, peer_ca_expiry;
   // When this process last completed BEACH.BACKUP or a download, in seconds since 1970, or 0.
   RelaxedAtomic last_backup;
+  RelaxedAtomic keys_evicted_by_other_nodes;  // as reported to replication/cache_exchange.h
   Rates rates;
   StatsBaseline baseline;
   LastingTotals engine_totals, raft_totals;  // of the replicas of a sharded node (see node_stats.h)
