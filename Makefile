@@ -226,13 +226,14 @@ bench-cluster: ## three beachd nodes beside etcd and Valkey: 8 minutes; ARGS=sec
 	@scripts/bench/bench-cluster $(ARGS)
 
 .PHONY: bench-types
-bench-types: ## collections and BullMQ beside Redis and Kvrocks: 25 minutes; ARGS=sections and options
+bench-types: ## commands and BullMQ beside Redis, Valkey and Kvrocks: 35 minutes; ARGS=sections and options
 	@scripts/setup/install-packages run
 	@scripts/setup/install-rust
 	@$(if $(and $(REDIS),$(REDIS_BENCHMARK)),,scripts/setup/install-conda-packages redis-server redis-server)
 	@$(if $(KVROCKS),,scripts/setup/install-conda-packages kvrocks kvrocks)
+	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
 	@$(if $(BULLMQ_MODULES),,scripts/setup/install-npm-packages tests/cluster/job_queues build/job-queues)
-	@scripts/build release beachd
+	@scripts/build release beachd bench_load
 	@scripts/bench/bench-types $(ARGS)
 
 .PHONY: bench-archive

@@ -1,6 +1,6 @@
 // Counts the calls of fsync and fdatasync in a program that loads this library with LD_PRELOAD. The
 // count is a 64-bit integer in the file that the environment variable SYNC_COUNT_FILE names.
-// scripts/bench/bench-server builds it, and uses it for servers that do not report their syncs.
+// bench-server and bench-types build it, and use it for servers that do not report their syncs.
 #include <fcntl.h>
 #include <stdatomic.h>
 #include <stdint.h>

@@ -9,21 +9,28 @@ from pathlib import Path
 from bullmq_rate import bullmq
 from cold import cold
 from command_line import prepare_run
+from everyday import ROWS as EVERYDAY_ROWS
+from everyday import everyday
 from main import describe_commit, describe_machine, first_line
 from processes import BenchError
 from queues import queues
 from rates import ROWS, rates
 from receipts import receipts
+from restart import restart
 from scale import scale
 from settings import Settings, parse_settings
 
-STEPS = {"rates": rates, "bullmq": bullmq, "scale": scale, "queues": queues, "receipts": receipts, "cold": cold}
+STEPS = {step.__name__: step for step in (rates, everyday, restart, bullmq, scale, queues, receipts, cold)}
 
 
 def needed_programs(settings: Settings) -> list[str]:
-    programs = [settings.beachd]
+    programs = [settings.beachd, *([settings.before] if settings.before else [])]
     if "rates" in settings.sections:
         programs += [settings.redis_benchmark, *([] if settings.no_peers else [settings.redis, settings.kvrocks])]
+    if "everyday" in settings.sections:
+        programs += [settings.redis_benchmark, *([] if settings.no_peers else [settings.redis, settings.valkey])]
+    if "restart" in settings.sections and not settings.no_peers:
+        programs.append(settings.redis)
     if "receipts" in settings.sections:
         programs.append(settings.redis_benchmark)
     if "bullmq" in settings.sections:
@@ -32,10 +39,11 @@ def needed_programs(settings: Settings) -> list[str]:
 
 
 def main() -> int:
-    settings = parse_settings([row.name for row in ROWS])
+    settings = parse_settings(list(dict.fromkeys([row.name for row in ROWS] + [row.name for row in EVERYDAY_ROWS])))
     programs = needed_programs(settings)
     folders = [settings.directory, *([f"{settings.bullmq_modules}/bullmq"] if "bullmq" in settings.sections else [])]
-    prepare_run("bench-types", "bench-types", programs, folders)
+    tools = [settings.bench_load, settings.compiler] if {"everyday", "restart"} & set(settings.sections) else []
+    prepare_run("bench-types", "bench-types", programs + tools, folders)
 
     versions = "; ".join(first_line(program, "--version").partition(" sha=")[0] for program in programs)
     print(f"- Versions: {versions}. {describe_commit()}\n- Machine: {describe_machine(settings.directory)}")
@@ -46,7 +54,7 @@ def main() -> int:
             try:
                 tables = STEPS[section](settings, Path(directory).resolve())
                 parts = [table.markdown() for table in tables if table.rows]
-            except (BenchError, OSError, subprocess.TimeoutExpired) as error:
+            except (BenchError, OSError, subprocess.SubprocessError) as error:
                 parts, failed = [f"**Failed:** {error}"], True
         print(f"\n## {section}", *parts, sep="\n\n", flush=True)
         os.sync()  # The next section must not pay for writing back this section's files.

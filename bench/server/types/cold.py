@@ -53,10 +53,6 @@ def _write_elements(port: int, size: int, seconds: float) -> int:
     return count
 
 
-def _deferred_writes(client: Client) -> int:
-    return int(client.call("INFO", "everything").partition(b"\nwrites_deferred:")[2].split()[0])
-
-
 def _measure(node: Node, pool: ProcessPoolExecutor, size: int, seconds: float) -> list[float]:
     """Writes a hot key beside writers of `size` elements, or alone if that is 0. Returns the figures of one row."""
     latencies = []
@@ -64,14 +60,14 @@ def _measure(node: Node, pool: ProcessPoolExecutor, size: int, seconds: float) -
         for number in range(CACHED_ELEMENTS):  # The previous load may have evicted these elements.
             reads = [encode("HGET", "hash", number), encode("ZSCORE", "zset", _element(number))]
             client.pipeline([*reads, encode("LINDEX", "list", number)])
-        deferred = _deferred_writes(client)
+        deferred = int(client.info("writes_deferred"))
         writers = [pool.submit(_write_elements, node.port, size, seconds) for _ in range(WRITERS if size else 0)]
         deadline = time.monotonic() + seconds
         while (start := time.monotonic()) < deadline:
             client.call("HINCRBY", "hot", "count", 1)
             latencies.append((time.monotonic() - start) * 1e6)
         others = sum(writer.result() for writer in writers)
-        deferred = _deferred_writes(client) - deferred
+        deferred = int(client.info("writes_deferred")) - deferred
     latencies.sort()
     percentiles = [median(latencies), latencies[len(latencies) * 99 // 100], latencies[-1]]
     return [len(latencies) / seconds, *percentiles, others / seconds, deferred / seconds]

@@ -1,18 +1,18 @@
 """Measures the rows of redis-benchmark beside Redis and Kvrocks."""
 
-import csv
 import random
-import subprocess
 from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
+import elements
 import random_bits
+import redis_benchmark
 import servers
-from processes import HOST, BenchError, Node, await_idle
+from processes import BenchError, Node, await_idle
 from report import Table, progress
-from resp import Client, Word, encode, expect
+from resp import Client, expect
 from results import Rounds, rounds_header
 from settings import Settings
 
@@ -20,14 +20,6 @@ KEY_RANGE = 100_000
 PIPELINE = 16
 CLIENTS = 50
 PILOT_REQUESTS = (16, 128, 1024, 8192)
-# These are redis-benchmark's own keys, with the commands that add and count their elements.
-COLLECTIONS = {
-    "mylist": ("RPUSH", "LLEN"),
-    "myset": ("SADD", "SCARD"),
-    "myhash": ("HSET", "HLEN"),
-    "myzset": ("ZADD", "ZCARD"),
-    "myplaces": ("GEOADD", "ZCARD"),
-}
 
 
 @dataclass(frozen=True)
@@ -76,21 +68,6 @@ ROWS = [
 ]
 
 
-def _add_command(key: str, numbers: Sequence[int]) -> bytes:
-    words: list[Word] = []
-    for number in numbers:
-        if key == "myzset":
-            words.append(number * 7919 % KEY_RANGE)
-        if key == "myplaces":
-            place = random.Random(number)
-            words += [str(13 + place.random()), str(52 + place.random())]
-        if key != "mylist":
-            words.append(b"element:%012d" % number)
-        if key in ("mylist", "myhash"):
-            words.append(b"xxx")
-    return encode(COLLECTIONS[key][0], key, *words)
-
-
 def _prepare(settings: Settings, node: Node, row: Row, requests: int) -> None:
     """Replaces the row's collection with one that is ready for `requests` requests."""
     numbers: Sequence[int] = []
@@ -107,14 +84,9 @@ def _prepare(settings: Settings, node: Node, row: Row, requests: int) -> None:
             client.call("DEL", row.key)
             if row.key == random_bits.KEY:
                 random_bits.fill(client)
-            client.load(_add_command(row.key, numbers[i : i + 1000]) for i in range(0, len(numbers), 1000))
+            client.load(elements.add_commands(row.key, numbers, KEY_RANGE))
     if numbers or row.key == random_bits.KEY:
         await_idle([node], 2)
-
-
-def _count(node: Node, key: str) -> int:
-    with Client(node.port) as client:
-        return int(client.call(COLLECTIONS[key][1], key))
 
 
 def _run(settings: Settings, node: Node, row: Row, requests: int) -> float:
@@ -122,20 +94,14 @@ def _run(settings: Settings, node: Node, row: Row, requests: int) -> float:
     clients = max(1, min(CLIENTS, requests // PIPELINE))
     if row.key == random_bits.KEY:
         return random_bits.run(node.port, requests, clients, PIPELINE)
-    options = f"-h {HOST} -p {node.port} -r {KEY_RANGE} -P {PIPELINE} -c {clients} -n {requests} --csv"
-    command = [settings.redis_benchmark, *options.split(), *(row.command.split() or ["-t", row.name])]
-    before = _count(node, row.key) if row.kind == "pop" else 0
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=600)
-    lines = list(csv.DictReader(result.stdout.splitlines()))
-    if result.returncode != 0 or len(lines) != 1:
-        raise BenchError(f"{row.name} failed on {node.directory.name}: {result.stdout} {result.stderr}")
-    if row.kind == "pop" and (popped := before - _count(node, row.key)) < requests:
+    before = elements.count(node, row.key) if row.kind == "pop" else 0
+    options = f"-r {KEY_RANGE} -P {PIPELINE} -c {clients}"
+    timing = redis_benchmark.run(settings, node, requests, options, row.command.split() or ["-t", row.name])
+    if row.kind == "pop" and (popped := before - elements.count(node, row.key)) < requests:
         raise BenchError(f"{requests} requests of {row.name} removed only {popped} elements on {node.directory.name}")
     if row.kind in ("read", "update"):
-        expect(f"the size of {row.key}", _count(node, row.key), KEY_RANGE)
-    # redis-benchmark measures whole milliseconds, and reports a rate of 0 or infinity for a shorter run.
-    rate = float(lines[0]["rps"])
-    return max(requests / rate, 0.001) if rate > 0 else 0.001
+        expect(f"the size of {row.key}", elements.count(node, row.key), KEY_RANGE)
+    return timing.seconds
 
 
 def _choose_requests(settings: Settings, node: Node, row: Row) -> int:

@@ -1,12 +1,11 @@
 """Measures what receipts cost: the rate of BRPOP and the server's memory, with and without job-queues."""
 
-import csv
-import subprocess
 from contextlib import ExitStack
 from pathlib import Path
 
+import redis_benchmark
 import servers
-from processes import HOST, BenchError, Node, await_idle
+from processes import Node, await_idle
 from report import Table
 from resp import Client, encode, expect
 from results import Rounds, rounds_header
@@ -19,7 +18,7 @@ OPTIONS: dict[str, list[str]] = {"plain": [], "receipts": ["--job-queues", "key:
 
 def _info(node: Node, field: str) -> int:
     with Client(node.port) as client:
-        return int(client.call("INFO", "everything").decode().partition(f"\n{field}:")[2].split()[0])
+        return int(client.info(field))
 
 
 def _drain(settings: Settings, node: Node, workers: int, rounds: Rounds) -> None:
@@ -30,13 +29,9 @@ def _drain(settings: Settings, node: Node, workers: int, rounds: Rounds) -> None
         client.load([encode("LPUSH", "jobs", *[JOB] * 1000)] * pushes)
         await_idle([node], 2)
         cpu_before = node.cpu_seconds()
-        command = [settings.redis_benchmark, *f"-h {HOST} -p {node.port} -c {workers} -n {jobs} --csv".split()]
-        done = subprocess.run([*command, "BRPOP", "jobs", "1"], capture_output=True, text=True, check=False)
-        if done.returncode != 0:
-            raise BenchError(f"BRPOP failed on {node.directory.name}: {done.stdout} {done.stderr}")
+        timing = redis_benchmark.run(settings, node, jobs, f"-c {workers}", ["BRPOP", "jobs", "1"])
         await_idle([node], 2)
-        rate = float(next(csv.DictReader(done.stdout.splitlines()))["rps"])
-        rounds.add(jobs, jobs / rate, node.cpu_seconds() - cpu_before)
+        rounds.add(jobs, timing.seconds, node.cpu_seconds() - cpu_before)
         expect("the length of the queue", client.call("LLEN", "jobs"), 0)
 
 

@@ -50,6 +50,11 @@ class Client:
     def call(self, *words: Word) -> Any:
         return self.pipeline([encode(*words)])[0]
 
+    def info(self, field: str) -> str:
+        """Returns the value of one field of INFO."""
+        text: str = self.call("INFO", "everything").decode()
+        return text.partition(f"\n{field}:")[2].split()[0]
+
     def pipeline(self, commands: Sequence[bytes]) -> list[Any]:
         """Sends encoded commands together, and returns their replies."""
         self._socket.sendall(b"".join(commands))
