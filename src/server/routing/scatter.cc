@@ -152,8 +152,9 @@ bool Scatter::EndRound(Span& span) {
   Result<bool> complete = span.command->EndRound(reply);
   if (complete.ok() && reply.overflowed()) {
     context_.service.metrics.too_large.Add();
-    complete = InvalidArgument("the reply would have more than " + FormatBytes(bytes_max) +
-                               " (max-request-size): request less data, or use SCAN to list keys");
+    complete =
+        InvalidArgument("the reply would have more than " + FormatBytes(bytes_max) +
+                        " (max-request-size): request less data at once, or raise that option");
   }
   // A write has happened, so it must not be answered with TRYAGAIN. Its reply is small.
   if (complete.ok() && !command.spec->writes() && span.reply.size() > Budget::kSmall &&

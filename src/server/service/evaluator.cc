@@ -231,7 +231,7 @@ Status Evaluator::ReplyError() const {
   service_.metrics.too_large.Add();
   return InvalidArgument("the reply would have more than " +
                          FormatBytes(service_.settings.max_request_size) +
-                         " (max-request-size): request less data, or use SCAN to list keys");
+                         " (max-request-size): request less data at once, or raise that option");
 }
 
 void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark) {

@@ -82,9 +82,16 @@ SIM_TEST(SearchQueriesTest, AQueryThatNeedsTooMuchMemoryIsRefused) {
   constexpr const char* kSortAll = "FT.SEARCH i * NOCONTENT SORTBY text LIMIT 999 1";
   EXPECT_EQ(Ask(kSortAll), R"([1000 "d:1000"])");
   settings.client_memory = 1u << 20;
-  EXPECT_THAT(Ask(kSortAll), HasSubstr("client-memory"));
+  EXPECT_THAT(Ask(kSortAll), testing::ContainsRegex("client-memory.*request less"));
   EXPECT_THAT(Ask("FT.SEARCH i * LIMIT 0 1000"), HasSubstr("client-memory"));
   EXPECT_EQ(Ask("FT.SEARCH i * NOCONTENT SORTBY text LIMIT 0 1"), R"([1000 "d:1"])");
+}
+
+SIM_TEST(SearchQueriesTest, AQueryWhoseReplyIsTooLargeIsRefused) {
+  AddIndex(*this);
+  settings.max_request_size = 512u << 10;
+  EXPECT_THAT(Ask("FT.SEARCH i * LIMIT 0 1000"),
+              HasSubstr("(max-request-size): request less data at once"));
 }
 
 SIM_TEST(SearchQueriesTest, TheWorkOnOneDocumentHasALimit) {

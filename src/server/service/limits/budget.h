@@ -50,11 +50,12 @@ class Budget {
   static Error RefusalError(bool can_fit) {
     if (can_fit) {
       return TryAgain(
-          "clients hold too much of client-memory for this request; retry, send less at once, or "
-          "raise that option");
+          "clients hold too much of client-memory for this request; retry, send or request less at "
+          "once, or raise that option");
     }
     return LimitExceeded(
-        "the request is too large for client-memory: send less at once, or raise that option");
+        "the request is too large for client-memory: send or request less at once, or raise that "
+        "option");
   }
 
  private:
