@@ -371,8 +371,8 @@ class Db {
   // Transact returns the function's result. The function must not close the database.
   //
   // The first retries follow a short random backoff. A call that keeps conflicting then gets
-  // priority: other calls of Transact wait for it before they start an attempt, but for at most
-  // 100 ms per attempt. Other kinds of writes never wait for it.
+  // priority: another call of Transact waits before its commit if it would change what the first
+  // one has read (see Retries in transaction.h). Other kinds of writes never wait for it.
   Status Transact(const std::function<Status(Transaction&)>& function,
                   const TransactOptions& options = {});
 

@@ -53,6 +53,7 @@
 namespace beachdb {
 
 class ActiveTransaction;
+class RetryCall;
 
 // Options for Db::Transact.
 struct TransactOptions {
@@ -125,12 +126,62 @@ class Transaction {
 
  private:
   friend class Db;
+  friend class Retries;
   Transaction(std::unique_ptr<ActiveTransaction> state, Status never_began);
   // Returns the reason why the transaction cannot be used, or ok if it can.
   Status Check() const;
 
   std::unique_ptr<ActiveTransaction> state_;  // nullptr unless the transaction is active
   Status never_began_;                        // an error if the database was not open
+};
+
+// Describes how the caller of Retries::PauseBeforeCommit pauses.
+enum class PauseKind : std::uint8_t {
+  kBlocking,  // The thread sleeps, so none of its other transactions can commit meanwhile.
+  kAsync,     // The thread runs other tasks, as an event loop does.
+};
+
+// Decides when the attempts of one transaction may begin and commit, so that every caller makes
+// progress on a contended key. Db::Transact uses this class. Use it directly for a retry loop that
+// must not block its thread. Its methods never wait, but return a pause in nanoseconds:
+//
+//   Retries retries;
+//   for (;;) {
+//     Transaction txn = db.BeginTransaction();
+//     ... read and write ...
+//     while (auto nanos = retries.PauseBeforeCommit(txn, PauseKind::kAsync)) co_await Sleep(nanos);
+//     Status status = txn.Commit();
+//     if (status.ok() || status.error().code() != Code::kConflict) co_return status;
+//     co_await Sleep(retries.PauseAfterConflict());
+//   }
+//
+// The first retries follow a short random backoff. After four conflicts, the loop has priority for
+// the keys and ranges that its latest attempt has read. Another loop pauses before its commit only
+// if it would change those reads, and for about 100 ms at most for each loop that is ahead of it.
+// Writes and commits outside such loops never wait.
+//
+// Thread safety: only one thread at a time may use the object.
+//
+// Lifetime: use one object for all attempts, and destroy it after the last one, which ends its
+// priority. All attempts must belong to one database. The object may outlive that database.
+class Retries {
+ public:
+  Retries();
+  Retries(const Retries&) = delete;
+  Retries& operator=(const Retries&) = delete;
+  ~Retries();
+
+  // Returns 0 if `transaction` may commit now or has ended. Otherwise returns how long to pause
+  // before the next call of this method. A blocking caller never waits for a loop of its own
+  // thread.
+  std::uint64_t PauseBeforeCommit(const Transaction& transaction, PauseKind kind);
+
+  // Records that the commit has conflicted, and returns how long to pause before the next attempt.
+  std::uint64_t PauseAfterConflict();
+
+ private:
+  std::unique_ptr<RetryCall> call_;  // nullptr until there is contention
+  std::uint32_t conflicts_ = 0;
 };
 
 }  // namespace beachdb

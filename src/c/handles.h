@@ -70,6 +70,10 @@ struct beachdb_transaction_t {
   beachdb::Transaction transaction;
 };
 
+struct beachdb_retries_t {
+  beachdb::Retries retries;
+};
+
 struct beachdb_pinned_t {
   beachdb::PinnedValue value;
 };

@@ -222,3 +222,21 @@ void beachdb_transaction_rollback(beachdb_transaction_t* transaction) {
 bool beachdb_transaction_active(const beachdb_transaction_t* transaction) {
   return transaction->transaction.active();
 }
+
+beachdb_retries_t* beachdb_retries_create() { return beachdb::NewHandle<beachdb_retries_t>(); }
+
+void beachdb_retries_free(beachdb_retries_t* retries) { delete retries; }
+
+beachdb_error_t* beachdb_retries_pause_before_commit(beachdb_retries_t* retries,
+                                                     const beachdb_transaction_t* transaction,
+                                                     int kind, uint64_t* nanos) {
+  return Updated(nanos, [&]() -> beachdb::Result<uint64_t> {
+    ASSIGN_OR_RETURN(const beachdb::PauseKind pause_kind,
+                     beachdb::ToEnum(kind, beachdb::PauseKind::kAsync, "the kind of a pause"));
+    return retries->retries.PauseBeforeCommit(transaction->transaction, pause_kind);
+  });
+}
+
+uint64_t beachdb_retries_pause_after_conflict(beachdb_retries_t* retries) {
+  return retries->retries.PauseAfterConflict();
+}

@@ -73,6 +73,36 @@ static void TransactRetriesConflictsAndPassesErrorsOn(void) {
   beachdb_free(rival.db);
 }
 
+static void ALoopThatKeepsConflictingMakesItsRivalPause(void) {
+  Rival rival = {OpenQuietly("c_transaction_retries"), 100};
+  beachdb_retries_t* starved = beachdb_retries_create();
+  uint64_t nanos = 0;
+  // Priority lapses if this process is descheduled, so the loop may need more than four attempts.
+  for (int attempt = 1; nanos == 0; ++attempt) {
+    CHECK_THAT(attempt <= 100);
+    beachdb_transaction_t* txn = NULL;
+    CHECK_OK(beachdb_begin_transaction(rival.db, &txn));
+    CHECK_OK(AddBesideRival(&rival, txn));
+    CHECK_OK(beachdb_retries_pause_before_commit(starved, txn, BEACHDB_PAUSE_ASYNC, &nanos));
+    CHECK_THAT(nanos == 0);
+
+    beachdb_retries_t* other = beachdb_retries_create();
+    CHECK_FAILS(beachdb_retries_pause_before_commit(other, txn, 2, &nanos),
+                BEACHDB_INVALID_ARGUMENT, "kind");
+    CHECK_OK(beachdb_retries_pause_before_commit(other, txn, BEACHDB_PAUSE_BLOCKING, &nanos));
+    CHECK_THAT(nanos == 0);
+    CHECK_OK(beachdb_retries_pause_before_commit(other, txn, BEACHDB_PAUSE_ASYNC, &nanos));
+    beachdb_retries_free(other);
+
+    CHECK_FAILS(beachdb_transaction_commit(txn, NULL), BEACHDB_CONFLICT, "'n'");
+    CHECK_THAT(beachdb_retries_pause_after_conflict(starved) < 1000000);
+    beachdb_transaction_free(txn);
+  }
+  CHECK_OK(beachdb_close(rival.db));
+  beachdb_free(rival.db);
+  beachdb_retries_free(starved);
+}
+
 static void MixedRequestsHaveTheirOwnResults(void) {
   beachdb_t* db = OpenQuietly("c_transaction_mixed");
   beachdb_transaction_t* txn = NULL;
@@ -95,6 +125,7 @@ static void MixedRequestsHaveTheirOwnResults(void) {
 int main(void) {
   ATransactionReadsItsWritesAndCommitsThem();
   TransactRetriesConflictsAndPassesErrorsOn();
+  ALoopThatKeepsConflictingMakesItsRivalPause();
   MixedRequestsHaveTheirOwnResults();
   return 0;
 }

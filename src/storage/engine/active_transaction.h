@@ -36,6 +36,7 @@ class ActiveTransaction {
   bool IsHere() const { return engine_.IsHere(); }
   Engine& engine() const { return engine_; }
   WriteBatch& writes() { return writes_; }
+  const ReadSet& reads() const { return reads_; }
 
   Result<bool> Get(std::string_view key, std::string* value);
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);

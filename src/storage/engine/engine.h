@@ -80,7 +80,8 @@ class Engine {
   // error codes of Db::WriteMany.
   Status Submit(Writer& writer) { return write_path_->Write(writer); }
   void Submit(std::span<Writer> writers);
-  RetryQueue& retries() { return retries_; }
+  const std::shared_ptr<RetryQueue>& retries() const { return retries_; }
+  Clock& clock() const { return context_.clock; }
   Status SyncWal();
   Status Flush();
   Status CompactRange(std::string_view from, std::string_view to);
@@ -179,7 +180,7 @@ class Engine {
 
   const std::unique_ptr<ReadOnlyEnvironment> read_only_;  // nullptr if the database is writable
   EngineContext context_;
-  RetryQueue retries_{context_.clock};
+  const std::shared_ptr<RetryQueue> retries_ = std::make_shared<RetryQueue>();
   SnapshotSource snapshot_source_{this};
   const std::shared_ptr<Db*> owner_ = std::make_shared<Db*>();
   std::unique_ptr<FileLock> lock_;

@@ -1,4 +1,4 @@
-// Implements the public class Transaction, and the methods of Db that create transactions.
+// Implements the classes Transaction and Retries, and the methods of Db that create transactions.
 #include "beachdb/transaction.h"
 
 #include <utility>
@@ -23,19 +23,42 @@ Status Db::Transact(const std::function<Status(Transaction&)>& function,
   if (options.max_attempts == 0) {
     return Error(Code::kInvalidArgument, "TransactOptions::max_attempts must be at least 1");
   }
-  RetryQueue::Call call(engine_->retries());
+  Clock& clock = engine_->clock();
+  Retries retries;
   for (std::uint32_t conflicts = 0;;) {
-    call.AwaitAttempt(conflicts);
     Transaction transaction = BeginTransaction();
     RETURN_IF_ERROR(function(transaction));
     if (!transaction.active()) return OkStatus();
+    while (const auto pause = retries.PauseBeforeCommit(transaction, PauseKind::kBlocking)) {
+      clock.SleepNanos(pause);
+    }
     Status committed = transaction.Commit(options.write);
     if (committed.ok() || committed.error().code() != Code::kConflict) return committed;
     if (++conflicts == options.max_attempts) {
       return std::move(committed).WithContext("giving up after attempt " +
                                               std::to_string(conflicts) + ": ");
     }
+    if (const auto pause = retries.PauseAfterConflict()) clock.SleepNanos(pause);
   }
+}
+
+Retries::Retries() = default;
+
+Retries::~Retries() { DestroyAtHome(std::move(call_)); }
+
+std::uint64_t Retries::PauseBeforeCommit(const Transaction& transaction, PauseKind kind) {
+  if (!transaction.Check().ok() || (call_ != nullptr && !call_->IsHere())) return 0;
+  ActiveTransaction& state = *transaction.state_;
+  const Engine& engine = state.engine();
+  if (conflicts_ == 0 && engine.retries()->empty()) return 0;
+  const std::uint64_t now = engine.clock().MonotonicNanos();
+  if (call_ == nullptr) call_ = std::make_unique<RetryCall>(engine.retries(), now);
+  return call_->PauseBeforeCommit({state.reads(), state.writes().bytes(), conflicts_}, kind, now);
+}
+
+std::uint64_t Retries::PauseAfterConflict() {
+  ++conflicts_;
+  return call_ != nullptr ? call_->PauseAfterConflict(conflicts_) : 0;
 }
 
 Transaction::Transaction(std::unique_ptr<ActiveTransaction> state, Status never_began)

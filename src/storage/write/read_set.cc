@@ -46,6 +46,15 @@ void ReadSet::Seal() {
   ranges_.resize(kept);
 }
 
+std::unique_ptr<const ReadSet> ReadSet::SealedCopy() const {
+  auto copy = std::make_unique<ReadSet>();
+  copy->key_bytes_ = key_bytes_;
+  copy->key_count_ = key_count_;
+  copy->ranges_ = ranges_;
+  copy->Seal();
+  return copy;
+}
+
 const ScannedRange* ReadSet::FirstEndingAfter(std::string_view key) const {
   const auto found =
       std::partition_point(ranges_.begin(), ranges_.end(),

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <memory>
 #include <span>
 #include <string>
 #include <string_view>
@@ -46,6 +47,8 @@ class ReadSet {
 
   // Sorts the keys and the ranges, and merges those that repeat or overlap.
   void Seal();
+  // Returns a sealed copy of the keys and the ranges.
+  std::unique_ptr<const ReadSet> SealedCopy() const;
 
   std::span<const std::string_view> keys() const { return keys_; }
   std::span<const ScannedRange> ranges() const { return ranges_; }
@@ -57,11 +60,10 @@ class ReadSet {
   bool Overlaps(std::string_view begin, std::string_view end) const;
   // Returns true if the encoded batch writes to a key that was read.
   bool IsTouchedBy(std::string_view batch) const;
-
- private:
   // Returns the first range that ends after `key`, or nullptr.
   const ScannedRange* FirstEndingAfter(std::string_view key) const;
 
+ private:
   std::string key_bytes_;  // the keys in the order of the reads, each after its 4-byte size
   std::size_t key_count_ = 0;
   std::vector<std::string_view> keys_;  // filled by Seal

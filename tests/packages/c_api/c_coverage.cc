@@ -52,6 +52,8 @@ const std::map<std::string, std::vector<std::string>>& Prefixes() {
       {"ChangeFeedStats", {"beachdb_change_feed_stats_"}},
       {"ChangeKind", {"BEACHDB_CHANGE_"}},
       {"IngestMode", {"BEACHDB_INGEST_"}},
+      {"PauseKind", {"BEACHDB_PAUSE_"}},
+      {"Retries", {"beachdb_retries_"}},
       {"RequestKind", {"BEACHDB_REQUEST_"}},
       {"Transaction", {"beachdb_transaction_"}},
       {"TableFileBuilder", {"beachdb_table_file_"}},
