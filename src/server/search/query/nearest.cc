@@ -1,12 +1,22 @@
 #include "search/query/nearest.h"
 
 #include <algorithm>
+#include <cstdint>
 #include <functional>
 
 #include "base/try.h"
 
 namespace beachdb::search {
 namespace {
+
+// Prefetches the record after this value, which usually has the next code. The engine prefetches
+// only the first two cache lines of a record. An address beyond the block does no harm.
+void PrefetchNextCode(std::string_view value) {
+  constexpr std::size_t kLineBytes = 64, kBytesMax = 2048;
+  const std::uintptr_t next = reinterpret_cast<std::uintptr_t>(value.data()) + value.size();
+  for (std::size_t at = 0; at < std::min(value.size() + kLineBytes, kBytesMax); at += kLineBytes)
+    __builtin_prefetch(reinterpret_cast<const char*>(next + at));
+}
 
 class VectorRangeMatcher final : public Matcher {
  public:
@@ -99,6 +109,7 @@ Result<bool> NearestSearch::ConsiderAll() {
   const IndexKeys& keys = context_.index().keys;
   const FieldNumber field = query_.nearest->to.field;
   const auto consider = [&](const types::Record& record) -> Result<bool> {
+    PrefetchNextCode(record.value);
     ++comparer_->account().codes;
     ASSIGN_OR_RETURN(const DocumentId id, keys.DocumentOf(record.key));
     if (!context_.HasExpired(id, field) && !context_.HasExpired(id, Due::kWholeDocument))
