@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/strings.h"
 #include "base/try.h"
 #include "commands/option_parser.h"
 #include "commands/table.h"
@@ -81,8 +82,11 @@ Status BfReserve(Call& call) {
     } else if (parser.TakeValue("expansion")) {
       expansion = protocol::ParseInteger(parser.value());
       if (!expansion) return InvalidArgument("bad expansion");
+    } else if (parser.TakeFlag("expansion")) {
+      return InvalidArgument("no expansion");
     } else {
-      return parser.TakeFlag("expansion") ? InvalidArgument("no expansion") : SyntaxError();
+      return InvalidArgument(fmt::format("unknown option '{}': use EXPANSION or NONSCALING",
+                                         EscapeBytes(parser.Peek())));
     }
   }
   if (!scales && expansion.value_or(0) != 0)
