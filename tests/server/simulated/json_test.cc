@@ -84,11 +84,11 @@ SIM_TEST(JsonTest, ADocumentCannotGrowBeyondTheValueSizeButCanShrink) {
   const std::string string = fmt::format(R"('"{}"')", std::string(600, 's'));
   Ask(fmt::format("JSON.SET d $ [1]\nJSON.ARRAPPEND d $ {0} {0}", string));
   settings.max_value_size = 1024;
+  const auto names_the_limit = testing::ContainsRegex("a JSON document may .*max-value-size");
   for (const char* growth : {"JSON.SET d [0] 10", "JSON.ARRAPPEND d $ 1", "JSON.NUMINCRBY d [0] 9",
                              R"(JSON.STRAPPEND d [1] '"x"')"})
-    EXPECT_THAT(Ask(growth), HasSubstr("max-value-size")) << growth;
-  EXPECT_THAT(Connect().AskWords({"JSON.SET", "new", "$", LargeDocument(1)}),
-              HasSubstr("max-value-size"));
+    EXPECT_THAT(Ask(growth), names_the_limit) << growth;
+  EXPECT_THAT(Connect().AskWords({"JSON.SET", "new", "$", LargeDocument(1)}), names_the_limit);
   EXPECT_THAT(Ask("MULTI\nSET k 1\nJSON.ARRAPPEND d $ 1\nEXEC\nEXISTS k"),
               testing::EndsWith("was undone, 0"));
   EXPECT_EQ(Ask("JSON.ARRPOP d . 0\nJSON.ARRLEN d"), R"("1", 2)");

@@ -14,6 +14,14 @@
 namespace beachdb::service {
 namespace {
 
+// Works like Call::CheckValueSize, whose error speaks of a string.
+Status CheckDocumentSize(const Call& call, std::size_t bytes) {
+  if (call.CheckValueSize(bytes).ok()) return OkStatus();
+  return InvalidArgument(fmt::format(
+      "a JSON document may have at most {} (max-value-size): split it, or raise that option",
+      FormatBytes(call.service.settings.max_value_size)));
+}
+
 std::string_view NameOfJsonKind(json::Kind kind) {
   constexpr std::string_view kNames[] = {"null", "bool", "number", "string", "array", "object"};
   return kNames[static_cast<std::size_t>(kind)];
@@ -76,12 +84,12 @@ Status JsonTarget::Save(WhenEmptied when_emptied) {
   const bool is_emptied = size < text_.size() && size == std::string_view("{}").size();
   if (is_emptied && when_emptied == WhenEmptied::kRemove) return Remove();
   // A document may shrink even if the limit has been lowered below its size.
-  if (size > text_.size()) RETURN_IF_ERROR(call_.CheckValueSize(size));
+  if (size > text_.size()) RETURN_IF_ERROR(CheckDocumentSize(call_, size));
   return types::EditDocument(*document_, text_, splices);
 }
 
 Status JsonTarget::Replace(std::string text) {
-  RETURN_IF_ERROR(call_.CheckValueSize(text.size()));
+  RETURN_IF_ERROR(CheckDocumentSize(call_, text.size()));
   return types::WriteDocument(*document_, std::move(text));
 }
 
