@@ -146,6 +146,28 @@ SIM_TEST(SearchIndexesTest, ABackfillNamesTheDocumentThatExceedsALimit) {
   EXPECT_THAT(Ask(kCreate), HasSubstr("the index i has stopped at the key 'd:large'"));
 }
 
+SIM_TEST(SearchIndexesTest, DroppingWithDocumentsWaitsOnlyForABackfillThatAdvances) {
+  AddDocuments(*this, kManyDocuments);
+  std::string tags;
+  for (int i = 0; i < 50'000; ++i) tags += fmt::format("{},", i);
+  ASSERT_EQ(Connect().AskWords({"HSET", "d:large", "tag", tags}), "1");
+  ASSERT_EQ(Ask(kCreate), "OK");
+  const std::uint64_t usual_limit = settings.max_request_size;
+  settings.max_request_size = 256u << 10;
+  RespClient dropper = Connect();
+  dropper.Send("FT.DROPINDEX i DD");
+  Pass(20'000);
+  EXPECT_THAT(dropper.Read(), HasSubstr("the building of i has not advanced for 10 seconds"));
+  EXPECT_EQ(Ask("DBSIZE"), std::to_string(kManyDocuments + 1));
+
+  settings.max_request_size = usual_limit;
+  ASSERT_EQ(Ask("FT.DROPINDEX i"), "OK");
+  dropper.Send(std::string(kCreate) + "\nFT.DROPINDEX i DD");
+  Pass(5000);
+  EXPECT_EQ(dropper.Read(2), "OK, OK");
+  EXPECT_EQ(Ask("DBSIZE\nFT._LIST"), "0, []");
+}
+
 SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   settings.max_value_size = 1024;
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),

@@ -69,15 +69,37 @@ Result<bool> DeleteSomeDocuments(Call& call, const search::Index& index, search:
       .RemoveDocuments(last, remove, call.may_block() ? StepOf(call, kSliceWork) : always);
 }
 
+// Makes the command run again after `pause_ms`.
+Status RunAgain(Call& call, std::string memo, std::uint64_t pause_ms) {
+  return call.Block({.memo = std::move(memo),
+                     .retry_at_ms = static_cast<std::uint64_t>(call.now_ms()) + pause_ms});
+}
+
+// Waits for as long as the backfill advances. The memo holds the index's ID, the backfill's
+// progress, and the time at which the command first saw that progress.
+Status AwaitBackfill(Call& call, const search::Index& index, const search::Backfill& backfill) {
+  constexpr std::uint64_t kPauseMs = 20, kStallSeconds = 10;
+  if (!call.may_block())
+    return TryAgain("the index is still being built; drop it outside a transaction or script");
+  const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
+  const std::string progress = types::BigEndian(index.id) + types::BigEndian(backfill.keys_seen);
+  const std::string_view memo = call.wait_memo();
+  const std::uint64_t since_ms = memo.size() > progress.size() && memo.starts_with(progress)
+                                     ? types::ReadBigEndian(memo.substr(progress.size()))
+                                     : now_ms;
+  if (now_ms < since_ms + kStallSeconds * 1000)
+    return RunAgain(call, progress + types::BigEndian(since_ms), kPauseMs);
+  return InvalidArgument(fmt::format(
+      "DD needs the complete index, but the building of {} has not advanced for {} seconds: free "
+      "disk space, shrink the document that the server's log names, or omit DD",
+      EscapeBytes(index.name), kStallSeconds));
+}
+
 // Runs one step of the option DD. Returns true if the documents are gone, and otherwise makes the
 // command run again. The index stays valid in between, so an interrupted command can be repeated.
 // The memo names the index, because its name or alias may pass to another one. Once the index is
 // complete, it also names the last document, so that later ones cannot keep the command running.
 Result<bool> DeleteDocuments(Call& call, const search::Index& index) {
-  ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
-                   search::Backfill::Read(call.records(), index.keys));
-  if (backfill && !call.may_block())
-    return TryAgain("the index is still being built; drop it outside a transaction or script");
   const std::string id = types::BigEndian(index.id);
   std::string memo(call.wait_memo().empty() ? id : call.wait_memo());
   if (!memo.starts_with(id)) {
@@ -86,18 +108,20 @@ Result<bool> DeleteDocuments(Call& call, const search::Index& index) {
                     "you drop it again",
                     EscapeBytes(call.args[1])));
   }
-  if (!backfill) {
-    ASSIGN_OR_RETURN(const search::Counters counters,
-                     search::Counters::Read(call.records(), index.keys));
-    if (memo.size() != 2 * id.size()) memo = id + types::BigEndian(counters.last_document);
-    const search::DocumentId last =
-        std::min(types::ReadBigEndian(memo.substr(id.size())), counters.last_document);
-    ASSIGN_OR_RETURN(const bool is_done, DeleteSomeDocuments(call, index, last));
-    if (is_done) return true;
+  ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
+                   search::Backfill::Read(call.records(), index.keys));
+  if (backfill) {
+    RETURN_IF_ERROR(AwaitBackfill(call, index, *backfill));
+    return false;
   }
-  RETURN_IF_ERROR(call.Block(
-      {.memo = std::move(memo), .retry_at_ms = static_cast<std::uint64_t>(call.now_ms()) + 1}));
-  return false;
+  ASSIGN_OR_RETURN(const search::Counters counters,
+                   search::Counters::Read(call.records(), index.keys));
+  if (memo.size() != 2 * id.size()) memo = id + types::BigEndian(counters.last_document);
+  const search::DocumentId last =
+      std::min(types::ReadBigEndian(memo.substr(id.size())), counters.last_document);
+  ASSIGN_OR_RETURN(const bool is_done, DeleteSomeDocuments(call, index, last));
+  if (!is_done) RETURN_IF_ERROR(RunAgain(call, std::move(memo), /*pause_ms=*/1));
+  return is_done;
 }
 
 // Returns the index that the alias in argument 1 names, or nullopt if there is no such alias.
