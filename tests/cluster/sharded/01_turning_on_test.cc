@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <string>
 
+#include "replication/cluster_node.h"
 #include "replication/group_node.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
 #include "tests/cluster/sharded/test_load.h"
@@ -48,6 +49,27 @@ SHARDED_TEST(TurningOnTest, OneNodeKeepsItsData) {
   ExpectSample(*this, 0);
   Restart(0);
   ExpectSample(*this, 0);
+}
+
+SHARDED_TEST(TurningOnTest, AnIndexThatEscapesTheCheckIsDroppedWithAWarning) {
+  Form(1);
+  ASSERT_EQ(Ask(0, "FT.CREATE late SCHEMA t TAG\nHSET d t a\nSELECT 1\nFT.CREATE i SCHEMA t TAG"),
+            "OK, 1, OK, OK");
+  EXPECT_THAT(TryToOperate("SHARD 0"), HasSubstr("database 0 has the search index 'late'"));
+
+  // The command continues like this if its check has run before the first FT.CREATE.
+  cluster::Layout layout;
+  layout.kinds[0] = cluster::Layout::kHashed;
+  auto& root = dynamic_cast<cluster::ClusterNode&>(*ServiceOf(0).cluster);
+  root.BeginSharding(layout);
+  WaitUntil("sharding has begun", [&] { return root.members().sharding.has_value(); });
+  Shard();
+  AwaitSettled();
+  WaitUntil("the log names the index", [this] {
+    return node(0).logged.find("dropped the search index 'late'") != std::string::npos;
+  });
+  EXPECT_THAT(node(0).logged, testing::Not(HasSubstr("dropped the search index 'i'")));
+  EXPECT_EQ(Ask(0, "HGET d t\nSELECT 1\nFT._LIST"), R"("a", OK, ["i"])");
 }
 
 SHARDED_TEST(TurningOnTest, ThreeNodesEndWithFourShards) {

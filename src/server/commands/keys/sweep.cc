@@ -7,12 +7,16 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "base/strings.h"
 #include "base/try.h"
 #include "beachdb/result.h"
 #include "commands/hashes/hash_steps.h"
 #include "commands/search/index_commands.h"
 #include "commands/sorted_sets/sorted_set_commands.h"
 #include "commands/table.h"
+#include "search/catalog.h"
 #include "service/call.h"
 #include "service/errors.h"
 #include "service/eviction/bounded_cache.h"
@@ -148,7 +152,23 @@ Status RunCleanup(Call& call, std::uint64_t due_ms, std::uint64_t id) {
 
 // ---- the purge of a shard's foreign keys, which daemon/purger.h finds ---------------------------
 
+// The check of `beach cluster shard` precedes the split, so it misses an index that is created
+// in between.
+Status WarnOfIndexesInHashedDatabases(Call& call) {
+  ASSIGN_OR_RETURN(const auto stored, search::ListIndexes(call.records(), std::nullopt));
+  for (const search::Index& index : stored) {
+    if (!call.shard().layout->IsHashed(index.database)) continue;
+    const std::string warning = fmt::format(
+        "dropped the search index '{}', which was created while database {} became hashed; its "
+        "documents remain, but only a whole database can have an index",
+        EscapeBytes(index.name), index.database);
+    call.AfterCommit([&logger = call.service.logger, warning] { logger.Warning(warning); });
+  }
+  return OkStatus();
+}
+
 Status PurgeWholeDatabases(Call& call) {
+  RETURN_IF_ERROR(WarnOfIndexesInHashedDatabases(call));
   for (int database = 0; database < kDatabases; ++database) {
     if (!HoldsIndexesOf(call.shard(), database)) RETURN_IF_ERROR(DropIndexesOf(call, database));
     if (OwnsKeysOf(call.shard(), database)) continue;
