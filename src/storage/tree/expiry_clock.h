@@ -21,16 +21,19 @@
 // expired. The exception is not passed on, because commits and compactions have no way to report
 // it.
 //
-// Thread safety: thread-safe, except that HoldBack and OnDue must be called during setup.
+// Thread safety: thread-safe, except that HoldBack and OnDue must be called during setup. Reading
+// the time takes no lock, and writes to no cache line that another thread uses.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
-#include <memory>
+#include <list>
 #include <utility>
 
+#include "base/counter.h"
 #include "base/mutex.h"
+#include "base/shared_atomic.h"
 #include "io/clock.h"
 #include "kv/expiry.h"
 
@@ -41,22 +44,16 @@ class ExpiryClock {
   explicit ExpiryClock(Clock& wall) : wall_(wall) {}
 
   // Installs the application's clock, or the wall clock if `read` is empty. `read` may be called
-  // from any thread, and must not call the database.
-  void Set(std::function<Moment()> read) {
-    MutexLock lock(mu_);
-    callers_ = read ? std::make_shared<const Reader>(std::move(read)) : nullptr;
-    is_callers_.store(callers_ != nullptr, std::memory_order_relaxed);
-    // Call Use(), which lets compactions remove expired values, only after the new clock is
-    // installed. Otherwise, a concurrent compaction could remove values based on the wall clock.
-    Use();
-  }
+  // from any thread, and must not call the database. The replaced function is destroyed at once if
+  // no thread is calling a clock function, and otherwise by a later Set or with this object.
+  void Set(std::function<Moment()> read);
   // Returns true if Now calls the application's clock function.
-  bool is_callers() const { return is_callers_.load(std::memory_order_relaxed); }
+  bool is_callers() const { return callers_.load(std::memory_order_relaxed) != nullptr; }
 
   // Returns the current time, and allows compactions to remove expired values from now on (see
   // Use). A reader calls this function when it finds a value with a TTL.
   Moment Now() {
-    in_use_.store(true, std::memory_order_relaxed);
+    Use();
     const Moment now = Read();
     std::uint64_t wake_at = wake_at_.load(std::memory_order_relaxed);
     if (now.second >= wake_at && wake_at != kNever) [[unlikely]] {
@@ -73,10 +70,12 @@ class ExpiryClock {
   void OnDue(std::function<void(std::uint64_t now)> tell) { tell_ = std::move(tell); }
   void WakeAt(std::uint64_t second) { wake_at_.store(second, std::memory_order_relaxed); }
 
-  bool in_use() const { return in_use_.load(std::memory_order_relaxed); }
+  bool in_use() const { return in_use_.load(std::memory_order_acquire); }
   // Marks the clock as in use, which allows compactions to remove expired values. Call this when a
   // value with a TTL is written.
-  void Use() { in_use_.store(true, std::memory_order_relaxed); }
+  void Use() {
+    if (!in_use()) in_use_.store(true, std::memory_order_release);
+  }
   // Returns the current time in seconds. Returns 0 if the application has neither set a clock nor
   // written or read a value with a TTL since the database was opened.
   std::uint64_t InUseNow() { return in_use() ? Read().second : 0; }
@@ -101,30 +100,21 @@ class ExpiryClock {
   std::uint64_t HeldBack(std::uint64_t now) const {
     return oldest_replayed_ ? oldest_replayed_(now) : now;
   }
-  Moment Read() {
-    std::shared_ptr<const Reader> read;
-    {
-      MutexLock lock(mu_);
-      read = callers_;
-    }
-    if (read == nullptr) return Moment::OfMs(wall_.WallMicros() / 1000);
-    try {
-      return (*read)();
-    } catch (...) {
-      return {};
-    }
-  }
+  Moment Read() { return is_callers() ? ReadCallers() : ReadWall(); }
+  Moment ReadWall() { return Moment::OfMs(wall_.WallMicros() / 1000); }
+  Moment ReadCallers();
 
   Clock& wall_;
   // Returns the time of the oldest write that the application would replay after a crash (see
   // HoldBack). The function is empty if the database has its own WAL.
   std::function<std::uint64_t(std::uint64_t)> oldest_replayed_;
   std::atomic<bool> in_use_{false};
-  std::atomic<bool> is_callers_{false};
   std::atomic<std::uint64_t> wake_at_{kNever};
   std::function<void(std::uint64_t now)> tell_;
+  SharedAtomic<const Reader*> callers_{nullptr};  // the last of installed_, or nullptr
+  Counter calls_;  // the number of threads that may be calling one of installed_
   Mutex mu_;
-  std::shared_ptr<const Reader> callers_ GUARDED_BY(mu_);
+  std::list<Reader> installed_ GUARDED_BY(mu_);  // oldest first
 };
 
 }  // namespace beachdb

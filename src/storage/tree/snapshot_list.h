@@ -76,7 +76,8 @@ class SnapshotList {
  private:
   mutable Mutex mu_;
   std::multiset<Seqno> live_ GUARDED_BY(mu_);
-  SharedAtomic<Seqno> visible_{0};
+  // Every read loads this field, so it must not share a cache line with the two above.
+  alignas(64) SharedAtomic<Seqno> visible_{0};
 };
 
 }  // namespace beachdb
