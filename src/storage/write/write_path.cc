@@ -12,6 +12,7 @@
 #include "format/file_names.h"
 #include "kv/batch_format.h"
 #include "tree/sizes.h"
+#include "write/deletions.h"
 
 namespace beachdb {
 namespace {
@@ -356,22 +357,9 @@ Status WritePath::Admit(Writer& writer, const Group& group, std::optional<GuardC
   return OkStatus();
 }
 
-bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
-  // A cluster's member notes its progress under this prefix in every batch that it applies.
-  // Refusing those few bytes would refuse its deletions too.
-  static constexpr std::string_view kProgressPrefix =
-      "\xff\xff"
-      "c";
-  const auto only_deletes = [](const Writer& writer) {
-    BatchReader reader(writer.batch);
-    for (BatchOp op; reader.Next(op);) {
-      const bool is_progress = writer.applied_index != 0 && op.key.starts_with(kProgressPrefix);
-      if (op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange && !is_progress) return false;
-    }
-    return true;
-  };
+bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) {
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-    if (writer->count == 0 || writer->counts_as_deletion || only_deletes(*writer)) continue;
+    if (!AddsData(*writer)) continue;
     writer->result = full;
     writer->count = 0;
   }
@@ -388,9 +376,14 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) const {
   group.batches = group.operations = group.guards = 0;
   group.bytes = 0;
   group.applied_index = last_index_;
+  shortened_.clear();
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
     if (writer->kind != WriterKind::kBatch || !writer->result.ok()) continue;
     if (writer->applied_index != 0) group.applied_index = writer->applied_index;
+    if (HasGuards(writer->batch)) {
+      group.guards += CountGuards(writer->batch);
+      writer->batch = shortened_.emplace_front(WithoutExpectedValues(writer->batch));
+    }
     ++group.batches;
     group.operations += writer->count;
     group.bytes += writer->batch.size();

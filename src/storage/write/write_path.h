@@ -41,6 +41,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <forward_list>
 #include <memory>
 #include <optional>
 #include <span>
@@ -154,10 +155,9 @@ class WritePath {
   // position in the file. Call this function before syncing the WAL if the commit group has no
   // batches to append.
   void EmptyStage();
-  // Handles a full disk by failing the group's batches with the error `full`. Batches that only
-  // delete keys, count as deletions, or only advance the applied index, are kept. Returns true if
-  // any batch is kept.
-  bool RefuseAllButDeletions(Group& group, const Status& full) const;
+  // Handles a full disk by failing the group's batches that add data (deletions.h) with the error
+  // `full`. Returns true if any batch is kept.
+  bool RefuseAllButDeletions(Group& group, const Status& full);
   // Tells MakeRoom which writes the group contains. kDeletions means that the disk is full, the
   // group holds only deletions, and the reserved disk space has been freed for them. MakeRoom then
   // retries steps that failed for lack of space, and does not wait for compactions.
@@ -260,6 +260,8 @@ class WritePath {
   bool covers_rewrites_ = false;          // true if that size also holds for Scope::kRewrites
   std::uint64_t flush_deletions_at_ = 0;  // in monotonic nanoseconds; see FlushDeletions
   DeletionSpace deletion_space_{context_, tree_, background_};
+  // The batches that RefuseAllButDeletions has last committed in place of conditional ones.
+  std::forward_list<std::string> shortened_;
   // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.
   std::uint64_t check_name_at_ = 0;
   std::vector<LogEntry> entries_;  // a reused buffer for AppendToLog

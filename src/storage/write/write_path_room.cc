@@ -11,6 +11,7 @@
 #include "format/file_header.h"
 #include "kv/batch_format.h"
 #include "tree/sizes.h"
+#include "write/deletions.h"
 #include "write/write_path.h"
 
 namespace beachdb {
@@ -73,21 +74,9 @@ bool HasOperation(const Writer* writers, Predicate matches) {
   return false;
 }
 
-// Returns the size of the keys and values that an accepted batch puts.
-std::uint64_t PutBytesOf(const Writer& writer) {
-  if (writer.count == 0) return 0;
-  std::uint64_t bytes = 0;
-  BatchReader reader(writer.batch);
-  for (BatchOp op; reader.Next(op);) {
-    if (op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange)
-      bytes += op.key.size() + op.value.size();
-  }
-  return bytes;
-}
-
 bool HasOnlyDeletions(const Writer* writers) {
   for (const Writer* writer = writers; writer != nullptr; writer = writer->next) {
-    if (!writer->counts_as_deletion && PutBytesOf(*writer) > 0) return false;
+    if (AddsData(*writer)) return false;
   }
   return true;
 }
@@ -96,7 +85,7 @@ bool HasOnlyDeletions(const Writer* writers) {
 std::uint64_t RewrittenBytesOf(const Writer* writers) {
   std::uint64_t bytes = 0;
   for (const Writer* writer = writers; writer != nullptr; writer = writer->next) {
-    if (writer->counts_as_deletion) bytes += PutBytesOf(*writer);
+    bytes += RewrittenBytes(*writer);
   }
   return bytes;
 }

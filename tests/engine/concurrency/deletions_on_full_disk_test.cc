@@ -17,7 +17,9 @@
 #include "base/random.h"
 #include "base/try.h"
 #include "beachdb/db.h"
+#include "beachdb/keyspace.h"
 #include "beachdb/table_file.h"
+#include "beachdb/transaction.h"
 #include "sim/fault_file_system.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
@@ -282,6 +284,148 @@ TEST(DeletionsOnFullDiskTest, ARangeDeleteSucceedsAfterTombstonesHaveFilledTheRe
     volume.Reopen();
     ASSERT_EQ(volume.db->DeleteRange(Key(0), Key(kKeys)).ToString(), "ok");
     volume.ExpectRecovery(64 * kKiB);
+  });
+}
+
+// Each removal must delete `key`, which has `value` and belongs to the keyspace "jobs".
+struct Removal {
+  const char* name;
+  Status (*remove)(Db& db, const std::string& key, const std::string& value);
+};
+
+BatchBuilder DeleteIfEqual(const std::string& key, const std::string& value) {
+  BatchBuilder builder;
+  builder.RequireEqual(key, value).Delete(key);
+  return builder;
+}
+
+// Checks that a full disk refuses the neighbours of `removal` in one call, and returns its result.
+Status WriteAmongUpdates(Db& db, WriteRequest removal) {
+  WriteRequest requests[] = {{.kind = RequestKind::kAdd, .key = "count", .delta = 1},
+                             std::move(removal),
+                             {.kind = RequestKind::kAppend, .key = "log", .suffix = "x"}};
+  db.WriteMixed(requests);
+  for (const std::size_t i : {0u, 2u}) {
+    EXPECT_TRUE(!requests[i].result.ok() && requests[i].result.error().code() == Code::kNoSpace);
+  }
+  return requests[1].result;
+}
+
+Status TakeIn(Transaction& txn, const std::string& key) {
+  RETURN_IF_ERROR(txn.Get(key));
+  txn.NewIterator({.lower = key}).SeekToFirst();
+  return txn.Delete(key);
+}
+
+constexpr std::string_view kJobs = "!jobs!";
+using Text = const std::string&;
+constexpr Removal kRemovals[] = {
+    {"Delete", [](Db& db, Text key, Text) { return db.Delete(key); }},
+    {"DeleteRange", [](Db& db, Text key, Text) { return db.DeleteRange(key, key + "z"); }},
+    {"RequireEqual",
+     [](Db& db, Text key, Text value) { return DeleteIfEqual(key, value).WriteTo(db); }},
+    {"RequireAbsent",
+     [](Db& db, Text key, Text) {
+       return BatchBuilder().RequireAbsent("lock").DeleteRange(key, key + "z").WriteTo(db);
+     }},
+    {"RequireUnchanged",
+     [](Db& db, Text key, Text) {
+       return BatchBuilder().RequireUnchanged(key, db.GetSnapshot()).Delete(key).WriteTo(db);
+     }},
+    {"CountAsDeletion",
+     [](Db& db, Text key, Text value) {
+       WriteBatch batch = DeleteIfEqual(key, value).Put("head", key).batch();
+       batch.CountAsDeletion();
+       return db.Write(batch);
+     }},
+    {"WriteMany",
+     [](Db& db, Text key, Text value) {
+       const BatchBuilder builder = DeleteIfEqual(key, value);
+       BatchWrite writes[] = {{.batch = &builder.batch()}, {.batch = &builder.batch()}};
+       db.WriteMany(writes);
+       EXPECT_TRUE(!writes[1].result.ok() && writes[1].result.error().code() == Code::kConflict);
+       return writes[0].result;
+     }},
+    {"WriteMixed with a batch",
+     [](Db& db, Text key, Text value) {
+       return WriteAmongUpdates(db, {.batch = &DeleteIfEqual(key, value).batch()});
+     }},
+    {"WriteMixed with a commit",
+     [](Db& db, Text key, Text) -> Status {
+       Transaction txn = db.BeginTransaction();
+       RETURN_IF_ERROR(TakeIn(txn, key));
+       WriteRequest commit{.kind = RequestKind::kCommit, .transaction = &txn};
+       db.WriteMixed({&commit, 1});
+       return commit.result;
+     }},
+    {"Transact",
+     [](Db& db, Text key, Text) {
+       return db.Transact([&](Transaction& txn) { return TakeIn(txn, key); });
+     }},
+    {"Transaction::DeleteRange",
+     [](Db& db, Text key, Text) {
+       return db.Transact([&](Transaction& txn) { return txn.DeleteRange(key, key + "z"); });
+     }},
+    {"Transaction::Write",
+     [](Db& db, Text key, Text) {
+       return db.Transact(
+           [&](Transaction& txn) { return txn.Write(BatchBuilder().Delete(key).batch()); });
+     }},
+    {"Keyspace::Delete",
+     [](Db& db, Text key, Text) {
+       return db.GetKeyspace("jobs")->Delete(key.substr(kJobs.size()));
+     }},
+    {"Keyspace::DeleteRange",
+     [](Db& db, Text key, Text) {
+       const std::string own = key.substr(kJobs.size());
+       return db.GetKeyspace("jobs")->DeleteRange(own, own + "z");
+     }},
+    {"Keyspace::Clear", [](Db& db, Text, Text) { return db.GetKeyspace("jobs")->Clear(); }},
+};
+
+// The larger value exceeds the reserve, so a precondition must not carry it into the WAL.
+TEST(DeletionsOnFullDiskTest, EveryCallThatOnlyRemovesDataSucceeds) {
+  for (const std::size_t value_bytes : {std::size_t{100}, 600 * kKiB}) {
+    SCOPED_TRACE(value_bytes);
+    const std::string value(value_bytes, 'v');
+    const auto job = [](const Removal& removal) {
+      return std::string(kJobs) + Key(static_cast<std::uint64_t>(&removal - kRemovals));
+    };
+    Volume volume(1);
+    volume.Run([&] {
+      ASSERT_TRUE(volume.Load(2200, 1000).ok());
+      for (const Removal& removal : kRemovals)
+        ASSERT_TRUE(volume.db->Put(job(removal), value).ok());
+      volume.Reopen();
+      for (const Removal& removal : kRemovals) {
+        SCOPED_TRACE(removal.name);
+        volume.fs.LimitSpace(0);
+        while (volume.db->Put("more", std::string(kKiB, 'm')).ok()) {
+        }
+        EXPECT_EQ(removal.remove(*volume.db, job(removal), value).ToString(), "ok");
+        volume.CrashAndReopen();
+        EXPECT_FALSE(volume.db->Get(job(removal))->has_value());
+        volume.fs.Heal();
+        ASSERT_EQ(volume.db->Put("more", "", kUnsynced).ToString(), "ok");
+      }
+    });
+  }
+}
+
+TEST(DeletionsOnFullDiskTest, PreconditionsAreCheckedAndKeepTheirSeqnos) {
+  Volume volume(1);
+  volume.Run([&] {
+    Db& db = *volume.db;
+    const std::string value(1000, 'v');
+    ASSERT_TRUE(volume.Load(2200, value.size()).ok());
+    volume.fs.LimitSpace(0);
+    const std::uint64_t seqno = db.GetStats().last_seqno;
+    EXPECT_EQ(DeleteIfEqual(Key(0), value).Put("new", "").WriteTo(db).error().code(),
+              Code::kNoSpace);
+    EXPECT_EQ(DeleteIfEqual(Key(0), value + "v").WriteTo(db).error().code(), Code::kConflict);
+    EXPECT_EQ(DeleteIfEqual(Key(0), value).WriteTo(db).ToString(), "ok");
+    EXPECT_EQ(db.GetStats().last_seqno, seqno + 2);
+    EXPECT_EQ(db.GetStats().puts, 1u);
   });
 }
 
