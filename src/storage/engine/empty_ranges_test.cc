@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "beachdb/bulk_load.h"
 #include "beachdb/db.h"
 #include "sim/sim_disk.h"
 #include "sim/sim_world.h"
@@ -31,8 +32,14 @@ class EmptyRangesTest : public testing::Test {
   }
   std::string First() { return First(db_.NewIterator()); }
   // Returns the number of tombstones that a scan passes before it finds the first record.
-  std::uint64_t Passed(int queue = 0) {
-    return db_.ExplainScan({.lower = Job(0, queue)}, ScanOrder::kForward, 1)->tombstones;
+  static std::uint64_t PassedBy(const Db& db, int queue = 0) {
+    return db.ExplainScan({.lower = Job(0, queue)}, ScanOrder::kForward, 1)->tombstones;
+  }
+  std::uint64_t Passed(int queue = 0) { return PassedBy(db_, queue); }
+  Db OpenReader() { return *Db::OpenReadOnly("/db", {.environment = &world_}); }
+  static const Db& Refreshed(Db& reader) {
+    EXPECT_TRUE(reader.Refresh().ok());
+    return reader;
   }
 
   std::uint64_t now_ = 100;
@@ -99,6 +106,37 @@ TEST_F(EmptyRangesTest, EachOfManyQueuesIsKnown) {
     Put(Job(128, queue));
   }
   for (int queue = 0; queue < 140; ++queue) EXPECT_EQ(Passed(queue), 0u) << queue;
+}
+
+TEST_F(EmptyRangesTest, AReaderFindsTheHeadAtTheSameCostHoweverMuchWasTaken) {
+  Db reader = OpenReader();
+  for (int head = 0; head < 500; ++head) {
+    Put(Job(head));
+    ASSERT_LE(PassedBy(Refreshed(reader)), head <= 32 ? 32u : 4u) << head;
+    ASSERT_EQ(First(reader.NewIterator()), Job(head));
+    Delete(head, head + 1);
+  }
+}
+
+TEST_F(EmptyRangesTest, AReaderNeedsNoFurtherWriteToSkipARange) {
+  Delete(0, 1000);
+  Db reader = OpenReader();
+  EXPECT_EQ(PassedBy(reader), 1000u);
+  EXPECT_EQ(PassedBy(Refreshed(reader)), 0u);
+}
+
+TEST_F(EmptyRangesTest, AReaderFindsWhatWasPutOrLoadedIntoARange) {
+  Db reader = OpenReader();
+  Delete(0, 1000);
+  EXPECT_EQ(PassedBy(Refreshed(reader)), 1000u);
+  Put(Job(900));  // before the reader has adopted the range
+  EXPECT_EQ(First(Refreshed(reader).NewIterator()), Job(900));
+  Put(Job(800));
+  EXPECT_EQ(First(Refreshed(reader).NewIterator()), Job(800));
+  EXPECT_EQ(PassedBy(reader), 0u);
+  BulkLoad load = *db_.NewBulkLoad();
+  ASSERT_TRUE(load.Add(Job(700), "").ok() && load.Commit().ok());
+  EXPECT_EQ(First(Refreshed(reader).NewIterator()), Job(700));
 }
 
 }  // namespace

@@ -103,7 +103,7 @@ Result<bool> Follower::ApplyCollected() {
   const ManifestState& state = manifest_->state();
   logs_.erase(logs_.begin(), logs_.lower_bound(state.log_number));
   const Position start = PositionAfter(state);
-  std::map<std::uint64_t, std::vector<LogRecord>> collected;
+  Collected collected;
   Seqno next = start.seqno + 1;
   for (const auto& [number, log] : logs_) {
     if (log.has_hole()) return false;
@@ -127,13 +127,17 @@ Result<bool> Follower::ApplyCollected() {
   const std::size_t memtables = memtables_.size();
   for (const auto& [number, records] : collected) {
     for (const LogRecord& record : records) Apply(number, record);
+  }
+  const bool needs_new_state = edited || memtables_.size() != memtables;
+  if (!needs_new_state) UpdateEmptyRanges(collected);
+  for (const auto& [number, records] : collected) {
     LogTail& log = logs_.at(number);
     log.Consume();
     position_.log = number;
     position_.offset = log.offset();
   }
   logs_.erase(logs_.begin(), logs_.lower_bound(position_.log));
-  if (edited || memtables_.size() != memtables) {
+  if (needs_new_state) {
     Install(state);
   } else if (!collected.empty()) {
     tree_.Current()->followed_seqno.store(position_.seqno, std::memory_order_release);
@@ -155,6 +159,19 @@ void Follower::Apply(std::uint64_t log, const LogRecord& record) {
   const std::size_t grown = run.table->MemoryUsage() - memory;
   if (grown > 0) context_.blocks.Charge(static_cast<std::int64_t>(grown));
   run.last_seqno = position_.seqno = record.next_seqno() - 1;
+}
+
+void Follower::UpdateEmptyRanges(const Collected& applied) {
+  const ReadState& state = *tree_.Current();
+  EmptyRanges* const ranges = state.followed_ranges.get();
+  if (ranges == nullptr || !ranges->any()) return;
+  for (const auto& [number, records] : applied) {
+    for (const LogRecord& record : records) ranges->Fill(record.batch);
+  }
+  // The newest memtable has every write since the state began, so no report is too old. The tables
+  // of a state never change, so the range can be skipped even if nothing more is written.
+  const MemTable& newest = state.waiting.empty() ? *state.active : *state.waiting.front();
+  ranges->Adopt(newest, /*sealed=*/0, position_.seqno, position_.seqno);
 }
 
 void Follower::Install(const ManifestState& state) {

@@ -16,6 +16,9 @@
 //   4. Each ReadState has its own visible seqno, because the writer's compactions drop versions
 //      that an older seqno would see. For the same reason, a snapshot keeps its whole ReadState.
 //   5. Readers see nothing of a refresh until all of its reads and checks have succeeded.
+//   6. Each ReadState has its own empty ranges (tree/empty_ranges.h), because a new state may hold
+//      writes that Apply has never seen, or reuse seqnos. They are updated before its visible
+//      seqno.
 //
 // Thread safety: thread-safe. Refreshes run one at a time, and readers never take mu_.
 #pragma once
@@ -69,6 +72,9 @@ class Follower {
     std::uint64_t applied_index = 0;
   };
 
+  // The WAL records that a refresh has found, by the number of their file.
+  using Collected = std::map<std::uint64_t, std::vector<LogRecord>>;
+
   // The next three methods are defined in open_read_only.cc. `lowest_log` is the log number of a
   // manifest that was read after the attempt began.
   Status Load(std::uint64_t lowest_log) REQUIRES(mu_);
@@ -85,6 +91,9 @@ class Follower {
   // Returns the position from which the WAL continues the tables of `state`.
   Position PositionAfter(const ManifestState& state) const REQUIRES(mu_);
   void Apply(std::uint64_t log, const LogRecord& record) REQUIRES(mu_);
+  // Updates the empty ranges of the current ReadState, to whose newest memtable `applied` was
+  // added.
+  void UpdateEmptyRanges(const Collected& applied) REQUIRES(mu_);
   // Makes `state`, memtables_ and position_ visible to readers, as a new ReadState.
   void Install(const ManifestState& state) REQUIRES(mu_);
   void PublishPosition() REQUIRES(mu_);

@@ -339,7 +339,7 @@ void DbIterator::NoteJump() {
 }
 
 bool DbIterator::LeftEmptyRange() {
-  const EmptyRanges& empty = context_.empty_ranges;
+  const EmptyRanges& empty = EmptyRangesOf(context_, *state_);
   std::string end;
   if (!empty.any() || !empty.EndOf(done_key_.view(), snapshot_, end)) {
     ask_after_ = std::min(2 * ask_after_, kAskEvery);
@@ -354,7 +354,7 @@ bool DbIterator::LeftEmptyRange() {
 void DbIterator::SeekForward(std::string_view target) {
   if (!BeginSeek()) return;
   PayDebts(1);
-  EmptyRanges& empty = context_.empty_ranges;
+  EmptyRanges& empty = EmptyRangesOf(context_, *state_);
   const bool jumps = empty.any() && empty.EndOf(target, snapshot_, target_);
   if (jumps) {
     NoteJump();

@@ -17,7 +17,7 @@ void EmptyRanges::Note(std::string_view begin, std::string_view end, Seqno snaps
   any_.store(true, std::memory_order_relaxed);
 }
 
-void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
+void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seqno since) {
   std::optional<EmptyRange> note;
   {
     MutexLock lock(mu_);
@@ -26,10 +26,7 @@ void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible) {
   }
   if (!note || note->since < sealed) return;
   if (note->since < visible) EndAtFirstPut(*note, active);
-  // Let only snapshots taken after the next write skip this range. An older iterator may still see
-  // a value in the range. That can happen if the value had expired, and a compaction dropped it
-  // before the range was reported as empty.
-  note->since = visible + 1;
+  note->since = since;
   ranges_.Insert(*note);
 }
 

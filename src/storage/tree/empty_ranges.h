@@ -16,8 +16,10 @@
 // backwards. The invariant holds because the leader updates the ranges before its writes become
 // visible, and an iterator reads the ranges after it has taken its snapshot.
 //
+// In a read-only engine, each refresh takes the leader's part (engine/follower.h).
+//
 // Thread safety: any thread may call any(), Note and EndOf. The other functions require the commit
-// lock.
+// lock, or the lock of the refresh.
 // Limits: at most 8,192 ranges are kept, and their bounds are at most 1 KiB long.
 #pragma once
 
@@ -50,8 +52,10 @@ class EmptyRanges {
 
   // Stores the range that was last reported with Note, so that iterators can skip it. The range is
   // cut off at the first key that has been put since the report. To find that key, `active` must
-  // hold all writes with seqnos in (sealed, visible].
-  void Adopt(const MemTable& active, Seqno sealed, Seqno visible);
+  // hold all writes with seqnos in (sealed, visible]. Snapshots from `since` on may skip the range.
+  // REQUIRES: since >= visible, and no such snapshot reads tables that a compaction had replaced
+  // before the report. Those tables may hold an expired value that the report has not seen.
+  void Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seqno since);
   // Updates the ranges that are recorded as empty, so that they exclude every key that `batch`
   // puts.
   // REQUIRES: the batch is valid and not visible yet.

@@ -122,12 +122,17 @@ struct EngineContext {
   SnapshotList snapshots;
   PinnedValues pinned_values;
   EngineCounters counters;
-  ReadDebt read_debt;      // extra time that reads have spent because of level 0 tables
-  ReadDebt deletion_debt;  // extra time that scans have spent on the active memtable's tombstones
-  EmptyRanges empty_ranges;
+  ReadDebt read_debt;        // extra time that reads have spent because of level 0 tables
+  ReadDebt deletion_debt;    // extra time that scans have spent on the active memtable's tombstones
+  EmptyRanges empty_ranges;  // Readers use EmptyRangesOf.
   IdleTimer idle{clock};
   RetainedLogs retained_logs{fs, clock, logger, directory, database};
 };
+
+// Returns the empty ranges that hold for a reader of `state`.
+inline EmptyRanges& EmptyRangesOf(EngineContext& context, const ReadState& state) {
+  return state.followed_ranges != nullptr ? *state.followed_ranges : context.empty_ranges;
+}
 
 // Returns an empty memtable that counts against the memory budget until the memtable is destroyed.
 // Code that inserts entries must charge the additional memory to the budget. `full_bytes` is the

@@ -208,7 +208,9 @@ ReadState* LsmTree::PublishLocked() {
   std::vector<MemTableRef> waiting;
   for (auto it = waiting_.rbegin(); it != waiting_.rend(); ++it) waiting.push_back(it->table);
   waiting_count_.store(waiting_.size(), std::memory_order_release);
+  auto ranges = followed_seqno_ != 0 ? std::make_unique<EmptyRanges>() : nullptr;
   auto* fresh = new ReadState(active_.table, std::move(waiting), durable_.version, tables_);
+  fresh->followed_ranges = std::move(ranges);
   fresh->followed_seqno.store(followed_seqno_, std::memory_order_relaxed);
   return state_.exchange(fresh, std::memory_order_acq_rel);
 }

@@ -25,6 +25,7 @@
 #include "base/spread_pointer.h"
 #include "manifest/version.h"
 #include "memtable/memtable.h"
+#include "tree/empty_ranges.h"
 #include "tree/table_cache.h"
 
 namespace beachdb {
@@ -103,6 +104,8 @@ struct ReadState {
   std::vector<TableRef> values;  // the value tables, in the same order as in `version`
   // In a read-only engine, the seqno at which this state is read (engine/follower.h).
   std::atomic<Seqno> followed_seqno{0};
+  // In a read-only engine, the empty ranges of this state. Otherwise nullptr.
+  std::unique_ptr<EmptyRanges> followed_ranges;
 
   ReadState(MemTableRef active_table, std::vector<MemTableRef> waiting_tables,
             VersionRef live_version, TableCache& tables);

@@ -4,7 +4,7 @@
 //
 // One simulated thread writes and maintains the model. The others scan from the start of a queue,
 // using the latest state or a snapshot of any age. Their scans record empty ranges at every stage
-// of a concurrent commit.
+// of a concurrent commit. Half of them share a read-only handle, and refresh it.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>
@@ -40,12 +40,15 @@ class Queues {
       db_.emplace(*Db::Open("/db", {.write_buffer = 256u << 10,
                                     .log = [](LogLevel, std::string_view) {},
                                     .environment = &world_}));
-      const auto one = world_.scheduler().Spawn("reader", [&] { Read(); });
-      const auto other = world_.scheduler().Spawn("reader", [&] { Read(); });
+      Db read_only = *Db::OpenReadOnly(
+          "/db", {.log = [](LogLevel, std::string_view) {}, .environment = &world_});
+      const auto spawn = [&](Db& db) {
+        return world_.scheduler().Spawn("reader", [this, &db] { Read(db); });
+      };
+      const auto readers = {spawn(*db_), spawn(*db_), spawn(read_only), spawn(read_only)};
       for (int step = 0; step < 100 && !testing::Test::HasFailure(); ++step) Write();
       ended_ = true;
-      world_.scheduler().Join(one);
-      world_.scheduler().Join(other);
+      for (const auto reader : readers) world_.scheduler().Join(reader);
       db_.reset();
     });
   }
@@ -153,7 +156,7 @@ class Queues {
     acknowledged_ = states_.size() - 1;
   }
 
-  void Read() {
+  void Read(Db& db) {
     std::optional<Snapshot> snapshot;
     std::size_t oldest = 0;  // index of the oldest state that the reader may see
     std::size_t newest = 0;
@@ -161,10 +164,11 @@ class Queues {
       if (!snapshot || random_.OneIn(3)) {
         snapshot.reset();
         oldest = acknowledged_;
-        if (random_.OneIn(3)) snapshot.emplace(db_->GetSnapshot());
+        Succeed(db.Refresh());
+        if (random_.OneIn(3)) snapshot.emplace(db.GetSnapshot());
         newest = states_.size() - 1;
       }
-      Iterator it = db_->NewIterator({.snapshot = snapshot ? &*snapshot : nullptr});
+      Iterator it = db.NewIterator({.snapshot = snapshot ? &*snapshot : nullptr});
       if (!snapshot) newest = states_.size() - 1;
       const std::string from = Key(random_.Uniform(kQueues), 0);
       std::vector<std::string> seen;
