@@ -49,14 +49,21 @@ Result<std::uint64_t> AppendValidRecords(File& file, const FileIdentity& identit
 
 Result<bool> ReadRecordTail(File& file, const FileIdentity& identity, std::uint64_t offset,
                             std::string& out) {
-  const std::size_t before = out.size();
-  ASSIGN_OR_RETURN(const std::uint64_t invalid,
-                   AppendValidRecords(file, identity, offset, offset, out));
-  if (invalid == 0) return true;
-  const std::uint64_t after = offset + (out.size() - before) + invalid;
-  std::string following;
-  RETURN_IF_ERROR(AppendValidRecords(file, identity, after, after, following));
-  return following.empty();
+  // A valid record proves that the append of the record before it is complete by now. That record
+  // counts as damaged only if it is still invalid when it is read again.
+  for (bool followed = false;;) {
+    const std::size_t before = out.size();
+    ASSIGN_OR_RETURN(const std::uint64_t invalid,
+                     AppendValidRecords(file, identity, offset, offset, out));
+    if (followed && out.size() == before) return false;
+    if (invalid == 0) return true;
+    offset += out.size() - before;
+    std::string following;
+    RETURN_IF_ERROR(
+        AppendValidRecords(file, identity, offset + invalid, offset + invalid, following));
+    followed = !following.empty();
+    if (!followed) return true;
+  }
 }
 
 }  // namespace beachdb

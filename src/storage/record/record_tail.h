@@ -23,7 +23,8 @@ Result<std::uint64_t> AppendValidRecords(File& file, const FileIdentity& identit
                                          std::string& out);
 
 // Appends the consecutive valid records at `offset` to `out`. Returns false if they end at an
-// invalid record that is followed by a valid one, which means that the file may be damaged.
+// invalid record that is followed by a valid one, which means that the file may be damaged. A
+// record that is invalid only because its append is in progress does not count.
 Result<bool> ReadRecordTail(File& file, const FileIdentity& identity, std::uint64_t offset,
                             std::string& out);
 
