@@ -5,7 +5,6 @@
 #include <optional>
 #include <span>
 #include <string_view>
-#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -17,10 +16,6 @@
 
 namespace beachdb {
 namespace {
-
-// Each Append copies the whole value, and a commit group keeps all of its copies in memory. This is
-// the limit on the copies that repeated Appends to the same keys add to one group.
-constexpr std::uint64_t kRepeatedAppendBytesMax = 16u << 20;
 
 Result<std::int64_t> CommitUpdate(Engine* engine, const ValueUpdate& update,
                                   const WriteOptions& options) {
@@ -52,50 +47,6 @@ Result<bool> PrepareRequest(Engine& engine, const WriteRequest& request, Pending
       request.key, request.delta, request.suffix};
   RETURN_IF_ERROR(engine.PrepareUpdate(writer, pending, request.options));
   return true;
-}
-
-// Returns the indexes of the writers that must start a new commit group, so that each group stays
-// near kRepeatedAppendBytesMax. The sizes are estimates, because the values may still change.
-std::vector<std::size_t> FindGroupStarts(Engine& engine, std::span<const Writer> writers) {
-  struct Appended {
-    std::uint64_t size = 0;
-    bool includes_stored = false;
-  };
-  std::unordered_map<std::string_view, Appended> values;
-  std::vector<std::size_t> starts;
-  std::uint64_t bytes = 0;
-  // The failure of a writer with an applied index fails the later ones only within its own group.
-  for (std::size_t i = 0; i < writers.size() && writers[i].applied_index == 0; ++i) {
-    const PendingUpdate* const pending = writers[i].update;
-    if (pending == nullptr || pending->update.op != ValueUpdate::Op::kAppend) continue;
-    const auto [entry, is_first] = values.try_emplace(pending->update.key);
-    Appended& value = entry->second;
-    value.size += pending->update.suffix.size();
-    if (is_first) continue;
-    if (!std::exchange(value.includes_stored, true)) {
-      KeyLookup lookup{pending->update.key};
-      engine.LookupBounded({&lookup, 1}, {}, UINT64_MAX, 0, Engine::LargeValues::kSkip);
-      value.size += lookup.value_size();
-    }
-    bytes += value.size;
-    if (bytes <= kRepeatedAppendBytesMax) continue;
-    starts.push_back(i);
-    bytes = value.size;
-  }
-  return starts;
-}
-
-void SubmitInGroups(Engine& engine, std::span<Writer> writers) {
-  std::size_t begin = 0;
-  for (const std::size_t end : FindGroupStarts(engine, writers)) {
-    engine.Submit(writers.subspan(begin, end - begin));
-    for (; begin < end; ++begin) {
-      if (writers[begin].update == nullptr) continue;
-      WriteBatch freed;
-      std::swap(freed, writers[begin].update->batch);
-    }
-  }
-  engine.Submit(writers.subspan(begin));
 }
 
 }  // namespace
@@ -156,7 +107,7 @@ void Db::WriteMixed(std::span<WriteRequest> requests) {
     requests[i].number = 0;
     if (takes_part.ok() && *takes_part) prepared[i].writer = &writers[count++];
   }
-  if (count > 0) SubmitInGroups(*engine, std::span(writers).first(count));
+  if (count > 0) engine->Submit(std::span(writers).first(count));
   for (std::size_t i = 0; i < requests.size(); ++i) {
     if (prepared[i].writer == nullptr) continue;
     requests[i].result = std::move(prepared[i].writer->result);

@@ -1,13 +1,17 @@
-// Tests Db::Add and Db::Append on one thread.
+// Tests Db::Add and Db::Append, and how Db::WriteMixed divides them into commit groups.
 #include <atomic>
 #include <cstdint>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include <gtest/gtest.h>
 
 #include "beachdb/db.h"
 #include "engine/db_test_util.h"
+#include "sim/fault_file_system.h"
+#include "sim/sim_disk.h"
+#include "sim/sim_world.h"
 
 namespace beachdb::value_update_test {
 namespace {
@@ -121,6 +125,73 @@ TEST_F(ValueUpdateTest, RepeatedAppendsToALargeValueAreSplitIntoGroups) {
   }
   EXPECT_EQ(CodeOf(requests.back().result), Code::kConflict);
   EXPECT_TRUE(db.Get("log").value() == large + std::string(20, 'y'));
+}
+
+// Each of these keys has a value of 4 MiB, so four Appends fill a commit group.
+constexpr const char* kLargeKeys[] = {"a", "b", "c", "d", "e", "f", "g", "h", "i"};
+constexpr std::int64_t kLargeBytes = 4 << 20;
+
+void PutLargeValues(Db& db) {
+  const std::string value(kLargeBytes, 'x');
+  for (const char* key : kLargeKeys) ASSERT_TRUE(db.Put(key, value, {Durability::kBuffered}).ok());
+}
+
+std::vector<WriteRequest> AppendToLargeValues() {
+  std::vector<WriteRequest> requests;
+  for (const char* key : kLargeKeys) {
+    requests.push_back({.kind = RequestKind::kAppend, .key = key, .suffix = "y"});
+  }
+  return requests;
+}
+
+TEST_F(ValueUpdateTest, AppendsToDifferentKeysAreSplitIntoGroupsThatKeepTheRuleForIndexes) {
+  SimDisk disk;
+  FaultFileSystem faults(disk);
+  SimWorld world(faults, 1, SimWorld::Threads::kInline);
+  Options options = Quiet();
+  options.write_buffer = 256u << 20;
+  options.memory_budget = 1u << 30;
+  options.environment = &world;
+  Db db = Db::Open("/db", options).value();
+  PutLargeValues(db);
+  std::vector<WriteRequest> requests = AppendToLargeValues();
+  requests[0].options.applied_index = 1;
+  const std::uint64_t groups = db.GetStats().commit_groups;
+  db.WriteMixed(requests);
+  EXPECT_EQ(db.GetStats().commit_groups, groups + 3);
+  for (const WriteRequest& request : requests) EXPECT_EQ(request.number, kLargeBytes + 1);
+
+  // Only the first group fails.
+  faults.Inject({.ops = {FileOp::kWrite}, .name = ".wal", .times = 1});
+  requests.resize(6);
+  requests[0].options.applied_index = 2;
+  requests[4].options.applied_index = 3;
+  db.WriteMixed(requests);
+  EXPECT_FALSE(requests[0].result.ok() || requests[4].result.ok());
+  EXPECT_EQ(requests[5].number, kLargeBytes + 2);
+  EXPECT_EQ(db.AppliedIndex(), 1u);
+}
+
+TEST_F(ValueUpdateTest, SplitCallsOfSeveralThreadsPerformEachRequestOnceAndInOrder) {
+  constexpr int kThreads = 3;
+  constexpr int kAppends = 6;
+  Db db = Db::OpenInMemory(Quiet()).value();
+  ASSERT_TRUE(db.Put("log", std::string(kLargeBytes, 'x')).ok());
+  const auto append = [&db] {
+    std::vector<WriteRequest> requests(
+        kAppends, WriteRequest{.kind = RequestKind::kAppend, .key = "log", .suffix = "y"});
+    db.WriteMixed(requests);
+    std::int64_t length = kLargeBytes;
+    for (const WriteRequest& request : requests) {
+      EXPECT_GT(request.number, length) << request.result.ToString();
+      length = request.number;
+    }
+  };
+  std::thread threads[kThreads];
+  for (std::thread& thread : threads) thread = std::thread(append);
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_EQ(db.Append("log", "").value(),
+            std::uint64_t{kLargeBytes + std::int64_t{kThreads} * kAppends});
 }
 
 }  // namespace

@@ -23,6 +23,10 @@ namespace {
 constexpr std::uint64_t kDeletedMin = 256u << 10;
 constexpr std::size_t kFewRuns = 4;
 
+// Each Append copies the whole value, and a commit group keeps all of its copies in memory. Beyond
+// this many bytes, the group takes only one more Add or Append from each thread.
+constexpr std::size_t kUpdatedBytesMax = 16u << 20;
+
 constexpr std::uint64_t kNameCheckNanos = 100'000'000;
 
 // Adds to a counter that changes only under the commit lock. A separate load and store cost much
@@ -67,17 +71,44 @@ void RetractRejections(Writer* writers, std::uint64_t applied) {
   }
 }
 
+bool LostItsIndex(const Writer& writer) {
+  return writer.applied_index != 0 && FailedLocally(writer);
+}
+
+void RefuseIndex(Writer& writer, const Status& failure) {
+  if (writer.applied_index == 0 || !writer.result.ok()) return;
+  writer.result = failure;
+  writer.count = 0;
+}
+
 // Fails all later batches in the commit group that have an applied index, which is a position in
 // the application's own log. This is done only if the batch of `writer` has an applied index too,
 // and failed with an error such as a full disk (see FailedLocally). Otherwise the database's
 // applied index would advance past a log entry that was never applied.
 void RefuseLaterIndexes(const Writer& writer) {
-  if (writer.applied_index == 0 || !FailedLocally(writer)) return;
+  if (!LostItsIndex(writer)) return;
   for (Writer* later = writer.next; later != nullptr; later = later->next) {
-    if (later->applied_index == 0 || !later->result.ok()) continue;
-    later->result = writer.result;
-    later->count = 0;
+    RefuseIndex(*later, writer.result);
   }
+}
+
+// Prepares the postponed writers of a call for their next group, and returns them.
+std::span<Writer> ResumePostponed(std::span<Writer> writers) {
+  const auto first = std::ranges::find(writers, true, &Writer::postponed);
+  const std::span<Writer> done(writers.begin(), first);
+  const std::span<Writer> postponed(first, writers.end());
+  for (const Writer& writer : done) {
+    if (writer.update == nullptr) continue;
+    WriteBatch freed;
+    std::swap(freed, writer.update->batch);
+  }
+  const auto lost = std::ranges::find_if(done, LostItsIndex);
+  for (Writer& writer : postponed) {
+    writer.postponed = false;
+    writer.finished.store(false, std::memory_order_relaxed);
+    if (lost != done.end()) RefuseIndex(writer, lost->result);
+  }
+  return postponed;
 }
 
 }  // namespace
@@ -129,6 +160,14 @@ Status WritePath::Write(Writer& writer) {
 }
 
 void WritePath::WriteMany(std::span<Writer> writers) {
+  JoinTogether(writers);
+  while (writers.back().postponed) {
+    writers = ResumePostponed(writers);
+    JoinTogether(writers);
+  }
+}
+
+void WritePath::JoinTogether(std::span<Writer> writers) {
   WaitFor wait = WaitForOf(writers.front());
   for (std::size_t i = 1; i < writers.size(); ++i) {
     writers[i - 1].ends_call = false;
@@ -266,6 +305,7 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
   if (ingests_.load(std::memory_order_relaxed) > 0) [[unlikely]]
     InstallAllTables(group);
   std::optional<GuardCheck> guards;
+  std::size_t updated_bytes = 0;
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
     ++group.writer_count;
     if (writer->kind == WriterKind::kFlush) group.flush = true;
@@ -282,6 +322,10 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
       }
       if (writer->applied_index != 0) group.applied_index = writer->applied_index;
       if (HasGuards(writer->batch)) group.guards += CountGuards(writer->batch);
+      if (writer->update != nullptr) {
+        updated_bytes += writer->batch.size();
+        if (updated_bytes >= kUpdatedBytesMax) PostponeAfter(*writer, group);
+      }
     }
     ++group.batches;
     group.operations += writer->count;
@@ -289,6 +333,17 @@ WritePath::Group WritePath::Collect(WaitFor wait) {
     if (writer->durability == Durability::kSync) group.sync = true;
   }
   return group;
+}
+
+void WritePath::PostponeAfter(Writer& last, Group& group) {
+  if (last.ends_call) return;
+  Writer* end = &last;
+  while (!end->ends_call) {
+    end = end->next;
+    end->postponed = true;
+  }
+  Writer* const first = std::exchange(last.next, end->next);
+  end->next = std::exchange(group.postponed, first);
 }
 
 void WritePath::InstallAllTables(const Group& group) {
@@ -367,7 +422,7 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) {
   }
   RetractRejections(group.writers, last_index_);
   for (const Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
-    if (writer->applied_index == 0 || !FailedLocally(*writer)) continue;
+    if (!LostItsIndex(*writer)) continue;
     RefuseLaterIndexes(*writer);
     break;
   }
@@ -508,6 +563,12 @@ void WritePath::Publish(const Group& group, Status outcome) {
       if (writer->result.ok()) writer->result = outcome;
     }
     RetractRejections(group.writers, applied_index_.load(std::memory_order_relaxed));
+  }
+  if (group.postponed != nullptr) [[unlikely]] {
+    // A thread waits for the last writer of its call, so the postponed writers must finish last.
+    Writer* last = group.writers;
+    while (last->next != nullptr) last = last->next;
+    last->next = group.postponed;
   }
   queue_.Finish(group.writers);
 }

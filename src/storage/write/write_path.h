@@ -3,7 +3,7 @@
 //
 //   Collect            Installs ingested tables first, and then rejects the batches whose
 //                      preconditions do not hold and the transactions that conflict. Turns each
-//                      Add and Append into a put.
+//                      Add and Append into a put, and postpones writers if those puts grow large.
 //   MakeRoom           Stalls the group if flushes or compactions are lagging, seals a full
 //                      memtable, and gives the new one a WAL file (write_path_room.cc). On a full
 //                      disk, only deletions continue (RefuseAllButDeletions).
@@ -32,8 +32,8 @@
 //      reserve, see space_reserve.h) to flush all memtables on a full disk. A WAL file is also
 //      created or extended only after the reserve has grown to its size, up to its usual capacity.
 //   8. A batch may carry an applied index, which is its position in the application's own log. If
-//      such a batch fails, the later batches of its group that carry an index fail too. Conflicts
-//      and invalid arguments do not count as failures for this rule.
+//      such a batch fails, the later batches of its group or call that carry an index fail too.
+//      Conflicts and invalid arguments do not count as failures for this rule.
 //
 // Thread safety: any thread may call the public functions. The commit lock protects all fields that
 // are not constant or atomic.
@@ -74,7 +74,8 @@ class WritePath {
   // Performs the writer's request (see WriterKind), and returns its result.
   // REQUIRES: the writer's batch is valid.
   Status Write(Writer& writer);
-  // Commits the batches in one group, in the given order, and stores each result in its writer.
+  // Commits the batches in the given order, and stores each result in its writer. They share one
+  // group, unless the Adds and Appends of that group produce more than 16 MiB of values.
   // REQUIRES: `writers` is not empty.
   void WriteMany(std::span<Writer> writers);
 
@@ -117,6 +118,7 @@ class WritePath {
  private:
   struct Group {
     Writer* writers = nullptr;
+    Writer* postponed = nullptr;  // the members that the leader has taken out of `writers`
     std::uint32_t writer_count = 0;
     // The number of accepted batches in the commit group. The count includes empty batches that
     // only advance the applied index (WriteOptions::applied_index).
@@ -131,10 +133,14 @@ class WritePath {
   };
 
   void FlushDeletedRanges();
+  // Makes the writers members of one group, and waits until that group has finished.
+  void JoinTogether(std::span<Writer> writers);
   // Commits one group of writes and releases the commit lock. Returns true if the commit added
   // events to the event log, in which case the caller must deliver them with EventLog::Tell.
   bool CommitGroup(WaitFor wait);
   Group Collect(WaitFor wait);
+  // Takes the writers that follow `last` in its WriteMany call out of the group.
+  static void PostponeAfter(Writer& last, Group& group);
   void InstallAllTables(const Group& group);
   Status InstallTables(std::vector<FileMetadata>& tables);
   // Checks the writer's applied index, preconditions and reads, and returns OK if its batch may be

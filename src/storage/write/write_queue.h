@@ -77,6 +77,8 @@ struct Writer {
 
   Seqno first_seqno = 0;  // the seqno of the batch's first operation; set by the group's leader
   Status result;          // the result of the write; set by the group's leader
+  // True if the leader has left this writer for a later group (WritePath::WriteMany).
+  bool postponed = false;
   Writer* next = nullptr;
   SharedAtomic<bool> finished{false};  // true once `result` is final
 };
