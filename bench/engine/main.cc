@@ -38,6 +38,8 @@ constexpr const char* kExamples = R"(Examples:
   bench --key-shape hashed --value-bytes 1000
   bench --engines beachdb,beachdb:block_size=16384,beachdb:filter_bits_per_key=0
                                                  what an option of BeachDB does
+  bench --engines beachdb,beachdb-reader --workloads readrandom,seek+10,queue
+                                                 the same reads on a read-only handle
   bench --report build/today/results.jsonl   the report again
   bench sustain --keys 3000000 --minutes 10      overwrite at full speed: is it flat?
   bench sustain --queue --minutes 10             does reading the head of a queue grow?

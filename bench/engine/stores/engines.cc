@@ -41,7 +41,8 @@ std::vector<Engine> AllEngines() {
 
 std::vector<Engine> AllConfigurations() {
   std::vector<Engine> engines = AllEngines();
-  for (const auto& engine : {RocksDbBlobEngine(), RocksDbPartitionedEngine()}) {
+  for (const auto& engine :
+       {BeachDbReaderEngine(), RocksDbBlobEngine(), RocksDbPartitionedEngine()}) {
     if (engine) engines.push_back(*engine);
   }
   return engines;

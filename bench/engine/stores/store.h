@@ -148,6 +148,7 @@ struct Engine {
 
 // Each of these functions returns nullopt if its engine is not part of this build.
 std::optional<Engine> BeachDbEngine();
+std::optional<Engine> BeachDbReaderEngine();  // reads through a read-only handle
 // Returns BeachDB with one option changed, so that the option's effect can be measured. `name` has
 // the form "beachdb:block_size=16384". For an invalid name, the kInvalidArgument error lists the
 // available options.
@@ -161,7 +162,7 @@ std::optional<Engine> WiredTigerEngine();
 
 // Returns all engines of this build, in report order.
 std::vector<Engine> AllEngines();
-// Returns AllEngines, followed by the other configurations of RocksDB, which run only if named.
+// Returns AllEngines, followed by the other configurations, which run only if named.
 std::vector<Engine> AllConfigurations();
 
 }  // namespace beachdb::bench
