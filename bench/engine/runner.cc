@@ -239,7 +239,7 @@ class Rounds {
 
 std::uint64_t Outcome::Count() const {
   std::uint64_t count = 0;
-  for (const Row& row : rows) count += row.count;
+  for (const Row& row : rows) count += row.is_total ? 0 : row.count;
   return count;
 }
 
@@ -262,6 +262,7 @@ std::string ToJson(const Outcome& outcome) {
                     {"p99_us", row.latency.p99},
                     {"p999_us", row.latency.p999},
                     {"max_us", row.latency.max}});
+    if (row.is_total) rows.back()["is_total"] = true;
     if (!row.cost) continue;
     rows.back()["cost"] = {{"cpu_us", row.cost->cpu_micros},
                            {"write_bytes", row.cost->write_bytes},
@@ -310,6 +311,7 @@ Result<Outcome> OutcomeFromJson(const std::string& text) {
     row.count = r.value("count", std::uint64_t{0});
     row.user_bytes = r.value("user_bytes", std::uint64_t{0});
     row.seconds = r.value("seconds", 0.0);
+    row.is_total = r.value("is_total", false);
     row.latency = {r.value("p50_us", 0.0), r.value("p99_us", 0.0), r.value("p999_us", 0.0),
                    r.value("max_us", 0.0)};
     if (const auto cost = r.find("cost"); cost != r.end() && cost->is_object()) {

@@ -200,6 +200,25 @@ TEST_F(RunnerTest, AnHonestStorePassesTheGroups) {
   EXPECT_EQ(fill.cost->live_bytes, 16 * (kKeyBytes + 65536));
 }
 
+TEST_F(RunnerTest, TheTotalOfABurstAddsUpItsWritesAndSeeksAndIsNotCountedTwice) {
+  const auto outcomes = RunPlan(MakePlan({MapEngine<Lie::kNone>("honest")}, {"first seeks"}));
+  ASSERT_TRUE(outcomes.ok()) << outcomes.error().ToString();
+  const std::vector<Row>& rows = outcomes->front().rows;
+  ASSERT_EQ(rows.size(), 4u) << outcomes->front().error;
+  EXPECT_EQ(rows[2].name, "its writes");
+  EXPECT_EQ(rows[3].count, 500u + 20u);
+  EXPECT_DOUBLE_EQ(rows[3].seconds, rows[0].seconds + rows[2].seconds);
+  EXPECT_EQ(outcomes->front().Count(), 1000u + 500u + 20u);
+}
+
+TEST_F(RunnerTest, AReadOnlyHandleSeesTheWritesOfItsWorkload) {
+  const Plan plan = MakePlan({*BeachDbReaderEngine()}, {"multiget16", "ycsb-d", "priority queue"});
+  const auto outcomes = RunPlan(plan);
+  ASSERT_TRUE(outcomes.ok()) << outcomes.error().ToString();
+  ASSERT_EQ(outcomes->size(), plan.workloads.size());
+  for (const Outcome& outcome : *outcomes) EXPECT_EQ(outcome.error, "") << outcome.workload;
+}
+
 TEST_F(RunnerTest, AKeptDatabaseIsLoadedOnlyOnce) {
   // The second engine aborts on its first put, so it passes only if it reuses the database.
   for (const Engine& engine : {MapEngine<Lie::kNone>("map"), MapEngine<Lie::kDies>("map")}) {

@@ -73,6 +73,7 @@ struct Row {
   double seconds = 0;
   Latency latency;
   std::optional<PhaseCost> cost = {};  // if absent, the costs of the whole workload apply
+  bool is_total = false;               // true if this row adds up other rows of its workload
   double PerSecond() const { return seconds > 0 ? static_cast<double>(count) / seconds : 0; }
 };
 

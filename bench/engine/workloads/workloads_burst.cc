@@ -101,7 +101,21 @@ Rows LoadAndOverwrite(const Bench& bench) {
   return WithPrelude(std::move(load), "its writes", std::move(writes));
 }
 
-Rows SeeksAfterWrites(const Bench& bench) { return ReadAfterWrites(bench, SeekAtOnce); }
+// An LSM tree leaves work for the first seeks that a B-tree does during the writes, so the last row
+// has the time of both.
+Rows SeeksAfterWrites(const Bench& bench) {
+  ASSIGN_OR_RETURN(std::vector<Row> rows, ReadAfterWrites(bench, SeekAtOnce));
+  const Row& seeks = rows.front();
+  const Row& writes = rows.back();
+  Row total{.name = "with its writes",
+            .unit = "operations",
+            .count = writes.count + seeks.count,
+            .seconds = writes.seconds + seeks.seconds,
+            .latency = {},
+            .is_total = true};
+  rows.push_back(std::move(total));
+  return rows;
+}
 
 Rows SeeksAfterAPause(const Bench& bench) {
   return ReadAfterWrites(bench, [](const Bench& written) {
