@@ -4,11 +4,13 @@ import json
 import struct
 
 import redis
+from scripted_redis import ScriptedRedis
 from servers import MigrationTest, Server, wait_until
 
 ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 SCHEMA = ["ON", "JSON", "PREFIX", "1", "doc:", "SCHEMA", "$.kind", "AS", "kind", "TAG"]
 DATABASES = (0, 15)
+FUTURE_MS = 9_999_999_999_000
 
 
 def string(text: bytes) -> bytes:
@@ -24,6 +26,10 @@ def module(name: str, version: int) -> bytes:
 
 def module_key(key: bytes, text: bytes, name: str = "ReJSON-RL", version: int = 3) -> bytes:
     return b"\x07" + string(key) + module(name, version) + b"\x05" + string(text) + b"\x00"
+
+
+def expiry(unix_ms: int) -> bytes:
+    return b"\xfc" + struct.pack("<Q", unix_ms)
 
 
 def rdb(*items: bytes) -> bytes:
@@ -170,6 +176,70 @@ class DocumentsTest(MigrationTest):
         self.assertEqual(server("FT.SEARCH", "docs", "@n:[1 1]", "NOCONTENT"), [1, b"doc:2"])
         self.assertEqual(server("BF.EXISTS", "seen", "a"), 1)
         self.assertIn("create each index again", (self.work / "old.sock.log").read_text())
+
+    def scripted_redis(self, *items: bytes) -> ScriptedRedis:
+        return self.enterContext(ScriptedRedis(self.work / "redis.sock", rdb(*items)))
+
+    def follow_documents_and_indexes(self, target: Server) -> None:
+        large = {"kind": "shell", "text": self.random.randbytes(1_000_000).hex()}
+        source = self.scripted_redis(
+            INDEXES_OF_REDIS,
+            module_key(b"doc:1", b'{"kind":"shell","n":1,"a":[1],"s":"x","b":true}'),
+            module_key(b"doc:large", json.dumps(large).encode()),
+            expiry(1000) + module_key(b"doc:expired", b'{"kind":"shell"}'),
+            expiry(FUTURE_MS) + module_key(b"doc:expiring", b'{"kind":"kelp"}'),
+        )
+        follower = self.follow(source, target)
+        source.replicate(commands("SELECT 0", "FT._CREATEIFNX docs " + " ".join(SCHEMA), "JSON.NUMINCRBY doc:1 $.n 2"))
+        follower.catch_up()
+        self.assertIn("create each index again", follower.output())
+        self.assertEqual(target("FT.SEARCH", "docs", "@kind:{shell}", "LIMIT", 0, 0), [3], "no TTL runs yet")
+        with self.assertRaisesRegex(redis.ResponseError, "follow"):
+            target("FT.DROPINDEX", "docs")
+        follower.kill()
+        source.replicate(
+            commands(
+                *("JSON.NUMMULTBY doc:1 .n 2", "JSON.ARRAPPEND doc:1 $.a 2 3 4", "JSON.ARRINSERT doc:1 $.a 0 0"),
+                *("JSON.ARRPOP doc:1 $.a", "JSON.ARRTRIM doc:1 $.a 1 2", 'JSON.STRAPPEND doc:1 $.s "y"'),
+                *("JSON.TOGGLE doc:1 $.b", 'JSON.MERGE doc:1 $ {"o":{"p":1},"gone":1}', "JSON.CLEAR doc:1 $.o"),
+                *("JSON.DEL doc:1 $.gone", 'JSON.SET doc:large $.kind "kelp" XX', "JSON.SET doc:expired $.n 1 NX"),
+                *("MULTI", 'JSON.MSET doc:2 $ {"kind":"shell"} doc:3 $ {"kind":"shell"}', "JSON.FORGET doc:3", "EXEC"),
+                *('JSON.SET doc:expiring $ {"kind":"shell"}', "BF.RESERVE seen 0.01 10", "BF.MADD seen a b"),
+                *("FT._ALIASADDIFNX latest docs", "SELECT 15", "JSON.SET doc:1 $ [15]"),
+            )
+        )
+        self.assertIn("safe to switch", self.beach("--connect", target.socket, "follow", source.socket, "--finish"))
+        self.assertEqual(source.snapshots_sent, 1, "a new snapshot would hide a repeated write")
+        self.assertEqual(target("JSON.GET", "doc:1"), b'{"kind":"shell","n":6,"a":[1,2],"s":"xy","b":false,"o":{}}')
+        self.assertEqual(json.loads(target("JSON.GET", "doc:large")), {**large, "kind": "kelp"})
+        self.assertEqual(target("JSON.GET", "doc:1", database=15), b"[15]")
+        self.assertEqual([target("PEXPIRETIME", key) for key in ("doc:expired", "doc:expiring")], [-2, FUTURE_MS])
+        self.assertEqual(target("BF.MEXISTS", "seen", "a", "b"), [1, 1])
+        shells = target("FT.SEARCH", "latest", "@kind:{shell}", "NOCONTENT")
+        self.assertCountEqual(shells[1:], [b"doc:1", b"doc:2", b"doc:expiring"])
+        self.beach("--connect", target.socket, "verify")
+
+    def test_a_server_follows_documents_and_indexes(self) -> None:
+        self.follow_documents_and_indexes(self.beachd())
+
+    def test_a_cluster_follows_documents_and_indexes(self) -> None:
+        self.follow_documents_and_indexes(self.beachd_cluster()[1])
+
+    def test_follow_stops_at_an_unsupported_index_or_skips_it(self) -> None:
+        source, target = self.scripted_redis(), self.beachd()
+        source.replicate(commands("FT._CREATEIFNX shapes SCHEMA g GEOSHAPE", "FT.SYNUPDATE i 1 a", "JSON.SET d $ 1"))
+        finish = ("--connect", target.socket, "follow", source.socket, "--finish")
+        self.assertIn("'GEOSHAPE' is not supported", self.beach(*finish, code=2))
+        self.assertEqual(target("EXISTS", "d"), 0)
+        self.assertIn("has skipped 2 items", self.beach(*finish, "--skip-unsupported"))
+        self.assertEqual(target("JSON.GET", "d"), b"1")
+
+    def test_follow_drops_the_documents_of_an_index_that_is_still_being_built(self) -> None:
+        documents = (module_key(b"doc:%d" % n, b'{"kind":"shell"}') for n in range(5000))
+        source, target = self.scripted_redis(*documents, module_key(b"other", b"1")), self.beachd()
+        source.replicate(commands("FT._CREATEIFNX docs " + " ".join(SCHEMA), "FT._DROPINDEXIFX docs DD"))
+        self.assertIn("safe to switch", self.beach("--connect", target.socket, "follow", source.socket, "--finish"))
+        self.assertEqual([target("KEYS", "*"), target("FT._LIST")], [[b"other"], []])
 
     def test_indexes_move_with_exports_and_copies(self) -> None:
         source, target = self.beachd("source"), self.beachd("target")

@@ -168,6 +168,14 @@ SIM_TEST(SearchIndexesTest, DroppingWithDocumentsWaitsOnlyForABackfillThatAdvanc
   EXPECT_EQ(Ask("DBSIZE\nFT._LIST"), "0, []");
 }
 
+SIM_TEST(SearchIndexesTest, ATransactionCompletesTheBackfillBeforeItDropsTheDocuments) {
+  AddDocuments(*this, kManyDocuments);
+  EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nFT.DROPINDEX i DD\nEXEC", kCreate)),
+              testing::EndsWith("[OK OK]"));
+  EXPECT_EQ(Ask("DBSIZE\nFT._LIST"), "0, []");
+  EXPECT_EQ(CountRecords(db(), types::kLastIndexKey), 1) << "only the latest ID stays";
+}
+
 SIM_TEST(SearchIndexesTest, AnUndoneDefinitionLeavesNoTrace) {
   settings.max_value_size = 1024;
   EXPECT_THAT(Ask(fmt::format("MULTI\n{}\nSETRANGE s 9999 x\nEXEC\nHSET d:1 tag a", kCreate)),

@@ -52,6 +52,11 @@ Status BeginBackfill(Call& call, const search::Index& index) {
   return call.ReplyOk();
 }
 
+// A transaction, a script or a batch of `beach follow` cannot wait, so it does all steps at once.
+search::Indexer::HasTime StepOfDrop(const Call& call) {
+  return call.may_block() ? StepOf(call, kSliceWork) : [] { return true; };
+}
+
 // Deletes some of the documents whose IDs are at most `last`, and returns whether all are gone.
 Result<bool> DeleteSomeDocuments(Call& call, const search::Index& index, search::DocumentId last) {
   const auto remove = [&](std::string_view key) -> Status {
@@ -64,9 +69,7 @@ Result<bool> DeleteSomeDocuments(Call& call, const search::Index& index, search:
     return value ? call.Notify(kGenericEvent, "del", stored) : OkStatus();
   };
   CallStore store(call, index.database);
-  const search::Indexer::HasTime always = [] { return true; };
-  return search::Indexer(store, index)
-      .RemoveDocuments(last, remove, call.may_block() ? StepOf(call, kSliceWork) : always);
+  return search::Indexer(store, index).RemoveDocuments(last, remove, StepOfDrop(call));
 }
 
 // Makes the command run again after `pause_ms`.
@@ -79,8 +82,6 @@ Status RunAgain(Call& call, std::string memo, std::uint64_t pause_ms) {
 // progress, and the time at which the command first saw that progress.
 Status AwaitBackfill(Call& call, const search::Index& index, const search::Backfill& backfill) {
   constexpr std::uint64_t kPauseMs = 20, kStallSeconds = 10;
-  if (!call.may_block())
-    return TryAgain("the index is still being built; drop it outside a transaction or script");
   const auto now_ms = static_cast<std::uint64_t>(call.now_ms());
   const std::string progress = types::BigEndian(index.id) + types::BigEndian(backfill.keys_seen);
   const std::string_view memo = call.wait_memo();
@@ -107,6 +108,10 @@ Result<bool> DeleteDocuments(Call& call, const search::Index& index) {
         fmt::format("the index {} was altered or replaced while this command ran: check it before "
                     "you drop it again",
                     EscapeBytes(call.args[1])));
+  }
+  if (!call.may_block()) {
+    CallStore store(call, index.database);
+    RETURN_IF_ERROR(search::Indexer(store, index).ContinueBackfill(StepOfDrop(call)));
   }
   ASSIGN_OR_RETURN(const std::optional<search::Backfill> backfill,
                    search::Backfill::Read(call.records(), index.keys));
