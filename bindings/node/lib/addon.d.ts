@@ -91,6 +91,11 @@ export interface Addon {
     limit: number,
   ): Promise<void>;
   closeTransaction(db: number, transaction: number): void;
+  openRetries(db: number): number;
+  /** The two pauses are in milliseconds, with a fraction. */
+  pauseBeforeCommit(db: number, transaction: number, retries: number): number;
+  pauseAfterConflict(db: number, retries: number): number;
+  closeRetries(db: number, retries: number): void;
 
   setChangeRetention(db: number, bytes: number): Promise<void>;
   changePosition(db: number, snapshot: number): Promise<string>;

@@ -41,8 +41,17 @@ class Attempt {
   #refusal;
   /** @type {{ close(): Promise<void> }[]} */
   #iterators = [];
-  /** @type {StagedWrite[]} */
-  #staged = [];
+  #hasWrites = false;
+  /**
+   * The writes that are not part of the transaction yet, or have failed.
+   * @type {Set<Promise<unknown>>}
+   */
+  #unaccepted = new Set();
+  /**
+   * The writes whose events have a listener. JavaScript keeps nothing of the other writes.
+   * @type {StagedWrite[]}
+   */
+  #observed = [];
 
   /** @param {Root} level An open database. */
   constructor(level) {
@@ -124,34 +133,41 @@ class Attempt {
    * Calls `method`, which writes to a level, with the value for its option `transaction`. The
    * promise resolves when the write is part of the transaction. If it is rejected, so is commit().
    * @param {(write: StagedWrite) => Promise<unknown>} method
+   * @param {() => boolean} isObserved Returns true if the method's event has a listener.
    */
-  stage(method) {
-    const write = new StagedWrite(this, this.#db, method);
-    this.#staged.push(write);
-    return write.accepted;
+  async stage(method, isObserved) {
+    const { accepted } = new StagedWrite(this, this.#db, method, (write) => {
+      if (isObserved()) this.#observed.push(write);
+    });
+    this.#hasWrites = true;
+    this.#unaccepted.add(accepted);
+    const result = await accepted;
+    this.#unaccepted.delete(accepted);
+    return result;
   }
 
   /**
    * Commits the writes, and waits for their events. Returns the error of a conflict, or undefined
    * if there was none. Throws any other error.
    * @param {Options} options
+   * @param {import("./retries.js").Retries} retries
    * @returns {Promise<Error | undefined>}
    */
-  async commit(options) {
+  async commit(options, retries) {
     await this.#endCalls();
-    const staged = this.#staged;
-    await Promise.all(staged.map((write) => write.accepted));
-    const committed = () => staged.forEach((write) => write.committed());
+    await Promise.all(this.#unaccepted);
+    if (this.#hasWrites) await retries.beforeCommit(this);
+    const committed = () => this.#observed.forEach((write) => write.committed());
     try {
       await this.run((_, self) => {
-        if (staged.length === 0) return undefined;
+        if (!this.#hasWrites) return undefined;
         return this.#writes.write(options, (operations) => operations.commit(self), committed);
       });
     } catch (error) {
       if (Object(error).code === "BEACHDB_CONFLICT") return /** @type {Error} */ (error);
       throw error;
     }
-    await Promise.all(staged.map((write) => write.announced));
+    await Promise.all(this.#observed.map((write) => write.announced));
     return undefined;
   }
 
@@ -194,11 +210,13 @@ class OperationsWithoutConditions extends Operations {
 
 /**
  * One call that writes in a transaction. The level's method stays pending until the commit, and for
- * ever after a rollback. abstract-level therefore emits its event only for a committed write.
+ * ever after a rollback. abstract-level therefore emits its event only for a committed write. If the
+ * event has no listener, the pending method is left to the garbage collector at once.
  */
 class StagedWrite {
   #attempt;
   #db;
+  #onPerformed;
   /** @type {(result: unknown) => void} */
   #accept = () => {};
 
@@ -209,8 +227,10 @@ class StagedWrite {
    * @param {Attempt} attempt
    * @param {number} db
    * @param {(write: StagedWrite) => Promise<unknown>} method
+   * @param {(write: StagedWrite) => void} onPerformed Runs when the engine has the write.
    */
-  constructor(attempt, db, method) {
+  constructor(attempt, db, method, onPerformed) {
+    this.#onPerformed = onPerformed;
     this.#attempt = attempt;
     this.#db = db;
     const accepted = new Promise((resolve) => (this.#accept = resolve));
@@ -241,9 +261,11 @@ class StagedWrite {
    * @returns {Promise<T>}
    */
   perform(task) {
+    const performed = this.#attempt.run(task); // No closure below may keep `task` and its buffer.
     return new Promise((resolve, reject) => {
-      this.#attempt.run(task).then(async (result) => {
+      performed.then(async (result) => {
         this.committed = () => resolve(result);
+        this.#onPerformed(this);
         await pace(5);
         this.#accept(result);
       }, reject);

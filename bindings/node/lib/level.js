@@ -11,7 +11,6 @@ const { Format, Wanted, addon, copyOfBounds, formatOf, fromAddon } = require("./
 const { expiryInBatch } = require("./operations.js");
 const { engineOptions, rethrowInJsTerms } = require("./options.js");
 const { pace } = require("./pacing.js");
-const { Priority } = require("./priority.js");
 const { Snapshot } = require("./snapshot.js");
 const { notOpenError, whenOpen } = require("./status.js");
 const { Sublevel } = require("./sublevel.js");
@@ -37,7 +36,6 @@ const { WriteQueue } = require("./write-queue.js");
  * @typedef {object} Opened
  * @property {number} db The number of the database in the addon.
  * @property {WriteQueue} writes
- * @property {Priority} priority
  * @property {number} feedsPauseUntil A time on the clock of performance.now().
  */
 
@@ -112,7 +110,7 @@ class Level extends AbstractLevel {
     const db = await opening.catch(rethrowInJsTerms);
     const writes = new WriteQueue(db, sync);
     unreachable.register(writes, db, writes);
-    this.#opened = { db, writes, priority: new Priority(), feedsPauseUntil: 0 };
+    this.#opened = { db, writes, feedsPauseUntil: 0 };
   }
 
   async _close() {

@@ -5,6 +5,7 @@
 const { types } = require("node:util");
 const { Attempt } = require("./attempt.js");
 const { checkInteger, checkSublevel, codedError, invalidArgument } = require("./errors.js");
+const { Retries } = require("./retries.js");
 const { notOpenError } = require("./status.js");
 
 /** @import { Root } from "./level.js" */
@@ -12,12 +13,24 @@ const { notOpenError } = require("./status.js");
 /** @typedef {{ sublevel?: any, snapshot?: unknown } | null | undefined} CallOptions */
 
 const ATTEMPTS_BY_DEFAULT = 100;
-const ATTEMPTS_WITHOUT_PRIORITY = 4;
 
 // Ends an attempt whose callback waits for a promise that can never settle.
-const abandoned = new FinalizationRegistry((/** @type {Attempt} */ attempt) => {
-  attempt.end().catch((/** @type {Error} */ error) => process.emitWarning(error));
-});
+const abandoned = new FinalizationRegistry(
+  (/** @type {[Attempt, Retries]} */ [attempt, retries]) => {
+    retries.close();
+    attempt.end().catch((/** @type {Error} */ error) => process.emitWarning(error));
+  },
+);
+
+/**
+ * Returns true if `level` or one of its ancestors has a listener for `event`.
+ * @param {any} level
+ * @param {string} event
+ * @returns {boolean}
+ */
+function hasListener(level, event) {
+  return level !== null && (level.listenerCount(event) > 0 || hasListener(level.parent, event));
+}
 
 class Transaction {
   #attempt;
@@ -148,7 +161,11 @@ class Transaction {
    */
   async #write(method, args, options) {
     this.#attempt.requireActive();
-    return this.#attempt.stage(async (write) => this.#call(method, args, options, write));
+    const event = ["put", "del", "batch"].includes(method) ? "write" : method;
+    return this.#attempt.stage(
+      async (write) => this.#call(method, args, options, write),
+      () => hasListener(options?.sublevel ?? this.#level, event),
+    );
   }
 
   /**
@@ -181,33 +198,31 @@ async function transact(root, callback, options) {
   if (typeof callback !== "function") throw invalidArgument("callback", "a function", callback);
   const level = checkSublevel(root, options.sublevel) ?? root;
   const attempts = checkInteger("maxAttempts", options.maxAttempts ?? ATTEMPTS_BY_DEFAULT, 1);
-  const opened = root._opened;
-  const sync = opened.writes.wantsSync(options);
+  const sync = root._opened.writes.wantsSync(options);
+  const retries = new Retries(root);
   let conflict;
-  for (let failed = 0; failed < attempts; failed++) {
-    const { priority } = opened;
-    const release = await (failed < ATTEMPTS_WITHOUT_PRIORITY
-      ? priority.giveWay()
-      : priority.acquire());
-    try {
-      if (!root._isOpenAs(opened)) throw notOpenError();
+  try {
+    for (let failed = 0; failed < attempts; failed++) {
+      // The first `await` also keeps the callback from running before db.transaction() has returned.
+      await (failed > 0 ? retries.afterConflict() : undefined);
+      if (!retries.isOpen) throw notOpenError();
       const attempt = new Attempt(root);
       const transaction = new Transaction(attempt, root, level);
-      abandoned.register(transaction, attempt, transaction);
+      abandoned.register(transaction, [attempt, retries], transaction);
       try {
         const result = await callback(transaction);
         if (types.isGeneratorObject(result)) {
           throw invalidArgument("callback", "an async function, not a generator", callback);
         }
-        conflict = await attempt.commit({ sync });
+        conflict = await attempt.commit({ sync }, retries);
         if (conflict === undefined) return result;
       } finally {
         abandoned.unregister(transaction); // This use keeps it reachable while the callback runs.
         await attempt.end();
       }
-    } finally {
-      release?.();
     }
+  } finally {
+    retries.close();
   }
   const message =
     `the transaction conflicted in all of its attempts (maxAttempts is ${attempts}): ` +

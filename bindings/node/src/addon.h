@@ -67,6 +67,7 @@ struct Store {
   Db db;  // declared first, so that it is destroyed last
   Handles<Snapshot> snapshots{{"LEVEL_SNAPSHOT_NOT_OPEN", "Snapshot is not open"}};
   Handles<Transaction> transactions{{"BEACHDB_TRANSACTION_ENDED", "Transaction has ended"}};
+  Handles<Retries> retries{{"BEACHDB_TRANSACTION_ENDED", "Transaction has ended"}};
   Handles<Cursor> cursors{{"LEVEL_ITERATOR_NOT_OPEN", "Iterator is not open"}};
   Handles<ChangeFeed> feeds{{"LEVEL_ITERATOR_NOT_OPEN", "Change feed is not open"}};
   std::shared_ptr<Writer> writer;  // created by the first write
@@ -115,6 +116,10 @@ napi_value OpenTransaction(const Js& js, const Arguments& args);
 napi_value GetInTransaction(const Js& js, const Arguments& args);
 napi_value WriteInTransaction(const Js& js, const Arguments& args);
 napi_value CloseTransaction(const Js& js, const Arguments& args);
+napi_value OpenRetries(const Js& js, const Arguments& args);
+napi_value PauseBeforeCommit(const Js& js, const Arguments& args);
+napi_value PauseAfterConflict(const Js& js, const Arguments& args);
+napi_value CloseRetries(const Js& js, const Arguments& args);
 
 // changes.cc
 napi_value SetChangeRetention(const Js& js, const Arguments& args);

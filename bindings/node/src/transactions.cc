@@ -40,6 +40,10 @@ std::int64_t UpdateValue(Transaction& transaction, const WriteRequest& request) 
   return static_cast<std::int64_t>(Require(transaction.Append(request.key, request.suffix)));
 }
 
+napi_value ToMilliseconds(const Js& js, std::uint64_t nanos) {
+  return js.Number(static_cast<double>(nanos) / 1e6);
+}
+
 }  // namespace
 
 napi_value OpenTransaction(const Js& js, const Arguments& args) {
@@ -79,6 +83,27 @@ napi_value WriteInTransaction(const Js& js, const Arguments& args) {
 
 napi_value CloseTransaction(const Js& js, const Arguments& args) {
   FindStore(js, args)->transactions.Remove(js.ToUint32(args[1]));
+  return js.Undefined();
+}
+
+napi_value OpenRetries(const Js& js, const Arguments& args) {
+  return FindStore(js, args)->retries.Add(js, std::make_shared<Retries>());
+}
+
+napi_value PauseBeforeCommit(const Js& js, const Arguments& args) {
+  const Store& store = *FindStore(js, args);
+  const Transaction& transaction = *store.transactions.Find(js.ToUint32(args[1]));
+  Retries& retries = *store.retries.Find(js.ToUint32(args[2]));
+  return ToMilliseconds(js, retries.PauseBeforeCommit(transaction, PauseKind::kAsync));
+}
+
+napi_value PauseAfterConflict(const Js& js, const Arguments& args) {
+  Retries& retries = *FindStore(js, args)->retries.Find(js.ToUint32(args[1]));
+  return ToMilliseconds(js, retries.PauseAfterConflict());
+}
+
+napi_value CloseRetries(const Js& js, const Arguments& args) {
+  FindStore(js, args)->retries.Remove(js.ToUint32(args[1]));
   return js.Undefined();
 }
 

@@ -2,6 +2,7 @@
 
 const assert = require("node:assert/strict");
 const { spawnSync } = require("node:child_process");
+const path = require("node:path");
 const { test } = require("node:test");
 const { BeachLevel } = require("beachdb");
 const { fill, keyAt, newDirectory, openDatabase, randomIntegers } = require("./support.js");
@@ -207,6 +208,63 @@ test("the retries end after maxAttempts, even if the callback awaits another tra
   );
   await assert.rejects(losing, { ...CONFLICT, message: /maxAttempts is 6/ });
   assert.equal(await db.get("n"), "6");
+});
+
+test("only a rival of a starved transaction pauses, and only until that one ends", async (t) => {
+  const db = await openDatabase(t);
+  const { addon } = require(path.join(require.resolve("beachdb"), "../native.js"));
+  const asked = t.mock.method(addon, "pauseBeforeCommit");
+  const pauses = async (/** @type {string} */ key) => {
+    asked.mock.resetCalls();
+    await db.transaction((tx) => tx.add(key));
+    return asked.mock.calls.some((/** @type {any} */ call) => call.result > 0);
+  };
+  let attempts = 0;
+  await db.transaction(async (tx) => {
+    await tx.add("n");
+    assert.equal(await pauses("other"), false);
+    if (++attempts <= 5) await db.add("n");
+  });
+  assert.equal(await pauses("n"), false);
+  const paused = new Error("the rival has paused");
+  const starved = db.transaction(async (tx) => {
+    await tx.add("n");
+    if (await pauses("n")) throw paused;
+  });
+  await assert.rejects(starved, paused);
+});
+
+test("a write is kept until the commit only if its event has a listener", () => {
+  const program = `
+    const { BeachLevel } = require(${JSON.stringify(require.resolve("beachdb"))});
+    (async () => {
+      const db = BeachLevel.inMemory();
+      const sublevel = db.sublevel("outer").sublevel("inner");
+      const countKept = () => db.transaction(async (tx) => {
+        const references = [];
+        const marked = () => {
+          const mark = {};
+          references.push(new WeakRef(mark));
+          return { sublevel, mark };
+        };
+        await tx.put("a", "1", marked());
+        await tx.del("a", marked());
+        await tx.batch([{ type: "del", key: "a" }], marked());
+        await tx.clear(marked());
+        await tx.add("n", 1, marked());
+        await tx.append("s", "x", marked());
+        await new Promise(setImmediate);
+        gc();
+        return references.filter((reference) => reference.deref() !== undefined).length;
+      });
+      console.log(await countKept());
+      let events = 0;
+      db.on("write", () => events++);
+      console.log(await countKept(), events, ...(await sublevel.values().all()));
+    })();`;
+  const args = ["--expose-gc", "--eval", program];
+  const child = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
+  assert.deepEqual([child.stderr, child.stdout], ["", "0\n3 3 1 x\n"]);
 });
 
 test("hooks run in every attempt, and only committed writes emit events, in their order", async (t) => {
