@@ -1,30 +1,29 @@
-"""Repeats a transaction until it commits without a conflict."""
+"""Repeats a transaction until it commits without a conflict. The engine's class Retries decides on the pauses."""
 
-import threading
-from collections.abc import Callable, Iterator
+import time
+from collections.abc import AsyncIterator, Callable, Generator, Iterator
+from contextlib import closing
 
+from . import _native
 from ._errors import ConflictError, InvalidArgumentError
 from ._transaction import Transaction
 
-# A thread that keeps committing to one key always has a head start on the threads that it has beaten, so plain
-# retries could starve them. After this many conflicts, a loop therefore takes the priority lock of its database, and
-# the other loops wait for that lock before each attempt. Db::Transact in C++ has the same rule.
-_CONFLICTS_BEFORE_PRIORITY = 4
-# The wait is limited, because the holder of the lock may be slow, or may itself be waiting for the other thread.
-_PRIORITY_WAIT_SECONDS = 0.1
+# Begins a transaction whose commit pauses as the argument decides.
+_Begin = Callable[[_native.Retries], Transaction]
 
 
 class Attempt:
-    """One attempt of Database.attempts. It is a context manager that begins a transaction and returns it.
+    """One attempt of `attempts` or `attempts_async`. It is a context manager that begins a transaction and returns it.
 
-    The block must call the transaction's `commit` or `rollback`. If the commit conflicts, the rest of the block is
-    skipped, and the loop continues with the next attempt. The loop also continues if the block catches the
-    ConflictError. Any other exception rolls the transaction back and ends the loop.
+    The block must call the transaction's `commit`, `commit_async` or `rollback`. If the commit conflicts, the rest of
+    the block is skipped, and the loop continues with the next attempt. The loop also continues if the block catches
+    the ConflictError. Any other exception rolls the transaction back and ends the loop.
     """
 
-    def __init__(self, begin: Callable[[], Transaction], number: int, last: bool) -> None:
+    def __init__(self, begin: _Begin, retries: _native.Retries, number: int, last: bool) -> None:
         self.number = number  # 1 for the first attempt
         self._begin = begin
+        self._retries = retries
         self._last = last
         self._transaction: Transaction | None = None
         self._retry = False
@@ -32,7 +31,7 @@ class Attempt:
     def __enter__(self) -> Transaction:
         if self._transaction is not None:
             raise InvalidArgumentError("the attempt has already been used: take the next one from the loop")
-        self._transaction = self._begin()
+        self._transaction = self._begin(self._retries)
         self._transaction._blocks.enter()  # This block is the outermost one, so `with txn` inside it does not commit.
         return self._transaction
 
@@ -44,47 +43,71 @@ class Attempt:
         # stop them, so the caller would continue after a conflict as if the commit had succeeded.
         unfinished = not self._transaction._reader.ended()
         self._transaction.rollback()
+        # Only a conflict of this commit is a reason to run the block again, even if the block has caught the error.
+        may_retry = exception is None or isinstance(exception, ConflictError)
+        conflicted = may_retry and self._transaction._reader.conflicted()
+        self._retry = conflicted and not self._last
+        if not self._retry:
+            # The loop cannot do this, because it learns of a `return` or an exception only when it is finalized.
+            self._retries.reset()
         if unfinished and exception_type is None:
             raise InvalidArgumentError(
                 "the block of the attempt ended without a commit, so nothing was written: call the transaction's "
-                "commit() or rollback() inside the block"
+                "commit() or rollback() inside the block, or await its commit_async()"
             )
-        # Only a conflict of this commit is a reason to run the block again, even if the block has caught the error.
-        may_retry = exception is None or isinstance(exception, ConflictError)
-        self._retry = may_retry and self._transaction._reader.conflicted()
-        if self._retry and self._last:
-            self._retry = False
+        if conflicted and self._last:
             reason = "nothing was written" if exception is None else exception
             raise ConflictError(f"attempt {self.number} conflicted, and max_attempts allows no more: {reason}")
         return self._retry
 
 
-def attempts(begin: Callable[[], Transaction], priority: threading.Lock, max_attempts: int) -> Iterator[Attempt]:
-    """Yields attempts until one of them needs no retry. `begin` begins a transaction."""
-    has_priority = False
-    try:
-        for number in range(1, max_attempts + 1):
-            if number > _CONFLICTS_BEFORE_PRIORITY:
-                has_priority = has_priority or priority.acquire(timeout=_PRIORITY_WAIT_SECONDS)
-            elif priority.locked() and priority.acquire(timeout=_PRIORITY_WAIT_SECONDS):
-                priority.release()
-            attempt = Attempt(begin, number, last=number == max_attempts)
-            try:
-                yield attempt
-            except GeneratorExit:
-                # Python cannot raise this error in the caller, but prints it, so the loss is not silent.
-                if attempt._retry:
-                    raise ConflictError(
-                        "the loop over attempts() was left after a conflict, so nothing was written: move `return` "
-                        "or `break` into the `with` block, after commit(), or use transact()"
-                    ) from None
-                raise
-            if attempt._transaction is None:
-                raise InvalidArgumentError(
-                    "the attempt was not used, so nothing was written: put `with attempt as txn:` inside the loop"
-                )
-            if not attempt._retry:
-                return
-    finally:
-        if has_priority:
-            priority.release()
+def _attempts_and_pauses(begin: _Begin, max_attempts: int) -> Generator[tuple[Attempt, float], None, None]:
+    """Yields attempts until one of them needs no retry, each with the seconds to pause before it."""
+    retries = _native.Retries()
+    for number in range(1, max_attempts + 1):
+        attempt = Attempt(begin, retries, number, last=number == max_attempts)
+        try:
+            yield attempt, retries.pause_after_conflict() if number > 1 else 0
+        except GeneratorExit:
+            retries.reset()
+            # Python cannot raise this error in the caller, but prints it, so the loss is not silent.
+            if attempt._retry:
+                raise ConflictError(
+                    "the loop over the attempts was left after a conflict, so nothing was written: move `return` or "
+                    "`break` into the `with` block, after the commit, or use transact() or transact_async()"
+                ) from None
+            raise
+        if attempt._transaction is None:
+            raise InvalidArgumentError(
+                "the attempt was not used, so nothing was written: put `with attempt as txn:` inside the loop"
+            )
+        if not attempt._retry:
+            return
+
+
+def attempts(begin: _Begin, max_attempts: int) -> Iterator[Attempt]:
+    """Yields attempts until one of them needs no retry, and sleeps between them."""
+    with closing(_attempts_and_pauses(begin, max_attempts)) as steps:
+        for attempt, pause in steps:
+            if pause:
+                time.sleep(pause)
+            yield attempt
+
+
+class AsyncAttempts(AsyncIterator[Attempt]):
+    """Works like `attempts`, but lets the event loop run during the pauses.
+
+    This is no asynchronous generator, because the event loop would need a task to finalize one after a `return`.
+    """
+
+    def __init__(self, begin: _Begin, max_attempts: int) -> None:
+        self._steps = _attempts_and_pauses(begin, max_attempts)
+
+    async def __anext__(self) -> Attempt:
+        import asyncio  # This import would slow down the start of every program that has no event loop.
+
+        for attempt, pause in self._steps:
+            if pause:
+                await asyncio.sleep(pause)
+            return attempt
+        raise StopAsyncIteration

@@ -2,7 +2,6 @@
 
 import json
 import math
-import threading
 from typing import Self
 
 from . import _native
@@ -25,7 +24,7 @@ class Database(Keyspace):
     """
 
     def __init__(self, connection: _native.Connection, name: str, sync: bool, read_only: bool = False) -> None:
-        super().__init__(connection, connection.reader(), b"", sync, threading.Lock())
+        super().__init__(connection, connection.reader(), b"", sync)
         self._name = name
         self._read_only = read_only
 

@@ -1,13 +1,23 @@
 """Defines the class Keyspace, which adds writes and transactions to Reader."""
 
 import functools
-import threading
-from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Iterable, Iterator, Mapping, MutableMapping
+from collections.abc import (
+    AsyncGenerator,
+    AsyncIterator,
+    Awaitable,
+    Callable,
+    Coroutine,
+    Generator,
+    Iterable,
+    Iterator,
+    Mapping,
+    MutableMapping,
+)
 from typing import TypeVar, overload
 
 from . import _native
 from ._arguments import BytesLike, Duration, Time, expiry_ms, signed, to_bytes, unsigned
-from ._attempts import Attempt, attempts
+from ._attempts import AsyncAttempts, Attempt, attempts
 from ._batch import Batch
 from ._errors import ConflictError
 from ._ranges import keyspace_prefix, range_deletion, stored_range
@@ -18,6 +28,18 @@ from ._transaction import Transaction
 _Default = TypeVar("_Default")
 _Result = TypeVar("_Result")
 _NO_DEFAULT = object()
+
+
+def _require_finished(result: object, coroutine_message: str) -> None:
+    """Raises TypeError if a transaction's function has returned code that would run only after the commit."""
+    if isinstance(result, Coroutine):
+        result.close()
+        raise TypeError(coroutine_message)
+    if isinstance(result, Generator | AsyncGenerator):
+        raise TypeError(
+            "the function returned a generator, which would run only after the commit: pass a function without "
+            "`yield`, and return a list instead"
+        )
 
 
 class Keyspace(Reader, MutableMapping[bytes, bytes]):
@@ -33,17 +55,9 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
 
     _reader: _native.Reader
 
-    def __init__(
-        self,
-        connection: _native.Connection,
-        reader: _native.Reader,
-        prefix: bytes,
-        sync: bool,
-        priority: threading.Lock,
-    ) -> None:
+    def __init__(self, connection: _native.Connection, reader: _native.Reader, prefix: bytes, sync: bool) -> None:
         super().__init__(connection, reader, prefix)
         self._sync = sync
-        self._priority = priority  # shared by all keyspaces of the database; see _attempts.py
 
     def __repr__(self) -> str:
         return f"<beachdb.Keyspace {self._prefix.decode()}>"
@@ -56,7 +70,7 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         if not isinstance(name, str):
             raise TypeError(f"name must be a str, not {type(name).__name__}")
         prefix = keyspace_prefix(self._connection, self._prefix, name)
-        return Keyspace(self._connection, self._reader, prefix, self._sync, self._priority)
+        return Keyspace(self._connection, self._reader, prefix, self._sync)
 
     @property
     def prefix(self) -> bytes:
@@ -197,8 +211,14 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
 
     def transaction(self, *, sync: bool | None = None) -> Transaction:
         """Begins a transaction, whose commit raises ConflictError on a conflict. Use it in a `with` statement."""
+        return self._begin(sync, None)
+
+    def _begin(self, sync: bool | None, retries: _native.Retries | None) -> Transaction:
+        """Begins a transaction. With `retries`, it is one of several attempts."""
         durable = self._sync if sync is None else bool(sync)
-        return Transaction(self._connection, _native.Transaction(self._connection), self._prefix, durable)
+        return Transaction(
+            self._connection, _native.Transaction(self._connection), self._prefix, durable, None, retries
+        )
 
     def attempts(self, *, max_attempts: int = 100, sync: bool | None = None) -> Iterator[Attempt]:
         """Returns an iterator that repeats a block in a new transaction until the commit does not conflict.
@@ -212,8 +232,19 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         txn.rollback(). A conflict skips the rest of the block, so `return` and `break` belong there, after the
         commit. The last attempt raises ConflictError if it conflicts too.
         """
-        begin = functools.partial(self.transaction, sync=sync)
-        return attempts(begin, self._priority, unsigned("max_attempts", max_attempts, minimum=1))
+        return attempts(functools.partial(self._begin, sync), unsigned("max_attempts", max_attempts, minimum=1))
+
+    def attempts_async(self, *, max_attempts: int = 100, sync: bool | None = None) -> AsyncIterator[Attempt]:
+        """Works like `attempts` in a coroutine, where neither its pauses nor its commit block the event loop.
+
+            async for attempt in db.attempts_async():
+                with attempt as txn:
+                    txn[b"total"] = await convert(txn[b"total"])
+                    await txn.commit_async()
+
+        A cancellation rolls the transaction back, unless its commit has begun (see Transaction.commit_async).
+        """
+        return AsyncAttempts(functools.partial(self._begin, sync), unsigned("max_attempts", max_attempts, minimum=1))
 
     def transact(
         self, function: Callable[[Transaction], _Result], *, max_attempts: int = 100, sync: bool | None = None
@@ -227,16 +258,33 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         for attempt in self.attempts(max_attempts=max_attempts, sync=sync):
             with attempt as transaction:
                 result = function(transaction)
-                if isinstance(result, Coroutine):
-                    result.close()
-                    raise TypeError("transact cannot await the function: pass a plain function, or use attempts")
-                if isinstance(result, Generator | AsyncGenerator):
-                    raise TypeError(
-                        "the function returned a generator, which would run only after the commit: pass a function "
-                        "without `yield`, and return a list instead"
-                    )
+                _require_finished(result, "transact cannot await the function: use `await transact_async(function)`")
                 if not transaction._reader.ended():
                     transaction.commit()
+        return result
+
+    async def transact_async(
+        self,
+        function: Callable[[Transaction], Awaitable[_Result]],
+        *,
+        max_attempts: int = 100,
+        sync: bool | None = None,
+    ) -> _Result:
+        """Works like `transact`, but awaits `function`, and does not block the event loop to pause or to commit.
+
+        A cancellation rolls the transaction back, unless its commit has begun (see Transaction.commit_async).
+        """
+        async for attempt in self.attempts_async(max_attempts=max_attempts, sync=sync):
+            with attempt as transaction:
+                pending: object = function(transaction)
+                if not isinstance(pending, Awaitable):
+                    raise TypeError(
+                        "transact_async must await the function: define it with `async def`, without `yield`"
+                    )
+                result: _Result = await pending
+                _require_finished(result, "the function returned a coroutine: await it inside the function")
+                if not transaction._reader.ended():
+                    await transaction.commit_async()
         return result
 
     # ---- snapshots and estimates ----

@@ -1,5 +1,6 @@
 """Defines optimistic transactions."""
 
+import time
 from collections.abc import MutableMapping
 from typing import TYPE_CHECKING, NoReturn, Self
 
@@ -24,7 +25,8 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
 
     As a context manager, the transaction commits at the end of its outermost block, or rolls back if that block
     raises an exception. After its end, its methods raise ClosedError, but its existing iterators keep working.
-    Threads may share a transaction, and their calls then run one after another. The writes may total 1,088 MiB.
+    Threads may share a transaction, and their single reads and writes then run one after another. The writes may
+    total 1,088 MiB. In a coroutine, use `async with` or `commit_async`, which do not block the event loop.
     """
 
     _reader: _native.Transaction
@@ -36,8 +38,10 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         prefix: bytes,
         sync: bool,
         owner_blocks: Blocks | None = None,
+        retries: _native.Retries | None = None,
     ) -> None:
         super().__init__(connection, transaction, prefix)
+        self._retries = retries  # None unless the transaction belongs to an Attempt
         self._sync = sync
         self._is_owner = owner_blocks is None
         self._blocks = owner_blocks or Blocks()
@@ -48,7 +52,7 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         A `with` block on the result has no effect, and is allowed only inside a block on the transaction itself.
         """
         prefix = keyspace_prefix(self._connection, self._prefix, keyspace)
-        return Transaction(self._connection, self._reader, prefix, self._sync, self._blocks)
+        return Transaction(self._connection, self._reader, prefix, self._sync, self._blocks, self._retries)
 
     def __setitem__(self, key: BytesLike, value: BytesLike) -> None:
         self._reader.put(self._prefix, key, value, 0)
@@ -99,7 +103,34 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
 
     def commit(self) -> None:
         """Commits the writes or raises ConflictError, and ends the transaction in either case."""
+        while pause := self._pause_before_commit(blocking=True):
+            time.sleep(pause)
         self._reader.commit(self._sync)
+
+    async def commit_async(self) -> None:
+        """Works like `commit`, but waits for the disk in the default executor of the event loop.
+
+        A commit cannot be stopped once it has been passed to the executor. A cancellation is then raised only after
+        the commit has finished, so a cancelled task never writes later.
+        """
+        import asyncio  # This import would slow down the start of every program that has no event loop.
+
+        while pause := self._pause_before_commit(blocking=False):
+            await asyncio.sleep(pause)
+        commit = asyncio.get_running_loop().run_in_executor(None, self._reader.commit, self._sync)
+        cancellation = None
+        while not commit.done():
+            try:
+                await asyncio.wait([commit])
+            except asyncio.CancelledError as error:
+                cancellation = error
+        if cancellation is not None:
+            raise cancellation from commit.exception()
+        commit.result()
+
+    def _pause_before_commit(self, *, blocking: bool) -> float:
+        """Returns the seconds to pause for a transaction with priority, or 0 if this one may commit."""
+        return 0 if self._retries is None else self._retries.pause_before_commit(self._reader, blocking)
 
     def rollback(self) -> None:
         """Discards the writes and ends the transaction. Does nothing if it has already ended."""
@@ -113,9 +144,20 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         return self
 
     def __exit__(self, exception_type: type[BaseException] | None, *details: object) -> None:
+        if self._leave_block(exception_type):
+            self.commit()
+
+    async def __aenter__(self) -> Self:
+        return self.__enter__()
+
+    async def __aexit__(self, exception_type: type[BaseException] | None, *details: object) -> None:
+        if self._leave_block(exception_type):
+            await self.commit_async()
+
+    def _leave_block(self, exception_type: type[BaseException] | None) -> bool:
+        """Records the end of a block, and returns whether it must commit. Rolls back if the outermost block raised."""
         if not (self._is_owner and self._blocks.leave()):
-            return
+            return False
         if exception_type is not None:
             self.rollback()
-        elif not self._reader.ended():
-            self.commit()
+        return not self._reader.ended()

@@ -1,6 +1,8 @@
-// Defines the Python class Transaction. Each function converts its arguments before it uses the
-// transaction, because the conversion may run Python code that ends the transaction.
+// Defines the Python classes Transaction and Retries. Each function converts its arguments before
+// it uses the transaction, because the conversion may run Python code that ends the transaction.
 #include <cstdint>
+#include <optional>
+#include <utility>
 
 #include <nanobind/nanobind.h>
 
@@ -51,6 +53,24 @@ std::uint64_t AppendInTransaction(TransactionHandle& handle, const Space& space,
       [&](Transaction& transaction) { return transaction.Append(name.view(), tail.view()); }));
 }
 
+// Wraps Retries, so that Python can end the priority without waiting for the garbage collector.
+// Both pauses are in seconds.
+class RetriesHandle {
+ public:
+  double PauseBeforeCommit(TransactionHandle& handle, bool blocking) {
+    const PauseKind kind = blocking ? PauseKind::kBlocking : PauseKind::kAsync;
+    return Seconds(handle.Use(
+        [&](Transaction& transaction) { return retries_->PauseBeforeCommit(transaction, kind); }));
+  }
+  double PauseAfterConflict() { return Seconds(retries_->PauseAfterConflict()); }
+  void Reset() { retries_.emplace(); }
+
+ private:
+  static double Seconds(std::uint64_t nanos) { return static_cast<double>(nanos) / 1e9; }
+
+  std::optional<Retries> retries_{std::in_place};  // never empty
+};
+
 }  // namespace
 
 void BindTransactions(nb::module_& module) {
@@ -67,6 +87,11 @@ void BindTransactions(nb::module_& module) {
       .def("rollback", &TransactionHandle::Rollback)
       .def("ended", &TransactionHandle::ended)
       .def("conflicted", &TransactionHandle::conflicted);
+  nb::class_<RetriesHandle>(module, "Retries")
+      .def(nb::init<>())
+      .def("pause_before_commit", &RetriesHandle::PauseBeforeCommit)
+      .def("pause_after_conflict", &RetriesHandle::PauseAfterConflict)
+      .def("reset", &RetriesHandle::Reset);
 }
 
 }  // namespace beachdb::python

@@ -1,6 +1,7 @@
 """Checks that misuse within one thread, forks and exits raise exceptions instead of crashing the interpreter."""
 
 import array
+import asyncio
 import contextlib
 import copy
 import gc
@@ -37,17 +38,18 @@ class LifetimeTest(DatabaseTest):
             "backup": [path], "checkpoint": [path], "compare_and_set": [key, None, b""], "delete_range": [b"a", b"b"],
             "get_many": [[key]], "put": [key, b""], "__setitem__": [key, b""], "setdefault": [key, b""],
             "set_change_retention": [1], "add": [key], "append": [key, b""], "keyspace": ["a"], "transact": [len],
-            "update": [{key: b""}],
+            "transact_async": [len], "update": [{key: b""}],
         }  # fmt: skip
         for name in "get", "pop", "delete", "explain", "expires_at", "__getitem__", "__delitem__", "__contains__":
             arguments[name] = [key]
-        exempt = {"close", "rollback", "attempts", "batch", "keys", "values", "items"}
+        exempt = {"close", "rollback", "attempts", "attempts_async", "batch", "keys", "values", "items"}
         traces = {"explain", "explain_scan", "change_position"}
         for handle in db, snapshot, keyspace, txn:
             for name, method in methods_of(handle).items():
                 if name not in exempt and not (handle is txn and name in traces):
-                    with self.subTest(name):
-                        self.assertRaises(beachdb.ClosedError, method, *arguments.get(name, []))
+                    with self.subTest(name), self.assertRaises(beachdb.ClosedError):
+                        if inspect.iscoroutine(result := method(*arguments.get(name, []))):
+                            asyncio.run(result)
         for call in unused.__next__, started.__next__, batch.commit, lambda: batch.require_unchanged(key, snapshot):
             self.assertRaises(beachdb.ClosedError, call)
         for handle in db, snapshot, started:

@@ -99,7 +99,6 @@ class RetryTest(DatabaseTest):
                 txn.commit()
         self.assertEqual((attempt.number, self.db[b"n"]), (7, b"61"))
         self.assertRaises(beachdb.InvalidArgumentError, attempt.__enter__)
-        self.assertFalse(self.db._priority.locked())
 
     def test_transact_returns_the_result_of_the_attempt_that_commits(self):
         conflicts = iter([True, True, False])
@@ -109,7 +108,6 @@ class RetryTest(DatabaseTest):
         with self.assertRaisesRegex(beachdb.ConflictError, "max_attempts"):
             self.db.transact(lambda txn: self.increment(txn, conflict=True), max_attempts=6)
         self.assertEqual(self.db[b"n"], b"60")
-        self.assertFalse(self.db._priority.locked())
         self.assertRaises(beachdb.InvalidArgumentError, self.db.attempts, max_attempts=0)
 
     def test_other_exceptions_and_the_conflicts_of_other_writes_are_not_retried(self):
@@ -134,11 +132,24 @@ class RetryTest(DatabaseTest):
         with self.assertRaisesRegex(beachdb.ConflictError, "max_attempts"):
             self.db.transact(lambda txn: write(txn, conflict=True), max_attempts=2)
 
-    def test_a_coroutine_function_is_refused(self):
-        async def write(txn):
-            txn[b"k"] = b"v"
+    def test_only_a_rival_of_a_starved_loop_pauses_and_only_until_that_loop_ends(self):
+        def pauses(key):
+            with mock.patch("time.sleep", side_effect=TimeoutError), contextlib.suppress(TimeoutError):
+                in_threads(lambda: self.db.transact(lambda txn: txn.add(key)))
+                return False
+            return True
 
-        self.assertRaisesRegex(TypeError, "await", self.db.transact, write)
+        attempts = self.db.attempts()  # This reference keeps the loop from being finalized after the `break`.
+        for attempt in attempts:
+            with attempt as txn:
+                self.increment(txn, conflict=True)
+                self.assertFalse(pauses(b"other"))
+                if pauses(b"n"):
+                    txn.rollback()
+                    break
+                txn.commit()
+        self.assertGreater(attempt.number, 4)
+        self.assertFalse(pauses(b"n"))
 
     def test_a_generator_function_is_refused(self):
         def write(txn):
@@ -150,6 +161,8 @@ class RetryTest(DatabaseTest):
         for function in write, write_async, lambda txn: (txn.put(b"early", b""), write(txn))[1]:
             self.assertRaisesRegex(TypeError, "generator", self.db.transact, function)
         self.assertEqual(self.db, {})
+        self.db.transact(lambda txn: list(write(txn)))
+        self.assertEqual(self.db, {b"k": b"v"})
 
     def test_an_unused_attempt_is_refused(self):
         with self.assertRaisesRegex(beachdb.InvalidArgumentError, "not used"):
