@@ -1,5 +1,6 @@
 """Defines the class Database, which adds the change feed and maintenance to Keyspace."""
 
+import contextlib
 import json
 import math
 from typing import Self
@@ -8,9 +9,12 @@ from . import _native
 from ._arguments import BytesLike, Duration, PathLike, encode_path, seconds, unsigned
 from ._backups import Backup, parse_backup
 from ._changes import ChangeFeed
-from ._errors import InvalidArgumentError
+from ._errors import ConflictError, InvalidArgumentError
 from ._keyspace import Keyspace
+from ._ranges import stored_range
 from ._reports import Report
+
+_AFTER_USUAL_KEYS = b"\xff" * 32
 
 
 class Database(Keyspace):
@@ -30,9 +34,9 @@ class Database(Keyspace):
 
     # These methods were released as members of this class, which is where the compatibility check looks for them.
     batch = Keyspace.batch
+    clear = Keyspace.clear
     compare_and_set = Keyspace.compare_and_set
     delete = Keyspace.delete
-    delete_range = Keyspace.delete_range
     estimate = Keyspace.estimate
     pop = Keyspace.pop
     popitem = Keyspace.popitem
@@ -44,16 +48,24 @@ class Database(Keyspace):
     def __repr__(self) -> str:
         return f"<beachdb.Database {self._name}{', closed' if self.closed else ''}>"
 
-    def clear(self) -> None:
-        """Deletes all existing keys in one atomic write."""
-        # Unlike a range without an end, these bounds are short, which keeps the record small.
-        with self.snapshot() as snapshot, self.batch() as batch:
-            first = next(iter(snapshot), None)
-            last = next(reversed(snapshot), None)
-            if first is not None and last is not None:
-                if first < last:
-                    batch.delete_range(first, last)
-                batch.delete(last)
+    def delete_range(
+        self,
+        start: BytesLike | None = None,
+        stop: BytesLike | None = None,
+        *,
+        prefix: BytesLike | None = None,
+        sync: bool | None = None,
+    ) -> None:
+        """Works like Keyspace.delete_range."""
+        bounds = stored_range(b"", start, stop, prefix)
+        if bounds is not None and bounds[1] is None and bounds[0] < _AFTER_USUAL_KEYS:
+            # A range without an end takes 128 KiB, which may not fit on a full disk. A short end has the same effect
+            # if no key follows it at the commit.
+            with contextlib.suppress(ConflictError), self.transaction(sync=sync) as transaction:
+                if next(transaction.scan_keys(_AFTER_USUAL_KEYS), None) is None:
+                    transaction.delete_range(bounds[0], _AFTER_USUAL_KEYS)
+                    return
+        super().delete_range(start, stop, prefix=prefix, sync=sync)
 
     def refresh(self) -> None:
         """Moves a read-only database to the current state of the writer, which may be another process.

@@ -1,5 +1,6 @@
 """Defines the class Keyspace, which adds writes and transactions to Reader."""
 
+import contextlib
 import functools
 from collections.abc import (
     AsyncGenerator,
@@ -96,8 +97,12 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         self._connection.put(self._prefix, key, value, expiry, self._sync if sync is None else bool(sync))
 
     def __delitem__(self, key: BytesLike) -> None:
-        self.expires_at(key)  # raises KeyError for a missing key, and does not read a large value
-        self.delete(key)
+        while True:
+            with contextlib.suppress(ConflictError), self.snapshot() as snapshot, self.batch() as batch:
+                snapshot.expires_at(key)  # raises KeyError for a missing key, and does not read a large value
+                batch.require_unchanged(key, snapshot)
+                batch.delete(key)
+                return
 
     def delete(self, key: BytesLike, *, sync: bool | None = None) -> None:
         """Deletes `key` if it exists. This is faster than `del`, which must first look for the key."""

@@ -43,6 +43,13 @@ class KeyspaceTest(DatabaseTest):
         self.assertEqual([batch.changes for batch in feed], [[beachdb.DeleteRange(b"!a!", b'!a"')]])
         self.assertEqual(self.db, outside)
 
+    def test_clearing_the_database_writes_one_short_record(self):
+        self.fill(10)
+        self.db.set_change_retention(1 << 20)
+        feed = self.db.changes(timeout=0)
+        self.db.clear()
+        self.assertEqual([batch.changes for batch in feed], [[beachdb.DeleteRange(b"\0", b"\xff" * 32)]])
+
     def test_each_keyspace_has_its_own_estimate(self):
         small, large = self.db.keyspace("small"), self.db.keyspace("large")
         self.fill(3000, small)

@@ -1,6 +1,7 @@
 """Tests transactions, their retries, and the atomic operations add and append."""
 
 import contextlib
+import itertools
 import random
 import sys
 import threading
@@ -216,6 +217,58 @@ class AtomicTest(DatabaseTest):
             self.assertRaisesRegex(TypeError, "suffix must be bytes", store.append, b"k", "text")
             self.assertEqual(store, before)
         self.assertEqual(self.db.add(b"k", -(2**63)), -(2**63))
+
+
+class ReadThenWriteTest(DatabaseTest):
+    """Runs another write before each line of a method, and checks that the two calls have a serial order."""
+
+    def run_both(self, method, rival, line):
+        """Runs `rival` before line number `line` of `method`. Returns the outcome, and whether that line exists."""
+        self.db.delete_range()
+        self.db.update({b"b": b"1", b"d": b"1"})
+        results, lines = {}, itertools.count()
+
+        def run(function):
+            try:
+                results[function] = function(self.db)
+            except KeyError:
+                results[function] = KeyError
+
+        def trace(frame, event, argument):
+            if event == "line" and next(lines) == line:
+                run(rival)
+            return trace
+
+        previous = sys.gettrace()
+        sys.settrace(trace)
+        try:
+            run(method)
+        finally:
+            sys.settrace(previous)
+        if not (reached := rival in results):
+            run(rival)
+        return (results[method], results[rival], dict(self.db)), reached
+
+    def test_every_method_takes_effect_at_one_point(self):
+        methods = {
+            "clear": lambda db: db.clear(),
+            "del": lambda db: db.__delitem__(b"b"),
+            "pop": lambda db: db.pop(b"b"),
+            "popitem": lambda db: db.popitem(),
+            "setdefault": lambda db: db.setdefault(b"c", b"default"),
+        }
+        rivals = {
+            "a batch": lambda db: db.update({b"b": b"2", b"c": b"2", b"e": b"2"}),
+            "a batch with a high key": lambda db: db.update({b"c": b"2", b"\xff" * 100: b"2"}),
+            "a pop": lambda db: db.pop(b"b"),
+        }
+        for (name, method), (other, rival) in itertools.product(methods.items(), rivals.items()):
+            serial = [self.run_both(method, rival, line)[0] for line in (0, None)]
+            for line in itertools.count():
+                outcome, reached = self.run_both(method, rival, line)
+                self.assertIn(outcome, serial, f"{name}, with {other} before line {line}")
+                if not reached:
+                    break
 
 
 class ConcurrencyTest(DatabaseTest):
