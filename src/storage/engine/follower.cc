@@ -171,7 +171,7 @@ void Follower::UpdateEmptyRanges(const Collected& applied) {
   // The newest memtable has every write since the state began, so no report is too old. The tables
   // of a state never change, so the range can be skipped even if nothing more is written.
   const MemTable& newest = state.waiting.empty() ? *state.active : *state.waiting.front();
-  ranges->Adopt(newest, /*sealed=*/0, position_.seqno, position_.seqno);
+  ranges->Adopt(newest, /*sealed=*/0, position_.seqno, position_.seqno, context_.snapshots);
 }
 
 void Follower::Install(const ManifestState& state) {

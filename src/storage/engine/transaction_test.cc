@@ -224,6 +224,25 @@ TEST_F(TransactionTest, AValueThatExpiresAfterItWasReadConflicts) {
   }
 }
 
+TEST_F(TransactionTest, AWriteAmongRemovedItemsConflictsWithAScanThatHasSkippedThem) {
+  const auto item = [](int number) { return "q" + std::to_string(1000 + number); };
+  for (const Changing& changing : Changings()) {
+    for (const int changed : {50, 100, 101}) {
+      Db db = Db::OpenInMemory(Quiet()).value();
+      BatchBuilder history;
+      for (int i = 0; i < 100; ++i) history.Delete(item(i));
+      for (int version = 0; version < 20; ++version) history.Put(item(100), "1");
+      ASSERT_TRUE(history.WriteTo(db).ok());
+      db.NewIterator().SeekToFirst();
+      ASSERT_TRUE(db.Put("z", "1").ok());
+      Transaction txn = db.BeginTransaction();
+      Scan("q", "r", "", "Fn")(txn);
+      ASSERT_TRUE(changing.change(db, item(changed)).ok());
+      EXPECT_TRUE(Conflicts(txn)) << changing.name << " of item " << changed;
+    }
+  }
+}
+
 TEST_F(TransactionTest, ItsOwnTtlsAndMarksAreVisibleAndCommitted) {
   Db db = Small();
   ASSERT_TRUE(db.SetClock([] { return std::uint64_t{100}; }).ok());

@@ -95,6 +95,12 @@ class RangeTombstones {
   void VisitCovering(std::string_view key, Visit visit) const {
     VisitCovering(0, nodes_.size(), key, visit);
   }
+  // Returns a tombstone with a sequence number above `since` for which `matches` is true, or
+  // nullptr. The search leaves out every subtree that holds only older tombstones.
+  template <typename Matches>
+  const RangeTombstone* FindNewer(Seqno since, Matches matches) const {
+    return FindNewer(0, nodes_.size(), since, matches);
+  }
 
  private:
   struct Node {
@@ -124,6 +130,17 @@ class RangeTombstones {
       if (key < root.tombstone.end) visit(root.tombstone);
       first = middle + 1;
     }
+  }
+  template <typename Matches>
+  const RangeTombstone* FindNewer(std::size_t first, std::size_t end, Seqno since,
+                                  Matches& matches) const {
+    if (first == end) return nullptr;
+    const std::size_t middle = first + (end - first) / 2;
+    const Node& root = nodes_[middle];
+    if (root.seqno_max <= since) return nullptr;
+    if (root.tombstone.seqno > since && matches(root.tombstone)) return &root.tombstone;
+    const RangeTombstone* const found = FindNewer(first, middle, since, matches);
+    return found != nullptr ? found : FindNewer(middle + 1, end, since, matches);
   }
 
   std::vector<Node> nodes_;

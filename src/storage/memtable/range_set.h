@@ -68,6 +68,14 @@ class RangeSet {
       if (tombstone.Covers(key)) visit(tombstone);
     }
   }
+  // Works like RangeTombstones::FindNewer.
+  template <typename Matches>
+  const RangeTombstone* FindNewer(Seqno since, Matches matches) const {
+    for (const RangeTombstone& tombstone : recent_) {
+      if (tombstone.seqno > since && matches(tombstone)) return &tombstone;
+    }
+    return sorted_->FindNewer(since, matches);
+  }
 
   // Appends all tombstones to `out`, in no particular order.
   void AppendTo(std::vector<RangeTombstone>& out) const {

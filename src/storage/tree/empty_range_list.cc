@@ -108,25 +108,39 @@ bool EmptyRangeList::EndOf(std::string_view key, Seqno snapshot, std::string& en
   return found;
 }
 
-void EmptyRangeList::Insert(const EmptyRange& range) {
+void EmptyRangeList::Insert(const EmptyRange& range, Seqno oldest) {
   // `begin` is a copy, because an insertion may replace the part whose first key it holds.
   for (std::string begin = range.begin; begin < range.end;) {
     const Parts& parts = *parts_.load();
     const std::size_t i = PartOf(parts, begin);
     if (i + 1 == parts.size() || range.end <= parts[i + 1]->begin) {
-      return InsertInto(i, {begin, range.end, range.since});
+      return InsertInto(i, {begin, range.end, range.since}, oldest);
     }
     std::string end = parts[i + 1]->begin;
-    InsertInto(i, {begin, end, range.since});
+    InsertInto(i, {begin, end, range.since}, oldest);
     begin = std::move(end);
   }
 }
 
+// Joins the adjacent ranges at the end of `ranges`. A joined range may be used only by snapshots
+// that are new enough for all of its pieces. The pieces that the oldest snapshot may use are
+// therefore not joined with newer ones. The first newer piece also stays separate, so that its
+// `since` stops growing and the oldest snapshot eventually passes it.
+void EmptyRangeList::JoinLast(Ranges& ranges, Seqno oldest) {
+  const auto follows = [&](std::size_t i) { return i > 0 && ranges[i - 1].end == ranges[i].begin; };
+  for (std::size_t i = ranges.size() - 1; follows(i); --i) {
+    const Seqno since = std::max(ranges[i - 1].since, ranges[i].since);
+    if (since <= oldest || (follows(i - 1) && ranges[i - 2].since > oldest)) {
+      ranges[i - 1] = {ranges[i - 1].begin, ranges[i].end, since};
+      ranges.erase(ranges.begin() + static_cast<std::ptrdiff_t>(i));
+    }
+  }
+}
+
 // If the application uses its keys as a queue, each new range directly follows the previous one.
-// Adjacent older ranges are then joined, but the newest range is kept separate. A joined range may
-// be used only by snapshots that are new enough for all of its pieces. Including the newest range
-// would therefore make the whole joined range unusable for slightly older iterators.
-void EmptyRangeList::InsertInto(std::size_t part, Range range) {
+// The older ranges are then joined. The newest range is kept separate, because it would make the
+// whole joined range unusable for slightly older iterators.
+void EmptyRangeList::InsertInto(std::size_t part, Range range, Seqno oldest) {
   const Ranges& before = (*parts_.load())[part]->ranges();
   auto first = FirstEndingAfter(before, range.begin);
   for (; first != before.end() && first->begin <= range.begin; ++first) range.begin = first->end;
@@ -138,11 +152,7 @@ void EmptyRangeList::InsertInto(std::size_t part, Range range) {
   Ranges ranges;
   ranges.reserve(before.size() + 1);
   ranges.assign(before.begin(), first);
-  if (const auto at = ranges.end();
-      ranges.size() >= 2 && at[-2].end == at[-1].begin && at[-1].end == range.begin) {
-    at[-2] = {at[-2].begin, at[-1].end, std::max(at[-2].since, at[-1].since)};
-    ranges.pop_back();
-  }
+  if (!ranges.empty() && ranges.back().end == range.begin) JoinLast(ranges, oldest);
   ranges.push_back(range);
   ranges.insert(ranges.end(), last, before.end());
   PublishRanges(part, std::move(ranges));

@@ -44,7 +44,8 @@ class EmptyRangeList {
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
   void ForgetUpTo(Seqno seqno);
 
-  void Insert(const EmptyRange& range);
+  // Adds a range. `oldest` is the seqno of the oldest snapshot that may still search the list.
+  void Insert(const EmptyRange& range, Seqno oldest = kMaxSeqno);
   // Removes `key` from the range that contains it.
   void TakeOut(std::string_view key);
 
@@ -57,7 +58,8 @@ class EmptyRangeList {
 
   static std::size_t PartOf(const Parts& parts, std::string_view key);
   static Ranges::const_iterator FirstEndingAfter(const Ranges& ranges, std::string_view key);
-  void InsertInto(std::size_t part, Range range);
+  static void JoinLast(Ranges& ranges, Seqno oldest);
+  void InsertInto(std::size_t part, Range range, Seqno oldest);
   void PublishRanges(std::size_t part, Ranges ranges);
   void PublishParts(Parts parts);
 

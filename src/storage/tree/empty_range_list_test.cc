@@ -40,7 +40,7 @@ TEST(EmptyRangeListTest, NoKeyIsSkippedUnlessItIsEmptyAtTheSnapshot) {
       } else {
         const std::uint64_t end =
             std::min(kKeys, first + 1 + random.Uniform(random.OneIn(20) ? 80 : 4));
-        list.Insert({Key(first), Key(end), now});
+        list.Insert({Key(first), Key(end), now}, now - random.Uniform(now));
         for (std::uint64_t i = first; i < end; ++i) empty_since[i] = std::min(empty_since[i], now);
       }
       ASSERT_LE(list.size(), 4u * 6u);
@@ -81,6 +81,20 @@ TEST(EmptyRangeListTest, AQueueNeedsTwoRanges) {
   std::string end;
   ASSERT_TRUE(list.EndOf(Key(0), 99, end));
   EXPECT_EQ(end, Key(99));
+}
+
+TEST(EmptyRangeListTest, OverlappingSnapshotsKeepSkippingMostOfAQueue) {
+  constexpr Seqno kAge = 10;
+  EmptyRangeList list;
+  for (Seqno now = 1; now < 200; ++now) {
+    const Seqno oldest = now - std::min(now, kAge);
+    list.Insert({Key(now - 1), Key(now), now}, oldest);
+    ASSERT_LE(list.size(), 5u);
+    if (now <= 4 * kAge) continue;
+    std::string end;
+    ASSERT_TRUE(list.EndOf(Key(0), oldest, end)) << now;
+    ASSERT_GE(end, Key(now - 3 * kAge));
+  }
 }
 
 TEST(EmptyRangeListTest, ARangeIsForgottenAtItsNinthSplit) {

@@ -17,7 +17,8 @@ void EmptyRanges::Note(std::string_view begin, std::string_view end, Seqno snaps
   any_.store(true, std::memory_order_relaxed);
 }
 
-void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seqno since) {
+void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seqno since,
+                        const SnapshotList& snapshots) {
   std::optional<EmptyRange> note;
   {
     MutexLock lock(mu_);
@@ -27,7 +28,7 @@ void EmptyRanges::Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seq
   if (!note || note->since < sealed) return;
   if (note->since < visible) EndAtFirstPut(*note, active);
   note->since = since;
-  ranges_.Insert(*note);
+  ranges_.Insert(*note, snapshots.OldestReadable());
 }
 
 // Shortens `note`, a key range that an iterator reported as empty. The range is cut off at the

@@ -32,6 +32,7 @@
 #include "kv/internal_key.h"
 #include "memtable/memtable.h"
 #include "tree/empty_range_list.h"
+#include "tree/snapshot_list.h"
 
 namespace beachdb {
 
@@ -53,9 +54,11 @@ class EmptyRanges {
   // Stores the range that was last reported with Note, so that iterators can skip it. The range is
   // cut off at the first key that has been put since the report. To find that key, `active` must
   // hold all writes with seqnos in (sealed, visible]. Snapshots from `since` on may skip the range.
+  // The live `snapshots` decide which of the earlier ranges are joined.
   // REQUIRES: since >= visible, and no such snapshot reads tables that a compaction had replaced
   // before the report. Those tables may hold an expired value that the report has not seen.
-  void Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seqno since);
+  void Adopt(const MemTable& active, Seqno sealed, Seqno visible, Seqno since,
+             const SnapshotList& snapshots);
   // Updates the ranges that are recorded as empty, so that they exclude every key that `batch`
   // puts.
   // REQUIRES: the batch is valid and not visible yet.

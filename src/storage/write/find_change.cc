@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "base/epoch.h"
 #include "base/hash.h"
@@ -14,20 +13,38 @@
 namespace beachdb {
 namespace {
 
-Status CheckTombstone(const RangeTombstone& tombstone, const ReadSet& reads, Seqno since) {
-  if (tombstone.seqno <= since || !reads.Overlaps(tombstone.begin, tombstone.end)) return {};
-  return RangeConflict(tombstone.begin, tombstone.end);
+// The search steps over at most this many older versions of a key, and seeks past the rest.
+constexpr int kVersionStepsMax = 8;
+
+template <typename Tombstones>
+Status FindRangeDelete(const Tombstones& tombstones, const ReadSet& reads, Seqno since) {
+  const RangeTombstone* const found = tombstones.FindNewer(
+      since, [&](const RangeTombstone& range) { return reads.Overlaps(range.begin, range.end); });
+  return found != nullptr ? RangeConflict(found->begin, found->end) : OkStatus();
 }
 
 template <typename Entries>
-Status FindChangeInRange(Entries& entries, const ScannedRange& range, Seqno since) {
-  if (range.begin.empty()) {
-    entries.SeekToFirst();
-  } else {
-    entries.Seek(range.begin, SeekTrailer(kMaxSeqno));
-  }
-  for (; entries.Valid() && range.EndsAfter(entries.user_key()); entries.Next()) {
+Status FindChangeInRange(Entries& entries, const EmptyRanges& empty, const ScannedRange& range,
+                         Seqno since) {
+  const auto seek = [&entries](std::string_view target) {
+    if (target.empty()) return entries.SeekToFirst();
+    entries.Seek(target, SeekTrailer(kMaxSeqno));
+  };
+  std::string key;
+  for (seek(range.begin); entries.Valid() && range.EndsAfter(entries.user_key());) {
     if (TrailerSeqno(entries.trailer()) > since) return KeyConflict(entries.user_key());
+    key = entries.user_key();
+    if (empty.any() && empty.EndOf(key, since, key)) {
+      seek(key);
+      continue;
+    }
+    for (int steps = 0; entries.Valid() && entries.user_key() == key; ++steps) {
+      if (steps < kVersionStepsMax) {
+        entries.Next();
+      } else {
+        seek(key + '\0');
+      }
+    }
   }
   return entries.status();
 }
@@ -44,34 +61,33 @@ bool IsWrittenAfter(const MemTable& table, std::string_view key, Seqno since) {
   return ranges != nullptr && ranges->Covering(key, kMaxSeqno) > since;
 }
 
-Status FindChangeInMemTable(const MemTable& table, const ReadSet& reads, Seqno since) {
+Status FindChangeInMemTable(const MemTable& table, const EmptyRanges& empty, const ReadSet& reads,
+                            Seqno since) {
   if (table.last_seqno() <= since) return OkStatus();
   for (const std::string_view key : reads.keys()) {
     if (IsWrittenAfter(table, key, since)) return KeyConflict(key);
   }
   if (reads.ranges().empty()) return OkStatus();
-  std::vector<RangeTombstone> tombstones;
-  table.AppendRanges(tombstones);
-  for (const RangeTombstone& tombstone : tombstones) {
-    RETURN_IF_ERROR(CheckTombstone(tombstone, reads, since));
+  if (table.range_tombstones() > 0) {
+    const EpochGuard guard;
+    const RangeSet* const ranges = table.ranges();
+    if (ranges != nullptr) RETURN_IF_ERROR(FindRangeDelete(*ranges, reads, since));
   }
   MemTable::Iterator entries(table);
   for (const ScannedRange& range : reads.ranges()) {
-    RETURN_IF_ERROR(FindChangeInRange(entries, range, since));
+    RETURN_IF_ERROR(FindChangeInRange(entries, empty, range, since));
   }
   return OkStatus();
 }
 
-Status FindChangeInTable(const LevelView& level, std::size_t index, const ReadSet& reads,
-                         Seqno since) {
+Status FindChangeInTable(const LevelView& level, std::size_t index, const EmptyRanges& empty,
+                         const ReadSet& reads, Seqno since) {
   TableSlot& slot = *level.tables()[index];
   const FileMetadata& file = slot.file();
   if (file.largest_seqno <= since) return OkStatus();
   if (!reads.Overlaps(file.smallest, file.largest) && !reads.Contains(file.largest)) return {};
   ASSIGN_OR_RETURN(const std::shared_ptr<Table> table, slot.Open());
-  for (std::size_t i = 0; i < table->ranges().size(); ++i) {
-    RETURN_IF_ERROR(CheckTombstone(table->ranges()[i], reads, since));
-  }
+  RETURN_IF_ERROR(FindRangeDelete(table->ranges(), reads, since));
   LevelIterator<LevelRun> entries(LevelRun(level, index, index + 1, false), ScanKind::kNoFill);
   const auto keys = reads.keys();
   for (auto key = std::lower_bound(keys.begin(), keys.end(), file.smallest);
@@ -85,23 +101,25 @@ Status FindChangeInTable(const LevelView& level, std::size_t index, const ReadSe
   }
   for (const ScannedRange& range : reads.ranges()) {
     if (range.begin > file.largest) break;
-    if (range.EndsAfter(file.smallest)) RETURN_IF_ERROR(FindChangeInRange(entries, range, since));
+    if (!range.EndsAfter(file.smallest)) continue;
+    RETURN_IF_ERROR(FindChangeInRange(entries, empty, range, since));
   }
   return OkStatus();
 }
 
 }  // namespace
 
-Status FindChange(const ReadState& state, const ReadSet& reads, Seqno since) {
+Status FindChange(const ReadState& state, const EmptyRanges& empty, const ReadSet& reads,
+                  Seqno since) {
   for (std::size_t i = 0; i <= state.waiting.size(); ++i) {
     const MemTable& table = i == 0 ? *state.active : *state.waiting[i - 1];
-    RETURN_IF_ERROR(FindChangeInMemTable(table, reads, since));
+    RETURN_IF_ERROR(FindChangeInMemTable(table, empty, reads, since));
     // The remaining memtables and all tables are older than this memtable's first write.
     if (const Seqno first = table.first_seqno(); first != 0 && first <= since + 1) return {};
   }
   for (const LevelView& level : state.levels) {
     for (std::size_t i = 0; i < level.tables().size(); ++i) {
-      RETURN_IF_ERROR(FindChangeInTable(level, i, reads, since));
+      RETURN_IF_ERROR(FindChangeInTable(level, i, empty, reads, since));
     }
   }
   return OkStatus();

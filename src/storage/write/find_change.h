@@ -5,12 +5,17 @@
 // entry, and keeps each tombstone that hides a value which the snapshot can see. It may drop a put
 // together with the tombstone that deleted it again, but that key is then as absent as it was in
 // the snapshot.
+//
+// Within a scanned range, the search skips what a scan skips: the older versions of each key, and
+// the ranges that have been empty since the snapshot (tree/empty_ranges.h). Such a range can hide
+// only deletes of missing keys, which change nothing.
 #pragma once
 
 #include <string_view>
 
 #include "beachdb/result.h"
 #include "kv/internal_key.h"
+#include "tree/empty_ranges.h"
 #include "tree/read_state.h"
 #include "write/read_set.h"
 
@@ -19,7 +24,8 @@ namespace beachdb {
 // Returns kConflict if `state` holds a write with a seqno above `since` that touches `reads`.
 // Memtables and tables that hold nothing newer than `since` are not read. Returns the error of a
 // table that cannot be read.
-Status FindChange(const ReadState& state, const ReadSet& reads, Seqno since);
+Status FindChange(const ReadState& state, const EmptyRanges& empty, const ReadSet& reads,
+                  Seqno since);
 
 // These functions return the kConflict errors of a transaction. `what` says what has changed.
 Error ReadConflict(std::string_view what);

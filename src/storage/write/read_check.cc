@@ -14,13 +14,16 @@ constexpr std::size_t kLeaderKeysMax = 16;
 
 void ReadWatches::Add(ReadCheck& check) {
   MutexLock lock(mu_);
+  check.watch_index_ = checks_.size();
   checks_.push_back(&check);
   count_.store(checks_.size());
 }
 
 void ReadWatches::Remove(ReadCheck& check) {
   MutexLock lock(mu_);
-  std::erase(checks_, &check);
+  checks_.back()->watch_index_ = check.watch_index_;
+  checks_[check.watch_index_] = checks_.back();
+  checks_.pop_back();
   count_.store(checks_.size(), std::memory_order_relaxed);
 }
 
@@ -45,7 +48,7 @@ void ReadCheck::Prepare(EngineContext& context, const LsmTree& tree, ReadWatches
   // newer write to the same key.
   const Seqno visible = context.snapshots.visible();
   if (visible == checked_) return;
-  prepared_ = FindChange(*tree.TakeCurrent(), reads_, checked_);
+  prepared_ = FindChange(*tree.TakeCurrent(), context.empty_ranges, reads_, checked_);
   checked_ = visible;
 }
 
@@ -54,7 +57,9 @@ Status ReadCheck::Finish(EngineContext& context, const LsmTree& tree, Seqno last
   RETURN_IF_ERROR(prepared_);
   if (touched_) return ReadConflict("one of the keys was written during the commit");
   const Seqno unseen_last = shown_last_ == last_seqno ? shown_after_ : last_seqno;
-  if (unseen_last > checked_) RETURN_IF_ERROR(FindChange(*tree.TakeCurrent(), reads_, checked_));
+  if (unseen_last > checked_) {
+    RETURN_IF_ERROR(FindChange(*tree.TakeCurrent(), context.empty_ranges, reads_, checked_));
+  }
   if (IsExpiry(reads_.expires_at()) && !reads_.expires_at().IsAfter(context.expiry.Now())) {
     return ReadConflict("one of the values has expired");
   }

@@ -72,6 +72,7 @@ class ReadCheck {
 
   const ReadSet& reads_;
   ReadWatches* watches_ = nullptr;  // set while this check is listed there
+  std::size_t watch_index_ = 0;     // its position in that list, which the list's mutex protects
   Seqno checked_;                   // `prepared_` covers all writes up to this seqno
   Status prepared_;
 

@@ -284,7 +284,8 @@ Status WritePath::StopAfterRemoval(const std::string& path) {
 void WritePath::UpdateEmptyRanges(const Group& group) {
   // Let only snapshots taken after the next write skip the range. An older iterator may still see a
   // value in it, if that value had expired and a compaction dropped it before the report.
-  context_.empty_ranges.Adopt(*tree_.active().table, sealed_seqno_, last_seqno_, last_seqno_ + 1);
+  context_.empty_ranges.Adopt(*tree_.active().table, sealed_seqno_, last_seqno_, last_seqno_ + 1,
+                              context_.snapshots);
   for (const Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
     if (writer->count > 0) context_.empty_ranges.Fill(writer->batch);
   }
