@@ -304,6 +304,54 @@ TEST_F(TransactionTest, CommitsOfOneGroupSeeEachOtherAndShareASync) {
   EXPECT_EQ(db.Get("b").value(), "2");
 }
 
+// Adds a few random reads and writes of the keys a to z to `txn`, and notes their keys.
+void ReadAndWriteLetters(Transaction& txn, Random& random, std::string& read,
+                         std::string& written) {
+  for (std::string* const letters : {&read, &written}) {
+    for (std::uint64_t i = 1 + random.Uniform(3); i > 0; --i) {
+      const std::string begin(1, static_cast<char>('a' + random.Uniform(22)));
+      const std::string end(1,
+                            static_cast<char>(begin[0] + 1 + static_cast<int>(random.Uniform(3))));
+      const bool is_range = random.OneIn(2);
+      for (char key = begin[0]; key < (is_range ? end[0] : begin[0] + 1); ++key) *letters += key;
+      if (letters == &written) {
+        ASSERT_TRUE((is_range ? txn.DeleteRange(begin, end) : txn.Delete(begin)).ok());
+      } else if (is_range) {
+        Scan(begin.c_str(), end.c_str(), "", "F")(txn);
+      } else {
+        ASSERT_TRUE(txn.Get(begin).ok());
+      }
+    }
+  }
+}
+
+TEST_F(TransactionTest, ACommitConflictsWithExactlyTheAdmittedWritesOfItsGroup) {
+  constexpr std::size_t kCommits = 8;
+  CampaignSeeds seeds(2);
+  while (const auto seed = seeds.Next()) {
+    SCOPED_TRACE("BEACHDB_SEED=" + std::to_string(*seed));
+    Random random(*seed);
+    Db db = Db::OpenInMemory(Quiet()).value();
+    for (int round = 0; round < 100; ++round) {
+      std::vector<Transaction> txns;
+      txns.reserve(kCommits);
+      std::vector<WriteRequest> requests;
+      std::vector<bool> admitted;
+      std::string changed;
+      while (txns.size() < kCommits) {
+        std::string read;
+        std::string written;
+        ReadAndWriteLetters(txns.emplace_back(db.BeginTransaction()), random, read, written);
+        requests.push_back({.kind = RequestKind::kCommit, .transaction = &txns.back()});
+        admitted.push_back(changed.find_first_of(read) == std::string::npos);
+        if (admitted.back()) changed += written;
+      }
+      db.WriteMixed(requests);
+      for (std::size_t i = 0; i < kCommits; ++i) ASSERT_EQ(requests[i].result.ok(), admitted[i]);
+    }
+  }
+}
+
 TEST_F(TransactionTest, MisuseGetsAnErrorAndWritesNothing) {
   Db db = Small();
   Db other = Small();

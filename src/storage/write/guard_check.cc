@@ -1,5 +1,6 @@
 #include "write/guard_check.h"
 
+#include <iterator>
 #include <string>
 #include <utility>
 
@@ -53,12 +54,20 @@ void GuardCheck::Include(std::string_view batch) {
         newest_.insert_or_assign(op.key, Written{op, operations_});
         break;
       case Kind::kDeleteRange:
-        ranges_.push_back({op, operations_});
+        IncludeRange(op);
         break;
       case Kind::kGuard:
         break;
     }
   }
+}
+
+void GuardCheck::IncludeRange(const BatchOp& op) {
+  const Written* const after = FindRange(op.value);
+  const auto end =
+      ranges_.try_emplace(op.value, after != nullptr ? std::optional(*after) : std::nullopt).first;
+  const auto begin = ranges_.insert_or_assign(op.key, Written{op, operations_}).first;
+  ranges_.erase(std::next(begin), end);
 }
 
 Status GuardCheck::Check(std::string_view batch) const {
@@ -69,14 +78,18 @@ Status GuardCheck::Check(std::string_view batch) const {
   return OkStatus();
 }
 
+const GuardCheck::Written* GuardCheck::FindRange(std::string_view key) const {
+  const auto next = ranges_.upper_bound(key);
+  if (next == ranges_.begin()) return nullptr;
+  const std::optional<Written>& range = std::prev(next)->second;
+  return range.has_value() ? &*range : nullptr;
+}
+
 const GuardCheck::Written* GuardCheck::FindIncluded(std::string_view key) const {
+  const Written* const range = FindRange(key);
   const auto found = newest_.find(key);
-  const Written* newest = found != newest_.end() ? &found->second : nullptr;
-  for (auto range = ranges_.rbegin(); range != ranges_.rend(); ++range) {
-    if (newest != nullptr && newest->order > range->order) break;
-    if (range->op.key <= key && key < range->op.value) return &*range;
-  }
-  return newest;
+  if (found == newest_.end()) return range;
+  return range != nullptr && range->order > found->second.order ? range : &found->second;
 }
 
 template <typename Use>
@@ -104,19 +117,40 @@ Status GuardCheck::CheckGuard(std::string_view key, const Guard& guard) const {
 Status GuardCheck::Check(ReadCheck& check) const {
   RETURN_IF_ERROR(check.Finish(context_, tree_, last_seqno_));
   const ReadSet& reads = check.reads();
-  for (const Written& range : ranges_) {
-    const BatchOp& op = range.op;
-    if (reads.Overlaps(op.key, op.value)) return RangeConflict(op.key, op.value);
+  // Loop over the smaller side, so that neither many small transactions nor one large transaction
+  // holds the commit lock for long.
+  return reads.keys().size() + reads.ranges().size() <= newest_.size() + ranges_.size()
+             ? CheckEachRead(reads)
+             : CheckEachWrite(reads);
+}
+
+Status GuardCheck::CheckEachRead(const ReadSet& reads) const {
+  for (const std::string_view key : reads.keys()) {
+    if (FindIncluded(key) != nullptr) return KeyConflict(key);
   }
-  // Loop over the smaller side, so that a group of many small transactions takes linear time.
-  if (reads.ranges().empty() && reads.keys().size() <= newest_.size()) {
-    for (const std::string_view key : reads.keys()) {
-      if (newest_.contains(key)) return KeyConflict(key);
+  for (const ScannedRange& scanned : reads.ranges()) {
+    const auto written = newest_.lower_bound(scanned.begin);
+    if (written != newest_.end() && scanned.EndsAfter(written->first)) {
+      return KeyConflict(written->first);
     }
-    return OkStatus();
+    const Written* range = FindRange(scanned.begin);
+    if (range == nullptr) {
+      const auto next = ranges_.upper_bound(scanned.begin);
+      if (next != ranges_.end() && scanned.EndsAfter(next->first)) range = FindRange(next->first);
+    }
+    if (range != nullptr) return RangeConflict(range->op.key, range->op.value);
   }
+  return OkStatus();
+}
+
+Status GuardCheck::CheckEachWrite(const ReadSet& reads) const {
   for (const auto& [key, written] : newest_) {
     if (reads.Contains(key)) return KeyConflict(key);
+  }
+  for (const auto& [key, range] : ranges_) {
+    if (range.has_value() && reads.Overlaps(range->op.key, range->op.value)) {
+      return RangeConflict(range->op.key, range->op.value);
+    }
   }
   return OkStatus();
 }

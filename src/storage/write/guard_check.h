@@ -16,9 +16,9 @@
 #pragma once
 
 #include <cstddef>
+#include <map>
+#include <optional>
 #include <string_view>
-#include <unordered_map>
-#include <vector>
 
 #include "beachdb/result.h"
 #include "kv/batch_format.h"
@@ -58,6 +58,13 @@ class GuardCheck {
 
   enum class Needs : std::uint8_t { kValue, kPresence };
 
+  void IncludeRange(const BatchOp& op);
+  // Returns the newest included range delete that covers `key`, or nullptr.
+  const Written* FindRange(std::string_view key) const;
+  // Both functions return kConflict if an included write touches `reads`. The first loops over the
+  // reads, and the second over the writes.
+  Status CheckEachRead(const ReadSet& reads) const;
+  Status CheckEachWrite(const ReadSet& reads) const;
   Status CheckGuard(std::string_view key, const Guard& guard) const;
   // Returns the newest included operation that affects `key`, or nullptr.
   const Written* FindIncluded(std::string_view key) const;
@@ -71,8 +78,10 @@ class GuardCheck {
   const LsmTree& tree_;
   const Seqno last_seqno_;
   std::size_t operations_ = 0;
-  std::unordered_map<std::string_view, Written> newest_;  // the last write of each key
-  std::vector<Written> ranges_;                           // range deletes, oldest first
+  std::map<std::string_view, Written> newest_;  // the last write of each key
+  // Each element holds the newest range delete that covers the keys from its own key to the next
+  // one, if there is any. The last element is empty, and no two adjacent elements are.
+  std::map<std::string_view, std::optional<Written>> ranges_;
 };
 
 }  // namespace beachdb
