@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/epoch.h"
 #include "base/try.h"
 #include "read/point_reader.h"
@@ -12,22 +14,63 @@ namespace {
 
 // Searching a batch of up to this many operations is faster than building an index.
 constexpr std::uint32_t kUnindexedWritesMax = 32;
+// This limits the overwritten values that a transaction without an index keeps and commits.
+constexpr std::size_t kUnindexedBytesMax = 4096;
 
 }  // namespace
 
-TransactionView& ActiveTransaction::CurrentView() {
+// If an allocation fails, the next call adds the same operations again, which changes no result.
+void ActiveTransaction::IndexRecent() {
   if (view_ == nullptr) {
     view_ = std::make_shared<TransactionView>();
     view_->reads = &reads_;
   }
-  view_->writes.CatchUp(writes_.bytes());
+  BatchReader reader(recent_.bytes());
+  for (BatchOp op; reader.Next(op);) {
+    if (op.kind != Kind::kDelete && op.kind != Kind::kDeleteRange) view_->dead.TakeOut(op.key);
+    view_->writes.Add(op);
+  }
+  WriteBatch freed;
+  std::swap(freed, recent_);
+}
+
+TransactionView& ActiveTransaction::CurrentView() {
+  IndexRecent();
+  view_->writes.SortRanges();
   return *view_;
 }
 
+void ActiveTransaction::MakeRoom() {
+  if (HasIndexedWrites() || recent_.count() >= kUnindexedWritesMax ||
+      recent_.bytes().size() > kUnindexedBytesMax) {
+    IndexRecent();
+  }
+}
+
+Status ActiveTransaction::EnforceSizeLimit() {
+  if (!HasIndexedWrites()) return OkStatus();  // The batch enforces the limit itself.
+  const std::size_t size = view_->writes.bytes() + recent_.bytes().size();
+  if (size <= kMaxBatchSize) return OkStatus();
+  recent_.Clear();
+  return Error(
+      Code::kInvalidArgument,
+      fmt::format("the transaction's writes would have {} bytes, but the limit is {}: split it",
+                  size, kMaxBatchSize));
+}
+
+const WriteBatch& ActiveTransaction::AllWrites() {
+  if (!HasIndexedWrites()) return recent_;
+  IndexRecent();
+  encoded_.reset();
+  return encoded_.emplace(view_->writes.ToBatch());
+}
+
 std::optional<BatchOp> ActiveTransaction::OwnWrite(std::string_view key) {
-  if (writes_.count() > kUnindexedWritesMax) return CurrentView().writes.At(key, kMaxSeqno);
+  if (HasIndexedWrites() || recent_.count() > kUnindexedWritesMax) {
+    return CurrentView().writes.Newest(key);
+  }
   std::optional<BatchOp> newest;
-  BatchReader reader(writes_.bytes());
+  BatchReader reader(recent_.bytes());
   for (BatchOp op; reader.Next(op);) {
     if (op.kind == Kind::kDeleteRange ? op.key <= key && key < op.value : op.key == key) {
       newest = op;
@@ -63,8 +106,18 @@ Result<bool> ActiveTransaction::Get(std::string_view key, std::string* value) {
 }
 
 Result<std::int64_t> ActiveTransaction::Update(const ValueUpdate& update) {
-  return Read<std::int64_t>(
-      update.key, [&](const KeyState& state) { return PutUpdated(update, state, writes_); });
+  MakeRoom();
+  ASSIGN_OR_RETURN(
+      const std::int64_t number,
+      Read<std::int64_t>(update.key, [&](const KeyState& state) -> Result<std::int64_t> {
+        if (update.op == ValueUpdate::Op::kAppend && state.exists && !state.marked &&
+            HasIndexedWrites() && view_->writes.Extend(update.key, update.suffix)) {
+          return static_cast<std::int64_t>(state.value.size() + update.suffix.size());
+        }
+        return PutUpdated(update, state, recent_);
+      }));
+  RETURN_IF_ERROR(EnforceSizeLimit());
+  return number;
 }
 
 Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
@@ -81,7 +134,13 @@ Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
       places.push_back(i);
     }
   }
-  engine_.LookupBounded(lookups, {.snapshot = &snapshot_}, UINT64_MAX, 0);
+  {
+    EpochGuard guard;
+    Seqno seqno = 0;
+    ReadState* const state = engine_.StateFor({.snapshot = &snapshot_}, &seqno);
+    PointReader reader(engine_.context_, guard, *state, seqno, true);
+    reader.LookupMany(lookups, *state);
+  }
   for (const KeyLookup& lookup : lookups) RETURN_IF_ERROR(lookup.status);
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     KeyLookup& lookup = lookups[i];
@@ -117,9 +176,10 @@ Iterator ActiveTransaction::NewIterator(const ScanOptions& options) {
 }
 
 Result<bool> ActiveTransaction::PrepareCommit(Writer& writer, const WriteOptions& options) {
-  if (writes_.empty() && options.applied_index == 0) return false;
-  RETURN_IF_ERROR(engine_.PrepareBatch(writer, writes_, options));
-  if (writes_.empty()) return true;
+  const WriteBatch& writes = AllWrites();
+  if (writes.empty() && options.applied_index == 0) return false;
+  RETURN_IF_ERROR(engine_.PrepareBatch(writer, writes, options));
+  if (writes.empty()) return true;
   reads_.Seal();
   if (reads_.keys().empty() && reads_.ranges().empty()) return true;
   writer.reads = &check_.emplace(reads_, snapshot_.seqno());

@@ -1,8 +1,9 @@
-// Holds the state of a transaction from its beginning to its end: a snapshot, a batch of writes,
-// and the set of reads that the commit must check (write/read_check.h).
+// Holds the state of a transaction from its beginning to its end: a snapshot, the time at which it
+// reads, its writes, and the set of reads that the commit must check (write/read_check.h).
 //
-// A transaction with few writes and no iterator searches its batch directly. Any other transaction
-// builds a WriteIndex, and updates that index only when it reads.
+// Each write goes into a batch first. A small transaction searches and commits that batch directly.
+// Once the batch has grown, or an iterator needs it, its operations move into a WriteIndex. The
+// index drops overwritten values, and the commit then encodes a new batch from it.
 //
 // Thread safety: this class is not thread-safe.
 #pragma once
@@ -15,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/try.h"
 #include "beachdb/db.h"
 #include "engine/engine.h"
 #include "engine/transaction_iterator.h"
@@ -26,7 +28,8 @@ namespace beachdb {
 
 class ActiveTransaction {
  public:
-  explicit ActiveTransaction(Engine& engine) : engine_(engine), snapshot_(engine.TakeSnapshot()) {}
+  explicit ActiveTransaction(Engine& engine)
+      : engine_(engine), snapshot_(engine.TakeSnapshot()) {}
   ActiveTransaction(const ActiveTransaction&) = delete;
   ActiveTransaction& operator=(const ActiveTransaction&) = delete;
   ~ActiveTransaction() {
@@ -35,21 +38,37 @@ class ActiveTransaction {
 
   bool IsHere() const { return engine_.IsHere(); }
   Engine& engine() const { return engine_; }
-  WriteBatch& writes() { return writes_; }
   const ReadSet& reads() const { return reads_; }
 
   Result<bool> Get(std::string_view key, std::string* value);
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);
   Iterator NewIterator(const ScanOptions& options);
   Result<std::int64_t> Update(const ValueUpdate& update);
+  // Calls `add` with a WriteBatch, to which it adds writes. Returns the Status of that call, or
+  // kInvalidArgument if the transaction's writes would no longer fit in one batch.
+  template <typename Add>
+  Status Write(Add add) {
+    MakeRoom();
+    RETURN_IF_ERROR(add(recent_));
+    return EnforceSizeLimit();
+  }
+  // Returns the batch that a commit would write. It is valid until the next call of another method.
+  const WriteBatch& AllWrites();
 
   // Makes `writer` the commit of this transaction, which must then not be used until it is
   // destroyed. Returns false if there is nothing to commit.
   Result<bool> PrepareCommit(Writer& writer, const WriteOptions& options);
 
  private:
-  // Returns the view, whose index then holds all writes.
+  bool HasIndexedWrites() const { return view_ != nullptr && view_->writes.count() > 0; }
+  // Moves recent_ into the view's index.
+  void IndexRecent();
+  // Returns the view, whose index then holds all writes and can be searched.
   TransactionView& CurrentView();
+  // Empties recent_, unless it is small and holds all writes.
+  void MakeRoom();
+  // Undoes the write that has followed MakeRoom if it has made the transaction too large.
+  Status EnforceSizeLimit();
   // Returns the transaction's newest write that affects `key`.
   std::optional<BatchOp> OwnWrite(std::string_view key);
   KeyState StateAfterOwn(const BatchOp& op) const;
@@ -60,7 +79,8 @@ class ActiveTransaction {
   Engine& engine_;
   // The database can be closed once the snapshot is released, so it is destroyed last.
   const Snapshot snapshot_;
-  WriteBatch writes_;
+  WriteBatch recent_;                  // the writes that are not in the index
+  std::optional<WriteBatch> encoded_;  // the last batch that AllWrites has encoded from the index
   ReadSet reads_;
   std::shared_ptr<TransactionView> view_;  // created when it is first needed
   std::optional<ReadCheck> check_;

@@ -53,7 +53,8 @@ std::uint64_t Retries::PauseBeforeCommit(const Transaction& transaction, PauseKi
   if (conflicts_ == 0 && engine.retries()->empty()) return 0;
   const std::uint64_t now = engine.clock().MonotonicNanos();
   if (call_ == nullptr) call_ = std::make_unique<RetryCall>(engine.retries(), now);
-  return call_->PauseBeforeCommit({state.reads(), state.writes().bytes(), conflicts_}, kind, now);
+  return call_->PauseBeforeCommit({state.reads(), state.AllWrites().bytes(), conflicts_}, kind,
+                                  now);
 }
 
 std::uint64_t Retries::PauseAfterConflict() {
@@ -109,29 +110,31 @@ Iterator Transaction::NewIterator(const ScanOptions& options) {
 
 Status Transaction::Put(std::string_view key, std::string_view value) {
   RETURN_IF_ERROR(Check());
-  return state_->writes().Put(key, value);
+  return state_->Write([&](WriteBatch& writes) { return writes.Put(key, value); });
 }
 
 Status Transaction::PutExpiring(std::string_view key, std::string_view value,
                                 std::uint64_t expires_at) {
   RETURN_IF_ERROR(Check());
-  return state_->writes().PutExpiring(key, value, expires_at);
+  return state_->Write(
+      [&](WriteBatch& writes) { return writes.PutExpiring(key, value, expires_at); });
 }
 
 Status Transaction::PutExpiringMs(std::string_view key, std::string_view value,
                                   std::uint64_t expires_at_ms) {
   RETURN_IF_ERROR(Check());
-  return state_->writes().PutExpiringMs(key, value, expires_at_ms);
+  return state_->Write(
+      [&](WriteBatch& writes) { return writes.PutExpiringMs(key, value, expires_at_ms); });
 }
 
 Status Transaction::Delete(std::string_view key) {
   RETURN_IF_ERROR(Check());
-  return state_->writes().Delete(key);
+  return state_->Write([&](WriteBatch& writes) { return writes.Delete(key); });
 }
 
 Status Transaction::DeleteRange(std::string_view begin, std::string_view end) {
   RETURN_IF_ERROR(Check());
-  return state_->writes().DeleteRange(begin, end);
+  return state_->Write([&](WriteBatch& writes) { return writes.DeleteRange(begin, end); });
 }
 
 Status Transaction::Write(const WriteBatch& batch) {
@@ -141,7 +144,7 @@ Status Transaction::Write(const WriteBatch& batch) {
                  "a batch with preconditions cannot be part of a transaction: read those keys in "
                  "the transaction instead");
   }
-  return state_->writes().Append(batch);
+  return state_->Write([&](WriteBatch& writes) { return writes.Append(batch); });
 }
 
 Result<std::int64_t> Transaction::Add(std::string_view key, std::int64_t delta) {

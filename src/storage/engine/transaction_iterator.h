@@ -5,7 +5,7 @@
 // The scan of the snapshot may be further ahead, but the caller has not seen those keys.
 //
 // Thread safety: this class is not thread-safe.
-// Lifetime: the iterator may outlive its transaction, and then records nothing.
+// Lifetime: the iterator may outlive its transaction, and then changes nothing in the view.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +15,7 @@
 #include <string>
 #include <string_view>
 
+#include "engine/dead_runs.h"
 #include "engine/write_index.h"
 #include "read/db_iterator.h"
 #include "read/iterator_source.h"
@@ -25,6 +26,7 @@ namespace beachdb {
 // The part of a transaction that its iterators share.
 struct TransactionView {
   WriteIndex writes;
+  DeadRuns dead;
   ReadSet* reads = nullptr;  // nullptr once the transaction has ended
 };
 
@@ -41,10 +43,16 @@ class TransactionIterator final : public IteratorSource {
   std::uint64_t skipped_entries() const override { return stored_->skipped_entries(); }
 
  private:
-  // Positions both inputs on their first keys at or after edge_.
-  void StartForward();
-  // Positions both inputs on their last keys before edge_, or on their last keys if it is empty.
-  void StartBackward();
+  // Starts a scan in the current direction at edge_, after moving edge_ within the bounds.
+  void Start();
+  // Positions both inputs on their first keys at or after `edge`. In reverse, it positions them on
+  // their last keys before `edge`, or on their last keys if `edge` is empty.
+  void SeekInputs(std::string_view edge);
+  // Works like SeekInputs and also skips the known dead run at `edge`. Returns false and moves
+  // nothing if there is no such run.
+  bool JumpFrom(std::string_view edge);
+  // Notes that the move has reached the dead key `key`, and returns JumpFrom(key).
+  bool JumpFromDead(std::string_view key);
   void SeekStoredBefore(std::string_view end);
   void StepStored();
   void StepOwn();
@@ -55,17 +63,22 @@ class TransactionIterator final : public IteratorSource {
   // Adds the keys that a move has passed to the read set. `is_seek` is true if the move started at
   // edge_, and false if it continued from the previous position.
   void Record(ReadSet& reads, const Position& position, bool is_seek);
+  // Remembers that the keys from dead_from_ to `position` are dead.
+  void AddDeadRun(const Position& position);
 
   const std::unique_ptr<DbIterator> stored_;
   const std::shared_ptr<TransactionView> view_;
-  const Seqno visible_;  // the number of the transaction's writes that this iterator sees
+  // The number of the transaction's writes that this iterator sees. It pins those writes.
+  const std::shared_ptr<const Seqno> visible_;
   const Status refusal_;
 
   bool forward_ = true;
-  std::optional<BatchOp> own_;  // the transaction's next write in the direction of the scan
-  bool shows_own_ = false;      // true if the current key comes from own_, and not from stored_
-  std::string edge_;            // where the last seek or change of direction started
-  std::size_t range_ = 0;       // the index of the current range in the read set
+  WriteIndex::Cursor own_;  // the next written key in the direction of the scan
+  bool exhausted_ = false;  // true if a jump has passed all keys
+  bool shows_own_ = false;  // true if the current key comes from own_, and not from stored_
+  std::string edge_;        // where the last seek or change of direction started
+  std::optional<std::string> dead_from_;  // where the dead keys that this move has passed start
+  std::size_t range_ = 0;                 // the index of the current range in the read set
 };
 
 }  // namespace beachdb

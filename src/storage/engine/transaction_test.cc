@@ -55,6 +55,12 @@ void RunRandomTransaction(Db& db, Random& random, steps::Contents& stored) {
     const std::string value(random.OneIn(40) ? 9000 : 1, static_cast<char>('a' + i % 26));
     const steps::Step step = steps::RandomStep(random, 20, value);
     ASSERT_EQ(RunStep(step, txn), RunStep(step, view)) << step.moves;
+    if (!iterators.empty() && random.OneIn(4)) {
+      OldIterator& old = iterators[random.Uniform(iterators.size())];
+      ASSERT_EQ(RunScan(old.step, old.it), RunScan(old.step, old.view)) << old.step.moves;
+      std::swap(old, iterators.back());
+      if (random.OneIn(2)) iterators.pop_back();
+    }
     if (step.op != steps::Step::Op::kScan || !random.OneIn(3)) continue;
     iterators.push_back({step, view, txn.NewIterator({.lower = step.key, .upper = step.end})});
   }

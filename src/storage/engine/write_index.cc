@@ -1,64 +1,116 @@
 #include "engine/write_index.h"
 
+#include <algorithm>
 #include <iterator>
+#include <utility>
+
+#include "base/check.h"
+#include "base/coding.h"
+#include "beachdb/options.h"
 
 namespace beachdb {
+namespace {
 
-// If an allocation fails, the next call adds the same operations again, which changes no result.
-void WriteIndex::CatchUp(std::string_view batch) {
-  if (batch.size() == bytes_) return;
-  const std::string& copy = copies_.emplace_front(batch.substr(bytes_));
-  const std::size_t ranges = all_ranges_.size();
-  Seqno number = count_;
-  for (const char* next = copy.data(); next != copy.data() + copy.size();) {
-    const BatchOp op = TakeBatchOp(next);
-    ++number;
-    if (op.kind == Kind::kDeleteRange) {
-      all_ranges_.push_back({op.key, op.value, number});
-    } else {
-      versions_.emplace_hint(versions_.end(), Place{op.key, number}, op);
+std::size_t SizeInBatch(const BatchOp& op) {
+  const auto with_length = [](std::string_view bytes) {
+    return static_cast<std::size_t>(VarintLength(bytes.size())) + bytes.size();
+  };
+  return 1 + with_length(op.key) + (op.kind == Kind::kDelete ? 0 : with_length(op.value));
+}
+
+}  // namespace
+
+void WriteIndex::Add(const BatchOp& op) {
+  if (op.kind == Kind::kDeleteRange) {
+    ranges_.push_back({bounds_.emplace_front(op.key), bounds_.emplace_front(op.value), count_ + 1});
+  } else {
+    // The versions are created first, so that a failed allocation leaves no key without one.
+    std::forward_list<Version> versions;
+    versions.push_front({count_ + 1, op.kind, std::string(op.value)});
+    auto& kept = keys_.try_emplace(keys_.end(), std::string(op.key))->second;
+    if (!kept.empty()) bytes_ -= SizeInBatch({kept.front().kind, op.key, kept.front().value});
+    kept.splice_after(kept.before_begin(), versions);
+    for (auto newer = kept.begin(); std::next(newer) != kept.end();) {
+      if (IsPinned(std::next(newer)->number, newer->number)) {
+        ++newer;
+      } else {
+        kept.erase_after(newer);
+      }
     }
   }
-  if (all_ranges_.size() != ranges) {
-    ranges_ = RangeSet(all_ranges_, ranges_.has_value() ? &*ranges_ : nullptr);
+  ++count_;
+  bytes_ += SizeInBatch(op);
+}
+
+void WriteIndex::SortRanges() {
+  if (sorted_count_ == ranges_.size()) return;
+  sorted_ranges_ = RangeSet(ranges_, sorted_ranges_.has_value() ? &*sorted_ranges_ : nullptr);
+  sorted_count_ = ranges_.size();
+}
+
+bool WriteIndex::Extend(std::string_view key, std::string_view suffix) {
+  const auto found = keys_.find(key);
+  if (found == keys_.end()) return false;
+  Version& put = found->second.front();
+  if (put.kind == Kind::kDelete || Covering(key, count_) > put.number ||
+      IsPinned(put.number, kMaxSeqno) || put.value.size() + suffix.size() > kMaxValueSize ||
+      kBatchHeaderSize + bytes_ + BatchOpSizeMax(key, suffix) > kMaxBatchSize) {
+    return false;
   }
-  bytes_ = batch.size();
-  count_ = number;
+  const std::size_t before = SizeInBatch({put.kind, key, put.value});
+  put.value.append(suffix);
+  put.number = ++count_;
+  bytes_ += SizeInBatch({put.kind, key, put.value}) - before;
+  return true;
 }
 
-BatchOp WriteIndex::Effective(Versions::const_iterator version, Seqno visible) const {
-  const auto& [place, op] = *version;
-  if (!ranges_.has_value() || ranges_->Covering(op.key, visible) < place.number) return op;
-  return {Kind::kDelete, op.key, {}};
+std::shared_ptr<const Seqno> WriteIndex::Pin() {
+  std::weak_ptr<const Seqno>& known = pins_[count_];
+  std::shared_ptr<const Seqno> pin = known.lock();
+  if (pin == nullptr) known = pin = std::make_shared<const Seqno>(count_);
+  return pin;
 }
 
-std::optional<BatchOp> WriteIndex::At(std::string_view key, Seqno visible) const {
-  const auto found = versions_.lower_bound({key, visible});
-  if (found != versions_.end() && found->first.key == key) return Effective(found, visible);
-  if (!ranges_.has_value() || ranges_->Covering(key, visible) == 0) return std::nullopt;
+bool WriteIndex::IsPinned(Seqno first, Seqno end) {
+  auto pin = pins_.lower_bound(first);
+  while (pin != pins_.end() && pin->second.expired()) pin = pins_.erase(pin);
+  return pin != pins_.end() && pin->first < end;
+}
+
+WriteBatch WriteIndex::ToBatch() const {
+  std::vector<std::pair<Seqno, BatchOp>> numbered;
+  numbered.reserve(keys_.size() + ranges_.size());
+  for (const auto& [key, versions] : keys_) {
+    const Version& newest = versions.front();
+    numbered.emplace_back(newest.number, BatchOp{newest.kind, key, newest.value});
+  }
+  for (const RangeTombstone& range : ranges_) {
+    numbered.emplace_back(range.seqno, BatchOp{Kind::kDeleteRange, range.begin, range.end});
+  }
+  std::sort(numbered.begin(), numbered.end(),
+            [](const auto& a, const auto& b) { return a.first < b.first; });
+  std::string batch;
+  batch.reserve(kBatchHeaderSize + bytes_);
+  PutFixed32(batch, static_cast<std::uint32_t>(numbered.size()));
+  for (const auto& [number, op] : numbered) EncodeBatchOp(batch, op);
+  CHECK(batch.size() == kBatchHeaderSize + bytes_);
+  return WriteBatch::FromBytes(std::move(batch)).value();
+}
+
+std::optional<BatchOp> WriteIndex::Newest(std::string_view key) const {
+  if (const auto found = keys_.find(key); found != keys_.end()) return At(found, count_);
+  if (Covering(key, count_) == 0) return std::nullopt;
   return BatchOp{Kind::kDelete, key, {}};
 }
 
-std::optional<BatchOp> WriteIndex::FirstVisible(Versions::const_iterator from,
-                                                Seqno visible) const {
-  while (from != versions_.end() && from->first.number > visible) ++from;
-  if (from == versions_.end()) return std::nullopt;
-  return Effective(from, visible);
-}
-
-std::optional<BatchOp> WriteIndex::FirstFrom(std::string_view key, Seqno visible) const {
-  return FirstVisible(versions_.lower_bound({key, visible}), visible);
-}
-
-std::optional<BatchOp> WriteIndex::FirstAfter(std::string_view key, Seqno visible) const {
-  return FirstVisible(versions_.lower_bound({key, 0}), visible);
-}
-
-std::optional<BatchOp> WriteIndex::LastBefore(std::string_view key, Seqno visible) const {
-  auto after = key.empty() ? versions_.end() : versions_.lower_bound({key, kMaxSeqno});
-  while (after != versions_.begin() && std::prev(after)->first.number > visible) --after;
-  if (after == versions_.begin()) return std::nullopt;
-  return Effective(versions_.lower_bound({std::prev(after)->first.key, visible}), visible);
+std::optional<BatchOp> WriteIndex::At(Cursor cursor, Seqno visible) const {
+  const auto& [key, versions] = *cursor;
+  for (const Version& version : versions) {
+    if (version.number > visible) continue;
+    if (Covering(key, visible) > version.number) return BatchOp{Kind::kDelete, key, {}};
+    return BatchOp{version.kind, key, version.value};
+  }
+  return std::nullopt;
 }
 
 }  // namespace beachdb

@@ -190,9 +190,7 @@ Status AppendBatchOp(std::string& batch, const BatchOp& op) {
   // Reserve the space first, so that a failed allocation cannot leave a partial operation in the
   // batch.
   if (batch.capacity() < size_max) batch.reserve(std::max(size_max, 2 * batch.capacity()));
-  batch.push_back(static_cast<char>(op.kind));
-  PutLengthPrefixed(batch, op.key);
-  if (op.kind != Kind::kDelete) PutLengthPrefixed(batch, op.value);
+  EncodeBatchOp(batch, op);
   StoreFixed32(batch.data(), count + 1);
   return OkStatus();
 }

@@ -27,6 +27,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/coding.h"
 #include "beachdb/result.h"
 #include "kv/internal_key.h"
 
@@ -70,6 +71,13 @@ Guard DecodeGuard(std::string_view encoded);
 
 inline std::size_t BatchOpSizeMax(std::string_view key, std::string_view value) {
   return 1 + 5 + key.size() + 5 + value.size();
+}
+
+// Appends the encoding of `op` to `out`. It checks nothing, and does not update an operation count.
+inline void EncodeBatchOp(std::string& out, const BatchOp& op) {
+  out.push_back(static_cast<char>(op.kind));
+  PutLengthPrefixed(out, op.key);
+  if (op.kind != Kind::kDelete) PutLengthPrefixed(out, op.value);
 }
 
 // Appends `op` to `batch`. Returns kInvalidArgument and leaves `batch` unchanged if the operation

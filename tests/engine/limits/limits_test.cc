@@ -140,6 +140,24 @@ TEST_F(LimitsTest, AValueOf1GiBIsWrittenRecoveredFlushedAndRead) {
   fmt::print("PROOF limits value_bytes={}\n", value.size());
 }
 
+TEST_F(LimitsTest, ATransactionRefusesTheWriteThatExceedsOneBatchAndStaysUsable) {
+  if (!MayUseGigabytes())
+    GTEST_SKIP() << "it needs 12 GiB and no sanitizer, or BEACHDB_LIMITS=full";
+  const std::string large(kMaxBatchSize / 3, 'v');
+  Db db = Open();
+  Transaction txn = db.BeginTransaction();
+  ASSERT_TRUE(txn.Put("a", large).ok() && txn.Put("b", large).ok());
+  for (const Status& refused : {txn.Put("c", large), Status(txn.Append("b", large).error())}) {
+    ASSERT_FALSE(refused.ok());
+    EXPECT_EQ(refused.error().code(), Code::kInvalidArgument);
+  }
+  EXPECT_FALSE(txn.Get("c")->has_value());
+  EXPECT_EQ(txn.Append("b", "").value(), large.size());
+  ASSERT_TRUE(txn.Delete("a").ok() && txn.Delete("b").ok() && txn.Put("c", "1").ok());
+  ASSERT_TRUE(txn.Commit().ok());
+  EXPECT_LT(db.GetStats().user_bytes_written, 100u);
+}
+
 TEST_F(LimitsTest, EveryByteMayStandInAKeyAndKeysMayBePrefixesOfEachOther) {
   std::vector<std::string> keys;  // in ascending order
   for (int first = 0; first < 256; ++first) {
