@@ -80,7 +80,11 @@ std::optional<BatchOp> ActiveTransaction::OwnWrite(std::string_view key) {
 }
 
 KeyState ActiveTransaction::StateAfterOwn(const BatchOp& op) const {
-  return StateAfter(op, [this] { return engine_.context_.expiry.Now(); });
+  return StateAfter(op, [this] { return time_.now(); });
+}
+
+void ActiveTransaction::NoteTtl(Moment expires_at) {
+  if (IsExpiry(expires_at)) engine_.context_.expiry.Use();
 }
 
 template <typename T, typename Use>
@@ -92,7 +96,9 @@ Result<T> ActiveTransaction::Read(std::string_view key, Use use) {
   const ReadState* const state = engine_.StateFor({.snapshot = &snapshot_}, &seqno);
   PointHit hit;
   PointReader reader(engine_.context_, guard, *state, seqno, true);
+  reader.SetTime(time_.now());
   RETURN_IF_ERROR(reader.Get(key, &hit));
+  NoteTtl(hit.expires_at);
   reads_.AddKey(key);
   if (hit.found) reads_.AddExpiry(hit.expires_at);
   return use(StateOf(hit));
@@ -139,6 +145,7 @@ Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
     Seqno seqno = 0;
     ReadState* const state = engine_.StateFor({.snapshot = &snapshot_}, &seqno);
     PointReader reader(engine_.context_, guard, *state, seqno, true);
+    reader.SetTime(time_.now());
     reader.LookupMany(lookups, *state);
   }
   for (const KeyLookup& lookup : lookups) RETURN_IF_ERROR(lookup.status);
@@ -153,6 +160,7 @@ Result<std::vector<std::optional<std::string>>> ActiveTransaction::MultiGet(
     }
     reads_.AddKey(lookup.key);
     reads_.AddExpiry(Moment::OfMs(lookup.expires_at_ms));
+    NoteTtl(Moment::OfMs(lookup.expires_at_ms));
     if (lookup.value.has_value()) value.emplace(lookup.value->view());
     lookup.value.reset();
   }
@@ -170,6 +178,7 @@ Iterator ActiveTransaction::NewIterator(const ScanOptions& options) {
                                       options.lower,
                                       options.upper,
                                       options.prefix});
+  stored->SetTime(time_.now());
   return Iterator(std::make_unique<DbIterator>(
       engine_.context_,
       std::make_unique<TransactionIterator>(std::move(stored), view_, std::move(refusal))));

@@ -20,6 +20,7 @@
 #include "beachdb/db.h"
 #include "engine/engine.h"
 #include "engine/transaction_iterator.h"
+#include "tree/expiry_clock.h"
 #include "write/read_check.h"
 #include "write/read_set.h"
 #include "write/value_update.h"
@@ -29,7 +30,7 @@ namespace beachdb {
 class ActiveTransaction {
  public:
   explicit ActiveTransaction(Engine& engine)
-      : engine_(engine), snapshot_(engine.TakeSnapshot()) {}
+      : engine_(engine), snapshot_(engine.TakeSnapshot()), time_(engine.context_.expiry) {}
   ActiveTransaction(const ActiveTransaction&) = delete;
   ActiveTransaction& operator=(const ActiveTransaction&) = delete;
   ~ActiveTransaction() {
@@ -72,6 +73,8 @@ class ActiveTransaction {
   // Returns the transaction's newest write that affects `key`.
   std::optional<BatchOp> OwnWrite(std::string_view key);
   KeyState StateAfterOwn(const BatchOp& op) const;
+  // Notes that a lookup has met a value with this expiry time, which may be 0.
+  void NoteTtl(Moment expires_at);
   // Calls `use` with the state of `key` in the transaction's view, and returns its result.
   template <typename T, typename Use>
   Result<T> Read(std::string_view key, Use use);
@@ -79,6 +82,7 @@ class ActiveTransaction {
   Engine& engine_;
   // The database can be closed once the snapshot is released, so it is destroyed last.
   const Snapshot snapshot_;
+  const FrozenTime time_;
   WriteBatch recent_;                  // the writes that are not in the index
   std::optional<WriteBatch> encoded_;  // the last batch that AllWrites has encoded from the index
   ReadSet reads_;

@@ -230,6 +230,31 @@ TEST_F(TransactionTest, AValueThatExpiresAfterItWasReadConflicts) {
   }
 }
 
+TEST_F(TransactionTest, AllItsReadsHappenAtTheTimeOfItsBeginning) {
+  std::atomic<std::uint64_t> now = 100;
+  Db db = Db::OpenInMemory(Quiet()).value();
+  ASSERT_TRUE(db.SetClock([&now] { return now.load(); }).ok());
+  const auto count_live = [](Transaction& txn) {
+    const auto values = txn.MultiGet({"a", "own"}).value();
+    int live = txn.Get("a")->has_value() + txn.Get("own")->has_value();
+    live += values[0].has_value() + values[1].has_value();
+    Iterator it = txn.NewIterator();
+    for (it.SeekToLast(); it.Valid(); it.Prev()) ++live;
+    return live;
+  };
+  ASSERT_TRUE(db.PutExpiring("a", "1", 101).ok());
+  Transaction early = db.BeginTransaction();
+  now = 101;
+  Transaction late = db.BeginTransaction();
+  ASSERT_TRUE(early.PutExpiring("own", "1", 101).ok() && late.PutExpiring("own", "1", 101).ok());
+  ASSERT_TRUE(db.CompactRange().ok());
+  EXPECT_EQ(count_live(early), 6);
+  EXPECT_EQ(count_live(late), 0);
+  EXPECT_TRUE(Conflicts(early));
+  ASSERT_TRUE(db.CompactRange().ok());
+  EXPECT_TRUE(db.GetStats().tables.empty()) << "the value is removed once no transaction sees it";
+}
+
 TEST_F(TransactionTest, AWriteAmongRemovedItemsConflictsWithAScanThatHasSkippedThem) {
   const auto item = [](int number) { return "q" + std::to_string(1000 + number); };
   for (const Changing& changing : Changings()) {

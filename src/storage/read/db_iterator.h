@@ -116,8 +116,11 @@ class DbIterator {
   // Returns the time that decides, for the whole scan, which values have expired.
   Moment Now() {
     if (!now_) now_ = context_.expiry.Now();
+    context_.expiry.Use();
     return *now_;
   }
+  // Replaces that time. REQUIRES: the iterator has not moved yet.
+  void SetTime(Moment now) { now_ = now; }
 
   // Returns statistics on the work that the iterator has done so far. The caller must fill in the
   // `records` and `nanos` fields of the result.

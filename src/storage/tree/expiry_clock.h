@@ -15,7 +15,8 @@
 // An application that keeps its own log instead of the WAL replays all unflushed writes after a
 // crash, each at its original time. A replayed write must find every value that was live when it
 // was first applied. Compactions therefore remove only values that had expired before the oldest
-// unflushed write (see HoldBack).
+// unflushed write (see HoldBack). They also keep the values that a transaction still sees
+// (FrozenTime).
 //
 // If the application's clock throws an exception, the time is taken to be 0, at which nothing has
 // expired. The exception is not passed on, because commits and compactions have no way to report
@@ -36,6 +37,7 @@
 #include "base/shared_atomic.h"
 #include "io/clock.h"
 #include "kv/expiry.h"
+#include "tree/held_times.h"
 
 namespace beachdb {
 
@@ -96,14 +98,17 @@ class ExpiryClock {
   std::uint64_t AtMemTable() { return oldest_replayed_ ? InUseNow() : 0; }
 
  private:
+  friend class FrozenTime;
+
   using Reader = std::function<Moment()>;
-  std::uint64_t HeldBack(std::uint64_t now) const {
-    return oldest_replayed_ ? oldest_replayed_(now) : now;
+  std::uint64_t HeldBack(std::uint64_t now) {
+    return held_.Oldest(oldest_replayed_ ? oldest_replayed_(now) : now);
   }
   Moment Read() { return is_callers() ? ReadCallers() : ReadWall(); }
   Moment ReadWall() { return Moment::OfMs(wall_.WallMicros() / 1000); }
   Moment ReadCallers();
 
+  HeldTimes held_;
   Clock& wall_;
   // Returns the time of the oldest write that the application would replay after a crash (see
   // HoldBack). The function is empty if the database has its own WAL.
@@ -115,6 +120,22 @@ class ExpiryClock {
   Counter calls_;  // the number of threads that may be calling one of installed_
   Mutex mu_;
   std::list<Reader> installed_ GUARDED_BY(mu_);  // oldest first
+};
+
+// Holds one reading of the clock. While the object exists, compactions remove no value that is live
+// at that time. Creating it does not count as a use of the clock.
+class FrozenTime {
+ public:
+  explicit FrozenTime(ExpiryClock& clock) : now_(clock.Read()), hold_(clock.held_, now_.second) {
+    // A compaction may have chosen a later horizon just before the hold began.
+    if (clock.in_use()) now_ = clock.Now();
+  }
+
+  Moment now() const { return now_; }
+
+ private:
+  Moment now_;
+  const HeldTimes::Hold hold_;
 };
 
 }  // namespace beachdb
