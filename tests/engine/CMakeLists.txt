@@ -9,6 +9,7 @@ beachdb_suite(damage LINKS tools)
 beachdb_suite(direct_reads LINKS engine)
 beachdb_suite(errors LINKS engine)
 beachdb_suite(failpoints LINKS engine)
+beachdb_suite(history_cost LINKS engine)
 beachdb_suite(limits LINKS engine TIERS release asan tsan)
 beachdb_suite(metamorphic LINKS engine TIERS release asan tsan)
 beachdb_suite(model LINKS engine)
@@ -17,6 +18,9 @@ beachdb_suite(power_cut LINKS engine)
 beachdb_suite(real_disk LINKS engine)
 beachdb_suite(scale LINKS engine)
 beachdb_suite(skipped_syncs LINKS engine)
+
+# See history_cost/work.h. _Znwm is operator new.
+target_link_options(tests_engine_history_cost PRIVATE LINKER:--wrap=memcmp,--wrap=_Znwm)
 
 if(TARGET beachdb_pkg_leveldb)
   target_link_libraries(tests_engine_metamorphic PRIVATE beachdb_pkg_leveldb)
