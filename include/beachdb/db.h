@@ -511,10 +511,10 @@ class Db {
   // since any epoch you choose, and its result must never decrease. An empty function selects the
   // default, which is the system time in seconds since 1970.
   //
-  // Reads use the new clock immediately, including reads from snapshots. An iterator reads the
-  // clock only once. Compactions remove expired values permanently. They start doing so only after
-  // the application has set a clock, has written or read a value with a TTL, or has called
-  // CompactRange, so set a custom clock before any of these.
+  // Reads use the new clock immediately, including reads from snapshots. An iterator or a
+  // transaction keeps the time at which it began. Compactions remove expired values permanently.
+  // They start doing so only after the application has set a clock, has written or read a value
+  // with a TTL, or has called CompactRange, so set a custom clock before any of these.
   //
   // Replicas that must agree with each other should set a clock immediately after Open, derive its
   // time from the replicated log, and advance it only between two writes.

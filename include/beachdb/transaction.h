@@ -11,6 +11,7 @@
 //
 // A transaction reads the state that the database had when the transaction began, together with
 // its own writes. The writes stay in memory, and other readers do not see them before the commit.
+// The transaction also reads the clock only when it begins, so no value expires between its reads.
 //
 // Transactions are optimistic and serializable. They take no locks. Commit writes all changes as
 // one atomic batch, but only if nothing that the transaction has read has changed since it began.
@@ -18,8 +19,9 @@
 //   - every key that Get, MultiGet, Add or Append looked up in the database, even a missing one;
 //   - every key range that one of its iterators has moved over, including the gaps between keys.
 // Any kind of write to such a key is a change, even a write of the same value, a range delete, an
-// ingestion or a bulk load. The expiry of a value that was read is a change too. A key that the
-// transaction only writes causes no conflict, and a transaction without writes never conflicts.
+// ingestion or a bulk load. Only writes that leave a missing key missing may go unnoticed. The
+// expiry of a value that was read is a change too. A key that the transaction only writes causes no
+// conflict, and a transaction without writes never conflicts.
 //
 // Thread safety: only one thread at a time may use a transaction and its iterators, but it need not
 // always be the same thread. After the transaction has ended, its iterators are independent of it.
@@ -29,8 +31,9 @@
 // that has ended holds nothing, and may outlive its database. In a child created by fork(2), calls
 // on an inherited transaction return kShutDown, and ending it does not affect the database.
 //
-// Limits: the writes must fit in one batch (kMaxBatchSize). Each key that is read is kept in
-// memory, but a scan keeps only the two ends of the range that it has covered.
+// Limits: the writes must fit in one batch (kMaxBatchSize). That batch may leave out the writes
+// that later ones have replaced. Each key that is read is kept in memory, but a scan keeps only the
+// two ends of the range that it has covered.
 //
 // Errors: a call that fails writes nothing, and the transaction stays active. The exception is
 // Commit, which always ends the transaction. Calls after the end return kInvalidArgument.
@@ -74,7 +77,6 @@ class Transaction {
   ~Transaction();  // Rolls the transaction back if it is still active.
 
   // These methods work like the methods of Db with the same names, but read the transaction's view.
-  // As in a snapshot, a value with a TTL can expire between two reads.
   Result<std::optional<std::string>> Get(std::string_view key);
   Result<bool> Get(std::string_view key, std::string* value);
   Result<std::vector<std::optional<std::string>>> MultiGet(std::span<const std::string_view> keys);
