@@ -31,7 +31,12 @@ Status FileSystem::LinkInto(FileSystem& /*there*/, const std::string& from, cons
 
 void FileSystem::ReadMany(std::span<ReadRequest> requests) {
   for (ReadRequest& request : requests) {
-    request.got = request.file->ReadAt(request.offset, request.out);
+    File& file = *request.file;
+    if (request.memory_only) {
+      request.got = file.ReadWithoutWaiting(request.offset, request.out) ? request.out.size() : 0;
+    } else {
+      request.got = file.ReadAt(request.offset, request.out);
+    }
   }
 }
 

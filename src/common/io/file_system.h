@@ -141,6 +141,9 @@ struct ReadRequest {
   std::uint64_t offset = 0;
   std::span<char> out;
   Result<std::size_t> got = std::size_t{0};  // the result, as File::ReadAt would return it
+  // If true, the read works like File::ReadWithoutWaiting, and `got` is 0 if that fails.
+  // REQUIRES: the file does not use direct I/O.
+  bool memory_only = false;
 };
 
 // The type of a directory entry. A symbolic link is always kLink, regardless of its target.

@@ -179,14 +179,21 @@ void PosixFile::ReadMany(std::span<ReadRequest> requests) {
       const ReadRequest& request = requests[i];
       const auto& file = static_cast<const PosixFile&>(*request.file);
       CHECK(file.Aligned(request.offset, request.out.data(), request.out.size()));
-      reads[i] = {.fd = file.fd_, .offset = request.offset, .out = request.out};
+      CHECK(!request.memory_only || file.alignment_ == 1);
+      reads[i] = {file.fd_, request.offset, request.out, request.memory_only};
     }
     ReadRing* ring = count > 1 ? ReadRing::OfThread() : nullptr;
     if (ring != nullptr) ring->Run({reads.data(), count});
     for (std::size_t i = 0; i < count; ++i) {
       ReadRequest& request = requests[i];
       auto& file = static_cast<PosixFile&>(*request.file);
-      request.got = file.ReadRest(request.offset, request.out, reads[i].done);
+      if (!request.memory_only) {
+        request.got = file.ReadRest(request.offset, request.out, reads[i].done);
+        continue;
+      }
+      const bool is_read = reads[i].done == request.out.size() ||
+                           file.ReadWithoutWaiting(request.offset, request.out);
+      request.got = is_read ? request.out.size() : 0;
     }
     requests = requests.subspan(count);
   }

@@ -170,6 +170,20 @@ TEST_P(ReadManyTest, AFailureIsNamedAsByReadAtAndIsThatOfItsRequestAlone) {
   });
 }
 
+TEST_P(ReadManyTest, AMemoryOnlyReadIsCompleteOrEmpty) {
+  file_ = *fs_.Open(path_, OpenMode::kRead);
+  InANewThread([&] {
+    Random random(5);
+    auto requests = SomeReads(40, random);
+    for (ReadRequest& request : requests) request.memory_only = true;
+    fs_.ReadMany(requests);
+    for (const ReadRequest& request : requests) {
+      const bool is_within_file = Want(request).size() == request.out.size();
+      EXPECT_EQ(Got(request), is_within_file ? Want(request) : "");
+    }
+  });
+}
+
 TEST_P(ReadManyTest, TheKernelIsAskedForARingOnceAThread) {
   InANewThread([&] {
     Random random(3);

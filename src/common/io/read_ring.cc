@@ -1,6 +1,7 @@
 #include "io/read_ring.h"
 
 #include <fcntl.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -60,6 +61,7 @@ void ReadRing::Run(std::span<Read> reads) {
     CHECK(entry != nullptr);
     const std::size_t size = std::min(read.out.size(), kLargestRead);
     io_uring_prep_read(entry, read.fd, read.out.data(), static_cast<unsigned>(size), read.offset);
+    if (read.memory_only) entry->rw_flags = RWF_NOWAIT;
     io_uring_sqe_set_data(entry, &read);
   }
   const auto wanted = static_cast<unsigned>(reads.size());

@@ -27,7 +27,8 @@ class ReadRing {
     int fd = -1;
     std::uint64_t offset = 0;
     std::span<char> out;
-    std::size_t done = 0;  // number of bytes at the start of `out` that Run has filled
+    bool memory_only = false;  // If true, the read ends where it would wait for the disk.
+    std::size_t done = 0;      // number of bytes at the start of `out` that Run has filled
   };
 
   // Returns the calling thread's ring, which is created on first use. Returns nullptr if the ring

@@ -269,6 +269,13 @@ TEST_F(ManyAtOnceTest, ThePageCacheCountsAsMemory) {
   db.LookupMany(lookups, {.memory_only = true});
   ASSERT_TRUE(lookups[0].status.ok()) << lookups[0].status.ToString();
   EXPECT_EQ(lookups[0].value->view(), std::string(5000, 'z'));
+  KeyLookup batch[] = {{"u"}, {"v"}, {"vv"}, {"w"}};
+  db.LookupMany(batch, {.memory_only = true});
+  for (const KeyLookup& lookup : batch) {
+    ASSERT_TRUE(lookup.status.ok()) << lookup.status.ToString();
+    EXPECT_EQ(lookup.value ? lookup.value->view() : "",
+              lookup.key == "vv" ? "" : std::string(5000, lookup.key[0]));
+  }
   Iterator it = db.NewMemoryOnlyIterator({.lower = "k", .upper = "p"});
   EXPECT_EQ(KeysOf(it, ScanOrder::kForward), "klmno");
 }
@@ -289,6 +296,10 @@ TEST_F(ManyAtOnceTest, ADamagedBlockFailsItsOwnKeyAlone) {
     EXPECT_EQ(CodeOf(lookups[1].status), Code::kCorruption);
     EXPECT_TRUE(lookups[0].value && lookups[2].value);
   }
+  KeyLookup lookups[] = {{"m"}, {"s"}};
+  db.LookupMany(lookups, {.memory_only = true});
+  EXPECT_EQ(CodeOf(lookups[0].status), Code::kBusy) << "only a lookup that may wait names damage";
+  EXPECT_TRUE(lookups[1].value);
 }
 
 }  // namespace

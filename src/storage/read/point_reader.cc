@@ -345,7 +345,7 @@ bool PointReader::AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives) co
 // blocks.
 template <typename Answers>
 Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers) {
-  BlockBatch batch(context_.fs, fill_cache_, limit_);
+  BlockBatch batch(context_.fs, fill_cache_, limit_, memory_only_);
   std::array<std::shared_ptr<Table>, kStride> held;
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     TableProbe& probe = lookups[i].probe;
@@ -357,7 +357,7 @@ Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Ans
   for (std::size_t i = 0; i < lookups.size(); ++i) {
     Lookup& lookup = lookups[i];
     if (!lookup.aimed) continue;
-    if (Status taken = lookup.probe.missing() ? lookup.probe.Take(batch) : OkStatus(); taken.ok()) {
+    if (Status taken = lookup.probe.missing() ? TakeBlock(lookup, batch) : OkStatus(); taken.ok()) {
       lookup.probe.AskForEntry();
     } else {
       lookup.aimed = false;
@@ -367,6 +367,12 @@ Status PointReader::ReadMissing(std::span<Lookup> lookups, std::size_t base, Ans
   }
   for (Lookup& lookup : lookups) FinishProbe(lookup);
   return OkStatus();
+}
+
+// If a memory_only read has failed, the lookup that may wait reports the cause.
+Status PointReader::TakeBlock(Lookup& lookup, BlockBatch& batch) const {
+  Status taken = lookup.probe.Take(batch);
+  return taken.ok() || !memory_only_ ? taken : NotInMemory();
 }
 
 void PointReader::FinishProbe(Lookup& lookup) {
@@ -395,11 +401,7 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
   context_.counters.filter_negatives.Add(filter_negatives);
   bool missing = false;
   for (Lookup& lookup : lookups) {
-    if (!lookup.aimed || lookup.probe.AskForBlock()) continue;
-    // The block is not in the block cache, so mark it to be read from disk in a batch. A
-    // memory_only lookup must not wait for the disk. Such a lookup falls back to SearchTable
-    // instead, which can look for the block in the page cache.
-    missing = lookup.aimed = !memory_only_;
+    if (lookup.aimed && !lookup.probe.AskForBlock()) missing = true;
   }
   if (missing) {
     RETURN_IF_ERROR(ReadMissing(lookups, base, answers));
@@ -440,9 +442,9 @@ Status PointReader::GetSome(std::span<Lookup> lookups, std::size_t base, Answers
 template <typename Answers>
 Status PointReader::FollowReferences(std::span<Lookup> lookups, std::size_t base,
                                      Answers& answers) {
-  BlockBatch batch(context_.fs, fill_cache_, limit_);
+  BlockBatch batch(context_.fs, fill_cache_, limit_, memory_only_);
   std::array<std::shared_ptr<Table>, kStride> batched;
-  for (std::size_t i = 0; i < lookups.size() && !memory_only_; ++i) {
+  for (std::size_t i = 0; i < lookups.size(); ++i) {
     Lookup& lookup = lookups[i];
     TableSlot* const slot =
         lookup.reference ? state_.ValueTableOf(lookup.reference->origin) : nullptr;
@@ -454,9 +456,9 @@ Status PointReader::FollowReferences(std::span<Lookup> lookups, std::size_t base
     batched[i] = lookup.probe.Pin();
     lookup.probe.Miss(batch);
   }
-  if (!memory_only_) Unguarded([&] { batch.Read(); });
+  Unguarded([&] { batch.Read(); });
   const auto take = [&](Lookup& lookup, const Reference& reference) -> Status {
-    RETURN_IF_ERROR(lookup.probe.Take(batch));
+    RETURN_IF_ERROR(TakeBlock(lookup, batch));
     context_.counters.blocks_touched.Add(1);
     lookup.probe.AskForEntry();
     const Seqno seqno = TrailerSeqno(lookup.hit.table.trailer);

@@ -171,6 +171,7 @@ class PointReader {
   bool AimAtTable(Lookup& lookup, std::uint64_t& filter_negatives) const;
   template <typename Answers>
   Status ReadMissing(std::span<Lookup> lookups, std::size_t base, Answers& answers);
+  Status TakeBlock(Lookup& lookup, BlockBatch& batch) const;
   void FinishProbe(Lookup& lookup);
   // Fills in `*hit` from the newest visible version of the key. The key counts as found only if
   // that version is a put that has not expired.

@@ -38,9 +38,16 @@ void BlockBatch::Read() {
   Round round;
   for (Item& item : Items()) {
     Status possible = item.table->CheckSize(item.where);
+    if (memory_only_ && item.table->file().alignment() != 1)
+      possible = Error(Code::kBusy, "direct reads bypass the page cache");
     if (possible.ok()) possible = LoadLimit::Take(limit_, item.where.handle.size);
     if (!possible.ok()) {
       item.block = possible.error();
+      continue;
+    }
+    // ReadCached could wait for a page that the kernel has evicted a moment ago.
+    if (memory_only_) {
+      Start(item, RangeOf(item), nullptr, round);
       continue;
     }
     if (BlockRef block = item.table->ReadCached(item.where, limit_)) {
@@ -66,15 +73,17 @@ void BlockBatch::Read() {
   if (fill_cache_) Publish();
 }
 
-void BlockBatch::Start(Item& item, const CoveringRange& range, char* memory, Round& round) {
+void BlockBatch::Start(Item& item, const CoveringRange& range, char* memory, Round& round) const {
   item.memory = memory;
   if (memory == nullptr) {
     item.block = item.table->AllocateStored(item.where);
     memory = item.block.value().block()->mutable_data();
   }
   round.items[round.count] = &item;
-  round.requests[round.count++] = {
-      .file = &item.table->file(), .offset = range.begin, .out = {memory, range.size}};
+  round.requests[round.count++] = {.file = &item.table->file(),
+                                   .offset = range.begin,
+                                   .out = {memory, range.size},
+                                   .memory_only = memory_only_};
 }
 
 void BlockBatch::Finish(Round& round) {

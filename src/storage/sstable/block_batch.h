@@ -34,9 +34,10 @@ class BlockBatch {
   static constexpr std::size_t kBlocksMax = 16;
 
   // Creates an empty batch. `fs` is the file system that opened the tables' files. If `fill_cache`
-  // is true, the blocks that are read are offered to the block cache.
-  BlockBatch(FileSystem& fs, bool fill_cache, LoadLimit* limit = nullptr)
-      : fs_(fs), fill_cache_(fill_cache), limit_(limit) {}
+  // is true, the blocks that are read are offered to the block cache. If `memory_only` is true, a
+  // block that is not in the page cache fails instead of waiting for the disk.
+  BlockBatch(FileSystem& fs, bool fill_cache, LoadLimit* limit = nullptr, bool memory_only = false)
+      : fs_(fs), fill_cache_(fill_cache), memory_only_(memory_only), limit_(limit) {}
 
   // Adds a block of `table` and returns its position in the batch. Adding a block a second time
   // returns the same position.
@@ -68,12 +69,13 @@ class BlockBatch {
 
   std::span<Item> Items() { return {items_.data(), count_}; }
   static CoveringRange RangeOf(const Item& item);
-  static void Start(Item& item, const CoveringRange& range, char* memory, Round& round);
+  void Start(Item& item, const CoveringRange& range, char* memory, Round& round) const;
   void Finish(Round& round);
   void Publish();
 
   FileSystem& fs_;
   const bool fill_cache_;
+  const bool memory_only_;
   LoadLimit* const limit_;
   std::size_t count_ = 0;
   std::array<Item, kBlocksMax> items_;
