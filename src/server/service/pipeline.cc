@@ -150,6 +150,12 @@ void Pipeline::Append(Command command, Arguments args, KeyForm form) {
     bytes_.insert(bytes_.end(), args[i].begin(), args[i].end());
     args_.emplace_back(bytes_.data() + begin, bytes_.size() - begin);
   }
+  // Commands on one key, such as those on the fields of a hash, share one lookup.
+  if (const std::size_t own = command.first_lookup;
+      own > 0 && own + 1 == lookups_.size() && Lookup(own) == Lookup(own - 1)) {
+    lookups_.pop_back();
+    --command.first_lookup;
+  }
   commands_.push_back(std::move(command));
 }
 
