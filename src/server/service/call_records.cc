@@ -8,6 +8,7 @@
 #include "base/try.h"
 #include "service/call.h"
 #include "service/errors.h"
+#include "service/snapshot_bodies.h"
 #include "service/write/merged_scan.h"
 
 namespace beachdb::service {
@@ -139,7 +140,14 @@ std::vector<std::string>* CallRecords::PopCandidates(std::uint64_t id) {
 }
 
 types::BodyCache* CallRecords::body_cache() {
-  return call_.in_turn() ? &call_.writes().body_cache() : nullptr;
+  if (call_.in_turn()) return &call_.writes().body_cache();
+  SnapshotBodies* const bodies = evaluator_.place_.bodies;
+  return bodies != nullptr && is_snapshot() ? &bodies->Of(call_.db(), *evaluator_.snapshot())
+                                            : nullptr;
+}
+
+bool CallRecords::is_snapshot() const {
+  return !call_.in_turn() && evaluator_.snapshot() != nullptr;
 }
 
 bool CallRecords::may_extend() const { return call_.shard().log.allows_extensions(); }

@@ -43,6 +43,7 @@ class CallRecords final : public types::Records {
   bool may_extend() const override;
   std::vector<std::string>* PopCandidates(std::uint64_t id) override;
   types::BodyCache* body_cache() override;
+  bool is_snapshot() const override;
 
  private:
   Status ScanWith(types::ScanValues values, std::string_view from, std::string_view to,

@@ -39,6 +39,7 @@
 namespace beachdb::service {
 
 class Session;
+class SnapshotBodies;
 
 struct Value {
   std::string_view bytes;
@@ -90,7 +91,8 @@ class Evaluator final : private protocol::ReplyMemory {
   struct Place {
     // Set only on an event loop thread, which must not wait for the disk.
     Session* session = nullptr;
-    WriteSet* writes = nullptr;  // Set on the sequencer's thread.
+    SnapshotBodies* bodies = nullptr;  // Set only on an event loop thread.
+    WriteSet* writes = nullptr;        // Set on the sequencer's thread.
     // Points to the number of pipelines that are waiting for this worker pool. While that number is
     // 0, a long task keeps running instead of yielding. If the pointer is null, the task yields
     // after every time slice.

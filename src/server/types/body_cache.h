@@ -4,6 +4,7 @@
 // A command takes the state out of the cache, keeps it in step with its own writes, and puts it
 // back after its last write to the body. The owner of the cache reports every write, and clears the
 // cache when it undoes writes. A state in the cache therefore always matches the records.
+// Reads of a snapshot may share a cache too, and put the state back when they have used it.
 //
 // Thread safety: none.
 #pragma once

@@ -37,11 +37,13 @@ class MemoryRecords : public Records {
   Random& random() override { return random_; }
   InlineLimits inline_limits() const override { return limits; }
   BodyCache* body_cache() override { return has_cache ? &cache : nullptr; }
+  bool is_snapshot() const override { return is_frozen; }
 
   std::map<std::string, Stored, std::less<>> all;
   InlineLimits limits;
   bool has_cache = false;
-  BodyCache cache;  // It does not follow direct changes of `all`.
+  bool is_frozen = false;  // The test promises not to write.
+  BodyCache cache;         // It does not follow direct changes of `all`.
   // The number of records that were read, visited or written. Tests use it to check costs.
   std::uint64_t accesses = 0;
   std::uint64_t scans = 0;

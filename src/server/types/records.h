@@ -86,6 +86,8 @@ class Records {
   virtual std::vector<std::string>* PopCandidates(std::uint64_t /*id*/) { return nullptr; }
   // Returns the cache that follows the writes of these records, or null if there is none.
   virtual BodyCache* body_cache() { return nullptr; }
+  // Returns whether the records never change, so that a read may leave its state in the cache.
+  virtual bool is_snapshot() const { return false; }
 };
 
 }  // namespace beachdb::types

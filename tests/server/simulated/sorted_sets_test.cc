@@ -1,4 +1,5 @@
-// Tests the pops of a large sorted set, which share a lookahead and a count tree within a turn.
+// Tests the commands that share the decoded state of a large sorted set: the pops of one turn, and
+// the reads of one state of the database.
 #include <string>
 
 #include "tests/server/simulated/collection_checks.h"
@@ -44,6 +45,20 @@ SIM_TEST(SortedSetPopTest, APopSeesWhatOtherCommandsOfItsTurnHaveDone) {
                 testing::StartsWith("[\"" + std::string(next) + '"'));
     ExpectSoundCollections(db());
   }
+}
+
+SIM_TEST(SortedSetRankTest, ARankSeesEachWriteSinceTheLastRead) {
+  RespClient client = Connect();
+  client.Ask(AddNumberedMembers("z"));
+  for (int added = 0; added < 150; ++added) {
+    const std::string rank = std::to_string(199 + added);
+    ASSERT_EQ(client.Ask("ZRANK z 198"), std::to_string(198 + added));
+    ASSERT_EQ(client.Ask("ZRANGE z " + rank + " " + rank), R"(["199"])");
+    client.Ask("ZADD z 50.5 new" + std::to_string(added));
+  }
+  // This write changes the counts of two buckets, but not their total.
+  client.Ask("ZRANK z 150\nZADD z 190.5 1");
+  EXPECT_EQ(client.Ask("ZRANK z 150"), "299");
 }
 
 }  // namespace

@@ -13,6 +13,7 @@
 #include "server_base/ids.h"
 #include "service/dispatch/reply_queue.h"
 #include "service/pipeline.h"
+#include "service/snapshot_bodies.h"
 
 namespace beachdb::service {
 
@@ -38,6 +39,7 @@ class DispatchLoop {
   bool is_reactor = true;             // If false, all local reads go to the worker pools.
   std::vector<PipelineRef> outgoing;  // The loop submits these pipelines.
   std::size_t answered = 0;           // the number of parts that the loop has run itself
+  SnapshotBodies bodies;              // It also serves later iterations.
 
  private:
   std::vector<std::pair<const Shard*, std::uint64_t>> barriers_;

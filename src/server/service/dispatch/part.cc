@@ -129,7 +129,8 @@ bool Part::RunHere() {
   // also see the replies if it treats refusals (see jobs/refusals.h).
   const bool is_direct = is_own_ && pipeline.route == Route::kRead && !pipeline.client.silent &&
                          context_->receipts == nullptr && !service.jobs.options.is_on();
-  const bool ran = Evaluator(*pipeline.shard, {.session = &context_->session})
+  const Evaluator::Place place{.session = &context_->session, .bodies = &context_->loop.bodies};
+  const bool ran = Evaluator(*pipeline.shard, place)
                        .RunSome(pipeline, is_direct ? context_->replies.tail() : pipeline.replies);
   if (is_direct) {
     from_ = pipeline.next;

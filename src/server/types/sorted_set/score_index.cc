@@ -59,6 +59,12 @@ Status ScoreIndex::OpenTree() {
   return collection_.Damaged("the count in its metadata differs from its count tree");
 }
 
+void ScoreIndex::ShareTree() {
+  if (state_ == nullptr || !collection_.records().is_snapshot()) return;
+  if (BodyCache* const cache = collection_.records().body_cache())
+    cache->Put(collection_.metadata.id, std::move(state_));
+}
+
 void ScoreIndex::Flush() {
   if (state_ == nullptr) return;
   std::string& payload = collection_.metadata.payload;
@@ -91,8 +97,9 @@ std::optional<std::uint64_t> ScoreIndex::CommonScoreCode() const {
   return code == ReadBigEndian(highest_) ? std::optional(code) : std::nullopt;
 }
 
-Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrder order,
-                             const SortKeyVisitor& visit) const {
+template <typename Visitor>
+Status ScoreIndex::ScanKeys(std::string_view from, std::string_view to, ScanOrder order,
+                            const Visitor& visit) const {
   const std::string upper_bound = UpperBound();
   from = std::max<std::string_view>(from, lowest_);
   to = std::min<std::string_view>(to, upper_bound);
@@ -103,6 +110,11 @@ Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrd
                                         return collection_.Damaged("a sort key has no score");
                                       return visit(record.key.substr(kPartPrefixSize));
                                     });
+}
+
+Status ScoreIndex::VisitKeys(std::string_view from, std::string_view to, ScanOrder order,
+                             const SortKeyVisitor& visit) const {
+  return ScanKeys(from, to, order, visit);
 }
 
 Result<bool> ScoreIndex::Contains(std::string_view key) const {
@@ -119,9 +131,11 @@ Result<std::uint64_t> ScoreIndex::CountBelow(std::string_view key) {
   std::uint64_t below = 0;
   const std::uint64_t bucket_size = tree().count();
   RETURN_IF_ERROR(
-      VisitKeys(tree().label(), key, ScanOrder::kForward,
-                [&](std::string_view /*key*/) -> Result<bool> { return ++below < bucket_size; }));
-  return tree().rank() + below;
+      ScanKeys(tree().label(), key, ScanOrder::kForward,
+               [&](std::string_view /*key*/) -> Result<bool> { return ++below < bucket_size; }));
+  below += tree().rank();
+  ShareTree();
+  return below;
 }
 
 Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVisitor& visit) {
@@ -148,7 +162,7 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
     skips = tree().rank() + tree().count() - ranks.end;
   }
   std::uint64_t left = ranks.size();
-  RETURN_IF_ERROR(VisitKeys(from, to, order, [&](std::string_view key) -> Result<bool> {
+  RETURN_IF_ERROR(ScanKeys(from, to, order, [&](std::string_view key) -> Result<bool> {
     if (skips > 0) {
       --skips;
       return true;
@@ -157,6 +171,7 @@ Status ScoreIndex::VisitRanks(RankRange ranks, ScanOrder order, const SortKeyVis
     left = wants_more ? left - 1 : 0;
     return left > 0;
   }));
+  ShareTree();
   if (left == 0) return OkStatus();
   return collection_.Damaged("it has fewer sort keys than its metadata counts");
 }

@@ -216,6 +216,22 @@ TEST(SortedSetTest, RanksAndPopsTouchFewRecordsAndAQueueLeavesNoNodes) {
   EXPECT_EQ(CheckStoredSortedSet(records).ToString(), "ok");
 }
 
+TEST(SortedSetTest, ReadsOfASnapshotShareTheirNodes) {
+  MemoryRecords records(1);
+  ASSERT_TRUE(FillSortedSet(records, 3200).ok());
+  records.has_cache = records.is_frozen = true;
+  const auto accesses_of_rank = [&](std::uint64_t rank) {
+    SortedSet set(*records.Open("z", Type::kSortedSet));
+    records.accesses = 0;
+    std::vector<ScoredName> seen;
+    EXPECT_TRUE(set.VisitRanks({rank, rank + 1}, ScanOrder::kForward, AppendingTo(seen)).ok());
+    EXPECT_EQ(seen.at(0).second, std::to_string(rank));
+    return records.accesses;
+  };
+  const std::uint64_t first = accesses_of_rank(2000);
+  EXPECT_EQ(accesses_of_rank(2000), first - 2) << "the two records of a node are not read again";
+}
+
 TEST(SortedSetTest, ARunOfPopsSharesItsScansAndNodes) {
   for (const ScanOrder order : {ScanOrder::kForward, ScanOrder::kReverse}) {
     MemoryRecords records(1);
