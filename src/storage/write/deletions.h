@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "tree/engine_context.h"
+#include "tree/lsm_tree.h"
 #include "write/write_queue.h"
 
 namespace beachdb {
@@ -22,5 +24,17 @@ std::uint64_t RewrittenBytes(const Writer& writer);
 // precondition, so that all operations get the same seqnos as on a replica with free space.
 // REQUIRES: the batch is valid, and its preconditions have been checked.
 std::string WithoutExpectedValues(std::string_view batch);
+
+// A range without an end is written with keys of the largest size, which take 128 KiB and may not
+// fit into the reserve. Such keys are high keys, which means that they begin with 32 bytes 0xff.
+//
+// Returns true if the accepted batches of a group delete high keys, although they put none and
+// `tree` holds none at `last_seqno`. Returns false if the tree cannot be read.
+bool DeletesAbsentHighKeys(const Writer* writers, EngineContext& context, const LsmTree& tree,
+                           Seqno last_seqno);
+
+// Returns a copy of `batch` whose deletions have the first high key in place of all others. It has
+// as many operations, and the same effect if DeletesAbsentHighKeys is true for its group.
+std::string WithShortHighKeys(std::string_view batch);
 
 }  // namespace beachdb

@@ -435,6 +435,7 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) {
   group.bytes = 0;
   group.applied_index = last_index_;
   shortened_.clear();
+  const bool shortens_keys = DeletesAbsentHighKeys(group.writers, context_, tree_, last_seqno_);
   for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
     if (writer->kind != WriterKind::kBatch || !writer->result.ok()) continue;
     if (writer->applied_index != 0) group.applied_index = writer->applied_index;
@@ -442,6 +443,7 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) {
       group.guards += CountGuards(writer->batch);
       writer->batch = shortened_.emplace_front(WithoutExpectedValues(writer->batch));
     }
+    if (shortens_keys) writer->batch = shortened_.emplace_front(WithShortHighKeys(writer->batch));
     ++group.batches;
     group.operations += writer->count;
     group.bytes += writer->batch.size();

@@ -435,6 +435,45 @@ Status WriteAsDeletion(Db& db, const BatchBuilder& builder) {
   return db.Write(batch, kUnsynced);
 }
 
+// Deletes everything from `begin` on, which takes two keys of the largest size.
+BatchBuilder& DeleteFrom(BatchBuilder& builder, std::string_view begin) {
+  const std::string last(kMaxKeySize, '\xff');
+  return builder.DeleteRange(begin, last).Delete(last);
+}
+
+TEST(DeletionsOnFullDiskTest, ARangeWithoutAnEndFitsAndKeepsItsSeqnos) {
+  Volume volume(1);
+  volume.Run([&] {
+    ASSERT_TRUE(volume.Load(2200, 1000).ok());
+    const std::uint64_t seqno = volume.db->GetStats().last_seqno;
+    volume.fs.LimitSpace(0);
+    BatchBuilder builder;
+    DeleteFrom(DeleteFrom(builder, Key(2199)), std::string(40, '\xff'));
+    EXPECT_EQ(builder.WriteTo(*volume.db).ToString(), "ok");
+    volume.CrashAndReopen();
+    EXPECT_EQ(volume.db->GetStats().last_seqno, seqno + 4);
+    EXPECT_TRUE(volume.db->Get(Key(2198))->has_value());
+    EXPECT_FALSE(volume.db->Get(Key(2199))->has_value());
+  });
+}
+
+TEST(DeletionsOnFullDiskTest, ARangeKeepsItsEndIfAStoredOrNewKeyNeedsIt) {
+  const std::string high(40, '\xff');
+  for (const bool stored : {false, true}) {
+    Volume volume(1);
+    volume.Run([&] {
+      ASSERT_TRUE(volume.Load(2200, 1000).ok());
+      ASSERT_TRUE(!stored || volume.db->Put(high, "").ok());
+      volume.Reopen();
+      volume.fs.LimitSpace(0);
+      BatchBuilder builder;
+      if (!stored) builder.Put(high, "");
+      EXPECT_EQ(WriteAsDeletion(*volume.db, builder.DeleteRange("z", high + "z")).ToString(), "ok");
+      EXPECT_FALSE(volume.db->Get(high)->has_value()) << stored;
+    });
+  }
+}
+
 // Takes the element `i` of a queue like the server, which keeps a copy until the next pop.
 BatchBuilder PopWithReceipt(std::uint64_t i, std::size_t value_bytes) {
   BatchBuilder pop;
