@@ -8,8 +8,7 @@
 // Invariants:
 //   1. A call waits only for claims with a lower ticket than its own, so no waits form a cycle.
 //   2. A claim lapses kClaimNanos after its call has last had to wait, because the call may be
-//   slow,
-//      abandoned, or beaten by plain writes. The call's next attempt takes a new ticket.
+//      slow, abandoned, or beaten by plain writes. The call's next attempt takes a new ticket.
 //   3. A call that blocks its thread waits neither for a claim of that thread nor for a later one.
 //      The owner of that claim cannot run during the wait.
 //
@@ -85,8 +84,7 @@ class RetryCall {
   const HomeProcess home_;
   const std::uint64_t seed_;
   std::uint64_t ticket_ = 0;  // 0 while the call has no claim
-  // The current attempt waits only for tickets below this one. It is 0 until the attempt first
-  // asks.
+  // The current attempt waits only for tickets below this one. It is 0 until the attempt asks.
   std::uint64_t rank_ = 0;
 };
 
