@@ -8,7 +8,7 @@ const { randomBytes } = require("node:crypto");
 const fs = require("node:fs");
 const { test } = require("node:test");
 const { BeachLevel } = require("beachdb");
-const { keyAt, newDirectory } = require("./support.js");
+const { newDirectory } = require("./support.js");
 
 /**
  * Each function removes at least `key`, which is the smallest key of `level`.
@@ -40,28 +40,32 @@ function requireNoSpace(error) {
   assert.equal(error.code, "BEACHDB_NO_SPACE");
 }
 
-/** @param {string} volume */
+/**
+ * Gives each removal its own copy of a database that is large enough to keep its reserve when it is
+ * closed. The disk fills while that copy is closed, so no background job decides how much space is
+ * left.
+ * @param {string} volume
+ */
 async function removeOnFullDisk(volume) {
-  const db = new BeachLevel(`${volume}/db`, { memoryBudget: 8 << 20, writeBuffer: 1 << 20 });
-  const levels = [db.sublevel("jobs"), db];
-  for (const level of levels) {
-    for (const i of REMOVALS.keys()) await level.put(keyAt(i), randomBytes(50_000).toString("hex"));
+  const original = new BeachLevel(`${volume}/original`);
+  for (const level of [original.sublevel("jobs"), original]) {
+    for (let i = 0; i < 12; i++) await level.put(` ${i}`, randomBytes(50_000).toString("hex"));
   }
-  await db.flush();
-  assert.throws(() => fs.writeFileSync(`${volume}/other`, Buffer.alloc(32 << 20)), /ENOSPC/);
-
-  let added = 0;
-  const addRecords = async () => {
-    for (;;) await db.put(`more${added++}`, randomBytes(500).toString("hex"), { sync: false });
-  };
-  for (const level of levels) {
-    for (const [i, remove] of REMOVALS.entries()) {
-      await addRecords().catch(requireNoSpace);
-      await remove(level, keyAt(i));
-      assert.equal(await level.has(keyAt(i)), false, String(remove));
+  await original.close();
+  for (const remove of REMOVALS) {
+    for (const inSublevel of [false, true]) {
+      fs.cpSync(`${volume}/original`, `${volume}/db`, { recursive: true });
+      assert.throws(() => fs.writeFileSync(`${volume}/other`, Buffer.alloc(8 << 20)), /ENOSPC/);
+      const db = new BeachLevel(`${volume}/db`);
+      await assert.rejects(db.put("more", "1"), { code: "BEACHDB_NO_SPACE" });
+      const level = inSublevel ? db.sublevel("jobs") : db;
+      await level.open();
+      await remove(level, " 0");
+      assert.equal(await level.has(" 0"), false, String(remove));
+      await db.close();
+      for (const name of ["db", "other"]) fs.rmSync(`${volume}/${name}`, { recursive: true });
     }
   }
-  await db.close();
 }
 
 if (process.argv[2] !== undefined) {
@@ -70,7 +74,7 @@ if (process.argv[2] !== undefined) {
   test("every call that only removes data works on a full disk", (t) => {
     const volume = newDirectory();
     fs.mkdirSync(volume);
-    const mount = ["--mount", "sh", "-c", 'mount -t tmpfs -o size=32m none "$0" && exec "$@"'];
+    const mount = ["--mount", "sh", "-c", 'mount -t tmpfs -o size=8m none "$0" && exec "$@"'];
     const run = (/** @type {string[]} */ ...command) =>
       spawnSync("unshare", [...mount, volume, ...command], { encoding: "utf8", timeout: 120_000 });
     if (run("true").status !== 0) return t.skip("needs the right to mount file systems");

@@ -8,6 +8,7 @@ import asyncio
 import contextlib
 import itertools
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -25,7 +26,7 @@ async def pop_async(txn):
     return txn.popitem()
 
 
-# Each function removes at least `key`. Until the first one that clears `store`, that is the smallest key.
+# Each function removes at least `key`, which is the smallest key of `store`.
 REMOVALS = [
     lambda store, key: store.pop(key),
     lambda store, key: store.popitem(),
@@ -39,35 +40,45 @@ REMOVALS = [
     lambda store, key: store.transact(lambda txn: txn.delete_range(prefix=key)),
     lambda store, key: asyncio.run(store.transact_async(pop_async)),
     lambda store, key: store.clear(),
-    lambda store, key: store.transact(lambda txn: txn.keyspace("nested").clear()),
+    lambda store, key: store.transact(lambda txn: txn.clear()),
+]
+# These ranges have no end. They start at the largest key, so they free no table.
+TAIL_REMOVALS = [
     lambda store, key: store.delete_range(key),
+    lambda store, key: store.transact(lambda txn: txn.delete_range(key)),
+    lambda store, key: in_batch(store, lambda batch, _: (batch.require(b"absent", None), batch.delete_range(key))),
 ]
 
 
 def remove_on_full_disk(volume):
-    with beachdb.open(volume / "db", memory_budget=8 << 20, write_buffer=1 << 20) as db:
-        stores = [db.keyspace("jobs"), db]
-        for store in stores:
-            store.update({b"%02d" % i: os.urandom(100_000) for i in range(len(REMOVALS))})
-        db.flush()
-        with contextlib.suppress(OSError), open(volume / "other", "wb", buffering=0) as other:
-            while True:
-                other.write(bytes(4096))
+    """Gives each removal its own copy of a database that is large enough to keep its reserve when it is closed.
 
-        numbers = itertools.count()
-        for store in stores:
-            for number, remove in enumerate(REMOVALS):
+    The disk fills while that copy is closed, so no background job decides how much space is left.
+    """
+    with beachdb.open(volume / "original") as db:
+        for store in db.keyspace("jobs"), db:
+            store.update({b" %02d" % i: os.urandom(100_000) for i in range(12)} | {b"z": b""})
+    removals = [(remove, b" 00") for remove in REMOVALS] + [(remove, b"z") for remove in TAIL_REMOVALS]
+    for number, (remove, key) in enumerate(removals):
+        for in_keyspace in False, True:
+            shutil.copytree(volume / "original", volume / "db")
+            with contextlib.suppress(OSError), open(volume / "db.other", "wb", buffering=0) as other:
+                while True:
+                    other.write(bytes(1 << 20))
+            with beachdb.open(volume / "db") as db:
                 with contextlib.suppress(beachdb.NoSpaceError):
-                    while True:
-                        db.put(b"more%d" % next(numbers), os.urandom(1000), sync=False)
-                remove(store, b"%02d" % number)
-                assert b"%02d" % number not in store, (store, number)
-            assert not store
+                    for more in itertools.count():
+                        db.put(b"more%d" % more, os.urandom(1000), sync=False)
+                store = db.keyspace("jobs") if in_keyspace else db
+                remove(store, key)
+                assert key not in store, (store, number)
+            shutil.rmtree(volume / "db")
+            (volume / "db.other").unlink()
 
 
 class FullDiskTest(DatabaseTest):
     def test_every_removal_works(self):
-        mount = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=32m none "$0" && exec "$@"', self.root]
+        mount = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=8m none "$0" && exec "$@"', self.root]
         if subprocess.run([*mount, "true"], capture_output=True, check=False).returncode != 0:
             self.skipTest("needs the right to mount file systems")
         program = [*mount, sys.executable, __file__, self.root]
