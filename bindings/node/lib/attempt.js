@@ -48,7 +48,7 @@ class Attempt {
    */
   #unaccepted = new Set();
   /**
-   * The writes whose events have a listener. JavaScript keeps nothing of the other writes.
+   * The writes whose methods must finish. JavaScript keeps nothing of the other writes.
    * @type {StagedWrite[]}
    */
   #observed = [];
@@ -131,32 +131,34 @@ class Attempt {
 
   /**
    * Calls `method`, which writes to a level, with the value for its option `transaction`. The
-   * promise resolves when the write is part of the transaction. If it is rejected, so is commit().
+   * promise resolves when the write is part of the transaction. If it is rejected, so is prepare().
    * @param {(write: StagedWrite) => Promise<unknown>} method
-   * @param {() => boolean} isObserved Returns true if the method's event has a listener.
+   * @param {boolean} isObserved Whether the method must finish after the commit.
    */
   async stage(method, isObserved) {
-    const { accepted } = new StagedWrite(this, this.#db, method, (write) => {
-      if (isObserved()) this.#observed.push(write);
-    });
+    const write = new StagedWrite(this, this.#db, method);
+    if (isObserved) this.#observed.push(write);
     this.#hasWrites = true;
-    this.#unaccepted.add(accepted);
-    const result = await accepted;
-    this.#unaccepted.delete(accepted);
+    this.#unaccepted.add(write.accepted);
+    const result = await write.accepted;
+    this.#unaccepted.delete(write.accepted);
     return result;
   }
 
-  /**
-   * Commits the writes, and waits for their events. Returns the error of a conflict, or undefined
-   * if there was none. Throws any other error.
-   * @param {Options} options
-   * @param {import("./retries.js").Retries} retries
-   * @returns {Promise<Error | undefined>}
-   */
-  async commit(options, retries) {
+  /** Ends the calls of the callback, waits for its writes, and returns whether there are any. */
+  async prepare() {
     await this.#endCalls();
     await Promise.all(this.#unaccepted);
-    if (this.#hasWrites) await retries.beforeCommit(this);
+    return this.#hasWrites;
+  }
+
+  /**
+   * Commits the prepared writes, and waits for their events. Returns the error of a conflict, or
+   * undefined if there was none. Throws any other error.
+   * @param {Options} options
+   * @returns {Promise<Error | undefined>}
+   */
+  async commit(options) {
     const committed = () => this.#observed.forEach((write) => write.committed());
     try {
       await this.run((_, self) => {
@@ -210,13 +212,12 @@ class OperationsWithoutConditions extends Operations {
 
 /**
  * One call that writes in a transaction. The level's method stays pending until the commit, and for
- * ever after a rollback. abstract-level therefore emits its event only for a committed write. If the
- * event has no listener, the pending method is left to the garbage collector at once.
+ * ever after a rollback. abstract-level therefore emits its event only for a committed write. If
+ * nothing observes the end of the method, it is left to the garbage collector at once.
  */
 class StagedWrite {
   #attempt;
   #db;
-  #onPerformed;
   /** @type {(result: unknown) => void} */
   #accept = () => {};
 
@@ -227,10 +228,8 @@ class StagedWrite {
    * @param {Attempt} attempt
    * @param {number} db
    * @param {(write: StagedWrite) => Promise<unknown>} method
-   * @param {(write: StagedWrite) => void} onPerformed Runs when the engine has the write.
    */
-  constructor(attempt, db, method, onPerformed) {
-    this.#onPerformed = onPerformed;
+  constructor(attempt, db, method) {
     this.#attempt = attempt;
     this.#db = db;
     const accepted = new Promise((resolve) => (this.#accept = resolve));
@@ -265,7 +264,6 @@ class StagedWrite {
     return new Promise((resolve, reject) => {
       performed.then(async (result) => {
         this.committed = () => resolve(result);
-        this.#onPerformed(this);
         await pace(5);
         this.#accept(result);
       }, reject);

@@ -16,8 +16,8 @@ const { Condition, Kind } = require("./operations.js");
 const { pace } = require("./pacing.js");
 const { Snapshot } = require("./snapshot.js");
 const { requireOpen, whenOpen } = require("./status.js");
-const { additionalMethodsOf } = require("./sublevel.js");
-const { transact } = require("./transaction.js");
+const { Sublevel, additionalMethodsOf } = require("./sublevel.js");
+const { recordWriteMethods, transact } = require("./transaction.js");
 
 /** @import { Bounds, Bytes, Report } from "./addon.js" */
 /** @import { Operations, Options } from "./operations.js" */
@@ -372,5 +372,8 @@ function encodingsOf(level, sublevel) {
     /** @type {unknown} */ (checkSublevel(level, sublevel) ?? level)
   );
 }
+
+recordWriteMethods(BeachLevel);
+recordWriteMethods(Sublevel);
 
 module.exports = { BeachLevel };

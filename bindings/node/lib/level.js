@@ -36,6 +36,7 @@ const { WriteQueue } = require("./write-queue.js");
  * @typedef {object} Opened
  * @property {number} db The number of the database in the addon.
  * @property {WriteQueue} writes
+ * @property {Set<import("./retries.js").Waiter>} waiters The commits that wait, oldest first.
  * @property {number} feedsPauseUntil A time on the clock of performance.now().
  */
 
@@ -110,7 +111,7 @@ class Level extends AbstractLevel {
     const db = await opening.catch(rethrowInJsTerms);
     const writes = new WriteQueue(db, sync);
     unreachable.register(writes, db, writes);
-    this.#opened = { db, writes, feedsPauseUntil: 0 };
+    this.#opened = { db, writes, waiters: new Set(), feedsPauseUntil: 0 };
   }
 
   async _close() {

@@ -22,14 +22,30 @@ const abandoned = new FinalizationRegistry(
   },
 );
 
+// The methods through which a write can pass, in its level and in the ancestors of that level.
+const WRITE_METHODS = "put _put del _del batch _batch clear _clear add append".split(" ");
+/** @type {Set<unknown>} */
+const ownWriteMethods = new Set();
+
 /**
- * Returns true if `level` or one of its ancestors has a listener for `event`.
+ * Records the write methods of one of this package's classes, before a program can replace them.
+ * @param {{ prototype: any }} Class
+ */
+function recordWriteMethods(Class) {
+  for (const name of WRITE_METHODS) ownWriteMethods.add(Class.prototype[name]);
+}
+
+/**
+ * Returns true if the program may run code at the end of a write to `level`. That is the case if
+ * the level or an ancestor has a listener for `event`, or a write method of the program's own.
  * @param {any} level
  * @param {string} event
  * @returns {boolean}
  */
-function hasListener(level, event) {
-  return level !== null && (level.listenerCount(event) > 0 || hasListener(level.parent, event));
+function isObserved(level, event) {
+  if (level === null) return false;
+  if (WRITE_METHODS.some((name) => !ownWriteMethods.has(level[name]))) return true;
+  return level.listenerCount(event) > 0 || isObserved(level.parent, event);
 }
 
 class Transaction {
@@ -164,7 +180,7 @@ class Transaction {
     const event = ["put", "del", "batch"].includes(method) ? "write" : method;
     return this.#attempt.stage(
       async (write) => this.#call(method, args, options, write),
-      () => hasListener(options?.sublevel ?? this.#level, event),
+      isObserved(options?.sublevel ?? this.#level, event),
     );
   }
 
@@ -202,9 +218,8 @@ async function transact(root, callback, options) {
   const retries = new Retries(root);
   let conflict;
   try {
+    await undefined; // The callback must not run before db.transaction() has returned.
     for (let failed = 0; failed < attempts; failed++) {
-      // The first `await` also keeps the callback from running before db.transaction() has returned.
-      await (failed > 0 ? retries.afterConflict() : undefined);
       if (!retries.isOpen) throw notOpenError();
       const attempt = new Attempt(root);
       const transaction = new Transaction(attempt, root, level);
@@ -214,8 +229,13 @@ async function transact(root, callback, options) {
         if (types.isGeneratorObject(result)) {
           throw invalidArgument("callback", "an async function, not a generator", callback);
         }
-        conflict = await attempt.commit({ sync }, retries);
-        if (conflict === undefined) return result;
+        const outdated = (await attempt.prepare()) && (await retries.beforeCommit(attempt));
+        // The whole queue of a contended key would wait for a commit that is bound to conflict.
+        if (!outdated || failed === attempts - 1) {
+          conflict = await attempt.commit({ sync });
+          if (conflict === undefined) return result;
+        }
+        retries.conflicted();
       } finally {
         abandoned.unregister(transaction); // This use keeps it reachable while the callback runs.
         await attempt.end();
@@ -230,4 +250,4 @@ async function transact(root, callback, options) {
   throw codedError("BEACHDB_CONFLICT", message, { cause: conflict });
 }
 
-module.exports = { transact };
+module.exports = { recordWriteMethods, transact };

@@ -234,6 +234,96 @@ test("only a rival of a starved transaction pauses, and only until that one ends
   await assert.rejects(starved, paused);
 });
 
+// The program's timers fire only when nothing else is left to do, which counts as a stall. A few
+// stalls can occur if the process is descheduled for so long that a priority lapses.
+test("callers on one key hand over without a timer, and without a commit that must conflict", () => {
+  const main = require.resolve("beachdb");
+  const program = `
+    const counts = { stalls: 0, groups: 0, questions: 0 };
+    const timers = new Set();
+    require("node:timers").setTimeout = (fire) => (timers.add(fire), fire);
+    require("node:timers").clearTimeout = (fire) => timers.delete(fire);
+    process.on("beforeExit", () => {
+      if (timers.size === 0) return console.log(JSON.stringify(counts));
+      counts.stalls++;
+      setImmediate(() => [...timers].forEach((fire) => fire()));
+    });
+    const { addon } = require(${JSON.stringify(path.join(main, "../native.js"))});
+    const { pauseBeforeCommit, write } = addon;
+    addon.pauseBeforeCommit = (...args) => (counts.questions++, pauseBeforeCommit(...args));
+    addon.write = (...args) => (counts.groups++, write(...args));
+    const db = require(${JSON.stringify(main)}).BeachLevel.inMemory();
+    for (let i = 0; i < 60; i++) db.transaction((tx) => tx.add("n"));`;
+  const args = ["--eval", program];
+  const child = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
+  assert.deepEqual([child.stderr, child.status], ["", 0]);
+  const { stalls, groups, questions } = JSON.parse(child.stdout);
+  assert.ok(stalls < 20 && groups < 100 && questions < 1200, child.stdout);
+});
+
+test("closing the database fails the commits that wait, and writes none of them", async (t) => {
+  const db = await openDatabase(t);
+  /** @type {Promise<void> | undefined} */
+  let closed;
+  let attempts = 0;
+  const outcomes = await Promise.allSettled(
+    Array.from({ length: 30 }, () =>
+      db.transaction((tx) => {
+        if (++attempts === 30 * 4) closed = db.close();
+        return tx.add("n");
+      }),
+    ),
+  );
+  await closed;
+  const errors = outcomes.flatMap((outcome) => ("reason" in outcome ? [outcome.reason.code] : []));
+  assert.deepEqual(new Set(errors), new Set(["LEVEL_DATABASE_NOT_OPEN"]));
+  await db.open();
+  assert.equal(await db.get("n"), String(30 - errors.length));
+});
+
+test("an overridden write method continues after the commit, and never after a rollback", async (t) => {
+  /** @type {Record<string, (tx: any) => Promise<unknown>>} */
+  const writes = {
+    put: (tx) => tx.put("k", "1"),
+    del: (tx) => tx.del("k"),
+    batch: (tx) => tx.batch([{ type: "del", key: "k" }]),
+    clear: (tx) => tx.clear(),
+    add: (tx) => tx.add("n"),
+    append: (tx) => tx.append("s", "x"),
+  };
+  for (const name of [...Object.keys(writes), "_put", "_del", "_batch", "_clear"]) {
+    let finished = 0;
+    class Counting extends BeachLevel {
+      async [name](/** @type {unknown[]} */ ...args) {
+        const result = await Object(BeachLevel.prototype)[name].apply(this, args);
+        finished++;
+        return result;
+      }
+    }
+    const db = new Counting(newDirectory(), { sync: false });
+    t.after(() => db.close());
+    const write = Object(writes[name.replace("_", "")]);
+    await db.transaction(write);
+    await db.sublevel("outer").sublevel("inner").transaction(write);
+    const failing = db.transaction((tx) => write(tx).then(() => Promise.reject(new Error("no"))));
+    await assert.rejects(failing, /no/);
+    assert.equal(finished, 2, name);
+  }
+});
+
+test("a write emits its event even if the caller changes its options afterwards", async (t) => {
+  const db = await openDatabase(t);
+  const options = { sublevel: db.sublevel("heard") };
+  const listener = t.mock.fn();
+  options.sublevel.on("write", listener);
+  await db.transaction((tx) => {
+    const written = tx.put("k", "1", options);
+    options.sublevel = db.sublevel("other");
+    return written;
+  });
+  assert.equal(listener.mock.callCount(), 1);
+});
+
 test("a write is kept until the commit only if its event has a listener", () => {
   const program = `
     const { BeachLevel } = require(${JSON.stringify(require.resolve("beachdb"))});
