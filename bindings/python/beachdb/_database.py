@@ -11,7 +11,6 @@ from ._backups import Backup, parse_backup
 from ._changes import ChangeFeed
 from ._errors import ConflictError, InvalidArgumentError
 from ._keyspace import Keyspace
-from ._ranges import stored_range
 from ._reports import Report
 
 _AFTER_USUAL_KEYS = b"\xff" * 32
@@ -34,9 +33,9 @@ class Database(Keyspace):
 
     # These methods were released as members of this class, which is where the compatibility check looks for them.
     batch = Keyspace.batch
-    clear = Keyspace.clear
     compare_and_set = Keyspace.compare_and_set
     delete = Keyspace.delete
+    delete_range = Keyspace.delete_range
     estimate = Keyspace.estimate
     pop = Keyspace.pop
     popitem = Keyspace.popitem
@@ -48,24 +47,14 @@ class Database(Keyspace):
     def __repr__(self) -> str:
         return f"<beachdb.Database {self._name}{', closed' if self.closed else ''}>"
 
-    def delete_range(
-        self,
-        start: BytesLike | None = None,
-        stop: BytesLike | None = None,
-        *,
-        prefix: BytesLike | None = None,
-        sync: bool | None = None,
-    ) -> None:
-        """Works like Keyspace.delete_range."""
-        bounds = stored_range(b"", start, stop, prefix)
-        if bounds is not None and bounds[1] is None and bounds[0] < _AFTER_USUAL_KEYS:
-            # A range without an end takes 128 KiB, which may not fit on a full disk. A short end has the same effect
-            # if no key follows it at the commit.
-            with contextlib.suppress(ConflictError), self.transaction(sync=sync) as transaction:
-                if next(transaction.scan_keys(_AFTER_USUAL_KEYS), None) is None:
-                    transaction.delete_range(bounds[0], _AFTER_USUAL_KEYS)
-                    return
-        super().delete_range(start, stop, prefix=prefix, sync=sync)
+    def clear(self) -> None:
+        """Deletes all keys in one atomic write."""
+        # A range without an end takes 128 KiB. A short end has the same effect if no key follows it at the commit.
+        with contextlib.suppress(ConflictError), self.transaction() as transaction:
+            if next(transaction.scan_keys(_AFTER_USUAL_KEYS), None) is None:
+                transaction.delete_range(stop=_AFTER_USUAL_KEYS)
+                return
+        self.delete_range()
 
     def refresh(self) -> None:
         """Moves a read-only database to the current state of the writer, which may be another process.

@@ -1,6 +1,5 @@
 """Defines the class Keyspace, which adds writes and transactions to Reader."""
 
-import contextlib
 import functools
 from collections.abc import (
     AsyncGenerator,
@@ -98,11 +97,12 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
 
     def __delitem__(self, key: BytesLike) -> None:
         while True:
-            with contextlib.suppress(ConflictError), self.snapshot() as snapshot, self.batch() as batch:
-                snapshot.expires_at(key)  # raises KeyError for a missing key, and does not read a large value
-                batch.require_unchanged(key, snapshot)
-                batch.delete(key)
-                return
+            try:
+                if self._connection.delete_existing(self._prefix, key, self._sync):
+                    return
+            except ConflictError:
+                continue
+            raise KeyError(key)
 
     def delete(self, key: BytesLike, *, sync: bool | None = None) -> None:
         """Deletes `key` if it exists. This is faster than `del`, which must first look for the key."""

@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include <nanobind/nanobind.h>
 #include <nanobind/stl/shared_ptr.h>
@@ -47,6 +48,31 @@ void Put(Connection& connection, const Space& space, nb::handle key, nb::handle 
 void Delete(Connection& connection, const Space& space, nb::handle key, bool sync) {
   const Bytes name = Bytes::Key(space, key);
   Check(connection.Call([&](Db& db) { return db.Delete(name.view(), WriteOptionsOf(sync)); }));
+}
+
+// Returns true if `key` exists, and then adds its conditional delete to `batch`. The call does not
+// read a large value.
+Result<bool> PrepareDelete(Db& db, std::string_view key, BatchBuilder& batch) {
+  const Snapshot snapshot = db.GetSnapshot();
+  KeyLookup lookup{.key = key};
+  db.LookupKeys({&lookup, 1}, {.snapshot = &snapshot});
+  if (!lookup.status.ok()) return lookup.status.error();
+  if (lookup.value.has_value()) batch.RequireUnchanged(key, snapshot).Delete(key);
+  return lookup.value.has_value();
+}
+
+// Deletes `key` and returns true, or returns false if it does not exist. Raises ConflictError if
+// the key is written during the call.
+bool DeleteExisting(Connection& connection, const Space& space, nb::handle key, bool sync) {
+  const Bytes name = Bytes::Key(space, key);
+  return ValueOf(connection.Call([&](Db& db) -> Result<bool> {
+    BatchBuilder batch;
+    Result<bool> exists = PrepareDelete(db, name.view(), batch);
+    if (!exists.ok() || !*exists) return exists;
+    const Status written = batch.WriteTo(db, WriteOptionsOf(sync));
+    if (!written.ok()) return written.error();
+    return true;
+  }));
 }
 
 std::int64_t AddNumber(Connection& connection, const Space& space, nb::handle key,
@@ -132,6 +158,7 @@ void BindDatabase(nb::module_& module) {
            [](Connection& self) { return std::make_unique<Reader>(self.shared_from_this()); })
       .def("put", &Put, other, any, any, other, other)
       .def("delete", &Delete, other, any, other)
+      .def("delete_existing", &DeleteExisting, other, any, other)
       .def("add", &AddNumber, other, any, other, other)
       .def("append", &AppendSuffix, other, any, any, other)
       .def("keyspace_prefix", &KeyspacePrefix)

@@ -271,6 +271,22 @@ class ReadThenWriteTest(DatabaseTest):
                     break
 
 
+class DelTest(DatabaseTest):
+    def test_only_one_of_several_threads_deletes_a_key(self):
+        space = self.open(self.root / "synced", sync=True)
+        keys = [key for key, _ in self.fill(200, space)]
+
+        def delete_all():
+            deleted = []
+            for key in keys:
+                with contextlib.suppress(KeyError):
+                    del space[key]
+                    deleted.append(key)
+            return deleted
+
+        self.assertEqual(sorted(itertools.chain(*in_threads(*[delete_all] * 4))), keys)
+
+
 class ConcurrencyTest(DatabaseTest):
     def setUp(self):
         super().setUp()
