@@ -1,15 +1,15 @@
-"""Repeats a transaction until it commits without a conflict. The engine's class Retries decides on the pauses."""
+"""Repeats a transaction until it commits without a conflict."""
 
 import time
 from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from contextlib import closing
 
-from . import _native
 from ._errors import ConflictError, InvalidArgumentError
+from ._retries import Retries
 from ._transaction import Transaction
 
 # Begins a transaction whose commit pauses as the argument decides.
-_Begin = Callable[[_native.Retries], Transaction]
+_Begin = Callable[[Retries], Transaction]
 
 
 class Attempt:
@@ -20,7 +20,7 @@ class Attempt:
     the ConflictError. Any other exception rolls the transaction back and ends the loop.
     """
 
-    def __init__(self, begin: _Begin, retries: _native.Retries, number: int, last: bool) -> None:
+    def __init__(self, begin: _Begin, retries: Retries, number: int, last: bool) -> None:
         self.number = number  # 1 for the first attempt
         self._begin = begin
         self._retries = retries
@@ -49,7 +49,7 @@ class Attempt:
         self._retry = conflicted and not self._last
         if not self._retry:
             # The loop cannot do this, because it learns of a `return` or an exception only when it is finalized.
-            self._retries.reset()
+            self._retries.close()
         if unfinished and exception_type is None:
             raise InvalidArgumentError(
                 "the block of the attempt ended without a commit, so nothing was written: call the transaction's "
@@ -63,13 +63,13 @@ class Attempt:
 
 def _attempts_and_pauses(begin: _Begin, max_attempts: int) -> Generator[tuple[Attempt, float], None, None]:
     """Yields attempts until one of them needs no retry, each with the seconds to pause before it."""
-    retries = _native.Retries()
+    retries = Retries()
     for number in range(1, max_attempts + 1):
         attempt = Attempt(begin, retries, number, last=number == max_attempts)
         try:
             yield attempt, retries.pause_after_conflict() if number > 1 else 0
         except GeneratorExit:
-            retries.reset()
+            retries.close()
             # Python cannot raise this error in the caller, but prints it, so the loss is not silent.
             if attempt._retry:
                 raise ConflictError(

@@ -23,6 +23,7 @@ from ._errors import ConflictError
 from ._ranges import keyspace_prefix, range_deletion, stored_range
 from ._reader import Reader, Snapshot
 from ._reports import Estimate
+from ._retries import Retries
 from ._transaction import Transaction
 
 _Default = TypeVar("_Default")
@@ -218,7 +219,7 @@ class Keyspace(Reader, MutableMapping[bytes, bytes]):
         """Begins a transaction, whose commit raises ConflictError on a conflict. Use it in a `with` statement."""
         return self._begin(sync, None)
 
-    def _begin(self, sync: bool | None, retries: _native.Retries | None) -> Transaction:
+    def _begin(self, sync: bool | None, retries: Retries | None) -> Transaction:
         """Begins a transaction. With `retries`, it is one of several attempts."""
         durable = self._sync if sync is None else bool(sync)
         return Transaction(

@@ -1,6 +1,5 @@
 """Defines optimistic transactions."""
 
-import time
 from collections.abc import MutableMapping
 from typing import TYPE_CHECKING, NoReturn, Self
 
@@ -10,6 +9,7 @@ from ._blocks import Blocks
 from ._errors import InvalidArgumentError
 from ._ranges import keyspace_prefix, range_deletion
 from ._reader import Reader
+from ._retries import Retries
 
 if TYPE_CHECKING:
     from ._keyspace import Keyspace
@@ -38,7 +38,7 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         prefix: bytes,
         sync: bool,
         owner_blocks: Blocks | None = None,
-        retries: _native.Retries | None = None,
+        retries: Retries | None = None,
     ) -> None:
         super().__init__(connection, transaction, prefix)
         self._retries = retries  # None unless the transaction belongs to an Attempt
@@ -103,8 +103,8 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
 
     def commit(self) -> None:
         """Commits the writes or raises ConflictError, and ends the transaction in either case."""
-        while pause := self._pause_before_commit(blocking=True):
-            time.sleep(pause)
+        if self._retries is not None:
+            self._retries.wait(self._reader)
         self._reader.commit(self._sync)
 
     async def commit_async(self) -> None:
@@ -115,8 +115,8 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         """
         import asyncio  # This import would slow down the start of every program that has no event loop.
 
-        while pause := self._pause_before_commit(blocking=False):
-            await asyncio.sleep(pause)
+        if self._retries is not None:
+            await self._retries.wait_async(self._reader)
         commit = asyncio.get_running_loop().run_in_executor(None, self._reader.commit, self._sync)
         cancellation = None
         while not commit.done():
@@ -127,10 +127,6 @@ class Transaction(Reader, MutableMapping[bytes, bytes]):
         if cancellation is not None:
             raise cancellation from commit.exception()
         commit.result()
-
-    def _pause_before_commit(self, *, blocking: bool) -> float:
-        """Returns the seconds to pause for a transaction with priority, or 0 if this one may commit."""
-        return 0 if self._retries is None else self._retries.pause_before_commit(self._reader, blocking)
 
     def rollback(self) -> None:
         """Discards the writes and ends the transaction. Does nothing if it has already ended."""

@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import beachdb
+from beachdb._retries import Retries, _waiters
 from support import TIMEOUT_SECONDS, DatabaseTest
 
 
@@ -33,7 +34,7 @@ class AsyncioTest(DatabaseTest):
         async def main():
             return await asyncio.gather(*(self.db.transact_async(increment, max_attempts=60) for _ in range(100)))
 
-        with mock.patch("time.sleep", side_effect=AssertionError):
+        with mock.patch("time.sleep", side_effect=AssertionError), mock.patch.object(Retries, "wait", None):
             self.assertEqual(sorted(asyncio.run(main())), list(range(1, 101)))
 
     def test_a_blocking_commit_never_waits_for_a_coroutine_of_its_own_thread(self):
@@ -41,7 +42,7 @@ class AsyncioTest(DatabaseTest):
             for attempt in self.db.attempts():
                 with attempt as txn:
                     await increment(txn)
-                    with mock.patch("time.sleep", side_effect=AssertionError):
+                    with mock.patch.object(Retries, "_waiting", side_effect=AssertionError):
                         txn.commit()
 
         async def main():
@@ -105,8 +106,8 @@ class AsyncioTest(DatabaseTest):
                 task.cancel()
             outcomes = await asyncio.gather(*tasks, return_exceptions=True)
             self.assertLessEqual({type(outcome) for outcome in outcomes}, {int, asyncio.CancelledError})
-            self.assertEqual(self.db.stats()["snapshots"], 0)
-            with mock.patch("asyncio.sleep", side_effect=AssertionError):
+            self.assertEqual((self.db.stats()["snapshots"], _waiters), (0, {}))
+            with mock.patch.object(Retries, "_waiting", side_effect=AssertionError):
                 await self.db.transact_async(mock.AsyncMock(side_effect=lambda txn: txn.add(b"n")), max_attempts=1)
 
         for steps in range(0, 120, 7):

@@ -9,6 +9,7 @@ from collections.abc import MutableMapping
 from unittest import mock
 
 import beachdb
+from beachdb._retries import Retries
 from support import TIMEOUT_SECONDS, DatabaseTest, in_threads
 
 
@@ -135,7 +136,7 @@ class RetryTest(DatabaseTest):
 
     def test_only_a_rival_of_a_starved_loop_pauses_and_only_until_that_loop_ends(self):
         def pauses(key):
-            with mock.patch("time.sleep", side_effect=TimeoutError), contextlib.suppress(TimeoutError):
+            with mock.patch.object(Retries, "_waiting", side_effect=TimeoutError), contextlib.suppress(TimeoutError):
                 in_threads(lambda: self.db.transact(lambda txn: txn.add(key)))
                 return False
             return True
