@@ -427,7 +427,8 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) {
     RefuseLaterIndexes(*writer);
     break;
   }
-  // Call RetractRejections again, because the loop above may have failed more batches. A later
+  RecheckGuards(group, full);
+  // Call RetractRejections again, because the steps above may have failed more batches. A later
   // batch may have been rejected because it has the same applied index as one of those batches.
   // That rejection is now wrong, so the later batch must get the failed batch's error instead.
   RetractRejections(group.writers, last_index_);
@@ -449,6 +450,23 @@ bool WritePath::RefuseAllButDeletions(Group& group, const Status& full) {
     group.bytes += writer->batch.size();
   }
   return group.batches > 0;
+}
+
+void WritePath::RecheckGuards(const Group& group, const Status& full) {
+  if (group.guards == 0) return;
+  GuardCheck guards(context_, tree_, last_seqno_);
+  bool follows_refusal = false;
+  for (Writer* writer = group.writers; writer != nullptr; writer = writer->next) {
+    follows_refusal = follows_refusal || FailedLocally(*writer);
+    if (writer->count == 0) continue;
+    if (!follows_refusal || guards.Check(writer->batch).ok()) {
+      guards.Include(writer->batch);
+      continue;
+    }
+    writer->result = full;
+    writer->count = 0;
+    RefuseLaterIndexes(*writer);
+  }
 }
 
 Status WritePath::AppendToLog(Group& group) {

@@ -164,6 +164,9 @@ class WritePath {
   // Handles a full disk by failing the group's batches that add data (deletions.h) with the error
   // `full`. Returns true if any batch is kept.
   bool RefuseAllButDeletions(Group& group, const Status& full);
+  // Also fails the batches whose preconditions held only because of a batch that is now refused.
+  // The reads of a transaction need no second check, because fewer writes cause no new conflict.
+  void RecheckGuards(const Group& group, const Status& full);
   // Tells MakeRoom which writes the group contains. kDeletions means that the disk is full, the
   // group holds only deletions, and the reserved disk space has been freed for them. MakeRoom then
   // retries steps that failed for lack of space, and does not wait for compactions.

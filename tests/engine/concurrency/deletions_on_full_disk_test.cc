@@ -429,6 +429,37 @@ TEST(DeletionsOnFullDiskTest, PreconditionsAreCheckedAndKeepTheirSeqnos) {
   });
 }
 
+TEST(DeletionsOnFullDiskTest, NoPreconditionReliesOnABatchThatIsRefused) {
+  Volume volume(1);
+  volume.Run([&] {
+    Db& db = *volume.db;
+    const std::string value(1000, 'v');
+    ASSERT_TRUE(volume.Load(2200, value.size()).ok());
+    volume.fs.LimitSpace(0);
+    // Batch i deletes Key(i). Only the first one adds data.
+    BatchBuilder builders[7];
+    builders[0].Put("copy", value);
+    builders[1].RequireEqual("copy", value);
+    builders[2].RequireAbsent(Key(1));
+    builders[3].RequireEqual(Key(3), value);
+    builders[4].RequireAbsent(Key(3));
+    builders[6].RequireAbsent(Key(5));
+    std::vector<BatchWrite> writes;
+    for (BatchBuilder& builder : builders) {
+      writes.push_back({.batch = &builder.Delete(Key(writes.size())).batch()});
+    }
+    writes[2].options.applied_index = 1;
+    writes[5].options.applied_index = 2;
+    db.WriteMany(writes);
+    for (std::size_t i = 0; i < writes.size(); ++i) {
+      const bool is_kept = i == 3 || i == 4;
+      EXPECT_EQ(writes[i].result.ok(), is_kept) << i;
+      EXPECT_EQ(db.Get(Key(i))->has_value(), !is_kept) << i;
+    }
+    EXPECT_EQ(db.AppliedIndex(), 0u);
+  });
+}
+
 Status WriteAsDeletion(Db& db, const BatchBuilder& builder) {
   WriteBatch batch = builder.batch();
   batch.CountAsDeletion();
