@@ -1,10 +1,12 @@
 #include "engine/active_transaction.h"
 
+#include <bit>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "base/epoch.h"
+#include "base/hash.h"
 #include "base/try.h"
 #include "read/point_reader.h"
 #include "write/key_state.h"
@@ -14,8 +16,28 @@ namespace {
 
 // Searching a batch of up to this many operations is faster than building an index.
 constexpr std::uint32_t kUnindexedWritesMax = 32;
-// This limits the overwritten values that a transaction without an index keeps and commits.
-constexpr std::size_t kUnindexedBytesMax = 4096;
+
+// Returns true if later writes to the same keys replace at least half of the bytes of `batch`. It
+// compares only hashes, which costs far less than an index. A collision at worst builds the index.
+bool IsMostlyOverwritten(const WriteBatch& batch) {
+  struct Slot {
+    std::uint32_t hash = 0;
+    std::uint32_t bytes = 0;  // the size of the key's last write, or 0 if the slot is free
+  };
+  std::vector<Slot> slots(std::bit_ceil(2 * std::size_t{batch.count()}));
+  const std::size_t mask = slots.size() - 1;
+  std::size_t overwritten = 0;
+  BatchReader reader(batch.bytes());
+  const char* begin = reader.position();
+  for (BatchOp op; reader.Next(op); begin = reader.position()) {
+    const auto hash = static_cast<std::uint32_t>(Hash64(op.key));
+    std::size_t i = hash & mask;
+    while (slots[i].bytes != 0 && slots[i].hash != hash) i = (i + 1) & mask;
+    overwritten += slots[i].bytes;
+    slots[i] = {hash, static_cast<std::uint32_t>(reader.position() - begin)};
+  }
+  return 2 * overwritten >= batch.bytes().size();
+}
 
 }  // namespace
 
@@ -41,10 +63,12 @@ TransactionView& ActiveTransaction::CurrentView() {
 }
 
 void ActiveTransaction::MakeRoom() {
-  if (HasIndexedWrites() || recent_.count() >= kUnindexedWritesMax ||
-      recent_.bytes().size() > kUnindexedBytesMax) {
-    IndexRecent();
-  }
+  const std::size_t size = recent_.bytes().size();
+  // Near the size limit, no overwritten value may take the space of the next write.
+  if (HasIndexedWrites() || size > kMaxBatchSize / 2) return IndexRecent();
+  if (size <= inspect_at_) return;
+  if (IsMostlyOverwritten(recent_)) IndexRecent();
+  inspect_at_ = 2 * size;
 }
 
 Status ActiveTransaction::EnforceSizeLimit() {

@@ -1,13 +1,15 @@
 // Holds the state of a transaction from its beginning to its end: a snapshot, the time at which it
 // reads, its writes, and the set of reads that the commit must check (write/read_check.h).
 //
-// Each write goes into a batch first. A small transaction searches and commits that batch directly.
-// Once the batch has grown, or an iterator needs it, its operations move into a WriteIndex. The
-// index drops overwritten values, and the commit then encodes a new batch from it.
+// Each write goes into a batch first, which the transaction searches and commits directly for as
+// long as it can. The operations move into a WriteIndex once an iterator needs them, a lookup finds
+// too many of them, or they mostly overwrite each other. The index drops overwritten values, and
+// the commit then encodes a new batch from it.
 //
 // Thread safety: this class is not thread-safe.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -66,7 +68,7 @@ class ActiveTransaction {
   void IndexRecent();
   // Returns the view, whose index then holds all writes and can be searched.
   TransactionView& CurrentView();
-  // Empties recent_, unless it is small and holds all writes.
+  // Empties recent_ if the index is in use, or if it would save much space.
   void MakeRoom();
   // Undoes the write that has followed MakeRoom if it has made the transaction too large.
   Status EnforceSizeLimit();
@@ -83,6 +85,8 @@ class ActiveTransaction {
   // The database can be closed once the snapshot is released, so it is destroyed last.
   const Snapshot snapshot_;
   const FrozenTime time_;
+  // MakeRoom looks for overwritten values when recent_ exceeds this size, in bytes.
+  std::size_t inspect_at_ = 4096;
   WriteBatch recent_;                  // the writes that are not in the index
   std::optional<WriteBatch> encoded_;  // the last batch that AllWrites has encoded from the index
   ReadSet reads_;

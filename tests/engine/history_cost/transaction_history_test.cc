@@ -138,6 +138,26 @@ TEST(TransactionHistoryTest, OnlyTheLastWriteOfAKeyIsKeptAndLogged) {
   }
 }
 
+TEST(TransactionHistoryTest, WritesOfDifferentKeysAreNotSortedBeforeTheCommit) {
+  QueueDb queue;
+  Transaction txn = queue.db.BeginTransaction();
+  Work work;
+  work.Count([&] {
+    for (int i = 1000; i > 0; --i) ASSERT_TRUE(txn.Put(Item(i), "1").ok());
+  });
+  EXPECT_EQ(work.comparisons, 0u);
+  EXPECT_EQ(Head(txn), Item(1));
+}
+
+TEST(TransactionHistoryTest, RepeatedWritesOfManyKeysAreLoggedOnce) {
+  constexpr int kKeys = 500;
+  QueueDb queue;
+  Transaction txn = queue.db.BeginTransaction();
+  for (int i = 0; i < 5 * kKeys; ++i) ASSERT_TRUE(txn.Put(Item(i % kKeys), "1").ok());
+  ASSERT_TRUE(txn.Commit().ok());
+  EXPECT_EQ(queue.db.GetStats().last_seqno, std::uint64_t{kKeys});
+}
+
 TEST(TransactionHistoryTest, ACommitCostsTheSameAfterManyEarlierOnesOfItsGroup) {
   const Repeated commits[] = {
       {"get and put", [](Transaction& txn, int i, int) { return txn.Add(Item(i), 1).ok(); }},
