@@ -94,6 +94,7 @@ TEST_F(EmptyRangesTest, WhatHasExpiredComesBackWithTheClock) {
   ASSERT_TRUE(batch.PutExpiring(Job(500), "", 50).ok());
   ASSERT_TRUE(db_.Write(batch).ok());
   EXPECT_EQ(First(), "none");
+  db_.NewIterator().SeekToLast();
   Put("other");
   now_ = 10;
   EXPECT_EQ(First(), Job(500));

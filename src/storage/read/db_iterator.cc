@@ -20,7 +20,8 @@ constexpr int kStepsBeforeSeek = 8;
 // tree/empty_ranges.h). A seek reports such a range once it has passed kNoteNew tombstones. If the
 // seek started inside a known range, kNoteMore tombstones are enough to extend that range. After
 // every kAskEvery tombstones, a scan checks whether it is inside a known range that it can skip.
-// Right after a jump it checks sooner, because a put may have split the range in two.
+// Right after a jump it checks sooner, because a put may have split the range in two. An entry that
+// a range delete hides counts as a tombstone.
 constexpr std::uint64_t kNoteNew = 32;
 constexpr std::uint64_t kNoteMore = 4;
 constexpr std::uint64_t kAskEvery = 32;
@@ -220,6 +221,8 @@ bool DbIterator::IsBlind() {
 
 void DbIterator::PassRangeDeleted(int in_a_row) {
   ++dead_.range_deleted;
+  done_key_.Assign(merge_.user_key());
+  if (dead_.Deleted() >= ask_at_ && LeftEmptyRange()) return;
   const Seqno covering = deleted_->At(merge_.user_key());
   if (in_a_row < kStepsBeforeSeek || !merge_.current().MaySkip(covering)) return merge_.Next();
   RARE_BRANCH("iterator_skips_range");
@@ -305,8 +308,9 @@ void DbIterator::FindForward(bool skip_key) {
     }
     if (IsRangeDeleted(key, trailer)) [[unlikely]] {
       if (IsBlind()) return;
-      // Skip the range-deleted entry. There is no need to set skip_key, because the same range
+      // Skip the range-deleted entry. There is no need for skip_key, because the same range
       // tombstone also hides all older versions of this key.
+      skip_key = false;
       PassRangeDeleted(++range_deleted);
       continue;
     }
@@ -326,7 +330,7 @@ void DbIterator::FindForward(bool skip_key) {
     done_key_.Assign(key);
     skip_key = true;
     steps = 0;
-    if (dead_.tombstones < ask_at_ || !LeftEmptyRange()) merge_.Next();
+    if (dead_.Deleted() < ask_at_ || !LeftEmptyRange()) merge_.Next();
   }
   EndOfMerge();
 }
@@ -335,19 +339,25 @@ void DbIterator::NoteJump() {
   ++dead_.jumps;
   ++empty_jumps_;
   ask_after_ = 2;
-  ask_at_ = dead_.tombstones + ask_after_;
+  ask_at_ = dead_.Deleted() + ask_after_;
 }
 
 bool DbIterator::LeftEmptyRange() {
   const EmptyRanges& empty = EmptyRangesOf(context_, *state_);
-  std::string end;
-  if (!empty.any() || !empty.EndOf(done_key_.view(), snapshot_, end)) {
+  const bool forward = direction_ == Direction::kForward;
+  std::string bound;
+  if (!empty.any() || !(forward ? empty.EndOf(done_key_.view(), snapshot_, bound)
+                                : empty.BeginBefore(done_key_.view(), snapshot_, bound))) {
     ask_after_ = std::min(2 * ask_after_, kAskEvery);
-    ask_at_ = dead_.tombstones + ask_after_;
+    ask_at_ = dead_.Deleted() + ask_after_;
     return false;
   }
   NoteJump();
-  merge_.Seek(end, kFirstTrailer);
+  if (forward) {
+    merge_.Seek(bound, kFirstTrailer);
+  } else {
+    merge_.SeekForPrev(bound, kFirstTrailer);
+  }
   return true;
 }
 
@@ -365,12 +375,12 @@ void DbIterator::SeekForward(std::string_view target) {
   } else {
     merge_.Seek(target, SeekTrailer(snapshot_));
   }
-  const std::uint64_t noteworthy = dead_.tombstones + (jumps ? kNoteMore : kNoteNew);
+  const std::uint64_t noteworthy = dead_.Deleted() + (jumps ? kNoteMore : kNoteNew);
   const std::uint64_t expired = dead_.expired;
   const std::uint64_t empty_jumps = empty_jumps_;
   FindForward(false);
   // A seek that jumped again has found the gap that a deleted put left between two ranges.
-  const bool worthwhile = dead_.tombstones >= noteworthy || empty_jumps_ != empty_jumps;
+  const bool worthwhile = dead_.Deleted() >= noteworthy || empty_jumps_ != empty_jumps;
   if (!worthwhile || dead_.expired != expired || !status_.ok()) return;
   // Record the keys that the seek crossed as an empty range that
   // later scans can skip. End the range just after the last tombstone, not at the next live key. If
@@ -588,8 +598,26 @@ void DbIterator::FindReverse() {
         FollowReference();
       return;
     }
+    if (dead_.Deleted() >= ask_at_) LeftEmptyRange();
   }
   EndOfMerge();
+}
+
+void DbIterator::FinishReverseSeek() {
+  if (merge_.Valid()) target_.assign(merge_.user_key());
+  const std::uint64_t deleted = dead_.Deleted();
+  const std::uint64_t expired = dead_.expired;
+  const std::uint64_t empty_jumps = empty_jumps_;
+  // The ranges end at a tombstone and not at the seek's target, so ask at the first tombstone.
+  ask_after_ = 1;
+  ask_at_ = deleted + ask_after_;
+  FindReverse();
+  const std::uint64_t noteworthy = deleted + (empty_jumps_ != empty_jumps ? kNoteMore : kNoteNew);
+  if (dead_.Deleted() < noteworthy || dead_.expired != expired || !status_.ok()) return;
+  // Leave out the keys beyond the outermost tombstones, because a stack or a queue puts its next
+  // keys there.
+  const std::string begin = valid_ ? KeySuccessor(key_) : std::string(done_key_.view());
+  EmptyRangesOf(context_, *state_).Note(begin, KeySuccessor(target_), snapshot_);
 }
 
 void DbIterator::SeekToLast() {
@@ -601,7 +629,7 @@ void DbIterator::SeekToLast() {
   } else {
     merge_.SeekForPrev(upper_, kFirstTrailer);
   }
-  FindReverse();
+  FinishReverseSeek();
 }
 
 void DbIterator::SeekForPrev(std::string_view target) {
@@ -611,7 +639,7 @@ void DbIterator::SeekForPrev(std::string_view target) {
   if (BeyondUpper(target)) return SeekToLast();
   PayDebts(1);
   merge_.SeekForPrev(target, kLastTrailer);
-  FindReverse();
+  FinishReverseSeek();
 }
 
 void DbIterator::Prev() {

@@ -16,8 +16,8 @@
 // table is entirely older than a range tombstone, the iterator skips the covered part of the table
 // after it has seen a few consecutive deleted entries.
 //
-// A seek that passes a long sequence of tombstones records that key range as empty, and later
-// forward scans jump over it (see tree/empty_ranges.h).
+// A seek that passes a long sequence of deleted keys records that key range as empty, and later
+// scans in either direction jump over it (see tree/empty_ranges.h).
 //
 // Changing direction performs a seek. Simply stepping each input the other way would be wrong,
 // because concurrent writers may have inserted entries into the memtable at positions that the scan
@@ -140,6 +140,7 @@ class DbIterator {
     std::uint64_t expired = 0;
     std::uint64_t jumps = 0;
 
+    std::uint64_t Deleted() const { return tombstones + range_deleted; }
     // Returns the number of skipped entries that a compaction could remove.
     std::uint64_t Droppable() const { return tombstones + older + range_deleted + expired; }
   };
@@ -177,7 +178,7 @@ class DbIterator {
   void SeekForward(std::string_view target);
   void FindForward(bool skip_key);
   // Returns true if done_key_ is in a key range that is known to hold only deleted keys
-  // (tree/empty_ranges.h). In that case, merge_ is moved past the range.
+  // (tree/empty_ranges.h). In that case, merge_ is moved past the range in the scan's direction.
   bool LeftEmptyRange();
   // Counts a jump over an empty range, and makes the scan look for the next range soon.
   void NoteJump();
@@ -192,6 +193,8 @@ class DbIterator {
   // the current key() or value(), the target is copied, because moving merge_ would invalidate that
   // memory.
   std::string_view Held(std::string_view target);
+  // Moves to the last live key at or before the position of merge_, which a seek has just set.
+  void FinishReverseSeek();
   void FindReverse();
   [[gnu::always_inline]] inline bool NoteVersion();  // inlined, as every reverse step calls it
   [[gnu::cold]] bool NoteRareVersion(std::uint64_t trailer);
@@ -224,8 +227,8 @@ class DbIterator {
   int range_deleted_in_a_row_ = 0;
   Dead dead_;
   std::uint64_t empty_jumps_ = 0;  // the number of jumps over empty ranges
-  // The scan looks for an empty range once dead_.tombstones reaches ask_at_, which is ask_after_
-  // tombstones after the previous attempt.
+  // The scan looks for an empty range once dead_.Deleted() reaches ask_at_, which is ask_after_
+  // entries after the previous attempt.
   std::uint64_t ask_after_ = 8;
   std::uint64_t ask_at_ = 8;
   std::uint64_t level0_runs_ = 0;  // the number of level 0 tables that this iterator reads
@@ -249,7 +252,8 @@ class DbIterator {
   // In a reverse scan, it is the current key, and key_ points to this copy.
   KeyBuffer done_key_;
   // Holds a copy of the seek target. A copy is needed if the caller's target points into the
-  // current entry, or if the seek replaces its target to skip a range of deleted keys.
+  // current entry, or if the seek replaces its target to skip a range of deleted keys. A reverse
+  // seek keeps the first key that it has found here.
   std::string target_;
   std::string_view value_;
   // In a reverse scan, holds a copy of the current value. The value is copied only if moving merge_

@@ -108,6 +108,24 @@ bool EmptyRangeList::EndOf(std::string_view key, Seqno snapshot, std::string& en
   return found;
 }
 
+bool EmptyRangeList::BeginBefore(std::string_view end, Seqno snapshot, std::string& begin) const {
+  const EpochGuard guard;
+  const Parts& parts = *parts_.load(std::memory_order_acquire);
+  bool found = false;
+  for (std::size_t i = PartOf(parts, end);; --i) {
+    const Ranges& ranges = parts[i]->ranges();
+    for (auto next = std::partition_point(ranges.rbegin(), ranges.rend(),
+                                          [&](const Range& range) { return range.begin >= end; });
+         next != ranges.rend() && next->end >= end && next->since <= snapshot; ++next) {
+      end = next->begin;
+      found = true;
+    }
+    if (i == 0 || end > parts[i]->begin) break;
+  }
+  if (found) begin = end;
+  return found;
+}
+
 void EmptyRangeList::Insert(const EmptyRange& range, Seqno oldest) {
   // `begin` is a copy, because an insertion may replace the part whose first key it holds.
   for (std::string begin = range.begin; begin < range.end;) {
@@ -122,39 +140,45 @@ void EmptyRangeList::Insert(const EmptyRange& range, Seqno oldest) {
   }
 }
 
-// Joins the adjacent ranges at the end of `ranges`. A joined range may be used only by snapshots
-// that are new enough for all of its pieces. The pieces that the oldest snapshot may use are
-// therefore not joined with newer ones. The first newer piece also stays separate, so that its
-// `since` stops growing and the oldest snapshot eventually passes it.
+// Joins the adjacent ranges at the end of `ranges`, which may be in ascending or descending order.
+// A joined range may be used only by snapshots that are new enough for all of its pieces. The
+// pieces that the oldest snapshot may use are therefore not joined with newer ones. The first newer
+// piece also stays separate, so that its `since` stops growing and the oldest snapshot eventually
+// passes it.
 void EmptyRangeList::JoinLast(Ranges& ranges, Seqno oldest) {
-  const auto follows = [&](std::size_t i) { return i > 0 && ranges[i - 1].end == ranges[i].begin; };
+  const auto follows = [&](std::size_t i) {
+    return i > 0 && (ranges[i - 1].end == ranges[i].begin || ranges[i].end == ranges[i - 1].begin);
+  };
+  ranges.back().splits = 0;  // The keys beside this range have been deleted again.
   for (std::size_t i = ranges.size() - 1; follows(i); --i) {
     const Seqno since = std::max(ranges[i - 1].since, ranges[i].since);
     if (since <= oldest || (follows(i - 1) && ranges[i - 2].since > oldest)) {
-      ranges[i - 1] = {ranges[i - 1].begin, ranges[i].end, since};
+      ranges[i - 1] = {std::min(ranges[i - 1].begin, ranges[i].begin),
+                       std::max(ranges[i - 1].end, ranges[i].end), since};
       ranges.erase(ranges.begin() + static_cast<std::ptrdiff_t>(i));
     }
   }
 }
 
-// If the application uses its keys as a queue, each new range directly follows the previous one.
-// The older ranges are then joined. The newest range is kept separate, because it would make the
-// whole joined range unusable for slightly older iterators.
+// If the application uses its keys as a queue, each new range directly follows or precedes the
+// previous one. The older ranges are then joined. The newest range is kept separate, because it
+// would make the whole joined range unusable for slightly older iterators.
 void EmptyRangeList::InsertInto(std::size_t part, Range range, Seqno oldest) {
   const Ranges& before = (*parts_.load())[part]->ranges();
   auto first = FirstEndingAfter(before, range.begin);
   for (; first != before.end() && first->begin <= range.begin; ++first) range.begin = first->end;
   if (range.begin >= range.end) return;
-  auto last = first;
-  for (; last != before.end() && last->begin < range.end; ++last) {
-    range.end = std::max(range.end, last->end);
-  }
+  auto last = std::partition_point(first, before.end(),
+                                   [&](const Range& known) { return known.begin < range.end; });
+  while (last != first && std::prev(last)->end >= range.end) range.end = (--last)->begin;
   Ranges ranges;
   ranges.reserve(before.size() + 1);
   ranges.assign(before.begin(), first);
   if (!ranges.empty() && ranges.back().end == range.begin) JoinLast(ranges, oldest);
   ranges.push_back(range);
-  ranges.insert(ranges.end(), last, before.end());
+  Ranges above(before.rbegin(), std::make_reverse_iterator(last));
+  if (!above.empty() && above.back().begin == range.end) JoinLast(above, oldest);
+  ranges.insert(ranges.end(), above.rbegin(), above.rend());
   PublishRanges(part, std::move(ranges));
 }
 

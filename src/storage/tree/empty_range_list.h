@@ -6,7 +6,8 @@
 // that crosses the boundary between two parts is stored as two ranges. Replaced lists are freed by
 // epoch-based reclamation.
 //
-// Thread safety: any thread may call EndOf. Only one thread at a time may call the other functions.
+// Thread safety: any thread may call EndOf and BeginBefore. Only one thread at a time may call the
+// other functions.
 #pragma once
 
 #include <cstddef>
@@ -40,8 +41,9 @@ class EmptyRangeList {
 
   std::size_t size() const { return size_; }
 
-  // These two functions work like those of EmptyRanges.
+  // These three functions work like those of EmptyRanges.
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const;
+  bool BeginBefore(std::string_view end, Seqno snapshot, std::string& begin) const;
   void ForgetUpTo(Seqno seqno);
 
   // Adds a range. `oldest` is the seqno of the oldest snapshot that may still search the list.

@@ -30,6 +30,7 @@ TEST(EmptyRangeListTest, NoKeyIsSkippedUnlessItIsEmptyAtTheSnapshot) {
     EmptyRangeList list(4, 6);
     std::vector<Seqno> empty_since(kKeys, kMaxSeqno);
     std::uint64_t skipped = 0;
+    std::uint64_t skipped_back = 0;
     for (Seqno now = 1; now < 1000; ++now) {
       const std::uint64_t first = random.Uniform(kKeys);
       if (random.OneIn(100)) {
@@ -46,11 +47,17 @@ TEST(EmptyRangeListTest, NoKeyIsSkippedUnlessItIsEmptyAtTheSnapshot) {
       ASSERT_LE(list.size(), 4u * 6u);
       const Seqno snapshot = now - random.Uniform(std::min<Seqno>(now, 20));
       std::uint64_t key = random.Uniform(kKeys);
+      if (std::string begin; list.BeginBefore(Key(key), snapshot, begin)) {
+        ASSERT_LT(begin, Key(key));
+        for (std::uint64_t i = key; i > 0 && Key(i - 1) >= begin; --i, ++skipped_back) {
+          ASSERT_LE(empty_since[i - 1], snapshot) << Key(i - 1);
+        }
+      }
       std::string end;
       if (!list.EndOf(Key(key), snapshot, end)) continue;
       for (; Key(key) < end; ++key, ++skipped) ASSERT_LE(empty_since[key], snapshot) << Key(key);
     }
-    EXPECT_GT(skipped, 100u);
+    EXPECT_GT(std::min(skipped, skipped_back), 100u);
   }
 }
 
@@ -81,6 +88,15 @@ TEST(EmptyRangeListTest, AQueueNeedsTwoRanges) {
   std::string end;
   ASSERT_TRUE(list.EndOf(Key(0), 99, end));
   EXPECT_EQ(end, Key(99));
+}
+
+TEST(EmptyRangeListTest, AQueueThatGrowsDownwardsNeedsTwoRanges) {
+  EmptyRangeList list;
+  for (std::uint64_t i = 1; i <= 100; ++i) list.Insert({Key(100 - i), Key(100), i});
+  EXPECT_EQ(list.size(), 2u);
+  std::string begin;
+  ASSERT_TRUE(list.BeginBefore(Key(100), 99, begin));
+  EXPECT_EQ(begin, Key(1));
 }
 
 TEST(EmptyRangeListTest, OverlappingSnapshotsKeepSkippingMostOfAQueue) {
@@ -126,12 +142,12 @@ TEST(EmptyRangeListTest, ReplacedListsOfLongKeysAreFreedSoon) {
 TEST(EmptyRangeListTest, AReaderKeepsItsListWhileTheWriterReplacesIt) {
   constexpr std::uint64_t kRanges = 20;
   EmptyRangeList list;
-  // The order is descending, so that the ranges are not joined and the reader visits all of them.
-  for (std::uint64_t i = kRanges; i > 0; --i) list.Insert({LongKey(i - 1), LongKey(i), 1});
+  // The gaps keep the ranges from being joined, so that each list is large.
+  for (std::uint64_t i = 0; i < kRanges; ++i) list.Insert({LongKey(2 * i), LongKey(2 * i + 1), 1});
   std::atomic<bool> done = false;
   std::thread reader([&] {
     const std::string first = LongKey(0);
-    const std::string last = LongKey(kRanges);
+    const std::string last = LongKey(1);
     for (std::string end; !done;) ASSERT_TRUE(list.EndOf(first, 1, end) && end == last);
   });
   for (std::uint64_t i = 100; i < 5000; ++i) {

@@ -3,13 +3,13 @@
 // When a database is used as a queue, each scan for the head steps over the tombstones of all items
 // that were removed before. An iterator that has passed many tombstones reports their key range.
 // The thread that commits the next group of writes (the leader) validates and stores the range, and
-// later seeks into the range jump to its end. The ranges exist only in memory, and forgetting one
+// later seeks into the range jump over it. The ranges exist only in memory, and forgetting one
 // is always safe.
 //
 //   Note     An iterator reports that [begin, end) has no live key at its snapshot.
 //   Adopt    The leader accepts the reported range, up to the first key that was put since.
 //   Fill     The leader removes the key of each new put from the range that contains it.
-//   EndOf    An iterator asks how far it may skip.
+//   EndOf    An iterator asks how far it may skip. In reverse, it calls BeginBefore.
 //
 // Invariant: a range contains no visible put for any snapshot at or after the range's `since`
 // seqno. An expired put also counts as a put here, because the application's clock may go
@@ -18,8 +18,8 @@
 //
 // In a read-only engine, each refresh takes the leader's part (engine/follower.h).
 //
-// Thread safety: any thread may call any(), Note and EndOf. The other functions require the commit
-// lock, or the lock of the refresh.
+// Thread safety: any thread may call any(), Note, EndOf and BeginBefore. The other functions
+// require the commit lock, or the lock of the refresh.
 // Limits: at most 8,192 ranges are kept, and their bounds are at most 1 KiB long.
 #pragma once
 
@@ -49,6 +49,10 @@ class EmptyRanges {
   // that case, the end of the range is stored in `end`. `key` may be a view of the string `end`.
   bool EndOf(std::string_view key, Seqno snapshot, std::string& end) const {
     return ranges_.EndOf(key, snapshot, end);
+  }
+  // Works like EndOf for the keys just before `end`, and stores the first key of their range.
+  bool BeginBefore(std::string_view end, Seqno snapshot, std::string& begin) const {
+    return ranges_.BeginBefore(end, snapshot, begin);
   }
 
   // Stores the range that was last reported with Note, so that iterators can skip it. The range is

@@ -21,10 +21,9 @@
 // proportion to the number of tables that it eliminates.
 //
 // Tombstones in the active memtable also slow down scans, and compactions cannot remove them until
-// the memtable is flushed. Forward scans skip long sequences of tombstones (empty_ranges.h), but
-// that does not help with short sequences or reverse scans. A second ReadDebt object tracks this
-// cost. Once it is high enough, the next write starts a flush of the memtable even if it is not
-// full (write/write_path_room.cc).
+// the memtable is flushed. Scans skip long sequences of tombstones (empty_ranges.h), but that does
+// not help with short sequences. A second ReadDebt object tracks this cost. Once it is high enough,
+// the next write starts a flush of the memtable even if it is not full (write/write_path_room.cc).
 //
 // All amounts are in nanoseconds of CPU time. They are computed from constants that were measured
 // once (see decision 12 in docs/internals/decisions), so no clock is read.

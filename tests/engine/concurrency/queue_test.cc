@@ -2,7 +2,7 @@
 // (tree/empty_ranges.h). An iterator must never skip a live record, however and whenever the record
 // was written.
 //
-// One simulated thread writes and maintains the model. The others scan from the start of a queue,
+// One simulated thread writes and maintains the model. The others scan from either end of a queue,
 // using the latest state or a snapshot of any age. Their scans record empty ranges at every stage
 // of a concurrent commit. Half of them share a read-only handle, and refresh it.
 #include <algorithm>
@@ -137,7 +137,10 @@ class Queues {
         Succeed(batch.Delete(Key(queue, ++tail)));
       if (random_.OneIn(3)) PutOfAnyKind(batch, *keys.insert(Key(queue, ++tail)).first);
     } else if (dice < 70) {
-      for (const std::string& key : keys) Succeed(batch.Delete(key));
+      for (const std::string& key : keys) {
+        Succeed(random_.OneIn(4) ? batch.DeleteRange(key.substr(0, 7), key + '\0')
+                                 : batch.Delete(key));
+      }
       keys.clear();
     } else if (dice < 90) {
       keys.insert(earlier);
@@ -170,11 +173,17 @@ class Queues {
       }
       Iterator it = db.NewIterator({.snapshot = snapshot ? &*snapshot : nullptr});
       if (!snapshot) newest = states_.size() - 1;
-      const std::string from = Key(random_.Uniform(kQueues), 0);
+      const bool forward = random_.OneIn(2);
+      const std::string from = Key(random_.Uniform(kQueues), forward ? 0 : 999'999);
       std::vector<std::string> seen;
-      for (it.Seek(from); it.Valid(); it.Next()) seen.emplace_back(it.key());
+      if (forward) {
+        for (it.Seek(from); it.Valid(); it.Next()) seen.emplace_back(it.key());
+      } else {
+        for (it.SeekForPrev(from); it.Valid(); it.Prev()) seen.emplace(seen.begin(), it.key());
+      }
       const auto is_seen = [&](const Keys& keys) {
-        return std::equal(keys.lower_bound(from), keys.end(), seen.begin(), seen.end());
+        return std::equal(forward ? keys.lower_bound(from) : keys.begin(),
+                          forward ? keys.end() : keys.upper_bound(from), seen.begin(), seen.end());
       };
       ASSERT_TRUE(std::any_of(&states_[oldest], &states_[newest] + 1, is_seen))
           << "from " << from << ": " << testing::PrintToString(seen) << " of "
