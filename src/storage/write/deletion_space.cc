@@ -1,6 +1,7 @@
 #include "write/deletion_space.h"
 
 #include <algorithm>
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
@@ -203,8 +204,18 @@ void DeletionSpace::MergeSmallRuns() {
 bool DeletionSpace::CleanUp(std::uint64_t goal, Urgency urgency) {
   const CompactionScheduler::Suspension suspension = background_.SuspendCompactions();
   tables_pinned_ = false;
+  if (urgency == Urgency::kDeletionsDoNotFit) AwaitRemovals();
   ShortenLogs(goal, urgency);
   return DropDeleted(goal, urgency) || (has_rewrites_ && Rewrite(OverwrittenTables(), goal));
+}
+
+// The output of a compaction may have taken the released reserve, while its inputs still exist.
+void DeletionSpace::AwaitRemovals() {
+  const auto reached = std::make_shared<std::atomic<bool>>(false);
+  executor_.Schedule(Lane::kRemove, [reached] { reached->store(true); });
+  for (int poll = 0; poll < kRemovalPolls && !reached->load(); ++poll) {
+    context_.clock.SleepNanos(kRemovalPollNanos);
+  }
 }
 
 bool DeletionSpace::DropDeleted(std::uint64_t goal, Urgency urgency) {

@@ -25,6 +25,7 @@
 #include "background/background.h"
 #include "beachdb/result.h"
 #include "compaction/compaction_picker.h"
+#include "io/executor.h"
 #include "manifest/version.h"
 #include "tree/engine_context.h"
 #include "tree/lsm_tree.h"
@@ -50,8 +51,8 @@ class DeletionSpace {
   };
   static constexpr std::uint64_t kStepBytes = 64u << 10;
 
-  DeletionSpace(EngineContext& context, LsmTree& tree, Background& background)
-      : context_(context), tree_(tree), background_(background) {}
+  DeletionSpace(EngineContext& context, Executor& executor, LsmTree& tree, Background& background)
+      : context_(context), executor_(executor), tree_(tree), background_(background) {}
 
   // Returns true if [begin, end) contains all keys of a table whose removal is worth a deletion.
   static bool CoversTable(const Version& version, std::string_view begin, std::string_view end);
@@ -82,6 +83,8 @@ class DeletionSpace {
   bool IsCleanupDue(Urgency urgency) const;
   // Frees space, and returns true as soon as `goal` bytes are free.
   bool CleanUp(std::uint64_t goal, Urgency urgency);
+  // Waits a limited time for the removal of the tables that earlier jobs have replaced.
+  void AwaitRemovals();
   bool DropDeleted(std::uint64_t goal, Urgency urgency);
   void ShortenLogs(std::uint64_t goal, Urgency urgency);
   // Returns the tables down to `last_level` that consist largely of tombstones.
@@ -97,6 +100,7 @@ class DeletionSpace {
   bool Run(const CompactionPlan& plan);
 
   EngineContext& context_;
+  Executor& executor_;
   LsmTree& tree_;
   Background& background_;
   bool has_rewrites_ = false;  // true once Make has seen Scope::kRewrites

@@ -128,6 +128,7 @@ WritePath::WritePath(EngineContext& context, Executor& executor, LsmTree& tree,
       sealed_seqno_(recovered.last_seqno),
       sealed_index_(recovered.applied_index),
       settled_(logs == nullptr),
+      deletion_space_(context, executor, tree, background),
       durable_seqno_(recovered.last_seqno),
       applied_index_(recovered.applied_index) {
   // Set the estimated cost of a flush, assuming a full memtable with 128 bytes per entry. When

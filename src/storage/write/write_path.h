@@ -268,7 +268,7 @@ class WritePath {
   std::uint64_t deletions_covered_bytes_ = 0;
   bool covers_rewrites_ = false;          // true if that size also holds for Scope::kRewrites
   std::uint64_t flush_deletions_at_ = 0;  // in monotonic nanoseconds; see FlushDeletions
-  DeletionSpace deletion_space_{context_, tree_, background_};
+  DeletionSpace deletion_space_;
   // The batches that RefuseAllButDeletions has last committed in place of longer ones.
   std::forward_list<std::string> shortened_;
   // When CheckLogName next checks that the WAL file still exists, in monotonic nanoseconds.

@@ -287,6 +287,25 @@ TEST(DeletionsOnFullDiskTest, ARangeDeleteSucceedsAfterTombstonesHaveFilledTheRe
   });
 }
 
+// The batch needs more than the reserve, but less than the inputs of the compaction take.
+TEST(DeletionsOnFullDiskTest, ADeletionWaitsForTheRemovalOfReplacedTables) {
+  Volume volume(1);
+  volume.options.table_size = 32 * kMiB;
+  volume.Run([&] {
+    ASSERT_TRUE(volume.Load(2200, 1000).ok());
+    ASSERT_TRUE(volume.db->Put(Key(1), "").ok());
+    volume.Reopen();
+    volume.fs.BeforeChanges([&](const FileCall& call) {
+      if (call.op == FileOp::kRemove && call.path.ends_with(".sst")) volume.Wait(kSecondNanos / 5);
+    });
+    ASSERT_TRUE(volume.db->CompactRange().ok());
+    volume.fs.LimitSpace(0);
+    BatchBuilder builder;
+    for (std::uint64_t i = 0; i < 10'000; ++i) builder.Delete(Key(i));
+    EXPECT_EQ(builder.WriteTo(*volume.db).ToString(), "ok");
+  });
+}
+
 // Each removal must delete `key`, which has `value` and belongs to the keyspace "jobs".
 struct Removal {
   const char* name;
