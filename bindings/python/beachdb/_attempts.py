@@ -60,6 +60,12 @@ class Attempt:
             raise ConflictError(f"attempt {self.number} conflicted, and max_attempts allows no more: {reason}")
         return self._retry
 
+    async def __aenter__(self) -> Transaction:
+        return self.__enter__()
+
+    async def __aexit__(self, exception_type: type[BaseException] | None, exception: object, traceback: object) -> bool:
+        return self.__exit__(exception_type, exception, traceback)
+
 
 def _attempts_and_pauses(begin: _Begin, max_attempts: int) -> Generator[tuple[Attempt, float], None, None]:
     """Yields attempts until one of them needs no retry, each with the seconds to pause before it."""

@@ -54,7 +54,7 @@ class AsyncioTest(DatabaseTest):
     def test_attempts_repeat_the_block_until_it_commits_or_the_last_one_conflicts(self):
         async def run(max_attempts):
             async for attempt in self.db.attempts_async(max_attempts=max_attempts):
-                with attempt as txn:
+                async with attempt as txn:
                     await increment(txn)
                     if attempt.number < 7:
                         self.db.add(b"n", 10)
