@@ -365,8 +365,13 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     pipeline.evaluation.work_class = WorkClass::kShort;
     return false;
   }
-  const auto has_several_keys = [](const Command& command) {
-    return command.looks_up && command.arg_count > 2;
+  // Returns whether the keys of one command may fall into several batches of lookups. A worker
+  // repeats a lookup that its batch has refused, so there even a few keys may do so.
+  const auto may_split_keys = [&] {
+    return (place_.session == nullptr || pipeline.lookups() > kLookahead) &&
+           std::ranges::any_of(pipeline.commands(), [](const Command& command) {
+             return command.looks_up && command.arg_count > 2;
+           });
   };
   const bool is_long = pipeline.evaluation.work_class != WorkClass::kShort;
   // A command that starts again for a snapshot would publish its "keymiss" events twice.
@@ -380,15 +385,10 @@ bool Evaluator::RunSome(Pipeline& pipeline, std::size_t planned, std::string& ou
     snapshot_ = std::move(pipeline.evaluation.suspension->snapshot);
     now_ms_ = pipeline.evaluation.suspension->now_ms;
     logged_ms_ = pipeline.evaluation.suspension->logged_ms;
-  } else if (is_long || (pipeline.lookups() > kLookahead &&
-                         std::any_of(pipeline.commands().begin(), pipeline.commands().end(),
-                                     has_several_keys))) {
-    // Take a snapshot for a long command, and for a multi-key command whose keys may be looked up
-    // in more than one batch. Otherwise the command's reads could see different states of the
-    // database.
+  } else if (is_long) {
     snapshot_ = db_->GetSnapshot();
-  } else if ((pipeline.reads.bodies || reports_misses) && !snapshot_) {
-    // Metadata and body must come from one state, so drop the keys that were looked up earlier.
+  } else if (!snapshot_ && (pipeline.reads.bodies || reports_misses || may_split_keys())) {
+    // All reads of a command must see one state, so drop the keys that were looked up earlier.
     snapshot_ = db_->GetSnapshot();
     held_from_ = kUnplanned;
   }

@@ -60,7 +60,7 @@ SIM_TEST(PipelineTest, ACommandReadsOneStateWhereverItsKeysFallInTheLookupBatche
       SCOPED_TRACE(command + " after " + std::to_string(before) + " lookups");
       ASSERT_EQ(client.Ask("MSET a 1 b 1 warm 2\nDEL b"), "OK, 1");
       std::string lines = "GET cold\n";
-      for (int i = 1; i < before; ++i) lines += "GET warm\n";
+      for (int i = 1; i < before; ++i) lines += "GET other" + std::to_string(i) + "\n";
       BlockWrites(*this, client);  // The reads arrive meanwhile, and so form one pipeline.
       client.Send(lines + command);
       Pass();
@@ -72,6 +72,32 @@ SIM_TEST(PipelineTest, ACommandReadsOneStateWhereverItsKeysFallInTheLookupBatche
       EXPECT_TRUE(renamed);
     }
   }
+}
+
+// The first value uses up most of the bytes that one batch may load, so a worker repeats the lookup
+// of the second one.
+SIM_TEST(PipelineTest, ACommandReadsOneStateIfOneOfItsLookupsIsRepeated) {
+  ASSERT_EQ(Connect().AskWords({"MSET", "first", std::string(450'000, 'x'), "second",
+                                std::string(100'000, 'y'), "cold", "1"}),
+            "OK");
+  Ask("BEACH.FLUSH");
+  Restart(*this);
+  RespClient client = Connect();
+  ASSERT_EQ(client.Ask("SET a 1"), "OK");
+  bool renamed = false;
+  const auto rename = [&](const FileCall&) {
+    renamed = true;
+    EXPECT_TRUE(db().Write(BatchBuilder().Delete("a").Put("b", "1").batch()).ok());
+  };
+  BlockWrites(*this, client);
+  client.Send("GET cold\nGETRANGE first 0 0\nMGET a second b");
+  Pass();
+  fs.Inject({.ops = {FileOp::kRead}, .name = ".sst", .times = 1, .then = rename});
+  log.Release();
+  client.Read(3);
+  const std::string reply = client.Read();
+  EXPECT_TRUE(renamed);
+  EXPECT_NE(reply.starts_with("[nil "), reply.ends_with(" nil]")) << "exactly one of a and b";
 }
 
 }  // namespace
