@@ -1,5 +1,6 @@
 #include "daemon/workers.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -9,6 +10,14 @@
 #include "service/write/proposal.h"
 
 namespace beachdb::server {
+namespace {
+
+// Commands that share the lookup of a collection still read their own elements, one at a time.
+std::size_t ReadsOf(const service::Pipeline& pipeline) {
+  return std::max(pipeline.lookups(), pipeline.commands().size());
+}
+
+}  // namespace
 
 void Workers::Stop() {
   service::FairQueue dropped;  // The pipelines are destroyed without the lock.
@@ -142,9 +151,9 @@ void Workers::TakeMoreReads(std::vector<service::PipelineRef>& taken) {
     std::deque<service::PipelineRef>& others = waiting_.short_work();
     const bool shares = taken.front()->route == service::Route::kRead &&
                         taken.front()->evaluation.work_class == service::WorkClass::kShort;
-    for (std::size_t keys = taken.front()->lookups(); shares && !others.empty();
+    for (std::size_t keys = ReadsOf(*taken.front()); shares && !others.empty();
          others.pop_front()) {
-      keys += others.front()->lookups();
+      keys += ReadsOf(*others.front());
       if (keys > service::Evaluator::kLookahead || others.front()->shard != taken.front()->shard)
         break;
       taken.push_back(std::move(others.front()));
