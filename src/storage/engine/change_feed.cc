@@ -78,7 +78,11 @@ void ChangeFeed::Cancel() {
 // ---- Engine -------------------------------------------------------------------------------------
 
 Status Engine::CheckHasWal() const {
-  RETURN_IF_ERROR(CheckWritable());
+  if (read_only_ != nullptr) {
+    return Error(Code::kInvalidArgument,
+                 context_.directory +
+                     " was opened read-only: use the change feed of the handle that writes to it");
+  }
   if (logs_ != nullptr) return OkStatus();
   return Error(Code::kInvalidArgument,
                "the change feed reads the WAL, and a database with LogOwner::kCaller has none: "

@@ -100,6 +100,8 @@ TEST_F(ChangeFeedTest, ACopyThatReusesSeqnosRefusesThePositionsOfTheOriginal) {
 TEST_F(ChangeFeedTest, TheStatisticsMatchTheFilesAndTurningOffRemovesThem) {
   const ChangePosition start = RetainOneBatch();
   ASSERT_EQ(Logs().size(), 1u);
+  const Status refused = Db::OpenReadOnly(directory_, Quiet())->SetChangeRetention(1);
+  EXPECT_NE(refused.ToString().find("use the change feed of the handle that"), std::string::npos);
   EXPECT_EQ(Db::OpenReadOnly(directory_, Quiet())->GetChangeFeedStats().ToJson(),
             R"({"retention_bytes":1048576,"retained_bytes":)" +
                 std::to_string(std::filesystem::file_size(Logs()[0])) +
