@@ -221,7 +221,8 @@ TEST(SortedSetTest, ReadsOfASnapshotShareTheirNodes) {
   ASSERT_TRUE(FillSortedSet(records, 3200).ok());
   records.has_cache = records.is_frozen = true;
   const auto accesses_of_rank = [&](std::uint64_t rank) {
-    SortedSet set(*records.Open("z", Type::kSortedSet));
+    Collection collection = *records.Open("z", Type::kSortedSet);
+    SortedSet set(collection);
     records.accesses = 0;
     std::vector<ScoredName> seen;
     EXPECT_TRUE(set.VisitRanks({rank, rank + 1}, ScanOrder::kForward, AppendingTo(seen)).ok());
