@@ -66,7 +66,9 @@ void History::FillDisks() {
   }
   WaitUntil("the disks are full", [this] {
     const std::string filler = cluster_test::RandomLetters(size() == 1 ? 50'000 : 1, NowMs());
-    return Connect(0).AskWords({"SET", "filler", filler}).starts_with("-TRYAGAIN no space");
+    // Overwrites of one key could go on for ever in the space that compactions free.
+    const std::string key = size() == 1 ? "filler" + std::to_string(NowMs()) : "filler";
+    return Connect(0).AskWords({"SET", key, filler}).starts_with("-TRYAGAIN no space");
   });
   Write();
   StopWriters();
