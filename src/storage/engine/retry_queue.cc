@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "base/thread_number.h"
 
 namespace beachdb {
 namespace {
@@ -52,7 +53,7 @@ void RetryCall::Claim(const ReadSet& reads, std::uint64_t now_nanos) {
   }
   RetryQueue::Claim& claim = claims.at(ticket_);
   claim.reads.swap(claimed);
-  claim.thread = std::this_thread::get_id();
+  claim.thread = ThreadNumber();
 }
 
 std::optional<std::uint64_t> RetryCall::FindRival(const Attempt& attempt, PauseKind kind,
@@ -60,7 +61,7 @@ std::optional<std::uint64_t> RetryCall::FindRival(const Attempt& attempt, PauseK
   for (const auto& [ticket, claim] : queue_->claims_) {
     if (ticket >= rank_) break;
     if (claim.lapses_at_nanos <= now_nanos) continue;
-    if (kind == PauseKind::kBlocking && claim.thread == std::this_thread::get_id()) break;
+    if (kind == PauseKind::kBlocking && claim.thread == ThreadNumber()) break;
     if (WouldInvalidate(attempt, *claim.reads)) return ticket;
   }
   return std::nullopt;

@@ -21,7 +21,6 @@
 #include <memory>
 #include <optional>
 #include <string_view>
-#include <thread>
 
 #include "base/home_process.h"
 #include "base/mutex.h"
@@ -41,7 +40,7 @@ class RetryQueue {
 
   struct Claim {
     std::unique_ptr<const ReadSet> reads;  // sealed
-    std::thread::id thread;
+    std::uint32_t thread = 0;              // see ThreadNumber
     std::uint64_t lapses_at_nanos = 0;
   };
 
