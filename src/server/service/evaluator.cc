@@ -231,7 +231,8 @@ Status Evaluator::ReplyError() const {
   service_.metrics.too_large.Add();
   return InvalidArgument("the reply would have more than " +
                          FormatBytes(service_.settings.max_request_size) +
-                         " (max-request-size): request less data at once, or raise that option");
+                         " (max-request-size): request less data at once, or raise that option; "
+                         "SCAN lists keys in pages");
 }
 
 void Evaluator::Suspend(Pipeline& pipeline, std::size_t reply_begin, std::size_t reply_mark) {
