@@ -147,14 +147,14 @@ enum class PauseKind : std::uint8_t {
 // progress on a contended key. Db::Transact uses this class. Use it directly for a retry loop that
 // must not block its thread. Its methods never wait, but return a pause in nanoseconds:
 //
+//   const auto pause = [](std::uint64_t /*nanos*/) { /* Run other tasks for that long. */ };
 //   Retries retries;
-//   for (;;) {
+//   for (;; pause(retries.PauseAfterConflict())) {
 //     Transaction txn = db.BeginTransaction();
-//     ... read and write ...
-//     while (auto nanos = retries.PauseBeforeCommit(txn, PauseKind::kAsync)) co_await Sleep(nanos);
+//     if (auto visits = txn.Add("visits", 1); !visits.ok()) return visits.error();
+//     while (auto nanos = retries.PauseBeforeCommit(txn, PauseKind::kAsync)) pause(nanos);
 //     Status status = txn.Commit();
-//     if (status.ok() || status.error().code() != Code::kConflict) co_return status;
-//     co_await Sleep(retries.PauseAfterConflict());
+//     if (status.ok() || status.error().code() != Code::kConflict) return status;
 //   }
 //
 // The first retries follow a short random backoff. After four conflicts, the loop has priority for
