@@ -1,4 +1,4 @@
-# Finds the third-party libraries, as Debian packages them. docs/dependencies.md explains why each
+# Finds the third-party libraries, as Debian packages them. docs/internals/dependencies.md explains why each
 # is used. They are found by their library and header files, so neither pkg-config nor a CMake
 # package file is needed.
 

@@ -452,7 +452,7 @@ class Db {
   // range is unbounded on that side. Returns kInvalidArgument if `end` is less than `begin`.
   //
   // A value that was overwritten, deleted or has expired may still count until a compaction removes
-  // it. docs/guides/range-estimates.md states the accuracy.
+  // it. docs/guides/library-features.md states the accuracy.
   Result<RangeEstimate> EstimateRange(std::string_view begin = {}, std::string_view end = {}) const;
 
   // Turns the change feed on (see change_feed.h), or changes its retention limit. The database then

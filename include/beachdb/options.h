@@ -57,7 +57,7 @@ struct Options {
   // The total memory, in bytes, for memtables, the block cache, the indexes and filters of open
   // tables, and iterators. The block cache gets whatever the memtables and open tables do not use.
   // The minimum is 4 MiB. The process needs some memory beyond this budget, especially for very
-  // large values (docs/operations/sizing.md). Db::SetMemoryBudget changes it after Open.
+  // large values (docs/operations/tuning.md). Db::SetMemoryBudget changes it after Open.
   std::size_t memory_budget = 256u << 20;
 
   // The memory, in bytes, for writes that have not been flushed yet. Each memtable gets half of

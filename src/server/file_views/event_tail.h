@@ -1,4 +1,4 @@
-// Returns events from EVENTS.log in the form of docs/reference/http-inspector.md.
+// Returns events from EVENTS.log in the form of docs/internals/http-inspector.md.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,4 @@
-// Describes a table file in the JSON of docs/reference/http-inspector.md, one page at a time.
+// Describes a table file in the JSON of docs/internals/http-inspector.md, one page at a time.
 //
 // The functions convert the lines of DumpTable (sstable/table_dump.h), and pass on the names of
 // properties, parts and entry kinds without interpreting them. Each call reads the table's index

@@ -97,7 +97,7 @@ server::HttpResponse Respond(const Subject& subject, const service::User& user,
                              const server::HttpRequest& request) {
   const InspectorRoute* route = FindRoute(request.path);
   if (route == nullptr)
-    return server::HttpError(404, "no such route: see docs/reference/http-inspector.md");
+    return server::HttpError(404, "no such route: see docs/internals/http-inspector.md");
   Reply reply = RunRoute(*route, Call(subject, user, request), request);
   return reply.ok() ? *std::move(reply) : server::HttpError(reply.error());
 }

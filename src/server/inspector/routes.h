@@ -1,4 +1,4 @@
-// Answers the requests for the inspector's JSON routes (docs/reference/http-inspector.md). The
+// Answers the requests for the inspector's JSON routes (docs/internals/http-inspector.md). The
 // functions are thread-safe.
 #pragma once
 

@@ -1,4 +1,4 @@
-// Declares one function for each route of docs/reference/http-inspector.md. routes.cc has checked
+// Declares one function for each route of docs/internals/http-inspector.md. routes.cc has checked
 // the user's right to the route, and the names of the parameters.
 #pragma once
 

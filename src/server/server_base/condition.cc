@@ -41,7 +41,7 @@ const ConditionTraits& TraitsOf(Condition condition) {
        "Stop it, check its disk, run `beach cluster rejoin DIR` on its data directory and start "
        "it."},
       {kDegraded, true, kYes, "has a damaged file, and no other voter is intact",
-       "Restore a backup, or see docs/operations/corruption.md."},
+       "Restore a backup, or see docs/operations/troubleshooting.md."},
       {kDegraded, true, kYes, "has an expired certificate, so it cannot open new links",
        "Renew its tls-cert and peer-ca, and send it SIGHUP."},
       {kUnavailable, false, kNo, "has a problem that this older node does not know",

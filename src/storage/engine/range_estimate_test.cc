@@ -1,4 +1,4 @@
-// Tests the accuracy that docs/guides/range-estimates.md states for Db::EstimateRange.
+// Tests the accuracy that docs/guides/library-features.md states for Db::EstimateRange.
 #include <algorithm>
 #include <cstdint>
 #include <string>

@@ -80,7 +80,7 @@ ARCHIVE_TEST(ArchiveInspectorTest, DeletedKeysOfEveryTypeHaveTheirHistories) {
   EXPECT_EQ(ShardOf(0).db.Current()->GetStats().last_seqno, seqno);
   EXPECT_TRUE(bucket.Objects() == objects);
 
-  std::ifstream file(SourceDir() + "/docs/reference/http-inspector.md");
+  std::ifstream file(SourceDir() + "/docs/internals/http-inspector.md");
   std::string manual(std::istreambuf_iterator<char>(file), {});
   manual.erase(0, manual.find("## `/inspector/api/archive`"));
   manual.erase(manual.find("\n## "));

@@ -1,5 +1,6 @@
-// Tests that deletions always lead out of a full disk (docs/operations/full-disk.md), and that the
-// reserve for them has the documented size. Files take whole blocks of 4 KiB, as on a real disk.
+// Tests that deletions always lead out of a full disk (docs/operations/troubleshooting.md), and
+// that the reserve for them has the documented size. Files take whole blocks of 4 KiB, as on a real
+// disk.
 #include <algorithm>
 #include <cstdint>
 #include <cstdio>

@@ -147,7 +147,7 @@ SIM_TEST(InspectorAccessTest, ThePageNeedsNoLoginAndHasAStrictPolicy) {
 }
 
 SIM_TEST(InspectorAccessTest, EveryRouteAndEveryFieldIsDocumented) {
-  std::ifstream file(SourceDir() + "/docs/reference/http-inspector.md");
+  std::ifstream file(SourceDir() + "/docs/internals/http-inspector.md");
   const std::string manual(std::istreambuf_iterator<char>(file), {});
   const auto requests = FillAndListRequests(*this);
   InspectorClient get(*this);

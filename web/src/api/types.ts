@@ -1,4 +1,4 @@
-// Declares the replies of the routes in docs/reference/http-inspector.md. Every field that names a
+// Declares the replies of the routes in docs/internals/http-inspector.md. Every field that names a
 // kind, a type or a reason is a plain string, because a newer server may add values.
 
 export interface Session {

@@ -10,7 +10,7 @@ import { setting, TIMEOUT_MS } from "./programs";
 const FILES = ["", "app.js", "app.css", "icon.svg"];
 
 function documentedPaths(): string[] {
-  const reference = join(setting("BEACHDB_SOURCE_DIR"), "docs/reference/http-inspector.md");
+  const reference = join(setting("BEACHDB_SOURCE_DIR"), "docs/internals/http-inspector.md");
   const headings = readFileSync(reference, "utf8").matchAll(/^## `\/inspector\/(api\/\w+)`$/gm);
   return [...FILES, ...Array.from(headings, ([, path]) => path ?? "")];
 }

@@ -1,5 +1,5 @@
 // Finds the credentials, region and endpoint in the standard variables and files of AWS.
-// docs/operations/object-stores.md lists them. Loading the settings never uses the network and
+// docs/operations/backup.md lists them. Loading the settings never uses the network and
 // never starts a program.
 #pragma once
 
