@@ -1,11 +1,8 @@
 // Generates the tables of docs/reference/commands.md, options.md, redis-conf.md and metrics.md from
-// the server's code, and fails if a page is out of date. With BEACHDB_UPDATE_REFERENCE=1 in the
-// environment, as `make reference` sets it, the tests rewrite the pages instead. Only the text
-// between the two marker comments of a page is generated.
+// the server's code, and fails if a page is out of date (see generated_page.h).
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
-#include <fstream>
 #include <iterator>
 #include <map>
 #include <set>
@@ -24,66 +21,18 @@
 #include "service/directives/directive_table.h"
 #include "service/settings.h"
 #include "tests/server/simulated/fake_cluster.h"
-#include "tests/support/paths.h"
+#include "tests/support/generated_page.h"
 
 namespace beachdb::server_test::reference_test {
 namespace {
 
+using generated_page::CheckOrUpdatePage;
+using generated_page::InlineCode;
+using generated_page::ReadPage;
+using generated_page::Row;
+using generated_page::TableHeader;
 using service::CommandSpec;
 using service::Setting;
-
-// ---- pages --------------------------------------------------------------------------------------
-
-constexpr std::string_view kBeginMarker =
-    "<!-- Start of generated text. Change the code and run `make reference` to update it. -->\n";
-constexpr std::string_view kEndMarker = "<!-- End of generated text. -->\n";
-
-std::string PagePath(std::string_view name) {
-  return fmt::format("{}/docs/reference/{}", SourceDir(), name);
-}
-
-std::string ReadPage(std::string_view name) {
-  std::ifstream file(PagePath(name));
-  return {std::istreambuf_iterator<char>(file), {}};
-}
-
-// Compares the generated part of a page with `generated`, or replaces it if an update is requested.
-void CheckOrUpdatePage(std::string_view name, const std::string& generated) {
-  std::string page = ReadPage(name);
-  const std::size_t marker = page.find(kBeginMarker);
-  const std::size_t end = page.find(kEndMarker, marker);
-  ASSERT_NE(end, std::string::npos) << name << " needs these lines:\n"
-                                    << kBeginMarker << kEndMarker;
-  const std::size_t begin = marker + kBeginMarker.size();
-  if (std::getenv("BEACHDB_UPDATE_REFERENCE") == nullptr) {
-    EXPECT_EQ(page.substr(begin, end - begin), generated + "\n")
-        << "docs/reference/" << name << " is out of date; run `make reference` to regenerate it";
-    return;
-  }
-  std::ofstream file(PagePath(name));
-  file << page.replace(begin, end - begin, generated + "\n") << std::flush;
-  EXPECT_TRUE(file.good()) << "cannot write " << PagePath(name);
-}
-
-// Returns one row of a Markdown table, with the vertical bars inside its cells escaped.
-std::string Row(const std::vector<std::string>& cells) {
-  std::string row = "|";
-  for (const std::string& cell : cells) {
-    row += ' ';
-    for (const char c : cell) row += c == '|' ? "\\|" : std::string(1, c);
-    row += " |";
-  }
-  return row + "\n";
-}
-
-std::string TableHeader(std::string_view heading, const std::vector<std::string>& columns) {
-  return fmt::format("\n{}\n\n{}{}", heading, Row(columns),
-                     Row(std::vector<std::string>(columns.size(), "---")));
-}
-
-std::string InlineCode(std::string_view text) {
-  return text.empty() ? "" : fmt::format("`{}`", text);
-}
 
 std::string UpperCase(std::string_view text) {
   std::string upper(text);
@@ -188,7 +137,7 @@ TEST(ReferenceTest, TheCommandsPageIsCurrent) {
     for (const auto& [name, rows] : rows_by_group[group]) text += rows;
   }
   ASSERT_EQ(rows_by_group.size(), std::size(kGroups)) << "add the new group to kGroups";
-  CheckOrUpdatePage("commands.md", text);
+  CheckOrUpdatePage("docs/reference/commands.md", text);
 }
 
 // ---- options ------------------------------------------------------------------------------------
@@ -229,7 +178,7 @@ TEST(ReferenceTest, TheOptionsPageIsCurrent) {
              default_value.empty() ? "not set" : InlineCode(default_value), AcceptedValues(setting),
              ChangedBy(setting), InlineCode(EnvironmentVariable(setting))});
   }
-  CheckOrUpdatePage("options.md", text);
+  CheckOrUpdatePage("docs/reference/options.md", text);
 }
 
 TEST(ReferenceTest, TheServerReadsEveryDocumentedEnvironmentVariable) {
@@ -284,7 +233,7 @@ TEST(ReferenceTest, TheDirectivesPageIsCurrent) {
     text += TableHeader(heading, {"directive", "description"});
     for (const auto& row : rows) text += Row(row);
   }
-  CheckOrUpdatePage("redis-conf.md", text);
+  CheckOrUpdatePage("docs/reference/redis-conf.md", text);
 }
 
 // ---- metrics ------------------------------------------------------------------------------------
@@ -347,7 +296,7 @@ FAKE_CLUSTER_TEST(ReferenceTest, TheMetricsPageIsCurrent) {
     text +=
         Row({InlineCode(family.name), family.help, family.type, labels, info_fields[family.name]});
   }
-  CheckOrUpdatePage("metrics.md", text);
+  CheckOrUpdatePage("docs/reference/metrics.md", text);
 }
 
 FAKE_CLUSTER_TEST(ReferenceTest, TheSuggestedAlertsUseOnlyMetricsThatExist) {
@@ -358,7 +307,7 @@ FAKE_CLUSTER_TEST(ReferenceTest, TheSuggestedAlertsUseOnlyMetricsThatExist) {
     names.insert(family.name);
     if (family.type == "histogram") names.insert(family.name + "_bucket");
   }
-  const std::string page = ReadPage("metrics.md");
+  const std::string page = ReadPage("docs/reference/metrics.md");
   for (std::size_t at = page.find("beachd_"); at != std::string::npos;
        at = page.find("beachd_", at + 1)) {
     const std::size_t end = page.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_", at);
