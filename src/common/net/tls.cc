@@ -1,6 +1,9 @@
 #include "net/tls.h"
 
+#include <unistd.h>
+
 #include <atomic>
+#include <cstdlib>
 #include <system_error>
 
 #include <openssl/err.h>
@@ -8,6 +11,7 @@
 
 #include "base/mutex.h"
 #include "base/try.h"
+#include "io/system_authorities.h"
 #include "net/certificates.h"
 
 namespace beachdb::net {
@@ -265,6 +269,21 @@ class TlsStream final : public Stream {
   Status failure_;  // the most recent error of the underlying stream
 };
 
+// Makes `context` trust OpenSSL's default CAs, which SSL_CERT_FILE and SSL_CERT_DIR can replace.
+// If this OpenSSL was not built for this system and has no defaults, it trusts the system's CAs.
+void TrustSystemAuthorities(SSL_CTX* context) {
+  SSL_CTX_set_default_verify_paths(context);
+  if (std::getenv(X509_get_default_cert_file_env()) != nullptr ||
+      std::getenv(X509_get_default_cert_dir_env()) != nullptr ||
+      ::access(X509_get_default_cert_file(), F_OK) == 0 ||
+      ::access(X509_get_default_cert_dir(), F_OK) == 0) {
+    return;
+  }
+  const std::string file = FindSystemAuthorities();
+  // If the file is damaged, the handshake reports that the peer is not trusted.
+  if (!file.empty() && SSL_CTX_load_verify_file(context, file.c_str()) != 1) ERR_clear_error();
+}
+
 }  // namespace
 
 Result<TlsContext> TlsContext::ForServer(const TlsFiles& files, const TlsPolicy& policy) {
@@ -290,7 +309,7 @@ Result<TlsContext> TlsContext::ForServer(const TlsFiles& files, const TlsPolicy&
 
 Result<TlsContext> TlsContext::ForClient(const TlsFiles& files) {
   ASSIGN_OR_RETURN(auto context, MakeContext(TLS_client_method(), files));
-  if (files.authority.empty()) SSL_CTX_set_default_verify_paths(context.get());
+  if (files.authority.empty()) TrustSystemAuthorities(context.get());
   SSL_CTX_set_verify(context.get(), SSL_VERIFY_PEER, nullptr);
   return TlsContext(std::make_shared<TlsCredentials>(std::move(context)));
 }

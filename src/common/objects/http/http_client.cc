@@ -9,6 +9,7 @@
 
 #include "base/strings.h"
 #include "base/try.h"
+#include "io/system_authorities.h"
 #include "objects/ascii.h"
 
 static_assert(LIBCURL_VERSION_NUM >= 0x075801, "libcurl before 7.88.1 is not supported");
@@ -191,7 +192,19 @@ class HttpClient::Connection {
     if (!options.ca_bundle.empty()) {
       Set(CURLOPT_CAINFO, options.ca_bundle.c_str());
       Set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));  // The bundle replaces the system's.
+    } else if (!HasDefaultAuthorities()) {
+      const std::string file = FindSystemAuthorities();
+      if (!file.empty()) Set(CURLOPT_CAINFO, file.c_str());
     }
+  }
+
+  // Returns whether libcurl was built with the location of the system's certificate authorities.
+  bool HasDefaultAuthorities() const {
+    for (const CURLINFO kind : {CURLINFO_CAINFO, CURLINFO_CAPATH}) {
+      char* path = nullptr;
+      if (curl_easy_getinfo(easy_.get(), kind, &path) == CURLE_OK && path != nullptr) return true;
+    }
+    return false;
   }
 
   void SetRequest(const HttpRequest& request) {
