@@ -87,6 +87,11 @@ import: ## build bin/beach_import; copy RocksDB, LevelDB or LMDB with FROM=dir T
 	$(call build_with_engines,beach_import)
 	@$(if $(FROM)$(TO),bin/beach_import $(ARGS) -- $(FROM) $(TO),echo "built bin/beach_import")
 
+.PHONY: docs
+docs: ## build the manual as a site with search, which works offline, in build/site
+	@scripts/setup/install-packages --only python3 python3-venv
+	@scripts/build-site build/site
+
 .PHONY: deb
 deb: ## make the Debian packages, judged by lintian, in build/deb
 	@scripts/setup/install-packages package
@@ -121,6 +126,7 @@ test-tools: ## install what the tests need
 	@$(if $(VALKEY),,scripts/setup/install-conda-packages valkey-server valkey-server)
 	@$(if $(KUBERNETES_BIN),,scripts/setup/install-conda-packages kubernetes etcd kubernetes-server)
 	@scripts/setup/install-python-tools
+	@scripts/setup/install-python-tools scripts/site/requirements.txt build/python-site
 	@scripts/setup/install-promtool
 	@scripts/setup/build-go-program tests/cluster/processes
 
