@@ -6,7 +6,11 @@ export DPKG_DEB_COMPRESSOR_LEVEL=0
 "$root/scripts/release/build-deb" "$build" "$work/out" > "$work/said" 2>&1 || { cat "$work/said"; exit 1; }
 version=$(cached CMAKE_PROJECT_VERSION)
 library=libbeachdb0.1
-package() { echo "$work/out/$1_$version-1_$(dpkg --print-architecture).deb"; }
+package() {
+  local architecture=all
+  [ "$1" = beachdb-doc ] || architecture=$(dpkg --print-architecture)
+  echo "$work/out/$1_$version-1_$architecture.deb"
+}
 
 # Prints the sorted files of a package, without directories and with the multi-arch folder removed.
 files() {
@@ -27,7 +31,7 @@ check "libbeachdb-dev: files" \
     usr/lib/cmake/beachdb/beachdb{Config,ConfigVersion,Targets,Targets-$(cached CMAKE_BUILD_TYPE | tr '[:upper:]' '[:lower:]')}.cmake \
     usr/lib/pkgconfig/beachdb.pc usr/lib/pkgconfig/beachdb-static.pc \
     $(printf 'usr/include/%s\n' $headers) $(documents libbeachdb-dev) \
-    $(cd "$root" && find README.md docs examples -type f -printf 'usr/share/doc/libbeachdb-dev/%p\n'))" \
+    $(cd "$root" && find examples -type f ! -path examples/README.md -printf 'usr/share/doc/libbeachdb-dev/%p\n'))" \
   "$(files libbeachdb-dev)"
 # shellcheck disable=SC2046
 check "beachdb-tools: files" \
@@ -45,6 +49,14 @@ check "beachdb-server: files" \
     usr/share/beachdb/monitoring/beachdb-{alerts.yml,dashboard.json} \
     lib/systemd/system/beachd.service $(documents beachdb-server))" \
   "$(files beachdb-server)"
+manual=usr/share/doc/beachdb/manual
+check "beachdb-doc: files beside the manual" "$(documents beachdb-doc | sort | xargs)" \
+  "$(files beachdb-doc | tr ' ' '\n' | grep -v "^$manual/" | xargs)"
+dpkg-deb --extract "$(package beachdb-doc)" "$work/doc"
+check "beachdb-doc: the manual is complete" "" \
+  "$(python3 "$root/tests/repo/docs/check_site.py" "$work/doc/$manual" 2>&1)"
+check "beachdb-doc: the copyright file names the generator's assets" yes \
+  "$(grep -q Zensical "$work/doc/usr/share/doc/beachdb-doc/copyright" && echo yes)"
 check "the server takes its options" 'dir = "/var/lib/beachdb/data"' \
   "$("$BEACHDB_BIN_DIR/beachd" --config "$root/packaging/beachd.toml" --check-config | sed -n 1p)"
 echo "a secret of sufficient length" > "$work/peer-secret"
