@@ -48,5 +48,19 @@ TEST(PollerTest, AwaitWakeIgnoresReadyDescriptorsAndWakesThatWereAlreadyNoticed)
   ::close(readable);
 }
 
+TEST(PollerTest, AWaitBelowAMillisecondTimesOutOrReportsAReadyDescriptor) {
+  constexpr std::chrono::nanoseconds kTimeout = std::chrono::microseconds(200);
+  const auto poller = PosixNetwork().NewPoller().value();
+  const auto began = std::chrono::steady_clock::now();
+  EXPECT_TRUE(poller->Wait(kTimeout.count()).empty());
+  EXPECT_GE(std::chrono::steady_clock::now() - began, kTimeout);
+  const int readable = ::eventfd(1, EFD_CLOEXEC);
+  ASSERT_TRUE(poller->Watch(readable, 7, {.read = true}).ok());
+  const auto ready = poller->Wait(kTimeout.count());
+  ASSERT_EQ(ready.size(), 1u);
+  EXPECT_EQ(ready[0].tag, 7u);
+  ::close(readable);
+}
+
 }  // namespace
 }  // namespace beachdb::net::poller_test

@@ -230,6 +230,17 @@ class PosixListener final : public Listener {
   const Address address_;
 };
 
+// Calls epoll_pwait2. The release's tarball is built with a glibc that has no function for it.
+int EpollWaitExactly(int epoll, epoll_event* events, int events_max, const timespec& timeout) {
+#if __GLIBC_PREREQ(2, 35)
+  return ::epoll_pwait2(epoll, events, events_max, &timeout, nullptr);
+#else
+  constexpr long kEpollPwait2 = 441;  // the same on x86-64 and ARM64
+  return static_cast<int>(
+      ::syscall(kEpollPwait2, epoll, events, events_max, &timeout, nullptr, std::size_t{0}));
+#endif
+}
+
 class Epoll final : public Poller {
  public:
   Status Open() {
@@ -264,7 +275,7 @@ class Epoll final : public Poller {
     // kernels, the code falls back to epoll_wait and waits a full millisecond.
     if (nanos > 0 && nanos < 1'000'000) {
       const timespec exactly{.tv_nsec = static_cast<long>(nanos)};
-      count = ::epoll_pwait2(epoll_.get(), events.data(), kEventsMax, &exactly, nullptr);
+      count = EpollWaitExactly(epoll_.get(), events.data(), kEventsMax, exactly);
     }
     if (count < 0)
       count = ::epoll_wait(epoll_.get(), events.data(), kEventsMax, Milliseconds(nanos));
