@@ -471,11 +471,12 @@ format: ## rewrite the sources in the house format
 	@scripts/check/check-web --fix
 
 .PHONY: reference
-reference: ## regenerate the pages of commands, options, directives and metrics in docs/reference
+reference: ## regenerate the parts of the manual that come from the code
 	@scripts/setup/install-packages test
 	@scripts/setup/install-rust
-	@scripts/build dev tests_server_simulated
+	@scripts/build dev tests_server_simulated tests_tools_cli
 	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server_simulated --gtest_brief=1 --gtest_filter='ReferenceTest.*'
+	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_tools_cli --gtest_brief=1 --gtest_filter='ReferenceTest.*'
 
 .PHONY: clean
 clean: ## remove everything that a build has made

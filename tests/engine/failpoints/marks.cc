@@ -257,26 +257,4 @@ std::vector<std::string> CheckMarks(const std::vector<SourceFile>& sources) {
   return faults;
 }
 
-std::vector<std::string> CheckPage(const std::string& page) {
-  std::vector<std::string> rows;
-  std::istringstream in(page);
-  for (std::string line; std::getline(in, line);) {
-    if (line.starts_with("| `")) rows.push_back(line);
-  }
-  std::vector<std::string> faults;
-  for (std::size_t i = 0; i < std::max(rows.size(), kFailpointCount); ++i) {
-    std::string want = "no more rows";
-    if (i < kFailpointCount) {
-      const FailpointInfo& info = kFailpoints[i];
-      want = fmt::format("| `{}` | {} | {} | {} |", info.name, FailpointKindName(info.kind),
-                         info.file, info.meaning);
-    }
-    const std::string found = i < rows.size() ? rows[i] : "no more rows";
-    if (want != found) {
-      faults.push_back(fmt::format("row {}:\n  want  {}\n  found {}", i + 1, want, found));
-    }
-  }
-  return faults;
-}
-
 }  // namespace beachdb

@@ -1,5 +1,5 @@
-// Checks that the list of failpoints (base/failpoint_list.h) agrees with the sources and the
-// documentation. The check only reads files.
+// Checks that the list of failpoints (base/failpoint_list.h) agrees with the sources. The check
+// only reads files.
 //
 // These rules apply to all files in src/, except for tests and the layers base, io, sim and
 // tools:
@@ -9,9 +9,6 @@
 //   3. Every name in the list has exactly one call site.
 //   4. Every file sync, directory sync, rename, removal and truncation is inside one of those
 //      calls, so that each step that matters for crash safety has a name.
-//
-// In addition, docs/internals/failpoints.md must have one row for each failpoint, with the same
-// order and wording as the list.
 #pragma once
 
 #include <filesystem>
@@ -31,7 +28,5 @@ std::vector<SourceFile> ReadEngineSources(const std::filesystem::path& root);
 // Returns one line per violation, in the form "file:line: what is wrong". The result is empty if
 // there are none.
 std::vector<std::string> CheckMarks(const std::vector<SourceFile>& sources);
-// Compares `page`, the text of failpoints.md, with the list. Returns one entry per wrong row.
-std::vector<std::string> CheckPage(const std::string& page);
 
 }  // namespace beachdb

@@ -1,8 +1,6 @@
-// Tests that the failpoint list, the markers in the sources and docs/internals/failpoints.md agree.
+// Tests that the failpoint list and the markers in the sources agree.
 #include "tests/engine/failpoints/marks.h"
 
-#include <fstream>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -20,14 +18,6 @@ using testing::IsEmpty;
 
 TEST(FailpointMarksTest, ListAndSourcesAgreeAndEverySyncHasAName) {
   EXPECT_THAT(CheckMarks(ReadEngineSources(SourceDir())), IsEmpty());
-}
-
-TEST(FailpointMarksTest, ListAndPageAgree) {
-  std::ifstream in(SourceDir() + "/docs/internals/failpoints.md");
-  std::ostringstream page;
-  page << in.rdbuf();
-  EXPECT_THAT(CheckPage(page.str()), IsEmpty());
-  EXPECT_THAT(CheckPage(""), Contains(HasSubstr("found no more rows")));
 }
 
 // Runs the check on `file` alone, with the text `line` replaced by `other`, and returns the
