@@ -477,6 +477,7 @@ reference: ## regenerate the parts of the manual that come from the code
 	@scripts/build dev tests_server_simulated tests_tools_cli
 	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_server_simulated --gtest_brief=1 --gtest_filter='ReferenceTest.*'
 	@BEACHDB_UPDATE_REFERENCE=1 build/dev/tests_tools_cli --gtest_brief=1 --gtest_filter='ReferenceTest.*'
+	@BEACHDB_UPDATE_REFERENCE=1 scripts/check/check-chart-reference
 
 .PHONY: clean
 clean: ## remove everything that a build has made
