@@ -1,6 +1,6 @@
 // Keeps the block cache and the page cache useful while flushes and compactions replace tables. It
 // decides which new tables go into which cache, and loads tables into the page cache when writes
-// pause (decision 27 in docs/internals/decisions).
+// pause (decision 11 in docs/internals/decisions).
 //
 // Thread safety: thread-safe, but only the flush thread may call PrepareFlush.
 #pragma once

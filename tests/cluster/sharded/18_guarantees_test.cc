@@ -1,4 +1,4 @@
-// Checks, for every shard, those guarantees of docs/operations/cluster.md that no campaign judges.
+// Checks on every shard those guarantees of docs/reference/guarantees.md that no campaign judges.
 // README.md lists the test of each guarantee.
 #include <algorithm>
 #include <cstdint>
