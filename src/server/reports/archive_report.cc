@@ -29,7 +29,7 @@ std::string ArchiveTimeText(std::uint64_t time_ms) {
   // The times come from the store, and the formatting throws an exception for an absurd one.
   constexpr std::uint64_t kSecondsMax = 253'402'300'799;  // the end of the year 9999
   const auto seconds = static_cast<std::time_t>(std::min(time_ms / 1000, kSecondsMax));
-  return fmt::format("{:%FT%T}Z", fmt::gmtime(seconds));
+  return fmt::format("{:%FT%T}.{:03}Z", fmt::gmtime(seconds), time_ms % 1000);
 }
 
 std::string ArchiveTimelineText(const ArchiveStatus& status) {
@@ -55,7 +55,7 @@ void CollectArchiveMetrics(const Shard& shard, std::vector<ExportedMetric>& all)
       "Position of the last archived batch. It is a sequence number, or a Raft index in a "
       "cluster.");
   add("archive_restorable_from_time", "archive_restorable_from_timestamp_seconds",
-      status.restorable_from_ms / 1000,
+      (status.restorable_from_ms + 999) / 1000,  // An earlier time may be in another timeline.
       "Start of the latest range of time that can be restored, in seconds since 1970, or 0.");
   add("archive_restorable_to_time", "archive_restorable_to_timestamp_seconds",
       status.restorable_to_ms / 1000,

@@ -27,6 +27,12 @@ original=$(timeline)
 check "the status" '*"messages":?"all is well"?*"archive":{"url":"*backup","timeline":"'"$original"'","problem":null,*' \
   curl --silent "http://127.0.0.1:$http_port/status"
 check "beach stats" "*archive: *backup, timeline $original, restorable from 2*" beach --connect "127.0.0.1:$port" stats
+restores_from() { beach backup restore backup "first-$1" --at "$2"; }
+check "the start in the statistics can be restored" "restored timeline $original*" restores_from stats \
+  "$(beach --connect "127.0.0.1:$port" stats | sed -n 's/.*restorable from \([^ ]*\) .*/\1/p')"
+start_ms=$(curl --silent "http://127.0.0.1:$http_port/status" | jq .archive.restorable_from_ms)
+check "the start in INFO is rounded up" "*archive_restorable_from_time:$(((start_ms + 999) / 1000))?*" \
+  redis-cli -p "$port" INFO persistence
 check "a base needs a server" "*use --connect*<exit 2>" beach --db db backup base
 check "a base on request" "requested a complete base*" beach --connect "127.0.0.1:$port" backup base
 await_line log 'has base 2'
