@@ -513,8 +513,8 @@ class Db {
   //
   // Reads use the new clock immediately, including reads from snapshots. An iterator or a
   // transaction keeps the time at which it began. Compactions remove expired values permanently.
-  // They start doing so only after the application has set a clock, has written or read a value
-  // with a TTL, or has called CompactRange, so set a custom clock before any of these.
+  // They start doing so only after the application has set a clock, or has written or read a value
+  // with a TTL, so set a custom clock before you use such values.
   //
   // Replicas that must agree with each other should set a clock immediately after Open, derive its
   // time from the replicated log, and advance it only between two writes.
