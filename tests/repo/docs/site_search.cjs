@@ -14,6 +14,10 @@ const EXPECTED = {
   BullMQ: "guides/job-queues.html",
   "disk full": "operations/troubleshooting.html",
   TLS: "operations/security.html",
+  "fsync durability": "reference/guarantees.html",
+  "unsupported commands": "reference/resp.html",
+  "python client": "guides/getting-started.html",
+  "failover time": "operations/cluster.html",
   "skip list radix": "internals/decisions/0003-memtable-structure.html",
 };
 
