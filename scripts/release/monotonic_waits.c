@@ -2,8 +2,7 @@
 //
 // In a build for glibc 2.28, std::condition_variable waits until a time of CLOCK_REALTIME. Setting
 // that clock back would delay the server's timers. scripts/release/build-tarball links this file
-// with
-// --wrap=pthread_cond_timedwait, so that the waits use CLOCK_MONOTONIC on glibc 2.30 and later.
+// with --wrap=pthread_cond_timedwait, so that the waits use CLOCK_MONOTONIC from glibc 2.30 on.
 #include <pthread.h>
 #include <time.h>
 
