@@ -156,7 +156,7 @@ class Client {
   Status Watch(const Words& keys);
   Status Commit(const WriteBatch& batch, Durability durability = Durability::kSync);
 
-  // Sends any command listed in docs/reference/resp.md, such as {"INCR", "visits"} or
+  // Sends any command listed in docs/reference/commands.md, such as {"INCR", "visits"} or
   // {"BEACH.EXPLAIN", "GET", "conch"}, and returns the reply. Connection state is lost when the
   // client reconnects, so use ClientOptions::database instead of SELECT, and send MULTI and EXEC in
   // one Pipeline call.
