@@ -14,7 +14,7 @@ check() {  # DESCRIPTION EXPECTED FOUND
   fi
 }
 # Prints the programs that a target runs, in order and without their arguments.
-plan() { make -C "$root" -n "$1" | sed -nE 's,.*\b(scripts/[a-z/-]+|bin/[a-z]+).*,\1,p' | uniq | xargs; }
+plan() { make -C "$root" -n "$1" | sed -nE 's, [^ ]+\.txt,,; s,.*\b(scripts/[a-z/-]+|bin/[a-z]+).*,\1,p' | uniq | xargs; }
 
 check "make alone prints the help" "$(make -C "$root" help)" "$(make -C "$root")"
 check "every target is in the help" \
