@@ -27,6 +27,7 @@ OptionModel DescribeOption(const CLI::Option& option) {
   for (const std::string& name : option.get_snames()) model.names.push_back("-" + name);
   for (const std::string& name : option.get_lnames()) model.names.push_back("--" + name);
   model.about = option.get_description();
+  model.required = option.get_required();
   if (option.get_items_expected_max() > 0) {
     const std::string& text = option.get_option_text();
     model.value = !text.empty() ? text : option.get_type_name();
@@ -56,6 +57,7 @@ CommandModel DescribeCommand(const CLI::App& app) {
           {.name = name,
            .about = option->get_description(),
            .required = option->get_required(),
+           .repeats = option->get_expected_max() > 1,
            .is_file = std::find(std::begin(kFiles), std::end(kFiles), name) != std::end(kFiles),
            .choices = ChoicesIn(option->get_option_text())});
     }
@@ -64,6 +66,18 @@ CommandModel DescribeCommand(const CLI::App& app) {
     model.commands.push_back(DescribeCommand(*command));
   }
   return model;
+}
+
+std::string Synopsis(const CommandModel& command) {
+  std::string text;
+  for (const OptionModel& option : command.options) {
+    if (option.required) text += " " + option.names.back() + " " + option.value;
+  }
+  for (const ArgumentModel& argument : command.arguments) {
+    const std::string name = argument.name + (argument.repeats ? "..." : "");
+    text += argument.required ? " " + name : " [" + name + "]";
+  }
+  return text;
 }
 
 }  // namespace beachdb::tools

@@ -18,12 +18,14 @@ struct OptionModel {
   std::string value;
   std::vector<std::string> choices;  // the allowed values; empty if any value is allowed
   std::string about;
+  bool required = false;
 };
 
 struct ArgumentModel {
   std::string name;  // for example "KEY"
   std::string about;
   bool required = false;
+  bool repeats = false;
   bool is_file = false;  // true for the path of a file or a directory
   std::vector<std::string> choices;
 };
@@ -38,5 +40,9 @@ struct CommandModel {
 };
 
 CommandModel DescribeCommand(const CLI::App& app);
+
+// Returns the required options and the arguments of a command, each after a space, for example
+// " --to DIR KEY [FILE...]".
+std::string Synopsis(const CommandModel& command);
 
 }  // namespace beachdb::tools

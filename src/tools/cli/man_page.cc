@@ -137,20 +137,10 @@ class Page {
   bool behind_heading_ = false;
 };
 
-// Returns the positional arguments in italics, for example "KEY VALUE [FILE]".
-std::string Positionals(const CommandModel& command) {
-  std::string text;
-  for (const ArgumentModel& argument : command.arguments) {
-    const std::string name = "\\fI" + RoffText(argument.name) + "\\fR";
-    text += argument.required ? " " + name : " [" + name + "]";
-  }
-  return text;
-}
-
 void AddCommand(Page& page, const std::string& path, const CommandModel& command,
                 const std::vector<OptionModel>& common) {
   page.Line(fmt::format(".SS \"{}{}{}\"", RoffText(path),
-                        command.options.empty() ? "" : " [OPTIONS]", Positionals(command)));
+                        command.options.empty() ? "" : " [OPTIONS]", RoffText(Synopsis(command))));
   page.Prose(LinesOf(command.about));
   page.Arguments(command.arguments);
   std::vector<OptionModel> own;
@@ -159,7 +149,7 @@ void AddCommand(Page& page, const std::string& path, const CommandModel& command
                  return std::none_of(common.begin(), common.end(), [&](const OptionModel& known) {
                    // Skip global options such as --help. The manual page lists them once, rather
                    // than under every command.
-                   return known.names == option.names;
+                   return known.names == option.names && known.about == option.about;
                  });
                });
   page.Options(own);
@@ -186,7 +176,7 @@ std::string ManPage(const CommandModel& program, std::string_view what, std::str
   page.Section("SYNOPSIS");
   page.Line(fmt::format("\\fB{}\\fR [\\fIOPTIONS\\fR]{}{}", program.name,
                         program.commands.empty() ? "" : " \\fICOMMAND\\fR ...",
-                        Positionals(program)));
+                        RoffText(Synopsis(program))));
   page.Section("DESCRIPTION");
   page.Prose(LinesOf(program.about));
   page.Arguments(program.arguments);

@@ -24,9 +24,26 @@ for program in beach wal_dump sst_dump manifest_dump raft_dump beachd; do
     grep -qF -- "\\fB${option//-/\\-}\\fR" "$page" || fail "$program: the page lacks $option"
   done
 done
-for command in $("$bin/beach" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z]\+\) .*/\1/p'); do
-  grep -q "^\.SS \"$command" "$work/beach.1" || fail "beach: the page lacks the command $command"
-done
+
+# Checks that each command below COMMAND has a section with all its options, and with its required ones in the heading.
+check_commands() {  # [COMMAND...]
+  local command name section option
+  for command in $("$bin/beach" "$@" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z-]\+\) .*/\1/p'); do
+    name=${*:+$* }$command
+    section=$(tr -d \\\\ < "$work/beach.1" | sed -n "/^\.SS \"${name}[ \"]/{:next;p;n;/^\.S[SH] /q;b next}")
+    [ -n "$section" ] || fail "beach: the page lacks the command $name"
+    "$bin/beach" "$@" "$command" --help | sed -n '/^Options:/,/^$/p' > "$work/options"
+    while read -r option; do
+      grep -qF -- "fB${option}fR" <<< "$section" || fail "beach $name: the page lacks $option"
+    done < <(grep -oP '^  \K--[a-z-]+' "$work/options")
+    while read -r option; do
+      [[ ${section%%$'\n'*} == *"$option"* ]] || fail "beach $name: the page does not require $option"
+    done < <(grep -oP '^  \K--[a-z-]+(?= .*REQUIRED)' "$work/options")
+    check_commands "$@" "$command"
+  done
+}
+check_commands
+grep -q '^\.SS "delete .*KEY.*\.\.\.' "$work/beach.1" || fail "beach: the page does not say that delete takes several keys"
 grep -q '^\.SH EXIT STATUS' "$work/beach.1" || fail "beach: the page lacks the exit codes"
 
 [ "$failures" -eq 0 ] || exit 1

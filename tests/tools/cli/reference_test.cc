@@ -105,9 +105,7 @@ std::string ExitCodeParagraph(const CommandModel& command) {
 std::string Usage(const std::string& path, const CommandModel& command) {
   std::string usage = "beach " + path;
   if (!command.commands.empty()) usage += " COMMAND";
-  for (const ArgumentModel& argument : command.arguments)
-    usage += argument.required ? " " + argument.name : " [" + argument.name + "]";
-  return InlineCode(usage);
+  return InlineCode(usage + Synopsis(command));
 }
 
 // Returns a section for each command below `parent`, whose own name and a space are in `prefix`.
