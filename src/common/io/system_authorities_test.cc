@@ -13,7 +13,7 @@ namespace {
 
 class SystemAuthoritiesTest : public testing::Test {
  protected:
-  ~SystemAuthoritiesTest() override { std::filesystem::remove_all(root); }
+  void TearDown() override { std::filesystem::remove_all(root); }
 
   // Creates the folder of `file` below the root, and returns the path of the file there.
   std::filesystem::path Place(const std::string& file) const {

@@ -344,7 +344,8 @@ void ReadAndWriteLetters(Transaction& txn, Random& random, std::string& read,
       const std::string end(1,
                             static_cast<char>(begin[0] + 1 + static_cast<int>(random.Uniform(3))));
       const bool is_range = random.OneIn(2);
-      for (char key = begin[0]; key < (is_range ? end[0] : begin[0] + 1); ++key) *letters += key;
+      const char last = is_range ? static_cast<char>(end[0] - 1) : begin[0];
+      for (char key = begin[0]; key <= last; ++key) *letters += key;
       if (letters == &written) {
         ASSERT_TRUE((is_range ? txn.DeleteRange(begin, end) : txn.Delete(begin)).ok());
       } else if (is_range) {
