@@ -71,8 +71,11 @@ void RecoveryReport::AddKey(const undo::KeyChange& change, const undo::KeyResult
     key.Add("outcome", name).Add("database", change.database).Bytes("key", change.key);
     console_.Write(key.Add("detail", result.detail).Text());
   } else {
+    const char* word = name;
+    if (style_.is_dry_run && result.outcome == undo::KeyOutcome::kRestored) word = "restore";
+    if (style_.is_dry_run && result.outcome == undo::KeyOutcome::kRemoved) word = "remove";
     console_.Write(
-        fmt::format("{:<8}  db {}  {}{}\n", name, change.database, Readable(change.key),
+        fmt::format("{:<8}  db {}  {}{}\n", word, change.database, Readable(change.key),
                     result.detail.empty() ? "" : ForTerminal("  (" + result.detail + ")")));
   }
 }

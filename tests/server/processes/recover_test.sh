@@ -36,6 +36,8 @@ spoiled=$(contents) bad=$(position)
 accident=(--from "$good" --to "$bad")
 
 check "a dry run" "*would restore 6 keys, remove 1; 0 conflicts*add --yes*" recover "${accident[@]}"
+check "lists what it would do" "*restore   db 0  user:1*remove    db 0  user:new*" \
+  recover "${accident[@]}" --key user:1 --key user:new --list
 check "writes nothing" "$spoiled" contents
 check "patterns and keys add up" "*would restore 4 keys, remove 0*" \
   recover "${accident[@]}" --match 'user:[12]' --match 'l*' --key '[a,b]'
