@@ -19,14 +19,11 @@ class ArchiveCampaign : public ArchiveSim {
   explicit ArchiveCampaign(std::uint64_t seed)
       : ArchiveSim(seed), is_cluster_(seed % 2 == 1), random_(seed) {
     settings.archive_base_interval = (2 + random_.Uniform(8)) * kSecond;
-    store_faults = {.latency_nanos = random_.Uniform(200) * kMillisecond,
-                    .error_one_in = 15,
-                    .repeat_one_in = 15,
-                    .late_one_in = 30};
   }
 
   void Body() {
     is_cluster_ ? StartCluster() : StartServer();
+    RestartWithFaultyStores();
     // The limit ends the writer even if a timeout leaves this function with an exception.
     const std::unique_ptr<net::Thread> writer = Spawn([this] {
       for (int n = 0; n < 2000 && !faults_ended_; ++n) {
@@ -52,6 +49,18 @@ class ArchiveCampaign : public ArchiveSim {
 
  private:
   int RandomNode() { return is_cluster_ ? static_cast<int>(random_.Uniform(3)) : 0; }
+
+  // The faults begin after the first start, which is refused if it cannot read the archive.
+  void RestartWithFaultyStores() {
+    store_faults = {.latency_nanos = random_.Uniform(200) * kMillisecond,
+                    .error_one_in = 15,
+                    .repeat_one_in = 15,
+                    .late_one_in = 30};
+    for (int i = 0; i < size(); ++i) {
+      Stop(i);
+      Start(i);
+    }
+  }
 
   void InjectFault() {
     constexpr StoreOutage kOutages[] = {StoreOutage::kNone, StoreOutage::kNone,
