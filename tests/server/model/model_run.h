@@ -46,6 +46,9 @@ class ModelRun {
   // Runs CONFIG SET with these arguments on every node.
   virtual void Configure(const std::string& options) = 0;
 
+  // Some seeds grow collections to thousands of elements, so that count trees get a second level.
+  bool HasHugeCollections() const { return seed_ % 16 == 0; }
+
   // These functions are in model_steps.cc.
 
   // Runs the given number of random steps. Most commands come from the collection families with

@@ -6,7 +6,6 @@
 
 #include "commands/table.h"
 #include "tests/server/model/model_run.h"
-#include "tests/support/campaign_seeds.h"
 
 namespace beachdb::server_model {
 
@@ -17,8 +16,7 @@ void ModelRun::RunSteps(int steps, const std::vector<std::size_t>& favoured) {
   }
   second_family_ = &AllFamilies()[random_.Uniform(AllFamilies().size())];
   generator_.ids_follow_clock = random_.OneIn(2);
-  // A count tree gets a second level only with thousands of elements.
-  if (CampaignSeeds::IsCampaign() && seed_ % 16 == 0) generator_.growth_max = 7000;
+  if (HasHugeCollections()) generator_.growth_max = 7000;
   PreparePeer();
   ConnectAll();
   ChangeInlineLimits();

@@ -68,6 +68,8 @@ class StandaloneRun final : public ModelRun {
       if (sent.back().empty()) sent.back().push_back(ForBoth({"PING"}));
       Send(client, sent.back());
       sim_.Pass(5);
+      // It also puts off a short request that does much work, such as a union of huge sets.
+      if (HasHugeCollections()) break;
     }
     if (random_.OneIn(2)) {
       log_.PassOneTurn();  // That turn has only the first client's commands.
