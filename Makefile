@@ -423,7 +423,7 @@ soak-programs: test-tools client-libraries job-queue-libraries object-store-tool
 	@scripts/build fuzz fuzzers
 	@scripts/build --configure -DBEACHDB_TESTS=ON release crash beach beachd \
 	  tests_cluster_simulated tests_cluster_sharded tests_cluster_archive tests_server_model types_test \
-	  tests_server_search
+	  tests_server_search tests_cluster_history
 	@scripts/setup/install-packages --only g++-aarch64-linux-gnu qemu-user mmdebstrap
 
 .PHONY: soak

@@ -11,6 +11,7 @@
 
 #include "base/random.h"
 #include "tests/server/simulated/collection_checks.h"
+#include "tests/support/campaign_seeds.h"
 
 namespace beachdb::server_test::eviction_test {
 namespace {
@@ -398,10 +399,10 @@ void ExpectOnlyCoveredKeysToVanish(SimServer& sim, Random& random) {
 }
 
 TEST(EvictionTest, NoKeyOutsideThePolicyIsEverEvicted) {
-  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
-    SimServer sim(seed);
-    Random random(seed);
+  for (CampaignSeeds seeds(5); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(testing::Message() << "BEACHDB_SEED=" << *seed);
+    SimServer sim(*seed);
+    Random random(*seed);
     sim.Run([&] { ExpectOnlyCoveredKeysToVanish(sim, random); });
   }
 }
