@@ -105,6 +105,48 @@ SIM_TEST(UndoTest, EachChoiceOfTtlsCanBeRepeatedLater) {
   }
 }
 
+// Returns the command that adds the element `name` to a value of the given kind in the key "v".
+std::vector<std::string> AddElement(const std::string& kind, const std::string& name,
+                                    const std::string& text) {
+  if (kind == "chunked string") return {"APPEND", "v", text};
+  if (kind == "hash") return {"HSET", "v", name, text};
+  if (kind == "hash with TTLs") return {"HSETEX", "v", "EX", "900", "FIELDS", "1", name, text};
+  if (kind == "list") return {"RPUSH", "v", text};
+  if (kind == "set") return {"SADD", "v", name + text};
+  if (kind == "sorted set") return {"ZADD", "v", "1", name + text};
+  if (kind == "stream") return {"XADD", "v", "*", name, text};
+  if (kind == "JSON") return {"JSON.MERGE", "v", "$", fmt::format(R"({{"{}":"{}"}})", name, text)};
+  return {"SET", "v", text};
+}
+
+// The server computes the digest of a small value, and the client computes that of a large one.
+// Each key differs from its other states only in its TTL, or in whether it exists.
+SIM_TEST(UndoTest, TheTtlOfAKeyCountsForEveryTypeAndSize) {
+  RespClient client = Connect();
+  for (const std::string kind : {"string", "chunked string", "hash", "hash with TTLs", "list",
+                                 "set", "sorted set", "stream", "JSON"}) {
+    for (const bool is_large : {false, true}) {
+      SCOPED_TRACE(kind + (is_large ? ", large" : ", small"));
+      Ask("FLUSHALL");
+      const std::size_t bytes = is_large ? 1'060'000 : 100;
+      const std::size_t elements = kind == "string" ? 1 : 20;
+      for (std::size_t i = 0; i < elements; ++i)
+        client.AskWords(AddElement(kind, std::to_string(i), std::string(bytes / elements, 'x')));
+      ASSERT_EQ(Ask("BEACH.DIGEST v").starts_with("[\"large-"), is_large);
+      ASSERT_EQ(Ask("COPY v a\nCOPY v b\nEXPIRE b 100"), "1, 1, 1");
+      Accident accident(*this, {"a", "b", "c", "d", "e"},
+                        "EXPIRE a 50\nPERSIST b\nCOPY a c\nCOPY a d\nRENAME v e");
+      ASSERT_EQ(Ask("EXPIRE d 60\nEXPIRE e 70"), "1, 1");
+      Pass(3000);
+      EXPECT_EQ(accident.Undo(TtlChoice::kRemaining),
+                "restored restored removed conflict conflict");
+      Pass(2000);
+      EXPECT_EQ(accident.Undo(TtlChoice::kRemaining), "done done done conflict conflict");
+      EXPECT_EQ(Ask("TTL a\nTTL b\nTTL c\nTTL d\nTTL e"), "-1, 98, -2, 55, 65");
+    }
+  }
+}
+
 SIM_TEST(UndoTest, OnlyTheContentsAndTtlsDecideAboutAConflict) {
   Accident accident(*this, {"a", "b", "c", "d", "e", "f"},
                     "SADD a 1 2 3\nSET b x\nXGROUP CREATE c g 0 MKSTREAM\n"
