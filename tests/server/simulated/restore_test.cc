@@ -98,6 +98,27 @@ SIM_TEST(RestoreTest, TheOptionsApplyToACollection) {
   EXPECT_EQ(client.Ask("EXISTS a"), "0");
 }
 
+SIM_TEST(RestoreTest, AStreamKeepsTheTimesOfEachKindOfConsumer) {
+  RespClient client = Connect();
+  client.Ask("XADD x * f v\nXADD x * f v\nXGROUP CREATE x g 0");
+  for (const char* step :
+       {"XGROUP CREATECONSUMER x g created", "XREADGROUP GROUP g served COUNT 1 STREAMS x >",
+        "XREADGROUP GROUP g polling STREAMS x >", "XREADGROUP GROUP g polling STREAMS x >",
+        "XREADGROUP GROUP g unserved STREAMS x >"}) {
+    client.Ask(step);
+    Pass(10'000);
+  }
+  // A producer makes DUMP use a later encoding.
+  for (const char* step : {"XADD x * f v", "XADD x IDMP p i * f v"}) {
+    client.Ask(step);
+    const std::string dump = client.Ask("DUMP x");
+    ASSERT_EQ(client.AskWords({"RESTORE", "y", "0", dump.substr(1, dump.size() - 2), "REPLACE"}),
+              "OK");
+    EXPECT_EQ(client.Ask("XINFO CONSUMERS y g"), client.Ask("XINFO CONSUMERS x g"));
+    EXPECT_EQ(client.Ask("XINFO STREAM y FULL"), client.Ask("XINFO STREAM x FULL"));
+  }
+}
+
 SIM_TEST(RestoreTest, ACollectionBeyondALimitIsRefusedAsAWhole) {
   RespClient client = Connect();
   for (const char* field : {"x", "y"})
