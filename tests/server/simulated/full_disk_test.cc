@@ -1,7 +1,10 @@
 // Tests that workers can drain a full disk, and that a backlog of jobs leaves them space to do so.
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
+
+#include <fmt/format.h>
 
 #include "service/write/low_space.h"
 #include "tests/server/simulated/sim_server.h"
@@ -154,6 +157,70 @@ SIM_TEST(FullDiskTest, FromTwiceTheLowSpaceMarkOnlyNewJobsAreRefused) {
   fs.LimitSpace(2 * mark + mark / 10);
   Pass(200);
   EXPECT_EQ(Ask(std::string("LPUSH qnew x\n") + kScheduler), R"(1, "a")");
+}
+
+// Each form has the command `{}` at another position of a pipeline or a transaction.
+constexpr const char* kRequestForms[] = {"{}",
+                                         "GET a\n{}\nGET a",
+                                         "MULTI\n{}\nEXEC",
+                                         "MULTI\n{}\nGET a\nEXEC",
+                                         "MULTI\nGET a\n{}\nEXEC",
+                                         "MULTI\nSET a 1\n{}\nSET b 1\nEXEC",
+                                         "MULTI\nSET a 1\nSET b 1\n{}\nEXEC",
+                                         "MULTI\nGET a\nEXEC\nMULTI\n{}\nEXEC\nGET a"};
+constexpr const char* kFillOneJobEach = "FLUSHALL\nRPUSH qnext a\nRPUSH qclose a\nZADD qz 0 a";
+constexpr const char* kCountReturnedJobs = "LLEN qnext\nLLEN qclose\nZCARD qz";
+
+// Three clients hold a job each. They confirm with the next pop, a close and the next script.
+SIM_TEST(FullDiskTest, ARefusedPushInAnyFormOfRequestMakesTheOpenJobsReturn) {
+  GuardQueues(*this);
+  const std::uint64_t mark = service::LowSpaceMark(settings);
+  const std::string script = R"lua(EVAL "return redis.call('ZPOPMIN', 'qz')" 1 qz)lua";
+  for (const char* form : kRequestForms) {
+    for (const bool is_refused : {false, true}) {
+      const std::string request = fmt::format(fmt::runtime(form), "LPUSH qstage2 a");
+      SCOPED_TRACE(request);
+      Ask(kFillOneJobEach);
+      RespClient worker = Connect();
+      std::optional closer(Connect());
+      RespClient scheduler = Connect();
+      worker.Ask("LPOP qnext");
+      closer->Ask("LPOP qclose");
+      scheduler.Ask(script);
+      if (is_refused) fs.LimitSpace(2 * mark - mark / 10);
+      Pass(200);
+      ASSERT_EQ(worker.Ask(request).find("TRYAGAIN no space") != std::string::npos, is_refused);
+      fs.Heal();
+      Pass(200);
+      EXPECT_EQ(worker.Ask("LPOP qnext"), "nil");
+      closer.reset();
+      EXPECT_EQ(scheduler.Ask(script), "[]");
+      Pass(25'000);
+      EXPECT_EQ(Ask(kCountReturnedJobs), is_refused ? "1, 1, 1" : "0, 0, 0");
+    }
+  }
+}
+
+// Jobs that kept returning could never drain the disk, so the next pop must still confirm.
+SIM_TEST(FullDiskTest, AnotherRefusedWriteInAnyFormOfRequestOverridesOnlyAClose) {
+  for (const char* form : kRequestForms) {
+    const std::string request = fmt::format(fmt::runtime(form), "LPUSH results a");
+    SCOPED_TRACE(request);
+    GuardQueues(*this);
+    Ask(kFillOneJobEach);
+    Ask("DEL qz");
+    ExhaustQuota(*this);
+    RespClient worker = Connect();
+    std::optional closer(Connect());
+    Pass(25'000);  // The server forgets the refusal in ExhaustQuota.
+    worker.Ask("LPOP qnext");
+    closer->Ask("LPOP qclose");
+    ASSERT_THAT(worker.Ask(request), HasSubstr("TRYAGAIN no space"));
+    EXPECT_EQ(worker.Ask("LPOP qnext"), "nil");
+    closer.reset();
+    Pass(25'000);
+    EXPECT_EQ(Ask(kCountReturnedJobs), "0, 1, 0");
+  }
 }
 
 }  // namespace
