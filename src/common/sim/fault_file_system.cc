@@ -203,6 +203,11 @@ void FaultFileSystem::AddSpace(std::uint64_t bytes) {
   *space_left_ += bytes;
 }
 
+void FaultFileSystem::SetTotalSpace(std::uint64_t bytes) {
+  MutexLock lock(mu_);
+  total_space_ = bytes;
+}
+
 void FaultFileSystem::SetBlockSize(std::uint64_t bytes) {
   MutexLock lock(mu_);
   block_size_ = bytes;
@@ -412,6 +417,11 @@ Result<std::uint64_t> FaultFileSystem::FreeSpace(const std::string& path) {
     if (origin_.space_left_.has_value()) return *origin_.space_left_;
   }
   return base_.FreeSpace(path);
+}
+
+Result<std::uint64_t> FaultFileSystem::TotalSpace(const std::string& /*path*/) {
+  MutexLock lock(origin_.mu_);
+  return origin_.total_space_;
 }
 
 }  // namespace beachdb

@@ -138,6 +138,8 @@ class FaultFileSystem final : public FileSystem {
   void AddSpace(std::uint64_t bytes) EXCLUDES(mu_);  // REQUIRES: a space limit is set
   // Makes each file take a whole number of blocks of `bytes` from that space. The default is 1.
   void SetBlockSize(std::uint64_t bytes) EXCLUDES(mu_);
+  // Sets the size that TotalSpace reports, which limits nothing. The default is 0, for unknown.
+  void SetTotalSpace(std::uint64_t bytes) EXCLUDES(mu_);
 
   // Returns the number of calls of type `op` so far. Failed calls are counted too, and they also
   // appear in the list that StopRecording returns.
@@ -167,6 +169,7 @@ class FaultFileSystem final : public FileSystem {
   Status LinkInto(FileSystem& there, const std::string& from, const std::string& to) override;
   Result<std::unique_ptr<FileLock>> Lock(const std::string& path) override;
   Result<std::uint64_t> FreeSpace(const std::string& path) override;
+  Result<std::uint64_t> TotalSpace(const std::string& path) override;
   std::size_t OpenFilesMax() const override { return base_.OpenFilesMax(); }
 
  private:
@@ -212,6 +215,7 @@ class FaultFileSystem final : public FileSystem {
   // requested.
   std::optional<std::uint64_t> changes_left_ GUARDED_BY(mu_);
   std::optional<std::uint64_t> space_left_ GUARDED_BY(mu_);
+  std::uint64_t total_space_ GUARDED_BY(mu_) = 0;
   std::uint64_t block_size_ GUARDED_BY(mu_) = 1;
   std::array<std::uint64_t, kFileOpCount> counts_ GUARDED_BY(mu_){};
   std::uint64_t change_count_ GUARDED_BY(mu_) = 0;

@@ -1,9 +1,13 @@
 // Checks that replicas follow the nodes: a cluster grows, shrinks, and repairs its losses.
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include <fmt/format.h>
+
+#include "base/random.h"
 #include "raft_store/set_aside.h"
 #include "server_base/data_directory.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
@@ -91,6 +95,52 @@ SHARDED_TEST(BalancingTest, ThreeNodesGrowToSixAndShrinkAgain) {
   load.Finish();
   ExpectAllShardsOn(*this, {1, 3, 5});
   ExpectSampleEverywhere(*this);
+}
+
+// Gives each disk a random size and a random amount of free space, and waits until all nodes know
+// them. A node reports less than its free space, because it keeps a reserve.
+void ExpectReportsOfNewDisks(ShardedCluster& sim, Random& random, std::uint32_t version) {
+  constexpr std::uint64_t kUnit = std::uint64_t{1} << 30;
+  for (int i = 0; i < sim.size(); ++i) {
+    const std::uint64_t free_bytes = (2 + random.Uniform(1000)) * kUnit;
+    const std::uint64_t disk_bytes = free_bytes + random.Uniform(1000) * kUnit;
+    sim.machine(i).faults().LimitSpace(free_bytes);
+    sim.machine(i).faults().SetTotalSpace(disk_bytes);
+    const std::uint64_t wanted = version >= cluster::kDiskSizeVersion ? disk_bytes : 0;
+    const auto obstacle = [&]() -> std::string {
+      for (int viewer = 0; viewer < sim.size(); ++viewer) {
+        const auto status = sim.ShardingOf(viewer);
+        const auto node = std::ranges::find(status->nodes, sim.StatusOf(i).self,
+                                            &cluster::ShardingStatus::Node::id);
+        if (node == status->nodes.end()) return fmt::format("node {} does not know it", viewer);
+        const cluster::ShardsReport& report = node->report;
+        if (report.disk_bytes != wanted || report.free_bytes >= free_bytes ||
+            report.free_bytes <= free_bytes - kUnit) {
+          return fmt::format("node {} sees {} of {} bytes free", viewer, report.free_bytes,
+                             report.disk_bytes);
+        }
+      }
+      return "";
+    };
+    sim.WaitFor(fmt::format("node {} reports {} of {} bytes free", i, free_bytes, wanted), obstacle,
+                10 * kSecond);
+  }
+}
+
+// The model in sharding/balancer_test.cc makes its own reports, and relies on this test.
+SHARDED_TEST(BalancingTest, EachNodeKnowsTheSizeAndTheFreeSpaceOfEveryDisk) {
+  Random random(world.Seed());
+  for (int i = 0; i <= kOutsider; ++i) node(AddNode()).version = cluster::kShardsVersion;
+  FormFixed();
+  ExpectReportsOfNewDisks(*this, random, cluster::kShardsVersion);
+  for (int i = 0; i < size(); ++i) {
+    node(i).version = cluster::kProtocolVersion;
+    Restart(i);
+    AwaitSettled();
+  }
+  // The second round shows that a node measures its disk again while it runs.
+  for (int round = 0; round < 2; ++round)
+    ExpectReportsOfNewDisks(*this, random, cluster::kProtocolVersion);
 }
 
 SHARDED_TEST(BalancingTest, ALargeShardSplitsByItself) {
