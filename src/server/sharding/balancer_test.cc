@@ -209,7 +209,9 @@ TEST(BalancerTest, ReplacesAReplicaWhateverHasStoppedIt) {
     ClusterModel model = GrowingModel(*seed, 5 + *seed / 6 % 4);
     model.Run(static_cast<int>(model.random().Uniform(200)));
     model.settings.balances = model.random().OneIn(2);
-    model.nodes[AnyNodeOf(model)].catches_up = false;
+    ClusterModel::Node& slow = model.nodes[AnyNodeOf(model)];
+    slow.catches_up = false;
+    slow.rounds_to_setback = 1 + *seed % 5 * 3;
     const NodeId sick = AnyNodeOf(model);
     const std::uint64_t fault = *seed % 6;
     if (fault < 4) model.nodes[sick].condition = kTroubles[fault];

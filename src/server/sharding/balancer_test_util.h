@@ -33,6 +33,8 @@ class ClusterModel {
     bool is_up = true;
     cluster::Condition condition = cluster::Condition::kFit;  // of its replicas that have a leader
     bool catches_up = true;  // Otherwise its learners apply entries, but keep their lag.
+    // If it does not catch up, its learners advance, but lose that progress after this many rounds.
+    std::uint64_t rounds_to_setback = 1;
   };
   struct Shard {
     std::vector<cluster::ShardMember> members = {};
@@ -300,6 +302,8 @@ class ClusterModel {
     const auto node = nodes.find(member.node);
     const bool has_leader =
         shard.leader != 0 && node != nodes.end() && AreLinked(shard.leader, member.node);
+    const std::uint64_t passing_gain =
+        has_leader && !node->second.catches_up ? round_ % node->second.rounds_to_setback : 0;
     return {.shard = number,
             .generation = member.generation,
             .state = member.voter ? State::kHeld : State::kEmpty,
@@ -310,9 +314,9 @@ class ClusterModel {
             .members = shard.members,
             .members_are_settled = member.node == shard.leader,
             .commit_index = round_ + 100,
-            .applied_index = member.voter ? round_ + 100 : round_,
+            .applied_index = member.voter ? round_ + 100 : round_ + passing_gain,
             .has_committed = shard.leader != 0,
-            .snapshot_bytes_done = member.voter ? 0 : shard.fetched,
+            .snapshot_bytes_done = member.voter ? 0 : shard.fetched + passing_gain,
             .bytes = bytes + bytes / 100 * random_.Uniform(noise_percent + 1),
             .parent_bytes = shard.parent_bytes,
             .is_purged = shard.is_purged,

@@ -5,7 +5,11 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
 #include <gtest/gtest.h>
+
+#include "base/random.h"
+#include "tests/support/campaign_seeds.h"
 
 namespace beachdb::sharding {
 namespace {
@@ -199,6 +203,49 @@ TEST_F(ShardMapTest, BannedNodeIsForgotten) {
   map_.Refresh(now_);
   EXPECT_EQ(map_.FindNode(2), nullptr);
   EXPECT_EQ(map_.FindShard(2)->leader, 0U);
+}
+
+// The replica on node 3 advances, stands still and falls back at random, in one of the measures
+// that count as progress. Regaining lost ground is no progress.
+TEST_F(ShardMapTest, AnOutageLastsSinceTheReplicaLastCameFurtherThanEver) {
+  using enum cluster::Condition;
+  constexpr std::uint64_t kStepNanos = ShardMap::kLiveNanos / 2;
+  const struct {
+    const char* name;
+    bool is_voter;
+    cluster::Condition condition;
+    std::uint64_t ReplicaReport::*measure;
+  } kCases[] = {{"a learner's snapshot", false, kJoining, &ReplicaReport::snapshot_bytes_done},
+                {"a voter's snapshot", true, kNeedsSnapshot, &ReplicaReport::snapshot_bytes_done},
+                {"a learner's log", false, kBacklog, &ReplicaReport::applied_index},
+                {"a voter's log", true, kBacklog, &ReplicaReport::applied_index}};
+  std::uint64_t revision = 1;
+  for (CampaignSeeds seeds(10); const auto seed = seeds.Next();) {
+    for (const auto& [name, is_voter, condition, measure] : kCases) {
+      SCOPED_TRACE(fmt::format("BEACHDB_SEED={}, {}", *seed, name));
+      Random random(*seed);
+      ReplicaReport leader = Held(2, 1, 1);
+      leader.revision = ++revision;
+      leader.members.back() = {3, revision, is_voter};
+      leader.commit_index = 1'000'000;
+      ReplicaReport replica = leader;
+      replica.generation = revision;
+      replica.condition = condition;
+      std::uint64_t furthest = 0, furthest_at = 0;
+      std::uint64_t& progress = replica.*measure;
+      progress = 1;
+      for (int step = 0; step < 100; ++step, now_ += kStepNanos) {
+        ASSERT_TRUE(map_.NoteReport(3, {{}, {replica}}, now_).ok());
+        Hear(1, {leader});
+        if (progress > furthest) {
+          furthest = progress;
+          furthest_at = now_;
+        }
+        ASSERT_EQ(map_.outages().NanosOf(2, 3), now_ - furthest_at) << "step " << step;
+        progress = random.OneIn(8) ? random.Uniform(progress + 1) : progress + random.Uniform(3);
+      }
+    }
+  }
 }
 
 }  // namespace
