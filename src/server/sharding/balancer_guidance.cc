@@ -151,6 +151,8 @@ Status CheckDrain(const ShardMap& map, NodeId node) {
   struct Capacity {
     std::uint64_t bytes = 0;
     std::uint64_t replicas = 0;
+    // The most that a placed replica needs beyond its size. The balancer may add that one last.
+    std::uint64_t margin_bytes = 0;
   };
   std::map<NodeId, Capacity> capacities;
   for (const NodeId other : survey.staying_nodes()) {
@@ -178,12 +180,15 @@ Status CheckDrain(const ShardMap& map, NodeId node) {
         return is_holder || entry.second.replicas == 0 ? 0 : entry.second.bytes;
       };
       const auto best = std::ranges::max_element(capacities, {}, usable_bytes);
-      if (usable_bytes(*best) <= survey.BytesToAdd(*shard)) {
+      const std::uint64_t needed =
+          std::max(survey.BytesToAdd(*shard), survey.BytesOf(*shard) + best->second.margin_bytes);
+      if (usable_bytes(*best) <= needed) {
         return RefusedGuidance(
             "no other live member has the memory and the {} of free space for a replica of shard "
             "{}; start the silent members, or add a node first",
-            FormatBytes(survey.BytesToAdd(*shard)), shard->number);
+            FormatBytes(needed), shard->number);
       }
+      best->second.margin_bytes = needed - survey.BytesOf(*shard);
       best->second.bytes -= survey.BytesOf(*shard);
       --best->second.replicas;
       holders.push_back(best->first);

@@ -401,6 +401,59 @@ TEST(BalancerTest, DrainingWaitsForANewReplicaThatFallsBehind) {
   EXPECT_EQ(model.steps[StepKind::kAdd], std::ssize(model.shards));
 }
 
+// The shards have equal sizes, so the order in which the balancer moves them does not matter. If a
+// second node is draining, there are only two new nodes, so that no replica has a choice.
+TEST(BalancerTest, ADrainIsAcceptedExactlyIfTheBalancerCanCompleteIt) {
+  for (CampaignSeeds seeds(SampleSize(40, 4)); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    ClusterModel model = RestedModel(3, kModelGiB);
+    model.settings.balances = false;
+    for (auto& [number, shard] : model.shards) shard.owned_bytes = kModelGiB;
+    Random random(*seed);
+    const bool drains_two = random.OneIn(3);
+    const std::uint64_t new_nodes = drains_two ? 2 : 1 + random.Uniform(3);
+    // Each limit is near the number of replicas that a new node must take on average.
+    const std::uint64_t share = model.shards.size() / (drains_two ? 1 : new_nodes);
+    for (std::uint64_t i = 0; i < new_nodes; ++i) {
+      model.Join({.disk_bytes = (share - 1) * kModelGiB + (1 + random.Uniform(24)) * kModelGiB / 8,
+                  .replicas_max = share - 1 + random.Uniform(5)});
+    }
+    model.RunRound();
+    if (drains_two) model.settings.draining = {2};
+    // The other drain may be at any stage.
+    model.Run(static_cast<int>(1 + random.Uniform(20)));
+
+    const Status accepted = CheckDrain(model.map(), 1);
+    model.settings.draining.push_back(1);
+    model.Run(120);
+    const bool is_complete = std::ranges::none_of(
+        model.settings.draining, [&](NodeId node) { return model.nodes.contains(node); });
+    ASSERT_EQ(accepted.ok(), is_complete) << accepted.ToString();
+    for (const auto& [id, node] : model.nodes) ASSERT_LT(model.BytesOn(id), node.disk_bytes);
+  }
+}
+
+// One new node takes all replicas, in an order that the check cannot know.
+TEST(BalancerTest, AnAcceptedDrainOfUnequalShardsCompletes) {
+  for (CampaignSeeds seeds(SampleSize(40, 4)); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    ClusterModel model = RestedModel(3, kModelGiB);
+    model.settings.balances = false;
+    Random random(*seed);
+    for (auto& [number, shard] : model.shards) shard.owned_bytes = kModelGiB << random.Uniform(6);
+    const std::uint64_t percent = 90 + random.Uniform(45);
+    model.Join({.disk_bytes = model.BytesOn(1) / 100 * percent});
+    model.RunRound();
+    if (!CheckDrain(model.map(), 1).ok()) {
+      ASSERT_LE(percent, 125U) << "a new replica needs only a quarter more than its size";
+      continue;
+    }
+    model.settings.draining = {1};
+    model.Run(120);
+    ASSERT_FALSE(model.nodes.contains(1)) << fmt::format("{}", model.Describe().problems);
+  }
+}
+
 TEST(BalancerTest, MemoryLimitsSplitsMovesAndDraining) {
   ClusterModel model(1, ModelNodes(3, {.replicas_max = 3}), kModelGiB);
   ASSERT_GT(model.RunUntilRest(), 0);
