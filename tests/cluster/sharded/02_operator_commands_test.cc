@@ -2,10 +2,13 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include <fmt/format.h>
 
+#include "base/random.h"
 #include "tests/cluster/sharded/sharded_cluster.h"
+#include "tests/support/campaign_seeds.h"
 
 namespace beachdb::cluster_test {
 namespace {
@@ -124,6 +127,87 @@ SHARDED_TEST(ShardOperatorTest, ReceiptsWithTheSameNumberAreToldApartByTheirQueu
   copier.SendBytes("REPLCONF capa eof rdb-only 1\r\nSYNC\r\n");
   Pass(1000);
   EXPECT_THAT(node(kOutsider).logged, HasSubstr("omits the jobs of 2 open receipts"));
+}
+
+// Follows the cursor of BEACH.RECEIPTS LIST to its end, and returns the queues of all pages. Each
+// page is read from another node.
+std::vector<std::string> QueuesOfAllReceiptPages(ShardedCluster& sim, const std::string& options) {
+  const auto text_from = [](const std::string& page, std::size_t begin) {
+    return page.substr(begin, page.find('"', begin) - begin);
+  };
+  const std::string label = R"("queue" ")";
+  std::vector<std::string> queues;
+  std::string cursor = "0";
+  for (int pages = 0; pages < 200; ++pages) {
+    const std::string page = sim.Ask(
+        pages % sim.size(), fmt::format("BEACH.RECEIPTS LIST CURSOR {} {}", cursor, options));
+    for (auto at = page.find(label); at != std::string::npos; at = page.find(label, at + 1))
+      queues.push_back(text_from(page, at + label.size()));
+    cursor = text_from(page, 2);
+    if (cursor == "0") return queues;
+  }
+  ADD_FAILURE() << "the list does not end; its cursor is " << cursor;
+  return queues;
+}
+
+// Leaves one receipt for each of many new queues, and returns the queues of databases 0 and 1. The
+// shards get different gaps in their numbers. Large jobs make a shard end its page before COUNT.
+std::map<int, std::vector<std::string>> LeaveRandomReceipts(ShardedCluster& sim, Random& random) {
+  std::map<int, std::vector<std::string>> queues;
+  const std::uint64_t rotation = random.Uniform(4);
+  for (const ShardNumber shard : sim.Leaves()) {
+    // The first jobs are all confirmed, so that the shards' lists begin at different numbers.
+    const std::uint64_t confirmed = (shard + rotation) % 4 * 4;
+    for (std::uint64_t n = 0, end = confirmed + 6 + random.Uniform(8); n < end; ++n) {
+      const int database = random.OneIn(6) ? 1 : 0;
+      const std::string queue = KeyIn(shard, fmt::format("{}q", n));
+      const std::string job(n >= confirmed && random.OneIn(8) ? 700'000 : 1, 'j');
+      RespClient worker = sim.Connect(0);
+      worker.Ask(fmt::format("SELECT {}", database));
+      EXPECT_EQ(worker.AskWords({"RPUSH", queue, job}), "1");
+      worker.Ask("LPOP " + queue);
+      if (n < confirmed || random.OneIn(4)) {
+        worker.Ask("QUIT");
+      } else {
+        queues[database].push_back(queue);
+      }
+    }
+  }
+  sim.WaitUntil("the receipts of the workers that have quit are deleted", [&] {
+    return sim.Ask(0, "BEACH.STORED RECEIPTS") ==
+           std::to_string(queues[0].size() + queues[1].size());
+  });
+  return queues;
+}
+
+TEST(ShardOperatorTest, PagesOfAnySizeListEachReceiptOnce) {
+  using testing::UnorderedElementsAreArray;
+  for (CampaignSeeds seeds(2); const auto seed = seeds.Next();) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    ShardedCluster sim(*seed);
+    sim.settings.job_queues = "*q";
+    sim.settings.job_queues_hold = 600 * kSecond;
+    sim.settings.job_queues_trust_close = 0;
+    sim.RunChecked([&] {
+      sim.FormFixed();
+      Random random(*seed);
+      std::map<int, std::vector<std::string>> queues = LeaveRandomReceipts(sim, random);
+      std::vector<std::string> all = queues[0];
+      all.insert(all.end(), queues[1].begin(), queues[1].end());
+      for (const int count : {1, 2, 3, 5, 8, 100}) {
+        SCOPED_TRACE(fmt::format("COUNT {}", count));
+        const auto list = [&](const std::string& filter) {
+          return QueuesOfAllReceiptPages(sim, fmt::format("COUNT {} {}", count, filter));
+        };
+        EXPECT_THAT(list(""), UnorderedElementsAreArray(all));
+        EXPECT_THAT(list(fmt::format("DB {}", count % 2)),
+                    UnorderedElementsAreArray(queues[count % 2]));
+        const std::string& queue = all[random.Uniform(all.size())];
+        EXPECT_THAT(list("QUEUE " + queue), testing::ElementsAre(queue));
+      }
+    });
+    ASSERT_FALSE(HasFailure());
+  }
 }
 
 CLUSTER_TEST(ReceiptOperatorTest, AFollowerDropsAReceiptOrSaysThatTheOutcomeIsUnknown) {
