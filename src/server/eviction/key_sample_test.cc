@@ -1,5 +1,6 @@
 #include "eviction/key_sample.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -7,6 +8,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "tests/support/campaign_seeds.h"
 
 namespace beachdb::eviction {
 namespace {
@@ -41,6 +43,43 @@ void ExpectSizeOfModel(std::uint64_t names, double tolerance) {
 TEST(KeySampleTest, IsExactUntilItIsFull) { ExpectSizeOfModel(KeySample::kEntriesMax, 0); }
 
 TEST(KeySampleTest, EstimatesMoreKeysThanItHolds) { ExpectSizeOfModel(100'000, 0.03); }
+
+// No write follows the first expiry, so the sample alone must remember when the next one is due.
+void ExpectKeysToLeaveOnTime(Random& random, std::uint64_t names) {
+  constexpr std::uint64_t kLastMs = 40;
+  const auto draw_expiry = [&] { return random.OneIn(4) ? 0 : 1 + random.Uniform(kLastMs); };
+  KeySample sample(random.Next());
+  for (std::uint64_t i = 0; i < names; ++i)
+    sample.Set({std::to_string(i), 64 + random.Uniform(500), draw_expiry(), 10});
+  for (int i = 0; i < 4; ++i) {
+    const std::string name = std::to_string(random.Uniform(names));
+    if (random.OneIn(2)) {
+      sample.Rescale({name, 64, draw_expiry(), 10});
+    } else {
+      sample.Set({name, random.OneIn(2) ? 0u : 64u, draw_expiry()});
+    }
+  }
+  std::map<std::uint64_t, std::size_t> keys_by_expiry;
+  for (const KeySample::Entry& entry : sample.entries()) ++keys_by_expiry[entry.key.expires_at_ms];
+  std::size_t live_keys = sample.entries().size();
+  for (std::uint64_t now_ms = 1; now_ms <= kLastMs; ++now_ms) {
+    live_keys -= keys_by_expiry[now_ms];
+    if (random.OneIn(3)) continue;
+    sample.RemoveExpired(now_ms);
+    ASSERT_EQ(sample.entries().size(), live_keys) << "of " << names << " at " << now_ms << " ms";
+  }
+}
+
+TEST(KeySampleTest, EachKeyLeavesExactlyWhenItExpires) {
+  CampaignSeeds seeds(3);
+  while (const auto seed = seeds.Next()) {
+    SCOPED_TRACE(testing::Message() << "BEACHDB_SEED=" << *seed);
+    Random random(*seed);
+    for (std::uint64_t names = 1; names <= 50; ++names) ExpectKeysToLeaveOnTime(random, names);
+    ExpectKeysToLeaveOnTime(random, 2 * KeySample::kEntriesMax);
+    if (HasFailure()) return;
+  }
+}
 
 TEST(KeySampleTest, ACollectionShrinksAtOnceButGrowsOnlyWhenItIsMeasured) {
   KeySample sample(1);

@@ -349,7 +349,7 @@ SIM_TEST(EvictionTest, AKeyAboveTheLimitDisplacesNoOtherKey) {
   EXPECT_EQ(Info(*this, "evicted_keys"), 6u);
 }
 
-// The options of the random test, with its own idea of which keys they cover.
+// The options of the random tests, with their own idea of which keys they cover.
 struct Scope {
   bool Covers(std::uint64_t key_database, const std::string& name, std::int64_t ttl) const {
     return policy != "noeviction" && key_database == database && name[0] != exempt &&
@@ -404,6 +404,82 @@ TEST(EvictionTest, NoKeyOutsideThePolicyIsEverEvicted) {
     SimServer sim(*seed);
     Random random(*seed);
     sim.Run([&] { ExpectOnlyCoveredKeysToVanish(sim, random); });
+  }
+}
+
+// Adds up the live keys that the scope covers. REQUIRES: no collection has a body.
+std::uint64_t CoveredBytes(SimServer& sim, const Scope& scope) {
+  std::uint64_t bytes = 0;
+  RespClient client = sim.Connect();
+  client.Ask(fmt::format("SELECT {}", scope.database));
+  Iterator at = sim.db().NewIterator(ScanOptions{.upper = "\xff\xffi"});
+  for (at.SeekToFirst(); at.Valid(); at.Next()) {
+    if (!service::IsClientKey(at.key())) continue;
+    const auto database = static_cast<std::uint64_t>(service::DatabaseOf(at.key()));
+    const std::string name(service::ClientKey(at.key()));
+    const std::int64_t ttl = std::stoll(client.Ask("PTTL " + name));
+    if (ttl != -2 && scope.Covers(database, name, ttl))
+      bytes += name.size() + at.value().size() + 64;
+  }
+  return bytes;
+}
+
+void WriteRandomKeys(SimServer& sim, Random& random) {
+  const std::vector<std::string> forms = {
+      "SET {0} {1}",     "SET {0} {1} PX {2}", "SET {0} {1} PX {2}", "SET {0} {1} EX 999",
+      "PEXPIRE {0} {2}", "PERSIST {0}",        "APPEND {0} {1}",     "DEL {0}"};
+  for (int i = 0; i < 12; ++i) {
+    const std::uint64_t database = random.Uniform(2);
+    std::string name(1, "abc"[random.Uniform(3)]);
+    name += std::to_string(random.Uniform(3));
+    const std::string value(1 + random.Uniform(100), 'v');
+    const std::uint64_t ttl_ms = 1 + random.Uniform(6 * kRoundMs);
+    const std::string& form = forms[random.Uniform(forms.size())];
+    sim.Ask(fmt::format("SELECT {}\n{}", database,
+                        fmt::format(fmt::runtime(form), name, value, ttl_ms)));
+  }
+}
+
+// A step changes at most one option, because any of them may start a new measurement, which would
+// hide a mistake about the others.
+void ExpectTheSizeOfTheCoveredKeys(SimServer& sim, Random& random) {
+  const std::vector<std::string> policies = {"noeviction", "allkeys-lru", "allkeys-lfu",
+                                             "volatile-lru", "volatile-ttl"};
+  Scope scope{"allkeys-lru"};
+  Configure(sim, "maxmemory 1gb maxmemory-policy allkeys-lru maxmemory-databases 0");
+  for (int step = 0; step < 100; ++step) {
+    const std::uint64_t choice = random.Uniform(8);  // The other choices only let time pass.
+    if (choice == 0) {
+      scope.policy = policies[random.Uniform(policies.size())];
+      Configure(sim, "maxmemory-policy " + scope.policy);
+    } else if (choice == 1) {
+      scope.database = 1 - scope.database;
+      Configure(sim, fmt::format("maxmemory-databases {}", scope.database));
+    } else if (choice == 2) {
+      scope.exempt = "\0ab"[random.Uniform(3)];
+      Configure(sim, scope.exempt == 0 ? R"(job-queues "")"
+                                       : fmt::format("job-queues {}*", scope.exempt));
+    } else if (choice <= 4) {
+      WriteRandomKeys(sim, random);
+    }
+    SCOPED_TRACE(fmt::format("step {}, choice {}", step, choice));
+    // The two bounds differ only by the keys that expire during this round.
+    const std::uint64_t before = CoveredBytes(sim, scope);
+    sim.Pass(kRoundMs);
+    const std::uint64_t measured = Info(sim, "evictable_bytes");
+    ASSERT_LE(measured, before);
+    ASSERT_GE(measured, CoveredBytes(sim, scope));
+  }
+}
+
+TEST(EvictionTest, ExactlyTheLiveKeysThatTheOptionsCoverCount) {
+  CampaignSeeds seeds(4);
+  while (const auto seed = seeds.Next()) {
+    SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
+    SimServer sim(*seed);
+    Random random(*seed);
+    sim.Run([&] { ExpectTheSizeOfTheCoveredKeys(sim, random); });
+    if (HasFailure()) return;
   }
 }
 
