@@ -51,7 +51,8 @@ std::vector<Response> Checker::Ask(int database, const std::vector<Words>& comma
     std::vector<Response> replies(commands.size());
     for (Response& reply : replies) reply = wire.Read();
     if (sim_.StatusOf(node).role == cluster::Role::kFollower) ++counts_["reads_on_followers"];
-    if (attempt == kAttemptsMax || std::ranges::none_of(replies, IsTemporaryError)) return replies;
+    if (!repeats_ || attempt == kAttemptsMax || std::ranges::none_of(replies, IsTemporaryError))
+      return replies;
   }
 }
 
@@ -81,11 +82,27 @@ Keys Checker::ReadKeys(int database) { return KeysIn(Ask(database, ReadCommands(
 void Checker::Compare(int database, const std::vector<const Index*>& indexes,
                       const std::vector<Words>& writes) {
   std::vector<std::vector<Question>> questions;
-  std::vector<Words> queries;
   for (const Index* index : indexes) {
     std::vector<Question>& of_index = questions.emplace_back(1, Question::ForAllKeys(*index));
     for (int i = 0; i < kQuestionsPerIndex; ++i)
       of_index.push_back(Question::Draw(random_, *index));
+  }
+  AskAndJudge(database, indexes, questions, writes);
+}
+
+void Checker::CompareThoroughly(const Index& index) {
+  std::vector<Question> questions = Question::WithoutFilter(random_, index);
+  questions.push_back(Question::ForAllKeys(index));
+  for (int i = 0; i < 4 * kQuestionsPerIndex; ++i)
+    questions.push_back(Question::Draw(random_, index));
+  AskAndJudge(index.database, {&index}, {questions}, {});
+}
+
+void Checker::AskAndJudge(int database, const std::vector<const Index*>& indexes,
+                          const std::vector<std::vector<Question>>& questions,
+                          const std::vector<Words>& writes) {
+  std::vector<Words> queries;
+  for (const std::vector<Question>& of_index : questions) {
     for (const Question& question : of_index) AppendCommands(queries, question.commands);
   }
   // A script cannot wait for a backfill, and `writes` are only given after the backfills.

@@ -25,13 +25,22 @@ class Checker {
   // Sends the commands to a random node, and returns their replies. It repeats all of them while
   // one gets an error that is only temporary.
   std::vector<Response> Ask(int database, const std::vector<Words>& commands);
+  // Stops those repetitions. Without a fault no error is excused, and a repetition could hide one
+  // that lasts only until the next cleanup.
+  void ExpectNoFaults() { repeats_ = false; }
   Keys ReadKeys(int database);
   // Asks random questions, and fails the test if a reply is wrong. If there are `writes`, the
   // questions follow them in one transaction. REQUIRES: all indexes are in the database.
   void Compare(int database, const std::vector<const Index*>& indexes,
                const std::vector<Words>& writes = {});
+  // Does the same for one index, but with more questions, some of which name each field.
+  void CompareThoroughly(const Index& index);
 
  private:
+  // `questions` has one list for each index.
+  void AskAndJudge(int database, const std::vector<const Index*>& indexes,
+                   const std::vector<std::vector<Question>>& questions,
+                   const std::vector<Words>& writes);
   std::vector<Words> ReadCommands() const;
   Keys KeysIn(std::span<const Response> replies) const;
   void Judge(const Index& index, const std::vector<Question>& questions, const Keys& keys,
@@ -41,6 +50,7 @@ class Checker {
   Random& random_;
   const Words& keys_;
   Counts& counts_;
+  bool repeats_ = true;
 };
 
 }  // namespace beachdb::search_model

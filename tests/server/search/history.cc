@@ -57,13 +57,36 @@ void History::Play() {
   });
 }
 
-void History::PlayRounds() {
+void History::PlayExpiries() {
+  RunChecked([this] {
+    StartNodes();
+    checker_.ExpectNoFaults();
+    Index index;
+    do {
+      index = Index::Draw(random_, "i", 0);
+    } while (index.is_on_json);
+    std::ranges::move(std::exchange(index.later_fields, {}), std::back_inserter(index.fields));
+    Demand(0, index.CreateCommand());
+    for (int round = 0; round < 3 && !testing::Test::HasFailure(); ++round) {
+      CreateExpiringHashes();
+      Pass(5);
+      checker_.CompareThoroughly(index);
+      if (CountIndexesWith(Kind::kDue) > 0) ++counts_["masked_expiries"];
+    }
+  });
+}
+
+void History::StartNodes() {
   if (topology_ == Topology::kServer) {
     node(AddNode()).settings.cluster = service::kClusterOff;
     Start(0);
   } else {
     Form(3);
   }
+}
+
+void History::PlayRounds() {
+  StartNodes();
   CreateIndex();
   CreateIndex();
   for (int database = 0; database < kDatabases; ++database) CreateDocuments(database);
@@ -223,6 +246,25 @@ void History::CompareAfterExpiry(int database) {
   Pass(5);
   checker_.Compare(database, IndexesOf(database));
   if (CountIndexesWith(Kind::kDue) > 0) ++counts_["masked_expiries"];
+}
+
+// Stores some hashes in database 0, of which random fields and keys expire after 2 ms. All values
+// are suitable, so a field of any name may expire (see index_model.h).
+void History::CreateExpiringHashes() {
+  std::vector<Words> commands;
+  for (std::size_t i = 0; i < 24; i += 2) {
+    const Words drawn = generator_.Create(i);
+    commands.push_back({"DEL", keys_[i]});
+    for (std::size_t at = 2; at < drawn.size(); at += 2) {
+      if (drawn[at + 1] == "junk") continue;
+      commands.push_back({"HSET", keys_[i], drawn[at], drawn[at + 1]});
+      if (random_.OneIn(2))
+        commands.push_back({"HPEXPIRE", keys_[i], "2", "FIELDS", "1", drawn[at]});
+    }
+    if (random_.OneIn(6)) commands.push_back({"PEXPIRE", keys_[i], "2"});
+  }
+  for (const Response& reply : checker_.Ask(0, commands))
+    EXPECT_FALSE(reply.failed()) << reply.bytes;
 }
 
 // Expects that FT.DROPINDEX DD deletes exactly the documents of an index.

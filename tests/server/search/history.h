@@ -23,11 +23,14 @@ class History final : public cluster_test::ShardedCluster {
 
   // Runs the history until its end, or until a round has failed the test.
   void Play();
+  // Runs a history without faults, in which many keys and fields of hashes expire in each round.
+  void PlayExpiries();
 
  private:
   using Fault = void (History::*)();
 
   // ---- history.cc ----
+  void StartNodes();
   void PlayRounds();
   void PlayRound(Fault fault);
   void CreateDocuments(int database);
@@ -41,6 +44,7 @@ class History final : public cluster_test::ShardedCluster {
   std::vector<const Index*> IndexesOf(int database) const;
   void CompareAll();
   void CompareAfterExpiry(int database);
+  void CreateExpiringHashes();
   void DropWithDocuments();
   void Verify();
   // Counts the indexes on a random node that have a record of the kind. A due record counts only

@@ -17,12 +17,13 @@ namespace {
 using cluster_test::SimCluster;
 
 // Runs at least `count` histories, unless BEACHDB_SEED selects one. They must reach `situations`.
-void RunHistories(Topology topology, std::uint64_t count, const Words& situations) {
+void RunHistories(Topology topology, std::uint64_t count, const Words& situations,
+                  void (History::*play)() = &History::Play) {
   Counts counts;
   CampaignSeeds seeds(count);
   while (const auto seed = seeds.Next()) {
     SCOPED_TRACE(fmt::format("BEACHDB_SEED={}", *seed));
-    History(*seed, topology, counts).Play();
+    (History(*seed, topology, counts).*play)();
     if (testing::Test::HasFailure()) return;
   }
   std::string totals;
@@ -45,6 +46,13 @@ TEST(SearchModelTest, AServerAgreesWithBruteForce) {
       "drops_on_full_disks queries_in_scripts");
   for (const std::string& form : WriteForms()) situations.push_back("form " + form);
   RunHistories(Topology::kServer, SampleSize(24, 8), situations);
+}
+
+TEST(SearchModelTest, NoQuerySeesAnExpiredFieldBeforeItsCleanup) {
+  RunHistories(Topology::kServer, 6,
+               PartsOf("masked_expiries not tag prefix range radius word ismissing vector_range "
+                       "contents order neighbours groups rows"),
+               &History::PlayExpiries);
 }
 
 TEST(SearchModelTest, AClusterAgreesWithBruteForceAcrossFailovers) {

@@ -271,6 +271,10 @@ void AskForAggregation(Random& random, const Index& index, const Field& field,
   AskForRows(random, field, aggregate, question);
 }
 
+Clause AllDocuments() {
+  return {"*", [](const Document& /*document*/) { return true; }};
+}
+
 }  // namespace
 
 Question Question::Draw(Random& random, const Index& index) {
@@ -304,9 +308,24 @@ Question Question::Draw(Random& random, const Index& index) {
 }
 
 Question Question::ForAllKeys(const Index& index) {
-  Question question = {.filter = {"*", [](const Document& /*document*/) { return true; }}};
+  Question question = {.filter = AllDocuments()};
   AskForKeys({"FT.SEARCH", index.name, "*"}, 0, question);
   return question;
+}
+
+std::vector<Question> Question::WithoutFilter(Random& random, const Index& index) {
+  std::vector<Question> questions;
+  for (const Field& field : index.fields) {
+    if (field.type == Type::kGeo) continue;
+    Question& question = questions.emplace_back(Question{.filter = AllDocuments()});
+    if (field.type == Type::kVector) {
+      ClauseGenerator clauses(random, index, /*dialect=*/2);
+      AskForNeighbours(random, index, field, clauses, question);
+    } else {
+      AskForOrder(random, index, field, {"FT.SEARCH", index.name, "*"}, question);
+    }
+  }
+  return questions;
 }
 
 }  // namespace beachdb::search_model

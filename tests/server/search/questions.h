@@ -19,6 +19,9 @@ struct Question {
   static Question Draw(Random& random, const Index& index);
   // Returns a question for the keys of all documents.
   static Question ForAllKeys(const Index& index);
+  // Returns a question for the order or the nearest neighbours of all documents, for each field
+  // that has them. The server answers these without the matchers of a filter.
+  static std::vector<Question> WithoutFilter(Random& random, const Index& index);
 
   std::vector<Words> commands;
   Clause filter;
