@@ -102,7 +102,10 @@ Result<std::optional<IndexDefinitions>> AskForIndexDefinitions(
     const std::function<Answer(const Client::Words&)>& call, int database) {
   const Answer names = call({"FT._LIST"});
   if (!names.status.ok()) {
-    if (names.status.error().message().find("unknown command") == std::string::npos)
+    // During an upgrade, a node without a replica may pass the command to a node without search.
+    const std::string_view message = names.status.error().message();
+    if (message.find("unknown command") == std::string_view::npos &&
+        message.find("does not know this command") == std::string_view::npos)
       return names.status.error();
     return std::optional<IndexDefinitions>();
   }
