@@ -50,8 +50,9 @@ Result<AgeList> DecodeAgeList(std::string_view text) {
 
 std::uint64_t StoredAges::AgeMsOf(std::uint64_t number, std::uint64_t position) const {
   std::uint64_t age_ms = 0;
-  for (const BaseAge& base : std::ranges::equal_range(ages, number, {}, &BaseAge::number)) {
-    if (base.position == position) age_ms = std::max(age_ms, base.age_ms);
+  for (auto base = std::ranges::lower_bound(ages, number, {}, &BaseAge::number);
+       base != ages.end() && base->number == number; ++base) {
+    if (base->position == position) age_ms = std::max(age_ms, base->age_ms);
   }
   return age_ms;
 }

@@ -206,7 +206,9 @@ Clause ClauseGenerator::DrawPhrase(const std::string& scope,
   text += " " + Escaped(DrawWord(random_));
   return ForAnySentence(fmt::format(R"({}"{}")", scope, text), fields,
                         [phrase = WordsOf(text)](const Field& /*field*/, const Words& sentence) {
-                          return !std::ranges::search(sentence, phrase).empty();
+                          return !phrase.empty() &&
+                                 std::search(sentence.begin(), sentence.end(), phrase.begin(),
+                                             phrase.end()) != sentence.end();
                         });
 }
 

@@ -15,7 +15,8 @@ std::size_t ScanCursors::Entry::bytes() const {
 
 void ScanCursors::Insert(std::uint64_t cursor, std::string key, std::size_t bytes_max) {
   while (charge_.bytes() > bytes_max) {
-    Queue& victims = *std::ranges::max({&used_, &unused_, &restarted_}, {}, &Queue::bytes);
+    Queue& victims = *std::max({&used_, &unused_, &restarted_},
+                               [](const Queue* a, const Queue* b) { return a->bytes < b->bytes; });
     const Entry& oldest = victims.entries.front();
     victims.bytes -= oldest.bytes();
     charge_.Set(charge_.bytes() - oldest.bytes());
