@@ -28,6 +28,13 @@ std::string RoamingClient::Ask(const std::string& lines) {
   return reply;
 }
 
+bool Oracle::HasWaitedTooLong(int i, std::uint64_t since_ms) const {
+  // A sharded node that is cut off gives up its links after three seconds, and its clients after
+  // three more.
+  const std::uint64_t extra_ms = !tag.empty() && truth.unfit_node == i ? 1500 : 0;
+  return truth.lagging_node != i && truth.IsOverdue(since_ms, extra_ms);
+}
+
 void Oracle::Repeat(std::uint64_t pause_ms, std::function<void()> step) {
   threads_.push_back(cluster.Spawn([this, pause_ms, run_step = std::move(step)] {
     for (; !stopping_; cluster.Pass(Between(pause_ms / 2, pause_ms * 3 / 2))) {

@@ -68,6 +68,8 @@ class Oracle : protected RunContext {
  protected:
   bool stopping() const { return stopping_; }
   std::uint64_t NowMs() const { return cluster.NowMs(); }
+  // Returns whether a client that waits on node `i` should have been served or disconnected by now.
+  bool HasWaitedTooLong(int i, std::uint64_t since_ms) const;
   // Calls `step` on a new thread until the oracle stops, with a random pause of about `pause_ms`.
   void Repeat(std::uint64_t pause_ms, std::function<void()> step);
   // Does the same on one thread for each of `client_nodes`, while that node is running.

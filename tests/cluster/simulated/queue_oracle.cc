@@ -55,7 +55,7 @@ class QueueOracle final : public Oracle {
     const std::uint64_t pushed_ms = NowMs();
     std::string reply;
     while ((reply = worker.Read()) == RespClient::kSilent && is_open()) {
-      if (truth.lagging_node == i || !truth.IsOverdue(pushed_ms)) continue;
+      if (!HasWaitedTooLong(i, pushed_ms)) continue;
       return truth.Report("queue_worker_sleeps",
                           fmt::format("a worker on node {} still waits for the element that was "
                                       "pushed to {} at {} ms",

@@ -50,8 +50,8 @@ class SubscriberOracle final : public Oracle {
       // Only an acknowledged message is due, and the outcome of the latest one may still be open.
       while (due + 1 < acknowledged_ms_.size() && !acknowledged_ms_[due]) ++due;
       if (!reply.starts_with(prefix)) {
-        if (due == acknowledged_ms_.size() || !acknowledged_ms_[due] || truth.lagging_node == i ||
-            !truth.IsOverdue(*acknowledged_ms_[due]))
+        if (due == acknowledged_ms_.size() || !acknowledged_ms_[due] ||
+            !HasWaitedTooLong(i, *acknowledged_ms_[due]))
           continue;
         return truth.Report("subscriber_misses",
                             fmt::format("{} is still connected, but lacks message {} of {} ms",
