@@ -30,7 +30,7 @@ check_commands() {  # [COMMAND...]
   local command name section option
   for command in $("$bin/beach" "$@" --help | sed -n '/^Subcommands:/,/^$/s/^  \([a-z-]\+\) .*/\1/p'); do
     name=${*:+$* }$command
-    section=$(tr -d \\\\ < "$work/beach.1" | sed -n "/^\.SS \"${name}[ \"]/{:next;p;n;/^\.S[SH] /q;b next}")
+    section=$(sed -n "/^\.SS \"${name}[ \"]/{:next;p;n;/^\.S[SH] /q;b next}" "$work/beach.unescaped")
     [ -n "$section" ] || fail "beach: the page lacks the command $name"
     "$bin/beach" "$@" "$command" --help | sed -n '/^Options:/,/^$/p' > "$work/options"
     while read -r option; do
@@ -42,6 +42,7 @@ check_commands() {  # [COMMAND...]
     check_commands "$@" "$command"
   done
 }
+tr -d \\\\ < "$work/beach.1" > "$work/beach.unescaped"
 check_commands
 grep -q '^\.SS "delete .*KEY.*\.\.\.' "$work/beach.1" || fail "beach: the page does not say that delete takes several keys"
 grep -q '^\.SH EXIT STATUS' "$work/beach.1" || fail "beach: the page lacks the exit codes"
