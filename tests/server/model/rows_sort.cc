@@ -12,11 +12,13 @@ Family SortFamily() {
       {"RPUSH numbers 1|2|3 2|10|-7 1.5|1e1|01?"},
       {"MSET weight1 <rank> weight2 <rank> weight10 <rank> weighta <rank>"},
       {"SORT numbers" + options + get + " STORE,<list>?"},
-      {"SORT" + source + " ALPHA?" + options + get + " STORE,<list>?"},
-      {"SORT" + source + " BY weight*|h*->a" + options + get + " STORE,<list>?"},
+      {"SORT" + source + " ALPHA|BY,weight*" + options + get + " STORE,<list>?"},
+      // This row reads arbitrary values as numbers. Redis 7.0 takes an empty one for 0.
+      Since(kRedis88, {"SORT" + source + " BY,h*->a?" + options + get + " STORE,<list>?"}),
       {"SORT <list>|<zset>|numbers BY nosort" + options + get + " STORE <list>"},
       Matching(Match::kAnyOrder, {"SORT" + source + " BY nosort" + get}),
-      {"SORT_RO" + source + " ALPHA|BY,weight*|ALPHA,STORE,a?" + options + get},
+      {"SORT_RO" + source + " ALPHA|BY,weight*|ALPHA,STORE,a" + options + get},
+      Since(kRedis88, {"SORT_RO" + source + options + get}),
   };
   family.rights = {{"SORT <r> ALPHA STORE <w>"}, {"SORT_RO <r> ALPHA"}};
   return family;
