@@ -78,6 +78,8 @@ def remove_on_full_disk(volume):
 
 class FullDiskTest(DatabaseTest):
     def test_every_removal_works(self):
+        if not shutil.which("unshare"):
+            self.skipTest("needs the program unshare")
         mount = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs -o size=8m none "$0" && exec "$@"', self.root]
         if subprocess.run([*mount, "true"], capture_output=True, check=False).returncode != 0:
             self.skipTest("needs the right to mount file systems")
