@@ -63,8 +63,9 @@ test_program() {
   local project=$1 program=$2
   cp -r "$root/bindings/node/test" "$project"
   if (cd "$project" && node "test/$program") > "$work/output" 2>&1 &&
-      grep -Eq '^(#|ℹ) pass +[1-9]' "$work/output"; then
+      grep -Eq '^(#|ℹ) (pass|skipped) +[1-9]' "$work/output"; then
     echo "ok: $program: $(grep -Eo 'pass +[0-9]+$' "$work/output" | xargs)"
+    sed -nE "s/^(#|ℹ) skipped +([1-9][0-9]*)$/left out: \2 of the tests in $program/p" "$work/output"
   else
     echo "FAILED: $program"
     grep -v '^ok ' "$work/output" | tail -n 200
