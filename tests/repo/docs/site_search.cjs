@@ -18,6 +18,9 @@ const EXPECTED = {
   "unsupported commands": "reference/resp.html",
   "python client": "guides/getting-started.html",
   "failover time": "operations/cluster.html",
+  "allow remote connections": "operations/server.html",
+  "start on boot": "operations/install.html",
+  "where are the logs": "operations/monitoring.html",
   "skip list radix": "internals/decisions/0003-memtable-structure.html",
 };
 
