@@ -327,7 +327,7 @@ Status RaftLog::DropThrough(std::uint64_t index) {
 }
 
 Status RaftLog::Reset(LogPosition base) {
-  RETURN_IF_ERROR(ReserveFile(0));
+  RETURN_IF_ERROR(ReserveReset());
   intact_ = false;
   const std::deque<LogOutline::FileSpan> old_files = outline_.files();
   RETURN_IF_ERROR(StartFile({.number = old_files.empty() ? 1 : old_files.back().number + 1,

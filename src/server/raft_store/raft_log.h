@@ -1,8 +1,8 @@
 // The Raft log on disk, which also serves as the write-ahead log of a member's database.
 //
 // Thread safety: one thread uses the log. Another thread may call PrepareSpace at any time.
-// Errors: after any error other than from Reserve or PrepareSpace, the owner must stop using the
-// log, because a failed sync must never be retried.
+// Errors: after any error other than from Reserve, ReserveReset or PrepareSpace, the owner must
+// stop using the log, because a failed sync must never be retried.
 //
 // Invariants (docs/internals/formats/raft-log.md describes the files):
 //   1. Records are only appended. A record replaces all entries from its index on.
@@ -103,6 +103,8 @@ class RaftLog {
   // Durably replaces the whole log, including buffered entries, with an empty one that starts after
   // `base`. After a crash, the log is either the old one or the new one.
   Status Reset(LogPosition base);
+  // Ensures that a Reset before the next Sync does not run out of disk space, or returns kNoSpace.
+  Status ReserveReset() { return ReserveFile(0); }
 
   // Does the slow work on files that would otherwise delay the log's own thread: it prepares the
   // next file, and deletes dropped files that are not needed for reuse. Calling it is optional.

@@ -1,6 +1,11 @@
-// Checks that workers can drain the queues of a cluster whose disks are full or nearly full.
+// Checks a cluster whose disks are full or nearly full. Workers can still drain its queues, and a
+// node that needs a snapshot waits for space.
+#include <cstdint>
 #include <string>
 
+#include <fmt/format.h>
+
+#include "server_base/data_directory.h"
 #include "service/write/low_space.h"
 #include "tests/cluster/simulated/scenario_steps.h"
 #include "tests/cluster/simulated/sim_cluster.h"
@@ -60,6 +65,46 @@ CLUSTER_TEST(FullDiskTest, JobsAreRefusedWhenTheMajorityHasLessThanTwiceTheMark)
   machine(2).faults().Heal();
   Pass(500);
   EXPECT_EQ(Ask(1, "RPUSH q b"), "1");
+}
+
+// Starts node `i`, which needs a snapshot. After `changes` changes to its disk, counted from the
+// start of the fetch, another program takes all space that is or becomes free. Returns false if the
+// node has installed the snapshot before that.
+bool FillDiskDuringSnapshot(SimCluster& sim, int i, std::uint64_t changes) {
+  FaultFileSystem& disk = sim.machine(i).faults();
+  const std::size_t log_start = sim.node(i).logged.size();
+  const auto is_installed = [&] {
+    return sim.node(i).logged.find("installed a snapshot", log_start) != std::string::npos;
+  };
+  std::uint64_t seen = 0;
+  disk.BeforeChanges([&](const FileCall& call) {
+    if (seen > 0 || call.path.find(kFetchFolder) != std::string::npos) ++seen;
+    if (seen > changes) disk.LimitSpace(0);
+  });
+  sim.Start(i);
+  sim.WaitUntil("the disk is full", [&] { return seen > changes || is_installed(); });
+  const bool is_full = seen > changes;
+  sim.Pass(300);
+  disk.BeforeChanges({});
+  disk.Heal();
+  return is_full;
+}
+
+TEST(FullDiskSweepTest, ANodeOutlastsADiskThatFillsAtAnyStepOfASnapshot) {
+  for (const bool is_new : {false, true}) {
+    std::uint64_t changes = 0;
+    for (bool was_full = true; was_full && !HasFailure(); ++changes) {
+      SimCluster sim(changes);
+      sim.Run([&] {
+        SCOPED_TRACE(fmt::format("changes and seed {}, new node: {}", changes, is_new));
+        sim.Form(is_new ? 2 : 3);
+        was_full = FillDiskDuringSnapshot(sim, is_new ? sim.AddNode() : LeaveAFollowerBehind(sim),
+                                          changes);
+        ExpectEqualReplicas(sim, 3);
+      });
+    }
+    EXPECT_GT(changes, 20u) << "the sweep has missed the snapshot";
+  }
 }
 
 }  // namespace

@@ -253,9 +253,14 @@ void RaftGroup::SettleMembers() {
   if (settling_.term == state().term && settling_.index > state().last_index) ProposeEmpty();
 }
 
+Status RaftGroup::PrepareRestore(const AppliedState& snapshot) {
+  Persist();  // The buffered entries could otherwise use up the reservation.
+  if (context_.shared.failed) return OkStatus();
+  RETURN_IF_ERROR(log_->ReserveReset());
+  return identity_.RequireFormatsOf(snapshot.members);
+}
+
 bool RaftGroup::Restore(const AppliedState& snapshot, const std::function<Status()>& install) {
-  identity_.RequireFormatsOf(snapshot.members);
-  Persist();
   core_->StepSnapshot(state().leader, state().term, snapshot.position, snapshot.members);
   Drain();
   // The database switches before the log does. OpenFiles completes the switch after a crash.
@@ -400,7 +405,7 @@ void RaftGroup::Persist() {
 void RaftGroup::ApplyMembers(const LogEntry& entry) {
   Result<Membership> next = DecodeMembers(*entry.payload);
   if (!next.ok()) return context_.Fail(next.error());
-  identity_.RequireFormatsOf(*next);
+  if (!Check(identity_.RequireFormatsOf(*next))) return;
   if (next->version > members_.version)
     context_.logger.Info(fmt::format("the cluster version is now {}", next->version));
   const auto change = [this](Core::Change what, const Member& member, const char* text) {

@@ -113,8 +113,10 @@ class RaftGroup {
   // group needs this, because any other soon logs its time.
   void SettleMembers();
 
+  // Does the steps before a Restore that need disk space. After kNoSpace, the group stays usable.
+  Status PrepareRestore(const AppliedState& snapshot);
   // Offers a fetched snapshot to the core. If the core wants it, this calls `install`, which must
-  // switch the database durably, and returns true.
+  // switch the database durably, and returns true. REQUIRES: PrepareRestore has just succeeded.
   bool Restore(const AppliedState& snapshot, const std::function<Status()>& install);
   // Answers a snapshot offer with the entries that this node already has.
   void AcknowledgePassed();

@@ -5,6 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "base/try.h"
+#include "format/member_files.h"
+#include "server_base/data_directory.h"
 #include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {
@@ -76,14 +79,21 @@ void SnapshotExchange::Advance() {
     }
   }
   if (fetched_ && group_.state().leader != 0 &&
-      group_.state().term >= fetched_->state.position.term)
-    Install(*std::exchange(fetched_, std::nullopt));
+      group_.state().term >= fetched_->state.position.term && context_.Now() >= fetch_again_at_)
+    Install();
 }
 
 bool SnapshotExchange::IsMeantForThisNode(const AppliedState& snapshot) const {
   const Member* const self = snapshot.members.Find(context_.id);
   return snapshot.shard_number() == context_.shard.number && self != nullptr &&
          self->generation == context_.generation;
+}
+
+Status SnapshotExchange::Prepare(const FetchedSnapshot& snapshot) {
+  const service::Shard& shard = context_.shard;
+  RETURN_IF_ERROR(ReserveReplacement(shard.db.fs(), shard.directory, kEngineName,
+                                     EncodeEngineFile(snapshot.folder).size()));
+  return group_.PrepareRestore(snapshot.state);
 }
 
 Status SnapshotExchange::Switch(const FetchedSnapshot& snapshot) const {
@@ -96,10 +106,18 @@ Status SnapshotExchange::Switch(const FetchedSnapshot& snapshot) const {
   return shard.db.Replace(snapshot.folder);
 }
 
-void SnapshotExchange::Install(const FetchedSnapshot& snapshot) {
+void SnapshotExchange::Install() {
+  const bool is_useful =
+      group_.state().leader != context_.id && IsMeantForThisNode(fetched_->state);
+  fetch_error_ = is_useful ? Prepare(*fetched_) : OkStatus();
+  if (!fetch_error_.ok()) {
+    fetch_again_at_ = context_.Now() + kRetryPause;
+    if (fetch_error_.error().code() != Code::kNoSpace) context_.Fail(fetch_error_.error());
+    return;
+  }
+  const FetchedSnapshot snapshot = *std::exchange(fetched_, std::nullopt);
   ServedDb& served = context_.shard.db;
   Replaced old{served.Current(), served.path()};
-  const bool is_useful = group_.state().leader != context_.id && IsMeantForThisNode(snapshot.state);
   if (!is_useful || !group_.Restore(snapshot.state, [&] { return Switch(snapshot); })) {
     // After a failure it is unknown which database is the current one, so both must stay.
     if (!context_.shared.failed)

@@ -50,8 +50,11 @@ class SnapshotExchange {
   };
 
   bool IsMeantForThisNode(const AppliedState& snapshot) const;
+  // Takes the disk space that the installation needs, because the core cannot undo it.
+  Status Prepare(const FetchedSnapshot& snapshot);
   Status Switch(const FetchedSnapshot& snapshot) const;
-  void Install(const FetchedSnapshot& snapshot);
+  // Installs or discards the fetched snapshot, unless it must wait for disk space.
+  void Install();
 
   const NodeContext& context_;
   RaftGroup& group_;
@@ -62,7 +65,7 @@ class SnapshotExchange {
 
   std::map<NodeId, std::uint64_t> offered_at_;
   std::atomic<bool> has_result_{false};
-  std::optional<FetchedSnapshot> fetched_;  // waits until this node knows a leader
+  std::optional<FetchedSnapshot> fetched_;  // waits for a known leader, and for disk space
   Status fetch_error_;
   std::uint64_t fetch_again_at_ = 0;
   std::uint64_t fetch_index_ = 0;  // the entry that the latest fetch was meant to reach
