@@ -67,6 +67,21 @@ CLUSTER_TEST(FullDiskTest, JobsAreRefusedWhenTheMajorityHasLessThanTwiceTheMark)
   EXPECT_EQ(Ask(1, "RPUSH q b"), "1");
 }
 
+CLUSTER_TEST(FullDiskTest, ANodeReportsAndKeepsASnapshotThatWaitsForSpace) {
+  Form(3);
+  const int behind = LeaveAFollowerBehind(*this);
+  machine(behind).faults().Inject(
+      {.ops = {FileOp::kWrite, FileOp::kAllocate}, .name = "ENGINE", .code = Code::kNoSpace});
+  const std::uint64_t sent = StatusOf(0).counters.snapshots_sent;
+  Start(behind);
+  Pass(12'000);  // The node tries three times.
+  EXPECT_THAT(StatusOf(behind).problems, testing::Contains(HasSubstr("allocate ENGINE.new")));
+  EXPECT_THAT(Ask(behind, "GET key0"), HasSubstr("disk"));
+  machine(behind).faults().Heal();
+  ExpectEqualReplicas(*this, 3);
+  EXPECT_EQ(StatusOf(0).counters.snapshots_sent, sent + 1);
+}
+
 // Starts node `i`, which needs a snapshot. After `changes` changes to its disk, counted from the
 // start of the fetch, another program takes all space that is or becomes free. Returns false if the
 // node has installed the snapshot before that.

@@ -58,7 +58,8 @@ void HealthMonitor::Update(Role role, bool awaits_peers) {
             .is_damaged = !context_.shard.health.damage().ok(),
             .has_intact_peer = HasIntactPeer(),
             .engine_hangs = shared.engine_hangs,
-            .disk_is_full = !group_.log_space().ok() || !shared.sequencer.apply_error.Get().ok(),
+            .disk_is_full = !group_.log_space().ok() || !shared.sequencer.apply_error.Get().ok() ||
+                            snapshots_.awaits_space(),
             .fetches_snapshot = snapshots_.progress().active,
             .has_backlog = backlog_.has_backlog() && !runs_commands,
             .is_starting = !has_caught_up_ || !group_.has_stored_members(),

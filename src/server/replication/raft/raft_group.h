@@ -114,6 +114,7 @@ class RaftGroup {
   void SettleMembers();
 
   // Does the steps before a Restore that need disk space. After kNoSpace, the group stays usable.
+  // A failed write ends the node, and Restore then returns false.
   Status PrepareRestore(const AppliedState& snapshot);
   // Offers a fetched snapshot to the core. If the core wants it, this calls `install`, which must
   // switch the database durably, and returns true. REQUIRES: PrepareRestore has just succeeded.

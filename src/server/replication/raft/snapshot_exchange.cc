@@ -107,8 +107,9 @@ Status SnapshotExchange::Switch(const FetchedSnapshot& snapshot) const {
 }
 
 void SnapshotExchange::Install() {
-  const bool is_useful =
-      group_.state().leader != context_.id && IsMeantForThisNode(fetched_->state);
+  const bool is_useful = group_.state().leader != context_.id &&
+                         fetched_->state.position.index > group_.passed().index &&
+                         IsMeantForThisNode(fetched_->state);
   fetch_error_ = is_useful ? Prepare(*fetched_) : OkStatus();
   if (!fetch_error_.ok()) {
     fetch_again_at_ = context_.Now() + kRetryPause;

@@ -39,9 +39,14 @@ class SnapshotExchange {
   std::optional<std::uint64_t> HeldIndex() const { return sender_.OldestIndex(); }
   SnapshotFetcher::Progress progress() const { return fetcher_.progress(); }
   // Returns whether Sweep has nothing left to do.
-  bool IsAtRest() const { return offered_at_.empty() && fetch_index_ == 0 && replaced_.empty(); }
+  bool IsAtRest() const {
+    return offered_at_.empty() && fetch_index_ == 0 && !fetched_ && replaced_.empty();
+  }
   std::uint64_t sent() const { return sender_.completed(); }
-  const Status& fetch_error() const { return fetch_error_; }  // of the latest fetch
+  // Returns why the latest snapshot could not be fetched or installed.
+  const Status& fetch_error() const { return fetch_error_; }
+  // Returns whether a fetched snapshot waits for disk space.
+  bool awaits_space() const { return fetched_ && !fetch_error_.ok(); }
 
  private:
   struct Replaced {
@@ -50,7 +55,7 @@ class SnapshotExchange {
   };
 
   bool IsMeantForThisNode(const AppliedState& snapshot) const;
-  // Takes the disk space that the installation needs, because the core cannot undo it.
+  // Reserves the disk space for the installation, which cannot be undone once it has begun.
   Status Prepare(const FetchedSnapshot& snapshot);
   Status Switch(const FetchedSnapshot& snapshot) const;
   // Installs or discards the fetched snapshot, unless it must wait for disk space.
