@@ -214,11 +214,13 @@ class Drill:
         return max(later - earlier for earlier, later in pairwise([start_ms, *sorted(times), now_ms()])) / 1000
 
     def _find_flush(self) -> dict[str, Any]:
-        # A mistaken flush is easy to find only if BullMQ's own deletions are not listed.
+        # A mistaken flush is easy to find only if BullMQ's own deletions do not fill the list. Each new
+        # leader may list them once, because it does not know their usual rate yet.
         events: list[dict[str, Any]] = self._archive.newest_log()["events"]
-        if [event["kind"] for event in events] != ["flushall"]:
-            raise BenchError(f"beach backup list should show only the flush, but shows {events[-10:]}")
-        return events[0]
+        others = [event for event in events if event["kind"] != "mass-delete"]
+        if [event["kind"] for event in others] != ["flushall"] or len(events) - 1 > self._cluster.term():
+            raise BenchError(f"beach backup list should show little but the flush, yet shows {events[-10:]}")
+        return others[0]
 
     def _restored_server(self) -> Path:
         """Returns the folder of the server of the latest restore."""

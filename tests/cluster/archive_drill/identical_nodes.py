@@ -43,6 +43,10 @@ class IdenticalNodes(BeachDbWithSentinel):
         """Returns the age of the oldest unarchived write, as the leader's status reports it."""
         return int(self._status(self.leader())["archive"]["lag_ms"]) / 1000
 
+    def term(self) -> int:
+        """Returns the leader's Raft term. The cluster has had at most that many leaders."""
+        return int(self._status(self.leader())["term"])
+
     def _start_nodes(self) -> None:
         peer_ports = [next(FREE_PORTS) for _ in range(NODES)]
         peers = ",".join(f"{HOST}:{port}" for port in peer_ports)
