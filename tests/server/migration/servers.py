@@ -70,10 +70,26 @@ class Server:
         return self._clients[database]
 
     def __call__(self, *words: object, database: int = 0):
+        if words == ("SAVE",):
+            wait_until("the server has saved", self._try_to_save)
+            return b"OK"
         return self.client(database).execute_command(*words)
+
+    def _try_to_save(self) -> bool:
+        """Returns False while Redis has not noticed the end of the process that sent a snapshot."""
+        try:
+            self.client().execute_command("SAVE")
+        except redis.ResponseError as error:
+            if "Background save already in progress" not in str(error):
+                raise
+            return False
+        return True
 
     def info(self, field: str) -> str:
         return dict(line.split(":", 1) for line in self("INFO").decode().splitlines() if ":" in line)[field]
+
+    def is_valkey(self) -> bool:
+        return b"server_name:valkey" in self("INFO", "server")
 
 
 class Follower:

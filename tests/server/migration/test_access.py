@@ -28,6 +28,7 @@ WITH_OPTIONS = [
     "subscribe __redis__:invalidate",
 ]
 NEED_ALL_KEYS = {"dbsize", "randomkey", "sync"}
+NEED_LESS_IN_VALKEY = {"hgetex", "delifeq"}
 END_TRANSACTION = {"multi", "exec", "discard", "quit", "reset"}
 
 
@@ -110,7 +111,8 @@ class AccessTest(MigrationTest):
         theirs, ours = self.both(f"aclfile {acl}")
 
         requests = [line.split() for line in WITH_OPTIONS]
-        for name in sorted((known.keys() & described(ours).keys()) - NEED_ALL_KEYS - END_TRANSACTION):
+        left_out = NEED_ALL_KEYS | END_TRANSACTION | (NEED_LESS_IN_VALKEY if plain.is_valkey() else set())
+        for name in sorted((known.keys() & described(ours).keys()) - left_out):
             words, arity = name.split("|"), known[name][1]
             for filler in ("1", "12", "21") if not known[name][9] else ():
                 count = (arity if arity > 0 else len(filler) * 2 - 2 - arity) - len(words)

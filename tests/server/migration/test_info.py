@@ -62,8 +62,10 @@ class InfoTest(MigrationTest):
         return fields(server)
 
     def test_each_field_of_redis_is_present_or_listed_in_the_manual(self) -> None:
-        server = self.beachd()
-        expected, found = self.use(self.redis()), self.use(server)
+        source, server = self.redis(), self.beachd()
+        if source.is_valkey():
+            self.skipTest("the manual lists the fields of Redis")
+        expected, found = self.use(source), self.use(server)
         table = MANUAL.read_text().split("| omitted fields |")[1].split("\n\n")[0]
         omitted = re.findall("`(.+?)`", table)
         names = [name for name in expected if not name.startswith("cmdstat_")]

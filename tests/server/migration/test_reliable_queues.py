@@ -46,7 +46,8 @@ class ReliableQueuesTest(MigrationTest):
         self.assertIn("idmp-duration", self.beach("--connect", target.socket, "compare", source.socket, code=1))
 
     def test_follow_warns_of_options_that_new_streams_would_not_share(self) -> None:
-        source, target = self.source("--stream-idmp-maxsize", "300"), self.beachd()
+        source, target = self.source(), self.beachd()
+        source("CONFIG", "SET", "stream-idmp-maxsize", 300)
         said = self.beach("--connect", target.socket, "follow", source.socket, "--finish")
         self.assertIn("stream-idmp-maxsize is 300 in Redis and 100 in BeachDB", said)
         self.assertNotIn("stream-idmp-duration", said)
