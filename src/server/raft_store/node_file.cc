@@ -103,6 +103,11 @@ Status WriteNodeFile(FileSystem& fs, const std::string& directory, const NodeFil
   return ReplaceFileDurably(fs, directory, kNodeName, EncodeTextLine(NodeLine(file)));
 }
 
+Status ReserveNodeFile(FileSystem& fs, const std::string& directory) {
+  constexpr std::uint64_t kNodeFileBytesMax = 256;
+  return ReserveReplacement(fs, directory, kNodeName, kNodeFileBytesMax);
+}
+
 std::uint64_t RandomId(Environment& environment) {
   std::uint64_t id = 0;
   while (id == 0) id = environment.Seed();

@@ -36,6 +36,8 @@ Error UnfinishedError(const std::string& directory, Unfinished operation);
 // Returns nullopt if the directory does not exist or is not a member's.
 Result<std::optional<NodeFile>> ReadNodeFile(FileSystem& fs, const std::string& directory);
 Status WriteNodeFile(FileSystem& fs, const std::string& directory, const NodeFile& file);
+// Allocates the disk space for the next WriteNodeFile.
+Status ReserveNodeFile(FileSystem& fs, const std::string& directory);
 
 // Returns a new node ID or cluster ID, which is never 0.
 std::uint64_t RandomId(Environment& environment);

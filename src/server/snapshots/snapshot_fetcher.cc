@@ -26,6 +26,11 @@ Error FetchCancelled() { return {Code::kShutDown, "the fetch was cancelled"}; }
 
 }  // namespace
 
+Status ReserveEngineFile(FileSystem& fs, const std::string& directory,
+                         const FetchedSnapshot& snapshot) {
+  return ReserveReplacement(fs, directory, kEngineName, EncodeEngineFile(snapshot.folder).size());
+}
+
 SnapshotFetcher::SnapshotFetcher(Environment& environment, net::Network& network,
                                  std::string directory, const Logger& logger,
                                  std::function<void()> on_result)

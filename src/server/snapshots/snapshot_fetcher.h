@@ -28,6 +28,10 @@ struct FetchedSnapshot {
   AppliedState state;
 };
 
+// Allocates the disk space for the file ENGINE that makes `snapshot` the database of `directory`.
+Status ReserveEngineFile(FileSystem& fs, const std::string& directory,
+                         const FetchedSnapshot& snapshot);
+
 class SnapshotFetcher {
  public:
   using Connect = std::function<Result<std::unique_ptr<Channel>>()>;

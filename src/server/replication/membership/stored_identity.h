@@ -2,17 +2,14 @@
 // class.
 #pragma once
 
-#include <cstdint>
 #include <type_traits>
 #include <utility>
 
 #include "base/try.h"
-#include "format/member_files.h"
 #include "raft_store/member_directory.h"
 #include "raft_store/missing_files.h"
 #include "raft_store/node_file.h"
 #include "replication/node_context.h"
-#include "server_base/data_directory.h"
 
 namespace beachdb::cluster {
 
@@ -39,26 +36,19 @@ class StoredIdentity {
   // Makes older builds refuse the directory. Call it before the database gets these members. After
   // kNoSpace, the call may be repeated.
   Status RequireFormatsOf(const Membership& members) {
+    const service::Shard& shard = context_.shard;
     if (members.version > identity_.version) {
-      RETURN_IF_ERROR(ReserveStore());
+      RETURN_IF_ERROR(ReserveNodeFile(shard.db.fs(), shard.directory));
       Set(&NodeIdentity::version, members.version);
     }
     if (!members.sharding || identity_.sharded) return OkStatus();
-    RETURN_IF_ERROR(ReserveStore());
-    const service::Shard& shard = context_.shard;
+    RETURN_IF_ERROR(ReserveNodeFile(shard.db.fs(), shard.directory));
     RETURN_IF_ERROR(CreateMarker(shard.db.fs(), shard.directory, kShardsPendingName));
     Set(&NodeIdentity::sharded, true);
     return OkStatus();
   }
 
  private:
-  // Allocates the disk space for the next Store.
-  Status ReserveStore() const {
-    constexpr std::uint64_t kFileBytesMax = 256;
-    const service::Shard& shard = context_.shard;
-    return ReserveReplacement(shard.db.fs(), shard.directory, kNodeName, kFileBytesMax);
-  }
-
   void Store() const {
     const service::Shard& shard = context_.shard;
     const Status stored = WriteNodeIdentity(shard.db.fs(), shard.directory, identity_);

@@ -6,8 +6,6 @@
 #include <fmt/format.h>
 
 #include "base/try.h"
-#include "format/member_files.h"
-#include "server_base/data_directory.h"
 #include "snapshots/old_engines.h"
 
 namespace beachdb::cluster {
@@ -91,8 +89,7 @@ bool SnapshotExchange::IsMeantForThisNode(const AppliedState& snapshot) const {
 
 Status SnapshotExchange::Prepare(const FetchedSnapshot& snapshot) {
   const service::Shard& shard = context_.shard;
-  RETURN_IF_ERROR(ReserveReplacement(shard.db.fs(), shard.directory, kEngineName,
-                                     EncodeEngineFile(snapshot.folder).size()));
+  RETURN_IF_ERROR(ReserveEngineFile(shard.db.fs(), shard.directory, snapshot));
   return group_.PrepareRestore(snapshot.state);
 }
 
