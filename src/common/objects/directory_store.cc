@@ -139,7 +139,14 @@ class DirectoryStore final : public ObjectStore {
   Status StartRequest() {
     RETURN_IF_ERROR(CheckRunning());
     ++requests_;
-    return OkStatus();
+    // This order tolerates another thread that creates the directory meanwhile.
+    const bool has_existed = has_existed_;
+    ASSIGN_OR_RETURN(const bool exists, IsFolder(root_));
+    if (exists) has_existed_ = true;
+    if (exists || !has_existed) return OkStatus();
+    return Error(Code::kIoError, root_ +
+                                     ": the directory has vanished: mount its volume again, or "
+                                     "create the directory if its files are lost");
   }
 
   Result<bool> IsObject(const std::string& name) {
@@ -171,6 +178,7 @@ class DirectoryStore final : public ObjectStore {
     const Result<std::vector<std::string>> files = fs_.List(PathOf(kTemporaryFolder));
     if (!files.ok()) {
       RETURN_IF_ERROR(fs_.CreateDirectory(root_));
+      has_existed_ = true;
       RETURN_IF_ERROR(SyncParentsOfRoot());
       return fs_.CreateDirectory(PathOf(kTemporaryFolder));
     }
@@ -419,6 +427,7 @@ class DirectoryStore final : public ObjectStore {
   Mutex mu_;
   Random random_ GUARDED_BY(mu_);
   std::atomic<bool> cancelled_ = false;
+  std::atomic<bool> has_existed_ = false;  // the directory (invariant 4)
   std::atomic<std::uint64_t> requests_ = 0;
 };
 

@@ -171,6 +171,32 @@ TEST(DirectoryStoreTest, TheDirectoryIsCreatedOnlyWithTheFirstObject) {
   EXPECT_THAT(*disk.List("/"), IsEmpty());
 }
 
+TEST(DirectoryStoreTest, ADirectoryThatHasVanishedIsNeitherEmptyNorCreatedAgain) {
+  SimDisk disk;
+  const StoreProcess writer(disk);
+  const StoreProcess reader(disk);
+  ASSERT_EQ(Outcome(writer.store->Create("a", "x")), "ok");
+  ASSERT_THAT(reader.Contents(), SizeIs(1));
+
+  ASSERT_EQ(Outcome(disk.Rename("/backups", "/unmounted")), "ok");
+  for (const StoreProcess* process : {&writer, &reader}) {
+    EXPECT_THAT(Outcome(process->store->Create("b", "y")), HasSubstr("has vanished"));
+    EXPECT_TRUE(FailsWith(process->store->Read("a", 1), Code::kIoError));
+    EXPECT_TRUE(FailsWith(process->store->List("", "", 1), Code::kIoError));
+    EXPECT_TRUE(FailsWith(process->store->Delete("a"), Code::kIoError));
+  }
+  ASSERT_THAT(*disk.List("/"), ElementsAre("unmounted"));
+
+  ASSERT_EQ(Outcome(disk.Rename("/unmounted", "/backups")), "ok");
+  ASSERT_EQ(Outcome(writer.store->Create("b", "y")), "ok");
+  EXPECT_EQ(reader.Contents(), (StoreContents{{"a", "x"}, {"b", "y"}}));
+
+  ASSERT_EQ(Outcome(disk.Rename("/backups", "/deleted")), "ok");
+  ASSERT_EQ(Outcome(disk.CreateDirectory(kRoot)), "ok");
+  ASSERT_EQ(Outcome(writer.store->Create("c", "z")), "ok");
+  EXPECT_EQ(reader.Contents(), (StoreContents{{"c", "z"}}));
+}
+
 TEST(DirectoryStoreTest, ALeftoverIsNeverListedAndIsRemovedAfterAnHour) {
   SimDisk disk;
   StoreProcess process(disk);

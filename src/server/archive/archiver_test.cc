@@ -426,10 +426,11 @@ TEST(ArchiverTest, OldCheckpointIsRemovedAtTheStartEvenWithoutAStore) {
 }
 
 TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
-  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& /*node*/) {
+  OnRunningSite(Shape::kServer, [](ModelSite& site, ModelNode& node) {
     for (const std::string& name : site.bucket.Names()) site.bucket.Remove(name);
     site.Pass(90);
     site.Pass(3, Load::kIdle);
+    EXPECT_EQ(node.CountLines("was emptied"), 1);
     EXPECT_TRUE(site.Survey().problems.empty());
     site.CheckNothingIsMissing();
   });
