@@ -37,7 +37,7 @@ std::string RestoredText(const SurveyedArchive& opened, const BackupArguments& a
     // With --timeline, the other timelines have not been surveyed.
     text += arguments.timeline || std::any_of(opened.logs.begin(), opened.logs.end(), ends_later)
                 ? "\nthis timeline ends at " + end
-                : fmt::format("\nthe archive ends at {}, and has no later write", end);
+                : fmt::format("\nthe archive ends at {}, so any later write is missing", end);
   }
   return text;
 }
