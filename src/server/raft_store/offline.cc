@@ -164,13 +164,18 @@ class StoppedMember {
     if (node_.unfinished == Unfinished::kNone) {
       const MemberReport report = Report();
       const bool voter = report.members.IsVoter(old.node);
-      // Without the log, the stored members may predate the promotion of a learner.
+      // Without the log, the stored members may predate the arrival or promotion of other nodes.
+      const bool has_log = report.log.ok() && !report.log_lost;
       const bool is_alone =
-          report.log.ok() ? voter && report.members.voters() == 1 : IsOnlyMember(report.members);
+          has_log ? voter && report.members.voters() == 1 : IsOnlyMember(report.members);
       if (is_alone && confirmed_id == 0) {
         return Refusal(
-            "this node is the only voter, so there is no cluster that it could join: run beach "
-            "cluster recover, or restore a backup");
+            has_log
+                ? "this node is the only voter, so there is no cluster that it could join: run "
+                  "beach cluster recover, or restore a backup"
+                : "the Raft log is lost, and the database names this node as the only voter: "
+                  "if other nodes have joined since then, start this node with an empty directory. "
+                  "Otherwise run beach cluster recover, or restore a backup");
       }
       RETURN_IF_ERROR(CheckCanSetAside());
       // If an earlier rejoin has not led to a vote yet, the ID before it is still to be replaced.

@@ -596,6 +596,13 @@ TEST(OfflineTest, LeaveGivesAStandaloneDatabaseAndSurvivesPowerCuts) {
       });
 }
 
+TEST(OfflineTest, RejoinDoesNotTakeAFounderWithoutItsLogForTheOnlyVoter) {
+  Machine machine;
+  machine.MakeMember(true, false);
+  ASSERT_TRUE(RemoveTree(machine.disk, "/d/raft").ok());
+  EXPECT_TRUE(IsRefused(Rejoin("/d", machine.options()), "if other nodes have joined"));
+}
+
 TEST(OfflineTest, RejoinMovesTheDataAsideAndSurvivesPowerCuts) {
   Machine machine;
   const NodeIdentity old = machine.MakeMember(true, true);

@@ -307,16 +307,19 @@ void MissingFilesFault::StartWithReturned(int i, const AbsentFiles& absent) {
 void MissingFilesFault::ReplaceAsOperator(int i) {
   sim_.Crash(i);
   sim_.machine(i).Boot();
-  if (sim_.machine(i).disk().Has("/db/NODE")) {
+  bool needs_empty_directory = !sim_.machine(i).disk().Has("/db/NODE");
+  if (!needs_empty_directory) {
     const Result<cluster::Rejoined> rejoined =
         cluster::Rejoin("/db", {.memory_budget = 8u << 20,
                                 .write_buffer = 256u << 10,
                                 .log = [](LogLevel, std::string_view) {},
                                 .environment = &sim_.machine(i)});
-    ASSERT_TRUE(rejoined.ok()) << rejoined.error().ToString();
-  } else {
-    sim_.Wipe(i);
+    // Only the log of a founder may have recorded the other members.
+    needs_empty_directory = !rejoined.ok();
+    if (needs_empty_directory)
+      ASSERT_THAT(rejoined.error().message(), testing::HasSubstr("with an empty directory"));
   }
+  if (needs_empty_directory) sim_.Wipe(i);
   sim_.Start(i);
 }
 
