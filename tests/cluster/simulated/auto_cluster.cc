@@ -51,9 +51,14 @@ class AutoCluster::Resolver final : public net::Network {
   Result<std::unique_ptr<net::Stream>> Connect(const net::Address& address,
                                                std::uint64_t nanos) override {
     const std::vector<int> machines = fixture_.MachinesAt(i_, address.host);
-    if (!machines.empty()) return lan_.Connect(LanAddressOf(machines.front()), nanos);
-    if (!address.IsNumeric()) return UnknownName();
-    clock().SleepNanos(nanos);
+    if (machines.empty()) {
+      if (!address.IsNumeric()) return UnknownName();
+      clock().SleepNanos(nanos);
+    } else {
+      auto stream = lan_.Connect(LanAddressOf(machines.front()), nanos);
+      // A machine that has given up its IP address meanwhile no longer answers at that address.
+      if (!address.IsNumeric() || fixture_.MachinesAt(i_, address.host) == machines) return stream;
+    }
     return Error(Code::kIoError, "connection timed out");
   }
   Result<std::vector<std::string>> LookUp(const std::string& host) override {
