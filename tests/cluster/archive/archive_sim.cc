@@ -85,7 +85,8 @@ void ArchiveSim::AwaitRestorable(int i, std::uint64_t time_ms) {
         const ArchiveStatus status = ArchiveOf(i);
         return status.problem.empty() && status.restorable_to_ms >= time_ms;
       },
-      120 * kSecond);
+      // The pauses of a task that keeps meeting the store's random errors grow to five minutes.
+      1800 * kSecond);
 }
 
 void ArchiveSim::AwaitArchived(int i) {
