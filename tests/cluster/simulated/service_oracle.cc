@@ -15,6 +15,8 @@ namespace {
 constexpr std::uint64_t kProbePauseMs = 300;
 // An outage seems longer than it is by up to the longest pause between two probes.
 constexpr std::uint64_t kProbeErrorMs = kProbePauseMs * 3 / 2;
+// A node stays ready while the log reaches it within three seconds, and a probe has two requests.
+constexpr std::uint64_t kLaggingProbeMs = 3000;
 
 }  // namespace
 
@@ -55,7 +57,7 @@ void ServiceOracle::SendProbe(int i) {
   for (const std::string& command : CommandsOfProbe(i)) {
     std::string reply = probe.client->Ask(command);
     while (reply == RespClient::kSilent && truth.HasRunSince(i, began_ms) &&
-           NowMs() < began_ms + GroundTruth::kReactionMsMax)
+           NowMs() < began_ms + GroundTruth::kReactionMsMax + AllowedLagMs(i))
       reply = probe.client->Read();
     if (!IsFailedReply(reply)) continue;
     probe.failure = command + ": " + reply.substr(0, 160);
@@ -65,6 +67,10 @@ void ServiceOracle::SendProbe(int i) {
   probe.failure.clear();
   probe.served_from_ms = began_ms;
   probe.served_ms = NowMs();
+}
+
+std::uint64_t ServiceOracle::AllowedLagMs(int i) const {
+  return truth.lagging_node == i ? kLaggingProbeMs : 0;
 }
 
 bool ServiceOracle::IsReady(int i) {
@@ -121,7 +127,8 @@ void ServiceOracle::Judge() {
     Probe& probe = probes_.at(i);
     CheckDeadlines(i);
     if (!IsReady(i)) probe.not_ready_ms = NowMs();
-    if (truth.IsOverdue(std::max(probe.not_ready_ms, probe.served_ms), kProbeErrorMs))
+    const std::uint64_t since_ms = std::max(probe.not_ready_ms, probe.served_ms);
+    if (truth.IsOverdue(since_ms, kProbeErrorMs + AllowedLagMs(i)))
       truth.Report("ready",
                    fmt::format("node {} is ready but does not serve{}", i, DescribeProbes()));
   }

@@ -47,6 +47,7 @@ class ServiceOracle final : public Oracle {
   void SendProbe(int i);
   void Judge();
   void CheckDeadlines(int i);
+  std::uint64_t AllowedLagMs(int i) const;
   bool IsReady(int i);
   // Returns whether `serves` holds for the nodes that must serve. If a link is broken, either
   // connected pair of nodes may be the one that serves.
