@@ -180,7 +180,13 @@ void CheckHistoryIsBounded(ModelSite& site) {
   const std::uint64_t interval_ms = site.schedule.base_interval_nanos / 1'000'000;
   ASSERT_FALSE(survey.bases.empty());
   const BaseSummary& oldest = survey.bases.front();
-  EXPECT_LE(survey.bases.size(), keep_ms / interval_ms + 3);
+  // A follower that has taken over remains a writer while its segments equal the leader's, and then
+  // makes its bases at the same moments.
+  std::size_t moments = 1;
+  for (std::size_t i = 1; i < survey.bases.size(); ++i)
+    moments += survey.bases[i].time_ms - survey.bases[i - 1].time_ms >= 1000 ? 1 : 0;
+  EXPECT_LE(moments, keep_ms / interval_ms + 3);
+  EXPECT_LE(survey.bases.size(), moments * site.nodes.size());
   EXPECT_LE(oldest.time_ms + keep_ms, site.WallMs()) << "too much was pruned";
 
   const std::uint64_t earliest_ms = oldest.time_ms - 3 * interval_ms;
