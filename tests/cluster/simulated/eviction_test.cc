@@ -142,14 +142,14 @@ CLUSTER_TEST(ClusterEvictionTest, ItCanBeTurnedOnWhenTheDiskIsFull) {
 CLUSTER_TEST(ClusterEvictionTest, ForwardedWritesThatWaitForEvictionRunOnce) {
   Form(3);
   ASSERT_EQ(Ask(0, "CONFIG SET maxmemory 20k maxmemory-policy volatile-lru"), "OK");
-  std::vector<RespClient> clients;
-  while (clients.size() < 10) clients.push_back(Connect(Follower()));
+  std::vector<RespClient> writers;
+  while (writers.size() < 10) writers.push_back(Connect(Follower()));
   for (int round = 0; round < 10; ++round) {
-    for (RespClient& client : clients) {
+    for (RespClient& client : writers) {
       client.Send(
           R"lua(EVAL "redis.call('SETEX', redis.call('INCR', 'runs'), 99, ('v'):rep(4000))" 0)lua");
     }
-    for (RespClient& client : clients) EXPECT_EQ(client.Read(), "nil");
+    for (RespClient& client : writers) EXPECT_EQ(client.Read(), "nil");
     EXPECT_LE(std::stoi(Ask(Leader(), "DBSIZE")), 8);
   }
   EXPECT_EQ(Ask(Follower(), "GET runs"), R"("100")");

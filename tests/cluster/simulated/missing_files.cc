@@ -316,8 +316,9 @@ void MissingFilesFault::ReplaceAsOperator(int i) {
                                 .environment = &sim_.machine(i)});
     // Only the log of a founder may have recorded the other members.
     needs_empty_directory = !rejoined.ok();
-    if (needs_empty_directory)
+    if (needs_empty_directory) {
       ASSERT_THAT(rejoined.error().message(), testing::HasSubstr("with an empty directory"));
+    }
   }
   if (needs_empty_directory) sim_.Wipe(i);
   sim_.Start(i);
