@@ -430,7 +430,7 @@ TEST(ArchiverTest, EmptiedArchiveGetsANewBase) {
     for (const std::string& name : site.bucket.Names()) site.bucket.Remove(name);
     site.Pass(90);
     site.Pass(3, Load::kIdle);
-    EXPECT_EQ(node.CountLines("was emptied"), 1);
+    EXPECT_EQ(node.CountLines("has lost all its bases"), 1u);
     EXPECT_TRUE(site.Survey().problems.empty());
     site.CheckNothingIsMissing();
   });

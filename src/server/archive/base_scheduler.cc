@@ -203,6 +203,11 @@ Status BaseScheduler::Survey() {
   if (!damage.empty() && damage != logged_damage_)
     context_.logger.Warning("the archive is damaged: " + damage + ": run `beach backup verify`");
   logged_damage_ = damage;
+  if (survey.bases.empty() && context_.state.facts().log.base_position != 0) {
+    context_.logger.Warning(
+        "the archive has lost all its bases, probably because it was emptied: nothing can be "
+        "restored until the next base");
+  }
   awaits_parent_ = survey.awaits_parent;
   ages_.Replace(survey.bases);
   oldest_base_ = survey.bases.empty() ? 0 : survey.bases.front().number;

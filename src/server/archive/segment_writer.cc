@@ -145,10 +145,6 @@ Status SegmentWriter::ReadHead() {
     // Someone has emptied the archive, and probably removed the description too.
     is_registered_ = false;
     RETURN_IF_ERROR(Register());
-    context_.logger.Warning(fmt::format(
-        "the archive {} was emptied: its history is lost, and nothing can be restored until the "
-        "next base",
-        context_.store.url()));
   }
   const bool is_own_segment = !ready_.empty() && head == ready_.front().encoded.header;
   if (head && head_ && head != head_ && !is_own_segment) {
