@@ -164,8 +164,7 @@ class StoppedMember {
     if (node_.unfinished == Unfinished::kNone) {
       const MemberReport report = Report();
       const bool voter = report.members.IsVoter(old.node);
-      // Without the log, the stored members may predate the arrival or promotion of other nodes.
-      const bool has_log = report.log.ok() && !report.log_lost;
+      const bool has_log = report.HasSoundLog();
       const bool is_alone =
           has_log ? voter && report.members.voters() == 1 : IsOnlyMember(report.members);
       if (is_alone && confirmed_id == 0) {

@@ -37,6 +37,9 @@ struct MemberReport {
   LogPosition last;                // of the last entry in the log or in the database
   Membership committed_members;    // as of `commit_index`
   Membership members;              // as of `last`
+
+  // Without a sound log, `members` may predate the arrival or promotion of other nodes.
+  bool HasSoundLog() const { return log.ok() && !log_lost; }
 };
 
 // Returns whether `a` is more recent than `b`, by the rule of Raft's elections.

@@ -86,7 +86,7 @@ Result<AppliedState> StoppedShardedNode::Recover(ShardNumber shard) {
 Result<std::string> StoppedShardedNode::Discard(ShardNumber shard) {
   RETURN_IF_ERROR(CheckHolds(shard));
   // A replica that cannot be inspected is damaged, which is the reason for this operation.
-  if (const Result<MemberReport> report = Inspect(shard); report.ok() && report->log.ok() &&
+  if (const Result<MemberReport> report = Inspect(shard); report.ok() && report->HasSoundLog() &&
                                                           report->members.IsVoter(file_.node) &&
                                                           report->members.voters() == 1) {
     return Refusal(fmt::format(

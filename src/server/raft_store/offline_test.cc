@@ -795,6 +795,17 @@ TEST(OfflineShardsTest, RecoveryOfAShardAppliesItsWholeLogDespitePowerCuts) {
       });
 }
 
+TEST(OfflineShardsTest, AReplicaWithoutItsLogIsNotTakenForTheOnlyVoter) {
+  Machine m;
+  MakeShardedNode(m);
+  ASSERT_TRUE(StoppedShardedNode::Lock("/d", m.options())->Recover(4).ok());
+  // Only the log would record the replicas that the shard gets after its recovery.
+  ASSERT_TRUE(RemoveTree(m.disk, "/d/shards/4/raft").ok());
+  const Result<std::string> copy = StoppedShardedNode::Lock("/d", m.options())->Discard(4);
+  ASSERT_TRUE(copy.ok()) << copy.error().ToString();
+  EXPECT_EQ(*Db::OpenReadOnly(*copy, m.options(LogOwner::kCaller))->Get("new"), "2");
+}
+
 TEST(OfflineShardsTest, ADiscardedReplicaKeepsItsFilesDespitePowerCuts) {
   Machine m;
   MakeShardedNode(m);

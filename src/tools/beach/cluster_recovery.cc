@@ -157,7 +157,7 @@ class ShardRecovery {
       ASSIGN_OR_RETURN(const MemberReport report, other.Inspect(shard));
       DescribeSurvivor(directory, report, lines);
       if (report.node.identity.diverged || !report.database.ok()) continue;
-      if (report.log.ok() && !report.log_lost) found.survivors.insert(report.node.identity.node);
+      if (report.HasSoundLog()) found.survivors.insert(report.node.identity.node);
       if (!cluster::IsMoreRecent(report.last, latest)) continue;
       latest = report.last;
       found.more_recent = directory;
